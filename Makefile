@@ -14,6 +14,7 @@ demo: .venv/.ready ## label a real clip from one painted frame, train on it, fil
 	.venv/bin/vidgen demo --overwrite
 
 test: .venv/.ready ## run the tests
+	@.venv/bin/python -m compileall -q vidgen flow
 	.venv/bin/python -m pytest -n 2 --dist loadfile --no-loadscope-reorder
 
 test-slow: .venv/.ready ## run the tests that take minutes

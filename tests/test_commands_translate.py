@@ -315,7 +315,7 @@ def test_further_inputs_are_named_and_what_the_model_does_not_read_is_refused(tm
     run_folder = _trained_on(tmp_path, "    pictures: [images, labels]")
     images, poses = (str(tmp_path / "data" / role / "clip0") for role in ("images", "labels"))
     for entries, found in (
-        (["depth=x"], "no further input depth; beside images it reads labels"),
+        (["depth=x"], "no further input depth; besides images, it reads labels"),
         ([f"labels={poses}", "labels=x"], "labels is given twice"),
         ([poses], "expected NAME=PATH"),
         ([f"={poses}", "=x"], "x: not an input of this model, which reads images, labels"),

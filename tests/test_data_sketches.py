@@ -233,8 +233,8 @@ def test_a_video_of_drawings_has_one_noise(model: Path, tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("options", "message", "hint"),
     [
-        ({"class_name": "horse"}, "it knows disc, square", None),
-        ({"class_name": "squares"}, "it knows disc, square", "did you mean square"),
+        ({"class_name": "horse"}, "which has disc, square", None),
+        ({"class_name": "squares"}, "which has disc, square", "did you mean square"),
         ({}, "needs a class: disc, square", "class_name"),
     ],
 )

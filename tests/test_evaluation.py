@@ -162,7 +162,7 @@ def test_inputs_of_different_shape_or_frame_rate_are_refused(tmp_path: Path, out
 
 
 def test_no_frames_at_all_are_refused(truth: Path):
-    with pytest.raises(InputError, match="holds no frames"):
+    with pytest.raises(InputError, match="has no frames"):
         measure([], target=truth)
 
 

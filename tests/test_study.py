@@ -269,7 +269,7 @@ def test_answers_go_with_metrics_that_see_what_people_see(pictures: Path, tmp_pa
     (tmp_path / "one.json").write_text(one.to_json())
     entry = score(files, scores=[f"ours={tmp_path / 'one.json'}"]).correlations["psnr"]
     assert entry.correlation is None
-    assert entry.reason == "1 of stimuli, 4 are needed"
+    assert entry.reason == "1 stimuli, at least 4 are needed"
 
 
 def test_a_preference_agrees_with_a_metric_as_often_as_people_do(pictures: Path, tmp_path: Path) -> None:

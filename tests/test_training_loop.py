@@ -195,7 +195,7 @@ class Decaying(Numbers):
 def test_muon_is_the_generator_s_and_discriminators_stay_adam_s() -> None:
     trainer = _trainer(Numbers(), optimizer="muon")
     trainer.run(lambda step: [_group()], Records())
-    assert {name: type(optimizer) for name, optimizer in trainer.optimizers.items()} == {
+    assert {name: type(optimizer).__base__ for name, optimizer in trainer.optimizers.items()} == {
         "generator": Muon,
         "discriminator": torch.optim.Adam,
     }

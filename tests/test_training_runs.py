@@ -785,7 +785,8 @@ def test_a_run_that_is_to_stop_early_is_gone_on_with_by_the_same_call(quick_conf
 def test_a_time_limit_shortens_every_stage_so_that_the_schedule_is_complete(
     quick_config: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(timing.TimeLimit, "left", 3.0)
+    monkeypatch.setattr(timing.TimeLimit, "left", 0.3)
+    monkeypatch.setattr(timing, "_LOOKING_SHARE", 1e6)  # a clock that stands still would prolong the run at every look
     long = ["model.schedule={epochs: 3000, decay_epochs: 2000}"]
     result = train(quick_config, tmp_path / "run", sets=long, time_limit_seconds=60.0)
     assert result["ended"] == "complete"

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import _thread
 import queue
+import sys
 from collections.abc import Callable, Generator, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
 from typing import Any, Generic, TypeVar
@@ -68,8 +69,8 @@ class _Thread:
         self.started = True
 
     def join(self, timeout: float = -1) -> None:
-        """Wait until it has ended, at most `timeout` seconds."""
-        if self.started and self._running.acquire(timeout=timeout):
+        """Wait until it has ended, at most `timeout` seconds; while Python exits, threads are frozen and never end."""
+        if self.started and not sys.is_finalizing() and self._running.acquire(timeout=timeout):
             self._running.release()
 
     def _run(self) -> None:

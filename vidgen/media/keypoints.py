@@ -483,7 +483,9 @@ def _landmarks(path: Path) -> Person:
     name = paths.display(path)
     rows: list[list[float]] = []
     for number, line in enumerate(paths.read_text(path, _MAX_BYTES).splitlines(), 1):
-        if not any(rows) and not re.search(r"(^|[\s,;])-?[\d.]+([\s,;]|$)", line.partition(":")[0]):
+        if not any(rows) and not re.search(
+            r"(^|[\s,;])[-+]?[\d.]+(e[-+]?\d+)?([\s,;]|$)", line.replace('"', "").lower().partition(":")[0]
+        ):
             continue  # a title, column names, or the head of a .pts file
         if line.strip() == "}":
             break
@@ -494,7 +496,9 @@ def _landmarks(path: Path) -> Person:
     rows = [row for row in rows if row]
     widths = {len(row) for row in rows}
     if len(rows) != NUM_LANDMARKS or widths != {2}:
-        found = f"{len(rows) or 'no'} lines" + (f" of {widths.pop()} numbers" if len(widths) == 1 else " of different lengths")
+        found = f"{len(rows) or 'no'} lines" + (
+            f" of {widths.pop()} numbers" if len(widths) == 1 else " of different lengths" if rows else " of numbers"
+        )
         raise InputError(f"{name}: has {found}; a face has {NUM_LANDMARKS} lines of x,y")
     points = np.array(rows, dtype=np.float64)
     if not np.isfinite(points).all():

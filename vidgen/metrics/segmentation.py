@@ -18,7 +18,7 @@ from vidgen.metrics.programs import Program
 from vidgen.metrics.score import Score
 from vidgen.metrics.temporal import Columns, Frames, Meter
 
-NO_LABELS = "no pixel of the label maps has a class that counts"
+NO_LABELS = "every pixel is ignored in the label maps"
 InputRange = Literal["unit", "signed", "imagenet"]
 
 

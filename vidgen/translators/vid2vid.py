@@ -253,7 +253,7 @@ class Vid2Vid(Translator[Vid2VidCarry]):
             if recalls and time == 0:
                 generated = self._generate_frame(*self._recalled(seen[:, -1]), 1, None, None, None)
             else:
-                if training is None:
+                if training is None and anchor is not None:
                     past = self._refreshed(past, seen[:, -2], anchor)
                 generated = self._generate_frame(seen, past, num_frames, training, begins, anchor)
             compositions.append(generated[-1])

@@ -5,6 +5,7 @@ from __future__ import annotations
 import importlib.util
 import os
 import zipfile
+from importlib.util import find_spec
 from pathlib import Path
 
 import cv2
@@ -164,7 +165,8 @@ def test_without_openvino_one_line_says_what_to_install(wheel: Path) -> None:
 
 
 def test_a_face_is_found_and_followed_and_nobody_is_nobody(wheel: Path, data_root: Path, tmp_path: Path) -> None:
-    pytest.importorskip("openvino")
+    if find_spec("openvino") is None:
+        pytest.skip("OpenVINO is not installed")
     source = open_source(f"{next((data_root / 'face' / 'images').iterdir())}[0:6]")
     video = open_condition(source, ConditionSettings("face"), weights=wheel)
     frames = list(video)
@@ -183,7 +185,8 @@ def test_a_face_is_found_and_followed_and_nobody_is_nobody(wheel: Path, data_roo
 
 
 def test_bodies_of_two_people_are_found_and_their_eyes_lie_where_the_faces_have_them(wheel: Path) -> None:
-    pytest.importorskip("openvino")
+    if find_spec("openvino") is None:
+        pytest.skip("OpenVINO is not installed")
     photograph = data.astronaut()
     both = np.hstack([photograph, photograph[:, ::-1]])
     bodies = PersonFinder(wheel, body=True, people=2).find(both, "both").people

@@ -22,6 +22,7 @@ FLOORS = {
     "threads": 1,
     "processors": 1,
     "deprecation": 1,
+    "privacy": 1,
     "progress": 1,
     "kinds": 1,
     "types": 1,
@@ -62,7 +63,10 @@ ONLY_IN = {
     "PIL": {"vidgen.media.images"},
     "click": {"vidgen.cli"},
     "yaml": {"vidgen.config"},
-    **{name: set() for name in ("pickle", "dill", "marshal", "shelve", "joblib", "tarfile", "torchvision.io", "decord", "imageio")},
+    **{
+        name: set()
+        for name in ("openvino", "pickle", "dill", "marshal", "shelve", "joblib", "tarfile", "torchvision.io", "decord", "imageio")
+    },
 }
 LOADERS = {"vidgen.weights.state_dicts", "flow.engines"}  # the last: RAFT's published files
 PROGRAM_LOADERS = {"vidgen.metrics.programs"}  # for a file that the user names for that purpose

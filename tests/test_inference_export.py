@@ -27,6 +27,7 @@ from vidgen.inference.model import Model
 from vidgen.inference.session import Session
 from vidgen.media.frames import open_source
 from vidgen.media.images import write_png
+from vidgen.privacy import import_openvino
 
 REPOSITORY = Path(__file__).resolve().parents[1]
 ENGINES = [name for name in ("onnxruntime", "openvino") if engine_version(name)]
@@ -257,7 +258,7 @@ def test_a_program_of_torch_gives_the_same_frame(compact: tuple[Path, Path], tmp
 
 @pytest.mark.skipif("openvino" not in ENGINES, reason="OpenVINO is not installed")
 def test_the_files_of_openvino_run_in_openvino(compact: tuple[Path, Path], tmp_path: Path) -> None:
-    import openvino
+    openvino = import_openvino()
 
     export(compact[0], tmp_path / "model.xml")
     model = openvino.Core().read_model(str(tmp_path / "model.xml"))

@@ -8,9 +8,10 @@ from __future__ import annotations
 import importlib
 from typing import TYPE_CHECKING, Any
 
-from vidgen import processors
+from vidgen import privacy, processors
 
 processors.settle()  # before torch is imported, which reads its settings once
+privacy.opt_out()
 
 __version__ = "0.2.0.dev0"
 

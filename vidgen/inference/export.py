@@ -36,6 +36,7 @@ from vidgen.inference.graph import (
     with_time,
 )
 from vidgen.networks import noise
+from vidgen.privacy import import_openvino
 from vidgen.translators.base import Translator
 from vidgen.types import Condition, Input
 
@@ -521,7 +522,7 @@ def _write_program(step: _Step, plan: _Plan, card: GraphCard, path: Path) -> Exp
 
 def _write_openvino(draft: Path, card: GraphCard, path: Path) -> Exported:
     """Write OpenVINO's pair of files from the compared ONNX graph; the card is in their runtime information."""
-    import openvino
+    openvino = import_openvino()
 
     try:
         model = openvino.Core().read_model(str(draft))  # its Python converter would send usage data

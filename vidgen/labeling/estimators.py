@@ -24,6 +24,7 @@ from vidgen.errors import CheckpointError, MissingExtraError, install_hint
 from vidgen.media import paths
 from vidgen.media.drawings import NUM_BODY, NUM_FACE, NUM_HAND, Person
 from vidgen.media.keypoints import NUM_LANDMARKS, PointFrame
+from vidgen.privacy import import_openvino
 
 FETCH = "pip download --no-deps mediapipe==0.10.21"
 """The command that downloads the wheel, for a platform that has one; its graphs are the same on all platforms."""
@@ -139,7 +140,7 @@ class _Graphs:
 
     def __init__(self, wheel: Path) -> None:
         try:
-            import openvino
+            openvino = import_openvino()
         except ImportError as error:
             raise MissingExtraError(
                 "points of people are found with OpenVINO, which is not installed", hint=install_hint("pose")

@@ -13,6 +13,7 @@ import numpy as np
 
 from vidgen.errors import CheckpointError, ConfigError, InputError, MissingExtraError, install_hint
 from vidgen.inference.graph import STATE_PREFIX, GraphCard, draw_noise, read_card
+from vidgen.privacy import import_openvino
 from vidgen.processors import default_threads
 
 EngineName = Literal["openvino", "onnxruntime"]
@@ -64,7 +65,7 @@ class OpenVino:
     """
 
     def __init__(self, path: Path, precision: Literal["auto", "fp32", "bf16"], threads: int, cache: Path | None) -> None:
-        import openvino
+        openvino = import_openvino()
 
         core = openvino.Core()
         has_bf16 = "BF16" in core.get_property("CPU", "OPTIMIZATION_CAPABILITIES")

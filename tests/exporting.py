@@ -95,6 +95,28 @@ CASES: dict[str, tuple[dict[str, Any], dict[str, Any], tuple[int, int]]] = {
         {"sketch": {}, "classes": {"names": ["car", "house", "tree"]}},
         (32, 32),
     ),
+    "sketchygan, light": (
+        {
+            "kind": "sketchygan",
+            "generator": {"network": "light", "width": 0.25, "noise_channels": 8},
+            "discriminator": None,
+            "losses": {"diversity_weight": 0},
+            "num_classes": 3,
+            "image_size": 64,
+        },
+        {"sketch": {}, "classes": {"names": ["car", "house", "tree"]}},
+        (64, 64),
+    ),
+    "cut, light": ({"kind": "cut", "generator": {"width": 0.25, "num_levels": 3}, "losses": None}, {"pictures": ["a"]}, (32, 48)),
+    "style2paints, flat": (
+        {
+            "kind": "style2paints",
+            "generator": {"network": "flat", "width": 0.25, "num_levels": 3},
+            "hint": {"encoder": "color_statistics"},
+        },
+        {"lines": {}, "style": {"size": 64}},
+        (64, 64),
+    ),
     "style2paints": (
         {"kind": "style2paints", "generator": {"base_channels": 4}, "hint": {"encoder": "color_statistics"}},
         {"lines": {}, "style": {"size": 64}},

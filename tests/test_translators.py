@@ -10,7 +10,7 @@ from torch import Tensor
 
 from vidgen.runtime import Runtime
 from vidgen.training.loop import LoopSettings, Trainer
-from vidgen.translators import available, consingan, pix2pix, pix2pixhd, singan, sketchygan, style2paints, vid2vid
+from vidgen.translators import available, consingan, cut, pix2pix, pix2pixhd, singan, sketchygan, style2paints, vid2vid
 from vidgen.translators.base import Translator
 from vidgen.translators.settings import FeatureSettings, ScaleSchedule
 from vidgen.types import Batch, Condition, Pretrained, Stage, Step
@@ -97,13 +97,16 @@ def _sketchygan(**changes: Any) -> sketchygan.Config:
         generator=sketchygan.Generator(base_channels=4, noise_channels=8, **changes.pop("generator", {})),
         discriminator=sketchygan.Discriminator(base_channels=4, **changes.pop("discriminator", {})),
         losses=sketchygan.LossWeights(**changes.pop("losses", {})),
-        schedule=sketchygan.Schedule(epochs=9),
+        schedule=sketchygan.Schedule(epochs=3),
         **changes,
     )
 
 
 CONFIGS: dict[str, Any] = {
+    "cut": cut.Config(condition_channels=3, generator=cut.Generator(width=0.25), schedule=ScaleSchedule(epochs=1, decay_epochs=1)),
     "pix2pix": _pix2pix(),
+    "pix2pix light": _pix2pix(generator={"network": "light", "width": 0.25}),
+    "style2paints, flat": _style2paints(generator={"network": "flat", "width": 0.25}),
     "pix2pix critic of pixels": _pix2pix(discriminator={"network": "pixel", "objective": "wasserstein"}),
     "pix2pix resnet": _pix2pix(
         generator={"network": "resnet", "num_downsamplings": 2},
@@ -215,6 +218,8 @@ def _condition(num_frames: int, config: Any, seed: int = 0) -> Condition:
     shape = (1, num_frames, HEIGHT, WIDTH)
     if not hasattr(config, "num_labels"):
         return Condition(frames=torch.zeros(1, num_frames, 0, HEIGHT, WIDTH))
+    if not config.num_labels:
+        return Condition(frames=torch.rand(1, num_frames, 3, HEIGHT, WIDTH, generator=generator) * 2 - 1)
     instances = torch.randint(0, 3, shape, generator=generator) if config.use_instances else None
     style = torch.rand(1, 3, 24, 24, generator=generator) * 2 - 1 if config.reads_style else None
     class_id = torch.tensor([1]) if getattr(config, "num_classes", 0) else None

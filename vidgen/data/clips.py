@@ -18,7 +18,7 @@ from torch import Tensor
 
 from flow.warp import warp
 from vidgen.data import augment
-from vidgen.data.conditions import ConditionBuilder
+from vidgen.data.conditions import ConditionBuilder, distances, sketch_layer
 from vidgen.data.people import PeopleVariation
 from vidgen.data.reference_flow import CachedFlow, FlowFiles
 from vidgen.data.sequences import Sequence, class_name, find_classes, find_sequences
@@ -28,6 +28,7 @@ from vidgen.errors import ConfigError, InputError
 from vidgen.media import lines, pixels
 from vidgen.media.edge_maps import EdgeMapOptions, edge_map
 from vidgen.media.labels import LabelTable
+from vidgen.media.outlines import freehand
 from vidgen.types import Batch, Condition, FlowEstimator, Stage
 
 CONFIDENCE_THRESHOLD = 0.02
@@ -81,6 +82,10 @@ class Clips:
         size_multiple: int,
         flow: FlowEstimator | FlowFiles | None,
     ) -> None:
+        self._unpaired: Clips | None = None
+        if settings.unpaired:
+            shown, settings = settings.side(*settings.condition.pictures), settings.side(settings.target)
+            self._unpaired = Clips(shown, find_sequences(shown), None, seed=seed + 1, size_multiple=size_multiple, flow=None)
         self.settings = settings
         self.sequences = sequences
         self.table = table
@@ -166,7 +171,10 @@ class Clips:
             )
             for index, owner, cut in zip(indices, owners, cuts, strict=True)
         ]
-        return clips[0] if len(clips) == 1 else _join(clips)
+        batch = clips[0] if len(clips) == 1 else _join(clips)
+        if self._unpaired is None:
+            return batch
+        return _under(batch, self._unpaired.batch(alone, step, indices, primer_frames=primer_frames, batch_size=batch_size))
 
     def check(self, stages: Iterable[Stage], primer_frames: int) -> None:
         """Check a schedule before training for errors that `batch` would raise later.
@@ -208,7 +216,10 @@ class Clips:
         owner = self.sequences[sequence]
         frames = tuple(range(first, min(first + num_frames, owner.num_frames)))
         size = self._whole_size(self._sizes[sequence])
-        return self._clip(_Cut(sequence, frames, False, size, None, 0, 0, size), primer_frames)
+        batch = self._clip(_Cut(sequence, frames, False, size, None, 0, 0, size), primer_frames)
+        if self._unpaired is None:
+            return batch
+        return _under(batch, self._unpaired.excerpt(sequence % len(self._unpaired.sequences), 0, len(frames), primer_frames))
 
     def _cut(self, stage: Stage, sample: int, num_frames: int, progress: float) -> _Cut:
         chosen = self._sequence_of(sample)
@@ -291,6 +302,10 @@ class Clips:
             assert self.settings.condition.lines is not None
             source = np.ascontiguousarray(layers.pop("line_source").transpose(1, 2, 0))
             layers["lines"] = lines.draw(source, cut.pen or self.settings.condition.lines.plain, cut.load_size)[None]
+        if self.settings.condition.sketch is not None and "sketch" not in layers:
+            hand = None if cut.sample is None else np.random.default_rng([self._seed, 7, cut.sample])
+            strokes = freehand(np.ascontiguousarray(layers["target"].transpose(1, 2, 0)), hand)
+            layers["sketch"] = sketch_layer(distances(strokes), cut.load_size)
         if cut.recoloring is not None:
             layers["target"] = recolor(layers["target"], cut.recoloring)
         if cut.sample is not None:
@@ -316,7 +331,7 @@ class Clips:
         def make() -> dict[str, np.ndarray]:
             frames = self.sequences[sequence].read(frame)
             target, sketch = frames["target"], self.settings.condition.sketch
-            if sketch is not None and "sketch" not in frames:
+            if sketch is not None and "sketch" not in frames and not sketch.freehand:
                 options = EdgeMapOptions(sketch.detector, threshold=sketch.threshold, min_pixels=sketch.min_pixels)
                 drawing = edge_map(target.pixels, options)
                 frames["sketch"] = replace(target, pixels=drawing if sketch.polarity == "dark" else 255 - drawing)
@@ -359,6 +374,12 @@ class Clips:
             return self._flow(current, previous)
         part = whole[..., cut.top : cut.top + cut.crop_size[0], cut.left : cut.left + cut.crop_size[1]]
         return part.flip(-1) * torch.tensor([-1.0, 1.0])[:, None, None] if cut.mirrored else part
+
+
+def _under(real: Batch, shown: Batch) -> Batch:
+    """Real pictures with unrelated ones as their condition, both cut to the length and size that they share."""
+    common = tuple(slice(min(sides)) for sides in zip(real.target.shape, shown.target.shape, strict=True))
+    return Batch(Condition(frames=shown.target[common]), real.target[common])
 
 
 def _clip_frames(stage: Stage, sequence: Sequence, primer_frames: int) -> int:

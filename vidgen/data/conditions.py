@@ -77,7 +77,8 @@ class ConditionBuilder:
         """
         target = frames["target"]
         of_target = {"edges": target}
-        items = [item for item in self.settings.file_inputs if item.kind not in ("lines", "style_picture")]
+        later = ("lines", "style_picture", *(() if "sketch" in frames else ("sketch",)))
+        items = [item for item in self.settings.file_inputs if item.kind not in later]
         layers = self._layers(size, [(item, self._frame_of(item, {**of_target, **frames})) for item in items])
         layers["target"] = _planes(target, size)
         if self.settings.lines is not None:
@@ -110,10 +111,7 @@ class ConditionBuilder:
                 assert self.settings.style is not None
                 layers["style"] = _planes(frame, (self.settings.style.size, self.settings.style.size))
             elif item.kind == "sketch":
-                layers["sketch"] = np.rint(
-                    255 * cv2.resize(self._distance(frame), (size[1], size[0]), interpolation=cv2.INTER_AREA)
-                )
-                layers["sketch"] = layers["sketch"].astype(np.uint8)[None]
+                layers["sketch"] = sketch_layer(self._distance(frame), size)
             else:
                 pictures.append(_planes(frame, size))
         return {**layers, "pictures": np.concatenate(pictures)}
@@ -137,8 +135,7 @@ class ConditionBuilder:
             message, hint = _NO_DRAWING[kind]
             raise InputError(f"{frame.name}: {message}", hint=hint)
         self._knows_drawing = True
-        mask = edge_maps.strokes(drawing)
-        return edge_maps.stroke_distance(mask) if mask.any() and not mask.all() else np.ones(drawing.shape[:2], np.float32)
+        return distances(edge_maps.strokes(drawing))
 
     def encode(self, layers: dict[str, np.ndarray]) -> dict[str, np.ndarray]:
         """The arrays of a moment from its layers: edges are detected here, and pictures are converted to -1..1."""
@@ -175,6 +172,16 @@ class ConditionBuilder:
         tensors = {name: torch.from_numpy(np.stack([moment[name] for moment in moments]))[None] for name in names}
         whole = {name: torch.from_numpy(moments[0][name])[None] for name in WHOLE_VIDEO if name in moments[0]}
         return Condition(**tensors, **whole)
+
+
+def distances(strokes: np.ndarray) -> np.ndarray:
+    """Distances to the strokes of bool [H,W], float32 in 0..1; all 1 without strokes."""
+    return edge_maps.stroke_distance(strokes) if strokes.any() and not strokes.all() else np.ones(strokes.shape, np.float32)
+
+
+def sketch_layer(distance: np.ndarray, size: Size) -> np.ndarray:
+    """`distances` as the layer "sketch", uint8 [1,H,W] at `size`."""
+    return np.rint(255 * cv2.resize(distance, (size[1], size[0]), interpolation=cv2.INTER_AREA)).astype(np.uint8)[None]
 
 
 def _planes(frame: Frame, size: Size) -> np.ndarray:

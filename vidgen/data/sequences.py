@@ -122,6 +122,9 @@ def find_sequences(settings: DataSettings) -> list[Sequence]:
 
 def survey(settings: DataSettings) -> Survey:
     """Like `find_sequences`, but collects all errors that can be found without decoding frames."""
+    if settings.unpaired:
+        real, shown = (survey(settings.side(folder)) for folder in (settings.target, *settings.condition.pictures))
+        return Survey(real.sequences, real.faults + shown.faults, real.unpaired)
     faults: list[VidgenError] = []
     roles = [FileInput("target", "picture", settings.target)]
     roles += [item for item in settings.condition.file_inputs if item.folder is not None]

@@ -104,7 +104,8 @@ class LineSettings(Settings):
     """
 
     methods: Annotated[tuple[lines.Method, ...], Field(min_length=1)] = lines.METHODS
-    """xdog: dark lines and areas, like ink. high_pass: pixels darker than their surroundings, paler and finer."""
+    """xdog: dark lines and areas, like ink. high_pass: pixels darker than their surroundings, paler and finer. outlines: even
+    strokes around things, as in line art."""
     width: tuple[Annotated[float, Field(gt=0)], Annotated[float, Field(le=10)]] = (0.7, 1.3)
     """Minimum and maximum width of lines."""
     enlarge: Annotated[float, Field(ge=1, le=8)] = 2.0
@@ -165,6 +166,9 @@ class SketchSettings(Settings):
     """Minimum strength of an edge; for sobel, relative to the strongest."""
     min_pixels: Annotated[int, Field(ge=0)] = 12
     """Smaller lines in edge maps are removed, in pixels at a picture size of 256."""
+    freehand: bool = False
+    """Without a folder, train on a few long, unsteady outlines instead of edge maps. They are drawn anew for every sample, and are
+    closer to what people draw."""
 
 
 class ClassSettings(Settings):
@@ -284,6 +288,9 @@ class DataSettings(Settings):
     """sequences: folders of frames, or videos. stills: every picture is a separate sequence, paired by name. side_by_side: the
     same, but every picture of `target` contains a pair, A on the left and B on the right; a condition with the same folder (a
     picture by default) is the other half."""
+    unpaired: bool = False
+    """The condition's pictures have no partners among the real ones: names, numbers and sizes may differ. For the translator
+    cut."""
     direction: Literal["a_to_b", "b_to_a"] = "a_to_b"
     """The direction for side_by_side pictures."""
     pattern: Mapping[str, str] = Field(default_factory=dict)
@@ -346,6 +353,24 @@ class DataSettings(Settings):
             if first < end and start < stop:
                 raise ValueError(f"held_out: {self.held_out} overlaps with frames {self.frames}")
         return self
+
+    @model_validator(mode="after")
+    def _two_sides(self) -> DataSettings:
+        if not self.unpaired:
+            return self
+        if [item.kind for item in self.condition.file_inputs] != ["picture"] or self.pairs == "side_by_side":
+            raise ValueError("unpaired: needs one separate folder in condition.pictures, and no other condition")
+        if not (self.crop_width and self.crop_height) and not (self.width and self.height):
+            raise ValueError("unpaired: set crop_width and crop_height, or width and height, so that both sides have one size")
+        if self.held_out is not None:
+            raise ValueError("held_out: needs pairs to compare")
+        return self
+
+    def side(self, folder: str) -> DataSettings:
+        """One folder of unpaired data as a data set without a condition."""
+        own = self.pattern.get("target" if folder == self.target else folder)
+        alone = {"target": folder, "condition": ConditionSettings(), "unpaired": False, "pattern": {"target": own} if own else {}}
+        return self.model_copy(update=alone)
 
     @model_validator(mode="after")
     def _people_of_videos(self) -> DataSettings:

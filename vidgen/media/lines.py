@@ -5,6 +5,7 @@ A drawing is dark on white here: uint8, 0 for ink and 255 for paper.
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Literal
 
@@ -13,8 +14,9 @@ import numpy as np
 
 from vidgen.media.conditions import resize_picture
 from vidgen.media.drawings import line_art
+from vidgen.media.outlines import outlines
 
-Method = Literal["xdog", "high_pass"]
+Method = Literal["xdog", "high_pass", "outlines"]
 METHODS: tuple[Method, ...] = ("xdog", "high_pass")
 DrawingKind = Literal["drawing", "inverted", "photo", "blank"]
 
@@ -32,7 +34,7 @@ class Pen:
     """How lines are drawn from a picture.
 
     Attributes:
-        method: xdog, or high_pass (the picture without its coarse part).
+        method: xdog, high_pass (the picture without its coarse part), or outlines (even strokes along the main edges).
         width: of the lines, in pixels of the picture they are drawn from.
         enlarge: lines are drawn at this multiple of the result's size and then shrunk, like drawings for a network.
         strength: 1 for black lines, less for paler ones.
@@ -60,11 +62,21 @@ def high_pass_lines(picture: np.ndarray, width: float = 1.0) -> np.ndarray:
     return np.rint(255 * (1 - ink)).astype(np.uint8)
 
 
+def outline_strokes(picture: np.ndarray, width: float = 1.0) -> np.ndarray:
+    """Strokes of one width along the main edges, which do not give away their darker side. uint8 [H,W,3] to uint8 [H,W]."""
+    ink = cv2.GaussianBlur(outlines(picture, 0.9).astype(np.float32), (0, 0), 0.55 * width)
+    return np.rint(255 * (1 - (1.4 * width * ink).clip(0, 1))).astype(np.uint8)
+
+
 def draw(picture: np.ndarray, pen: Pen, size: tuple[int, int]) -> np.ndarray:
     """A drawing of a picture: uint8 [H,W,3] to uint8 [h,w] of `size`."""
     source = resize_picture(picture, enlarged(size, pen.enlarge, (picture.shape[0], picture.shape[1])))
-    lines = line_art(source, pen.width) if pen.method == "xdog" else high_pass_lines(source, pen.width)
-    drawing = full_contrast(_shrunk(lines, size))
+    methods: dict[Method, Callable[[np.ndarray, float], np.ndarray]] = {
+        "xdog": line_art,
+        "high_pass": high_pass_lines,
+        "outlines": outline_strokes,
+    }
+    drawing = full_contrast(_shrunk(methods[pen.method](source, pen.width), size))
     return drawing if pen.strength == 1 else np.rint(255 - pen.strength * (255.0 - drawing)).astype(np.uint8)
 
 

@@ -16,7 +16,7 @@ from typing import Any
 
 from vidgen import config, durable, translators
 from vidgen.data.clips import Clips
-from vidgen.errors import OutputError, printable
+from vidgen.errors import ConfigError, OutputError, printable
 from vidgen.media.labels import LabelTable
 from vidgen.training.history import read_history
 from vidgen.training.loop import rescaled
@@ -38,6 +38,8 @@ def follow_data(settings: RunSettings, table: LabelTable | None, size: tuple[int
     Raises:
         ConfigError: the model's number differs from that of the data, or it reads a condition that they do not have.
     """
+    if settings.data.unpaired and settings.model.needs_pairs:
+        raise ConfigError(f"data.unpaired: {settings.model.kind} needs pairs; the configuration cut/unpaired does not")
     condition = settings.data.condition
     facts = DataFacts(
         num_labels=table.num_classes if table else 0,

@@ -56,6 +56,11 @@ def _kind(stage: Stage) -> tuple[Any, ...]:
     )
 
 
+def differ_in_cost(stages: Sequence[Stage]) -> bool:
+    """Whether the first steps of a schedule say too little about the later ones."""
+    return len(set(map(_kind, stages))) > 1
+
+
 def _work(stage: Stage) -> float:
     """Estimated cost of a step, in frames of full size."""
     return stage.clip_frames / stage.size_divisor**2

@@ -42,7 +42,7 @@ from vidgen.training.recipes import PhotosError, Recipe
 from vidgen.training.recorder import Recorder, StopRequest
 from vidgen.training.run import Folder
 from vidgen.training.settings import FlowSettings, RunSettings
-from vidgen.training.timing import Clock, Forecast, Pace, Pacemaker, StepNumbers, TimeLimit, measure
+from vidgen.training.timing import Clock, Forecast, Pace, Pacemaker, StepNumbers, TimeLimit, differ_in_cost, measure
 from vidgen.translators.base import Networks, Translator
 from vidgen.types import Batch, Stage
 from vidgen.weights import checkpoints, pretrained
@@ -65,11 +65,12 @@ _FREE_DATA_KEYS = {"root", "cache_mb", "workers"}
 """Settings that may change when a run is resumed, without changing its result."""
 _SCHEDULE_KEYS = ("model.schedule", "train.steps_per_epoch ", "train.stretch ", "train.stretch_from")
 """Settings that may also change, as long as the finished steps fit into the new schedule."""
-_NUM_CALIBRATION_FRAMES = 32
 _MEASURING_SECONDS = 20.0
 """Maximum time for measuring the speed of a training without a time limit."""
 _FEW_STEPS = 20
 """A training with no more steps is finished before its duration could be measured."""
+_MANY_STEPS = 300
+"""From this length on, later stages are timed in advance, so that the time left is true from the start."""
 _FIRST_LIKENESS = 0.15
 """Share of the steps after which results become recognizable."""
 _FAREWELL_SECONDS, _REJOIN_SECONDS = 60.0, 600.0
@@ -138,6 +139,8 @@ def train(
     if not dry_run:
         folder.check()
     settings = _settings(recipe or config, folder, sets, steps, precision)
+    if resume and not dry_run and not folder.has_checkpoint:  # before data are read and steps are timed
+        raise CheckpointError(f"{folder.path}: no checkpoint to resume from")
     if init is not None:
         settings = settings.model_copy(update={"train": settings.train.model_copy(update={"init": str(init)})})
     if parallel.is_restart():
@@ -194,7 +197,9 @@ def train(
         networks = {**loaded.networks, "flow": flow}
         pace = Pace()
         explains = recipe is not None and is_new and (settings.train.max_steps or math.inf) > _FEW_STEPS
-        if limit is not None or explains:
+        num_steps = settings.train.max_steps or sum(stage.num_steps for stage in stages)
+        is_long = is_new and num_steps >= _MANY_STEPS and stop_after_seconds is None and "RANK" not in os.environ
+        if limit is not None or explains or (is_long and runtime.device.type == "cpu" and differ_in_cost(stages)):
             seconds = limit.for_measuring if limit is not None else _MEASURING_SECONDS
             pace = _measured(settings, translator, stages, networks, runtime, clips, seconds)
         if limit is not None:
@@ -412,7 +417,7 @@ def _resume_or_start(
 def _calibration(trainer: Trainer, clips: Clips) -> Iterator[Batch]:
     """Real frames from across the data, one at a time."""
     places = [(index, frame) for index, sequence in enumerate(clips.sequences) for frame in range(sequence.num_frames)]
-    step = max(1, len(places) // _NUM_CALIBRATION_FRAMES)
+    step = max(1, len(places) // trainer.translator.num_calibration_frames)
     for index, frame in places[::step]:
         yield clips.excerpt(index, frame, 1, 0).map(trainer.runtime.place)
 

@@ -49,6 +49,7 @@ class Translator(nn.Module, ABC, Generic[CarryT]):
         num_past_frames: number of earlier frames that each new frame depends on; 0 for image translators.
         num_primer_frames: number of real frames at the start of a training clip.
         needs_flow: whether its losses need reference flow.
+        num_calibration_frames: how many frames `calibrate` gets at least, if the data have that many.
         style_regions: the regions that have a style each, for translators with a style encoder.
     """
 
@@ -57,6 +58,7 @@ class Translator(nn.Module, ABC, Generic[CarryT]):
     num_past_frames: int = 0
     num_primer_frames: int = 0
     needs_flow: bool = False
+    num_calibration_frames: int = 32
     style_regions: Literal["instances", "labels"] = "instances"
 
     @property

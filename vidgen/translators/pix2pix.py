@@ -21,6 +21,7 @@ from vidgen.networks.compact import ADAM_BETAS, CompactGenerator, default_blocks
 from vidgen.networks.discriminators import PatchDiscriminator, PixelDiscriminator
 from vidgen.networks.encoding import encode, fold_time
 from vidgen.networks.layers import BatchNorm, NoiseDropout, frame_by_frame, initialize
+from vidgen.networks.light import LightUNet
 from vidgen.networks.noise import seed_of
 from vidgen.networks.unet import UNet
 from vidgen.translators.base import Carry, Networks, Translator, feature_inputs
@@ -53,7 +54,7 @@ class Pix2Pix(Translator[Carry]):
         drops = [part for part in self.generator.modules() if isinstance(part, NoiseDropout)]
         for index, part in enumerate(drops):
             part.layer_index = index
-        if not isinstance(self.generator, CompactGenerator):  # which initializes its own weights
+        if not isinstance(self.generator, CompactGenerator | LightUNet):  # which initialize their own weights
             initialize(self.generator, zero_biases=True)
         if self.discriminator is not None:
             initialize(self.discriminator, zero_biases=True)
@@ -79,7 +80,7 @@ class Pix2Pix(Translator[Carry]):
         return compact.per_class_parameters(self)
 
     def phases(self, stage: Stage) -> tuple[Phase, ...]:
-        betas = ADAM_BETAS if isinstance(self.generator, CompactGenerator) else (0.5, 0.999)
+        betas = ADAM_BETAS if isinstance(self.generator, CompactGenerator | LightUNet) else (0.5, 0.999)
         phases = [Phase("generator", (self.generator,), OptimizerSettings(betas=betas))]
         if stage.adversarial == (0.0, 0.0):
             return tuple(phases)
@@ -128,6 +129,8 @@ class Pix2Pix(Translator[Carry]):
 
 def _generator(config: Config) -> nn.Module:
     shape = config.generator
+    if shape.network == "light":
+        return LightUNet(config.channels_per_frame, width=shape.width, num_levels=shape.depth)
     if shape.network == "compact":
         extras = config.channels_per_frame - config.num_labels
         widths = default_widths(shape.depth, shape.width)
@@ -140,7 +143,9 @@ def _generator(config: Config) -> nn.Module:
 
 
 def _compactly(generator: nn.Module, *, training: bool = False) -> Callable[[Tensor], Tensor] | None:
-    """The compact generator as a function of the encoded condition; None for the others."""
+    """A generator without dropout as a function of the encoded condition; None for the published ones."""
+    if isinstance(generator, LightUNet):
+        return generator
     if not isinstance(generator, CompactGenerator):
         return None
     return lambda encoded: generator(encoded, noise_shift=draw_noise_shift() if training else (0, 0)).frame

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import itertools
 from collections.abc import Iterable
+from dataclasses import replace
 from typing import Literal
 
 import torch
@@ -22,6 +23,7 @@ from vidgen.networks.layers import frame_by_frame
 from vidgen.networks.losses import adversarial, diversity, dragan_penalty, focal_cross_entropy, gradient_penalty, perceptual
 from vidgen.networks.masked_residual import SketchDiscriminator, SketchGenerator, num_downsamplings
 from vidgen.networks.noise import normal_of_video, seed_of
+from vidgen.networks.sketch_light import NUM_LEVELS, LightSketchGenerator, palette_of
 from vidgen.translators.base import Carry, Networks, Translator
 from vidgen.translators.settings.sketchygan import (
     Config,
@@ -54,6 +56,8 @@ RENAMES: dict[str, object] = {}
 """The authors' weights are for TensorFlow and a network that their current code no longer builds."""
 
 _BETAS = (0.0, 0.9)
+_CANDIDATES = 3
+"""Photos to look at for each palette that the light generator keeps."""
 
 
 class SketchyGAN(Translator[Carry]):
@@ -62,35 +66,19 @@ class SketchyGAN(Translator[Carry]):
     def __init__(self, config: Config) -> None:
         super().__init__()
         self.config = config
-        shape, judge = config.generator, config.discriminator
-        self.generator = SketchGenerator(
-            config.channels_per_frame,
-            config.num_classes,
-            size=config.size,
-            base_channels=shape.base_channels,
-            noise_channels=shape.noise_channels,
-            encoder_form=shape.encoder_form,
-            decoder_form=shape.decoder_form,
-            num_convs=shape.num_convs,
-            norm=shape.norm,
-        )
-        self.discriminator = SketchDiscriminator(
-            config.num_classes,
-            size=config.size,
-            base_channels=judge.base_channels,
-            form=judge.form,
-            num_convs=judge.num_convs,
-            sketch_channels=config.channels_per_frame if judge.sees_sketch else 0,
-            is_spectral=judge.objective == "logistic" if judge.spectral_norm is None else judge.spectral_norm,
-            is_class_head_spectral=judge.class_head_spectral_norm,
-            has_projection=judge.projection,
-        )
+        self.generator = _generator(config)
+        self.discriminator = None if config.discriminator is None else _discriminator(config, config.discriminator)
         self.size_multiple = 2 * 2 ** num_downsamplings(config.size)
+        if isinstance(self.generator, LightSketchGenerator):
+            self.size_multiple = 2**NUM_LEVELS
+            self.num_calibration_frames = _CANDIDATES * config.generator.noise_channels * max(1, config.num_classes)
         self.features: FeatureAdversary | None = None
         if config.losses.feature_setting is not None:
             shift = min(8, config.size // 8)
             seen = config.channels_per_frame + config.num_classes
-            self.features = FeatureAdversary(seen, config.losses.features(), max_shift=shift)
+            self.features = FeatureAdversary(
+                seen, config.losses.features(), head_strides=config.losses.feature_head_strides, max_shift=shift
+            )
 
     # -- use ------------------------------------------------------------------------------------------------------------
 
@@ -116,6 +104,8 @@ class SketchyGAN(Translator[Carry]):
     # -- training -------------------------------------------------------------------------------------------------------
 
     def calibrate(self, batches: Iterable[Batch], networks: Networks) -> None:
+        if isinstance(self.generator, LightSketchGenerator):
+            batches = _with_palettes_kept(self.generator, batches)
         if self.features is not None:
             frames = (self._enlarged(fold_time(batch.target)) for batch in batches)
             self.features.calibrate(frames, networks["efficientnet_lite0"])
@@ -125,10 +115,13 @@ class SketchyGAN(Translator[Carry]):
         condition = batch.window_condition
         sketch, num_frames = fold_time(self._encode(condition)), condition.num_frames
         classes = _classes(condition).repeat_interleave(num_frames)
+        extras = {"sketch": sketch, "classes": classes}
+        if isinstance(self.generator, LightSketchGenerator):
+            pictures = self.generator.draw(sketch, palette_of(fold_time(batch.window_target)), classes)
+            return Output(pictures.unflatten(0, (-1, num_frames)), extras=extras), None
         count = 2 if self.config.losses.diversity_weight else 1
         noises = torch.randn(count * len(sketch), self.config.generator.noise_channels, device=sketch.device)
         pictures = self.generator(sketch.repeat(count, 1, 1, 1), noises, classes.repeat(count))
-        extras = {"sketch": sketch, "classes": classes}
         if count == 2:
             (first, second), (one, other) = pictures.chunk(2), noises.chunk(2)
             if self.config.losses.likeness_of == "nearest":
@@ -137,17 +130,19 @@ class SketchyGAN(Translator[Carry]):
         return Output(pictures.unflatten(0, (-1, num_frames)), extras=extras), None
 
     def phases(self, stage: Stage) -> tuple[Phase, ...]:
-        judge = OptimizerSettings(learning_rate_scale=2.0, betas=_BETAS)
-        phases = [
-            Phase("discriminator", (self.discriminator,), judge),
-            Phase("generator", (self.generator,), OptimizerSettings(betas=_BETAS)),
-        ]
+        phases = [Phase("generator", (self.generator,), OptimizerSettings(betas=_BETAS))]
+        if stage.adversarial == (0.0, 0.0):
+            return tuple(phases)
+        if self.discriminator is not None:
+            phases.insert(0, Phase("discriminator", (self.discriminator,), OptimizerSettings(2.0, _BETAS)))
         if self.features is not None and self.features.heads:
             phases.append(Phase("feature_discriminator", self.features.heads, OptimizerSettings(betas=_BETAS)))
         return tuple(phases)
 
     def losses(self, phase: Phase, step: Step, batch: Batch, output: Output, networks: Networks) -> Losses:
         fake, real = fold_time(output.frames), fold_time(batch.window_target)
+        if step.stage.adversarial == (0.0, 0.0):
+            return {"l1": self.config.losses.l1_weight * F.l1_loss(fake.float(), real)}
         sketch, classes = output.extras["sketch"], output.extras["classes"]
         if self._both_are_judged:
             fake, real, sketch, classes = _both(fake, real, sketch, classes, output)
@@ -161,11 +156,13 @@ class SketchyGAN(Translator[Carry]):
         return self._generator_losses(fake, real, sketch, classes, output, networks)
 
     def _discriminator_losses(self, fake: Tensor, real: Tensor, sketch: Tensor, classes: Tensor) -> Losses:
-        weights, settings = self.config.losses, self.config.discriminator
+        weights, settings, discriminator = self.config.losses, self.config.discriminator, self.discriminator
+        assert settings is not None
+        assert discriminator is not None
         seen = sketch if settings.sees_sketch else None
         objective: Literal["vanilla", "wasserstein"] = "wasserstein" if settings.objective == "wasserstein" else "vanilla"
-        real_logits, class_logits = self.discriminator(real, classes, seen)
-        fake_logits, _ = self.discriminator(fake, classes, seen)
+        real_logits, class_logits = discriminator(real, classes, seen)
+        fake_logits, _ = discriminator(fake, classes, seen)
         losses = {
             f"discriminator_{name}": weights.gan_weight
             * adversarial(logits, real=name == "real", learner="discriminator", objective=objective)
@@ -176,7 +173,7 @@ class SketchyGAN(Translator[Carry]):
 
         def critic(pictures: Tensor) -> Tensor:
             """The mean logit of each picture."""
-            logits, _ = self.discriminator(pictures, classes, seen)
+            logits, _ = discriminator(pictures, classes, seen)
             judgment: Tensor = logits.mean((1, 2, 3))
             return judgment
 
@@ -185,18 +182,20 @@ class SketchyGAN(Translator[Carry]):
             losses["discriminator_penalty"] = weights.gradient_penalty_weight * penalty
         elif settings.objective == "wasserstein":
             losses["discriminator_penalty"] = weights.gradient_penalty_weight * gradient_penalty(critic, real, fake)
-        return losses | self._decay(self.discriminator, "discriminator_decay")
+        return losses | self._decay(discriminator, "discriminator_decay")
 
     def _generator_losses(
         self, fake: Tensor, real: Tensor, sketch: Tensor, classes: Tensor, output: Output, networks: Networks
     ) -> Losses:
         weights, settings = self.config.losses, self.config.discriminator
         num_alike = output.frames.shape[0] * output.frames.shape[1]
-        objective: Literal["vanilla", "wasserstein"] = "wasserstein" if settings.objective == "wasserstein" else "vanilla"
-        logits, class_logits = self.discriminator(fake, classes, sketch if settings.sees_sketch else None)
-        losses = {"gan": weights.gan_weight * adversarial(logits, real=True, learner="generator", objective=objective)}
-        if class_logits is not None and weights.generated_class_weight:
-            losses["generated_class"] = weights.generated_class_weight * focal_cross_entropy(class_logits, classes)
+        losses: Losses = {}
+        if self.discriminator is not None and settings is not None:
+            objective: Literal["vanilla", "wasserstein"] = "wasserstein" if settings.objective == "wasserstein" else "vanilla"
+            logits, class_logits = self.discriminator(fake, classes, sketch if settings.sees_sketch else None)
+            losses["gan"] = weights.gan_weight * adversarial(logits, real=True, learner="generator", objective=objective)
+            if class_logits is not None and weights.generated_class_weight:
+                losses["generated_class"] = weights.generated_class_weight * focal_cross_entropy(class_logits, classes)
         if weights.l1_weight:
             losses["l1"] = weights.l1_weight * F.l1_loss(fake[:num_alike].float(), real[:num_alike])
         if self.features is not None:
@@ -239,6 +238,50 @@ class SketchyGAN(Translator[Carry]):
         return F.interpolate(pictures, scale_factor=factor, mode="bilinear", align_corners=False)
 
 
+def _generator(config: Config) -> SketchGenerator | LightSketchGenerator:
+    shape = config.generator
+    if shape.network == "light":
+        return LightSketchGenerator(
+            config.channels_per_frame, config.num_classes, noise_channels=shape.noise_channels, width=shape.width
+        )
+    return SketchGenerator(
+        config.channels_per_frame,
+        config.num_classes,
+        size=config.size,
+        base_channels=shape.base_channels,
+        noise_channels=shape.noise_channels,
+        encoder_form=shape.encoder_form,
+        decoder_form=shape.decoder_form,
+        num_convs=shape.num_convs,
+        norm=shape.norm,
+    )
+
+
+def _discriminator(config: Config, judge: Discriminator) -> SketchDiscriminator:
+    return SketchDiscriminator(
+        config.num_classes,
+        size=config.size,
+        base_channels=judge.base_channels,
+        form=judge.form,
+        num_convs=judge.num_convs,
+        sketch_channels=config.channels_per_frame if judge.sees_sketch else 0,
+        is_spectral=judge.objective == "logistic" if judge.spectral_norm is None else judge.spectral_norm,
+        is_class_head_spectral=judge.class_head_spectral_norm,
+        has_projection=judge.projection,
+    )
+
+
+def _with_palettes_kept(generator: LightSketchGenerator, batches: Iterable[Batch]) -> list[Batch]:
+    """Let the generator keep the palettes of the batches; returns a few of them for each class."""
+    palettes, classes, few = [], [], []
+    for index, batch in enumerate(batches):
+        palettes.append(palette_of(batch.target[:, 0])[0].cpu())
+        classes.append(int(_classes(batch.condition)[0]))
+        few += [batch] if index % 8 == 0 else []
+    generator.keep(palettes, classes)
+    return few
+
+
 def _classes(condition: Condition) -> Tensor:
     """Classes, int64 [B]; zeros if there are none."""
     found = condition.tensors.get("class_id")
@@ -279,7 +322,7 @@ def stages(config: Config, steps_per_epoch: int) -> tuple[Stage, ...]:
     schedule, curriculum = config.schedule, config.schedule.curriculum
     total = schedule.epochs * steps_per_epoch
     slope, least = schedule.decay_slope, schedule.final_rate_share
-    ends = {0.0, 1.0, min(1.0, (1 - least) / slope) if slope else 1.0}
+    ends = {0.0, 1.0, schedule.l1_only_share, min(1.0, (1 - least) / slope) if slope else 1.0}
     if curriculum is not None:
         ends |= {curriculum.end * part / curriculum.num_pieces for part in range(1, curriculum.num_pieces + 1)}
     places = sorted({round(end * total) for end in ends})
@@ -290,5 +333,8 @@ def stages(config: Config, steps_per_epoch: int) -> tuple[Stage, ...]:
             {} if curriculum is None else {curriculum.source: (curriculum.share(start / total), curriculum.share(stop / total))}
         )
         name = "constant rate" if first == last else "falling rate"
-        found.append(Stage(name, stop - start, learning_rate=first, final_learning_rate=last, mixture=mixture))
+        stage = Stage(name, stop - start, learning_rate=first, final_learning_rate=last, mixture=mixture)
+        found.append(
+            stage if stop > round(schedule.l1_only_share * total) else replace(stage, name="L1 only", adversarial=(0.0, 0.0))
+        )
     return tuple(found)

@@ -12,7 +12,7 @@ from __future__ import annotations
 import itertools
 import logging
 from collections.abc import Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import torch
 from torch import Tensor, nn
@@ -21,6 +21,7 @@ from torch.nn import functional as F
 from vidgen.networks.compact import ADAM_BETAS
 from vidgen.networks.encoding import encode, fold_time
 from vidgen.networks.feature_adversary import LITE0_CHANNELS
+from vidgen.networks.flat_painter import FlatPainter, painted
 from vidgen.networks.style_adversary import StyleAdversary, StyleDiscriminator, StyleObjective, soft_targets
 from vidgen.networks.style_compact import CompactPainter
 from vidgen.networks.style_hints import HintEncoder, HintNorm, color_statistics, pooled_features, random_features
@@ -80,15 +81,23 @@ class StyleCarry:
 class Painter(nn.Module):
     """The parts needed at inference: one of the networks, and the normalization of hints."""
 
-    def __init__(self, norm: HintNorm, *, unet: StyleUNet | None = None, compact: CompactPainter | None = None) -> None:
+    def __init__(
+        self,
+        norm: HintNorm,
+        *,
+        unet: StyleUNet | None = None,
+        compact: CompactPainter | None = None,
+        flat: FlatPainter | None = None,
+    ) -> None:
         super().__init__()
         self.unet = unet
         self.compact = compact
+        self.flat = flat
         self.norm = norm
 
     def forward(self, drawing: Tensor, hint: Tensor) -> Tensor:
         """[N,C,H,W] in -1..1, and normalized hints [N,K] -> [N,3,H,W] in -1..1."""
-        network = self.compact or self.unet
+        network = self.flat or self.compact or self.unet
         assert network is not None
         frame: Tensor = network(drawing, hint)
         return frame
@@ -158,10 +167,10 @@ class Style2Paints(Translator[StyleCarry]):
         drawings = self._encode(condition)
         hint = self._hint(condition).repeat_interleave(drawings.shape[1], 0)
         extras = {"hint": hint}
-        if self.generator.compact is not None:
-            frames = self.generator.compact.draw(fold_time(drawings), hint)
+        if self.generator.unet is None:
+            draw = self.generator if self.generator.compact is None else self.generator.compact.draw
+            frames = draw(fold_time(drawings), hint)
             return Output(frames.unflatten(0, drawings.shape[:2]), extras=extras), None
-        assert self.generator.unet is not None
         painting = self.generator.unet.paint(fold_time(drawings), hint)
         if self.gray_guide is not None:
             extras["gray"] = self.gray_guide(painting.entry)
@@ -182,7 +191,7 @@ class Style2Paints(Translator[StyleCarry]):
 
     def phases(self, stage: Stage) -> tuple[Phase, ...]:
         guides = tuple(guide for guide in (self.gray_guide, self.color_guide) if guide is not None)
-        betas = (0.5, 0.999) if self.generator.compact is None else ADAM_BETAS
+        betas = ADAM_BETAS if self.generator.unet is None else (0.5, 0.999)
         phases = [Phase("generator", (self.generator, *guides), OptimizerSettings(betas=betas))]
         if stage.adversarial == (0.0, 0.0):
             return tuple(phases)
@@ -192,6 +201,9 @@ class Style2Paints(Translator[StyleCarry]):
         return tuple(phases)
 
     def losses(self, phase: Phase, step: Step, batch: Batch, output: Output, networks: Networks) -> Losses:
+        if self.generator.flat is not None:
+            flat = painted(fold_time(batch.target), fold_time(self._encode(batch.condition)))
+            batch = replace(batch, target=flat.unflatten(0, batch.target.shape[:2]))
         fake, real = fold_time(output.frames), fold_time(batch.window_target)
         target, realness = soft_targets(output.extras["hint"]), self._plays_dcgan(step)
         if phase.name == "discriminator":
@@ -241,6 +253,10 @@ class Style2Paints(Translator[StyleCarry]):
 
 def _painter(config: Config, num_styles: int) -> Painter:
     shape, norm = config.generator, HintNorm(num_styles, config.hint.normalization)
+    if shape.network == "flat":
+        return Painter(
+            norm, flat=FlatPainter(config.channels_per_frame, num_styles, width=shape.width, num_levels=shape.num_levels)
+        )
     if shape.network == "compact":
         return Painter(
             norm, compact=CompactPainter(config.channels_per_frame, num_styles, width=shape.width, num_levels=shape.num_levels)

@@ -48,6 +48,9 @@ class DataFacts:
 class ModelConfig(Settings):
     """Base of all translators' configurations."""
 
+    needs_pairs: ClassVar[bool] = True
+    """Whether its losses compare a result with the real picture of the same condition."""
+
     def following(self, facts: DataFacts) -> Self:
         """The configuration with settings filled in from the data.
 

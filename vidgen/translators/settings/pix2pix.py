@@ -16,14 +16,15 @@ from vidgen.types import Input, Pretrained
 class Generator(Settings):
     """The generator's shape."""
 
-    network: Literal["unet", "resnet", "compact"] = "unet"
+    network: Literal["unet", "resnet", "compact", "light"] = "unet"
     """unet and resnet: the paper's networks. compact: wide layers at a quarter of the size and below, modulated by the condition;
-    more detail in the same time on a CPU, no dropout, and only the settings width and num_downsamplings."""
+    more detail in the same time on a CPU, no dropout, and only the settings width and num_downsamplings. light: a small U-Net
+    with the same settings, for pictures as the condition."""
     width: Annotated[float, Field(ge=0.25, le=4)] = 1.0
-    """Compact generator: factor for the channels of all levels."""
+    """Compact and light generators: factor for the channels of all levels."""
     base_channels: Count = 64
     num_downsamplings: Annotated[int, Field(ge=1, le=10)] | None = None
-    """8 for the U-Net (pictures of 256x256; 7 for 128x128), 2 for the ResNet, 4 for the compact generator by default."""
+    """8 for the U-Net (pictures of 256x256; 7 for 128x128), 2 for the ResNet, 4 for the others by default."""
     num_blocks: Count = 9
     """Residual blocks of the ResNet."""
     norm: NormKind = "batch"
@@ -33,7 +34,7 @@ class Generator(Settings):
     @property
     def depth(self) -> int:
         """Number of down-samplings."""
-        return self.num_downsamplings or {"unet": 8, "resnet": 2, "compact": 4}[self.network]
+        return self.num_downsamplings or {"unet": 8, "resnet": 2, "compact": 4, "light": 4}[self.network]
 
 
 class Discriminator(Settings):
@@ -77,12 +78,14 @@ class Config(ConditionalConfig):
     @property
     def has_noise(self) -> bool:
         """Whether results depend on a seed."""
-        return self.dropout_at_test and self.generator.dropout > 0 and self.generator.network != "compact"
+        return self.dropout_at_test and self.generator.dropout > 0 and self.generator.network in ("unet", "resnet")
 
     @model_validator(mode="after")
     def _consistent(self) -> Config:
         if self.generator.network == "compact" and not 3 <= self.generator.depth <= 6:
             raise ValueError("generator.num_downsamplings: must be 3 to 6 for the compact generator")
+        if self.generator.network == "light" and self.generator.depth > 8:
+            raise ValueError("generator.num_downsamplings: must be at most 8 for the light generator")
         return self
 
     def for_use(self) -> Config:

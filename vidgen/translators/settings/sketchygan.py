@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Annotated, Literal
 
-from pydantic import Field, field_validator
+from pydantic import Field, field_validator, model_validator
 
 from vidgen.config import Settings
 from vidgen.errors import ConfigError
@@ -19,6 +19,11 @@ if TYPE_CHECKING:
 class Generator(Settings):
     """The generator's shape."""
 
+    network: Literal["masked_residual", "light"] = "masked_residual"
+    """masked_residual: the paper's. light: a U-Net that learns larger pictures in minutes on a CPU; its noise selects the colors of
+    one of noise_channels training photos per class, and its only other setting is width."""
+    width: Annotated[float, Field(ge=0.25, le=4)] = 1.0
+    """Light generator: factor for the channels of all levels."""
     base_channels: Count = 64
     noise_channels: Count = 256
     encoder_form: Form = "paper"
@@ -75,6 +80,8 @@ class LossWeights(Settings):
     pixel."""
     feature_gan_weight: Weight = 0.0
     """A second discriminator, on features of EfficientNet-Lite0."""
+    feature_head_strides: tuple[Literal[4, 8, 16, 32], ...] = Field((4, 8), min_length=1)
+    """Strides of the features that it judges; larger ones see whole objects."""
     diversity_weight: Weight = 10.0
     """Pushes results for different noise apart: their difference divided by that of the noise."""
     diversity_cap: Annotated[float, Field(gt=0, le=2)] | None = None
@@ -139,6 +146,8 @@ class Schedule(Settings):
     """Final share of the learning rate."""
     decay_slope: Annotated[float, Field(ge=0)] = 0.9
     """Share by which the rate falls over the whole training, until it reaches the final share; 0 keeps it constant."""
+    l1_only_share: Annotated[float, Field(ge=0, lt=1)] = 0.0
+    """Share of the steps, at the start, without discriminators and features; they teach the layout in a fraction of the time."""
     curriculum: Curriculum | None = None
     """Transition from edge maps to sketches; by default all samples come from the first source."""
 
@@ -152,7 +161,8 @@ class Config(ConditionalConfig):
     image_size: Annotated[int, Field(ge=16, le=1024)] | None = None
     """Height and width in training, a power of two that determines the depth; by default the largest that fits the data."""
     generator: Generator = Generator()
-    discriminator: Discriminator = Discriminator()
+    discriminator: Discriminator | None = Discriminator()
+    """null for none."""
     losses: LossWeights = LossWeights()
     schedule: Schedule = Schedule()
 
@@ -162,6 +172,16 @@ class Config(ConditionalConfig):
         if value is not None and value & (value - 1):
             raise ValueError(f"{value} is not a power of two, such as 32, 64, 128 or 256")
         return value
+
+    @model_validator(mode="after")
+    def _varies(self) -> Config:
+        if self.generator.network == "light" and self.losses.diversity_weight:
+            raise ValueError("losses.diversity_weight: must be 0 for the light generator, which varies by its palettes")
+        return self
+
+    def for_use(self) -> Config:
+        losses = self.losses.model_copy(update={"perceptual_weight": 0.0, "texture_weight": 0.0, "feature_gan_weight": 0.0})
+        return self.model_copy(update={"discriminator": None, "losses": losses})
 
     def following(self, facts: DataFacts) -> Config:
         size = self.image_size or max(16, 1 << min(facts.size).bit_length() - 1)

@@ -17,11 +17,12 @@ EncoderName = Literal["efficientnet_lite0", "vgg19_fc1", "color_statistics", "ra
 class Generator(Settings):
     """The network; the defaults follow the paper's figure."""
 
-    network: Literal["unet", "compact"] = "unet"
+    network: Literal["unet", "compact", "flat"] = "unet"
     """unet: the paper's. compact: wide layers at a quarter of the size and below, modulated by the style at every level; more
-    detail in the same time on a CPU, no guide decoders, and only the settings width and num_levels."""
+    detail in the same time on a CPU, no guide decoders, and only the settings width and num_levels. flat: a light U-Net with the
+    same settings, whose colors fill the areas between the lines, as in an illustration."""
     width: Annotated[float, Field(ge=0.25, le=4)] = 1.0
-    """Compact generator: factor for the channels of all levels."""
+    """Compact and flat generators: factor for the channels of all levels."""
     base_channels: Count = 16
     mid_channels: Count = 2048
     """Width of the bottleneck and of the projected hint."""

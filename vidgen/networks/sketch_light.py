@@ -1,0 +1,95 @@
+"""The light generator for sketches: the strokes give the shapes, and the noise picks the colors of one of the training photos.
+
+A sketch does not say whether its rose is red or white, and a network that has to guess learns the average, a muddy pink. So
+training tells it the main colors of each photo, and the model keeps some of these palettes for every class.
+
+Source: a code taken from the real picture in training and sampled afterwards: Zhu et al., "Toward Multimodal Image-to-Image
+Translation", NeurIPS 2017.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+import torch
+from torch import Tensor, nn
+from torch.nn import functional as F
+
+from vidgen.networks.layers import without_autocast
+from vidgen.networks.light import LightUNet
+
+NUM_LEVELS = 5
+_SIDE = 24
+"""Pictures are reduced to this side to find their palette."""
+_NUM_COLORS = 3
+_REACHES = (1.0, 8.0)
+"""Distances from a stroke, in pixels, at which the two input channels have fallen to 1/e."""
+
+
+class LightSketchGenerator(nn.Module):
+    """Generates a picture from a sketch, a class and noise, like `SketchGenerator`.
+
+    Buffers:
+        palettes: [classes, noise_channels, 9], of training photos; the largest value of the noise selects the subject's colors, and
+            the smallest the background.
+    """
+
+    palettes: Tensor
+
+    def __init__(self, sketch_channels: int, num_classes: int, *, noise_channels: int, width: float = 1.0) -> None:
+        super().__init__()
+        rows = max(1, num_classes)
+        self.network = LightUNet(len(_REACHES) * sketch_channels, rows + 3 * _NUM_COLORS, width=width, num_levels=NUM_LEVELS)
+        self.register_buffer("palettes", torch.rand(rows, noise_channels, 3 * _NUM_COLORS) * 2 - 1)
+
+    def forward(self, sketch: Tensor, noise: Tensor, classes: Tensor) -> Tensor:
+        """Sketch [N,C,H,W] in -1..1, noise [N,D], classes int64 [N] -> [N,3,H,W] in -1..1."""
+        first, every = classes * self.palettes.shape[1], self.palettes.flatten(0, 1)
+        one, other = (every.index_select(0, first + place) for place in (noise.argmax(dim=1), noise.argmin(dim=1)))
+        return self.draw(sketch, torch.cat([one[:, :3], other[:, 3:6], one[:, 6:]], dim=1), classes)
+
+    def draw(self, sketch: Tensor, palette: Tensor, classes: Tensor) -> Tensor:
+        """The same with given results of `palette_of`."""
+        named = classes[:, None] == torch.arange(len(self.palettes), device=classes.device)
+        return self.network(ink(sketch), 2 * torch.cat([named.float(), palette], dim=1))
+
+    def keep(self, palettes: Sequence[Tensor], classes: Sequence[int]) -> None:
+        """Store palettes, [9] each, by their class: first those of bright subjects in typical colors that stand out."""
+        found, owners = torch.stack(list(palettes)), torch.tensor(classes)
+        for index, row in enumerate(self.palettes):
+            own = found[owners == index] if index in classes else found
+            subject, background, center = own.split(3, dim=1)
+            rarity = torch.cdist(subject, subject).quantile(0.25, dim=1) + torch.cdist(center, center).quantile(0.25, dim=1) / 2
+            contrast = torch.cdist(background, subject).quantile(0.1, dim=1).clamp(max=0.9)
+            order = (subject.amax(dim=1) + 2 * contrast + background.std(dim=1) - rarity).argsort(descending=True, stable=True)
+            row.copy_(own[order[torch.arange(len(row)) % len(own)]])
+
+
+def ink(sketch: Tensor) -> Tensor:
+    """Closeness to a stroke, narrow and wide, [N,2C,H,W], from distances [N,C,H,W] that are scaled to -1..1 by their maximum.
+
+    A distance grows by one per pixel, so its slope gives back the scale.
+    """
+    distance = sketch.float() + 1
+    corner = distance[..., :-1, :-1]
+    slopes = ((distance[..., 1:, :-1] - corner).square() + (distance[..., :-1, 1:] - corner).square()).sqrt()
+    pixels = distance / slopes.mean((2, 3), keepdim=True).clamp(min=1e-4)
+    return torch.cat([2 * torch.exp(-pixels / reach) - 0.5 for reach in _REACHES], dim=1)
+
+
+@torch.no_grad()
+def palette_of(pictures: Tensor) -> Tensor:
+    """Colors of the subject, the background and the center of pictures [N,3,H,W] in -1..1; [N,9].
+
+    The first two come from 2-means, started from the middle and the border of the picture.
+    """
+    with without_autocast(pictures):
+        colors = F.adaptive_avg_pool2d(pictures.float(), _SIDE).flatten(2).mT
+        line = torch.linspace(-1, 1, _SIDE, device=pictures.device).square()
+        squared_radius = (line[:, None] + line).flatten()
+        middle, center = torch.exp(-2 * squared_radius), torch.softmax(-30 * squared_radius, dim=0)
+        shares = start = torch.stack([middle, 1 - middle])
+        for _ in range(5):
+            means = shares @ colors / (shares.sum(-1, keepdim=True) + 1e-6)
+            shares = start * torch.softmax(-20 * (colors[:, None] - means[:, :, None]).square().sum(-1), dim=1)
+        return torch.cat([means.flatten(1), center @ colors], dim=1)

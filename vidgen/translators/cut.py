@@ -1,0 +1,142 @@
+"""CUT: translation between two sets of pictures that are not paired.
+
+Source: Park et al., "Contrastive Learning for Unpaired Image-to-Image Translation", ECCV 2020.
+Deliberate differences, for a hundred pictures and half an hour on a CPU: the generator is the light U-Net, which starts as the
+identity and so needs no identity loss; patches are compared, and pictures judged, on pretrained features instead of the generator's
+own; a sliced Wasserstein distance moves the colors from the first step; and results must move with their input.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+import torch
+from torch import Tensor, nn
+from torch.nn import functional as F
+
+from vidgen.errors import ConfigError
+from vidgen.networks.compact import ADAM_BETAS
+from vidgen.networks.encoding import fold_time
+from vidgen.networks.feature_adversary import LITE0_CHANNELS, LITE0_STRIDES
+from vidgen.networks.feature_discriminators import (
+    FeatureDiscriminator,
+    FeatureStatistics,
+    Variation,
+    hinge_discriminator,
+    hinge_generator,
+    shift,
+)
+from vidgen.networks.layers import frame_by_frame, without_autocast
+from vidgen.networks.light import LightUNet
+from vidgen.translators.base import Carry, Networks, Translator
+from vidgen.translators.settings.cut import Config, Generator, LossWeights, inputs, pretrained
+from vidgen.types import Batch, Condition, Losses, OptimizerSettings, Output, Phase, Stage, Step
+
+__all__ = ["RENAMES", "Config", "Cut", "Generator", "LossWeights", "build", "inputs", "pretrained", "stages"]
+
+RENAMES: dict[str, object] = {}
+"""The authors' weights are for another generator."""
+
+_MAPS = slice(2, 5)
+"""The feature maps at 1/4, 1/8 and 1/16 of the size."""
+_HEAD_CHANNELS, _NUM_DIRECTIONS, _NUM_SORTED, _MAX_SHIFT = 64, 32, 2048, 7
+
+
+class Cut(Translator[Carry]):
+    """The generator with its discriminator, and the heads that embed patches."""
+
+    def __init__(self, config: Config) -> None:
+        super().__init__()
+        self.config = config
+        self.generator = LightUNet(3, width=config.generator.width, num_levels=config.generator.num_levels, is_residual=True)
+        self.size_multiple = 2**config.generator.num_levels
+        if config.losses is not None:
+            self.statistics = FeatureStatistics(LITE0_CHANNELS)
+            self.discriminator = FeatureDiscriminator(LITE0_CHANNELS[_MAPS], LITE0_STRIDES[_MAPS], 0)
+            self.patch_heads = nn.ModuleList(
+                nn.Sequential(nn.Linear(channels, _HEAD_CHANNELS), nn.ReLU(), nn.Linear(_HEAD_CHANNELS, _HEAD_CHANNELS))
+                for channels in LITE0_CHANNELS[_MAPS]
+            )
+
+    def translate(self, condition: Condition, carry: Carry | None = None) -> tuple[Output, None]:
+        return Output(frame_by_frame(self.generator, condition.main, together=self.training)), None
+
+    def calibrate(self, batches: Iterable[Batch], networks: Networks) -> None:
+        self.statistics.measure(networks["efficientnet_lite0"](fold_time(batch.target)) for batch in batches)
+
+    def phases(self, stage: Stage) -> tuple[Phase, ...]:
+        return (
+            Phase("generator", (self.generator, self.patch_heads), OptimizerSettings(betas=ADAM_BETAS)),
+            Phase("feature_discriminator", (self.discriminator.heads,), OptimizerSettings(betas=(0.0, 0.99))),
+        )
+
+    def losses(self, phase: Phase, step: Step, batch: Batch, output: Output, networks: Networks) -> Losses:
+        weights = self.config.losses
+        assert weights is not None
+        fake, real, source = (fold_time(frames) for frames in (output.frames, batch.window_target, batch.window_condition.main))
+        if "features" not in output.extras:  # both phases use them
+            shifted = Variation.draw(len(fake), torch.default_generator)
+            backbone = networks["efficientnet_lite0"]
+            output.extras["features"] = [
+                self.statistics(backbone(shifted(side), _MAPS.stop))[_MAPS] for side in (fake, real, source)
+            ]
+        of_fake, of_real, of_source = output.extras["features"]
+        if phase.name == "feature_discriminator":
+            logits = (self.discriminator([[values.detach() for values in side]], None) for side in (of_fake, of_real))
+            return {"feature_discriminator": hinge_discriminator(*logits)}
+        contrasts = [patch_contrast(*parts, weights) for parts in zip(self.patch_heads, of_fake, of_source, strict=True)]
+        return {
+            "feature_gan": weights.gan_weight
+            * step.between(step.stage.adversarial)
+            * hinge_generator(self.discriminator([of_fake], None)),
+            "contrastive": weights.contrastive_weight * torch.stack(contrasts).mean(),
+            "distribution": weights.distribution_weight * (sliced_distance(fake, real) + sliced_distance(of_fake[0], of_real[0])),
+            "steadiness": weights.steadiness_weight * self._unsteadiness(source[:1], fake[:1]),
+        }
+
+    def _unsteadiness(self, source: Tensor, fake: Tensor) -> Tensor:
+        """How much the result of a shifted input differs from the shifted result."""
+        down, right = torch.randint(1, _MAX_SHIFT + 1, (2,)).tolist()
+        return F.l1_loss(self.generator(shift(source, down, right))[..., down:, right:], fake[..., :-down, :-right])
+
+
+def patch_contrast(head: nn.Module, result: Tensor, source: Tensor, weights: LossWeights) -> Tensor:
+    """PatchNCE, equation 3: cross-entropy of finding each place of the result among the places of its input; [N,C,h,w] each."""
+    places = torch.randperm(result[0, 0].numel(), device=result.device)[: weights.num_patches]
+    with without_autocast(result):
+        queries, keys = (F.normalize(head(side.flatten(2)[..., places].mT), dim=-1) for side in (result, source))
+        logits = queries @ keys.detach().mT / weights.temperature
+    return -logits.log_softmax(dim=-1).diagonal(dim1=1, dim2=2).mean()
+
+
+def sliced_distance(first: Tensor, second: Tensor) -> Tensor:
+    """Wasserstein distance, along random directions, between the vectors of two batches [N,C,h,w], wherever they are.
+
+    Source: Heitz et al., "A Sliced Wasserstein Loss for Neural Texture Synthesis", CVPR 2021.
+    """
+    directions = F.normalize(torch.randn(_NUM_DIRECTIONS, first.shape[1], device=first.device), dim=1)
+    places = torch.randperm(first[:, 0].numel(), device=first.device)[:_NUM_SORTED]
+    with without_autocast(first):
+        one, other = ((directions @ side.movedim(1, -1).flatten(0, 2)[places].t()).sort(dim=1).values for side in (first, second))
+    return F.l1_loss(one, other)
+
+
+def build(config: Config, networks: Networks | None = None) -> Cut:
+    """An untrained model.
+
+    Raises:
+        ConfigError: the condition is not one picture.
+    """
+    config.check_condition()
+    return Cut(config)
+
+
+def stages(config: Config, steps_per_epoch: int) -> tuple[Stage, ...]:
+    """The schedule, with one stage per linear section.
+
+    Raises:
+        ConfigError: there are no losses.
+    """
+    if config.losses is None:
+        raise ConfigError("model.losses: is null, but training needs them")
+    return tuple(config.schedule.stage("unpaired", start, stop, steps_per_epoch) for start, stop in config.schedule.stretches())

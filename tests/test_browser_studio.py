@@ -16,9 +16,10 @@ import pytest
 
 from tests.chromium import Browser, browser
 from tests.media_clips import smooth_frames, write_clip
-from tests.test_studio import serving, upload
+from tests.test_studio import ask, serving, upload
 from tests.test_training_recipes import write_maps
 from vidgen.media import images
+from vidgen.media.frames import open_source
 
 pytestmark = pytest.mark.browser
 
@@ -285,3 +286,68 @@ def test_tools_change_exactly_the_pixels_that_they_should(chromium: Browser, tmp
     assert steps["dot"][5] == "72222222"
     assert steps["undone"] == empty
     assert steps["redone"] == steps["dot"]
+
+
+def test_a_clip_becomes_a_puppet_without_leaving_the_page(chromium: Browser, tmp_path: Path) -> None:
+    colors = np.array([(40, 90, 200), (240, 200, 30), (40, 90, 200)], np.uint8)
+    clip = write_clip(tmp_path / "clip.mkv", [colors[floor(time)] for time in range(8)])
+
+    def work(button: str, done: str) -> None:
+        chromium.ask(f"document.getElementById('{button}').click()")
+        chromium.wait("!document.getElementById('stop').hidden")
+        for _ in range(3000):
+            if chromium.ask("document.getElementById('stop').hidden"):
+                break
+            time.sleep(0.2)
+        assert chromium.ask("document.getElementById('status').textContent").startswith(done)
+
+    with serving(tmp_path / "projects") as address:
+        folder = tmp_path / "projects" / upload(address, clip, "clip.mkv")
+        chromium.open(f"{address}/#clip")
+        chromium.wait("document.getElementById('number').textContent.startsWith('0 of 7')")
+        chromium.press("1")
+        draw(chromium, (0.05, 0.1), (0.9, 0.1), (0.9, 0.9), (0.6, 0.9))
+        chromium.press("2")
+        draw(chromium, (0.31, 0.55), (0.32, 0.62))
+        work("spread", "Labeled.")
+        chromium.ask("document.getElementById('minutes').value = 0.1")
+        work("learn", "Learned.")
+        chromium.wait("document.getElementById('number').textContent.endsWith(' s')")
+        draw(chromium, (0.32, 0.6), (0.5, 0.6), (0.72, 0.6))
+        chromium.wait("Number(document.getElementById('x').value) > 60")
+        chromium.ask("{ const bend = document.getElementById('bend'); bend.value = 10; bend.onchange(); }")
+        work("film", "The film is below.")
+    first = next(iter(open_source(folder / "films" / "001.mp4"))).pixels
+    assert first[57, 115].tolist() == pytest.approx(colors[1].tolist(), abs=12)
+    assert first[5, 150].tolist() == pytest.approx(colors[0].tolist(), abs=12)
+    assert json.loads((folder / "edits.json").read_text())["objects"][0]["bend"][0]["values"] == [10]
+    assert not list(folder.glob("films/generated*"))
+
+
+def test_a_class_is_found_by_its_name(chromium: Browser, tmp_path: Path) -> None:
+    with serving(tmp_path / "projects") as address:
+        upload(address, write_clip(tmp_path / "clip.mkv", smooth_frames(2)), "clip.mkv")
+        classes = json.dumps({"classes": [{"name": f"Thing {number}", "color": [number, 0, 0]} for number in range(60)]})
+        ask(address, "api/projects/clip/classes", data=classes.encode(), method="PUT", **{"Content-Type": "application/json"})
+        chromium.open(f"{address}/#clip")
+        chromium.wait("!document.getElementById('search').hidden")
+        chromium.press("/")
+        chromium.call("Input.insertText", text="thing 42")
+        assert chromium.ask("document.querySelectorAll('#palette [role=radio]:not([hidden])').length") == 1
+        chromium.press("Enter")
+        assert chromium.ask("document.querySelector('#palette [aria-checked=true]').textContent") == "Thing 42"
+
+
+def test_another_included_model_draws_what_the_camera_sees(tmp_path: Path) -> None:
+    fake = ("--use-fake-ui-for-media-stream", "--use-fake-device-for-media-stream")
+    with serving(tmp_path / "projects") as address, browser(tmp_path / "profile", fake) as chromium:
+        chromium.open(address)
+        chromium.wait("!document.getElementById('picture').hidden")
+        chromium.ask("[...document.querySelectorAll('#models button')].find((one) => one.textContent === 'flowers').click()")
+        chromium.wait("!document.getElementById('camera').hidden")
+        chromium.ask("document.getElementById('camera').click()")
+        chromium.wait("document.getElementById('picture').naturalWidth === 640")
+        chromium.ask("document.getElementById('camera').click()")
+        chromium.wait("document.getElementById('picture').naturalWidth === 320")
+        assert not chromium.ask("document.getElementById('seen').srcObject.active")
+        assert chromium.complaints == []

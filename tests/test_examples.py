@@ -50,6 +50,7 @@ SUBSTITUTIONS = (
     (r"^(vidgen train vid2vid/camvid_small .*)", r"\1 --set train.init=null"),  # what it starts from is larger
     (r"^(vidgen models import .*)", r"\1 --label-table 7 --foreground 1"),
     (r"^(vidgen train (?!.*--resume).*)", r"\1 --steps 2"),
+    (r"^(vidgen keyframes .*?)( --time-limit \S+)?$", r"\1 --steps 2"),
     (r"--num-frames \d+", "--num-frames 6"),
     (r"^(vidgen live .*)", r"\1 --port 0"),
     (r"^(vidgen studio.*)", r"\1 --port 0 --no-browser --folder projects --time-limit 1s"),
@@ -153,6 +154,7 @@ def _write_street() -> None:
     ):
         images.write_png(Path("downloads/cityscapes") / f"{place}.png", pixels)
     images.write_png(Path("painted/3.png"), frames[3].labels)
+    images.write_png(Path("styled/3.png"), 255 - frames[3].image)
     body = np.column_stack([np.linspace(10, 80, 25), np.linspace(5, 40, 25), np.ones(25)]).ravel().tolist()
     Path("poses").mkdir()
     for index in range(len(frames)):
@@ -277,7 +279,8 @@ def test_an_example_of_a_help_text_runs(
         pytest.importorskip("fastapi")
     if line.startswith("vidgen export"):
         for library in ("onnxscript", "openvino" if "openvino" in line else "onnxruntime"):
-            pytest.importorskip(library)
+            if find_spec(library) is None:
+                pytest.skip(f"{library} is not installed")
     shutil.copytree(workshop, tmp_path, dirs_exist_ok=True)
     monkeypatch.chdir(tmp_path)
     if line.startswith("vidgen models import"):

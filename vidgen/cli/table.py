@@ -43,6 +43,7 @@ HEADINGS: Mapping[str, Mapping[str, Row | Table]] = {
         "translate": Row("translate:Translate", "Translate label, edge or pose videos with a model."),
         "live": Row("live:Live", "Translate a camera or a stream in real time."),
         "edit-labels": Row("edit:EditLabels", "Edit objects in a label map and render the result."),
+        "keyframes": Row("keyframes:Keyframes", "Give a whole clip the look of a few frames that you painted over."),
         "studio": Row("studio:Studio", "Paint frames, label clips, train and edit in the browser."),
     },
     "Prepare videos and data": {

@@ -53,8 +53,7 @@ class Deflicker(Cut, ClipTask):
         """
         from vidgen.media.exposure import measure_exposure
         from vidgen.media.flicker import steadied
-        from vidgen.media.frames import FOLDER_FRAME_RATE, open_sink, open_source
-        from vidgen.threads import BackgroundWriter
+        from vidgen.media.frames import FOLDER_FRAME_RATE, open_source, write_like
 
         started = time.monotonic()
         rate = FOLDER_FRAME_RATE if self.fps is None else Fraction(self.fps).limit_denominator(1001)
@@ -64,21 +63,8 @@ class Deflicker(Cut, ClipTask):
         num_frames = len(exposure.scenes)
         if num_frames < 2:
             raise InputError(f"{source.name}: holds one frame; flicker shows from one frame to the next")
-        with (
-            open_sink(
-                self.output,
-                time_base=source.time_base,
-                frame_rate=source.frame_rate,
-                audio=source.audio,
-                pixel_aspect=source.pixel_aspect,
-                quality=self.quality,
-                names=source.frame_names,
-                claim=claim,
-            ) as sink,
-            BackgroundWriter(lambda frame: sink.write(frame.pixels, frame.pts, frame.duration)) as writer,
-        ):
-            for frame in progress.follow(steadied(source, exposure, self.strength), f"steadying {source.name}", num_frames):
-                writer.put(frame)
+        frames = progress.follow(steadied(source, exposure, self.strength), f"steadying {source.name}", num_frames)
+        write_like(source, frames, self.output, quality=self.quality, claim=claim)
         return {
             "output": self.output,
             "frames": num_frames,

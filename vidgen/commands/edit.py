@@ -65,7 +65,8 @@ class EditLabels(Conditioning, Styles, Compute):
     examples = (
         "vidgen edit-labels runs/city labels.png --instances objects.png\n"
         "vidgen edit-labels runs/city labels.png --instances objects.png --remove 7600 --move 7003:-10,0 -o edited.png\n"
-        "vidgen edit-labels runs/street labels.mkv --move car:0,0@0s --move car:40,0@2s -o moved.mp4"
+        "vidgen edit-labels runs/street labels.mkv --move car:0,0@0s --move car:40,0@2s -o moved.mp4\n"
+        "vidgen edit-labels runs/street labels.mkv --bend tree:30 --over street.mp4 -o windy.mp4"
     )
     former: ClassVar = {
         "output": "out",
@@ -86,6 +87,8 @@ class EditLabels(Conditioning, Styles, Compute):
     out: Annotated[Path | None, Option(also="-o")] = None
     """Image or video to write; the edited maps are written next to it."""
     open_: Open = False
+    over: Annotated[Source | None, Option("CLIP")] = None
+    """Clips only: keep the real pixels and the sound of the labeled clip; the model only draws what the edits add or uncover."""
     set_class: Annotated[tuple[str, ...], Option("ID:CLASS")] = ()
     """Change the class of an object; repeatable."""
     remove: Annotated[tuple[str, ...], Option("ID[:CLASS]")] = ()
@@ -96,6 +99,8 @@ class EditLabels(Conditioning, Styles, Compute):
     """Clips only: make an object larger or smaller."""
     rotate: Annotated[tuple[str, ...], Option("OBJECT:DEGREES")] = ()
     """Clips only: rotate an object clockwise about its base."""
+    bend: Annotated[tuple[str, ...], Option("OBJECT:DEGREES")] = ()
+    """Clips only: lean the top of an object to the right, while its base stays."""
     copy_: Annotated[tuple[str, ...], Option("OBJECT:DX,DY")] = ()
     """Clips only: add a copy of an object."""
     paint: Annotated[tuple[str, ...], Option("CLASS:X,Y,R")] = ()
@@ -117,9 +122,13 @@ class EditLabels(Conditioning, Styles, Compute):
         if self.is_of_clip:
             if self.labels is None and not is_clip(self.model):
                 raise ConfigError(f"{self.model}: expected the label maps of a clip, or a model and label maps")
+            if self.labels is None:
+                self._refuse(("over",), "needs a model before the label maps")
             self._refuse(FOR_PICTURES, "is only available for single pictures, not for clips")
             return
-        self._refuse(("scale", "rotate", "copy_"), f"is only available for clips, but {self.labels} is a single picture")
+        self._refuse(
+            ("scale", "rotate", "bend", "copy_", "over"), f"is only available for clips, but {self.labels} is a single picture"
+        )
         assert self.labels is not None
         check_order(self.model, [self.labels])
         if self._renders and self.out is None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import copy
 import itertools
 import os
 import re
@@ -17,9 +18,19 @@ from vidgen import durable, kinds, progress
 from vidgen.errors import ConfigError, InputError
 from vidgen.media import labels as tables
 from vidgen.media import paths
+from vidgen.media.compositing import laid_over
 from vidgen.media.edits import Scene
-from vidgen.media.frames import FrameSource, files_read, open_sink, open_source, output_place, sidecar_path, sidecar_place
-from vidgen.media.label_motion import Background, Change, Key, ObjectMotion, edit
+from vidgen.media.frames import (
+    FrameSource,
+    files_read,
+    open_sink,
+    open_source,
+    output_place,
+    sidecar_path,
+    sidecar_place,
+    write_like,
+)
+from vidgen.media.label_motion import MAX_BEND, Background, Change, Key, ObjectMotion, edit
 from vidgen.media.labels import LabelTable
 from vidgen.media.places import LABELS_MARK, table_path
 
@@ -29,6 +40,7 @@ _CHANGES: dict[Change, tuple[str, int]] = {
     "move": ("OBJECT:DX,DY", 2),
     "scale": ("OBJECT:FACTOR", 1),
     "rotate": ("OBJECT:DEGREES", 1),
+    "bend": ("OBJECT:DEGREES", 1),
 }
 _MOST_FRAMES_SEEN = 200
 
@@ -48,6 +60,8 @@ class Orders(Protocol):
     move: tuple[str, ...]
     scale: tuple[str, ...]
     rotate: tuple[str, ...]
+    bend: tuple[str, ...]
+    over: str | None
     copy_: tuple[str, ...]
     seed: int
     overwrite: bool
@@ -72,6 +86,7 @@ def edit_clip(orders: Orders, labels: str, model: Path | None, paints: Callable[
     """
     source = open_source(labels, kind="labels")
     objects = None if orders.instances is None else open_source(orders.instances, kind="labels")
+    footage = None if orders.over is None else _footage(orders.over, source)
     loaded = None
     if model is not None:
         from vidgen.inference.model import Model, Options
@@ -80,7 +95,12 @@ def edit_clip(orders: Orders, labels: str, model: Path | None, paints: Callable[
         if loaded.table is None:
             raise ConfigError(f"{model}: this model does not read label maps")
     table = loaded.table if loaded is not None and loaded.table is not None else _table(labels, source)
-    motions = _motions(table, orders.remove, {"move": orders.move, "scale": orders.scale, "rotate": orders.rotate}, orders.copy_)
+    motions = _motions(
+        table,
+        orders.remove,
+        {"move": orders.move, "scale": orders.scale, "rotate": orders.rotate, "bend": orders.bend},
+        orders.copy_,
+    )
     exchanged = dict(_exchange(text, table) for text in orders.set_class)
     painted = paints(table)
     if not motions and not exchanged and not painted:
@@ -90,7 +110,7 @@ def edit_clip(orders: Orders, labels: str, model: Path | None, paints: Callable[
     places = [output_place(maps, kind="labels"), sidecar_place(maps), durable.Output(table_path(maps))]
     places += [] if further is None else [output_place(further, kind="labels")]
     places += [] if loaded is None else [output_place(film), sidecar_place(film)]
-    read = [file for where in (labels, orders.instances) if where is not None for file in files_read(where)]
+    read = [file for where in (labels, orders.instances, orders.over) if where is not None for file in files_read(where)]
     with durable.claim(places, inputs=read, overwrite=orders.overwrite) as claim:
         with ExitStack() as stack:
 
@@ -99,7 +119,7 @@ def edit_clip(orders: Orders, labels: str, model: Path | None, paints: Callable[
                 return stack.enter_context(open_sink(path, kind="labels", claim=claim, **timing))  # type: ignore[arg-type]
 
             written, numbered = sink(maps), None if further is None else sink(further)
-            for frame, edited, numbers in _edited(source, objects, table, motions, exchanged, painted):
+            for frame, edited, numbers in _edited(source, objects, table, copy.deepcopy(motions), exchanged, painted):
                 written.write(edited, frame.pts, frame.duration)
                 if numbered is not None and numbers is not None:
                     numbered.write(numbers.astype(np.uint16), frame.pts, frame.duration)
@@ -110,9 +130,34 @@ def edit_clip(orders: Orders, labels: str, model: Path | None, paints: Callable[
             return {"output": str(maps), **result}
         reads_objects = any(item.name == "instances" for item in loaded.inputs)
         inputs = loaded.open(maps, instances=further if reads_objects else None)
-        with progress.task(f"translating {film.name}", inputs.main.num_frames) as report:
-            loaded.translate(inputs, options=Options(orders.seed)).save(film, report=report, claim=claim)
+        translation = loaded.translate(inputs, options=Options(orders.seed))
+        if footage is None:
+            with progress.task(f"translating {film.name}", inputs.main.num_frames) as report:
+                translation.save(film, report=report, claim=claim)
+        else:
+            moments = (
+                (table.read(frame), table.read(edited), None if ids is None else ids.pixels, float(frame.pts * source.time_base))
+                for frame, edited, ids in zip(
+                    source, open_source(maps, kind="labels"), objects or itertools.repeat(None), strict=False
+                )
+            )
+            frames = progress.follow(laid_over(footage, translation, moments, motions), f"translating {film.name}", source.count())
+            write_like(footage, frames, film, claim=claim)
+            made = {"model": str(loaded.path), "model_sha256": loaded.sha256, "input": str(maps), "over": footage.name}
+            durable.write_json(sidecar_path(film), {"vidgen": vidgen.__version__, **made})
     return {"output": str(film), **result}
+
+
+def _footage(where: str, maps: FrameSource) -> FrameSource:
+    """
+    Raises:
+        InputError: the clip is not the one that the label maps describe.
+    """
+    clip = open_source(where)
+    found, wanted = (f"{one.count()} frames of {one.size[1]}x{one.size[0]}" for one in (clip, maps))
+    if found != wanted:
+        raise InputError(f"`over` {clip.name}: has {found}, but {maps.name} has {wanted}; expected the clip that was labeled")
+    return clip
 
 
 def _outputs(labels: str, output: Path | None, model: Path | None) -> tuple[Path, Path]:
@@ -215,9 +260,9 @@ def _motions(
             motion(name, f"`{change}` {text}", found).keys.setdefault(change, []).append(key)
     for text in copies:
         name, key = _key(text, "`copy`", "OBJECT:DX,DY", 2)
-        copy = motion(name, f"`copy` {text}", copied)
-        copy.copied = True
-        copy.keys.setdefault("move", []).append(key)
+        double = motion(name, f"`copy` {text}", copied)
+        double.copied = True
+        double.keys.setdefault("move", []).append(key)
     return [*copied.values(), *found.values()]
 
 
@@ -228,6 +273,8 @@ def _key(text: str, option: str, form: str, count: int) -> tuple[str, Key]:
     values = tuple(float(value) for value in match[2].split(","))
     if option == "`scale`" and not 0.05 <= values[0] <= 20:
         raise ConfigError(f"{option} {text}: expected a factor between 0.05 and 20")
+    if option == "`bend`" and abs(values[0]) > MAX_BEND:
+        raise ConfigError(f"{option} {text}: expected an angle between -{MAX_BEND} and {MAX_BEND} degrees")
     return match[1], Key(values, None if match[3] is None else _seconds(match[3], text))
 
 

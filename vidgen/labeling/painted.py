@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+import functools
 import logging
 import re
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
@@ -18,6 +19,9 @@ from vidgen.media.frames import Frame, FrameSource, open_source
 from vidgen.media.labels import IGNORED, Color, LabelTable, discover
 
 log = logging.getLogger(__name__)
+
+Fit = Callable[[np.ndarray], float]
+"""How well a painting fits a frame, uint8 [H,W,3]; higher is better."""
 
 CONVENTIONAL_IGNORE = 255
 """The id that marks unpainted pixels unless a table says otherwise (Cityscapes, Pascal VOC)."""
@@ -67,7 +71,7 @@ def read_painted(
         InputError: a file is not a label map, differs in size from the clip, belongs to no frame or to the frame of another
             file, or has a value that is not in the table.
     """
-    found = _files(files)
+    found = picture_files(files)
     maps = [read_map(file) for file in found]
     for item in maps:
         _check_size(item, source)
@@ -76,15 +80,7 @@ def read_painted(
     for item, classes in zip(maps, decoded, strict=True):
         if not (classes >= 0).any():
             raise InputError(f"{item.name}: nothing is painted; every pixel is ignored")
-    if at:
-        indices: list[int | None] = [_index_at(moment, source) for moment in at]
-        if len(at) != len(found):
-            raise InputError(f"{len(found)} painted frames, but {len(at)} moments; each frame needs one")
-    elif source.frame_names is None:
-        from_0 = any(frame_number(path.stem) == 0 for path in found)
-        indices = [_numbered_index(path, classes, source, from_0=from_0) for path, classes in zip(found, decoded, strict=True)]
-    else:
-        indices = [_index_by_name(path, source) for path in found]
+    indices = stated_indices(found, [functools.partial(alignment, classes) for classes in decoded], source, at)
     placed: dict[int, PaintedFrame] = {}
     for index, item, classes in zip(indices, maps, decoded, strict=True):
         if index is not None:
@@ -95,6 +91,22 @@ def read_painted(
             log.info("%s: fits frame %s of %s best", item.name, frame_label(source, best), source.name)
             _place(placed, PaintedFrame(best, classes, item.name))
     return [placed[index] for index in sorted(placed)], table
+
+
+def stated_indices(files: Sequence[Path], fits: Sequence[Fit], source: FrameSource, at: Sequence[str]) -> list[int | None]:
+    """The frame of each file by its moment in `at`, or else by its name; None if neither says it.
+
+    Raises:
+        InputError: the clip has no such frame, or only some files have a moment.
+    """
+    if at:
+        if len(at) != len(files):
+            raise InputError(f"{len(files)} painted frames, but {len(at)} moments; each frame needs one")
+        return [_index_at(moment, source) for moment in at]
+    if source.frame_names is not None:
+        return [_index_by_name(path, source) for path in files]
+    from_0 = any(frame_number(path.stem) == 0 for path in files)
+    return [_numbered_index(path, fit, source, from_0=from_0) for path, fit in zip(files, fits, strict=True)]
 
 
 def _index_at(moment: str, source: FrameSource) -> int:
@@ -112,7 +124,7 @@ def _index_at(moment: str, source: FrameSource) -> int:
     return index
 
 
-def _numbered_index(path: Path, classes: np.ndarray, source: FrameSource, *, from_0: bool) -> int | None:
+def _numbered_index(path: Path, fit: Fit, source: FrameSource, *, from_0: bool) -> int | None:
     """The frame of a video whose number is in a name, or None. It counts from 0 or 1, in the whole file or in the part in use.
 
     Numbers such as 0012 were written by a program, which may count from 1; 12 was written by a person.
@@ -138,7 +150,7 @@ def _numbered_index(path: Path, classes: np.ndarray, source: FrameSource, *, fro
     origin = origins[0]
     if len(origins) > 1:
         frames = {other: source.read(number - other, number - other + 1)[0].pixels for other in origins}
-        fits = {other: alignment(classes, pixels) for other, pixels in frames.items()}
+        fits = {other: fit(pixels) for other, pixels in frames.items()}
         best = max(origins, key=lambda other: fits[other])
         is_padded = re.search(r"0[0-9]{2,}$", path.stem) is not None
         origin = best if is_padded or fits[best] > _CLEARLY * fits[origin] else origin
@@ -158,7 +170,7 @@ def read_map(file: Path) -> Frame:
     return Frame(pixels, 0, paths.display(file), palette=palette)
 
 
-def _files(given: Sequence[str | Path]) -> list[Path]:
+def picture_files(given: Sequence[str | Path]) -> list[Path]:
     """The given files, and those in the given folders."""
     files: list[Path] = []
     for where in given:

@@ -17,6 +17,7 @@ import numpy as np
 
 from vidgen.errors import InputError
 from vidgen.media.frames import open_source
+from vidgen.media.integrity import MAX_PIXELS
 
 CAMERA = "camera"
 STANDARD_INPUT = "-"
@@ -129,6 +130,7 @@ def decode_picture(content: bytes, name: str) -> np.ndarray:
         InputError: the content is damaged or not a JPEG.
     """
     decoder: Any = av.CodecContext.create("mjpeg", "r")
+    decoder.options = {"max_pixels": str(MAX_PIXELS)}
     try:
         frames = [*decoder.decode(av.Packet(content)), *decoder.decode(None)]
         return frames[0].to_ndarray(format="rgb24")

@@ -15,11 +15,12 @@ import sys
 import tempfile
 from abc import ABC, abstractmethod
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, replace
 from fractions import Fraction
 from pathlib import Path
+from typing import Any
 
 import numpy as np
 
@@ -27,6 +28,7 @@ from vidgen import durable, kinds
 from vidgen.errors import DamagedVideoError, InputError
 from vidgen.media import images, masks_beside, paths, video
 from vidgen.media.video import FrameKind, Quality
+from vidgen.threads import BackgroundWriter
 
 log = logging.getLogger(__name__)
 
@@ -730,6 +732,24 @@ def check_output(path: str | Path, *, kind: FrameKind = "pictures", overwrite: b
         OutputError: see `durable.claim`.
     """
     durable.check_place(output_place(path, kind=kind, single=single), overwrite=overwrite)
+
+
+def write_like(source: FrameSource, frames: Iterable[Frame], out: str | Path, **options: Any) -> None:
+    """Write frames with the timing, sound and names of the clip that they were made from; `options` are those of `open_sink`."""
+    with (
+        open_sink(
+            out,
+            time_base=source.time_base,
+            frame_rate=source.frame_rate,
+            audio=source.audio,
+            pixel_aspect=source.pixel_aspect,
+            names=source.frame_names,
+            **options,
+        ) as sink,
+        BackgroundWriter(lambda frame: sink.write(frame.pixels, frame.pts, frame.duration)) as writer,
+    ):
+        for frame in frames:
+            writer.put(frame)
 
 
 @contextmanager

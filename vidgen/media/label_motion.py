@@ -1,4 +1,4 @@
-"""Keyframe animation of objects in label maps: they move, grow, turn, double or vanish.
+"""Keyframe animation of objects in label maps: they move, grow, turn, bend, double or vanish.
 
 A model then renders the edited label maps; a puppet is animated by keys for a few classes.
 """
@@ -19,8 +19,10 @@ from vidgen.errors import InputError
 from vidgen.media.conditions import resize_labels
 from vidgen.media.edits import nearest_around
 
-Change = Literal["move", "scale", "rotate"]
-_NEUTRAL: dict[Change, tuple[float, ...]] = {"move": (0.0, 0.0), "scale": (1.0,), "rotate": (0.0,)}
+Change = Literal["move", "scale", "rotate", "bend"]
+_NEUTRAL: dict[Change, tuple[float, ...]] = {"move": (0.0, 0.0), "scale": (1.0,), "rotate": (0.0,), "bend": (0.0,)}
+MAX_BEND = 75
+"""Degrees by which the top of an object can lean."""
 _FOOT, _STEADINESS = 98, 0.8
 _MOST_PLATE_PIXELS = 1 << 20
 _SAME_BACKGROUND = 0.9
@@ -38,6 +40,39 @@ class Key:
     values: tuple[float, ...]
     seconds: float | None = None
     is_held: bool = False
+
+
+@dataclass(frozen=True)
+class Placement:
+    """Where an object goes.
+
+    Attributes:
+        mask: where the clip shows it, bool [H,W].
+        matrix: the affine map of its pixels, [2,3].
+        sway: how far each row is moved to the right before that, float32 [H]; None for an object that is not bent.
+    """
+
+    mask: np.ndarray
+    matrix: np.ndarray
+    sway: np.ndarray | None = None
+
+    def of(self, pixels: np.ndarray, interpolation: int = cv2.INTER_NEAREST) -> np.ndarray:
+        """Pixels [H,W] or [H,W,3] moved like the object, float32, 0 where there are none; the lowest row continues downwards."""
+        height, width = pixels.shape[:2]
+        pixels = pixels.astype(np.float32)
+        if self.sway is not None:
+            rows, columns = np.indices((height, width), dtype=np.float32)
+            pixels = cv2.remap(pixels, columns - self.sway[:, None], rows, interpolation)
+        longer = cv2.copyMakeBorder(pixels, 0, height, 0, 0, cv2.BORDER_REPLICATE)
+        return cv2.warpAffine(longer, self.matrix, (width, height), flags=interpolation)
+
+
+@dataclass(frozen=True)
+class Arrangement:
+    """The changes at a moment: the places that objects left, bool [H,W], and where objects go, the lowest first."""
+
+    hole: np.ndarray
+    placements: tuple[Placement, ...]
 
 
 @dataclass
@@ -58,6 +93,7 @@ class ObjectMotion:
     copied: bool = False
     gone: list[tuple[float, float]] = field(default_factory=list)
     _foot: np.ndarray | None = field(default=None, repr=False)
+    _height: float | None = field(default=None, repr=False)
 
     def at(self, change: Change, seconds: float) -> tuple[float, ...]:
         """The values at a moment."""
@@ -96,6 +132,19 @@ class ObjectMotion:
         turned = cv2.getRotationMatrix2D((float(self._foot[0]), float(self._foot[1])), -degrees, factor)
         turned[:, 2] += np.array([dx, dy])
         return turned
+
+    def placement(self, mask: np.ndarray, seconds: float) -> Placement | None:
+        """Where the object goes at a moment; None if it is unchanged. A bent one stays upright at its foot, and leans at its
+        top."""
+        matrix, (degrees,) = self.transform(mask, seconds), self.at("bend", seconds)
+        assert self._foot is not None
+        height = max(1.0, float(self._foot[1] - mask.any(axis=1).argmax()))
+        self._height = height if self._height is None else _STEADINESS * self._height + (1 - _STEADINESS) * height
+        if not degrees:
+            return None if matrix is None else Placement(mask, matrix)
+        above = np.maximum(0, self._foot[1] - np.arange(len(mask)))
+        sway = math.tan(math.radians(degrees)) * above**2 / (2 * self._height)
+        return Placement(mask, np.eye(2, 3) if matrix is None else matrix, sway.astype(np.float32))
 
 
 def _between(keys: Sequence[Key], seconds: float) -> tuple[float, ...]:
@@ -158,6 +207,27 @@ class Background:
         return filled
 
 
+def arrange(labels: np.ndarray, instances: np.ndarray | None, motions: Sequence[ObjectMotion], seconds: float) -> Arrangement:
+    """What the keys do to the objects of a moment. Call it once for each frame, in order.
+
+    Raises:
+        InputError: an object has a number and there are no instance maps.
+    """
+    placements = []
+    hole = np.zeros(labels.shape, bool)
+    for motion in motions:
+        mask = motion.mask(labels, instances)
+        if not mask.any():
+            continue
+        placement = motion.placement(mask, seconds)
+        if any(start <= seconds < end for start, end in motion.gone):
+            hole |= mask & (not motion.copied)
+        elif placement is not None:
+            hole |= mask & (not motion.copied)
+            placements.append(placement)
+    return Arrangement(hole, tuple(placements))
+
+
 def edit(
     labels: np.ndarray,
     instances: np.ndarray | None,
@@ -170,36 +240,17 @@ def edit(
     Raises:
         InputError: an object has a number and there are no instance maps, or it fills the picture.
     """
-    masks = [motion.mask(labels, instances) for motion in motions]
-    lifted = []
-    hole = np.zeros(labels.shape, bool)
-    for motion, mask in zip(motions, masks, strict=True):
-        if not mask.any():
-            continue
-        transform = motion.transform(mask, seconds)
-        is_gone = any(start <= seconds < end for start, end in motion.gone)
-        if is_gone:
-            hole |= mask
-        elif transform is not None:
-            hole |= mask & (not motion.copied)
-            lifted.append((mask, transform))
-    if not hole.any() and not lifted:
+    moved = arrange(labels, instances, motions, seconds)
+    if not moved.hole.any() and not moved.placements:
         return labels, instances
-    result = background.behind(labels, hole) if hole.any() else labels.copy()
-    numbers = None if instances is None else _numbers_behind(instances, hole)
-    for mask, transform in lifted:
-        place = _warped(mask, transform) > 0
+    result = background.behind(labels, moved.hole) if moved.hole.any() else labels.copy()
+    numbers = None if instances is None else _numbers_behind(instances, moved.hole)
+    for placement in moved.placements:
+        place = placement.of(placement.mask) > 0
         for source, target in ((labels, result), (instances, numbers)):
             if source is not None and target is not None:
-                target[place] = _warped(source, transform)[place].astype(target.dtype)
+                target[place] = placement.of(source)[place].astype(target.dtype)
     return result, numbers
-
-
-def _warped(pixels: np.ndarray, transform: np.ndarray) -> np.ndarray:
-    """Pixels [H,W] moved by an affine map, 0 where there are none; what stands on the lower border goes on below it."""
-    height, width = pixels.shape
-    longer = cv2.copyMakeBorder(pixels.astype(np.float32), 0, height, 0, 0, cv2.BORDER_REPLICATE)
-    return cv2.warpAffine(longer, transform, (width, height), flags=cv2.INTER_NEAREST)
 
 
 def _numbers_behind(instances: np.ndarray, hole: np.ndarray) -> np.ndarray:

@@ -38,6 +38,12 @@ def head_path(out: str | Path) -> Path:
     return beside.with_name(f"{beside.stem}.head.safetensors")
 
 
+def look_path(out: str | Path) -> Path:
+    """The model of a look beside the clip that was painted in it: `clip.look.safetensors` beside `clip.mp4`."""
+    beside = Path(sidecar_path(out).with_suffix(""))
+    return beside.with_name(f"{beside.stem}.look.safetensors")
+
+
 def is_generated(clip: Path) -> bool:
     """Whether a video is the work of a model, as the file beside it says; none learns from that."""
     try:

@@ -5,6 +5,7 @@ The objects are moved by the engine of `vidgen edit-labels`. A painted layer sta
 
 from __future__ import annotations
 
+import itertools
 import threading
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
@@ -16,9 +17,10 @@ from pydantic import BaseModel, ConfigDict, Field, ValidationError, model_valida
 
 from vidgen import durable
 from vidgen.errors import InputError
+from vidgen.media.compositing import laid_over
 from vidgen.media.conditions import resize_labels
-from vidgen.media.frames import open_sink, open_source
-from vidgen.media.label_motion import Background, Change, Key, ObjectMotion, edit
+from vidgen.media.frames import Frame, open_sink, open_source
+from vidgen.media.label_motion import MAX_BEND, Background, Change, Key, ObjectMotion, edit
 from vidgen.studio.projects import MAX_CLASSES, UNKNOWN, Clip, Project, canvas_size, read_map
 
 MAX_OBJECTS = 50
@@ -50,6 +52,7 @@ class MovedObject(_Stored):
     move: list[MotionKey] = Field(default_factory=list, max_length=_MAX_KEYS)
     scale: list[MotionKey] = Field(default_factory=list, max_length=_MAX_KEYS)
     rotate: list[MotionKey] = Field(default_factory=list, max_length=_MAX_KEYS)
+    bend: list[MotionKey] = Field(default_factory=list, max_length=_MAX_KEYS)
     copied: bool = False
     """Whether the original stays too."""
     gone: list[tuple[int, int]] = Field(default_factory=list, max_length=_MAX_KEYS)
@@ -59,10 +62,14 @@ class MovedObject(_Stored):
     def _is_complete(self) -> Self:
         if not self.classes and not self.instances:
             raise ValueError("an object needs a class or an instance")
-        if any(len(key.values) != 2 for key in self.move) or any(len(key.values) != 1 for key in (*self.scale, *self.rotate)):
+        if any(len(key.values) != 2 for key in self.move) or any(
+            len(key.values) != 1 for key in (*self.scale, *self.rotate, *self.bend)
+        ):
             raise ValueError("a key has the wrong number of values")
         if any(not 0.05 <= key.values[0] <= 20 for key in self.scale):
             raise ValueError("scale an object by a factor between 0.05 and 20")
+        if any(abs(key.values[0]) > MAX_BEND for key in self.bend):
+            raise ValueError(f"bend an object by at most {MAX_BEND} degrees")
         return self
 
     def motion(self, pixel: float) -> ObjectMotion:
@@ -71,7 +78,12 @@ class MovedObject(_Stored):
         def keys(found: Sequence[MotionKey], factor: float = 1.0) -> list[Key]:
             return [Key(tuple(factor * value for value in key.values), float(key.frame), key.hold) for key in found]
 
-        changes: dict[Change, list[Key]] = {"move": keys(self.move, pixel), "scale": keys(self.scale), "rotate": keys(self.rotate)}
+        changes: dict[Change, list[Key]] = {
+            "move": keys(self.move, pixel),
+            "scale": keys(self.scale),
+            "rotate": keys(self.rotate),
+            "bend": keys(self.bend),
+        }
         return ObjectMotion(
             tuple(self.classes),
             tuple(self.instances),
@@ -192,6 +204,16 @@ class Stage:
                 sink.write(ids if painted is None else covered(ids, painted), frame.pts, frame.duration)
                 report(index + 1)
 
+    def over(self, clip: Path, generated: Path, maps: Path, edits: Edits) -> Iterator[Frame]:
+        """The frames of a film that was generated from the maps of `write`, laid over the clip."""
+        before, after = (open_source(path, kind="labels") for path in (self._labels.path, maps))
+        objects = itertools.repeat(None) if self._instances is None else open_source(self._instances.path, kind="labels")
+        moments = (
+            (self._classes(old.pixels), self._classes(new.pixels), None if ids is None else ids.pixels, index)
+            for index, (old, new, ids) in enumerate(zip(before, after, objects, strict=False))
+        )
+        return laid_over(open_source(clip), (frame.pixels for frame in open_source(generated)), moments, self._motions(edits, 1.0))
+
     def _motions(self, edits: Edits, pixel: float) -> list[ObjectMotion]:
         if self._instances is None and any(item.instances for item in edits.objects):
             raise InputError("the objects of this clip are no longer known; spread the labels again, or delete the edits")
@@ -274,5 +296,6 @@ def _state(motion: ObjectMotion, classes: np.ndarray, instances: np.ndarray | No
         "move": [dx / pixel, dy / pixel],
         "scale": motion.at("scale", index)[0],
         "rotate": motion.at("rotate", index)[0],
+        "bend": motion.at("bend", index)[0],
         "gone": any(start <= index < end for start, end in motion.gone),
     }

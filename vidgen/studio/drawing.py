@@ -18,6 +18,7 @@ from vidgen.inference.style_choice import style_of, styles_beside
 from vidgen.inference.styles import StyleAssignment, Styles
 from vidgen.media.images import encode_jpeg
 from vidgen.media.labels import LabelTable, plain
+from vidgen.media.outlines import outlines
 from vidgen.studio.projects import UNKNOWN
 
 _JPEG_QUALITY = 92
@@ -107,7 +108,7 @@ class Renderer:
 
         Args:
             page: the page that sent the map.
-            ids: uint8 [H,W], classes; 255 is unpainted.
+            ids: uint8 [H,W], classes; 255 is unpainted. Or the frame of a camera, uint8 [H,W,3].
             frame: its number in a clip; None for a single picture.
         """
         answer: asyncio.Future[bytes | None] = asyncio.get_running_loop().create_future()
@@ -175,6 +176,14 @@ class Renderer:
             if manner.reference is None or manner.reference not in self.references:
                 raise InputError("this model takes its colors from a picture; choose one below")
             further[self._style_input] = self.references[manner.reference]
+        if ids.ndim == 3:
+            if reads_labels:
+                raise InputError("this model reads label maps, not the frames of a camera")
+            if self.model.inputs[0].kind not in ("sketch", "lines"):
+                return session.step(ids, **further), session
+            ids = outlines(ids)
+        if self.model.condition.sketch is not None and not (ids == 1).any():
+            return self._ink[np.zeros(ids.shape, int)], session  # nothing is drawn yet
         if not reads_labels:
             return session.step(self._ink[np.where(ids == 1, 1, 0)], **further), session
         classes = self._lookup[ids]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
@@ -12,6 +13,7 @@ from pydantic import BaseModel, ConfigDict, Field
 
 from vidgen import durable
 from vidgen.errors import InputError
+from vidgen.media.frames import Frame, open_source, sidecar_path, write_like
 from vidgen.studio import archives
 from vidgen.studio.animation import Edits, read_layer
 from vidgen.studio.projects import Project
@@ -71,8 +73,8 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
         return studio.jobs.start(project.id, "learn", arguments).describe()
 
     @app.post("/api/projects/{name}/film")
-    def film(name: str) -> dict[str, Any]:
-        """Render the clip's label maps with all edits."""
+    def film(name: str, over: bool = False) -> dict[str, Any]:
+        """Render the clip's label maps with all edits; with `over`, the rest of the clip keeps its real pixels."""
         project = studio.projects.get(name)
         stage, edits = studio.stage(project), Edits.read(project)
         project.films.mkdir(exist_ok=True)
@@ -86,9 +88,25 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
         def write_maps(job: Job) -> None:
             stage.write(maps, edits, layer, lambda done: job.report("editing the label maps", done, count))
 
-        return studio.jobs.start(
-            project.id, "film", ["translate", str(project.run), str(maps), "-o", str(out)], prepare=write_maps
-        ).describe()
+        arguments = ["translate", str(project.run), str(maps), "-o"]
+        if not over:
+            return studio.jobs.start(project.id, "film", [*arguments, str(out)], write_maps).describe()
+        clip, generated = studio.clip_of(project).path, project.films / "generated.mkv"
+
+        def frames(job: Job) -> Iterator[Frame]:
+            for done, frame in enumerate(stage.over(clip, generated, maps, edits)):
+                job.report("laying it over the clip", done, count)
+                yield frame
+
+        def lay_over(job: Job) -> None:
+            try:
+                write_like(open_source(clip), frames(job), out)
+            finally:
+                for path in (generated, sidecar_path(generated)):
+                    durable.operations.remove(path)
+
+        arguments += [str(generated), "--quality", "lossless", "--overwrite"]
+        return studio.jobs.start(project.id, "film", arguments, write_maps, lay_over).describe()
 
     @app.post("/api/projects/{name}/stop")
     def stop(name: str) -> dict[str, Any]:

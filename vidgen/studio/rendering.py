@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import functools
 import hashlib
+import itertools
 import secrets
 import struct
 import tempfile
@@ -20,13 +21,16 @@ from pydantic import BaseModel, ConfigDict, Field, ValidationError
 
 from vidgen.errors import VidgenError
 from vidgen.media import conditions, images
+from vidgen.media.cameras import decode_picture
 from vidgen.studio.drawing import Manner, Renderer
 from vidgen.studio.projects import UNKNOWN, describe_failure
 from vidgen.studio.state import INCLUDED, Studio, read_body
+from vidgen.weights.checkpoints import shipped
 
 _HEAD = struct.Struct("<IIHHHH")
 """A message from the canvas: number, frame in the clip plus 1 (0 for none), x, y, width, height; then the ids of that rectangle."""
 
+_EXAMPLES = {INCLUDED: "street.png", "flowers": "daisy.png"}
 _MAX_SIDE = 4096
 _LARGEST_REFERENCE, _NUM_REFERENCES = 1024, 8
 
@@ -41,32 +45,45 @@ class Wishes(BaseModel):
     class_name: str | None = Field(default=None, max_length=200)
     reference: str | None = Field(default=None, max_length=64)
 
+    @property
+    def manner(self) -> Manner:
+        return Manner(self.seed, tuple(sorted(self.styles.items())), self.class_name, self.reference)
+
 
 def add_routes(app: FastAPI, studio: Studio) -> None:
     """Add them."""
 
-    @functools.cache
-    def first_map() -> np.ndarray:
-        """A street for the included model; for others, an empty map of the first class, or empty paper."""
-        if studio.model == Path(INCLUDED):
-            return images.read_labels(Path(str(resources.files("vidgen.studio") / "street.png")))
-        return np.zeros(studio.renderer(None).model.trained_size, np.uint8)
-
     def find(project: str) -> Renderer:
+        """By the id of a project; `:NAME` is an included model, and nothing the start page's own."""
+        if project.startswith(":"):
+            return studio.renderer(project[1:])
         return studio.renderer(studio.projects.get(project) if project else None)
 
+    @functools.cache
+    def first_map(project: str) -> np.ndarray:
+        """An example for the included models; for others, an empty map of the first class, or empty paper."""
+        example = _EXAMPLES.get(project[1:] or str(studio.model))
+        if example is not None:
+            return images.read_labels(Path(str(resources.files("vidgen.studio") / example)))
+        return np.zeros(find(project).model.trained_size, np.uint8)
+
     @app.get("/api/first")
-    def first() -> dict[str, Any]:
-        """The palette of the start page's model, the size of its initial map, and the brush to begin with."""
-        renderer = studio.renderer(None)
+    def first(project: str = "") -> dict[str, Any]:
+        """The palette of a model on the start page, the size of its initial map, the brush to begin with, and all models."""
+        renderer = find(project)
         table, draws = renderer.table, renderer.model.table is None
-        height, width = first_map().shape
-        classes = [{"name": name, "color": color} for name, color in zip(table.names, table.colors, strict=True)]
-        return {"classes": classes, "width": width, "height": height, "brush": {"id": int(draws), "size": 3 if draws else 16}}
+        height, width = first_map(project).shape
+        return {
+            "classes": [{"name": name, "color": color} for name, color in zip(table.names, table.colors, strict=True)],
+            "width": width,
+            "height": height,
+            "brush": {"id": int(draws), "size": 3 if draws else 16},
+            "models": {"": studio.model.stem, **{f":{name}": name for name in shipped() if Path(name) != studio.model}},
+        }
 
     @app.get("/api/first/map")
-    def read_first_map() -> Response:
-        return Response(first_map().tobytes(), media_type="application/octet-stream")
+    def read_first_map(project: str = "") -> Response:
+        return Response(first_map(project).tobytes(), media_type="application/octet-stream")
 
     @app.get("/api/model")
     def describe_model(project: str = "") -> dict[str, Any]:
@@ -79,6 +96,7 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
         return {
             "seed": renderer.model.has_noise or bool(styles),
             "classes": renderer.class_names,
+            "camera": renderer.model.table is None,
             "reference": renderer.takes_reference,
             "styles": [{"id": label, "name": names[label], "count": len(found)} for label, found in sorted(styles.items())],
         }
@@ -122,6 +140,35 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
         finally:
             renderer.forget(page)
 
+    @app.websocket("/api/camera")
+    async def camera(socket: WebSocket, project: str = "") -> None:
+        """Receive `Wishes` and a JPEG file in turns, and answer each pair with its picture."""
+        await socket.accept()
+        try:
+            await _film(socket, await asyncio.to_thread(find, project))
+        except VidgenError as error:
+            await socket.send_json({"error": describe_failure(error)})
+            await socket.close(1000)
+        except (ValidationError, KeyError):  # the latter for bytes in place of text, and the reverse
+            await socket.close(1008, "the message is not valid")
+        except WebSocketDisconnect:
+            return
+
+
+async def _film(socket: WebSocket, renderer: Renderer) -> None:
+    """Translate the frames of a camera as one video."""
+    page = secrets.token_hex(8)
+    try:
+        for frame in itertools.count():
+            manner = Wishes.model_validate_json(await socket.receive_text()).manner
+            pixels = await asyncio.to_thread(decode_picture, await socket.receive_bytes(), "the camera's frame")
+            picture = await renderer.draw(page, pixels, manner, frame)
+            if picture is None:
+                return
+            await socket.send_bytes(picture)
+    finally:
+        renderer.forget(page)
+
 
 async def _converse(socket: WebSocket, renderer: Renderer, page: str, ids: np.ndarray) -> None:
     """Receive changes to a map and send pictures until the page disconnects."""
@@ -145,11 +192,10 @@ async def _converse(socket: WebSocket, renderer: Renderer, page: str, ids: np.nd
         content = message.get("bytes")
         if content is None:
             try:
-                wishes = Wishes.model_validate_json(message.get("text") or "")
+                manner = Wishes.model_validate_json(message.get("text") or "").manner
             except ValidationError:
                 await socket.close(1008, "the message is not valid")
                 return
-            manner = Manner(wishes.seed, tuple(sorted(wishes.styles.items())), wishes.class_name, wishes.reference)
             continue
         fault = _apply(content, ids)
         if fault is not None:

@@ -15,12 +15,13 @@ from vidgen.studio.drawing import Renderer
 from vidgen.studio.projects import Clip, Project, Projects, version_of
 from vidgen.studio.work import Jobs
 from vidgen.tasks import Task
+from vidgen.weights.checkpoints import shipped
 
 INCLUDED = "street-world"
 """The included model of the start page."""
 
 MAX_BODY_BYTES = 64 * 2**20
-_MAX_CLIPS, _MAX_RENDERERS, _MAX_STAGES = 8, 3, 2
+_MAX_CLIPS, _MAX_RENDERERS, _MAX_STAGES = 8, 5, 2
 
 
 class Studio:
@@ -86,12 +87,16 @@ class Studio:
                 threading.Thread(target=self._stages[key].prepare, name="vidgen-studio-stage", daemon=True).start()
             return self._stages[key]
 
-    def renderer(self, project: Project | None) -> Renderer:
-        """The renderer of a project or of the start page; reloaded when training has written new weights."""
+    def renderer(self, project: Project | str | None) -> Renderer:
+        """The renderer of a project, an included model or the start page; reloaded when training has written new weights."""
         with self._loading:
-            key = "" if project is None else project.id
-            where, classes, version = self.model, None, 0
-            if project is not None:
+            key, where, classes, version = "", self.model, None, 0
+            if isinstance(project, str):
+                if project not in shipped():
+                    raise InputError(f"{project}: no such model; included are {', '.join(shipped())}")
+                key, where = f":{project}", shipped()[project]
+            elif project is not None:
+                key = project.id
                 newest = max((file.stat().st_mtime_ns for file in project.run.glob("checkpoints/*/manifest.json")), default=0)
                 if not newest:
                     raise InputError(f"{project.id}: has not learned anything yet")

@@ -88,11 +88,18 @@ class Jobs:
         """The latest job of a project."""
         return self._jobs.get(project)
 
-    def start(self, project: str, kind: str, arguments: Sequence[str], prepare: Callable[[Job], None] | None = None) -> Job:
+    def start(
+        self,
+        project: str,
+        kind: str,
+        arguments: Sequence[str],
+        prepare: Callable[[Job], None] | None = None,
+        finish: Callable[[Job], None] | None = None,
+    ) -> Job:
         """Run `vidgen ARGUMENTS` for a project.
 
         Args:
-            prepare: is called first, in the same thread.
+            prepare, finish: are called before it and after its success, in the same thread.
 
         Raises:
             InputError: the project is busy.
@@ -102,7 +109,7 @@ class Jobs:
             if present is not None and present.state == "running":
                 raise InputError(f"{project}: is busy; wait for the job or stop it first")
             job = self._jobs[project] = Job(kind)
-        threading.Thread(target=_run, args=(job, arguments, prepare), name="vidgen-studio-job", daemon=True).start()
+        threading.Thread(target=_run, args=(job, arguments, prepare, finish), name="vidgen-studio-job", daemon=True).start()
         return job
 
     def stop(self, project: str) -> None:
@@ -125,13 +132,15 @@ class Jobs:
                 job.process.kill()
 
 
-def _run(job: Job, arguments: Sequence[str], prepare: Callable[[Job], None] | None) -> None:
+def _run(job: Job, arguments: Sequence[str], prepare: Callable[[Job], None] | None, finish: Callable[[Job], None] | None) -> None:
     try:
         if prepare is not None:
             prepare(job)
         if job.is_stopping:
             raise Stopped
         code = _call(job, arguments)
+        if finish is not None and not code:
+            finish(job)
     except Stopped:
         job.state = "stopped"
         return

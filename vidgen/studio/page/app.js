@@ -1,3 +1,4 @@
+import { Camera } from "./camera.js";
 import { Film } from "./film.js";
 import { frames as keyFrames } from "./keys.js";
 import { Grid, UNKNOWN } from "./grid.js";
@@ -74,9 +75,22 @@ async function showStart() {
 }
 
 // A model and a map to draw on right away.
-async function openFirst() {
-  const { classes, width, height, brush } = await (await ask("api/first")).json();
-  const ids = new Uint8Array(await (await ask("api/first/map")).arrayBuffer());
+async function openFirst(model = "") {
+  const ticket = ++state.opening;
+  const query = new URLSearchParams({ project: model });
+  const { classes, width, height, brush, models } = await (await ask(`api/first?${query}`)).json();
+  const ids = new Uint8Array(await (await ask(`api/first/map?${query}`)).arrayBuffer());
+  if (ticket !== state.opening || $("start").hidden) return; // a project was opened while the model loaded
+  $("models").replaceChildren(
+    "Or draw with",
+    ...Object.entries(models).map(([id, name]) => {
+      const button = document.createElement("button");
+      button.textContent = name;
+      button.setAttribute("aria-pressed", id === model);
+      button.onclick = guarded(() => openFirst(id));
+      return button;
+    }),
+  );
   state.project = null;
   state.mode = "labels";
   tools.objects = tools.outline = null;
@@ -89,7 +103,7 @@ async function openFirst() {
   view.photo = null;
   view.ghosts = [];
   tools.open(new Grid(width, height, ids));
-  connect(null);
+  connect(null, model);
   say("Draw on the map to change the picture.");
 }
 
@@ -121,12 +135,13 @@ async function openProject(id) {
 }
 
 function close() {
+  showCamera(null);
   state.isPlaying = false;
   for (const name of ["live", "second"]) {
     state[name]?.close();
     state[name] = null;
   }
-  for (const name of ["picture", "source", "second", "wiping", "reseed", "pair", "styles"]) $(name).hidden = true;
+  for (const name of ["picture", "source", "second", "wiping", "reseed", "pair", "styles", "camera"]) $(name).hidden = true;
   $("pair").setAttribute("aria-pressed", false);
   $("latency").textContent = "";
 }
@@ -285,22 +300,23 @@ function planSave() {
 
 // --- the picture -------------------------------------------------------------------------------------------------------
 
-function connect(project) {
+function connect(project, model = project.id) {
   close();
   const { width, height } = tools.grid;
   state.seed = 0;
-  state.live = new Live({ project: project?.id ?? "", size: { width, height }, picture: $("picture"), caption: $("latency"), complain });
+  state.live = new Live({ project: model, size: { width, height }, picture: $("picture"), caption: $("latency"), complain });
   if (!project) state.live.show(tools.grid, null);
   $("wiping").hidden = !project;
   wipe();
-  guarded(() => describeModel(project?.id ?? ""))();
+  guarded(() => describeModel(model))();
 }
 
 async function describeModel(id) {
   const { live } = state;
-  const { seed, styles, classes, reference } = await (await ask(`api/model?${new URLSearchParams({ project: id })}`)).json();
+  const { seed, styles, classes, reference, camera } = await (await ask(`api/model?${new URLSearchParams({ project: id })}`)).json();
   if (live !== state.live) return;
   $("reseed").hidden = $("pair").hidden = !seed;
+  $("camera").hidden = !camera;
   $("styles").hidden = !styles.length && !classes.length && !reference;
   const chosen = {};
   const others = [];
@@ -354,8 +370,29 @@ function pair() {
   }
   const { width, height } = tools.grid;
   const wishes = { ...state.live.wishes, seed: state.seed + 1 };
-  state.second = new Live({ project: state.project?.id ?? "", size: { width, height }, picture: $("other"), caption: $("others"), complain, wishes });
+  state.second = new Live({ project: state.live.project, size: { width, height }, picture: $("other"), caption: $("others"), complain, wishes });
   state.second.show(tools.grid, state.live.frame);
+}
+
+// The camera takes the place of the canvas.
+function showCamera(camera) {
+  state.camera?.close();
+  state.camera = camera;
+  $("camera").setAttribute("aria-pressed", Boolean(camera));
+  $("canvas").hidden = Boolean(camera);
+  $("seen").hidden = !camera;
+}
+
+function toggleCamera() {
+  const ended = (text) => {
+    showCamera(null);
+    state.live?.sendAll();
+    if (text) complain(text);
+  };
+  if (state.camera) return ended();
+  const { project, picture, caption } = state.live;
+  showCamera(new Camera({ project, picture, caption, ended, video: $("seen"), wishes: () => state.live.wishes }));
+  state.camera.open().catch((error) => ended(`Camera: ${error.message}`));
 }
 
 function reseed() {
@@ -399,6 +436,16 @@ function showPalette() {
     buttons.push(add);
   }
   $("palette").replaceChildren(...buttons);
+  $("search").hidden = state.classes.length <= 10; // these have digit keys
+  $("search").value = "";
+}
+
+// Shows the classes whose names contain the text, and gives the first of them.
+function findClasses() {
+  const text = $("search").value.trim().toLowerCase();
+  const fits = state.classes.map(({ name }) => name.toLowerCase().includes(text));
+  fits.forEach((isShown, id) => ($("palette").children[id].hidden = !isShown));
+  return fits.indexOf(true);
 }
 
 function chooseClass(id) {
@@ -440,7 +487,8 @@ const duration = (seconds) =>
 async function begin(kind) {
   await saver.flush();
   const json = kind === "learn" ? { minutes: Number($("minutes").value) } : undefined;
-  state.project.job = await (await ask(`api/projects/${state.project.id}/${kind}`, { method: "POST", json })).json();
+  const query = kind === "film" ? `?over=${$("over").checked}` : "";
+  state.project.job = await (await ask(`api/projects/${state.project.id}/${kind}${query}`, { method: "POST", json })).json();
   showWork();
 }
 
@@ -567,6 +615,7 @@ const KEYS = {
   },
   "[": () => tools.resize(1 / 1.2),
   "]": () => tools.resize(1.2),
+  "/": () => $("search").focus(),
   "?": () => $("keys").showModal(),
   Enter: () => tools.close(),
   Escape: () => chooseTool(tools.tool),
@@ -640,6 +689,15 @@ $("opacity").oninput = () => {
 };
 $("wipe").oninput = wipe;
 $("reseed").onclick = reseed;
+$("camera").onclick = toggleCamera;
+$("search").oninput = findClasses;
+$("search").onkeydown = ({ key }) => {
+  if (key !== "Enter" && key !== "Escape") return;
+  if (key === "Enter" && findClasses() >= 0) chooseClass(findClasses());
+  $("search").value = "";
+  findClasses();
+  $("canvas").focus();
+};
 $("pair").onclick = pair;
 $("play").onclick = guarded(play);
 $("undo").onclick = () => tools.undo();

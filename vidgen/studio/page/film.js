@@ -19,12 +19,13 @@ export class Film {
     this.done = [];
     this.undone = [];
     this.isBusy = this.isStale = false;
-    for (const [field, change, place, factor] of [["x", "move", 0, 1], ["y", "move", 1, 1], ["scale", "scale", 0, 100], ["angle", "rotate", 0, 1]]) {
+    for (const [field, change, place, factor] of [["x", "move", 0, 1], ["y", "move", 1, 1], ["scale", "scale", 0, 100], ["angle", "rotate", 0, 1], ["bend", "bend", 0, 1]]) {
       $(field).onchange = () => {
         const value = Number($(field).value) / factor;
         if (!this.state || !Number.isFinite(value)) return;
         const values = [this.state[change]].flat();
-        values[place] = change === "scale" ? Math.min(20, Math.max(0.05, value)) : value;
+        const [least, most] = { scale: [0.05, 20], bend: [-75, 75] }[change] ?? [-Infinity, Infinity];
+        values[place] = Math.min(most, Math.max(least, value));
         this.edit((object) => setKey(object, change, this.frame, values));
       };
     }
@@ -331,6 +332,7 @@ export class Film {
       $("y").value = Math.round(state.move[1]);
       $("scale").value = Math.round(100 * state.scale);
       $("angle").value = Math.round(10 * state.rotate) / 10;
+      $("bend").value = Math.round(state.bend);
     }
     const keys = object ? keysAt(object, this.frame) : [];
     $("key").setAttribute("aria-pressed", keys.length > 0);

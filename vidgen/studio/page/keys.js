@@ -1,10 +1,10 @@
 // Objects that change over time. Their keys are those of `edits.json`: moves in pixels of the clip, factors, degrees clockwise.
 
-export const NEUTRAL = { move: [0, 0], scale: [1], rotate: [0] };
+export const NEUTRAL = { move: [0, 0], scale: [1], rotate: [0], bend: [0] };
 export const CHANGES = Object.keys(NEUTRAL);
 
 export function blank(found) {
-  return { classes: [], instances: [], move: [], scale: [], rotate: [], copied: false, gone: [], ...found };
+  return { classes: [], instances: [], move: [], scale: [], rotate: [], bend: [], copied: false, gone: [], ...found };
 }
 
 export const isEdited = (object) => object.copied || object.gone.length > 0 || CHANGES.some((change) => object[change].length > 0);

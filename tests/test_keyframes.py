@@ -1,0 +1,96 @@
+"""A clip in the look of its key frames: where they belong, how their strokes travel, and the command."""
+
+import json
+
+import cv2
+import numpy as np
+import pytest
+
+import vidgen
+from tests.media_clips import write_clip
+from vidgen import cli
+from vidgen.errors import InputError
+from vidgen.labeling.keyframes import read_keys
+from vidgen.media import carrying
+from vidgen.media.arrays import ArraySource
+from vidgen.media.frames import open_source
+from vidgen.media.images import write_png
+
+
+def pan(seed, count=7):
+    """Frames of a texture that moves two pixels to the left in each."""
+    coarse = np.random.default_rng(seed).integers(30, 225, (12 + seed, 24 - seed, 3), dtype=np.uint8)
+    wide = cv2.resize(coarse, (128, 64), interpolation=cv2.INTER_CUBIC)
+    return [wide[:, 2 * time : 2 * time + 96].copy() for time in range(count)]
+
+
+def carry(frames, keys, cuts=()):
+    """With a network that draws everything black."""
+    return [frame.pixels for frame in carrying.carried(ArraySource(frames, name="clip"), keys, np.zeros_like, cuts)]
+
+
+def test_strokes_move_with_their_surface_before_and_after_the_key_frame():
+    strokes = pan(1)
+    result = carry(pan(0), {3: strokes[3]})
+    assert np.array_equal(result[3], strokes[3])
+    for found, wanted in zip(result, strokes, strict=True):
+        assert cv2.absdiff(found, wanted)[:, 16:-16].mean() < 4
+
+
+def test_what_the_key_frame_does_not_show_is_drawn_by_the_network():
+    frames = pan(0)
+    frames[5][20:44, 30:60] = (255, 0, 255)
+    result = carry(frames, {3: np.full_like(frames[0], 200)})
+    assert result[5][26:38, 36:54].max() < 10
+    assert result[4][26:38, 36:54].min() > 190
+
+
+def test_one_look_fades_into_the_next_unless_there_is_a_cut():
+    frames = pan(0)
+    keys = {0: np.full_like(frames[0], 100), 6: np.full_like(frames[0], 200)}
+    assert [frame[32, 48, 0] for frame in carry(frames, keys)] == pytest.approx([100, 104, 120, 150, 180, 196, 200], abs=2)
+    assert [frame[32, 48, 0] for frame in carry(frames, keys, [2, 4])] == [100, 100, 0, 0, 200, 200, 200]
+
+
+def test_strokes_fade_in_where_the_reach_of_a_key_frame_begins(monkeypatch):
+    monkeypatch.setattr(carrying, "REACH", 4)
+    monkeypatch.setattr(carrying, "_FADE", 2)
+    keys = dict.fromkeys((5, 6), np.full((64, 96, 3), 200, np.uint8))
+    assert [frame[32, 48, 0] for frame in carry(pan(0), keys)] == [0, 100, 200, 200, 200, 200, 200]
+
+
+@pytest.fixture
+def clip(tmp_path):
+    return write_clip(tmp_path / "clip.mp4", pan(0))
+
+
+@pytest.mark.parametrize("name", ["negative.png", "4.png", "frame0005.png", "ComfyUI_00001_.png", "image-83712.png"])
+def test_a_key_frame_is_placed_whatever_its_name_size_and_colors(clip, name):
+    write_png(clip.with_name(name), cv2.resize(255 - pan(0)[4], (200, 128)))
+    keys = read_keys([clip.with_name(name)], open_source(clip))
+    assert {index: picture.shape for index, picture in keys.items()} == {4: (64, 96, 3)}
+
+
+@pytest.mark.parametrize(("picture", "message"), [(pan(5)[4], "do not follow any frame"), (pan(0)[4][:, :64], "not cropped")])
+def test_key_frames_of_another_clip_or_shape_are_refused(clip, picture, message):
+    write_png(clip.with_name("4.png"), picture)
+    with pytest.raises(InputError, match=message):
+        read_keys([clip.with_name("4.png")], open_source(clip))
+
+
+def test_a_stated_time_places_even_a_free_painting_but_only_one(clip):
+    write_png(free := clip.with_name("free.png"), pan(5)[4])
+    assert list(read_keys([free], open_source(clip), at=["2f"])) == [2]
+    with pytest.raises(InputError, match="so does another"):
+        read_keys([free, free], open_source(clip), at=["2f", "2f"])
+
+
+def test_the_command_writes_the_film_and_a_model_of_the_look(clip, capsys):
+    wanted = [(frame * [1, 0.2, 0.2]).astype(np.uint8) for frame in pan(0)]
+    write_png(clip.with_name("3.png"), wanted[3])
+    assert cli.main(["--json", "keyframes", str(clip), str(clip.with_name("3.png")), "--steps", "12"]) == 0
+    assert json.loads(capsys.readouterr().out)["key_frames"] == [3]
+    for frame, truth in zip(open_source(clip.with_name("clip-styled.mp4")), wanted, strict=True):
+        assert cv2.absdiff(frame.pixels, truth).mean() < 10
+    red, green, _ = vidgen.load(clip.with_name("clip-styled.look.safetensors")).session((64, 96)).step(pan(9)[0]).mean((0, 1))
+    assert red > 2 * green

@@ -1,0 +1,90 @@
+"""An edited film laid over its own footage, so that it is as large and as sharp as the clip.
+
+What an edit leaves alone keeps its real pixels, and objects take theirs along when they move. The generated frame fills in what the
+camera did not see: the place where an object was, and whatever was painted. Its colors are matched to the footage around it.
+
+Source: Gortler et al., "The Lumigraph", SIGGRAPH 1996, for filling holes by a pyramid.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
+
+import cv2
+import numpy as np
+
+from vidgen.media.frames import Frame
+from vidgen.media.label_motion import Arrangement, ObjectMotion, arrange
+
+_MARGIN = 1 / 40
+"""How far an object may reach beyond its label, as a fraction of the shorter side; fur and blur would stay behind as an outline."""
+_FEATHER = 1 / 400
+
+
+def laid_over(
+    footage: Iterable[Frame],
+    generated: Iterable[np.ndarray],
+    moments: Iterable[tuple[np.ndarray, np.ndarray, np.ndarray | None, float]],
+    motions: Sequence[ObjectMotion],
+) -> Iterator[Frame]:
+    """`composite` for a whole clip.
+
+    Args:
+        moments: for each frame, its label map, the edited one, its instance map, and its time for the keys.
+        motions: as they were before they edited the first frame.
+    """
+    for frame, picture, (before, after, instances, time) in zip(footage, generated, moments, strict=True):
+        yield replace(frame, pixels=composite(frame.pixels, picture, before, after, arrange(before, instances, motions, time)))
+
+
+def composite(real: np.ndarray, generated: np.ndarray, before: np.ndarray, after: np.ndarray, moved: Arrangement) -> np.ndarray:
+    """One frame, uint8 [H,W,3] like the real and the generated one.
+
+    Args:
+        before, after: the label maps of the real frame and of the generated one, int [H,W].
+        moved: the objects that changed their place in between.
+    """
+    side = min(before.shape)
+    feather, margin = max(0.7, _FEATHER * side), max(2.0, _MARGIN * side)
+    expected, taken = before.copy(), np.zeros(before.shape, bool)
+    places = [placement.of(placement.mask) > 0 for placement in moved.placements]
+    for placement, place in zip(moved.placements, places, strict=True):
+        expected[place] = placement.of(before)[place]
+        taken |= place
+    repainted = (expected != after) & (taken | ~moved.hole)
+    if not (repainted.any() or moved.hole.any() or taken.any()):
+        return real
+    vacated = _around(moved.hole, margin)
+    alike = (vacated == 0) & (_around(repainted | taken, 2 * feather) == 0)
+    matched = generated + _continued(real.astype(np.float32) - generated, alike)
+    result = _mixed(real, matched, vacated)
+    for placement, place in zip(moved.placements, places, strict=True):
+        share = cv2.GaussianBlur(place.astype(np.float32), (0, 0), feather)
+        result = _mixed(result, placement.of(real, cv2.INTER_CUBIC), (2 * share - 1).clip(0, 1))
+    if repainted.any():
+        result = _mixed(result, matched, _around(repainted, feather))
+    return np.rint(result).clip(0, 255).astype(np.uint8)
+
+
+def _mixed(under: np.ndarray, over: np.ndarray, share: np.ndarray) -> np.ndarray:
+    return under + share[..., None] * (over - under)
+
+
+def _around(mask: np.ndarray, margin: float) -> np.ndarray:
+    """float32 [H,W]: 1 up to `margin` pixels from bool [H,W], falling to 0 at twice that."""
+    if not mask.any():
+        return np.zeros(mask.shape, np.float32)
+    return (2 - cv2.distanceTransform((~mask).astype(np.uint8), cv2.DIST_L2, 3) / np.float32(margin)).clip(0, 1)
+
+
+def _continued(values: np.ndarray, known: np.ndarray) -> np.ndarray:
+    """The coarse part of float32 [H,W,3], continued smoothly from where it is known into the rest."""
+    weight = known.astype(np.float32)
+    levels = [cv2.pyrDown(cv2.pyrDown(cv2.merge([values * weight[..., None], weight])))]
+    while min(levels[-1].shape[:2]) > 2:
+        levels.append(cv2.pyrDown(levels[-1]))
+    filled: np.ndarray = np.zeros_like(levels[-1][..., :3])
+    for level in reversed(levels):
+        filled = level[..., :3] + (1 - level[..., 3:]) * cv2.resize(filled, level.shape[1::-1])
+    return cv2.resize(filled, values.shape[1::-1])

@@ -12,6 +12,7 @@ model:
     past_tolerance: 0.2
     past_enlargement: 1.12
     num_references: 24
+    num_footage_frames: 24
   discriminators: {patch: false, num_temporal_scales: 0}
   losses:
     perceptual_weight: 0

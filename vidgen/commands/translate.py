@@ -90,6 +90,8 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
     """Class of the inputs, for models with classes."""
     smoothing: Share | None = None
     """Temporal smoothing for image models: blend weight of the warped previous output.  [default: 0 (off)]"""
+    no_footage: bool = False
+    """Show only what the network draws, without texture from the real frames that the model keeps at full size."""
     invert: bool = False
     """Invert drawings that are light on dark."""
     sheet: Annotated[Path | None, Option(several="all", decides=False)] = None
@@ -279,6 +281,7 @@ class Translator:
             self._styles[task.seed],
             task.class_,
             task.invert and reads_sketches,
+            use_footage=not task.no_footage,
         )
         translation = self.model.translate(opened, options=chosen)
         with progress.task(f"translating {Path(task.output).name}", translation.inputs.main.num_frames) as report:

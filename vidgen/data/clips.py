@@ -334,7 +334,8 @@ class Clips:
             if sketch is not None and "sketch" not in frames and not sketch.freehand:
                 options = EdgeMapOptions(sketch.detector, threshold=sketch.threshold, min_pixels=sketch.min_pixels)
                 drawing = edge_map(target.pixels, options)
-                frames["sketch"] = replace(target, pixels=drawing if sketch.polarity == "dark" else 255 - drawing)
+                if not drawing.all():  # a photo too soft for an edge map gets outlines instead
+                    frames["sketch"] = replace(target, pixels=drawing if sketch.polarity == "dark" else 255 - drawing)
             return self._builder.load_training_layers(size, frames)
 
         return self._cache.get((sequence, frame, size), make)

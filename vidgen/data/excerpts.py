@@ -15,15 +15,19 @@ import numpy as np
 from vidgen import progress
 from vidgen.data.sequences import Sequence
 from vidgen.data.settings import Size
+from vidgen.media import footage
 from vidgen.media.arrays import ArraySource
 from vidgen.media.conditions import resize_labels, resize_picture
 from vidgen.media.cuts import find_cuts
 from vidgen.media.frames import Frame, FrameSource
+from vidgen.media.labels import LabelTable
 
 PART = 48
 """Maximum length of a part: long scenes are divided, so that scenes are sampled in proportion to their length."""
 
 _LEAST = 12
+_MOST_SPACING = 16
+"""Kept frames that are further apart say little about those between them."""
 
 
 def excerpts(sequences: Listed[Sequence], size: Size, *, max_frames: int) -> list[Sequence]:
@@ -45,6 +49,35 @@ def excerpts(sequences: Listed[Sequence], size: Size, *, max_frames: int) -> lis
         return scenes
     long_enough = [scene for scene in scenes if scene.num_frames >= _LEAST] or scenes
     return [part for scene in long_enough for part in _parts(scene)]
+
+
+def footage_of(sequences: Listed[Sequence], table: LabelTable, size: Size, count: int) -> bytes:
+    """About `count` frames at full size for a model to keep, with the layouts between them; see `vidgen.media.footage`.
+
+    Args:
+        size: (height, width) of the model.
+
+    Returns:
+        nothing if there are no consecutive frames, or too many classes.
+
+    Raises:
+        InputError: a frame cannot be read.
+    """
+    chosen = [sequence for sequence in sequences if sequence.num_frames > 1 and sequence.target.size == sequences[0].target.size]
+    chosen = chosen[:: 1 + 4 * len(chosen) // max(5, count)]
+    if not chosen or table.num_classes > footage.MAX_CLASSES:
+        return b""
+    parts = [(one, *ends) for one in chosen for ends in _ranges(one.num_frames, _MOST_SPACING * count // len(chosen))]
+    total = sum(stop - first for _, first, stop in parts)
+
+    def frames() -> Iterator[tuple[np.ndarray, np.ndarray | None]]:
+        for sequence, first, stop in parts:
+            kept = np.linspace(0, stop - first - 1, max(2, count * (stop - first) // total)).round()
+            for index, moment in enumerate(sequence.moments(first, stop)):
+                labels = table.read(replace(moment["labels"], pixels=resize_labels(moment["labels"].pixels, size)))
+                yield labels, moment["target"].pixels if index in kept else None
+
+    return footage.pack(progress.follow(frames(), "keeping real frames", total))
 
 
 def _ranges(num_frames: int, wanted: int) -> list[tuple[int, int]]:

@@ -17,6 +17,7 @@ from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any, Literal
 
 import numpy as np
+import safetensors
 
 import vidgen
 from vidgen import config, durable
@@ -33,6 +34,7 @@ from vidgen.inference.session import Arrays, Backend, Session, WorkSize, fit, pi
 from vidgen.inference.styles import ObjectFeatures, StyleAssignment, object_features
 from vidgen.media import conditions, pixels
 from vidgen.media.arrays import ArraySource
+from vidgen.media.footage import Footage
 from vidgen.media.frames import (
     FOLDER_FRAME_RATE,
     Frame,
@@ -47,6 +49,7 @@ from vidgen.media.frames import (
 from vidgen.media.labels import LabelTable
 from vidgen.threads import BackgroundWriter, prefetch
 from vidgen.weights.checkpoints import find_files, find_weights
+from vidgen.weights.files import has_tensor
 
 if TYPE_CHECKING:
     from torch import Tensor
@@ -60,6 +63,7 @@ log = logging.getLogger(__name__)
 
 Prefer = Literal["auto", "ema", "last", "best"]
 GRAPH_SUFFIX = ".onnx"
+_FOOTAGE = "footage.content"
 _SMALLEST_STYLE = 8
 WORTH_PREPARING = 100
 """Minimum number of frames for which preparing a graph for a faster backend (half a minute, once per model) pays off."""
@@ -117,6 +121,7 @@ class Options:
         smoothing: 0..1, blend weight of the warped previous output, for image models; see `TemporalSmoother`.
         class_name: what the video shows, for models of several classes.
         inverted: whether sketches are light on dark.
+        use_footage: whether to take texture from the real frames that the model keeps, if it keeps any.
     """
 
     seed: int = 0
@@ -126,6 +131,7 @@ class Options:
     style: StyleAssignment | None = None
     class_name: str | None = None
     inverted: bool = False
+    use_footage: bool = True
 
 
 _OPTIONS_OF_0_1 = {"steady": "smoothing", "work_size": "work_size", "look": "style", "table": "table"}
@@ -141,16 +147,25 @@ class Model:
         choice: which backend that is, and why.
         path: of the weights or the exported graph.
         sha256: of the weights file.
+        footage: the real frames that it keeps at the size of its clip, or None.
     """
 
     def __init__(
-        self, facts: Facts, backend: Backend, chosen: Choice, path: Path, sha256: str, parts: _Parts | None = None
+        self,
+        facts: Facts,
+        backend: Backend,
+        chosen: Choice,
+        path: Path,
+        sha256: str,
+        parts: _Parts | None = None,
+        footage: Footage | None = None,
     ) -> None:
         self.facts = facts
         self.backend = backend
         self.choice = chosen
         self.path = path
         self.sha256 = sha256
+        self.footage = footage
         self._parts = parts
 
     @classmethod
@@ -197,7 +212,14 @@ class Model:
                 prepared = _Preparation(path, weights, engine, precision, threads)
                 graph, why = prepared.start(None if backend == "openvino" or backend == "onnxruntime" else num_frames)
                 if graph is not None:
-                    return cls(graph.card.facts, graph, Choice(engine, graph.precision, why), prepared.file, prepared.sha256)
+                    return cls(
+                        graph.card.facts,
+                        graph,
+                        Choice(engine, graph.precision, why),
+                        prepared.file,
+                        prepared.sha256,
+                        footage=_footage(prepared.whole),
+                    )
                 if backend != "auto" or prepared.failed:
                     log.warning("%s is not used: %s; using torch instead", TITLES[engine], why)
         return cls._of_weights(
@@ -244,8 +266,10 @@ class Model:
         )
         has_noise = any(item.kind == "noise" for item in card.inputs)
         chosen = Choice("torch", "bf16" if runtime.use_bf16 else "fp32", why)
+        kept = found.tensors.get(_FOOTAGE)
+        footage = Footage(kept.numpy().tobytes(), str(file)) if kept is not None and len(kept) else None
         torch_backend = TorchBackend(translator, runtime, has_noise, compiler)
-        return cls(facts, torch_backend, chosen, file, _sha256(file), _Parts(translator, card, runtime))
+        return cls(facts, torch_backend, chosen, file, _sha256(file), _Parts(translator, card, runtime), footage)
 
     @classmethod
     def _of_graph(cls, path: Path, backend: BackendName, device: str, precision: Precision, threads: int | None) -> Model:
@@ -436,6 +460,7 @@ class Model:
         style: StyleAssignment | None = None,
         class_name: str | None = None,
         inverted: bool = False,
+        use_footage: bool = True,
     ) -> Session:
         """Start a video with inputs of `size` (height, width): one frame in, one frame out.
 
@@ -446,6 +471,7 @@ class Model:
             style: of the objects, for models with a feature encoder.
             class_name: what the video shows, for models of several classes.
             inverted: whether sketches are light on dark.
+            use_footage: whether to take texture from the real frames that the model keeps, if it keeps any.
 
         Raises:
             InputError: the size is too small for the model, or it does not know the class.
@@ -460,6 +486,7 @@ class Model:
             style=style,
             class_name=class_name,
             inverted=inverted,
+            footage=self.footage if use_footage else None,
         )
 
     def stream(self, inputs: Inputs, options: Options | None = None) -> Generator[Translated, None, None]:
@@ -485,6 +512,7 @@ class Model:
             style=options.style,
             class_name=options.class_name,
             inverted=options.inverted,
+            use_footage=options.use_footage,
         )
         # Decoding, conditions and network run in parallel, each in its own thread; the caller may encode in a fourth.
         with (
@@ -598,6 +626,12 @@ class _Parts:
     runtime: Runtime
 
 
+def _footage(path: Path) -> Footage | None:
+    """The real frames in a weights file, read without torch."""
+    content = dict(safetensors.deserialize(path.read_bytes())).get(_FOOTAGE, {}).get("data") if has_tensor(path, _FOOTAGE) else None
+    return Footage(bytes(content), str(path)) if content else None
+
+
 def _sha256(path: Path) -> str:
     with path.open("rb") as file:
         return hashlib.file_digest(file, "sha256").hexdigest()
@@ -627,6 +661,7 @@ class _Preparation:
 
     Attributes:
         file: of the weights.
+        whole: the file with all other parts of the model.
         sha256: of all weights that are used.
         failed: whether there was an error, rather than no need.
     """
@@ -634,8 +669,8 @@ class _Preparation:
     def __init__(self, path: Path, weights: Prefer, engine: EngineName, precision: Precision, threads: int | None) -> None:
         self._path, self._weights, self._engine = path, weights, engine
         self._precision, self._threads = precision, threads
-        last, averaged = find_files(path, weights)
-        self.file = averaged or last
+        self.whole, averaged = find_files(path, weights)
+        self.file = averaged or self.whole
         self.sha256 = _sha256(self.file)
         self._place = choice.graph_place(self.sha256)
         self.failed = False
@@ -855,6 +890,7 @@ class Translation:
             **{name: frame.name for name, frame in self.inputs.whole_video.items()},
             "smoothing": self.options.smoothing,
             **({} if self.options.class_name is None else {"class": self.options.class_name}),
+            "footage": model.footage is not None and self.options.use_footage,
             "side_by_side": side_by_side,
             "runtime": model.backend.describe(),
             "backend": model.choice.to_dict(),

@@ -17,8 +17,10 @@ from vidgen.data.settings import ConditionSettings, Size
 from vidgen.errors import InputError
 from vidgen.inference.facts import Facts
 from vidgen.inference.styles import StyleAssignment
+from vidgen.inference.texture import Recall, textured
 from vidgen.media import conditions, pixels
 from vidgen.media.edits import Scene
+from vidgen.media.footage import Footage
 from vidgen.media.frames import Frame
 from vidgen.media.labels import LabelTable
 
@@ -96,6 +98,7 @@ class Session:
         style: StyleAssignment | None = None,
         class_name: str | None = None,
         inverted: bool = False,
+        footage: Footage | None = None,
     ) -> None:
         self._model = model
         self._backend = backend
@@ -106,6 +109,8 @@ class Session:
         self._seed = seed
         self._state: Any = None
         self._whole_video: dict[str, Frame] = {}
+        self._footage = footage if footage is not None and _is_same_shape(size, footage.picture(0).shape) else None
+        self._recall: Recall | None = None
         self.size = size
         self.work_size = model.working_size(size, work_size)
 
@@ -117,7 +122,7 @@ class Session:
 
     def reset(self) -> None:
         """Start another video."""
-        self._state = None
+        self._state = self._recall = None
         self._whole_video.clear()
 
     def build(self, frames: Mapping[str, Frame]) -> Arrays:
@@ -157,7 +162,11 @@ class Session:
         """
         arrays = main if isinstance(main, Mapping) else self.build(self._frames(main, further))
         frame, self._state = self._backend.step(arrays, self._state, self._seed)
-        return fit(pixels.quantize(frame).transpose(1, 2, 0), self.work_size, self.size)
+        picture = fit(pixels.quantize(frame).transpose(1, 2, 0), self.work_size, self.size)
+        if self._footage is not None:
+            labels = arrays["labels"][0, 0, : self.work_size[0], : self.work_size[1]]
+            picture, self._recall = textured(self._footage, picture, labels, self._recall)
+        return picture
 
     def prime(self, main: np.ndarray | Frame | Arrays, known: Sequence[np.ndarray], /, **further: np.ndarray | Frame) -> np.ndarray:
         """Start with known frames, uint8 [H,W,3], all assumed to have the present condition; returns the last of them."""
@@ -247,13 +256,17 @@ def working_size(
     """
     height, width = size
     factor = trained_size[0] / height
-    if work_size == "auto" and keeps_frames and abs(width * factor / trained_size[1] - 1) < _SAME_SHAPE:
+    if work_size == "auto" and keeps_frames and _is_same_shape(size, trained_size):
         return trained_size
     if work_size == "auto" and not 1 / _SIZE_TOLERANCE <= factor <= _SIZE_TOLERANCE:
         height, width = round(height * factor), round(width * factor)
     if min(height, width) < size_multiple:
         raise InputError(f"the input is {size[1]}x{size[0]}; this model needs at least {size_multiple}x{size_multiple}")
     return height, width
+
+
+def _is_same_shape(size: Size, other: Sequence[int]) -> bool:
+    return abs(size[1] * other[0] / size[0] / other[1] - 1) < _SAME_SHAPE
 
 
 def fit(picture: np.ndarray, work: Size, size: Size) -> np.ndarray:

@@ -57,7 +57,7 @@ def composite(real: np.ndarray, generated: np.ndarray, before: np.ndarray, after
         return real
     vacated = _around(moved.hole, margin)
     alike = (vacated == 0) & (_around(repainted | taken, 2 * feather) == 0)
-    matched = generated + _continued(real.astype(np.float32) - generated, alike)
+    matched = generated + continued(real.astype(np.float32) - generated, alike)
     result = _mixed(real, matched, vacated)
     for placement, place in zip(moved.placements, places, strict=True):
         share = cv2.GaussianBlur(place.astype(np.float32), (0, 0), feather)
@@ -78,13 +78,13 @@ def _around(mask: np.ndarray, margin: float) -> np.ndarray:
     return (2 - cv2.distanceTransform((~mask).astype(np.uint8), cv2.DIST_L2, 3) / np.float32(margin)).clip(0, 1)
 
 
-def _continued(values: np.ndarray, known: np.ndarray) -> np.ndarray:
-    """The coarse part of float32 [H,W,3], continued smoothly from where it is known into the rest."""
+def continued(values: np.ndarray, known: np.ndarray, num_halvings: int = 2) -> np.ndarray:
+    """Values float32 [H,W,3], blurred by some halvings, and continued smoothly from where it is known into the rest."""
     weight = known.astype(np.float32)
-    levels = [cv2.pyrDown(cv2.pyrDown(cv2.merge([values * weight[..., None], weight])))]
+    levels = [cv2.merge([values * weight[..., None], weight])]
     while min(levels[-1].shape[:2]) > 2:
         levels.append(cv2.pyrDown(levels[-1]))
     filled: np.ndarray = np.zeros_like(levels[-1][..., :3])
-    for level in reversed(levels):
+    for level in reversed(levels[num_halvings:]):
         filled = level[..., :3] + (1 - level[..., 3:]) * cv2.resize(filled, level.shape[1::-1])
     return cv2.resize(filled, values.shape[1::-1])

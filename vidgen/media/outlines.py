@@ -21,7 +21,7 @@ def outlines(picture: np.ndarray, detail: float = 0.5) -> np.ndarray:
     """The longest and strongest edges of uint8 [H,W,3], bool [H,W]; `detail` from 0 to 1 says how many."""
     side = float(np.sqrt(picture.shape[0] * picture.shape[1]))
     scale = side / _REFERENCE_SIDE
-    colors = cv2.cvtColor(cv2.medianBlur(picture, 3), cv2.COLOR_RGB2LAB) * _COLOR_GAIN
+    colors: np.ndarray = cv2.cvtColor(cv2.medianBlur(picture, 3), cv2.COLOR_RGB2LAB) * _COLOR_GAIN
     colors = cv2.GaussianBlur(colors, (0, 0), max(0.8, (2.2 - detail) * scale**0.5))
     dx, dy = (cv2.Sobel(colors, cv2.CV_32F, *order, borderType=cv2.BORDER_REPLICATE) for order in ((1, 0), (0, 1)))
     strength = np.sqrt(np.maximum.reduce(cv2.split(dx * dx + dy * dy)))

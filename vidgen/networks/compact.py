@@ -292,6 +292,18 @@ class CompactGenerator(nn.Module):
         previous = past[:, -3:].float()
         if not self.use_flow:
             return _Fetched(previous, _with_known(previous, known))
+        if raw_only is not None and not torch.compiler.is_compiling() and torch.is_inference_mode_enabled() and raw_only.all():
+            # Nothing of the past would be used, and a single picture is a quarter faster without it.
+            empty = Anchor.none(previous)
+            return _Fetched(
+                previous,
+                _with_known(previous, known),
+                empty.flow,
+                empty.known,
+                empty.known,
+                None,
+                empty if self.has_anchor else None,
+            )
         window = self._pooled_window(condition)
         flow, logit, boost = self.flow_branch(window, past, place)
         if self.num_condition_frames > 1:

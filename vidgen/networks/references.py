@@ -29,7 +29,41 @@ _TOLERANCE = 0.2
 """Difference in color, of -1..1, over about twelve pixels, at which the real picture has weight 1/e."""
 
 
-class ReferenceFrames(nn.Module):
+class _Filled(nn.Module):
+    """A module whose buffers take the size of the loaded data."""
+
+    def _load_from_state_dict(self, state_dict: dict[str, Any], prefix: str, *args: Any, **options: Any) -> None:
+        for name, buffer in list(self.named_buffers()):
+            stored = state_dict.get(f"{prefix}{name}")
+            if stored is not None:
+                setattr(self, name, buffer.new_empty(stored.shape))
+        super()._load_from_state_dict(state_dict, prefix, *args, **options)
+
+
+class KeptFootage(_Filled):
+    """Frames at the size of the clip, which travel with the weights; sessions use them after the network.
+
+    Args:
+        num_frames: how many are wanted.
+
+    Buffers:
+        content: uint8 [N], the result of `vidgen.media.footage.pack`; empty until filled.
+    """
+
+    content: Tensor
+
+    def __init__(self, num_frames: int) -> None:
+        super().__init__()
+        self.num_frames = num_frames
+        self.register_buffer("content", torch.empty(0, dtype=torch.uint8))
+
+    def fill(self, content: bytes) -> None:
+        """Keep the content, if there is any."""
+        if content:
+            self.content = torch.frombuffer(bytearray(content), dtype=torch.uint8).to(self.content.device)
+
+
+class ReferenceFrames(_Filled):
     """Real frames with their conditions, found by layout. It is empty until filled, and takes the size of its frames.
 
     Args:
@@ -138,14 +172,6 @@ class ReferenceFrames(nn.Module):
             classes = torch.arange(self.num_labels, device=condition.device).view(1, -1, 1, 1)
             condition = torch.cat([(condition[:, :1] == classes).float(), condition[:, 1:]], dim=1)
         return F.avg_pool2d(condition, 3, 1, 1, count_include_pad=False)
-
-    def _load_from_state_dict(self, state_dict: dict[str, Any], prefix: str, *args: Any, **options: Any) -> None:
-        """Take the size of the loaded data."""
-        for name, buffer in list(self.named_buffers()):
-            stored = state_dict.get(f"{prefix}{name}")
-            if stored is not None:
-                setattr(self, name, buffer.new_empty(stored.shape))
-        super()._load_from_state_dict(state_dict, prefix, *args, **options)
 
 
 def _resized(part: Tensor, size: Sequence[int]) -> Tensor:

@@ -22,6 +22,7 @@ NUM_LEVELS = 5
 _SIDE = 24
 """Pictures are reduced to this side to find their palette."""
 _NUM_COLORS = 3
+_CLOUD_SIDES = (8, 20, 64)
 _REACHES = (1.0, 8.0)
 """Distances from a stroke, in pixels, at which the two input channels have fallen to 1/e."""
 
@@ -32,26 +33,35 @@ class LightSketchGenerator(nn.Module):
     Buffers:
         palettes: [classes, noise_channels, 9], of training photos; the largest value of the noise selects the subject's colors, and
             the smallest the background.
+        clouds: [noise_channels, S, S], mixed by the noise. On empty paper, the network would otherwise take texture from its own
+        grid.
     """
 
     palettes: Tensor
+    clouds: Tensor
 
     def __init__(self, sketch_channels: int, num_classes: int, *, noise_channels: int, width: float = 1.0) -> None:
         super().__init__()
         rows = max(1, num_classes)
         self.network = LightUNet(len(_REACHES) * sketch_channels, rows + 3 * _NUM_COLORS, width=width, num_levels=NUM_LEVELS)
         self.register_buffer("palettes", torch.rand(rows, noise_channels, 3 * _NUM_COLORS) * 2 - 1)
+        fixed = torch.Generator().manual_seed(0)
+        scales = [torch.randn(1, noise_channels, side, side, generator=fixed) for side in _CLOUD_SIDES]
+        clouds = torch.cat([F.interpolate(scale, _CLOUD_SIDES[-1], mode="bicubic") for scale in scales]).sum(0)
+        self.register_buffer("clouds", 0.12 * clouds / noise_channels**0.5, persistent=False)
 
     def forward(self, sketch: Tensor, noise: Tensor, classes: Tensor) -> Tensor:
         """Sketch [N,C,H,W] in -1..1, noise [N,D], classes int64 [N] -> [N,3,H,W] in -1..1."""
         first, every = classes * self.palettes.shape[1], self.palettes.flatten(0, 1)
         one, other = (every.index_select(0, first + place) for place in (noise.argmax(dim=1), noise.argmin(dim=1)))
-        return self.draw(sketch, torch.cat([one[:, :3], other[:, 3:6], one[:, 6:]], dim=1), classes)
+        return self.draw(sketch, noise, torch.cat([one[:, :3], other[:, 3:6], one[:, 6:]], dim=1), classes)
 
-    def draw(self, sketch: Tensor, palette: Tensor, classes: Tensor) -> Tensor:
+    def draw(self, sketch: Tensor, noise: Tensor, palette: Tensor, classes: Tensor) -> Tensor:
         """The same with given results of `palette_of`."""
         named = classes[:, None] == torch.arange(len(self.palettes), device=classes.device)
-        return self.network(ink(sketch), 2 * torch.cat([named.float(), palette], dim=1))
+        clouds = F.interpolate((noise[:, :, None, None] * self.clouds).sum(1, keepdim=True), sketch.shape[-2:], mode="bilinear")
+        narrow, wide = ink(sketch).chunk(2, dim=1)
+        return self.network(torch.cat([narrow, wide + clouds], dim=1), 2 * torch.cat([named.float(), palette], dim=1))
 
     def keep(self, palettes: Sequence[Tensor], classes: Sequence[int]) -> None:
         """Store palettes, [9] each, by their class: first those of bright subjects in typical colors that stand out."""

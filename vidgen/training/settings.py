@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import functools
+import logging
 import operator
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from pathlib import Path
-from typing import Annotated, Any, ClassVar, Literal
+from typing import Annotated, Any, ClassVar, Literal, TypeVar
 
 from pydantic import BeforeValidator, Field, create_model
 
@@ -14,6 +15,10 @@ from vidgen import config, translators
 from vidgen.config import Settings
 from vidgen.data.settings import DataSettings
 from vidgen.types import OptimizerName
+
+log = logging.getLogger(__name__)
+
+S = TypeVar("S", bound=Settings)
 
 
 class FlowSettings(Settings):
@@ -120,3 +125,36 @@ def load_run_config(path: Path, sets: list[str]) -> RunSettings:
     """
     settings: RunSettings = config.load(path, run_schema(), sets, is_stored=(path.parent / "checkpoints").is_dir())
     return settings
+
+
+def as_started(settings: S, stored: Settings, sets: Sequence[str]) -> S:
+    """The settings for resuming a run: those that did not exist when it was stored keep their defaults, unless `sets` name them.
+
+    So the command that started a run still resumes it after an included configuration has gained a setting.
+    """
+    if type(settings) is not type(stored):
+        return settings
+    changes = {}
+    for name, value in stored:
+        if name not in stored.model_fields_set and not any(name in assignment for assignment in sets):
+            changes[name] = value
+        elif isinstance(value, Settings):
+            changes[name] = as_started(getattr(settings, name), value, sets)
+    return settings.model_copy(update=changes)
+
+
+def without_absent_sketches(settings: RunSettings) -> RunSettings:
+    """The settings without a curriculum that leads to the usual folder `sketches`, if the data have only photos."""
+    data, curriculum = settings.data, getattr(getattr(settings.model, "schedule", None), "curriculum", None)
+    source = None if curriculum is None else data.sources.get(curriculum.source)
+    if (
+        source is None
+        or source.sketches != "sketches"
+        or (data.root / "sketches").exists()
+        or not (data.root / data.target).is_dir()
+    ):
+        return settings
+    log.warning("%s: has no folder sketches; training on the edges of its photos alone", data.root)
+    model = settings.model.model_copy(update={"schedule": settings.model.schedule.model_copy(update={"curriculum": None})})
+    others = {name: other for name, other in data.sources.items() if other is not source}
+    return settings.model_copy(update={"model": model, "data": data.model_copy(update={"sources": others})})

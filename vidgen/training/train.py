@@ -22,7 +22,7 @@ from flow.engines import Engine, create_engine, describe
 from flow.errors import FlowError
 from vidgen import processors, translators
 from vidgen.data.clips import Clips
-from vidgen.data.excerpts import excerpts
+from vidgen.data.excerpts import excerpts, footage_of
 from vidgen.data.reference_flow import CachedFlow, FlowFiles
 from vidgen.data.sequences import Sequence as ClipSequence
 from vidgen.data.sequences import find_classes, find_sequences, find_table
@@ -30,6 +30,7 @@ from vidgen.errors import CheckpointError, ConfigError, Terminated, TrainingErro
 from vidgen.media import paths
 from vidgen.media.labels import LabelTable
 from vidgen.networks.features import Vgg19Features
+from vidgen.networks.references import KeptFootage
 from vidgen.progress import duration
 from vidgen.runtime import Precision, Runtime
 from vidgen.threads import in_order
@@ -146,10 +147,13 @@ def train(
     if parallel.is_restart():
         overwrite = False  # the run that is there now was started by this very call
     is_new = overwrite or not folder.config.is_file() or (time_limit_seconds is not None and not folder.has_checkpoint)
+    settings = run_settings.without_absent_sketches(settings)
+    if not is_new:
+        before = run_settings.load_run_config(folder.config, [])
+        settings = settings.model_copy(update={"model": run_settings.as_started(settings.model, before.model, sets)})
     limit = None if time_limit_seconds is None else TimeLimit(started, time_limit_seconds)
     if limit is not None and not is_new:
-        planned = run_settings.load_run_config(folder.config, []).train
-        settings = _with_train(settings, stretch=planned.stretch, stretch_from=planned.stretch_from)
+        settings = _with_train(settings, stretch=before.train.stretch, stretch_from=before.train.stretch_from)
         stop_after_seconds, limit = min(limit.seconds, stop_after_seconds or math.inf), None
     if hosts > 1 and rendezvous is None:
         raise ConfigError(
@@ -391,6 +395,10 @@ def _resume_or_start(
             if writes:
                 log.info("starting from %s%s", path, f"; these parts start from scratch: {paths.few(anew, 8)}" if anew else "")
         trainer.calibrate(_calibration(trainer, clips))
+        for part in trainer.translator.children():
+            if isinstance(part, KeptFootage) and card.table is not None:
+                uncropped = find_sequences(settings.data.model_copy(update={"fit": "stretch"}))
+                part.fill(footage_of(uncropped, card.table, card.size, part.num_frames))
         parallel.wait_for_all()  # other processes may still be reading files of a stopped run
         if writes:
             folder.clear()

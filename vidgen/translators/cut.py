@@ -37,7 +37,7 @@ __all__ = ["RENAMES", "Config", "Cut", "Generator", "LossWeights", "build", "inp
 RENAMES: dict[str, object] = {}
 """The authors' weights are for another generator."""
 
-_MAPS = slice(2, 5)
+_MAPS: slice = slice(2, 5)
 """The feature maps at 1/4, 1/8 and 1/16 of the size."""
 _HEAD_CHANNELS, _NUM_DIRECTIONS, _NUM_SORTED, _MAX_SHIFT = 64, 32, 2048, 7
 

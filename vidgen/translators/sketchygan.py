@@ -116,11 +116,11 @@ class SketchyGAN(Translator[Carry]):
         sketch, num_frames = fold_time(self._encode(condition)), condition.num_frames
         classes = _classes(condition).repeat_interleave(num_frames)
         extras = {"sketch": sketch, "classes": classes}
-        if isinstance(self.generator, LightSketchGenerator):
-            pictures = self.generator.draw(sketch, palette_of(fold_time(batch.window_target)), classes)
-            return Output(pictures.unflatten(0, (-1, num_frames)), extras=extras), None
         count = 2 if self.config.losses.diversity_weight else 1
         noises = torch.randn(count * len(sketch), self.config.generator.noise_channels, device=sketch.device)
+        if isinstance(self.generator, LightSketchGenerator):
+            pictures = self.generator.draw(sketch, noises, palette_of(fold_time(batch.window_target)), classes)
+            return Output(pictures.unflatten(0, (-1, num_frames)), extras=extras), None
         pictures = self.generator(sketch.repeat(count, 1, 1, 1), noises, classes.repeat(count))
         if count == 2:
             (first, second), (one, other) = pictures.chunk(2), noises.chunk(2)

@@ -25,7 +25,7 @@ from vidgen.networks.composite import CompositeGenerator, Composition, LocalComp
 from vidgen.networks.discriminators import MultiscaleDiscriminator
 from vidgen.networks.encoding import encode, fold_time
 from vidgen.networks.layers import initialize, pyramid
-from vidgen.networks.references import ReferenceFrames
+from vidgen.networks.references import KeptFootage, ReferenceFrames
 from vidgen.translators.base import Networks, Translator
 from vidgen.translators.losses.vid2vid import VideoLosses, temporal_windows
 from vidgen.translators.settings import feature_adversary, feature_phases
@@ -146,6 +146,7 @@ class Vid2Vid(Translator[Vid2VidCarry]):
             self.generator.append(generator)
             self.size_multiple = generator.size_multiple
         self.references = ReferenceFrames(config.num_labels) if shape.num_references else None
+        self.footage = KeptFootage(shape.num_footage_frames) if shape.num_footage_frames else None
         self.features = feature_adversary(config.features, config.channels_per_frame, config.num_labels, has_clips=True)
 
     @property

@@ -69,6 +69,12 @@ def read_json(path: Path, kind: type[S]) -> S:
         raise CheckpointError(f"{printable(path)}: damaged ({f'{key}: ' if key else ''}{first['msg']})") from error
 
 
+def has_tensor(path: Path, name: str) -> bool:
+    """Whether a valid weights file has a tensor; only its header is read, and nothing is mapped into memory."""
+    with path.open("rb") as file:
+        return name in json.loads(file.read(int.from_bytes(file.read(8), "little")))
+
+
 def read_weights(path: Path) -> Weights:
     """Read a complete safetensors file.
 

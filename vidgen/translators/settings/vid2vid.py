@@ -18,8 +18,8 @@ class Generator(Settings):
 
     kind: Literal["published", "compact"] = "published"
     """published: the paper's networks. compact: wide layers at a quarter of the size and below, modulated by the labels; it draws
-    more detail in the same time on a CPU. Of the settings below, it only uses flow, foreground_labels, num_references, num_levels,
-    width, max_generated, anchor_frames, past_tolerance and past_enlargement."""
+    more detail in the same time on a CPU. Of the settings below, it only uses flow, foreground_labels, num_references,
+    num_footage_frames, num_levels, width, max_generated, anchor_frames, past_tolerance and past_enlargement."""
     num_levels: Annotated[int, Field(ge=3, le=6)] = 4
     """Compact generator: number of times the size is halved; 4 up to 512x256, and one more for each doubling."""
     width: Annotated[float, Field(ge=0.25, le=4)] = 1.0
@@ -39,6 +39,9 @@ class Generator(Settings):
     num_references: Annotated[int, Field(ge=0)] = 0
     """Number of real training frames in the model file, with their conditions. A video begins as if it followed the most similar
     one, so that its surfaces look real from the first frame on. With 0, the first frame is generated only from its condition."""
+    num_footage_frames: Annotated[int, Field(ge=0, le=256)] = 0
+    """Number of real frames that the model file keeps at the size of the clip, up to 1920x1080. Wherever a label map shows what the
+    clip showed, the result takes its texture from them. Needs label maps; exported graphs do not include these frames."""
     base_channels: Count = 128
     """Width after the first convolution at the coarsest scale; finer scales halve it."""
     num_downsamplings: Annotated[int, Field(ge=1, le=6)] = 3

@@ -1,0 +1,95 @@
+"""Real texture from the frames that a model keeps at the size of its clip."""
+
+import cv2
+import numpy as np
+import pytest
+
+import vidgen
+from tests import tiny
+from vidgen import cli
+from vidgen.errors import CheckpointError
+from vidgen.inference import model as models
+from vidgen.inference.texture import textured
+from vidgen.media.footage import Footage, pack
+from vidgen.media.frames import open_source
+
+WALL = cv2.resize(np.random.default_rng(0).integers(60, 200, (24, 90, 3), np.uint8), (720, 192), interpolation=cv2.INTER_CUBIC)
+GRAY = np.full((192, 256, 3), 130, np.uint8)
+
+
+def picture(time):
+    """A pan along a wall, at twice the size of its label maps."""
+    return WALL[:, 4 * time : 4 * time + 256].copy()
+
+
+def labels(time, box=(0, 0)):
+    rows, columns = np.mgrid[:96, 2 * time : 2 * time + 128]
+    ids = (rows > 72 + 12 * np.sin(columns / 7)).astype(np.int64)
+    ids[16 + box[1] : 40 + box[1], 40 - 2 * time + box[0] : 68 - 2 * time + box[0]] = 2
+    return ids
+
+
+@pytest.fixture(scope="module")
+def footage():
+    return Footage(pack((labels(time), None if time % 4 else picture(time)) for time in range(9)), "the model")
+
+
+def test_frames_between_and_after_the_kept_ones_get_their_real_texture(footage):
+    last = None
+    for time in (*range(13), 12):
+        result, last = textured(footage, GRAY, labels(time), last)
+        assert cv2.absdiff(result, picture(time))[:, :230].mean() < 4, time
+
+
+def test_a_moved_object_takes_its_texture_along_and_leaves_none_behind(footage):
+    result, _ = textured(footage, GRAY, labels(4, (48, 8)), None)
+    assert cv2.absdiff(result[56:88, 168:208], picture(4)[40:72, 72:112]).mean() < 3
+    assert result[40:72, 72:112].std((0, 1)).max() < 5
+
+
+def test_labels_win_over_the_footage(footage):
+    painted = labels(4)
+    painted[10:40, 80:120] = 3
+    assert cv2.absdiff(textured(footage, GRAY, painted, None)[0], GRAY)[32:68, 172:228].max() <= 1
+
+
+def test_maps_of_another_scene_get_nothing(footage):
+    for other in (labels(4)[::-1], np.zeros((96, 128), int), np.full((96, 128), -1)):
+        assert np.array_equal(textured(footage, GRAY, other, None)[0], GRAY)
+
+
+def test_frames_that_disagree_say_nothing_about_those_between_them():
+    kept = {0: np.zeros_like(GRAY), 4: np.full_like(GRAY, 200)}
+    footage = Footage(pack((labels(time), kept.get(time)) for time in range(5)), "the model")
+    assert cv2.absdiff(textured(footage, GRAY, labels(2), None)[0], GRAY).max() <= 1
+
+
+def test_damaged_footage_is_named():
+    with pytest.raises(CheckpointError, match="the model: its real frames are damaged"):
+        Footage(b"nothing of the kind", "the model")
+
+
+def test_footage_survives_resuming_and_slimming_and_can_be_left_out(tmp_path):
+    config, slim = tiny.write_config(tmp_path, tiny.write_data(tmp_path / "data", 1)), tmp_path / "slim.safetensors"
+    for steps in (1, 2):
+        vidgen.train(config, tmp_path / "run", sets=["model.generator.num_footage_frames=10"], steps=steps)
+    assert cli.main(["-q", "models", "slim", str(tmp_path / "run"), "-o", str(slim)]) == 0
+    errors = []
+    for extra in ([], ["--no-footage"]):
+        assert (
+            cli.main(["-q", "translate", str(slim), str(tmp_path / "data/labels/clip0"), "-yo", str(tmp_path / "out"), *extra]) == 0
+        )
+        pairs = zip(open_source(tmp_path / "out"), open_source(tmp_path / "data/images/clip0"), strict=True)
+        errors.append(np.mean([cv2.absdiff(made.pixels, real.pixels) for made, real in pairs]))
+    assert errors[0] < errors[1] / 2
+    assert np.array_equal(models._footage(slim).picture(3), vidgen.load(slim).footage.picture(3))  # for the other backends
+
+
+def test_a_run_from_before_a_setting_resumes_by_a_configuration_that_now_has_it(tmp_path):
+    config, stored = tiny.write_config(tmp_path, tiny.write_data(tmp_path / "data")), tmp_path / "run" / "config.yaml"
+    vidgen.train(config, tmp_path / "run", steps=1)
+    config.write_text(config.read_text().replace("num_blocks: 2", "num_blocks: 2, num_footage_frames: 4"))
+    with pytest.raises(CheckpointError, match="num_footage_frames was 0, is 4"):
+        vidgen.train(config, tmp_path / "run", steps=2)
+    stored.write_text("\n".join(line for line in stored.read_text().splitlines() if "num_footage_frames" not in line))
+    assert vidgen.train(config, tmp_path / "run", steps=2)["steps"] == 2

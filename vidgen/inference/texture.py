@@ -1,0 +1,195 @@
+"""Real texture for generated frames, at the size of the clip, from the footage that a model keeps.
+
+The borders in a label map say which moment of the clip it resembles. Each class takes its pixels from that moment: in place, or
+moved along if its shape is found elsewhere. Labels win: a real pixel is only used if it had the label that the map asks for.
+Everything else stays as the network drew it, with its colors matched to the real pixels around it.
+"""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from dataclasses import dataclass
+
+import cv2
+import numpy as np
+
+from vidgen.media.compositing import continued
+from vidgen.media.conditions import resize_labels, resize_picture
+from vidgen.media.footage import TILE, Footage, layout_of
+from vidgen.media.motion import fetch
+
+_RESEMBLANCE = (0.05, 0.1)
+"""Share of the borders that must be where a moment has them, for it to count at all, and fully."""
+_RECOGNIZED = 0.6
+"""The share from which a moment is certain."""
+_IN_PLACE, _MOVED = (0.55, 0.75), (0.7, 0.8)
+"""Overlap of a class with its real shape, for it to count at all, and fully."""
+_INERTIA = 0.02
+"""Advantage of the moment that follows the last one."""
+_JUMP, _RECOVERY = 4, 0.25
+"""After a jump by more moments than this, and wherever it was not used, real texture fades in by this much per frame."""
+
+
+@dataclass(frozen=True)
+class Recall:
+    """What one frame leaves for the next.
+
+    Attributes:
+        trust: how far each class was real, float32 [256].
+        camera: the result of `_camera` for a moment beyond the clip.
+    """
+
+    moment: int
+    layout: np.ndarray
+    trust: np.ndarray
+    camera: np.ndarray | None = None
+
+
+def textured(footage: Footage, drawn: np.ndarray, labels: np.ndarray, last: Recall | None) -> tuple[np.ndarray, Recall]:
+    """A generated frame, uint8 [H,W,3] at the size of the result, with real texture; `labels` is its map, int, at any size."""
+    labels = resize_labels(labels, footage.size).astype(np.uint8)
+    layout = layout_of(labels)
+    moment, resemblance = _moment(footage, layout, last)
+    camera = None
+    if last is not None and last.camera is not None and resemblance < _RECOGNIZED:
+        # Beyond the clip, borders are too vague to tell the time: it goes on as long as the maps change.
+        step = 0 if np.array_equal(layout, last.layout) else 1 if 2 * last.moment > len(footage.layouts) else -1
+        moment, camera = last.moment + step, last.camera
+    if not 0 <= moment < len(footage.layouts) or (camera is None and resemblance <= _RESEMBLANCE[0]):
+        return drawn, Recall(moment, layout, np.zeros(256, np.float32), camera)
+    views, known = footage.views(moment)
+    if footage.was_filmed(moment):
+        shift, trust = _classes(footage.layouts[moment], labels)
+    else:
+        expected = fetch(footage.labels(views[0].frame), views[0].flow, cv2.INTER_NEAREST)
+        camera = _camera(expected, labels, camera)
+        shift = TILE * cv2.resize(camera, footage.size[::-1])
+        expected = layout_of(fetch(expected, shift, cv2.INTER_NEAREST))
+        trust, resemblance = _classes(expected, labels, may_move=False)[1], float(_resemblance(expected[None], layout)[0])
+    trust *= _ramp(resemblance, _RESEMBLANCE)
+    if last is not None:
+        trust = np.minimum(trust, _RECOVERY + last.trust * (abs(moment - last.moment) <= _JUMP))
+    flows = [shift + fetch(view.flow, shift) for view in views]
+    weights = [
+        (view.weight + 0.01) * _agreement(footage.labels(view.frame), flow, labels) for view, flow in zip(views, flows, strict=True)
+    ]
+    share = np.maximum.reduce([weight / (view.weight + 0.01) for view, weight in zip(views, weights, strict=True)])
+    share = share * fetch(known, shift) * trust[labels]
+    size = drawn.shape[1::-1]
+    real, *others = (_moved(footage.picture(view.frame), flow, size) for view, flow in zip(views, flows, strict=True))
+    if others:
+        real = _blend(real, others[0], weights[1] / (weights[0] + weights[1] + 1e-9))
+    return _blend(_matched(drawn, real, layout, share), real, share), Recall(moment, layout, trust, camera)
+
+
+def _matched(drawn: np.ndarray, real: np.ndarray, layout: np.ndarray, share: np.ndarray) -> np.ndarray:
+    """The generated frame with the colors of each class shifted to those of its real pixels nearby."""
+    apart = resize_picture(real, layout.shape).astype(np.float32) - resize_picture(drawn, layout.shape)
+    change = np.zeros_like(apart)
+    for label in np.unique(layout):
+        inside = layout == label
+        change[inside] = continued(apart, inside * layout_of(share), 1)[inside]
+    return cv2.add(drawn, cv2.resize(change, drawn.shape[1::-1]), dtype=cv2.CV_8U)
+
+
+def _resemblance(layouts: np.ndarray, layout: np.ndarray) -> np.ndarray:
+    """For each of some layouts [N,h,w], the share of the borders of another one that it has in the same place."""
+    places = np.arange(layout.size).reshape(layout.shape)
+    across, down = places[:, :-1][layout[:, :-1] != layout[:, 1:]], places[:-1][layout[:-1] != layout[1:]]
+    sides = np.stack([np.concatenate([across, down]), np.concatenate([across + 1, down + layout.shape[1]])])
+    return (layouts.reshape(-1, layout.size)[:, sides] == layout.ravel()[sides]).all(axis=1).sum(axis=1) / max(1, sides.shape[1])
+
+
+def _moment(footage: Footage, layout: np.ndarray, last: Recall | None) -> tuple[int, float]:
+    """The moment that resembles a layout most, and how much."""
+    found = _resemblance(footage.layouts, layout)
+    scores = found - [0 if footage.was_filmed(moment) else 2 * _INERTIA for moment in range(len(found))]
+    if last is not None:
+        scores = scores + _INERTIA / (1 + np.abs(np.arange(len(found)) - last.moment - 1))
+    return int(scores.argmax()), float(found[scores.argmax()])
+
+
+def _classes(real: np.ndarray, labels: np.ndarray, *, may_move: bool = True) -> tuple[np.ndarray, np.ndarray]:
+    """The flow from a label map [h,w] into a real layout, and how far each class has its real shape, float32 [256]."""
+    layout, flow, trust = layout_of(labels), np.zeros((*labels.shape, 2), np.float32), np.zeros(256, np.float32)
+    for label in np.intersect1d(layout, real).tolist():
+        now, then = ((side == label).astype(np.float32) for side in (layout, real))
+        staying = _overlap(now, then)
+        trust[label] = _ramp(float((now * then).sum() / min(now.sum(), then.sum())), _IN_PLACE)
+        if not may_move or staying > 0.97:
+            continue
+        overlap, matrix = _affine(now, then)
+        if 1 - overlap < (1 - staying) / 2:
+            trust[label] = _ramp(overlap, _MOVED)
+            rows, columns = np.nonzero(labels == label)
+            places = np.stack([columns - TILE // 2, rows - TILE // 2, np.full_like(rows, TILE)], axis=1)
+            flow[rows, columns] = places @ (matrix - np.eye(2, 3)).T
+    return flow, trust
+
+
+def _affine(now: np.ndarray, then: np.ndarray) -> tuple[float, np.ndarray]:
+    """The overlap of two shapes, float32 [h,w], under the best map [2,3] from the first into the second."""
+    scale = float(np.sqrt(then.sum() / now.sum()))
+    here, there = (np.argwhere(shape).mean(axis=0)[::-1] for shape in (now, then))
+    matrices: list[np.ndarray] = [np.column_stack([scale * np.eye(2), there - scale * here]).astype(np.float32)]
+    with suppress(cv2.error):  # for shapes that have nothing in common
+        until = (cv2.TERM_CRITERIA_COUNT | cv2.TERM_CRITERIA_EPS, 15, 1e-4)
+        matrices.append(cv2.findTransformECC(now, then, matrices[0].copy(), cv2.MOTION_AFFINE, until)[1])
+    flags = cv2.INTER_NEAREST | cv2.WARP_INVERSE_MAP
+    return max(
+        ((_overlap(now, cv2.warpAffine(then, matrix, now.shape[::-1], flags=flags)), matrix) for matrix in matrices),
+        key=lambda found: found[0],
+    )
+
+
+def _camera(expected: np.ndarray, labels: np.ndarray, start: np.ndarray | None) -> np.ndarray:
+    """The affine flow, in tiles, from a label map into the expected one: reweighted Lucas-Kanade on the shares of the classes."""
+    rows, columns = layout_of(labels).shape
+    shares = [
+        [
+            cv2.resize((side == label).astype(np.float32), (columns, rows), interpolation=cv2.INTER_AREA)
+            for label in np.unique(labels)
+        ]
+        for side in (expected, labels)
+    ]
+    basis = np.dstack([*np.meshgrid(np.linspace(-1, 1, columns), np.linspace(-1, 1, rows)), np.ones((rows, columns))])
+    flow = np.zeros((rows, columns, 2), np.float32) if start is None else start.copy()
+    for _ in range(5):
+        moved = np.stack([fetch(share, flow) for share in shares[0]])
+        dy, dx = np.gradient(moved, axis=(1, 2))
+        border = np.nonzero(np.abs(dx) + np.abs(dy))
+        slopes = np.hstack([slope[border][:, None] * basis[border[1:]] for slope in (dx, dy)])
+        wrong = (shares[1] - moved)[border]
+        weighted = slopes.T / (np.abs(wrong) + 0.2)
+        flow += basis @ np.linalg.solve(weighted @ slopes + np.eye(6), weighted @ wrong).reshape(2, 3).T
+    return flow
+
+
+def _agreement(real: np.ndarray, flow: np.ndarray, labels: np.ndarray) -> np.ndarray:
+    """Where the flow leads to the same label inside a real map, with a soft edge; float32 [h,w]."""
+    x, y = flow[..., 0] + np.arange(labels.shape[1]), flow[..., 1] + np.arange(len(labels))[:, None]
+    inside = (x > -2) & (x < labels.shape[1] + 1) & (y > -2) & (y < labels.shape[0] + 1)
+    return cv2.GaussianBlur((inside & (fetch(real, flow, cv2.INTER_NEAREST) == labels)).astype(np.float32), (0, 0), 1)
+
+
+def _moved(picture: np.ndarray, flow: np.ndarray, size: tuple[int, ...]) -> np.ndarray:
+    """A picture at `size` (width, height), fetched along a flow of any size."""
+    scaled = flow * np.array([size[0] / flow.shape[1], size[1] / flow.shape[0]], np.float32)
+    return fetch(
+        resize_picture(picture, (size[1], size[0])),
+        cv2.resize(scaled, size),
+        cv2.INTER_CUBIC,
+    )
+
+
+def _blend(under: np.ndarray, over: np.ndarray, share: np.ndarray) -> np.ndarray:
+    share = cv2.resize(share, under.shape[1::-1])
+    return cv2.blendLinear(under, over, 1 - share, share)
+
+
+def _overlap(one: np.ndarray, other: np.ndarray) -> float:
+    return float(np.minimum(one, other).sum() / np.maximum(one, other).sum())
+
+
+def _ramp(value: float, ends: tuple[float, float]) -> float:
+    return float(np.interp(value, ends, (0, 1)))

@@ -7,13 +7,14 @@ Everything else stays as the network drew it, with its colors matched to the rea
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import cv2
 import numpy as np
 
-from vidgen.media.compositing import continued
+from vidgen.media.compositing import MARGIN, around, continued
 from vidgen.media.conditions import resize_labels, resize_picture
 from vidgen.media.footage import TILE, Footage, layout_of
 from vidgen.media.motion import fetch
@@ -24,6 +25,8 @@ _RECOGNIZED = 0.6
 """The share from which a moment is certain."""
 _IN_PLACE, _MOVED = (0.55, 0.75), (0.7, 0.8)
 """Overlap of a class with its real shape, for it to count at all, and fully."""
+_UNCHANGED = 0.97
+_NEIGHBORS = np.ones((3, 3), np.uint8)
 _INERTIA = 0.02
 """Advantage of the moment that follows the last one."""
 _JUMP, _RECOVERY = 4, 0.25
@@ -59,27 +62,37 @@ def textured(footage: Footage, drawn: np.ndarray, labels: np.ndarray, last: Reca
         return drawn, Recall(moment, layout, np.zeros(256, np.float32), camera)
     views, known = footage.views(moment)
     if footage.was_filmed(moment):
-        shift, trust = _classes(footage.layouts[moment], labels)
+        expected, camera = footage.layouts[moment], None
     else:
-        expected = fetch(footage.labels(views[0].frame), views[0].flow, cv2.INTER_NEAREST)
-        camera = _camera(expected, labels, camera)
+        (view,) = views
+        camera = _camera(footage.labels_in(view), labels, camera)
         shift = TILE * cv2.resize(camera, footage.size[::-1])
-        expected = layout_of(fetch(expected, shift, cv2.INTER_NEAREST))
-        trust, resemblance = _classes(expected, labels, may_move=False)[1], float(_resemblance(expected[None], layout)[0])
+        views = [replace(view, flow=shift + fetch(view.flow, shift))]
+        expected = layout_of(footage.labels_in(views[0]))
+        resemblance = float(_resemblance(expected[None], layout)[0])
+    moves, trust = _classes(expected, layout)
     trust *= _ramp(resemblance, _RESEMBLANCE)
     if last is not None:
         trust = np.minimum(trust, _RECOVERY + last.trust * (abs(moment - last.moment) <= _JUMP))
-    flows = [shift + fetch(view.flow, shift) for view in views]
-    weights = [
-        (view.weight + 0.01) * _agreement(footage.labels(view.frame), flow, labels) for view, flow in zip(views, flows, strict=True)
-    ]
-    share = np.maximum.reduce([weight / (view.weight + 0.01) for view, weight in zip(views, weights, strict=True)])
-    share = share * fetch(known, shift) * trust[labels]
-    size = drawn.shape[1::-1]
-    real, *others = (_moved(footage.picture(view.frame), flow, size) for view, flow in zip(views, flows, strict=True))
-    if others:
-        real = _blend(real, others[0], weights[1] / (weights[0] + weights[1] + 1e-9))
-    return _blend(_matched(drawn, real, layout, share), real, share), Recall(moment, layout, trust, camera)
+    real, maps = footage.picture_of(views, (drawn.shape[0], drawn.shape[1])), [footage.labels_in(view) for view in views]
+    agrees = np.any([shown == labels for shown in maps], axis=0)
+    share = known * trust[labels] * ~np.isin(labels, list(moves))
+    if camera is None:
+        agrees |= resize_labels(cv2.erode((expected == layout).astype(np.uint8), _NEIGHBORS), footage.size) > 0
+        share *= 1 - _vacated(expected, layout, list(moves), footage.size)
+    share *= _soft(agrees)
+    result = _blend(_matched(drawn, real, layout, share), real, share)
+    for label, matrix in moves.items():
+        was_there = _warped(known * np.any([shown == label for shown in maps], axis=0), matrix, footage.size)
+        result = _blend(result, _warped(real, matrix, footage.size), trust[label] * _soft(was_there * (labels == label)))
+    return result, Recall(moment, layout, trust, camera)
+
+
+def _vacated(real: np.ndarray, layout: np.ndarray, moved: Sequence[int], size: tuple[int, int]) -> np.ndarray:
+    """The surroundings of what an edit took away, float32 at `size`: labels are rough, and its rim would stay behind."""
+    changed = (real != layout) & ~np.isin(layout, moved)
+    gone = (cv2.morphologyEx(changed.astype(np.uint8), cv2.MORPH_OPEN, _NEIGHBORS) > 0) | (changed & np.isin(real, moved))
+    return around(resize_labels(gone, size), MARGIN * min(size))
 
 
 def _matched(drawn: np.ndarray, real: np.ndarray, layout: np.ndarray, share: np.ndarray) -> np.ndarray:
@@ -109,22 +122,18 @@ def _moment(footage: Footage, layout: np.ndarray, last: Recall | None) -> tuple[
     return int(scores.argmax()), float(found[scores.argmax()])
 
 
-def _classes(real: np.ndarray, labels: np.ndarray, *, may_move: bool = True) -> tuple[np.ndarray, np.ndarray]:
-    """The flow from a label map [h,w] into a real layout, and how far each class has its real shape, float32 [256]."""
-    layout, flow, trust = layout_of(labels), np.zeros((*labels.shape, 2), np.float32), np.zeros(256, np.float32)
+def _classes(real: np.ndarray, layout: np.ndarray) -> tuple[dict[int, np.ndarray], np.ndarray]:
+    """The classes that have moved, with their maps [2,3] into a real layout, and how far each has its real shape, float32 [256]."""
+    moves, trust = {}, np.zeros(256, np.float32)
     for label in np.intersect1d(layout, real).tolist():
         now, then = ((side == label).astype(np.float32) for side in (layout, real))
-        staying = _overlap(now, then)
-        trust[label] = _ramp(float((now * then).sum() / min(now.sum(), then.sum())), _IN_PLACE)
-        if not may_move or staying > 0.97:
-            continue
-        overlap, matrix = _affine(now, then)
-        if 1 - overlap < (1 - staying) / 2:
-            trust[label] = _ramp(overlap, _MOVED)
-            rows, columns = np.nonzero(labels == label)
-            places = np.stack([columns - TILE // 2, rows - TILE // 2, np.full_like(rows, TILE)], axis=1)
-            flow[rows, columns] = places @ (matrix - np.eye(2, 3)).T
-    return flow, trust
+        staying, within = _overlap(now, then), float((now * then).sum() / min(now.sum(), then.sum()))
+        trust[label] = _ramp(within, _IN_PLACE)
+        if staying < _UNCHANGED:
+            overlap, matrix = _affine(now, then)
+            if 1 - overlap < (1 - staying) / 2:
+                moves[label], trust[label] = matrix, _ramp(overlap, _MOVED)
+    return moves, trust
 
 
 def _affine(now: np.ndarray, then: np.ndarray) -> tuple[float, np.ndarray]:
@@ -165,21 +174,20 @@ def _camera(expected: np.ndarray, labels: np.ndarray, start: np.ndarray | None) 
     return flow
 
 
-def _agreement(real: np.ndarray, flow: np.ndarray, labels: np.ndarray) -> np.ndarray:
-    """Where the flow leads to the same label inside a real map, with a soft edge; float32 [h,w]."""
-    x, y = flow[..., 0] + np.arange(labels.shape[1]), flow[..., 1] + np.arange(len(labels))[:, None]
-    inside = (x > -2) & (x < labels.shape[1] + 1) & (y > -2) & (y < labels.shape[0] + 1)
-    return cv2.GaussianBlur((inside & (fetch(real, flow, cv2.INTER_NEAREST) == labels)).astype(np.float32), (0, 0), 1)
-
-
-def _moved(picture: np.ndarray, flow: np.ndarray, size: tuple[int, ...]) -> np.ndarray:
-    """A picture at `size` (width, height), fetched along a flow of any size."""
-    scaled = flow * np.array([size[0] / flow.shape[1], size[1] / flow.shape[0]], np.float32)
-    return fetch(
-        resize_picture(picture, (size[1], size[0])),
-        cv2.resize(scaled, size),
-        cv2.INTER_CUBIC,
+def _warped(values: np.ndarray, matrix: np.ndarray, size: tuple[int, int]) -> np.ndarray:
+    """Values of any size, fetched through a map between the layouts of label maps of `size`."""
+    down, across = (side / small for side, small in zip(values.shape, size, strict=False))
+    first = TILE // 2 + 0.5
+    to_pixels = np.array([[TILE * across, 0, first * across - 0.5], [0, TILE * down, first * down - 0.5], [0, 0, 1]])
+    scaled = to_pixels @ np.vstack([matrix, (0, 0, 1)]) @ np.linalg.inv(to_pixels)
+    return cv2.warpAffine(
+        values, scaled[:2], values.shape[1::-1], flags=cv2.INTER_CUBIC | cv2.WARP_INVERSE_MAP, borderMode=cv2.BORDER_REPLICATE
     )
+
+
+def _soft(mask: np.ndarray) -> np.ndarray:
+    """A mask [h,w] that fades out inside its border."""
+    return (2 * cv2.GaussianBlur(mask.astype(np.float32), (0, 0), 1) - 1).clip(0, 1)
 
 
 def _blend(under: np.ndarray, over: np.ndarray, share: np.ndarray) -> np.ndarray:

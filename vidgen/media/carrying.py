@@ -20,7 +20,7 @@ import numpy as np
 
 from vidgen.media.conditions import resize_picture
 from vidgen.media.frames import Frame, FrameSource
-from vidgen.media.motion import Motion, fetch
+from vidgen.media.motion import Motion, fetch, fine_flow, stays_inside
 
 REACH = 150
 """Frames before a key frame that get its strokes. They are followed backwards, and so are held in memory, at a small size."""
@@ -49,30 +49,23 @@ class _Track:
 
     def __init__(self, key: _Key) -> None:
         self.key = key
-        self._search = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_MEDIUM)
         self._last = key.frame
         self.motion = Motion(np.zeros((*key.frame.shape[:2], 2), np.float32), np.ones(key.frame.shape[:2], np.float32))
 
     def step(self, frame: np.ndarray) -> Motion:
         """Motion from the next reduced frame into the key frame."""
-        moved = self._flow(frame, self._last)
+        moved = fine_flow(frame, self._last)
         flow = moved + fetch(self.motion.flow, moved)
-        drift = cv2.GaussianBlur(self._flow(frame, fetch(self.key.frame, flow)), (0, 0), 2) / 2
+        drift = cv2.GaussianBlur(fine_flow(frame, fetch(self.key.frame, flow)), (0, 0), 2) / 2
         flow = cv2.GaussianBlur(drift + fetch(flow, drift), (0, 0), 1.5)
         self.motion = Motion(flow, np.minimum(self._trust(frame, flow), fetch(self.motion.trust, moved) + _RECOVERY))
         self._last = frame
         return self.motion
 
-    def _flow(self, here: np.ndarray, there: np.ndarray) -> np.ndarray:
-        return self._search.calc(cv2.cvtColor(here, cv2.COLOR_RGB2GRAY), cv2.cvtColor(there, cv2.COLOR_RGB2GRAY), None)  # type: ignore[call-overload]
-
     def _trust(self, frame: np.ndarray, flow: np.ndarray) -> np.ndarray:
-        height, width = flow.shape[:2]
         apart = np.maximum.reduce(cv2.split(cv2.absdiff(frame, fetch(self.key.frame, flow)))) / np.float32(_SAME_COLOR)
         strain = sum(np.square(slope) for part in cv2.split(flow) for slope in np.gradient(part)) / _MOST_STRAIN**2
-        x, y = flow[..., 0] + np.arange(width), flow[..., 1] + np.arange(height)[:, None]
-        outside = (x < -2) | (x > width + 1) | (y < -2) | (y > height + 1)
-        return 1 / (1 + np.square(cv2.GaussianBlur(np.square(apart) + strain + np.float32(8) * outside, (0, 0), 2)))
+        return 1 / (1 + np.square(cv2.GaussianBlur(np.square(apart) + strain + np.float32(8) * ~stays_inside(flow), (0, 0), 2)))
 
 
 def carried(

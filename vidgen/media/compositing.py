@@ -17,7 +17,7 @@ import numpy as np
 from vidgen.media.frames import Frame
 from vidgen.media.label_motion import Arrangement, ObjectMotion, arrange
 
-_MARGIN = 1 / 40
+MARGIN = 1 / 40
 """How far an object may reach beyond its label, as a fraction of the shorter side; fur and blur would stay behind as an outline."""
 _FEATHER = 1 / 400
 
@@ -46,7 +46,7 @@ def composite(real: np.ndarray, generated: np.ndarray, before: np.ndarray, after
         moved: the objects that changed their place in between.
     """
     side = min(before.shape)
-    feather, margin = max(0.7, _FEATHER * side), max(2.0, _MARGIN * side)
+    feather, margin = max(0.7, _FEATHER * side), max(2.0, MARGIN * side)
     expected, taken = before.copy(), np.zeros(before.shape, bool)
     places = [placement.of(placement.mask) > 0 for placement in moved.placements]
     for placement, place in zip(moved.placements, places, strict=True):
@@ -55,15 +55,15 @@ def composite(real: np.ndarray, generated: np.ndarray, before: np.ndarray, after
     repainted = (expected != after) & (taken | ~moved.hole)
     if not (repainted.any() or moved.hole.any() or taken.any()):
         return real
-    vacated = _around(moved.hole, margin)
-    alike = (vacated == 0) & (_around(repainted | taken, 2 * feather) == 0)
+    vacated = around(moved.hole, margin)
+    alike = (vacated == 0) & (around(repainted | taken, 2 * feather) == 0)
     matched = generated + continued(real.astype(np.float32) - generated, alike)
     result = _mixed(real, matched, vacated)
     for placement, place in zip(moved.placements, places, strict=True):
         share = cv2.GaussianBlur(place.astype(np.float32), (0, 0), feather)
         result = _mixed(result, placement.of(real, cv2.INTER_CUBIC), (2 * share - 1).clip(0, 1))
     if repainted.any():
-        result = _mixed(result, matched, _around(repainted, feather))
+        result = _mixed(result, matched, around(repainted, feather))
     return np.rint(result).clip(0, 255).astype(np.uint8)
 
 
@@ -71,7 +71,7 @@ def _mixed(under: np.ndarray, over: np.ndarray, share: np.ndarray) -> np.ndarray
     return under + share[..., None] * (over - under)
 
 
-def _around(mask: np.ndarray, margin: float) -> np.ndarray:
+def around(mask: np.ndarray, margin: float) -> np.ndarray:
     """float32 [H,W]: 1 up to `margin` pixels from bool [H,W], falling to 0 at twice that."""
     if not mask.any():
         return np.zeros(mask.shape, np.float32)

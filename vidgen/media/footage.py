@@ -7,7 +7,7 @@ while before and after the clip, every surface is assumed to keep its speed.
 from __future__ import annotations
 
 import functools
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
 import cv2
@@ -18,12 +18,12 @@ from safetensors.numpy import load, save
 from vidgen.errors import CheckpointError, InputError
 from vidgen.media import images
 from vidgen.media.conditions import resize_picture
-from vidgen.media.motion import fetch
+from vidgen.media.motion import fetch, fine_flow, stays_inside
 
 TILE = 4
 """Layouts have one label for this many pixels of the model's size, down and across."""
 MAX_CLASSES = 255
-_MOST_PIXELS, _QUALITY, _LEAST_SIDE = 1920 * 1080, 88, 64
+_MOST_PIXELS, _QUALITY = 1920 * 1080, 88
 _BEYOND, _FADE, _BASELINE = 16, 5, 3
 """Frames by which the clip is continued, over how many of them it fades, and over how many its speed is measured."""
 _SAME_COLOR = 30.0
@@ -87,7 +87,7 @@ class Footage:
         self.picture = functools.lru_cache(4)(functools.partial(self._decoded, "picture"))
         self.labels = functools.cache(functools.partial(self._decoded, "labels"))
         self._small = functools.lru_cache(4)(lambda frame: resize_picture(self.picture(frame), self.size))
-        self._flow = functools.lru_cache(4)(self._estimated)
+        self._flow = functools.lru_cache(4)(lambda here, there: fine_flow(self._small(here), self._small(there)))
         try:
             self._arrays = load(content)
             self._kept = self._arrays["kept"]
@@ -117,7 +117,8 @@ class Footage:
         if not self.was_filmed(moment):
             frame, velocity, steps = self._continuation(time)
             flow = cv2.resize(TILE * _carried(layout_of(velocity) / TILE, steps), self.size[::-1])
-            return [View(frame, flow, 1.0)], np.full(self.size, min(1.0, (_BEYOND + 1 - steps) / _FADE), np.float32)
+            inside = cv2.blur(stays_inside(flow).astype(np.float32), (5, 5))
+            return [View(frame, flow, 1.0)], min(1.0, (_BEYOND + 1 - steps) / _FADE) * inside
         after = max(1, int(np.searchsorted(self._kept, time)))
         before, span = after - 1, int(self._kept[after] - self._kept[after - 1])
         share = float(time - self._kept[before]) / span
@@ -130,22 +131,25 @@ class Footage:
         wrong = cv2.GaussianBlur(np.maximum.reduce(cv2.split(apart)) / np.float32(_SAME_COLOR), (0, 0), 3)
         return views, 1 / (1 + np.square(np.square(wrong)))
 
+    def labels_in(self, view: View) -> np.ndarray:
+        """The label map of a view, uint8 [h,w]."""
+        return fetch(self.labels(view.frame), view.flow, cv2.INTER_NEAREST)
+
+    def picture_of(self, views: Sequence[View], size: tuple[int, int]) -> np.ndarray:
+        """The blend of one or two views, uint8 [H,W,3] at `size`."""
+        scale = np.divide(size, self.size)[::-1].astype(np.float32)
+        moved = [
+            fetch(resize_picture(self.picture(view.frame), size), cv2.resize(view.flow * scale, size[::-1]), cv2.INTER_CUBIC)
+            for view in views
+        ]
+        return cv2.addWeighted(moved[0], views[0].weight, moved[-1], 1 - views[0].weight, 0)
+
     def _continuation(self, time: int) -> tuple[int, np.ndarray, int]:
         """The outermost kept frame, the flow of one frame from it into the clip, and its distance from a time outside."""
         frame = 0 if time < 0 else len(self._kept) - 1
         distances = np.abs(self._kept - self._kept[frame])
         other = int(np.where(distances > 0, np.abs(distances - _BASELINE), np.inf).argmin())
         return frame, self._flow(frame, other) / np.float32(distances[other]), abs(time - int(self._kept[frame]))
-
-    def _estimated(self, here: int, there: int) -> np.ndarray:
-        height, width = self.size
-        margins = 0, max(0, _LEAST_SIDE - height), 0, max(0, _LEAST_SIDE - width)
-        grays = (
-            cv2.copyMakeBorder(cv2.cvtColor(self._small(frame), cv2.COLOR_RGB2GRAY), *margins, cv2.BORDER_REPLICATE)
-            for frame in (here, there)
-        )
-        flow = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_MEDIUM).calc(*grays, None)  # type: ignore[call-overload]
-        return np.ascontiguousarray(flow[:height, :width])
 
     def _decoded(self, *name: object) -> np.ndarray:
         try:

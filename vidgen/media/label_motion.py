@@ -27,6 +27,8 @@ _FOOT, _STEADINESS = 98, 0.8
 _MOST_PLATE_PIXELS = 1 << 20
 _SAME_BACKGROUND = 0.9
 _VOTERS = 9
+_RIM = 0.04
+"""Labels this close to an object, as a fraction of the shorter side, are often mislabeled parts of it, and do not vote."""
 
 
 @dataclass(frozen=True)
@@ -174,6 +176,8 @@ class Background:
             scale = min(1.0, math.sqrt(_MOST_PLATE_PIXELS / labels.size))
             size = max(1, round(labels.shape[0] * scale)), max(1, round(labels.shape[1] * scale))
             small, hidden = resize_labels(labels, size), resize_labels(objects, size)
+            rim = 2 * int(_RIM * min(size)) + 1
+            hidden = cv2.dilate(hidden.astype(np.uint8), np.ones((rim, rim), np.uint8)) > 0
             if self._votes is None:
                 self._votes = np.zeros((num_classes, *size), np.uint16)
             for label in np.unique(small[(small >= 0) & ~hidden]).tolist():

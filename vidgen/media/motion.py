@@ -53,6 +53,19 @@ def fetch(picture: np.ndarray, flow: np.ndarray, interpolation: int = cv2.INTER_
     return cv2.remap(picture, x, y, interpolation, borderMode=cv2.BORDER_REPLICATE)
 
 
+def stays_inside(flow: np.ndarray) -> np.ndarray:
+    """Where a flow [H,W,2] leads into the picture, or at most two pixels beyond it; bool [H,W]."""
+    height, width = flow.shape[:2]
+    x, y = flow[..., 0] + np.arange(width), flow[..., 1] + np.arange(height)[:, None]
+    return (x >= -2) & (x <= width + 1) & (y >= -2) & (y <= height + 1)
+
+
+def fine_flow(here: np.ndarray, there: np.ndarray) -> np.ndarray:
+    """Flow [H,W,2] from one picture uint8 [H,W,3] into another; slower and more exact than that of `Follower`."""
+    search = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_MEDIUM)
+    return _flow(search, cv2.cvtColor(here, cv2.COLOR_RGB2GRAY), cv2.cvtColor(there, cv2.COLOR_RGB2GRAY))
+
+
 class Follower:
     """Estimates the motion between two results of `structure`. It has buffers, so use it only in one thread.
 
@@ -64,16 +77,17 @@ class Follower:
 
     def __call__(self, here: np.ndarray, there: np.ndarray) -> tuple[Motion, Motion]:
         """Motion from the first into the second, and back."""
-        forward, backward = self._flow(here, there), self._flow(there, here)
+        forward, backward = _flow(self._search, here, there), _flow(self._search, there, here)
         return Motion(forward, _trust(forward, backward)), Motion(backward, _trust(backward, forward))
 
-    def _flow(self, here: np.ndarray, there: np.ndarray) -> np.ndarray:
-        height, width = here.shape
-        missing = max(0, _MIN_SIZE - height), max(0, _MIN_SIZE - width)
-        if any(missing):
-            here, there = (cv2.copyMakeBorder(each, 0, missing[0], 0, missing[1], cv2.BORDER_REPLICATE) for each in (here, there))
-        flow: np.ndarray = self._search.calc(here, there, None)  # type: ignore[call-overload]
-        return np.ascontiguousarray(flow[:height, :width])
+
+def _flow(search: cv2.DISOpticalFlow, here: np.ndarray, there: np.ndarray) -> np.ndarray:
+    height, width = here.shape
+    missing = max(0, _MIN_SIZE - height), max(0, _MIN_SIZE - width)
+    if any(missing):
+        here, there = (cv2.copyMakeBorder(each, 0, missing[0], 0, missing[1], cv2.BORDER_REPLICATE) for each in (here, there))
+    flow: np.ndarray = search.calc(here, there, None)  # type: ignore[call-overload]
+    return np.ascontiguousarray(flow[:height, :width])
 
 
 def _trust(flow: np.ndarray, back: np.ndarray) -> np.ndarray:

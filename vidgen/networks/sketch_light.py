@@ -31,8 +31,8 @@ class LightSketchGenerator(nn.Module):
     """Generates a picture from a sketch, a class and noise, like `SketchGenerator`.
 
     Buffers:
-        palettes: [classes, noise_channels, 9], of training photos; the largest value of the noise selects the subject's colors, and
-            the smallest the background.
+        palettes: [classes, noise_channels, 9], of training photos; the smallest value of the noise selects the subject's colors,
+            and the largest the background.
         clouds: [noise_channels, S, S], mixed by the noise. On empty paper, the network would otherwise take texture from its own
         grid.
     """
@@ -53,7 +53,7 @@ class LightSketchGenerator(nn.Module):
     def forward(self, sketch: Tensor, noise: Tensor, classes: Tensor) -> Tensor:
         """Sketch [N,C,H,W] in -1..1, noise [N,D], classes int64 [N] -> [N,3,H,W] in -1..1."""
         first, every = classes * self.palettes.shape[1], self.palettes.flatten(0, 1)
-        one, other = (every.index_select(0, first + place) for place in (noise.argmax(dim=1), noise.argmin(dim=1)))
+        one, other = (every.index_select(0, first + place) for place in (noise.argmin(dim=1), noise.argmax(dim=1)))
         return self.draw(sketch, noise, torch.cat([one[:, :3], other[:, 3:6], one[:, 6:]], dim=1), classes)
 
     def draw(self, sketch: Tensor, noise: Tensor, palette: Tensor, classes: Tensor) -> Tensor:

@@ -10,7 +10,7 @@ help: ## show this list
 .venv/.ready: requirements.lock pyproject.toml setup.py tools/bootstrap
 	@sh tools/bootstrap
 
-demo: .venv/.ready ## label a real clip from one painted frame, train on it, film it anew
+demo: .venv/.ready ## label a real clip from one painted frame, train on it, re-render it
 	.venv/bin/vidgen demo --overwrite
 
 test: .venv/.ready ## run the tests

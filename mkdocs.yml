@@ -60,6 +60,8 @@ nav:
       - A video of your own: recipes/own-video.md
       - Label maps from one painted frame: recipes/painted-frames.md
       - The studio: recipes/studio.md
+      - Paint over key frames: recipes/keyframes.md
+      - Translate without pairs: recipes/unpaired.md
       - Resume, longer training, fine-tuning: recipes/longer-training.md
       - Edit objects and styles: recipes/styles.md
       - Color line drawings: recipes/paint-drawings.md

@@ -62,6 +62,19 @@ USES = {
 """What each model translates; one thread and fp32, so that any machine gives the same frames."""
 
 
+ADDED = {
+    "footage": (f"vid2vid, generator: {{base_channels: 2, num_blocks: 1, num_footage_frames: 2}}, {OF_VIDEO}", LABELED, "vid2vid"),
+    "cut": ("cut, generator: {width: 0.25, num_levels: 2}", "data: {root: data, condition: {pictures: [images]}}", "singan"),
+    "flat": (
+        "style2paints, generator: {network: flat, width: 0.25, num_levels: 2}, discriminator: null,"
+        " hint: {encoder: color_statistics}",
+        DATA["style2paints"],
+        "style2paints",
+    ),
+}
+"""Kinds of models that 0.2 gained later: their settings, their data, and their key in `USES`."""
+
+
 def run(line: str) -> str:
     """What a command line writes."""
     with contextlib.redirect_stdout(io.StringIO()) as out:
@@ -90,6 +103,7 @@ def write() -> None:
     run("styles runs/pix2pixhd data -o styles.safetensors --num-styles 2")
     shutil.move("runs/pix2pix", "run")
     shutil.rmtree("runs")
+    write_added()
     run("data pack data -o packed")
     run("data check data --write-labels table.json")
     run("label data/images/clip data/labels/clip/000.png -o labeled")
@@ -105,6 +119,17 @@ def write() -> None:
     for path in (Path("models/compact.safetensors"), Path("labeled.head.safetensors")):
         path.with_name(f"{path.name}.gz").write_bytes(gzip.compress(path.read_bytes(), mtime=0))
         path.unlink()
+
+
+def write_added() -> None:
+    """The models of `ADDED`, in a working folder that has the inputs."""
+    for name, (model, data, use) in ADDED.items():
+        Path("added.yaml").write_text(f"model: {{kind: {model}}}\n{data}\n")
+        run(f"train added.yaml -o runs/{name} --steps 2 --threads 1 --precision fp32")
+        run(f"models slim runs/{name} -o models/{name}.safetensors")
+        translate(use, f"models/{name}.safetensors", f"expected/{name}")
+    Path("added.yaml").unlink()
+    shutil.rmtree("runs")
 
 
 def _thin_out(path: Path) -> None:

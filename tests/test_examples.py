@@ -323,6 +323,7 @@ def test_the_readme_can_be_typed_from_top_to_bottom(
 ) -> None:
     for name in ("lake.jpg", "drive.mp4"):
         shutil.copy(workshop / name, tmp_path)
+    shutil.copytree(workshop / "styled", tmp_path / "styled")
     monkeypatch.chdir(tmp_path)
     street = next(iter(Street(1000, HEIGHT, WIDTH, FPS, 0.1).frames(1, start=4)))
     table = labels.named("street")

@@ -31,20 +31,27 @@ def labels(time, box=(0, 0)):
 
 @pytest.fixture(scope="module")
 def footage():
-    return Footage(pack((labels(time), None if time % 4 else picture(time)) for time in range(9)), "the model")
+    return Footage(pack((labels(time), picture(time), time % 4 == 0) for time in range(9)), "the model")
 
 
 def test_frames_between_and_after_the_kept_ones_get_their_real_texture(footage):
     last = None
     for time in (*range(13), 12):
         result, last = textured(footage, GRAY, labels(time), last)
-        assert cv2.absdiff(result, picture(time))[:, :230].mean() < 4, time
+        assert cv2.absdiff(result, picture(time))[:, :230].mean() < 6, time  # gray is 28 away
 
 
 def test_a_moved_object_takes_its_texture_along_and_leaves_none_behind(footage):
     result, _ = textured(footage, GRAY, labels(4, (48, 8)), None)
     assert cv2.absdiff(result[56:88, 168:208], picture(4)[40:72, 72:112]).mean() < 3
     assert result[40:72, 72:112].std((0, 1)).max() < 5
+
+
+def test_a_subject_that_has_all_the_borders_is_recognized_elsewhere():
+    footage, last = Footage(pack((labels(time) // 2, picture(time), True) for time in range(5)), "the model"), None
+    for time in range(5):
+        result, last = textured(footage, GRAY, labels(time, (48, 8)) // 2, last)
+        assert cv2.absdiff(result, picture(time))[120:].mean() < 3
 
 
 def test_labels_win_over_the_footage(footage):
@@ -54,14 +61,14 @@ def test_labels_win_over_the_footage(footage):
 
 
 def test_maps_of_another_scene_get_nothing(footage):
-    for other in (labels(4)[::-1], np.zeros((96, 128), int), np.full((96, 128), -1)):
+    for other in ((np.indices((96, 128)).sum(0) // 50) % 3, np.zeros((96, 128), int), np.full((96, 128), -1)):
         assert np.array_equal(textured(footage, GRAY, other, None)[0], GRAY)
 
 
-def test_frames_that_disagree_say_nothing_about_those_between_them():
+def test_kept_frames_are_not_used_for_a_moment_that_looked_different():
     kept = {0: np.zeros_like(GRAY), 4: np.full_like(GRAY, 200)}
-    footage = Footage(pack((labels(time), kept.get(time)) for time in range(5)), "the model")
-    assert cv2.absdiff(textured(footage, GRAY, labels(2), None)[0], GRAY).max() <= 1
+    footage = Footage(pack((labels(time), kept.get(time, GRAY - 30), time in kept) for time in range(5)), "the model")
+    assert cv2.absdiff(textured(footage, GRAY, labels(2), None)[0], GRAY).max() <= 3
 
 
 def test_damaged_footage_is_named():

@@ -41,9 +41,9 @@ def largest_difference(expected: str | Path, found: str | Path) -> int:
     return max(int(np.abs(read_picture(a).astype(int) - read_picture(b).astype(int)).max()) for a, b in pairs)
 
 
-@pytest.mark.parametrize("kind", stored.MODELS)
+@pytest.mark.parametrize("kind", [*stored.MODELS, *stored.ADDED])
 def test_a_stored_model_gives_the_frames_that_it_gave(kept: Path, kind: str) -> None:
-    stored.translate(kind, f"models/{kind}.safetensors", f"found/{kind}")
+    stored.translate(stored.ADDED[kind][2] if kind in stored.ADDED else kind, f"models/{kind}.safetensors", f"found/{kind}")
     name = kind if Path("expected", kind).is_dir() else f"{kind}.png"
     assert largest_difference(f"expected/{name}", f"found/{name}") <= 2
 

@@ -40,6 +40,7 @@ VARIANTS: dict[str, tuple[str, ...]] = {
     "past enlarged without limit": ("model.generator.past_enlargement=null",),
     "without limits for generated frames": ("model.generator.max_generated=1",),
     "without real frames to start from": ("model.generator.num_references=0",),
+    "without footage": ("model.generator.num_footage_frames=0",),
     "without enlarged crops": ("data.enlarge=1",),
     "with mirrored clips": ("data.flip=true",),
     "from random weights": ("train.init=null",),

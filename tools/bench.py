@@ -1,6 +1,7 @@
 """Speed and memory of vidgen on this machine, as ratios within one run; times are processor milliseconds over all threads.
 
-    python tools/bench.py                 # everything, some minutes
+    python tools/bench.py                 # the small models: translate, efficiency and backends, in a few minutes
+    python tools/bench.py all             # everything, with the published sizes
     python tools/bench.py translate       # milliseconds per frame: plain fp32, and as in `vidgen translate`
     python tools/bench.py train           # the same for one training step
     python tools/bench.py efficiency      # arithmetic per second when training the small recipes, and for convolutions alone
@@ -462,8 +463,8 @@ NAMES = ("translate", "train", "efficiency", "pix2pixhd", "singan", "backends", 
 @click.command()
 @click.argument(
     "what",
-    type=click.Choice(["all", "translate", "train", "efficiency", "pix2pixhd", "singan", "backends", "memory"]),
-    default="all",
+    type=click.Choice(["small", "all", *NAMES]),
+    default="small",
 )
 @click.option("--repeats", type=click.IntRange(min=1), default=3, show_default=True)
 @click.option("--only", default="", help="For 'translate' and 'backends', only the cases whose name contains this text.")
@@ -475,6 +476,7 @@ def main(what: str, repeats: int, only: str, as_json: bool) -> None:
 
     runtime = f"{processor().split(',')[0]}, {instruction_set()}: {Runtime.choose('cpu').describe()}"
     report: dict[str, Any] = {"torch": torch.__version__, "runtime": runtime}
+    only = only or ("small" if what == "small" else "")
     jobs: dict[str, Callable[[], list[dict[str, Any]]]] = {
         "translate": lambda: bench_translate(repeats, only),
         "train": lambda: bench_train(repeats),
@@ -485,7 +487,7 @@ def main(what: str, repeats: int, only: str, as_json: bool) -> None:
         "memory": bench_memory,
     }
     for name, job in jobs.items():
-        if what in ("all", name):
+        if what in ("all", name) or (what == "small" and name in ("translate", "efficiency", "backends")):
             console.print(f"measuring {name} ...")
             report[name] = job()
     if as_json:

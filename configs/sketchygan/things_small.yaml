@@ -1,9 +1,6 @@
 # vidgen train configs/sketchygan/things_small.yaml --set data.root=data/things -o out/things
-# Five classes at 64x64 from 1,048 pictures of the procedural street: 1000 steps, 12 CPU minutes on one core with AVX512-BF16. To
-# create the data: python tools/street_classes.py data/things. A classifier recognizes 93 % of 90 pictures from unseen drawings (98
-# % of real ones). Results follow the outlines: cars have dark windows and light bumpers, houses windows, people hair, trees leaves.
-# Noise selects roofs, brick or plaster. Small things are soft, signs seldom have a color of their own, and backgrounds are similar.
-# With diversity_weight 30, noise changes more but leaves visible blocks; with 2, it changes almost nothing.
+# The paper's masked residual units at 64x64, small enough for a CPU. python tools/street_classes.py data/things creates five classes
+# with sketches. With diversity_weight 30, noise changes more but leaves visible blocks; with 2, it changes almost nothing.
 model:
   kind: sketchygan
   generator: {base_channels: 16, noise_channels: 16}

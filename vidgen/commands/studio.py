@@ -17,6 +17,7 @@ from vidgen.addresses import is_local
 from vidgen.errors import ConfigError, InputError, install_hint
 from vidgen.kinds import is_model, kind_of
 from vidgen.tasks import Argument, Duration, Option, Task, Threads
+from vidgen.weights.checkpoints import shipped
 
 log = logging.getLogger(__name__)
 
@@ -57,7 +58,7 @@ class Studio(Task):
 
     @property
     def _is_model(self) -> bool:
-        return self.clip is not None and (is_model(self.clip) or not self.clip.exists())
+        return self.clip is not None and (is_model(self.clip) or not self.clip.exists() or str(self.clip) in shipped())
 
     def run(self, claim: durable.Claim) -> dict[str, Any]:
         """Serve until Ctrl-C."""

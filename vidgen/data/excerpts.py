@@ -70,12 +70,12 @@ def footage_of(sequences: Listed[Sequence], table: LabelTable, size: Size, count
     parts = [(one, *ends) for one in chosen for ends in _ranges(one.num_frames, _MOST_SPACING * count // len(chosen))]
     total = sum(stop - first for _, first, stop in parts)
 
-    def frames() -> Iterator[tuple[np.ndarray, np.ndarray | None]]:
+    def frames() -> Iterator[tuple[np.ndarray, np.ndarray, bool]]:
         for sequence, first, stop in parts:
             kept = np.linspace(0, stop - first - 1, max(2, count * (stop - first) // total)).round()
             for index, moment in enumerate(sequence.moments(first, stop)):
                 labels = table.read(replace(moment["labels"], pixels=resize_labels(moment["labels"].pixels, size)))
-                yield labels, moment["target"].pixels if index in kept else None
+                yield labels, moment["target"].pixels, index in kept
 
     return footage.pack(progress.follow(frames(), "keeping real frames", total))
 

@@ -162,7 +162,7 @@ def _with_masks_beside(root: Path, folder: str) -> DataSettings:
 
 
 def _are_stills(folder: Path) -> bool:
-    """Whether the photos of a folder are no frames of a clip: their sizes differ, or their names have no numbers."""
+    """Whether the photos of a folder are not frames of a clip: their sizes differ, or their names have no numbers."""
     photos = masks_beside.of_kind(_pictures_of(folder), "pictures")
     return _differ_in_size(folder) or (len(photos) > 1 and paths.frame_numbers(photos) is None)
 
@@ -413,7 +413,7 @@ def _notes_on_folders(settings: DataSettings) -> Iterator[str]:
 
 
 def _notes_on_polygons(folder: Path) -> Iterator[str]:
-    """A note on annotations beside pictures, which are no label maps."""
+    """A note on annotations beside pictures, which are not label maps."""
     files = [] if folder.is_file() else paths.list_folder(folder)
     photos = {path.stem for path in files if images.is_still(path)}
     found = [path for path in files if path.suffix.lower() in _ANNOTATIONS and (path.stem in photos or path.name.startswith("_"))]

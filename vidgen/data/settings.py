@@ -167,7 +167,7 @@ class SketchSettings(Settings):
     min_pixels: Annotated[int, Field(ge=0)] = 12
     """Smaller lines in edge maps are removed, in pixels at a picture size of 256."""
     freehand: bool = False
-    """Without a folder, train on a few long, unsteady outlines instead of edge maps. They are drawn anew for every sample, and are
+    """Without a folder, train on a few long, unsteady outlines instead of edge maps. They are redrawn for every sample, and are
     closer to what people draw."""
 
 

@@ -25,7 +25,7 @@ _RECOGNIZED = 0.6
 """The share from which a moment is certain."""
 _IN_PLACE, _MOVED = (0.55, 0.75), (0.7, 0.8)
 """Overlap of a class with its real shape, for it to count at all, and fully."""
-_UNCHANGED = 0.97
+_SAME_SHAPE, _UNCHANGED = 0.88, 0.97
 _NEIGHBORS = np.ones((3, 3), np.uint8)
 _INERTIA = 0.02
 """Advantage of the moment that follows the last one."""
@@ -55,7 +55,7 @@ def textured(footage: Footage, drawn: np.ndarray, labels: np.ndarray, last: Reca
     moment, resemblance = _moment(footage, layout, last)
     camera = None
     if last is not None and last.camera is not None and resemblance < _RECOGNIZED:
-        # Beyond the clip, borders are too vague to tell the time: it goes on as long as the maps change.
+        # Beyond the clip, borders are too vague to tell the time: it advances as long as the maps change.
         step = 0 if np.array_equal(layout, last.layout) else 1 if 2 * last.moment > len(footage.layouts) else -1
         moment, camera = last.moment + step, last.camera
     if not 0 <= moment < len(footage.layouts) or (camera is None and resemblance <= _RESEMBLANCE[0]):
@@ -70,21 +70,22 @@ def textured(footage: Footage, drawn: np.ndarray, labels: np.ndarray, last: Reca
         views = [replace(view, flow=shift + fetch(view.flow, shift))]
         expected = layout_of(footage.labels_in(views[0]))
         resemblance = float(_resemblance(expected[None], layout)[0])
-    moves, trust = _classes(expected, layout)
+    objects, trust = _classes(expected, layout)
+    moved = [label for parts, _ in objects for label in parts]
     trust *= _ramp(resemblance, _RESEMBLANCE)
     if last is not None:
         trust = np.minimum(trust, _RECOVERY + last.trust * (abs(moment - last.moment) <= _JUMP))
     real, maps = footage.picture_of(views, (drawn.shape[0], drawn.shape[1])), [footage.labels_in(view) for view in views]
     agrees = np.any([shown == labels for shown in maps], axis=0)
-    share = known * trust[labels] * ~np.isin(labels, list(moves))
+    share = known * trust[labels] * ~np.isin(labels, moved)
     if camera is None:
         agrees |= resize_labels(cv2.erode((expected == layout).astype(np.uint8), _NEIGHBORS), footage.size) > 0
-        share *= 1 - _vacated(expected, layout, list(moves), footage.size)
+        share *= 1 - _vacated(expected, layout, moved, footage.size)
     share *= _soft(agrees)
     result = _blend(_matched(drawn, real, layout, share), real, share)
-    for label, matrix in moves.items():
-        was_there = _warped(known * np.any([shown == label for shown in maps], axis=0), matrix, footage.size)
-        result = _blend(result, _warped(real, matrix, footage.size), trust[label] * _soft(was_there * (labels == label)))
+    for parts, matrix in objects:
+        was_there = _warped(known * np.isin(maps, parts).any(axis=0), matrix, footage.size)
+        result = _blend(result, _warped(real, matrix, footage.size), trust[parts[0]] * _soft(was_there * np.isin(labels, parts)))
     return result, Recall(moment, layout, trust, camera)
 
 
@@ -119,21 +120,51 @@ def _moment(footage: Footage, layout: np.ndarray, last: Recall | None) -> tuple[
     scores = found - [0 if footage.was_filmed(moment) else 2 * _INERTIA for moment in range(len(found))]
     if last is not None:
         scores = scores + _INERTIA / (1 + np.abs(np.arange(len(found)) - last.moment - 1))
-    return int(scores.argmax()), float(found[scores.argmax()])
+    best = int(scores.argmax())
+    candidates = [(best, float(found[best]))]
+    if found[best] < _RECOGNIZED and (last is None or last.camera is None):
+        # A subject in front of a single background class takes all borders along when it moves.
+        goes_on = last is not None and last.trust.any() and footage.was_filmed(last.moment + 1)
+        guess = last.moment + 1 if last is not None and goes_on else footage.by_areas(layout)
+        for parts, matrix in _classes(footage.layouts[guess], layout)[0][:1]:
+            moved = _fetched(footage.layouts[guess], matrix)
+            if _overlap(moved == parts[0], layout == parts[0]) > _SAME_SHAPE:
+                candidates.append((guess, float(_resemblance(moved[None], layout)[0])))
+    return max(candidates, key=lambda candidate: candidate[1])
 
 
-def _classes(real: np.ndarray, layout: np.ndarray) -> tuple[dict[int, np.ndarray], np.ndarray]:
-    """The classes that have moved, with their maps [2,3] into a real layout, and how far each has its real shape, float32 [256]."""
-    moves, trust = {}, np.zeros(256, np.float32)
-    for label in np.intersect1d(layout, real).tolist():
+def _classes(real: np.ndarray, layout: np.ndarray) -> tuple[list[tuple[list[int], np.ndarray]], np.ndarray]:
+    """The objects that have moved, and how far each class has its real shape, float32 [256].
+
+    An object is the classes that moved together, the largest first, with their map [2,3] into the real layout.
+    """
+    objects, trust = list[tuple[list[int], np.ndarray]](), np.zeros(256, np.float32)
+    for label in sorted(np.intersect1d(layout, real).tolist(), key=lambda label: -(layout == label).sum()):
         now, then = ((side == label).astype(np.float32) for side in (layout, real))
         staying, within = _overlap(now, then), float((now * then).sum() / min(now.sum(), then.sum()))
         trust[label] = _ramp(within, _IN_PLACE)
-        if staying < _UNCHANGED:
-            overlap, matrix = _affine(now, then)
-            if 1 - overlap < (1 - staying) / 2:
-                moves[label], trust[label] = matrix, _ramp(overlap, _MOVED)
-    return moves, trust
+        if staying >= _UNCHANGED:
+            continue
+        owner = next((parts for parts, matrix in objects if _moves_with(now, then, matrix)), None)
+        if owner is not None:
+            owner.append(label)
+            continue
+        overlap, matrix = _affine(now, then)
+        if 1 - overlap < (1 - staying) / 2:
+            objects.append(([label], matrix))
+            trust[label] = _ramp(overlap, _MOVED)
+    return objects, trust
+
+
+def _moves_with(now: np.ndarray, then: np.ndarray, matrix: np.ndarray) -> bool:
+    """Whether a map takes one shape to another, give or take a tile, and better than none."""
+    moved = _fetched(then, matrix)
+    is_near = all((one * cv2.dilate(other, _NEIGHBORS)).sum() > 0.85 * one.sum() for one, other in ((now, moved), (moved, now)))
+    return is_near and _overlap(now, moved) >= _overlap(now, then)
+
+
+def _fetched(shape: np.ndarray, matrix: np.ndarray) -> np.ndarray:
+    return cv2.warpAffine(shape, matrix, shape.shape[::-1], flags=cv2.INTER_NEAREST | cv2.WARP_INVERSE_MAP)
 
 
 def _affine(now: np.ndarray, then: np.ndarray) -> tuple[float, np.ndarray]:
@@ -144,11 +175,7 @@ def _affine(now: np.ndarray, then: np.ndarray) -> tuple[float, np.ndarray]:
     with suppress(cv2.error):  # for shapes that have nothing in common
         until = (cv2.TERM_CRITERIA_COUNT | cv2.TERM_CRITERIA_EPS, 15, 1e-4)
         matrices.append(cv2.findTransformECC(now, then, matrices[0].copy(), cv2.MOTION_AFFINE, until)[1])
-    flags = cv2.INTER_NEAREST | cv2.WARP_INVERSE_MAP
-    return max(
-        ((_overlap(now, cv2.warpAffine(then, matrix, now.shape[::-1], flags=flags)), matrix) for matrix in matrices),
-        key=lambda found: found[0],
-    )
+    return max(((_overlap(now, _fetched(then, matrix)), matrix) for matrix in matrices), key=lambda found: found[0])
 
 
 def _camera(expected: np.ndarray, labels: np.ndarray, start: np.ndarray | None) -> np.ndarray:

@@ -1,7 +1,7 @@
 """A few dozen real frames at the size of their clip, as a model keeps them, and what the clip looked like between them.
 
-Frames in between are interpolated along the flow between their two neighbors; where these disagree, nothing is known. For a short
-while before and after the clip, every surface is assumed to keep its speed.
+Of the frames in between, it keeps thumbnails. They only tell how the two nearest kept frames move to that moment, and where they
+fail to show it. For a short while before and after the clip, every surface is assumed to keep its speed.
 """
 
 from __future__ import annotations
@@ -23,11 +23,11 @@ from vidgen.media.motion import fetch, fine_flow, stays_inside
 TILE = 4
 """Layouts have one label for this many pixels of the model's size, down and across."""
 MAX_CLASSES = 255
-_MOST_PIXELS, _QUALITY = 1920 * 1080, 88
+_MOST_PIXELS, _QUALITY, _THUMBNAIL_QUALITY = 1920 * 1080, 88, 70
 _BEYOND, _FADE, _BASELINE = 16, 5, 3
 """Frames by which the clip is continued, over how many of them it fades, and over how many its speed is measured."""
 _SAME_COLOR = 30.0
-"""Difference between two aligned frames, of 255, at which what lies between them counts as half known."""
+"""Difference to a thumbnail, of 255, at which a moved frame counts by half."""
 
 
 @dataclass(frozen=True)
@@ -37,12 +37,12 @@ class View:
     Attributes:
         frame: its number among the kept ones.
         flow: float32 [h,w,2], from that moment into it, at the model's size.
-        weight: its share of the moment.
+        weight: float32 [h,w], how much it counts next to another view.
     """
 
     frame: int
     flow: np.ndarray
-    weight: float
+    weight: np.ndarray
 
 
 def layout_of(labels: np.ndarray) -> np.ndarray:
@@ -50,21 +50,23 @@ def layout_of(labels: np.ndarray) -> np.ndarray:
     return labels[TILE // 2 :: TILE, TILE // 2 :: TILE]
 
 
-def pack(frames: Iterable[tuple[np.ndarray, np.ndarray | None]]) -> bytes:
+def pack(frames: Iterable[tuple[np.ndarray, np.ndarray, bool]]) -> bytes:
     """The content of a `Footage`.
 
     Args:
-        frames: for each one, its label map, int [h,w] at the model's size, and its picture if it is to be kept, uint8 [H,W,3].
-            The first and the last one must be kept.
+        frames: for each one, its label map, int [h,w] at the model's size; its picture, uint8 [H,W,3]; and whether to keep it at
+            full size. The first and the last one must be kept.
     """
-    files, layouts, kept = {}, list[np.ndarray](), list[int]()
-    for labels, picture in frames:
-        if picture is not None:
+    files, layouts, kept = {}, [], list[int]()
+    for time, (labels, picture, is_kept) in enumerate(frames):
+        if is_kept:
             scale = min(1.0, (_MOST_PIXELS / picture[..., 0].size) ** 0.5)
             size = round(picture.shape[0] * scale), round(picture.shape[1] * scale)
             files[f"picture {len(kept)}"] = images.encode_jpeg(resize_picture(picture, size), _QUALITY)
             files[f"labels {len(kept)}"] = images.encode_png(labels.astype(np.uint8))
-            kept.append(len(layouts))
+            kept.append(time)
+        thumbnail = resize_picture(picture, (labels.shape[0] // 2, labels.shape[1] // 2))
+        files[f"thumbnail {time}"] = images.encode_jpeg(thumbnail, _THUMBNAIL_QUALITY)
         layouts.append(layout_of(labels).astype(np.uint8))
     files["layouts"] = images.encode_png(np.concatenate(layouts))
     arrays = {name: np.frombuffer(content, np.uint8) for name, content in files.items()}
@@ -86,8 +88,8 @@ class Footage:
         self._where = where
         self.picture = functools.lru_cache(4)(functools.partial(self._decoded, "picture"))
         self.labels = functools.cache(functools.partial(self._decoded, "labels"))
-        self._small = functools.lru_cache(4)(lambda frame: resize_picture(self.picture(frame), self.size))
-        self._flow = functools.lru_cache(4)(lambda here, there: fine_flow(self._small(here), self._small(there)))
+        self._small = functools.lru_cache(4)(lambda time: resize_picture(self._decoded("thumbnail", time), self.size))
+        self._flow = functools.cache(lambda *frames: fine_flow(*(resize_picture(self.picture(one), self.size) for one in frames)))
         try:
             self._arrays = load(content)
             self._kept = self._arrays["kept"]
@@ -107,29 +109,38 @@ class Footage:
 
         return np.stack([self._layouts[time] if self.was_filmed(at) else continued(time) for at, time in enumerate(self._moments)])
 
+    @functools.cached_property
+    def _areas(self) -> np.ndarray:
+        return np.stack([np.bincount(layout.ravel(), minlength=256) for layout in self._layouts])
+
+    def by_areas(self, layout: np.ndarray) -> int:
+        """The filmed moment whose classes are most nearly as large as those of a layout, wherever they are."""
+        return _BEYOND + int(np.abs(self._areas - np.bincount(layout.ravel(), minlength=256)).sum(axis=1).argmin())
+
     def was_filmed(self, moment: int) -> bool:
         """Whether a moment is a frame of the clip, and not a continuation."""
-        return 0 <= self._moments[moment] < len(self._layouts)
+        return 0 <= moment - _BEYOND < len(self._layouts)
 
     def views(self, moment: int) -> tuple[list[View], np.ndarray]:
         """The kept frames that make up a moment, and how well they tell what it looks like, float32 [h,w] in 0..1."""
-        time = self._moments[moment]
+        time, everywhere = self._moments[moment], np.ones(self.size, np.float32)
         if not self.was_filmed(moment):
             frame, velocity, steps = self._continuation(time)
             flow = cv2.resize(TILE * _carried(layout_of(velocity) / TILE, steps), self.size[::-1])
             inside = cv2.blur(stays_inside(flow).astype(np.float32), (5, 5))
-            return [View(frame, flow, 1.0)], min(1.0, (_BEYOND + 1 - steps) / _FADE) * inside
-        after = max(1, int(np.searchsorted(self._kept, time)))
-        before, span = after - 1, int(self._kept[after] - self._kept[after - 1])
-        share = float(time - self._kept[before]) / span
-        if span == 1:
-            return [View(after if share else before, np.zeros((*self.size, 2), np.float32), 1.0)], np.ones(self.size, np.float32)
-        forward = self._flow(before, after)
-        back = -share * fetch(forward, -share * fetch(forward, -share * forward))
-        views = [View(before, back, 1 - share), View(after, back + fetch(forward, back), share)]
-        apart = cv2.absdiff(*(fetch(self._small(view.frame), view.flow) for view in views))
-        wrong = cv2.GaussianBlur(np.maximum.reduce(cv2.split(apart)) / np.float32(_SAME_COLOR), (0, 0), 3)
-        return views, 1 / (1 + np.square(np.square(wrong)))
+            return [View(frame, flow, everywhere)], min(1.0, (_BEYOND + 1 - steps) / _FADE) * inside
+        after = int(np.searchsorted(self._kept, time))
+        if self._kept[after] == time:
+            return [View(after, np.zeros((*self.size, 2), np.float32), everywhere)], everywhere
+        now, views, known = self._small(time), [], []
+        for frame in (after - 1, after):
+            then = self._small(int(self._kept[frame]))
+            flow = fine_flow(now, then)
+            apart = np.maximum.reduce(cv2.split(cv2.absdiff(now, fetch(then, flow)))) / np.float32(_SAME_COLOR)
+            wrong = cv2.GaussianBlur(np.square(apart) + np.float32(4) * ~stays_inside(flow), (0, 0), 3)
+            views.append(View(frame, flow, 1 / np.square(wrong + 0.2) / abs(time - int(self._kept[frame]))))
+            known.append(1 / (1 + wrong * np.square(wrong)))
+        return views, np.maximum(*known)
 
     def labels_in(self, view: View) -> np.ndarray:
         """The label map of a view, uint8 [h,w]."""
@@ -142,7 +153,8 @@ class Footage:
             fetch(resize_picture(self.picture(view.frame), size), cv2.resize(view.flow * scale, size[::-1]), cv2.INTER_CUBIC)
             for view in views
         ]
-        return cv2.addWeighted(moved[0], views[0].weight, moved[-1], 1 - views[0].weight, 0)
+        share = cv2.resize(views[0].weight / (views[0].weight + views[-1].weight), size[::-1])
+        return cv2.blendLinear(moved[0], moved[-1], share, 1 - share)
 
     def _continuation(self, time: int) -> tuple[int, np.ndarray, int]:
         """The outermost kept frame, the flow of one frame from it into the clip, and its distance from a time outside."""

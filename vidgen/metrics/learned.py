@@ -48,7 +48,7 @@ class MetricNetworks:
     unpublished: set[str] = field(default_factory=set)
 
     def note(self, weights: str) -> str | None:
-        """What to say of scores that depend on `weights`."""
+        """A note for scores that depend on `weights`."""
         if weights in self.unpublished:
             return "not the published weights: compare only with values from the same file"
         return None

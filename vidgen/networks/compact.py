@@ -64,7 +64,7 @@ class _Fetched(NamedTuple):
     Attributes:
         frame: [N,3,H,W], where its surfaces are now; without flow, where they were.
         hint: [N,4,H,W], the same for the network that draws, zero where it is not to be relied on, with the share that it is.
-        flow, logit: [N,2,H,W] and [N,1,H,W], the flow and the network's word on how much to draw anew.
+        flow, logit: [N,2,H,W] and [N,1,H,W], the flow and the predicted share of newly drawn pixels.
         trusted, crisp: [N,1,H,W], how far the condition agrees with it, and how far it is shown no larger than it was drawn.
         anchor: of the next frame.
     """
@@ -344,7 +344,7 @@ class CompactGenerator(nn.Module):
         noise_shift: tuple[int, int],
         place: Tensor | None,
     ) -> _Drawn:
-        """The frame anew from its condition, with the fetched past as a hint, and the fine detail that the past has lost."""
+        """Draw the frame from its condition, with the fetched past as a hint, and the fine detail that the past has lost."""
         modulations = self._modulations(present, noise_shift, place)
         features = modulations[-1]
         hints: list[Tensor] = []

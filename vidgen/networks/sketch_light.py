@@ -54,7 +54,7 @@ class LightSketchGenerator(nn.Module):
         """Sketch [N,C,H,W] in -1..1, noise [N,D], classes int64 [N] -> [N,3,H,W] in -1..1."""
         first, every = classes * self.palettes.shape[1], self.palettes.flatten(0, 1)
         one, other = (every.index_select(0, first + place) for place in (noise.argmin(dim=1), noise.argmax(dim=1)))
-        return self.draw(sketch, noise, torch.cat([one[:, :3], other[:, 3:6], one[:, 6:]], dim=1), classes)
+        return _without_grid(self.draw(sketch, noise, torch.cat([one[:, :3], other[:, 3:6], one[:, 6:]], dim=1), classes))
 
     def draw(self, sketch: Tensor, noise: Tensor, palette: Tensor, classes: Tensor) -> Tensor:
         """The same with given results of `palette_of`."""
@@ -73,6 +73,15 @@ class LightSketchGenerator(nn.Module):
             contrast = torch.cdist(background, subject).quantile(0.1, dim=1).clamp(max=0.9)
             order = (subject.amax(dim=1) + 2 * contrast + background.std(dim=1) - rarity).argsort(descending=True, stable=True)
             row.copy_(own[order[torch.arange(len(row)) % len(own)]])
+
+
+def _without_grid(pictures: Tensor) -> Tensor:
+    """Remove patterns with a period of two pixels, which depth-to-space leaves and strided features cannot see."""
+    taps = pictures.new_tensor([-1, 4, 10, 4, -1]) / 16
+    with without_autocast(pictures):
+        return F.conv2d(
+            F.pad(pictures, (2, 2, 2, 2), mode="replicate"), torch.outer(taps, taps).repeat(3, 1, 1, 1), groups=3
+        ).clamp(-1, 1)
 
 
 def ink(sketch: Tensor) -> Tensor:

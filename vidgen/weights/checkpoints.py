@@ -283,8 +283,9 @@ def find_files(model: Path, prefer: Literal["auto", "ema", "last", "best"] = "au
     """
     if model.is_file():
         return model, None
-    if not model.exists() and model.name in shipped():
-        return shipped()[model.name], None
+    # A folder of photos may well be called flowers; only a run or a checkpoint hides an included model.
+    if str(model) in shipped() and not any((model / part).exists() for part in ("config.yaml", "checkpoints", STATE, MANIFEST)):
+        return shipped()[str(model)], None
     if not model.exists():
         raise CheckpointError(f"{model}: no such weights file or run folder")
     if prefer == "best":

@@ -1,4 +1,4 @@
-"""What configurations say of vid2vid. Needs no torch."""
+"""Configuration of vid2vid. Does not import torch."""
 
 from __future__ import annotations
 

@@ -112,9 +112,9 @@ CASES: dict[str, tuple[dict[str, Any], dict[str, Any], tuple[int, int]]] = {
         {
             "kind": "style2paints",
             "generator": {"network": "flat", "width": 0.25, "num_levels": 3},
-            "hint": {"encoder": "color_statistics"},
+            "hint": {"encoder": "palette"},
         },
-        {"lines": {}, "style": {"size": 64}},
+        {"lines": {}, "style": {"size": 48}},
         (64, 64),
     ),
     "style2paints": (

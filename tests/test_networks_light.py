@@ -13,7 +13,8 @@ from vidgen.media.images import write_png
 from vidgen.media.outlines import freehand, outlines
 from vidgen.networks.flat_painter import painted
 from vidgen.networks.light import LightUNet
-from vidgen.networks.sketch_light import ink, palette_of
+from vidgen.networks.sketch_light import ink
+from vidgen.networks.style_hints import palette_of
 
 
 def disc(color, side=64):

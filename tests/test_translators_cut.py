@@ -25,6 +25,12 @@ def test_the_sliced_distance_sees_values_but_not_their_places():
     assert float(cut.sliced_distance(values, values.flip(-1) + 3)) == pytest.approx(3)
 
 
+def test_only_contrast_that_the_input_lacks_counts_as_invented():
+    plain, stripes = torch.zeros(1, 3, 16, 16), (torch.arange(16.0) % 2).expand(1, 3, 16, 16)
+    assert float(cut.invented_contrast(stripes, plain)) == pytest.approx(0.48, abs=1e-3)
+    assert float(cut.invented_contrast(plain, stripes)) == float(cut.invented_contrast(-1.5 * stripes, stripes)) == 0
+
+
 @pytest.fixture
 def sets(tmp_path):
     """Three pictures, and two red ones with other names and another shape."""

@@ -86,11 +86,12 @@ def texture_loss(fake: Features, real: Features, window: int = 8) -> Tensor:
     It requires the same amount of fine structure of each kind everywhere, but not the same pixels, so it does not favor blur. Meant
     for shallow features. Maps smaller than the window count as a single one.
     """
-    terms = [F.l1_loss(_local_deviation(a, window), _local_deviation(b.detach(), window)) for a, b in zip(fake, real, strict=True)]
+    terms = [F.l1_loss(local_deviation(a, window), local_deviation(b.detach(), window)) for a, b in zip(fake, real, strict=True)]
     return torch.stack(terms).mean()
 
 
-def _local_deviation(values: Tensor, window: int) -> Tensor:
+def local_deviation(values: Tensor, window: int) -> Tensor:
+    """The standard deviation of [N,C,H,W] in windows that overlap by half."""
     height, width = (min(window, side) for side in values.shape[-2:])
     stride = (max(1, height // 2), max(1, width // 2))
     mean = F.avg_pool2d(values, (height, width), stride)

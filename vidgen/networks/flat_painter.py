@@ -2,7 +2,7 @@
 
 A network that has to reproduce a photo from its lines turns every line into a ridge of light and shade. Here it only chooses
 colors.
-They spread within the areas that the lines enclose, and the real pictures are flattened in the same way for the losses.
+They spread within the areas that the lines enclose.
 
 Source: averages along rows and columns with distances that grow at edges: Gastal and Oliveira, "Domain Transform for Edge-Aware
 Image and Video Processing", SIGGRAPH 2011.
@@ -32,7 +32,11 @@ class FlatPainter(nn.Module):
 
     def forward(self, drawing: Tensor, hint: Tensor) -> Tensor:
         """[N,in_channels,H,W] in -1..1 with the lines last, and hints [N,hint_channels] -> [N,3,H,W] in -1..1."""
-        return painted(self.network(0.5 - drawing, hint), drawing)
+        return painted(self.draw(drawing, hint), drawing)
+
+    def draw(self, drawing: Tensor, hint: Tensor) -> Tensor:
+        """The colors alone, for training: outlines of photos have gaps, through which they would leak."""
+        return self.network(0.5 - drawing, hint)
 
 
 def painted(colors: Tensor, drawing: Tensor) -> Tensor:

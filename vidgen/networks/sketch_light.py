@@ -19,8 +19,6 @@ from vidgen.networks.layers import without_autocast
 from vidgen.networks.light import LightUNet
 
 NUM_LEVELS = 5
-_SIDE = 24
-"""Pictures are reduced to this side to find their palette."""
 _NUM_COLORS = 3
 _CLOUD_SIDES = (8, 20, 64)
 _REACHES = (1.0, 8.0)
@@ -94,21 +92,3 @@ def ink(sketch: Tensor) -> Tensor:
     slopes = ((distance[..., 1:, :-1] - corner).square() + (distance[..., :-1, 1:] - corner).square()).sqrt()
     pixels = distance / slopes.mean((2, 3), keepdim=True).clamp(min=1e-4)
     return torch.cat([2 * torch.exp(-pixels / reach) - 0.5 for reach in _REACHES], dim=1)
-
-
-@torch.no_grad()
-def palette_of(pictures: Tensor) -> Tensor:
-    """Colors of the subject, the background and the center of pictures [N,3,H,W] in -1..1; [N,9].
-
-    The first two come from 2-means, started from the middle and the border of the picture.
-    """
-    with without_autocast(pictures):
-        colors = F.adaptive_avg_pool2d(pictures.float(), _SIDE).flatten(2).mT
-        line = torch.linspace(-1, 1, _SIDE, device=pictures.device).square()
-        squared_radius = (line[:, None] + line).flatten()
-        middle, center = torch.exp(-2 * squared_radius), torch.softmax(-30 * squared_radius, dim=0)
-        shares = start = torch.stack([middle, 1 - middle])
-        for _ in range(5):
-            means = shares @ colors / (shares.sum(-1, keepdim=True) + 1e-6)
-            shares = start * torch.softmax(-20 * (colors[:, None] - means[:, :, None]).square().sum(-1), dim=1)
-        return torch.cat([means.flatten(1), center @ colors], dim=1)

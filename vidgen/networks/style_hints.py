@@ -14,10 +14,12 @@ from torch.nn import functional as F
 
 from vidgen.networks.choices import HintNormalization
 from vidgen.networks.efficientnet import EfficientNetFeatures
+from vidgen.networks.layers import without_autocast
 
 HintEncoder = Callable[[Tensor], Tensor]
 """Pictures [N,3,S,S] in -1..1 -> [N,K]."""
 _HISTOGRAM_BINS = 4
+_PALETTE_SIDE = 24
 _RANDOM_WIDTHS = (3, 16, 32, 64)
 _RANDOM_SEED = 20170814
 _EPSILON = 1e-5
@@ -38,6 +40,24 @@ def color_statistics(pictures: Tensor) -> Tensor:
     near = (1 - (colors.unsqueeze(2) - places.view(1, 1, -1, 1)).abs() / width).clamp(min=0)  # [N,3,bins,pixels]
     joint = torch.einsum("nap,nbp,ncp->nabc", near[:, 0], near[:, 1], near[:, 2]) / colors.shape[-1]
     return torch.cat([colors.mean(2), colors.std(2), joint.flatten(1).sqrt()], dim=1)
+
+
+@torch.no_grad()
+def palette_of(pictures: Tensor) -> Tensor:
+    """Colors of the subject, the background and the center of pictures [N,3,H,W] in -1..1; [N,9].
+
+    The first two come from 2-means, started from the middle and the border of the picture.
+    """
+    with without_autocast(pictures):
+        colors = F.adaptive_avg_pool2d(pictures.float(), _PALETTE_SIDE).flatten(2).mT
+        line = torch.linspace(-1, 1, _PALETTE_SIDE, device=pictures.device).square()
+        squared_radius = (line[:, None] + line).flatten()
+        middle, center = torch.exp(-2 * squared_radius), torch.softmax(-30 * squared_radius, dim=0)
+        shares = start = torch.stack([middle, 1 - middle])
+        for _ in range(5):
+            means = shares @ colors / (shares.sum(-1, keepdim=True) + 1e-6)
+            shares = start * torch.softmax(-20 * (colors[:, None] - means[:, :, None]).square().sum(-1), dim=1)
+        return torch.cat([means.flatten(1), center @ colors], dim=1)
 
 
 def random_features(pictures: Tensor) -> Tensor:

@@ -3,7 +3,8 @@
 Source: Park et al., "Contrastive Learning for Unpaired Image-to-Image Translation", ECCV 2020.
 Deliberate differences, for a hundred pictures and half an hour on a CPU: the generator is the light U-Net, which starts as the
 identity and so needs no identity loss; patches are compared, and pictures judged, on pretrained features instead of the generator's
-own; a sliced Wasserstein distance moves the colors from the first step; and results must move with their input.
+own; a sliced Wasserstein distance moves the colors from the first step; results must move with their input; and plain areas must
+stay plain.
 """
 
 from __future__ import annotations
@@ -24,6 +25,7 @@ from vidgen.networks.feature_discriminators import (
     Variation,
     hinge_discriminator,
     hinge_generator,
+    local_deviation,
     shift,
 )
 from vidgen.networks.layers import frame_by_frame, without_autocast
@@ -91,6 +93,7 @@ class Cut(Translator[Carry]):
             * hinge_generator(self.discriminator([of_fake], None)),
             "contrastive": weights.contrastive_weight * torch.stack(contrasts).mean(),
             "distribution": weights.distribution_weight * (sliced_distance(fake, real) + sliced_distance(of_fake[0], of_real[0])),
+            "invention": weights.invention_weight * invented_contrast(fake, source),
             "steadiness": weights.steadiness_weight * self._unsteadiness(source[:1], fake[:1]),
         }
 
@@ -107,6 +110,13 @@ def patch_contrast(head: nn.Module, result: Tensor, source: Tensor, weights: Los
         queries, keys = (F.normalize(head(side.flatten(2)[..., places].mT), dim=-1) for side in (result, source))
         logits = queries @ keys.detach().mT / weights.temperature
     return -logits.log_softmax(dim=-1).diagonal(dim1=1, dim2=2).mean()
+
+
+def invented_contrast(result: Tensor, source: Tensor) -> Tensor:
+    """How far the local deviation of results [N,3,H,W] exceeds twice that of their inputs, on average."""
+    return torch.stack(
+        [F.relu(local_deviation(result, side) - 2 * local_deviation(source, side)).mean() for side in (4, 16)]
+    ).mean()
 
 
 def sliced_distance(first: Tensor, second: Tensor) -> Tensor:

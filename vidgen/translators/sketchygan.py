@@ -23,7 +23,8 @@ from vidgen.networks.layers import frame_by_frame
 from vidgen.networks.losses import adversarial, diversity, dragan_penalty, focal_cross_entropy, gradient_penalty, perceptual
 from vidgen.networks.masked_residual import SketchDiscriminator, SketchGenerator, num_downsamplings
 from vidgen.networks.noise import normal_of_video, seed_of
-from vidgen.networks.sketch_light import NUM_LEVELS, LightSketchGenerator, palette_of
+from vidgen.networks.sketch_light import NUM_LEVELS, LightSketchGenerator
+from vidgen.networks.style_hints import palette_of
 from vidgen.translators.base import Carry, Networks, Translator
 from vidgen.translators.settings.sketchygan import (
     Config,

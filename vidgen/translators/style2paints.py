@@ -12,7 +12,7 @@ from __future__ import annotations
 import itertools
 import logging
 from collections.abc import Iterable
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 
 import torch
 from torch import Tensor, nn
@@ -21,10 +21,10 @@ from torch.nn import functional as F
 from vidgen.networks.compact import ADAM_BETAS
 from vidgen.networks.encoding import encode, fold_time
 from vidgen.networks.feature_adversary import LITE0_CHANNELS
-from vidgen.networks.flat_painter import FlatPainter, painted
+from vidgen.networks.flat_painter import FlatPainter
 from vidgen.networks.style_adversary import StyleAdversary, StyleDiscriminator, StyleObjective, soft_targets
 from vidgen.networks.style_compact import CompactPainter
-from vidgen.networks.style_hints import HintEncoder, HintNorm, color_statistics, pooled_features, random_features
+from vidgen.networks.style_hints import HintEncoder, HintNorm, color_statistics, palette_of, pooled_features, random_features
 from vidgen.networks.style_unet import GuideDecoder, StyleUNet
 from vidgen.translators.base import Networks, Translator, feature_inputs
 from vidgen.translators.settings import feature_adversary, feature_phases
@@ -63,6 +63,7 @@ HINT_CHANNELS: dict[str, int] = {
     "efficientnet_lite0": 2 * sum(LITE0_CHANNELS),
     "vgg19_fc1": 4096,
     "color_statistics": 70,
+    "palette": 9,
     "random_features": 128,
 }
 _GRAY = (0.299, 0.587, 0.114)
@@ -167,10 +168,11 @@ class Style2Paints(Translator[StyleCarry]):
         drawings = self._encode(condition)
         hint = self._hint(condition).repeat_interleave(drawings.shape[1], 0)
         extras = {"hint": hint}
-        if self.generator.unet is None:
-            draw = self.generator if self.generator.compact is None else self.generator.compact.draw
-            frames = draw(fold_time(drawings), hint)
+        painter = self.generator.flat or self.generator.compact
+        if painter is not None:
+            frames = painter.draw(fold_time(drawings), hint)
             return Output(frames.unflatten(0, drawings.shape[:2]), extras=extras), None
+        assert self.generator.unet is not None
         painting = self.generator.unet.paint(fold_time(drawings), hint)
         if self.gray_guide is not None:
             extras["gray"] = self.gray_guide(painting.entry)
@@ -201,9 +203,6 @@ class Style2Paints(Translator[StyleCarry]):
         return tuple(phases)
 
     def losses(self, phase: Phase, step: Step, batch: Batch, output: Output, networks: Networks) -> Losses:
-        if self.generator.flat is not None:
-            flat = painted(fold_time(batch.target), fold_time(self._encode(batch.condition)))
-            batch = replace(batch, target=flat.unflatten(0, batch.target.shape[:2]))
         fake, real = fold_time(output.frames), fold_time(batch.window_target)
         target, realness = soft_targets(output.extras["hint"]), self._plays_dcgan(step)
         if phase.name == "discriminator":
@@ -319,6 +318,8 @@ def build(config: Config, networks: Networks | None = None) -> Style2Paints:
 def _encoder(name: EncoderName, networks: Networks) -> HintEncoder:
     if name == "color_statistics":
         return color_statistics
+    if name == "palette":
+        return palette_of
     if name == "random_features":
         return random_features
 

@@ -32,6 +32,9 @@ class LossWeights(Settings):
     """Distance between the distributions of colors and shallow features in results and in real pictures."""
     steadiness_weight: Weight = 20.0
     """A shifted input must give the shifted result, so that texture moves with its surface in a video."""
+    invention_weight: Weight = 60.0
+    """Penalty for contrast in places where the input has none. Without it, trees grow in the sky if the real pictures have more of
+    them; lower it to get texture on plain surfaces."""
     num_patches: Count = 256
     """Patches per picture and feature map in the contrastive loss."""
     temperature: Annotated[float, Field(gt=0)] = 0.07

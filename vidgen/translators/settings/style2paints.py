@@ -11,7 +11,7 @@ from vidgen.networks.choices import HintNormalization, NormKind, SkipKind, Upsam
 from vidgen.translators.settings import ConditionalConfig, Count, FeatureSettings, ScaleSchedule, Weight
 from vidgen.types import Input, Pretrained
 
-EncoderName = Literal["efficientnet_lite0", "vgg19_fc1", "color_statistics", "random_features"]
+EncoderName = Literal["efficientnet_lite0", "vgg19_fc1", "color_statistics", "palette", "random_features"]
 
 
 class Generator(Settings):
@@ -40,7 +40,8 @@ class Hint(Settings):
 
     encoder: EncoderName = "efficientnet_lite0"
     """vgg19_fc1 is the paper's (4096 numbers; needs `train.pretrained.vgg19_fc1`, torchvision's file); efficientnet_lite0 (1088
-    pooled features) comes with vidgen; color_statistics are 70 numbers for color only; random_features are for comparison."""
+    pooled features) comes with vidgen; color_statistics are 70 numbers for color only; palette is the colors of subject,
+    background and center; random_features are for comparison."""
     normalization: HintNormalization = "picture"
     """The paper's "global normalization": over the numbers of each hint, or, with data, of each number over the training
     pictures."""

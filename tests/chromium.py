@@ -125,7 +125,10 @@ class Browser:
         scheme = {"name": "prefers-color-scheme", "value": "dark" if dark else "light"}
         self.call("Emulation.setEmulatedMedia", features=[scheme])
         self.call("Page.navigate", url=wanted)
-        self.wait("document.readyState === 'complete' && [...document.querySelectorAll('video')].every((v) => v.readyState >= 2)")
+        self.wait(
+            "document.readyState === 'complete' "
+            "&& [...document.querySelectorAll('video:not([hidden])')].every((v) => v.readyState >= 2)"
+        )
         self.requests = [address for address in self.requests if address != wanted]
 
     def resize(self, width: int, height: int) -> None:

@@ -118,3 +118,12 @@ def test_frames_are_kept_from_all_over_the_clip() -> None:
     frames = [references.packed(torch.full((3, 8, 8), place / 10), torch.full((1, 8, 8), place / 10)) for place in range(10)]
     references.fill(frames, 4)
     assert [round(float(picture.float().mean() / 127.5 - 1), 1) for picture in references.pictures] == [0.0, 0.3, 0.6, 0.9]
+
+
+def test_still_classes_are_known_after_loading_without_reading_a_tensor() -> None:
+    torch.manual_seed(0)
+    references, loaded = ReferenceFrames(3), ReferenceFrames(3)
+    references.fill([references.packed(torch.rand(1, 32, 64).expand(3, -1, -1) * 2 - 1, street(32)[None].float())] * 2, 2)
+    loaded.load_state_dict(references.state_dict())
+    assert loaded.standing(torch.tensor([-1.0, 0, 1, 2])).tolist() == [0, 1, 1, 0]
+    assert loaded.to("meta").standing(torch.empty(4, device="meta")).shape == (4,)  # as an export needs it

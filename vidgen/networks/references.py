@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import functools
 from collections.abc import Sequence
 from typing import Any
 
@@ -82,6 +81,7 @@ class ReferenceFrames(_Filled):
     def __init__(self, num_labels: int) -> None:
         super().__init__()
         self.num_labels = num_labels
+        self.still: tuple[int, ...] = ()  # plain numbers, found in advance, so that exported graphs do not branch on tensors
         self.register_buffer("pictures", torch.empty(0, dtype=torch.uint8))
         self.register_buffer("labels", torch.empty(0, dtype=torch.uint8 if num_labels < 255 else torch.int32))
         self.register_buffer("extras", torch.empty(0, dtype=torch.uint8))
@@ -97,6 +97,7 @@ class ReferenceFrames(_Filled):
         size = frames[0][0].shape[-2:]
         kept = zip(*(frames[place] for place in places), strict=True)
         self.pictures, self.labels, self.extras = (torch.stack([_resized(part, size) for part in parts]) for parts in kept)
+        self.still = self._still_classes()
 
     def like(self, condition: Tensor) -> tuple[Tensor, Tensor]:
         """The frame [N,3,H,W] whose layout is closest to that of a condition [N,C,H,W], and its own condition, at that size."""
@@ -132,12 +133,17 @@ class ReferenceFrames(_Filled):
             share = share * (warp_nearest(before[:, :1] + 1, flow).round() == condition[:, :1] + 1)
         return torch.lerp(frame, moved, share)
 
-    @functools.cached_property
-    def still(self) -> Tensor:
-        """Bool [num_labels]: classes whose texture does not move from one stored frame to the next.
+    def _load_from_state_dict(self, *args: Any, **options: Any) -> None:
+        super()._load_from_state_dict(*args, **options)
+        self.still = self._still_classes()
+
+    def _still_classes(self) -> tuple[int, ...]:
+        """The classes whose texture does not move from one stored frame to the next.
 
         The displacement of a position is the change of its brightness divided by the gradient.
         """
+        if not self.labels.numel():
+            return ()
         found: list[list[Tensor]] = [[] for _ in range(self.num_labels)]
         grays = F.avg_pool2d(self.pictures.float().mean(1, keepdim=True), 3, 1)[:, 0]
         ids = self.labels[:, 0, 1:-1, 1:-1].long() - 1
@@ -148,15 +154,11 @@ class ReferenceFrames(_Filled):
                 here = seen & (shown == index)
                 found[index].append((other - one).abs()[here] / slope[here])
         moved = [torch.cat(parts) if parts else torch.empty(0) for parts in found]
-        is_still = [len(each) >= _LEAST_PLACES and float(each.median()) < _STILL for each in moved]
-        return torch.tensor(is_still, device=self.labels.device)
+        return tuple(label for label, each in enumerate(moved) if len(each) >= _LEAST_PLACES and float(each.median()) < _STILL)
 
     def standing(self, ids: Tensor) -> Tensor | None:
         """Where label maps [N,T,H,W] show still classes, float; None if there are too few."""
-        if not self.num_labels or int(self.still.sum()) < 2:
-            return None
-        known = torch.cat([self.still.new_zeros(1), self.still])
-        return known[(ids + 1).long()].float()
+        return torch.stack([(ids == label).float() for label in self.still]).sum(0) if len(self.still) > 1 else None
 
     def _at_places(self, values: Tensor) -> Tensor:
         """[N,C,H,W] -> [N,C,_ROWS,_COLUMNS], one pixel per cell."""

@@ -521,7 +521,6 @@ async function follow(id) {
     throw error;
   }
   if (state.project?.id !== id) return;
-  const hadModel = state.project.learned;
   const { job, spread, learned, films } = found;
   Object.assign(state.project, { job, spread, learned, films });
   if (job?.state === "running") return showWork();
@@ -531,8 +530,10 @@ async function follow(id) {
   else if (job) say(job.kind === "learn" ? "Learned. Move an object or paint over the film, and the picture follows." : "The film is below.");
   showWork();
   if (job?.state === "failed") return;
-  if (job?.kind === "learn" && !hadModel && learned) await changeMode("film");
-  else if (job?.kind === "spread" && saver.isIdle) await changeMode("labels");
+  if (job?.kind === "learn" && learned) {
+    close(); // an open connection still draws with earlier weights
+    await changeMode("film");
+  } else if (job?.kind === "spread" && saver.isIdle) await changeMode("labels");
 }
 
 // The latest sample is shown until there is a model to draw with.

@@ -1,7 +1,7 @@
 # `make demo` and `make test` set everything up by themselves; `make demo TORCH=cpu` does so without the CUDA libraries.
 # Without make: sh tools/bootstrap && .venv/bin/vidgen demo --overwrite
 .DEFAULT_GOAL := help
-.PHONY: help demo test test-slow test-browser fuzz mutants kill lint docs bench export-table clean
+.PHONY: help demo test test-long test-slow test-browser fuzz mutants kill lint docs bench export-table clean
 export TORCH
 
 help: ## show this list
@@ -16,6 +16,9 @@ demo: .venv/.ready ## label a real clip from one painted frame, train on it, re-
 test: .venv/.ready ## run the tests
 	@.venv/bin/python -m compileall -q vidgen flow
 	.venv/bin/python -m pytest -n 2 --dist loadfile --no-loadscope-reorder
+
+test-long: .venv/.ready ## run the tests that take many seconds each
+	.venv/bin/python -m pytest -n 2 -m 'long and not slow'
 
 test-slow: .venv/.ready ## run the tests that take minutes
 	.venv/bin/python -m pytest -m slow

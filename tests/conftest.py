@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import logging
 import os
 import signal
@@ -104,6 +105,12 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     """Run the longest files first, so that several processes end at about the same time."""
     order = {name: place for place, name in enumerate(LONGEST)}
     items.sort(key=lambda item: next((order[name] for name in LONGEST if item.path.name.startswith(name)), len(LONGEST)))
+
+
+def pytest_collection_finish() -> None:
+    """Spare the garbage collector the million objects of the imported modules; forked tests would also copy their memory."""
+    gc.collect()
+    gc.freeze()
 
 
 def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:

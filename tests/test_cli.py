@@ -347,6 +347,10 @@ def test_a_new_configuration_needs_only_its_data(kind: str, tmp_path: Path, caps
     if kind in ("singan", "consingan"):
         write_png(tmp_path / "data" / "image.png", np.zeros((48, 64, 3), np.uint8))
         sets = ["--set", f"data.root={tmp_path / 'data'}"]
+    elif kind == "cut":
+        for name in ("trainA/day.png", "trainB/night.png"):
+            write_png(tmp_path / name, np.zeros((48, 64, 3), np.uint8))
+        sets = ["--set", f"data.root={tmp_path}"]
     else:
         data = tiny.write_data(tmp_path / "data", 1, 30)
         sets = ["--set", f"data.root={data}", "--set", "data.condition.labels={num_classes: 4}"]

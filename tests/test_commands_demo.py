@@ -43,6 +43,7 @@ def test_the_clip_and_its_painted_frame_come_with_vidgen(tmp_path: Path) -> None
     assert with_names(table, demo.NAMES).names[table.colors.index((200, 40, 60))] == "car"
 
 
+@pytest.mark.long
 def test_the_demo_leaves_one_page_whose_videos_show_the_same_frame(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(demo_street, "TRAINING_SEEDS", range(1, 3))
     monkeypatch.setattr(demo_street, "TRAINING_FRAMES", 11)

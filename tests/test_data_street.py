@@ -80,6 +80,7 @@ def test_a_street_that_cannot_be_drawn_is_refused(wrong):
         Street(**{"seed": 0, "height": 8, "width": 8, **wrong})
 
 
+@pytest.mark.long
 def test_every_class_appears_and_class_colours_differ():
     seen = np.zeros(len(CLASSES), dtype=int)
     for seed in range(4):

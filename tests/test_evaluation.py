@@ -333,6 +333,7 @@ def test_a_missed_gate_leaves_one_document_on_the_command_line_that_is_read_back
     assert "warp_error@1" in capsys.readouterr().out
 
 
+@pytest.mark.long
 def test_memory_does_not_grow_with_the_video():
     """1200 frames of 72 kB (290 kB as float) pass by; nothing like their 86 MB stays."""
     frames = pan(2, height=128, width=192)

@@ -360,6 +360,7 @@ for name in sys.argv[1:]:
 """
 
 
+@pytest.mark.long
 def test_no_size_of_image_crashes_an_engine_or_gives_flow_that_is_not_finite():
     names = ["dis", "dis-fast", "farneback", *(["learned"] if SHIPPED_WEIGHTS.exists() else [])]
     environment = {name: value for name, value in os.environ.items() if name != "OMP_NUM_THREADS"}

@@ -27,6 +27,7 @@ def test_what_once_made_a_reader_fail_does_no_more(stored: Path, tmp_path: Path)
 
 
 @pytest.mark.parametrize("name", KINDS)
+@pytest.mark.long
 def test_no_damage_to_a_file_makes_its_reader_fail(name: str, tmp_path: Path) -> None:
     result = fuzz(KINDS[name], tmp_path / name, seed=3, count=15)
     assert [what for _, what in result.failures] == []

@@ -398,6 +398,7 @@ def test_evaluation_judges_by_a_head_trained_on_the_real_frames(clip: Path) -> N
 # --- the chain ------------------------------------------------------------------------------------------------------------
 
 
+@pytest.mark.long
 def test_from_one_painted_frame_to_a_translated_video_in_four_commands(clip: Path, tmp_path: Path) -> None:
     root, run = tmp_path / "mine", tmp_path / "run"
     (root / "images").mkdir(parents=True)
@@ -427,6 +428,7 @@ def test_from_one_painted_frame_to_a_translated_video_in_four_commands(clip: Pat
 # --- real frames ----------------------------------------------------------------------------------------------------------
 
 
+@pytest.mark.long
 def test_a_street_is_labeled_from_its_first_frame(data_root: Path, tmp_path: Path) -> None:
     folder = data_root / "camvid"
     if not folder.is_dir():

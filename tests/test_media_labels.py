@@ -315,6 +315,7 @@ def test_a_main_colour_covers_half_a_percent_and_without_one_there_are_no_labels
             labels.main_colors(painted)
 
 
+@pytest.mark.long
 def test_labels_are_decoded_in_little_memory_beside_the_map():
     """What numpy allocates is counted by tracemalloc: 8 bytes a pixel for the classes and a bounded rest."""
     generator = np.random.default_rng(0)

@@ -243,6 +243,7 @@ def test_a_video_looks_like_itself():
         assert score.count > 0, key
 
 
+@pytest.mark.long
 def test_every_distance_sees_a_blur_or_a_tint():
     frames = photo_frames(14, size=(200, 300), step=7)
     blurred = [torch.nn.functional.avg_pool2d(frame, 5, 1, 2, count_include_pad=False) for frame in frames]
@@ -254,6 +255,7 @@ def test_every_distance_sees_a_blur_or_a_tint():
     assert tint["color_distance"].value > 5
 
 
+@pytest.mark.long
 def test_patches_in_time_see_a_shuffle_that_patches_in_space_do_not():
     frames = photo_frames(30, step=2)
     shuffled = [frames[index] for index in np.random.default_rng(0).permutation(30)]

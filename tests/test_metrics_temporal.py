@@ -269,6 +269,7 @@ def refused(output: Video, source: Video) -> str:
     return "; ".join(temporal.verdict(measure(output, source)))
 
 
+@pytest.mark.long
 def test_a_frame_pulled_along_for_ever_smears_and_is_refused():
     """Each frame fetched from the one before by the true motion of 2.5 by 1.5 pixels: borders streak, resampling blurs."""
     photo = skimage.data.chelsea()[60:300].astype(np.float32)

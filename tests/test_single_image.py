@@ -262,6 +262,7 @@ def test_an_animation_moves_and_has_the_size_of_the_picture():
     assert np.abs(frames[1].astype(int) - frames[0]).mean() > 1
 
 
+@pytest.mark.long
 def test_where_an_animation_begins_to_move_follows_the_picture(data_root):
     scales = {
         name: Patches(read_picture(data_root / "single" / f"{name}.png")).calm_scale()

@@ -92,6 +92,7 @@ def balloons(data_root: Path) -> Picture:
     return read_picture(data_root / "single" / "balloons.png").downscaled(48)
 
 
+@pytest.mark.long
 def test_training_on_one_picture_follows_its_plan_and_is_not_done_twice(balloons: Picture, tmp_path: Path) -> None:
     options = _options(budget_seconds=5)
     folder = tmp_path / "run"

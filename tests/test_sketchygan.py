@@ -395,6 +395,7 @@ def test_diversity_makes_results_of_different_noise_differ_more() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.long
 def test_four_pairs_are_learned_by_heart() -> None:
     torch.manual_seed(0)
     translator = sketchygan.build(

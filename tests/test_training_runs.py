@@ -62,6 +62,7 @@ def _killing(tmp_path: Path, num_kills: int, *kinds: str, steps_per_epoch: int =
     return json.loads(done.stdout.splitlines()[-1])
 
 
+@pytest.mark.long
 def test_a_killed_run_goes_on_to_the_same_bits(tmp_path: Path) -> None:
     """Kills are spread over the run, one for each of its stages."""
     settings = run_settings.load_run_config(tiny.write_config(tmp_path, tmp_path), [])
@@ -107,6 +108,7 @@ def test_a_finished_run_is_trained_longer_by_more_steps(quick_config: Path, tmp_
     assert 0 < log[-1]["learning_rate"] < log[20]["learning_rate"] < log[0]["learning_rate"]
 
 
+@pytest.mark.long
 def test_a_run_is_trained_longer_by_more_epochs_and_keeps_what_it_learned(
     config: Path, tmp_path: Path, caplog: pytest.LogCaptureFixture
 ) -> None:
@@ -134,6 +136,7 @@ def test_more_steps_than_the_schedule_has_make_its_last_stage_longer(quick_confi
     assert train(quick_config, tmp_path / "run", steps=22)["steps"] == 22
 
 
+@pytest.mark.long
 def test_two_processes_give_the_losses_of_one(config: Path, tmp_path: Path) -> None:
     sets = ["train.batch_size=2"]
     train(config, tmp_path / "one", sets=sets, steps=2)

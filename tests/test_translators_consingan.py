@@ -52,6 +52,7 @@ def _learn(**changes: Any) -> consingan.ConSinGAN:
 
 @pytest.mark.parametrize("border", ["zeros", "noise", "mirror"])
 @torch.no_grad()
+@pytest.mark.long
 def test_a_short_training_reconstructs_samples_and_animates(border: str) -> None:
     coarsest = "image" if border == "zeros" else "noise"
     with torch.enable_grad():

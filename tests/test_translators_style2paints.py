@@ -400,6 +400,7 @@ def test_the_discriminator_learns_styles_by_soft_targets_and_loses_them_by_the_p
 
 
 @pytest.mark.parametrize("network", ["unet", "compact"])
+@pytest.mark.long
 def test_four_pairs_are_learned_by_heart(network: str) -> None:
     batch = _batch(4, 16)
     config = _overfit_config() if network == "unet" else _compact_config(discriminator={"base_channels": 4, "num_layers": 2})

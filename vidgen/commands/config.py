@@ -132,7 +132,10 @@ class NewConfiguration(Task):
         if any(item.because == "model.losses.perceptual_weight" for item in module.pretrained(module.Config())):
             model["losses"] = {"perceptual_weight": 0, "l1_weight": 10}  # trains without external weights
         data: dict[str, Any] = {"root": "path/to/data"}
-        if issubclass(module.Config, ConditionalConfig):
+        if not module.Config.needs_pairs:
+            data |= {"target": "trainB", "condition": {"pictures": ["trainA"]}, "pairs": "stills", "unpaired": True}
+            data |= {"width": 256, "height": 192}
+        elif issubclass(module.Config, ConditionalConfig):
             data["condition"] = {"labels": {"table": "cityscapes"}}
         else:
             data |= {"target": "image.png", "flip": False}

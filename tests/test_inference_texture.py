@@ -54,6 +54,14 @@ def test_a_subject_that_has_all_the_borders_is_recognized_elsewhere():
         assert cv2.absdiff(result, picture(time))[120:].mean() < 3
 
 
+def test_one_of_two_things_of_a_class_moves_with_its_texture():
+    before, after = labels(4), labels(4, (32, 16))
+    before[4:28, 100:124] = after[4:28, 100:124] = 2
+    result, _ = textured(Footage(pack([(before, picture(4), True)] * 2), "the model"), GRAY, after, None)
+    assert cv2.absdiff(result[72:104, 136:176], picture(4)[40:72, 72:112]).mean() < 3
+    assert cv2.absdiff(result, picture(4))[16:48, 208:240].mean() < 3
+
+
 def test_labels_win_over_the_footage(footage):
     painted = labels(4)
     painted[10:40, 80:120] = 3

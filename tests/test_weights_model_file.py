@@ -20,6 +20,7 @@ from vidgen.errors import CheckpointError, ConfigError
 from vidgen.inference.model import Model
 from vidgen.media.labels import LabelTable
 from vidgen.translators import pix2pixhd, vid2vid
+from vidgen.weights import model_file
 from vidgen.weights.checkpoints import find_weights
 from vidgen.weights.files import Weights, pack
 from vidgen.weights.model_file import FORMAT, ModelCard, read_card, start_from
@@ -194,3 +195,14 @@ def test_a_model_of_other_classes_starts_each_class_from_the_most_alike(module: 
 def test_an_unknown_name_is_no_shipped_model(tmp_path: Path) -> None:
     with pytest.raises(CheckpointError, match="no such weights file or run folder"):
         find_weights(tmp_path / "street-world-that-is-not")
+
+
+def test_two_classes_never_start_from_the_same_vector() -> None:
+    card, weights, path = model_file.read_card(Path("street-world"))
+    table = LabelTable(("grass", "tree"), ((0, 0, 0), (1, 1, 1)), (0, 1))
+    mine = ModelCard(card.model.model_copy(update={"num_labels": 2}), card.condition, table, card.size)
+    torch.manual_seed(0)
+    model_file.start_from(translator := mine.build(), mine, weights, path)
+    grass, tree = translator.generator[0].embedding.weight.detach()[:, :2, 0, 0].t()
+    assert torch.equal(tree, weights.tensors["generator.0.embedding.weight"][:, card.table.names.index("tree"), 0, 0].float())
+    assert (grass - tree).norm() > tree.norm() / 2

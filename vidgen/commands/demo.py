@@ -28,11 +28,10 @@ NAMES = "sky=#78b4e6,hills=#5a6e96,tree=#286e32,grass=#dcb464,wall=#96826e,road=
 CROP = (224, 128)
 MAX_VIDEO_BYTES = 12e6
 
-_CAR = "car:polygon:141,121,148,110,156,107,180,107,188,110,195,121,197,127,196,139,188,141,148,141,139,139,138,127"
 _MOUNTAINS = "hills:polygon:60,88,95,66,112,58,134,40,150,36,163,47,181,60,196,64,214,88"
 _TREES = "tree:polygon:0,92,0,30,9,22,20,24,28,34,36,36,43,48,48,62,57,70,62,90"
 FILMS: dict[str, tuple[str, dict[str, Any]]] = {
-    "car.mp4": ("a car that was not there", {"paints": [_CAR]}),
+    "car.mp4": ("no traffic, and bushes on the bank", {"remove": ["car"], "set_class": ["grass:tree"]}),
     "mountains.mp4": ("mountains, and taller trees", {"paints": [_MOUNTAINS, _TREES]}),
 }
 """The rendered edits: captions and options."""

@@ -7,7 +7,7 @@ Everything else stays as the network drew it, with its colors matched to the rea
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 
@@ -71,6 +71,8 @@ def textured(footage: Footage, drawn: np.ndarray, labels: np.ndarray, last: Reca
         expected = layout_of(footage.labels_in(views[0]))
         resemblance = float(_resemblance(expected[None], layout)[0])
     objects, trust = _classes(expected, layout)
+    singles = [] if camera is not None else list(_singles(expected, layout, objects))
+    trust[[label for label, _, _ in singles]] = 1
     moved = [label for parts, _ in objects for label in parts]
     trust *= _ramp(resemblance, _RESEMBLANCE)
     if last is not None:
@@ -86,6 +88,9 @@ def textured(footage: Footage, drawn: np.ndarray, labels: np.ndarray, last: Reca
     for parts, matrix in objects:
         was_there = _warped(known * np.isin(maps, parts).any(axis=0), matrix, footage.size)
         result = _blend(result, _warped(real, matrix, footage.size), trust[parts[0]] * _soft(was_there * np.isin(labels, parts)))
+    for label, place, matrix in singles:
+        was_there = _warped(known * np.isin(maps, label).any(axis=0), matrix, footage.size) * resize_labels(place, footage.size)
+        result = _blend(result, _warped(real, matrix, footage.size), trust[label] * _soft(was_there * (labels == label)))
     return result, Recall(moment, layout, trust, camera)
 
 
@@ -154,6 +159,23 @@ def _classes(real: np.ndarray, layout: np.ndarray) -> tuple[list[tuple[list[int]
             objects.append(([label], matrix))
             trust[label] = _ramp(overlap, _MOVED)
     return objects, trust
+
+
+def _singles(
+    real: np.ndarray, layout: np.ndarray, objects: Sequence[tuple[list[int], np.ndarray]]
+) -> Iterator[tuple[int, np.ndarray, np.ndarray]]:
+    """Things that moved while others of their class stayed: the class, where the thing is now, and its map into the real layout."""
+    changed = real != layout
+    for label in sorted({*real[changed].tolist()} & {*layout[changed].tolist()} - {part for parts, _ in objects for part in parts}):
+        shapes = []
+        for side in (layout, real):
+            _, areas = cv2.connectedComponents((side == label).astype(np.uint8))
+            is_new = np.bincount(areas.ravel(), changed.ravel()) > 0.3 * np.bincount(areas.ravel())
+            shapes.append((is_new[areas] & (areas > 0)).astype(np.float32))
+        if all(shape.any() for shape in shapes):
+            overlap, matrix = _affine(*shapes)
+            if overlap > _MOVED[0]:
+                yield label, cv2.dilate(shapes[0], _NEIGHBORS), matrix
 
 
 def _moves_with(now: np.ndarray, then: np.ndarray, matrix: np.ndarray) -> bool:

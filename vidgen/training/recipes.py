@@ -31,6 +31,8 @@ MIN_FRAMES = 6
 
 _CROP_PIXELS, _MOST_PIXELS = 256 * 144, 480 * 272
 _SIDES = range(96, 801, 16)
+_ROUNDING = 0.05
+"""Change of the aspect that comes from rounding the sides."""
 _MANY_CLIPS = 4
 _MOST_KEPT, _MOST_DECODED = 1500, 4e9
 _NUM_COMPARED, _THUMBNAIL, _UNLIKE = 12, (48, 36), 25.0
@@ -119,6 +121,8 @@ def choose(where: str | Path) -> Recipe:
         "data.flip": flip,
         "data.max_kept_frames": _frames_to_keep(sources[0]),
     }
+    if len({source.size for source in sources}) == 1 and abs(math.log(width * shown_height / (height * shown_width))) < _ROUNDING:
+        values["data.fit"] = "stretch"  # as translation does it
     if width > crop_width:
         values |= {"data.crop_width": crop_width, "data.crop_height": crop_height}
     if labels is not None:

@@ -151,6 +151,8 @@ def train(
     if not is_new:
         before = run_settings.load_run_config(folder.config, [])
         settings = settings.model_copy(update={"model": run_settings.as_started(settings.model, before.model, sets)})
+        if recipe is not None:  # earlier versions chose to crop
+            settings = settings.model_copy(update={"data": settings.data.model_copy(update={"fit": before.data.fit})})
     limit = None if time_limit_seconds is None else TimeLimit(started, time_limit_seconds)
     if limit is not None and not is_new:
         settings = _with_train(settings, stretch=before.train.stretch, stretch_from=before.train.stretch_from)

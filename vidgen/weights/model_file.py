@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import math
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Annotated, Any
@@ -250,6 +250,9 @@ def start_from(translator: Translator[Any], card: ModelCard, weights: Weights, w
             source, start = weights.tensors[name], own[name].clone()
             if source.shape[0] == start.shape[0] and source.shape[2:] == start.shape[2:]:
                 start[:, list(pairs)] = source[:, list(pairs.values())].to(start)
+                # Classes that start alike stay alike, and the network learns to tell them apart by their place instead.
+                for index in _twins(pairs, card.table.names, theirs.names):
+                    start[:, index] = 0.5 * start[:, index] + 0.75**0.5 * own[name][:, index]
                 fits[name] = start
     sizes = {name: value.numel() for name, value in own.items() if name.startswith("generator.")}
     missing = [name for name in sizes if name not in fits]
@@ -260,6 +263,13 @@ def start_from(translator: Translator[Any], card: ModelCard, weights: Weights, w
     translator.load_state_dict({**own, **fits})
     anew = own.keys() - fits.keys()
     return sorted({name.rpartition(".")[0] if name in sizes else name.split(".")[0] for name in anew})
+
+
+def _twins(pairs: Mapping[int, int], names: Sequence[str], theirs: Sequence[str]) -> list[int]:
+    """The classes that share their starting class with another, which has its name or comes first."""
+    owners: dict[int, int] = {}
+    ordered = sorted(pairs, key=lambda index: names[index] != theirs[pairs[index]])
+    return [index for index in ordered if owners.setdefault(pairs[index], index) != index]
 
 
 def read_card(path: Path) -> tuple[ModelCard, Weights, Path]:

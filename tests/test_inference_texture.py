@@ -62,6 +62,13 @@ def test_one_of_two_things_of_a_class_moves_with_its_texture():
     assert cv2.absdiff(result, picture(4))[16:48, 208:240].mean() < 3
 
 
+def test_a_map_that_is_only_similar_to_a_kept_one_is_left_to_the_network(footage):
+    similar = labels(4)
+    for column in range(0, 128, 12):  # ragged borders, as those of another frame are
+        similar[:, column : column + 4] = np.roll(similar, 4, axis=0)[:, column : column + 4]
+    assert np.array_equal(textured(footage, GRAY, similar, None)[0], GRAY)
+
+
 def test_labels_win_over_the_footage(footage):
     painted = labels(4)
     painted[10:40, 80:120] = 3

@@ -21,16 +21,16 @@ from vidgen.media.motion import fetch
 
 _RESEMBLANCE = (0.05, 0.1)
 """Share of the borders that must be where a moment has them, for it to count at all, and fully."""
-_RECOGNIZED = 0.6
-"""The share from which a moment is certain."""
+_EXACT = 0.95
+"""The share from which a map is that of the moment itself, and not just a similar one."""
 _IN_PLACE, _MOVED = (0.55, 0.75), (0.7, 0.8)
 """Overlap of a class with its real shape, for it to count at all, and fully."""
 _SAME_SHAPE, _UNCHANGED = 0.88, 0.97
 _NEIGHBORS = np.ones((3, 3), np.uint8)
-_INERTIA = 0.02
-"""Advantage of the moment that follows the last one."""
-_JUMP, _RECOVERY = 4, 0.25
-"""After a jump by more moments than this, and wherever it was not used, real texture fades in by this much per frame."""
+_INERTIA, _AS_WELL = 0.02, 0.8
+"""Advantage of the moment that follows the last one, and how well it must fit an edited map, relative to the best."""
+_RECOVERY = 0.25
+"""Wherever it was not used, real texture fades in by this much per frame."""
 
 
 @dataclass(frozen=True)
@@ -38,11 +38,12 @@ class Recall:
     """What one frame leaves for the next.
 
     Attributes:
+        moment: None if the map was not recognized.
         trust: how far each class was real, float32 [256].
         camera: the result of `_camera` for a moment beyond the clip.
     """
 
-    moment: int
+    moment: int | None
     layout: np.ndarray
     trust: np.ndarray
     camera: np.ndarray | None = None
@@ -52,20 +53,15 @@ def textured(footage: Footage, drawn: np.ndarray, labels: np.ndarray, last: Reca
     """A generated frame, uint8 [H,W,3] at the size of the result, with real texture; `labels` is its map, int, at any size."""
     labels = resize_labels(labels, footage.size).astype(np.uint8)
     layout = layout_of(labels)
-    moment, resemblance = _moment(footage, layout, last)
-    camera = None
-    if last is not None and last.camera is not None and resemblance < _RECOGNIZED:
-        # Beyond the clip, borders are too vague to tell the time: it advances as long as the maps change.
-        step = 0 if np.array_equal(layout, last.layout) else 1 if 2 * last.moment > len(footage.layouts) else -1
-        moment, camera = last.moment + step, last.camera
-    if not 0 <= moment < len(footage.layouts) or (camera is None and resemblance <= _RESEMBLANCE[0]):
-        return drawn, Recall(moment, layout, np.zeros(256, np.float32), camera)
+    moment = _moment(footage, layout, last)
+    if moment is None:
+        return drawn, Recall(None, layout, np.zeros(256, np.float32))
     views, known = footage.views(moment)
     if footage.was_filmed(moment):
-        expected, camera = footage.layouts[moment], None
+        expected, camera, resemblance = footage.layouts[moment], None, 1.0
     else:
         (view,) = views
-        camera = _camera(footage.labels_in(view), labels, camera)
+        camera = _camera(footage.labels_in(view), labels, None if last is None else last.camera)
         shift = TILE * cv2.resize(camera, footage.size[::-1])
         views = [replace(view, flow=shift + fetch(view.flow, shift))]
         expected = layout_of(footage.labels_in(views[0]))
@@ -76,7 +72,7 @@ def textured(footage: Footage, drawn: np.ndarray, labels: np.ndarray, last: Reca
     moved = [label for parts, _ in objects for label in parts]
     trust *= _ramp(resemblance, _RESEMBLANCE)
     if last is not None:
-        trust = np.minimum(trust, _RECOVERY + last.trust * (abs(moment - last.moment) <= _JUMP))
+        trust = np.minimum(trust, _RECOVERY + last.trust)
     real, maps = footage.picture_of(views, (drawn.shape[0], drawn.shape[1])), [footage.labels_in(view) for view in views]
     agrees = np.any([shown == labels for shown in maps], axis=0)
     share = known * trust[labels] * ~np.isin(labels, moved)
@@ -119,23 +115,42 @@ def _resemblance(layouts: np.ndarray, layout: np.ndarray) -> np.ndarray:
     return (layouts.reshape(-1, layout.size)[:, sides] == layout.ravel()[sides]).all(axis=1).sum(axis=1) / max(1, sides.shape[1])
 
 
-def _moment(footage: Footage, layout: np.ndarray, last: Recall | None) -> tuple[int, float]:
-    """The moment that resembles a layout most, and how much."""
-    found = _resemblance(footage.layouts, layout)
+def _moment(footage: Footage, layout: np.ndarray, last: Recall | None) -> int | None:
+    """The moment that a layout shows, edited or not. A merely similar one would flicker, and put eyes where there are none."""
+    found, before = _resemblance(footage.layouts, layout), None if last is None else last.moment
     scores = found - [0 if footage.was_filmed(moment) else 2 * _INERTIA for moment in range(len(found))]
-    if last is not None:
-        scores = scores + _INERTIA / (1 + np.abs(np.arange(len(found)) - last.moment - 1))
+    if before is not None:
+        scores = scores + _INERTIA * (np.arange(len(found)) == before + 1)
     best = int(scores.argmax())
-    candidates = [(best, float(found[best]))]
-    if found[best] < _RECOGNIZED and (last is None or last.camera is None):
-        # A subject in front of a single background class takes all borders along when it moves.
-        goes_on = last is not None and last.trust.any() and footage.was_filmed(last.moment + 1)
-        guess = last.moment + 1 if last is not None and goes_on else footage.by_areas(layout)
-        for parts, matrix in _classes(footage.layouts[guess], layout)[0][:1]:
-            moved = _fetched(footage.layouts[guess], matrix)
-            if _overlap(moved == parts[0], layout == parts[0]) > _SAME_SHAPE:
-                candidates.append((guess, float(_resemblance(moved[None], layout)[0])))
-    return max(candidates, key=lambda candidate: candidate[1])
+    if footage.was_filmed(best) and found[best] > _EXACT:
+        return best
+    if last is not None and before is not None:
+        if np.array_equal(layout, last.layout):
+            return before
+        if not footage.was_filmed(before):  # beyond the clip, borders are too vague to tell the time
+            following = before + (1 if 2 * before > len(found) else -1)
+            return following if 0 <= following < len(found) else None
+        if found[before + 1] > max(_RESEMBLANCE[1], _AS_WELL * found[best]):
+            return before + 1
+    if last is None and found[best] > _RESEMBLANCE[1] and not footage.was_filmed(best):
+        return best if footage.was_filmed(best - 2) or footage.was_filmed(best + 2) else None
+    # A subject in front of a single background class takes all borders along when it moves, but keeps its area.
+    guesses = (best, footage.by_areas(layout)) if before is None else (before + 1, best)
+    return next((guess for guess in guesses if footage.was_filmed(guess) and _is_edit_of(footage.layouts[guess], layout)), None)
+
+
+def _is_edit_of(real: np.ndarray, layout: np.ndarray) -> bool:
+    """Whether a layout has exactly the real borders, apart from moved objects and repainted areas."""
+    objects = _classes(real, layout)[0]
+    moved = [label for parts, _ in objects for label in parts]
+    repainted = cv2.morphologyEx((real != layout).astype(np.uint8), cv2.MORPH_OPEN, _NEIGHBORS)
+    edited = cv2.dilate(repainted | np.isin(layout, moved) | np.isin(real, moved), _NEIGHBORS, iterations=2) > 0
+    borders = cv2.morphologyEx(layout, cv2.MORPH_GRADIENT, _NEIGHBORS) > 0
+    if (borders & ~edited).sum() > 0.1 * borders.sum():
+        return bool((cv2.erode((real == layout).astype(np.uint8), _NEIGHBORS) > 0)[borders & ~edited].mean() > _SAME_SHAPE)
+    return bool(objects) and all(
+        _overlap(np.isin(_fetched(real, matrix), parts), np.isin(layout, parts)) > _SAME_SHAPE for parts, matrix in objects
+    )
 
 
 def _classes(real: np.ndarray, layout: np.ndarray) -> tuple[list[tuple[list[int], np.ndarray]], np.ndarray]:

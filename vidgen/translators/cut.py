@@ -39,7 +39,7 @@ __all__ = ["RENAMES", "Config", "Cut", "Generator", "LossWeights", "build", "inp
 RENAMES: dict[str, object] = {}
 """The authors' weights are for another generator."""
 
-_MAPS: slice = slice(2, 5)
+_MAPS = slice(2, 5)
 """The feature maps at 1/4, 1/8 and 1/16 of the size."""
 _HEAD_CHANNELS, _NUM_DIRECTIONS, _NUM_SORTED, _MAX_SHIFT = 64, 32, 2048, 7
 
@@ -54,10 +54,10 @@ class Cut(Translator[Carry]):
         self.size_multiple = 2**config.generator.num_levels
         if config.losses is not None:
             self.statistics = FeatureStatistics(LITE0_CHANNELS)
-            self.discriminator = FeatureDiscriminator(LITE0_CHANNELS[_MAPS], LITE0_STRIDES[_MAPS], 0)
+            self.discriminator = FeatureDiscriminator(list(LITE0_CHANNELS)[_MAPS], list(LITE0_STRIDES)[_MAPS], 0)
             self.patch_heads = nn.ModuleList(
                 nn.Sequential(nn.Linear(channels, _HEAD_CHANNELS), nn.ReLU(), nn.Linear(_HEAD_CHANNELS, _HEAD_CHANNELS))
-                for channels in LITE0_CHANNELS[_MAPS]
+                for channels in list(LITE0_CHANNELS)[_MAPS]
             )
 
     def translate(self, condition: Condition, carry: Carry | None = None) -> tuple[Output, None]:

@@ -128,6 +128,8 @@ def test_an_object_is_moved_by_hand_and_comes_back_with_its_keys(chromium: Brows
         assert moved["gone"] == [[2, 8]]
         chromium.ask("document.getElementById('undo').click()")
         chromium.wait("document.getElementById('hide').textContent === 'Hide'")
+        chromium.press("ArrowRight")  # saves before it opens the next frame
+        chromium.wait("document.getElementById('number').textContent.startsWith('4 of 7')")
         chromium.open("about:blank")
         assert json.loads((folder / "edits.json").read_text())["objects"][0]["gone"] == []
         chromium.open(f"{address}/#clip")

@@ -125,8 +125,8 @@ def _moment(footage: Footage, layout: np.ndarray, last: Recall | None) -> int | 
     if footage.was_filmed(best) and found[best] > _EXACT:
         return best
     if last is not None and before is not None:
-        if np.array_equal(layout, last.layout):
-            return before
+        if np.array_equal(layout, last.layout):  # a pause, unless the clip's own layout stands still here too
+            return before + (footage.was_filmed(before + 1) and np.array_equal(*footage.layouts[before : before + 2]))
         if not footage.was_filmed(before):  # beyond the clip, borders are too vague to tell the time
             following = before + (1 if 2 * before > len(found) else -1)
             return following if 0 <= following < len(found) else None
@@ -143,13 +143,15 @@ def _is_edit_of(real: np.ndarray, layout: np.ndarray) -> bool:
     """Whether a layout has exactly the real borders, apart from moved objects and repainted areas."""
     objects = _classes(real, layout)[0]
     moved = [label for parts, _ in objects for label in parts]
-    repainted = cv2.morphologyEx((real != layout).astype(np.uint8), cv2.MORPH_OPEN, _NEIGHBORS)
+    repainted: np.ndarray = cv2.morphologyEx((real != layout).astype(np.uint8), cv2.MORPH_OPEN, _NEIGHBORS)
     edited = cv2.dilate(repainted | np.isin(layout, moved) | np.isin(real, moved), _NEIGHBORS, iterations=2) > 0
     borders = cv2.morphologyEx(layout, cv2.MORPH_GRADIENT, _NEIGHBORS) > 0
-    if (borders & ~edited).sum() > 0.1 * borders.sum():
+    if (borders & ~edited).sum() > 0.2 * borders.sum():
         return bool((cv2.erode((real == layout).astype(np.uint8), _NEIGHBORS) > 0)[borders & ~edited].mean() > _SAME_SHAPE)
-    return bool(objects) and all(
-        _overlap(np.isin(_fetched(real, matrix), parts), np.isin(layout, parts)) > _SAME_SHAPE for parts, matrix in objects
+    return (
+        len(np.setdiff1d(layout, moved)) == 1
+        and bool(objects)
+        and all(_overlap(np.isin(_fetched(real, matrix), parts), np.isin(layout, parts)) > _SAME_SHAPE for parts, matrix in objects)
     )
 
 

@@ -102,12 +102,12 @@ class Footage:
     @functools.cached_property
     def layouts(self) -> np.ndarray:
         """The layout of every moment, uint8 [N,h/TILE,w/TILE]."""
-
-        def continued(time: int) -> np.ndarray:
-            frame, velocity, steps = self._continuation(time)
-            return fetch(layout_of(self.labels(frame)), _carried(layout_of(velocity) / TILE, steps), cv2.INTER_NEAREST)
-
-        return np.stack([self._layouts[time] if self.was_filmed(at) else continued(time) for at, time in enumerate(self._moments)])
+        return np.stack(
+            [
+                self._layouts[time] if self.was_filmed(moment) else layout_of(self.labels_in(*self.views(moment)[0]))
+                for moment, time in enumerate(self._moments)
+            ]
+        )
 
     @functools.cached_property
     def _areas(self) -> np.ndarray:

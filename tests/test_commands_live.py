@@ -161,6 +161,7 @@ def test_a_missing_camera_and_unfit_requests_are_one_clear_line(edges: Path, cli
             live(edges, str(clip), port=taken.getsockname()[1])
 
 
+@pytest.mark.long
 def test_a_file_goes_to_a_file_at_its_own_speed_and_the_numbers_are_written(edges: Path, clip: Path, tmp_path: Path) -> None:
     started = time.monotonic()
     result = live(edges, str(clip), out=str(tmp_path / "out.mp4"))
@@ -224,6 +225,7 @@ def test_what_does_not_fit_the_preparation_of_a_stream_is_one_clear_line(edges: 
     assert not (tmp_path / "out.mp4").exists()
 
 
+@pytest.mark.long
 def test_raw_frames_go_to_standard_output_and_nothing_else_does(edges: Path, clip: Path) -> None:
     command = [sys.executable, "-m", "vidgen", "live", str(edges), "--source", "-", "-o", "-", "--backend", "torch"]
     with clip.open("rb") as stream:
@@ -282,6 +284,7 @@ def test_a_clip_on_the_page_starts_with_its_first_viewer() -> None:
         assert page.is_viewed.is_set()
 
 
+@pytest.mark.long
 def test_a_stream_that_breaks_off_keeps_what_came_and_one_without_frames_leaves_nothing(
     edges: Path, clip: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -116,6 +116,7 @@ def inception(tmp_path: Path) -> Path:
     return tmp_path / "inception.pth"
 
 
+@pytest.mark.long
 def test_samples_are_measured_by_sifid_where_its_weights_are_given(home, capsys, inception):
     picture = landscape(64, 80)
     images.write_png(home / "large.png", picture)
@@ -223,6 +224,7 @@ def test_a_dry_run_shows_the_scales(home, capsys):
     assert not (home / "x.png").exists()
 
 
+@pytest.mark.long
 def test_a_budget_is_for_the_whole_command(home, capsys):
     rows = run("animate a.png -o x.mp4 --method fast --time-limit 30s --dry-run", capsys)["scales"]
     seconds = sum(row["seconds"] for row in rows)

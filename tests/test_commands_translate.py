@@ -275,6 +275,7 @@ print(next(frames).shape)
 """
 
 
+@pytest.mark.long
 def test_a_translation_left_in_the_middle_does_not_hang_the_program_at_its_end(run_folder: Path, tmp_path: Path) -> None:
     source = _label_video(tmp_path / "in.mkv", list(range(0, 800, 4)))
     done = subprocess.run(

@@ -355,6 +355,7 @@ PLAIN = st.recursive(
 
 @given(st.dictionaries(st.text(), PLAIN, max_size=4))
 @settings(max_examples=50, deadline=None, derandomize=True)
+@pytest.mark.long
 def test_whatever_is_written_reads_back_equal(tmp_path_factory: pytest.TempPathFactory, data: dict[str, object]) -> None:
     path = tmp_path_factory.getbasetemp() / "round.yaml"
     path.write_text(to_yaml(data), encoding="utf-8")

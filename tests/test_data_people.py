@@ -54,6 +54,7 @@ def pictures(clips: Clips, step: int) -> np.ndarray:
     return ((frames[0].numpy() + 1) * 127.5).round().astype(np.uint8)
 
 
+@pytest.mark.long
 def test_gaps_are_others_in_every_step_and_the_same_after_a_resume(tmp_path: Path) -> None:
     write_people(tmp_path)
     people = {"openpose": {"points": "poses", "drop": 0.3}, "densepose": {"drop": 0.5}}

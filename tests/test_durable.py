@@ -412,6 +412,7 @@ def test_devices_are_no_outputs(tmp_path: Path) -> None:
         write(tmp_path / "pipe.mp4", media_clips.smooth_frames(1), overwrite=True)
 
 
+@pytest.mark.long
 def test_reading_and_writing_need_no_module_that_only_some_systems_have(tmp_path: Path) -> None:
     code = """
 import sys

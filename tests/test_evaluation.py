@@ -265,6 +265,7 @@ def test_a_reference_set_of_pictures_or_clips_is_compared_by_looks(tmp_path: Pat
     assert measure(output, reference_set=mixed, metrics="swd,color_distance")["swd"] > 10
 
 
+@pytest.mark.long
 def test_compared_videos_have_differences_with_intervals(tmp_path: Path, output: Path, truth: Path):
     better = save(tmp_path / "better", grainy(pan(), levels=2))
     report = command.run(str(better), target=str(truth), compare=[f"worse={output}"], strides="1,3", no_cache=True)

@@ -264,6 +264,7 @@ def test_the_shipped_weights_are_small_and_have_a_card():
     assert hashlib.sha256(SHIPPED_WEIGHTS.read_bytes()).hexdigest() in describe("learned")
 
 
+@pytest.mark.long
 def test_the_shipped_network_beats_no_motion_by_far_and_dis_fast_on_middlebury(middlebury, learned):
     errors, lengths = [], []
     for pair in ("Grove2", "RubberWhale", "Urban2", "Venus"):

@@ -148,6 +148,7 @@ def test_known_pairs_smaller_than_the_training_images_are_refused():
         Scenes(128, 128, known_pairs=[known_pair()])
 
 
+@pytest.mark.long
 def test_some_scenes_stand_still_and_many_move_by_fractions_of_a_pixel():
     lengths = torch.stack([Scenes(64, 64).pair(0, index)[2].norm(dim=0).mean() for index in range(100)])
     assert 4 <= int((lengths == 0).sum()) <= 15

@@ -31,6 +31,7 @@ def train(folder, config=TINY, **options):
     return train_supervised(folder, config, **options)
 
 
+@pytest.mark.long
 def test_a_run_killed_between_checkpoints_goes_on_to_the_same_bits(tmp_path):
     train(tmp_path / "whole")
     evaluations = []
@@ -64,6 +65,7 @@ def test_a_finished_run_leaves_weights_a_log_and_nothing_half_written(tmp_path):
     assert (tmp_path / CHECKPOINT).read_bytes() == before
 
 
+@pytest.mark.long
 def test_a_folder_is_not_resumed_with_another_configuration(tmp_path):
     train(tmp_path, replace(TINY, num_steps=2))
     with pytest.raises(FlowError, match=r"another configuration \(num_steps was 2, is 4; seed was 0, is 1\)"):
@@ -87,6 +89,7 @@ def test_the_network_learns_a_pair_by_heart():
     assert errors[-1] < 0.5 * errors[0]
 
 
+@pytest.mark.long
 def test_fine_tuning_without_truth_lowers_its_own_loss(tmp_path):
     config = replace(TINY, num_steps=16, warmup_steps=1, learning_rate=1e-3)
     fine_tune(tmp_path, config, moving_clip())

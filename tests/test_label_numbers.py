@@ -83,6 +83,7 @@ def test_where_nothing_is_painted_yet_a_frame_to_paint_is_offered(clip: Path) ->
     assert offer["next"].endswith("clip.paint/4.png")
 
 
+@pytest.mark.long
 def test_label_maps_go_beside_the_clip_with_a_guess_to_correct_and_may_be_made_again(clip: Path) -> None:
     table = LabelTable(("sky", "grass", "ball"), COLORS, None)
     images.write_png(clip.parent / "2.png", table.colorize(scene(2)[1]))

@@ -81,6 +81,7 @@ def accuracy(labeling: object, folder: Path) -> float:
     return float(np.mean([(frame.classes == right).mean() for frame, right in zip(frames, maps, strict=True)]))
 
 
+@pytest.mark.long
 def test_one_painted_frame_labels_the_clip(clip: Path, labeled: dict[str, Labeling]) -> None:
     assert all(accuracy(labeling, clip) > 0.93 for labeling in labeled.values())
 
@@ -92,6 +93,7 @@ def test_a_painted_frame_stays_as_it_was_painted(clip: Path, labeled: dict[str, 
     assert last.confidence.min() == 1
 
 
+@pytest.mark.long
 def test_the_command_writes_maps_table_head_and_report_that_other_commands_read(clip: Path, tmp_path: Path) -> None:
     out = tmp_path / "labels"
     result = command.label(
@@ -119,6 +121,7 @@ def test_the_command_writes_maps_table_head_and_report_that_other_commands_read(
     assert np.mean([(one.pixels == other.pixels).mean() for one, other in zip(repeated, written, strict=True)]) > 0.9
 
 
+@pytest.mark.long
 def test_the_same_seed_gives_the_same_labels(clip: Path, labeled: dict[str, Labeling]) -> None:
     again = vidgen.label(clip / "images", [clip / "labels" / "f000.png"])
     first, second = ([frame.classes for frame in labeling] for labeling in (labeled["f000.png"], again))
@@ -209,6 +212,7 @@ def test_nothing_painted_is_refused(clip: Path, tmp_path: Path) -> None:
         command.label(str(clip / "images"), [], str(tmp_path / "out"))
 
 
+@pytest.mark.long
 def test_cuts_are_found_and_each_scene_is_labeled_from_its_own_frame(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
     first = [scene(time) for time in range(6)]
     # Colors of the second scene mean something else: sky and grass have changed their names.
@@ -382,6 +386,7 @@ def test_ids_without_room_for_numbers_are_refused() -> None:
 # --- evaluation -----------------------------------------------------------------------------------------------------------
 
 
+@pytest.mark.long
 def test_evaluation_judges_by_a_head_trained_on_the_real_frames(clip: Path) -> None:
     report = evaluate_command.run(
         str(clip / "images"),

@@ -329,6 +329,7 @@ def test_memory_does_not_grow_with_the_length_of_a_video(tmp_path, num_frames):
     assert long - short <= 32
 
 
+@pytest.mark.long
 def test_sources_leave_no_threads_and_no_files_open(tmp_path):
     path = media_clips.write_clip(tmp_path / "a.mp4", media_clips.smooth_frames(8), with_sound=True)
     broken = tmp_path / "broken.mp4"

@@ -657,6 +657,7 @@ def test_a_file_with_sound_only_has_no_video_stream(tmp_path):
 # Real input
 
 
+@pytest.mark.long
 def test_a_real_clip_keeps_every_frame_every_time_and_its_sound(tmp_path, data_root):
     source = frames.open_source(data_root / "video/drive.mp4")
     assert (source.size, source.frame_rate, source.num_frames) == ((540, 960), 25, 221)

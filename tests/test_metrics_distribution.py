@@ -234,6 +234,7 @@ def look_of(frames: list[Tensor], **options) -> DistributionSample:
     return sample
 
 
+@pytest.mark.long
 def test_a_video_looks_like_itself():
     frames = photo_frames(14, size=(200, 300), step=7)
     scores = look_of(frames).scores(look_of(frames))

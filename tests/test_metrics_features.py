@@ -116,6 +116,7 @@ def test_pairs_see_what_single_frames_do_not():
     assert scores["pair_kernel_distance"].value > 0.1
 
 
+@pytest.mark.long
 def test_the_network_of_the_package_sees_faults_and_not_a_copy():
     photo = skimage.data.chelsea()
     clip = [np.ascontiguousarray(photo[40 + t : 168 + t, 60 + 2 * t : 252 + 2 * t]) for t in range(6)]
@@ -135,6 +136,7 @@ def test_the_network_of_the_package_sees_faults_and_not_a_copy():
     assert copy.provenance.weights["efficientnet_lite0"].published
 
 
+@pytest.mark.long
 def test_a_short_clip_is_enough_to_settle_a_kernel_distance():
     """Another draw of places from the same ten frames says the same."""
     photo = skimage.data.chelsea()

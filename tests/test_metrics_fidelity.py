@@ -112,6 +112,7 @@ def test_frozen_and_aligned_outputs_are_not_called_late_or_early():
         assert "one frame" not in " ".join(scores(output, pan(10), "psnr").verdict.remarks)
 
 
+@pytest.mark.long
 def test_the_gates_of_the_example_fire_for_known_faults_and_not_for_a_good_copy():
     example = " ".join(cli.cli.commands["evaluate"].examples)
     gates = re.findall(r"--fail-if '([^']+)'", example)

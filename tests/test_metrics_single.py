@@ -18,6 +18,7 @@ def textured(seed: int, height: int = 64, width: int = 80) -> Tensor:
     return F.interpolate(coarse, (height, width), mode="bilinear")[0]
 
 
+@pytest.mark.long
 def test_a_picture_is_nearer_to_itself_than_to_a_blur_and_to_noise():
     original = textured(0)
     blurred = F.avg_pool2d(original[None], 7, 1, 3)[0]

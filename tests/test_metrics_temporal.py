@@ -573,6 +573,7 @@ def test_tof_by_farneback_equals_tecogans_call(pan: Video, noise: Video):
     assert value(temporal.summarize(rows, (1,)), "tof_farneback") == pytest.approx(expected, rel=1e-4)
 
 
+@pytest.mark.long
 def test_a_metric_chosen_alone_has_the_same_value_and_the_same_verdict(pan: Video, noise: Video):
     output, source = [frame + LEVEL * other for frame, other in zip(pan[:4], noise, strict=False)], pan[:4]
     together = measure(output, source, (1,))

@@ -98,6 +98,7 @@ def test_commands_that_need_no_torch_do_not_load_it(line: str, printed: str, tmp
     assert printed in done.stdout
 
 
+@pytest.mark.long
 def test_the_wheel_holds_both_packages_with_their_data_and_nothing_else(tmp_path: Path) -> None:
     packaged, configs = tracked("vidgen", "flow"), tracked("configs")
     for name in [*packaged, *configs, "pyproject.toml", "setup.py", "MANIFEST.in", "README.md", "LICENSE"]:

@@ -152,6 +152,7 @@ def test_curves_average_to_the_scores(tmp_path: Path, scored):
     assert len(charts["warp_error@1"]["series"][0]["values"]) == NUM_FRAMES
 
 
+@pytest.mark.long
 def test_outputs_are_ranked_and_what_the_verdict_refuses_has_no_place(tmp_path: Path, scored):
     out = tmp_path / "page.html"
     result = report([str(scored[name]) for name in ("blur", "grain", "copy")], out)
@@ -295,6 +296,7 @@ def test_names_and_texts_from_outside_stay_text(tmp_path: Path, scored):
     assert any("onerror" in series["name"] for chart in payload(out)["charts"] for series in chart["series"])
 
 
+@pytest.mark.long
 def test_a_page_keeps_to_its_size_by_making_the_videos_smaller_and_says_so(tmp_path: Path):
     generator = np.random.default_rng(0)
     noise = [generator.integers(0, 255, (160, 208, 3), dtype=np.uint8) for _ in range(24)]
@@ -365,6 +367,7 @@ def test_several_scores_in_one_file_and_runs_share_a_page(tmp_path: Path, scored
     assert result["runs"] == [str(tmp_path / "run")]
 
 
+@pytest.mark.long
 def test_outputs_of_one_name_are_told_apart(tmp_path: Path, scored):
     result = report([str(scored["copy"]), str(scored["copy"]), f"ours={scored['copy']}"], tmp_path / "page.html")
     assert result["outputs"] == ["copy", "copy 2", "ours"]

@@ -254,6 +254,7 @@ def test_a_photo_by_its_name_becomes_a_moving_picture_in_a_file(tmp_path):
     assert [frame.pixels.shape for frame in open_source(saved_at)] == [(64, 80, 3)] * 4
 
 
+@pytest.mark.long
 def test_an_animation_moves_and_has_the_size_of_the_picture():
     picture = Picture(np.repeat(np.repeat(landscape(80, 100), 4, axis=0), 4, axis=1))
     frames = list(Patches(picture, matching=QUICK).animate(Walk(3, True, start_scale=2), seed=1))

@@ -123,6 +123,7 @@ class Sleepy:
         monkeypatch.setattr(Recorder, "step_done", step_done)
 
 
+@pytest.mark.long
 def test_an_interrupted_training_goes_on_to_the_same_bits_and_keeps_its_plan(
     balloons: Picture, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -64,6 +64,7 @@ for use in (use_writer, use_reader, use_two_readers):
 """
 
 
+@pytest.mark.long
 def test_threads_end_wherever_the_main_one_is_interrupted() -> None:
     environment = {**os.environ, "PYTHONPATH": str(REPOSITORY)}
     done = subprocess.run([sys.executable, "-c", INTERRUPTED], env=environment, capture_output=True, text=True, timeout=300)

@@ -15,6 +15,7 @@ from tests.fuzz.mutations import mutated
 from tools.mutants import ROOMS, mutants_of
 
 
+@pytest.mark.long
 def test_every_change_of_a_line_is_one_valid_change() -> None:
     file = "flow/warp.py"
     original = ast.unparse(ast.parse((REPOSITORY / file).read_text()))

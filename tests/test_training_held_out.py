@@ -42,6 +42,7 @@ def test_the_distance_is_that_of_evaluate_and_the_best_weights_are_those_of_its_
     assert measured == pytest.approx(found[best], rel=0.05), "to the rounding of a video's pixels"
 
 
+@pytest.mark.long
 def test_a_stopped_run_goes_on_to_the_same_log_and_the_same_best_weights(config: Path, tmp_path: Path) -> None:
     train(config, tmp_path / "whole", sets=SETS, steps=8)
     train(config, tmp_path / "parts", sets=[*SETS, "train.max_steps=8"], stop_after_seconds=0)

@@ -725,6 +725,7 @@ def test_a_file_that_is_no_weights_says_what_it_is(tmp_path: Path, content: byte
         files.read_weights(path)
 
 
+@pytest.mark.long
 def test_a_dry_run_reports_sizes_and_writes_nothing(config: Path, tmp_path: Path) -> None:
     report = train(config, tmp_path / "run", dry_run=True)
     assert report["parameters"]["generator"] > 1000
@@ -736,6 +737,7 @@ def test_a_dry_run_reports_sizes_and_writes_nothing(config: Path, tmp_path: Path
     assert not (tmp_path / "run").exists()
 
 
+@pytest.mark.long
 def test_a_dry_run_of_a_compact_generator_tells_steps_memory_and_time(
     config: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

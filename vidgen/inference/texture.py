@@ -144,7 +144,7 @@ def _is_edit_of(real: np.ndarray, layout: np.ndarray) -> bool:
     objects = _classes(real, layout)[0]
     moved = [label for parts, _ in objects for label in parts]
     repainted: np.ndarray = cv2.morphologyEx((real != layout).astype(np.uint8), cv2.MORPH_OPEN, _NEIGHBORS)
-    edited = cv2.dilate(repainted | np.isin(layout, moved) | np.isin(real, moved), _NEIGHBORS, iterations=2) > 0
+    edited = cv2.dilate((repainted | np.isin(layout, moved) | np.isin(real, moved)).astype(np.uint8), _NEIGHBORS, iterations=2) > 0
     borders = cv2.morphologyEx(layout, cv2.MORPH_GRADIENT, _NEIGHBORS) > 0
     if (borders & ~edited).sum() > 0.2 * borders.sum():
         return bool((cv2.erode((real == layout).astype(np.uint8), _NEIGHBORS) > 0)[borders & ~edited].mean() > _SAME_SHAPE)

@@ -21,6 +21,7 @@ FLOORS = {
     "durable": 1,
     "threads": 1,
     "processors": 1,
+    "spinning": 2,
     "deprecation": 1,
     "privacy": 1,
     "progress": 1,
@@ -52,6 +53,8 @@ BESIDE = {
     ("durable", "errors"),
     ("progress", "errors"),
     ("tasks", "config"),  # a task is one of its settings
+    ("runtime", "spinning"),
+    ("runtime", "networks"),
     ("single_image", "training"),  # whose loop it uses
     ("single_image", "inference"),
 }

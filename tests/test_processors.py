@@ -6,6 +6,7 @@ import os
 import subprocess
 import sys
 import threading
+from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
@@ -13,7 +14,7 @@ import torch
 
 from tests.conftest import REPOSITORY
 from tools import bench_busy
-from vidgen import processors, runtime
+from vidgen import processors, runtime, spinning
 
 
 def _groups(root: Path, files: dict[str, str]) -> Path:
@@ -64,17 +65,36 @@ def test_threads_sleep_while_they_wait_unless_the_user_says_otherwise(said: dict
     assert done.stdout.strip() == expected, done.stderr
 
 
-def test_where_torch_was_imported_first_idle_threads_keep_the_others_from_spinning(monkeypatch: pytest.MonkeyPatch) -> None:
-    before = torch.get_num_threads()
-    monkeypatch.setattr(processors, "came_late", True)
-    runtime._let_threads_sleep.cache_clear()
-    try:
-        runtime.limit_threads(2)
-        sleepers = [thread for thread in threading.enumerate() if thread.name == "vidgen-sleeper"]
-        assert len(sleepers) + 2 > (os.cpu_count() or 1), "GNU OpenMP must have more threads than there are processors"
-        assert all(thread.daemon for thread in sleepers)
-    finally:
-        torch.set_num_threads(before)
+def test_threads_that_only_sleep_outnumber_the_processors_and_end_with_their_context() -> None:
+    before = set(threading.enumerate())
+    with spinning.no_spinning():
+        sleepers = [thread for thread in set(threading.enumerate()) - before if thread.name == "vidgen-sleeper"]
+        assert len(sleepers) * max(1, torch.get_num_threads() - 1) >= processors.visible()
+    assert not all(thread.is_alive() for thread in sleepers)
+
+
+def test_threads_spin_only_while_the_machine_is_idle(monkeypatch: pytest.MonkeyPatch) -> None:
+    # Seconds run and waited: idle twice, busy, at rest, busy while a thread ends, idle.
+    times = [{"1": pair} for pair in [(0, 0), (1, 0.01), (2, 0.02), (3, 1), (3, 1), (4, 2), (5, 2)]]
+    for moment in times[:5]:
+        moment["2"] = (0, 50)
+    ended, events, own, scheduled = threading.Event(), [], threading.current_thread(), spinning.scheduled
+    monkeypatch.setattr(spinning, "scheduled", lambda: times.pop(0) if threading.current_thread() is own else scheduled())
+    monkeypatch.setattr(ended, "wait", lambda _: not times)
+
+    @contextmanager
+    def brake():
+        events.append(("sleep", 7 - len(times)))
+        yield
+        events.append(("spin", 7 - len(times)))
+
+    spinning.follow(spinning._load(ended), brake)
+    assert events == [("sleep", 0), ("spin", 2), ("sleep", 4), ("spin", 7)]
+
+
+def test_the_waiting_of_threads_is_read_where_the_system_tells(tmp_path: Path) -> None:
+    assert spinning.scheduled(tmp_path / "none") == {}
+    assert spinning.scheduled(_groups(tmp_path, {"7/schedstat": "1500000000 250000000 3", "8/stat": ""})) == {"7": (1.5, 0.25)}
 
 
 def test_a_container_limits_the_threads_of_torch_and_the_user_comes_first(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -94,5 +114,5 @@ def test_a_container_limits_the_threads_of_torch_and_the_user_comes_first(monkey
 
 
 def test_a_frame_of_the_included_model_is_timed() -> None:
-    clock, processor = bench_busy.measured("torch", "1")
+    clock, processor = bench_busy.timer("torch")(0.0)
     assert min(clock, processor) > 0

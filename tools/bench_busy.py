@@ -1,32 +1,33 @@
 """The effect of other work on translation: milliseconds per frame on an idle machine and next to busy processes.
 
-    python tools/bench_busy.py                 # the included model in PyTorch, alone and next to 6 busy processes
+    python tools/bench_busy.py                 # the included model in PyTorch: alone, next to 1 and next to 6 busy processes
     python tools/bench_busy.py --load 12 --backend openvino
 
-"share" is the time of a frame if the processor were divided evenly among all threads. The rows differ in how threads wait for each
-other: as set by vidgen, as in PyTorch by default, and sleeping at once. The busy processes are started here, and end with the
-measurement.
+The rows differ in how threads wait for each other. They take turns, and the median is printed. "Fair share" is the processor time
+of an undisturbed frame if the cores are divided evenly among the processes. The busy processes end with the measurement.
 """
 
 from __future__ import annotations
 
+import itertools
 import json
 import os
 import signal
 import subprocess
 import sys
 import time
-from collections.abc import Iterator
-from contextlib import contextmanager
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
-from typing import Literal
 
 import click
+import numpy as np
 from rich.console import Console
 from rich.table import Table
 
 import vidgen
 from vidgen import processors
+from vidgen.inference.backends.choice import BackendName
 from vidgen.inference.speed import moving_inputs
 
 WAYS = {
@@ -36,9 +37,7 @@ WAYS = {
     "one thread": {"OMP_NUM_THREADS": "1"},
 }
 _BUSY = "import os\nparent = os.getppid()\nwhile os.getppid() == parent: pass"  # none outlives the measurement
-_CHILD = (
-    "import json, sys; sys.path.insert(0, sys.argv[1]); import bench_busy; print(json.dumps(bench_busy.measured(*sys.argv[2:])))"
-)
+_CHILD = "import sys; sys.path.insert(0, sys.argv[1]); import bench_busy; bench_busy.serve(sys.argv[2])"
 _SETTINGS = ("OMP_NUM_THREADS", "OMP_WAIT_POLICY", "GOMP_SPINCOUNT", "KMP_BLOCKTIME")
 
 
@@ -55,54 +54,58 @@ def busy(num_processes: int) -> Iterator[None]:
             process.wait()
 
 
-def measured(backend: Literal["torch", "openvino", "onnxruntime"], num_frames: str) -> tuple[float, float]:
-    """Milliseconds per frame of the included model: elapsed time, and processor time of all threads. Runs in its own process."""
+def timer(backend: BackendName) -> Callable[[float], tuple[float, float]]:
+    """A function that translates for some seconds and returns milliseconds per frame: elapsed, and of all threads."""
     model = vidgen.load("street-world", device="cpu", backend=backend)
     session = model.session(model.trained_size, work_size="input")
-    moments = [moving_inputs(model, *model.trained_size, moment) for moment in range(4)]
-    for moment in moments[:3]:
-        session.step(moment)
-    started, processor = time.perf_counter(), time.process_time()
-    for number in range(int(num_frames)):
-        session.step(moments[number % 4])
-    share = 1000 / int(num_frames)
-    return share * (time.perf_counter() - started), share * (time.process_time() - processor)
+    moments = itertools.cycle([moving_inputs(model, *model.trained_size, moment) for moment in range(4)])
+
+    def measure(seconds: float) -> tuple[float, float]:
+        started, processor, count = time.perf_counter(), time.process_time(), 0
+        while not count or time.perf_counter() < started + seconds:
+            session.step(next(moments))
+            count += 1
+        return 1000 * (time.perf_counter() - started) / count, 1000 * (time.process_time() - processor) / count
+
+    return measure
 
 
-def milliseconds(environment: dict[str, str], backend: str, num_frames: int) -> tuple[float, float]:
-    """The result of `measured` with these environment variables."""
-    known = {name: value for name, value in os.environ.items() if name not in _SETTINGS}
-    command = [sys.executable, "-c", _CHILD, str(Path(__file__).parent), backend, str(num_frames)]
-    done = subprocess.run(command, env=known | environment, stdout=subprocess.PIPE, text=True, check=True)
-    clock, processor = json.loads(done.stdout.splitlines()[-1])
-    return clock, processor
+def serve(backend: BackendName) -> None:
+    """Measure for a second whenever a line comes in; each way of waiting needs a process of its own."""
+    measure = timer(backend)
+    for _ in sys.stdin:
+        print(json.dumps(measure(1.0)), flush=True)
+
+
+def _turn(child: subprocess.Popen[str]) -> list[float]:
+    assert child.stdout is not None
+    print(file=child.stdin, flush=True)
+    return list(json.loads(child.stdout.readline()))
 
 
 @click.command()
-@click.option("--load", type=click.IntRange(min=1), default=6, show_default=True, help="Number of busy processes.")
+@click.option("--load", "loads", type=click.IntRange(min=1), multiple=True, default=(1, 6), help="Number of busy processes.")
 @click.option("--backend", type=click.Choice(["torch", "openvino", "onnxruntime"]), default="torch", show_default=True)
-@click.option(
-    "--frames", "num_frames", type=click.IntRange(min=1), default=20, show_default=True, help="Number of frames measured."
-)
-def main(load: int, backend: str, num_frames: int) -> None:
+@click.option("--turns", "--frames", type=click.IntRange(min=1), default=5, show_default=True, help="Measurements per figure.")
+def main(loads: tuple[int, ...], backend: str, turns: int) -> None:
     """Measure and print."""
-    alone = {way: milliseconds(environment, backend, num_frames) for way, environment in WAYS.items()}
-    with busy(load):
-        beside = {way: milliseconds(environment, backend, num_frames) for way, environment in WAYS.items()}
+    known = {name: value for name, value in os.environ.items() if name not in _SETTINGS}
+    command = [sys.executable, "-c", _CHILD, str(Path(__file__).parent), backend]
+    found = []
+    with ExitStack() as stack:
+        children = []
+        for settings in WAYS.values():
+            child = subprocess.Popen(command, env=known | settings, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+            children.append(stack.enter_context(child))
+            _turn(child)
+        for load in (0, *loads):
+            with busy(load):
+                found.append(np.median([[_turn(child) for child in children] for _ in range(turns)], axis=0))
     cores = processors.available()
-    table = Table(
-        "threads",
-        "idle, ms",
-        "CPU ms",
-        f"beside {load}, ms",
-        "CPU ms",
-        "share, ms",
-        title=f"street-world, {backend}, {cores} cores",
-    )
-    for way, environment in WAYS.items():
-        threads = int(environment.get("OMP_NUM_THREADS", cores))
-        share = alone[way][0] * max(1.0, (threads + load) / cores)
-        table.add_row(way, *(f"{value:.0f}" for value in (*alone[way], *beside[way], share)))
+    table = Table("ms per frame", "idle", *(f"beside {load}" for load in loads), title=f"street-world, {backend}, {cores} cores")
+    for row, way in enumerate(WAYS):
+        table.add_row(way, *(f"{times[row, 0]:.0f}" for times in found))
+    table.add_row("fair share", "", *(f"{found[0][0, 1] * (1 + load) / cores:.0f}" for load in loads))
     Console().print(table)
 
 

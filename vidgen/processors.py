@@ -11,7 +11,6 @@ from __future__ import annotations
 
 import math
 import os
-import sys
 from pathlib import Path
 
 _NUM_THREADS = "OMP_NUM_THREADS"
@@ -20,25 +19,26 @@ _SPINS = "5000"
 """Spin count for at most a fifth of a millisecond, which covers the gaps between parallel parts of a network on an idle machine.
 GNU OpenMP's default is 300,000; `tools/bench_busy.py` measures its cost."""
 
-came_late = False
-"""Whether torch was imported first and thus uses its default waiting; see `vidgen.runtime`."""
-
 
 def settle() -> None:
-    """Make waiting threads sleep early, for libraries loaded after this call and for child processes.
+    """Make waiting threads sleep early, for libraries loaded after this call and for child processes; see `vidgen.spinning`."""
+    if chooses_waiting():
+        os.environ["GOMP_SPINCOUNT"] = _SPINS
 
-    Settings from the user's environment are kept.
-    """
-    global came_late
-    if any(os.environ.get(name) for name in _WAITING):
-        return
-    came_late = "torch" in sys.modules
-    os.environ["GOMP_SPINCOUNT"] = _SPINS
+
+def chooses_waiting() -> bool:
+    """Whether the user's environment leaves it to vidgen how threads wait."""
+    return all(os.environ.get(name, "") in ("", _SPINS) for name in _WAITING)
+
+
+def visible() -> int:
+    """Number of processors that this process may run on."""
+    return len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
 
 
 def available() -> int:
     """Number of processors available to this process, by its affinity and the limits of its container or job."""
-    seen = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
+    seen = visible()
     try:
         limit = quota(Path("/proc/self/cgroup").read_text())
     except OSError:  # not Linux

@@ -2,10 +2,7 @@
 
 from __future__ import annotations
 
-import functools
-import math
 import os
-import threading
 from contextlib import AbstractContextManager
 from dataclasses import dataclass
 from typing import Literal
@@ -13,7 +10,7 @@ from typing import Literal
 import torch
 from torch import Tensor, nn
 
-from vidgen import processors
+from vidgen import processors, spinning
 from vidgen.errors import ConfigError
 
 Precision = Literal["auto", "fp32", "bf16"]
@@ -34,31 +31,8 @@ def limit_threads(threads: int | None) -> None:
         threads = min(torch.get_num_threads(), processors.available())
     if threads is not None and threads != torch.get_num_threads():
         torch.set_num_threads(threads)
-    _let_threads_sleep()
-
-
-@functools.cache
-def _let_threads_sleep() -> None:
-    """Make waiting threads sleep early even if torch was imported before vidgen.
-
-    GNU OpenMP reads the spin time when it is loaded, but shortens it while it has more threads than processors. So it gets some
-    extra threads that only sleep.
-    """
-    size = torch.get_num_threads()
-    if not processors.came_late or size < 2 or not torch.backends.openmp.is_available():
-        return
-    ready = threading.Semaphore(0)
-
-    def sleep() -> None:
-        torch.ones(1 << 20).add_(1)  # large enough to start all threads, which then belong to this one
-        ready.release()
-        threading.Event().wait()
-
-    count = math.ceil((os.cpu_count() or 1) / (size - 1))
-    for _ in range(count):
-        threading.Thread(target=sleep, name="vidgen-sleeper", daemon=True).start()
-    for _ in range(count):
-        ready.acquire()
+    if torch.get_num_threads() > 1 and processors.chooses_waiting():
+        spinning.follow_load()
 
 
 @dataclass(frozen=True)

@@ -12,6 +12,7 @@ from torch import Tensor, nn
 
 from vidgen import processors, spinning
 from vidgen.errors import ConfigError
+from vidgen.networks.fast_convolution import accelerate
 
 Precision = Literal["auto", "fp32", "bf16"]
 
@@ -82,6 +83,8 @@ class Runtime:
             for part in module.modules():
                 if isinstance(part, nn.Conv2d | nn.ConvTranspose2d):
                     part.to(torch.bfloat16)
+        elif self.device.type == "cpu":
+            accelerate(module)
         return module.requires_grad_(False).eval()
 
     def describe(self) -> str:

@@ -25,6 +25,7 @@ from vidgen.networks.alignment import correction
 from vidgen.networks.anchor import Anchor, warp_bicubic, warp_nearest
 from vidgen.networks.composite import FLOW_SCALE, Composition
 from vidgen.networks.encoding import tile_averages
+from vidgen.networks.fast_convolution import Pointwise
 from vidgen.networks.layers import InstanceNorm, autocast_dtype, beside
 
 ADAM_BETAS = (0.5, 0.99)
@@ -508,6 +509,10 @@ class _Modulated(nn.Module):
         self.conv = nn.Conv2d(channels, channels, 3, padding=1)
 
     def forward(self, x: Tensor, modulation: Tensor) -> Tensor:
+        if isinstance(self.modulation, Pointwise) and self.modulation.applies(x):
+            gain, offset = self.modulation(modulation).chunk(2, dim=1)
+            x = self.norm(x)
+            return self.conv(F.leaky_relu_(x.addcmul_(x, gain).add_(offset), _SLOPE))
         gain, offset = F.conv2d(modulation, self.modulation.weight, self._bias()).chunk(2, dim=1)
         return self.conv(F.leaky_relu(torch.addcmul(offset, self.norm(x), gain), _SLOPE, inplace=True))
 

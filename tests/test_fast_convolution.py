@@ -1,0 +1,73 @@
+"""The faster algorithms give the results of torch's convolution."""
+
+import copy
+
+import pytest
+import torch
+from torch import nn
+
+from vidgen.networks import fast_convolution as fast
+from vidgen.networks.compact import CompactGenerator, LabelWindow
+from vidgen.networks.encoding import one_hot
+from vidgen.networks.layers import halve
+
+pytestmark = pytest.mark.skipif(not torch.backends.mkl.is_available(), reason="they are only used on x86")
+
+
+def _pair(inputs, outputs, side, **options):
+    torch.manual_seed(0)
+    plain = nn.Conv2d(inputs, outputs, side, padding=side // 2, **options)
+    quick = copy.deepcopy(plain)
+    fast.accelerate(quick)
+    return plain, quick
+
+
+def _assert_same(plain, quick, x):
+    with torch.inference_mode():
+        assert quick.applies(x)
+        torch.testing.assert_close(quick(x), plain(x), atol=5e-5, rtol=0)
+
+
+@pytest.mark.parametrize("size", [(16, 16), (61, 47), (4, 131)])
+@pytest.mark.parametrize("options", [{}, {"padding_mode": "reflect", "bias": False}])
+@pytest.mark.parametrize(
+    ("layer", "kind"), [((96, 104, 3), fast.Winograd), ((8, 3, 7), fast.ByColumns), ((8, 5, 1), fast.Pointwise)]
+)
+def test_any_size_and_padding_gives_the_same_result(layer, kind, options, size):
+    plain, quick = _pair(*layer, **options)
+    assert type(quick) is kind
+    _assert_same(plain, quick, torch.randn(2, layer[0], *size))
+
+
+@pytest.mark.parametrize("change", [torch.clone, halve, torch.zeros_like, torch.randn_like])
+def test_borders_suffice_for_hard_soft_and_empty_labels_and_pictures_are_convolved_whole(change):
+    plain, quick = _pair(30, 8, 7, padding_mode="reflect")
+    labels = torch.randint(-1, 30, (2, 4, 37)).repeat_interleave(50, 1)
+    labels[:, 1, 0] = labels[:, -2, -1] = 3
+    assert type(quick) is fast.ByBorders
+    _assert_same(plain, quick, change(one_hot(labels, 30)))
+
+
+def test_new_weights_take_effect_and_training_is_untouched():
+    (plain, quick), x = _pair(96, 96, 3), torch.randn(1, 96, 16, 16)
+    _assert_same(plain, quick, x)
+    plain.reset_parameters()
+    quick.load_state_dict(plain.state_dict())
+    _assert_same(plain, quick, x)
+    assert torch.equal(quick(x), plain(x))
+
+
+def test_transformed_weights_stay_within_their_memory(monkeypatch):
+    layers = nn.Sequential(*(nn.Conv2d(96, 96, 3, padding=1) for _ in range(3)))
+    monkeypatch.setattr(fast, "_EXTRA_BYTES", 9 * layers[0].weight.nbytes)
+    fast.accelerate(layers)
+    assert [type(layer) for layer in layers] == [fast.Winograd, fast.Winograd, nn.Conv2d]
+
+
+def test_the_compact_generator_draws_the_same_picture():
+    torch.manual_seed(0)
+    network, window = CompactGenerator(5), LabelWindow(torch.randint(5, (1, 1, 64, 80)))
+    with torch.inference_mode():
+        before = network(window).frame
+        fast.accelerate(network)
+        torch.testing.assert_close(network(window).frame, before, atol=2e-4, rtol=0)

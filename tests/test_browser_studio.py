@@ -161,7 +161,7 @@ SERVER = """
 import sys
 from pathlib import Path
 from vidgen.studio.app import create_app
-from vidgen.studio.server import Server
+from vidgen.pages.server import Server
 with Server(create_app(Path(sys.argv[1])), "127.0.0.1", int(sys.argv[2])) as server:
     server.wait()
 """

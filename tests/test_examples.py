@@ -275,8 +275,6 @@ def test_an_example_of_a_help_text_runs(
     capsys: pytest.CaptureFixture[str],
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    if line.startswith("vidgen studio"):
-        pytest.importorskip("fastapi")
     if line.startswith("vidgen export"):
         for library in ("onnxscript", "openvino" if "openvino" in line else "onnxruntime"):
             if find_spec(library) is None:

@@ -8,6 +8,7 @@ from torch import nn
 
 from vidgen.networks import fast_convolution as fast
 from vidgen.networks.compact import CompactGenerator, LabelWindow
+from vidgen.networks.composite import CompositeGenerator
 from vidgen.networks.encoding import one_hot
 from vidgen.networks.layers import halve
 
@@ -71,3 +72,14 @@ def test_the_compact_generator_draws_the_same_picture():
         before = network(window).frame
         fast.accelerate(network)
         torch.testing.assert_close(network(window).frame, before, atol=2e-4, rtol=0)
+
+
+@pytest.mark.parametrize("num_classes", [1, 30])
+def test_the_published_generator_draws_the_same_first_frame(num_classes):
+    torch.manual_seed(0)
+    network = CompositeGenerator(30, 6, 24, 2, 2).eval().to(memory_format=torch.channels_last)
+    condition = one_hot(torch.randint(num_classes, (1, 2, 64)).repeat_interleave(32, 1), 30)
+    with torch.inference_mode():
+        before = network(condition, torch.zeros(1, 6, 64, 64)).frame
+        fast.accelerate(network)
+        torch.testing.assert_close(network(condition, torch.zeros(1, 6, 64, 64)).frame, before, atol=2e-3, rtol=0)

@@ -42,6 +42,7 @@ FLOORS = {
     "labeling": 6,
     "single_image": 6,
     "jobs": 7,
+    "editing": 7,
     "model": 7,
     "pages": 8,
     "studio": 8,
@@ -54,6 +55,7 @@ BESIDE = {
     ("progress", "errors"),
     ("tasks", "config"),  # a task is one of its settings
     ("runtime", "spinning"),
+    ("studio", "pages"),  # whose server it uses
     ("runtime", "networks"),
     ("single_image", "training"),  # whose loop it uses
     ("single_image", "inference"),

@@ -16,14 +16,12 @@ from typing import Any
 
 import numpy as np
 import pytest
+import uvicorn
+from websockets.sync import client
 
 from tests.media_clips import FaultyOperations, smooth_frames, write_clip
 from vidgen import durable
 from vidgen.media import images
-
-pytest.importorskip("fastapi")
-uvicorn = pytest.importorskip("uvicorn")
-client = pytest.importorskip("websockets.sync.client")
 
 
 @contextmanager

@@ -16,8 +16,6 @@ from vidgen.commands.animate import Animate
 from vidgen.commands.pictures import EditImage, Sample, SuperResolve
 from vidgen.media import images
 
-pytest.importorskip("fastapi")
-
 
 @pytest.fixture(scope="module")
 def studio(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:

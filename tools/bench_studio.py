@@ -20,8 +20,8 @@ from pathlib import Path
 import numpy as np
 from websockets.sync.client import ClientConnection, connect
 
+from vidgen.pages.server import Server
 from vidgen.studio.app import create_app
-from vidgen.studio.server import Server
 
 REST_SECONDS = 0.3
 SCENES = ((1, 1), (10, 10), (10, 50))

@@ -29,9 +29,9 @@ from vidgen.media import images
 from vidgen.media.conditions import resize_picture
 from vidgen.media.frames import open_sink, open_source
 from vidgen.media.labels import LabelTable
+from vidgen.pages.server import Server
 from vidgen.studio.app import create_app
 from vidgen.studio.projects import PaintClass, Project, Projects
-from vidgen.studio.server import Server
 
 WINDOW = (1180, 690)
 CAR, MOVED = (0.275, 0.575), (0.4, 0.64)

@@ -5,6 +5,8 @@ from __future__ import annotations
 import ipaddress
 import urllib.parse
 
+LOCALHOST = "127.0.0.1"
+
 
 def is_local(host: str) -> bool:
     """Whether a host is a loopback address or localhost."""

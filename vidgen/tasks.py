@@ -34,9 +34,9 @@ class Option:
         metavar: placeholder for its value in the help.
         also: a short form, such as -o.
         several: meaning for several clips. `same`: applies to all, but a list of clips can override it. `all`: always applies to
-        all. `each`: a companion of a clip, or a folder with one for each. A suffix such as `.mkv`, or `./` for a folder: an
-        additional output, or a folder with one for each. `never`: not allowed. decides: whether it can affect results. Changing
-        other options does not restart a batch.
+            all. `each`: a companion of a clip, or a folder with one for each. A suffix such as `.mkv`, or `./` for a folder: an
+            additional output, or a folder with one for each. `never`: not allowed.
+        decides: whether it can affect results. Changing other options does not restart a batch.
     """
 
     metavar: str | None = None

@@ -200,12 +200,8 @@ def _set_each(args: Sequence[str]) -> list[str]:
     return each
 
 
-def command_for(name: str, kind: type[Task], run: Callable[[Task], Any], old: Sequence[click.Parameter] = ()) -> Command:
-    """Create a command that builds and runs a task.
-
-    Args:
-        old: parameters from earlier releases, which forward their values.
-    """
+def command_for(name: str, kind: type[Task], run: Callable[[Task], Any]) -> Command:
+    """Create a command that builds and runs a task."""
     fields = kind.options()
 
     def fill_in(**values: Any) -> None:
@@ -225,7 +221,7 @@ def command_for(name: str, kind: type[Task], run: Callable[[Task], Any], old: Se
             raise
 
     parameters = [_parameter(kind, word, field) for word, field in fields.items()]
-    command = Command(name, example=kind.examples, callback=fill_in, help=kind.__doc__, params=[*parameters, *old])
+    command = Command(name, example=kind.examples, callback=fill_in, help=kind.__doc__, params=parameters)
     command.headings = dict(_headings(kind, fields))
     return command
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 from collections.abc import Sequence
 from contextlib import ExitStack
-from fractions import Fraction
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Literal
 
@@ -105,28 +104,17 @@ class Condition(Cut, ClipTask):
     def run(self, claim: durable.Claim) -> dict[str, Any]:
         """Draw the condition of a clip."""
         from vidgen.labeling.conditions import open_condition, output_names
-        from vidgen.media.frames import FOLDER_FRAME_RATE, open_sink, open_source, sidecar_path
+        from vidgen.media.frames import folder_rate, open_source, sidecar_path, sink_like
         from vidgen.media.keypoints import OPENPOSE_SUFFIX, openpose_json
 
-        rate = FOLDER_FRAME_RATE if self.fps is None else Fraction(self.fps).limit_denominator(1001)
-        source = open_source(self.clip, start=self.start, end=self.end, frame_rate=rate)
+        source = open_source(self.clip, start=self.start, end=self.end, frame_rate=folder_rate(self.fps))
         video = open_condition(source, self.settings, self.points, self.weights)
         names = output_names(self.out, self.settings)
         with ExitStack() as stack:
 
             def sink(path: str, written: FrameKind = "pictures") -> FrameSink:
                 return stack.enter_context(
-                    open_sink(
-                        path,
-                        time_base=source.time_base,
-                        frame_rate=source.frame_rate,
-                        kind=written,
-                        pixel_aspect=source.pixel_aspect,
-                        quality=self.quality,
-                        names=source.frame_names,
-                        single=source.single,
-                        claim=claim,
-                    )
+                    sink_like(source, path, kind=written, quality=self.quality, single=source.single, claim=claim)
                 )
 
             drawn = [sink(name) for name in names]

@@ -5,11 +5,10 @@ torch is imported only to read a training configuration.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Annotated, Any, ClassVar, Literal
 
-import numpy as np
 from pydantic import Field
 
 from vidgen import durable
@@ -17,16 +16,13 @@ from vidgen.commands.functions import call
 from vidgen.config import load
 from vidgen.data import inspection, layouts, shards
 from vidgen.data.inspection import Inspection
+from vidgen.data.preview import write_preview
 from vidgen.data.sequences import location, paths_of, survey
 from vidgen.data.settings import DataSettings, FileInput, source_settings
 from vidgen.errors import InputError, OutputError, PartialFailure
-from vidgen.media import conditions, edge_maps, labels, paths
-from vidgen.media.frames import Frame, FrameSource
-from vidgen.media.images import GRAY_LEVELS, write_png
-from vidgen.media.labels import LabelTable
+from vidgen.media import labels, paths
 from vidgen.tasks import Argument, Count, Option, Overwrite, Sets, Task
 
-_THUMBNAIL_HEIGHT = 160
 _MAX_LISTED = 20
 
 
@@ -107,7 +103,8 @@ def _configured(root: Path, config: Path, sets: Sequence[str]) -> DataSettings:
 
 
 def enforce(report: Mapping[str, Any]) -> None:
-    """
+    """Fail if a data set has faults.
+
     Raises:
         PartialFailure: `check` found faults.
     """
@@ -248,40 +245,13 @@ class PreviewData(Task):
         return [durable.Output(self.out)]
 
     def run(self, claim: durable.Claim) -> dict[str, Any]:
-        """Draw a row for each role and sequence over time, or for edge maps a row for each picture with every step."""
-        rows = []
-        for settings in inspection.guess(self.root):
-            found = survey(settings)
-            if not found.sequences:
-                raise found.faults[0]
-            if self.edge_maps:
-                frames = [frame for sequence in found.sequences[:8] for frame in _sampled(sequence.target, self.num_columns)]
-                rows += [np.concatenate(list(_edge_map_steps(frame.pixels)), axis=1) for frame in frames]
-                continue
-            for role in inspection.roles_of(settings, found.sequences):
-                frames = [frame for source in role.sources[:4] for frame in _sampled(source, self.num_columns)]
-                table = None if role.kind == "pictures" else _colors(frames)
-                rows += [np.concatenate(list(_thumbnails(source, table, self.num_columns)), axis=1) for source in role.sources[:4]]
-        width = max(row.shape[1] for row in rows)
-        padded = [np.pad(row, ((2, 2), (0, width - row.shape[1]), (0, 0))) for row in rows]
-        write_png(self.out, np.concatenate(padded))
-        return {"preview": str(self.out), "rows": len(rows)}
+        """Write the sheet."""
+        return {"preview": str(self.out), "rows": write_preview(self.root, self.out, self.num_columns, of_edge_maps=self.edge_maps)}
 
 
 def preview(root: Path, out: Path, **options: Any) -> dict[str, Any]:
     """See `PreviewData`."""
     return call(PreviewData, root=root, out=out, **options)
-
-
-def _edge_map_steps(picture: np.ndarray) -> Iterator[np.ndarray]:
-    """Thumbnails: the picture, the strength of its edges, the result of each step, and the distances; strokes are dark."""
-    size = (_THUMBNAIL_HEIGHT, max(1, round(picture.shape[1] * _THUMBNAIL_HEIGHT / picture.shape[0])))
-    steps = edge_maps.edge_map_steps(picture)
-    grays = [255 - np.rint(255 * steps.strength).astype(np.uint8), *map(edge_maps.drawn, steps.masks.values())]
-    mask = steps.drawing == 0
-    grays.append(np.rint(255 * edge_maps.stroke_distance(mask)).astype(np.uint8) if mask.any() else np.full_like(grays[0], 255))
-    for pixels in (picture, *(np.repeat(gray[..., None], 3, axis=2) for gray in grays)):
-        yield conditions.resize_picture(pixels, size)
 
 
 class ImportData(Task):
@@ -317,26 +287,3 @@ class ImportData(Task):
 def import_data(kind: str, folder: Path, out: Path, *, copy: bool = False) -> dict[str, Any]:
     """See `ImportData`."""
     return call(ImportData, name=kind, folder=folder, out=out, copy=copy)
-
-
-def _colors(frames: Sequence[Frame]) -> LabelTable:
-    """A table with a color for every value in some label or instance maps."""
-    if frames[0].pixels.ndim == 3 or not (frames[0].palette is None or frames[0].palette is GRAY_LEVELS):
-        return labels.discover([frames])
-    values = np.unique(np.concatenate([np.unique(frame.pixels) for frame in frames])).tolist()
-    return LabelTable(tuple(map(str, values)), labels.distinct_colors(len(values)), tuple(values))
-
-
-def _sampled(source: FrameSource, count: int) -> Iterator[Frame]:
-    for index in np.linspace(0, source.count() - 1, count).round().astype(int).tolist():
-        yield source.read(index, index + 1)[0]
-
-
-def _thumbnails(source: FrameSource, table: LabelTable | None, num_columns: int) -> Iterator[np.ndarray]:
-    height, width = source.size
-    size = (_THUMBNAIL_HEIGHT, max(1, round(width * _THUMBNAIL_HEIGHT / height)))
-    for frame in _sampled(source, num_columns):
-        if table is None:
-            yield conditions.resize_picture(frame.pixels, size)
-        else:
-            yield table.colorize(conditions.resize_labels(table.read(frame), size))

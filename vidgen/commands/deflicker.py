@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import time
 from collections.abc import Mapping
-from fractions import Fraction
 from typing import Any
 
 from vidgen import durable, progress
@@ -53,11 +52,10 @@ class Deflicker(Cut, ClipTask):
         """
         from vidgen.media.exposure import measure_exposure
         from vidgen.media.flicker import steadied
-        from vidgen.media.frames import FOLDER_FRAME_RATE, open_source, write_like
+        from vidgen.media.frames import folder_rate, open_source, write_like
 
         started = time.monotonic()
-        rate = FOLDER_FRAME_RATE if self.fps is None else Fraction(self.fps).limit_denominator(1001)
-        source = open_source(self.clip, start=self.start, end=self.end, frame_rate=rate)
+        source = open_source(self.clip, start=self.start, end=self.end, frame_rate=folder_rate(self.fps))
         frames = progress.follow(source, f"looking at {source.name}", source.num_frames)
         exposure = measure_exposure(frame.pixels for frame in frames)
         num_frames = len(exposure.scenes)

@@ -117,7 +117,8 @@ def demo(out: Path | str = Path("demo"), *, minutes: float = 4.0, **options: Any
 
 
 def check_place(out: Path, overwrite: bool) -> None:
-    """
+    """Check that a demo may be written to a folder.
+
     Raises:
         OutputError: `out` is a file, contains other files, or contains an earlier demo and `overwrite` is off.
     """

@@ -6,17 +6,25 @@ import difflib
 import os
 from collections.abc import Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from vidgen import config, kinds
 from vidgen.errors import ConfigError, InputError
 from vidgen.media import images, paths
 from vidgen.media.frames import list_sources
 from vidgen.media.places import LABELS_MARK, free, result_beside
+from vidgen.tasks import Compute
 from vidgen.weights.checkpoints import shipped
 
 if TYPE_CHECKING:
     from vidgen.inference.model import Model
+
+
+def load_model(path: Path, compute: Compute, **options: Any) -> Model:
+    """Load a model with the compute options of a command; further `options` are those of `Model.load`."""
+    from vidgen.inference.model import Model
+
+    return Model.load(path, device=compute.device, precision=compute.precision or "auto", threads=compute.threads, **options)
 
 
 def check_order(model: Path, inputs: Sequence[str | Path]) -> None:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import importlib.util
-from collections import Counter
 from collections.abc import Mapping
 from contextlib import chdir
 from pathlib import Path
@@ -13,9 +12,8 @@ from vidgen import durable
 from vidgen.commands.answers import summarize
 from vidgen.commands.functions import call
 from vidgen.errors import InputError, PartialFailure, printable
+from vidgen.jobs.status import latest_starts, status
 from vidgen.tasks import Argument, ClipTask, Option, Task, Workers
-
-_MOST_LISTED = 100
 
 
 class Status(Task):
@@ -69,7 +67,7 @@ class Retry(Workers):
         from vidgen.media import paths
 
         results = []
-        for start in _latest(ledger.require(self.folder)):
+        for start in latest_starts(ledger.require(self.folder)):
             task = self._task_of(start)
             place = Path(start["working_folder"])
             if not place.is_dir():
@@ -101,40 +99,6 @@ def clip_task(command: str) -> type[ClipTask] | None:
     return kind if isinstance(kind, type) and issubclass(kind, ClipTask) else None
 
 
-def status(folder: Path) -> dict[str, Any]:
-    """The number of finished, failed and remaining clips in an output folder, with reasons.
-
-    Raises:
-        InputError: the folder contains no batch.
-    """
-    from vidgen.jobs import ledger
-
-    record = ledger.require(folder)
-    latest = _latest(record)
-    current = {job["job"] for job in latest}
-    entries = [entry for entry in record.entries.values() if entry["job"].partition("-")[0] in current]
-    failed = [entry for entry in entries if entry["status"] == "failed"]
-    done = [entry for entry in entries if entry["status"] == "done"]
-    total = sum(job["clips"] for job in latest)
-    running = [owner for file in folder.glob(".jobs*.lock") if (owner := durable.holder(file)) is not None]
-    result: dict[str, Any] = {
-        "command": ", ".join(sorted({job["command"] for job in latest})),
-        "clips": total,
-        "done": len(done),
-        "failed": len(failed),
-        "left": max(0, total - len(done) - len(failed)),
-        "running": ", ".join(running) or None,
-        "seconds": round(sum(entry.get("seconds", 0.0) for entry in entries), 1),
-        "reasons": dict(Counter(_kind(entry) for entry in failed).most_common(10)),
-        "failures": {entry["output"]: entry["reason"] for entry in failed[:_MOST_LISTED]},
-    }
-    if len(failed) > _MOST_LISTED:
-        result["further_failures"] = len(failed) - _MOST_LISTED
-    if record.num_torn:
-        result["torn_lines"] = record.num_torn
-    return result
-
-
 def enforce(result: Mapping[str, Any]) -> None:
     """Fail unless everything is finished.
 
@@ -148,20 +112,3 @@ def enforce(result: Mapping[str, Any]) -> None:
 def retry(folder: Path, **options: Any) -> dict[str, Any]:
     """Rerun the last batch of an output folder for unfinished clips; see `Retry`."""
     return call(Retry, folder=folder, **options)
-
-
-def _latest(record: Any) -> list[dict[str, Any]]:
-    """The last start of the last job, for each of its shards."""
-    last = record.jobs[-1]
-    if last["shard"] is None:
-        return [last]
-    parts = last["shard"].partition("/")[2]
-    shards = {job["shard"]: job for job in record.jobs if job["job"] == last["job"] and job["shard"] is not None}
-    return [job for shard, job in shards.items() if shard.partition("/")[2] == parts]
-
-
-def _kind(entry: Mapping[str, Any]) -> str:
-    """The reason for a failure without its file name, to count equal ones."""
-    reason = str(entry["reason"])
-    _, separator, rest = reason.partition(": ")
-    return rest if separator else reason

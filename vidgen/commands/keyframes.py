@@ -8,7 +8,6 @@ import logging
 import tempfile
 import time
 from collections.abc import Mapping
-from fractions import Fraction
 from pathlib import Path
 from typing import Annotated, Any
 
@@ -21,7 +20,7 @@ from vidgen.labeling.keyframes import read_keys
 from vidgen.media.carrying import carried
 from vidgen.media.conditions import resize_picture
 from vidgen.media.cuts import find_cuts
-from vidgen.media.frames import FOLDER_FRAME_RATE, FrameSource, files_read, open_source, output_place, write_like
+from vidgen.media.frames import FrameSource, files_read, folder_rate, open_source, output_place, write_like
 from vidgen.media.images import write_png
 from vidgen.media.paths import few
 from vidgen.media.places import look_path, result_beside
@@ -99,8 +98,7 @@ class Keyframes(Cut, Compute, ClipTask):
             InputError: the clip is too small, or a styled frame does not belong to it.
         """
         started = time.monotonic()
-        rate = FOLDER_FRAME_RATE if self.fps is None else Fraction(self.fps).limit_denominator(1001)
-        source = open_source(self.clip, start=self.start, end=self.end, frame_rate=rate)
+        source = open_source(self.clip, start=self.start, end=self.end, frame_rate=folder_rate(self.fps))
         if min(source.size) < _LEAST_SIDE:
             raise InputError(f"{source.name}: is {source.size[1]}x{source.size[0]}; expected at least {_LEAST_SIDE}x{_LEAST_SIDE}")
         keys, count = read_keys(self.styled, source, at=self.at), source.count()
@@ -112,12 +110,12 @@ class Keyframes(Cut, Compute, ClipTask):
         ]
         if bare:
             log.warning("%s: scenes without a key frame get the colors, but not the strokes: frames %s", source.name, few(bare))
-        from vidgen.inference.model import Model
+        from vidgen.commands.inputs import load_model
 
         look = look_path(self.output)
         with tempfile.TemporaryDirectory(prefix="vidgen-keyframes-") as folder:
             learned = self._learned(source, keys, Path(folder))
-            model = Model.load(learned, device=self.device, precision=self.precision or "auto", threads=self.threads)
+            model = load_model(learned, self)
             frames = progress.follow(carried(source, keys, model.session(source.size).step, cuts), f"painting {source.name}", count)
             write_like(source, frames, self.output, quality=self.quality, claim=claim)
             durable.write_bytes(look, learned.read_bytes())

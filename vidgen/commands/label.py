@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import shlex
 from collections.abc import Sequence
-from fractions import Fraction
 from pathlib import Path
 from typing import Annotated, Any, ClassVar
 
@@ -18,7 +17,7 @@ from vidgen.labeling.painted import find_table, frame_label, read_map, read_pain
 from vidgen.labeling.places import output_places
 from vidgen.media import images
 from vidgen.media import labels as tables
-from vidgen.media.frames import FOLDER_FRAME_RATE, files_read, open_source, sidecar_path
+from vidgen.media.frames import files_read, folder_rate, open_source, sidecar_path
 from vidgen.media.labels import LabelTable
 from vidgen.media.places import guesses_beside, labels_beside, table_path
 from vidgen.tasks import (
@@ -126,9 +125,8 @@ class Label(Cut, ClipTask):
         """Label a clip; see `vidgen.labeling.clips.label`. Without painted frames, write a frame to paint."""
         if self._only_offers:
             return _offer(self.clip)
-        rate = FOLDER_FRAME_RATE if self.fps is None else Fraction(self.fps).limit_denominator(1001)
         table = _table(self.label_encoding, self.painted)
-        cut: dict[str, Any] = {"start": self.start, "end": self.end, "frame_rate": rate}
+        cut: dict[str, Any] = {"start": self.start, "end": self.end, "frame_rate": folder_rate(self.fps)}
         if self.apply is None:  # errors in painted frames are reported before torch is loaded
             source = open_source(self.clip, **cut)
             found, read = read_painted(self.painted, source, table, at=self.at)

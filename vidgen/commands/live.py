@@ -4,26 +4,25 @@ from __future__ import annotations
 
 import logging
 import socket
-import sys
 import threading
-import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack
-from fractions import Fraction
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Literal
 
 from pydantic import Field
 
 from vidgen import durable
+from vidgen.addresses import LOCALHOST
 from vidgen.commands.functions import call
+from vidgen.commands.inputs import load_model
 from vidgen.commands.translate import input_table
 from vidgen.errors import ConfigError, InputError
-from vidgen.inference.live import Latest, LivePicture
 from vidgen.inference.live import Live as Stream
+from vidgen.inference.live import LivePicture
+from vidgen.inference.live_outputs import RawFrames, recording, reporting
 from vidgen.media.cameras import STANDARD_INPUT, LiveFrame, live_frames
-from vidgen.media.frames import open_sink, output_place, sidecar_path, sidecar_place
-from vidgen.pages.live import LOCALHOST, LivePage
+from vidgen.media.frames import output_place, sidecar_path, sidecar_place
 from vidgen.tasks import (
     ENCODINGS,
     Argument,
@@ -36,18 +35,16 @@ from vidgen.tasks import (
     Source,
     WorkSize,
 )
-from vidgen.threads import BackgroundWriter
 
 if TYPE_CHECKING:
     from vidgen.inference.model import Model
     from vidgen.labeling.stream import Prepare
+    from vidgen.pages.live import LivePage
 
 log = logging.getLogger(__name__)
 
 PAGE_CAMERA = "page"
 _LABEL = "vidgen label writes this file next to its label maps"
-_TIME_BASE = Fraction(1, 1000)
-_SHOW_EVERY_SECONDS = 2.0
 
 
 class Live(Compute):
@@ -114,13 +111,10 @@ class Live(Compute):
             InputError: the stream cannot be read, breaks off or stops.
             ConfigError: the model does not fit the stream, or the address is unavailable.
         """
-        from vidgen.inference.model import Model
 
         broken: InputError | None = None
         with ExitStack() as stack:
-            loaded = Model.load(
-                self.model, device=self.device, precision=self.precision or "auto", backend=self.backend, threads=self.threads
-            )
+            loaded = load_model(self.model, self, backend=self.backend)
             stopping = threading.Event()
             prepare = self._preparation(loaded)
             reads: Literal["labels", "pictures"] = (
@@ -128,6 +122,8 @@ class Live(Compute):
             )
             page: LivePage | None = None
             if self.out is None:
+                from vidgen.pages.live import LivePage
+
                 page = LivePage(
                     self.host,
                     self.port,
@@ -170,7 +166,7 @@ class Live(Compute):
                 timer.start()
                 stack.callback(timer.cancel)
             try:
-                running.run(_reporting(deliver, running))
+                running.run(reporting(deliver, running))
             except KeyboardInterrupt:
                 log.info("stopped")
             except InputError as error:
@@ -242,68 +238,13 @@ def _once_viewed(frames: Iterator[LiveFrame], page: LivePage, stopping: threadin
     yield from frames
 
 
-def _delivery(stack: ExitStack, out: str | None, page: LivePage | None, claim: durable.Claim, running: Stream) -> Any:
+def _delivery(
+    stack: ExitStack, out: str | None, page: LivePage | None, claim: durable.Claim, running: Stream
+) -> Callable[[LivePicture], None]:
     """The function that outputs each picture."""
     if page is not None:
         return page.show
     if out == STANDARD_INPUT:
-        return stack.enter_context(_RawFrames(running)).newest.put
+        return stack.enter_context(RawFrames(running)).newest.put
     assert out is not None
-    sink = stack.enter_context(open_sink(out, time_base=_TIME_BASE, frame_rate=Fraction(30), claim=claim))
-    first: list[float] = []
-    last = [-1]
-
-    def write(picture: LivePicture) -> None:
-        first[:] = first or [picture.captured]
-        last[0] = max(last[0] + 1, round((picture.captured - first[0]) / float(_TIME_BASE)))
-        sink.write(picture.pixels, last[0])
-
-    return stack.enter_context(BackgroundWriter(write)).put
-
-
-class _RawFrames:
-    """Writes RGB bytes to standard output in a thread: a slow reader gets the latest picture, a closed pipe ends the stream."""
-
-    def __init__(self, running: Stream) -> None:
-        self.newest: Latest[LivePicture] = Latest()
-        self._running = running
-        self._thread = threading.Thread(target=self._write, name="vidgen-raw", daemon=True)
-
-    def __enter__(self) -> _RawFrames:
-        self._thread.start()
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self.newest.close()
-        self._thread.join(5)
-
-    def _write(self) -> None:
-        is_first = True
-        try:
-            while (picture := self.newest.take()) is not None:
-                if is_first:
-                    height, width = picture.pixels.shape[:2]
-                    log.warning("raw frames: ffmpeg -f rawvideo -pix_fmt rgb24 -s %dx%d -framerate 25 -i - ...", width, height)
-                    is_first = False
-                sys.stdout.buffer.write(picture.pixels.tobytes())
-                sys.stdout.buffer.flush()
-        except OSError:
-            self._running.stop()
-
-
-def _reporting(deliver: Any, running: Stream) -> Any:
-    """`deliver` with regular log lines of statistics."""
-    shown = [time.monotonic()]
-
-    def deliver_and_report(picture: LivePicture) -> None:
-        deliver(picture)
-        if time.monotonic() - shown[0] >= _SHOW_EVERY_SECONDS:
-            shown[0] = time.monotonic()
-            now = running.meter.describe()
-            log.info(
-                "%s frames, %s frames/s, latency p95 %s ms, %d skipped",
-                *(now[name] for name in ("frames", "frames_per_second", "latency_ms_p95")),
-                running.num_skipped,
-            )
-
-    return deliver_and_report
+    return stack.enter_context(recording(out, claim))

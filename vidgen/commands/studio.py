@@ -14,7 +14,7 @@ import pydantic
 
 from vidgen import durable
 from vidgen.addresses import is_local
-from vidgen.errors import ConfigError, InputError, install_hint
+from vidgen.errors import InputError
 from vidgen.kinds import is_model, kind_of
 from vidgen.tasks import Argument, Duration, Option, Task, Threads
 from vidgen.weights.checkpoints import shipped
@@ -46,11 +46,7 @@ class Studio(Task):
     threads: Threads = None
 
     def check(self) -> None:
-        """Check that the studio is installed and the clip is valid."""
-        from importlib.util import find_spec
-
-        if find_spec("fastapi") is None or find_spec("uvicorn") is None or find_spec("websockets") is None:
-            raise ConfigError("the studio is not installed", hint=install_hint("studio"))
+        """Check that the clip is valid."""
         if self.clip is None or self._is_model or self.clip.suffix.lower() == ".zip":
             return
         if kind_of(self.clip) not in ("a video", "a picture"):
@@ -64,8 +60,8 @@ class Studio(Task):
         """Serve until Ctrl-C."""
         from vidgen.commands.animate import Animate
         from vidgen.commands.pictures import EditImage, Harmonize, Paint, Sample, SuperResolve
+        from vidgen.pages.server import Server
         from vidgen.studio.app import create_app
-        from vidgen.studio.server import Server
 
         token = "" if is_local(self.host) else secrets.token_urlsafe(16)
         folder = Path(os.path.expanduser(self.folder))

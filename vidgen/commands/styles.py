@@ -51,10 +51,10 @@ class StylesOfClasses(Compute):
         Returns:
             the number of styles and of objects per class.
         """
-        from vidgen.inference.model import Model
+        from vidgen.commands.inputs import load_model
         from vidgen.inference.styles import Styles, cluster, gather
 
-        loaded = Model.load(self.model, device=self.device, precision=self.precision or "auto", threads=self.threads)
+        loaded = load_model(self.model, self)
         gathered = gather(_objects(loaded, self.data))
         found = Styles(cluster(gathered, self.num_styles, seed=self.seed), {"model_sha256": loaded.sha256, "data": str(self.data)})
         found.write(self.out)

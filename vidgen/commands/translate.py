@@ -5,7 +5,6 @@ from __future__ import annotations
 import itertools
 import logging
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from fractions import Fraction
 from functools import cached_property
 from importlib.util import find_spec
 from pathlib import Path
@@ -220,21 +219,19 @@ class Translator:
 
     def __init__(self, task: Translate) -> None:
         """Load it."""
-        from vidgen.commands.inputs import files_by_name
-        from vidgen.inference.model import Model
+        from vidgen.commands.inputs import files_by_name, load_model
         from vidgen.inference.session import class_number
 
-        self._loading: dict[str, Any] = {"device": task.device, "precision": task.precision or "auto", "threads": task.threads}
         # Exported graphs do not include the encoder for the reference.
         backend = "torch" if task.reference and task.backend == "auto" else task.backend
-        self.model = Model.load(
+        self.model = load_model(
             task.model,
+            task,
             weights=task.checkpoint,
             backend=backend,
             num_frames=_enough_frames(task) if backend == "auto" else None,
             compiled=task.compile,
             pretrained=files_by_name(task.pretrained, "pretrained"),
-            **self._loading,
         )
         if task.class_ is not None:
             class_number(self.model.condition, task.class_)
@@ -247,6 +244,7 @@ class Translator:
     def __call__(self, task: Translate, claim: durable.Claim) -> dict[str, Any]:
         """Translate and save a clip with its JSON file."""
         from vidgen.inference.model import Options
+        from vidgen.media.frames import folder_rate
 
         reads_sketches = self.model.condition.sketch is not None  # sketch models invert lines themselves
         opened = self.model.open(
@@ -255,7 +253,7 @@ class Translator:
             first_frames=self._first_frames(task),
             start=task.start,
             end=task.end,
-            frame_rate=None if task.fps is None else Fraction(task.fps).limit_denominator(1001),
+            frame_rate=folder_rate(task.fps),
             inverted=task.invert and not reads_sketches,
         )
         if opened.main.name != self._last_main:
@@ -310,10 +308,10 @@ class Translator:
         """The source of the first frames: a model or pictures."""
         if task.first_frame is None or not _is_model(task.first_frame):
             return None if task.first_frame is None else Path(_of_clip(task, "first_frame", str(task.first_frame)))
-        from vidgen.inference.model import Model
+        from vidgen.commands.inputs import load_model
 
         if task.first_frame not in self._first_models:
-            self._first_models[task.first_frame] = Model.load(task.first_frame, **self._loading)
+            self._first_models[task.first_frame] = load_model(task.first_frame, task)
         return self._first_models[task.first_frame]
 
     def _style(self, task: Translate) -> StyleAssignment | None:

@@ -190,7 +190,8 @@ def export(
 
 
 def require_libraries(form: Form) -> None:
-    """
+    """Check that this form can be written.
+
     Raises:
         MissingExtraError: a library that writes this form is not installed.
     """

@@ -10,7 +10,7 @@ import logging
 import time
 from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
 from contextlib import closing
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, replace
 from fractions import Fraction
 from pathlib import Path
 from types import SimpleNamespace
@@ -30,21 +30,22 @@ from vidgen.inference.backends.choice import BackendName, Choice
 from vidgen.inference.backends.graphs import TITLES, EngineName, GraphBackend, engine_version, require_engine
 from vidgen.inference.facts import Facts
 from vidgen.inference.graph import read_card
+from vidgen.inference.inputs import Inputs as Inputs
+from vidgen.inference.inputs import moments as moments
+from vidgen.inference.inputs import only_frame, open_input, together
 from vidgen.inference.session import Arrays, Backend, Session, WorkSize, fit, picture_array, regions, working_size
 from vidgen.inference.styles import ObjectFeatures, StyleAssignment, object_features
 from vidgen.media import conditions, pixels
-from vidgen.media.arrays import ArraySource
 from vidgen.media.footage import Footage
 from vidgen.media.frames import (
     FOLDER_FRAME_RATE,
     Frame,
-    FrameSource,
     NegativeSource,
-    open_sink,
     open_source,
     output_place,
     sidecar_path,
     sidecar_place,
+    sink_like,
 )
 from vidgen.media.labels import LabelTable
 from vidgen.threads import BackgroundWriter, prefetch
@@ -64,36 +65,8 @@ log = logging.getLogger(__name__)
 Prefer = Literal["auto", "ema", "last", "best"]
 GRAPH_SUFFIX = ".onnx"
 _FOOTAGE = "footage.content"
-_SMALLEST_STYLE = 8
 WORTH_PREPARING = 100
 """Minimum number of frames for which preparing a graph for a faster backend (half a minute, once per model) pays off."""
-
-
-@dataclass(frozen=True)
-class Inputs:
-    """The inputs of one video.
-
-    Attributes:
-        main: the model's first input: label maps, or pictures.
-        further: its other inputs by name.
-        first_frames: known pictures of the first frames; the video continues them.
-        whole_video: inputs for the whole video, by name, such as a style picture.
-    """
-
-    main: FrameSource
-    further: Mapping[str, FrameSource] = field(default_factory=dict)
-    first_frames: tuple[np.ndarray, ...] = ()
-    whole_video: Mapping[str, Frame] = field(default_factory=dict)
-
-    @property
-    def files(self) -> list[Path]:
-        """Files that are read, which no output may replace."""
-        return [file for source in self.sources for file in source.paths]
-
-    @property
-    def sources(self) -> list[FrameSource]:
-        """All inputs that have a frame for each frame of the result."""
-        return [self.main, *self.further.values()]
 
 
 @dataclass(frozen=True)
@@ -398,7 +371,7 @@ class Model:
         """
         first, *others = self.inputs or (FileInput("pictures", "picture", None),)
         rate = frame_rate or FOLDER_FRAME_RATE
-        main = _source(where, first, start=start, end=end, frame_rate=rate)
+        main = open_input(where, first, start=start, end=end, frame_rate=rate)
         named = {**(further or {}), **({} if instances is None else {"instances": instances})}
         self._check_further(main.name, others, named)
         if inverted:
@@ -406,12 +379,12 @@ class Model:
                 raise InputError(f"{main.name}: is read as {first.description}, which cannot be inverted")
             main = NegativeSource(main)
         opened = {
-            item.name: _source(named[item.name], item, start=start, end=end)
+            item.name: open_input(named[item.name], item, start=start, end=end)
             for item in others
             if item.per_frame and item.name in named
         }
         check_partners([main, *opened.values()])
-        whole = {item.name: _only_frame(named[item.name]) for item in others if not item.per_frame}
+        whole = {item.name: only_frame(named[item.name]) for item in others if not item.per_frame}
         inputs = Inputs(main, opened, whole_video=whole)
         return replace(inputs, first_frames=self._first_frames(inputs, first_frames))
 
@@ -504,19 +477,10 @@ class Model:
             from vidgen.media.smoothing import TemporalSmoother
 
             smoother = TemporalSmoother(options.smoothing)
-        session = self.session(
-            inputs.main.size,
-            seed=options.seed,
-            table=options.table,
-            work_size=options.work_size,
-            style=options.style,
-            class_name=options.class_name,
-            inverted=options.inverted,
-            use_footage=options.use_footage,
-        )
+        session = self.session(inputs.main.size, **{name: value for name, value in vars(options).items() if name != "smoothing"})
         # Decoding, conditions and network run in parallel, each in its own thread; the caller may encode in a fourth.
         with (
-            closing(prefetch(lambda: _together(inputs.sources))) as decoded,
+            closing(prefetch(lambda: together(inputs.sources))) as decoded,
             closing(prefetch(lambda: moments(session, inputs, decoded))) as ahead,
         ):
             for index, (frame, arrays) in enumerate(ahead):
@@ -777,36 +741,6 @@ def load(
     return Model.load(path, device=device, precision=precision, weights=weights, backend=backend, pretrained=pretrained)
 
 
-def moments(session: Session, inputs: Inputs, decoded: Iterator[tuple[Frame, ...]] | None = None) -> Iterator[tuple[Frame, Arrays]]:
-    """Each frame of the main input with its condition; `decoded` has the frames of all sources, if they are already read."""
-    names = [session.main_input, *inputs.further]
-    for frames in decoded or _together(inputs.sources):
-        yield frames[0], session.build({**dict(zip(names, frames, strict=True)), **inputs.whole_video})
-
-
-def _source(where: Any, item: FileInput, **opening: Any) -> FrameSource:
-    """Open a file, or frames in memory."""
-    if isinstance(where, str | Path):
-        return open_source(where, kind=item.reading, **opening)
-    frames = where[None] if isinstance(where, np.ndarray) and (where.ndim == 2 or where.shape[-1] == 3 == where.ndim) else where
-    return ArraySource(frames, name=item.name, frame_rate=opening.get("frame_rate", FOLDER_FRAME_RATE))
-
-
-def _only_frame(where: Any) -> Frame:
-    """The picture at `where`, or the first frame of a video there.
-
-    Raises:
-        InputError: there is none, or it is too small to have a style.
-    """
-    frame = next(iter(_source(where, FileInput("style", "style_picture", None))))
-    height, width = frame.pixels.shape[:2]
-    if min(height, width) < _SMALLEST_STYLE:
-        raise InputError(
-            f"{frame.name}: is {width}x{height}; a style picture needs at least {_SMALLEST_STYLE}x{_SMALLEST_STYLE} pixels"
-        )
-    return frame
-
-
 class Translation:
     """A video to be generated: iterate over its frames, or save it."""
 
@@ -848,17 +782,7 @@ class Translation:
             with durable.claim(places, inputs=self.inputs.files, overwrite=overwrite) as claim:
                 return self.save(path, side_by_side=side_by_side, quality=quality, report=report, claim=claim)
         started, count = time.monotonic(), 0
-        with open_sink(
-            path,
-            time_base=main.time_base,
-            frame_rate=main.frame_rate,
-            audio=main.audio,
-            pixel_aspect=main.pixel_aspect,
-            quality=quality,
-            names=main.frame_names,
-            single=main.single,
-            claim=claim,
-        ) as sink:
+        with sink_like(main, path, audio=main.audio, quality=quality, single=main.single, claim=claim) as sink:
 
             def write(frame: Translated) -> None:
                 picture = np.concatenate([frame.preview(), frame.pixels], axis=1) if side_by_side else frame.pixels
@@ -899,22 +823,3 @@ class Translation:
             "frames_per_second": round(num_frames / max(seconds, 1e-9), 2),
             "real_time_factor": round(num_frames / max(seconds, 1e-9) / float(main.frame_rate), 3),
         }
-
-
-def _together(sources: Sequence[FrameSource]) -> Iterator[tuple[Frame, ...]]:
-    """Frames of several sources side by side.
-
-    Raises:
-        InputError: one ends before the others.
-    """
-    iterators = [iter(source) for source in sources]
-    index = 0
-    while True:
-        frames = [next(iterator, None) for iterator in iterators]
-        if all(frame is None for frame in frames):
-            return
-        for source, frame in zip(sources, frames, strict=True):
-            if frame is None:
-                raise InputError(f"{source.name}: ends after {index} frames, before {sources[frames.index(None) - 1].name}")
-        yield tuple(frame for frame in frames if frame is not None)
-        index += 1

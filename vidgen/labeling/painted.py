@@ -110,7 +110,8 @@ def stated_indices(files: Sequence[Path], fits: Sequence[Fit], source: FrameSour
 
 
 def _index_at(moment: str, source: FrameSource) -> int:
-    """
+    """The number of the frame shown at a moment.
+
     Raises:
         InputError: the text is not a moment, or the clip is shorter.
     """

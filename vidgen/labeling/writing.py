@@ -19,7 +19,7 @@ from vidgen.errors import InputError
 from vidgen.labeling.head import BACKBONE, TrainedHead
 from vidgen.labeling.instances import InstanceTracker
 from vidgen.media import images
-from vidgen.media.frames import FrameSource, open_sink, open_source, sidecar_path
+from vidgen.media.frames import FrameSource, open_source, sidecar_path, sink_like
 from vidgen.media.labels import LabelTable
 from vidgen.media.places import head_path, table_path
 from vidgen.media.video import FrameKind
@@ -110,19 +110,7 @@ def save(
     with ExitStack() as stack:
 
         def sink(path: str | Path | None, kind: FrameKind) -> Any:
-            if path is None:
-                return None
-            return stack.enter_context(
-                open_sink(
-                    path,
-                    time_base=source.time_base,
-                    frame_rate=source.frame_rate,
-                    kind=kind,
-                    pixel_aspect=source.pixel_aspect,
-                    names=source.frame_names,
-                    claim=claim,
-                )
-            )
+            return None if path is None else stack.enter_context(sink_like(source, path, kind=kind, claim=claim))
 
         maps, doubts, objects = sink(out, "labels"), sink(confidence, "labels"), sink(instances, "labels")
         views = sink(overlay_video, "pictures")

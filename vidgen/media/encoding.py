@@ -19,7 +19,7 @@ from av.video.reformatter import ColorPrimaries, ColorRange, Colorspace, ColorTr
 
 from vidgen import kinds, processors
 from vidgen.errors import InputError, OutputError
-from vidgen.media import integrity, paths
+from vidgen.media import gif, paths
 from vidgen.media.decoding import CROP_KEY, SCALING, FrameKind, mean_frame_rate, open_container, reason_of, stated_end, video_stream
 
 log = logging.getLogger(__name__)
@@ -264,7 +264,7 @@ class VideoWriter:
             copy.finish(self._end)
         self._container.close()
         if self.suffix == ".gif" and (self._last_duration is not None or self._has_left_out):
-            integrity.set_last_gif_delay(self.path, self._end - self._last_pts * self.time_base)
+            gif.set_last_gif_delay(self.path, self._end - self._last_pts * self.time_base)
 
     def _close_quietly(self) -> None:
         try:

@@ -16,7 +16,7 @@ import tempfile
 from abc import ABC, abstractmethod
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
-from contextlib import ExitStack, contextmanager
+from contextlib import AbstractContextManager, ExitStack, contextmanager
 from dataclasses import dataclass, replace
 from fractions import Fraction
 from pathlib import Path
@@ -734,18 +734,27 @@ def check_output(path: str | Path, *, kind: FrameKind = "pictures", overwrite: b
     durable.check_place(output_place(path, kind=kind, single=single), overwrite=overwrite)
 
 
+def folder_rate(fps: float | None) -> Fraction:
+    """The frame rate of a folder of frames: the stated one, or the default."""
+    return FOLDER_FRAME_RATE if fps is None else Fraction(fps).limit_denominator(1001)
+
+
+def sink_like(source: FrameSource, out: str | Path, **options: Any) -> AbstractContextManager[FrameSink]:
+    """`open_sink` with the timing, pixel shape and frame names of a clip."""
+    return open_sink(
+        out,
+        time_base=source.time_base,
+        frame_rate=source.frame_rate,
+        pixel_aspect=source.pixel_aspect,
+        names=source.frame_names,
+        **options,
+    )
+
+
 def write_like(source: FrameSource, frames: Iterable[Frame], out: str | Path, **options: Any) -> None:
     """Write frames with the timing, sound and names of the clip that they were made from; `options` are those of `open_sink`."""
     with (
-        open_sink(
-            out,
-            time_base=source.time_base,
-            frame_rate=source.frame_rate,
-            audio=source.audio,
-            pixel_aspect=source.pixel_aspect,
-            names=source.frame_names,
-            **options,
-        ) as sink,
+        sink_like(source, out, audio=source.audio, **options) as sink,
         BackgroundWriter(lambda frame: sink.write(frame.pixels, frame.pts, frame.duration)) as writer,
     ):
         for frame in frames:

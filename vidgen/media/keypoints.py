@@ -299,7 +299,8 @@ def _triples(values: Any, where: str) -> np.ndarray:
 
 
 def _check_near(points: np.ndarray, where: str) -> None:
-    """
+    """Check that points lie near the picture.
+
     Raises:
         InputError: a point lies where no picture reaches; drawing a curve to it would never end.
     """

@@ -372,7 +372,8 @@ def instance_ids(pixels: np.ndarray, where: str) -> np.ndarray:
 
 
 def _whole(value: Any) -> int:
-    """
+    """The value as an integer.
+
     Raises:
         ValueError: the value, from a file, is not a whole number.
     """

@@ -243,7 +243,8 @@ def _encoded_past(network: Callable[[Tensor], Tensor], past: Tensor) -> Tensor:
     num_threads = torch.get_num_threads()
     torch.set_num_threads(1)
     try:
-        return network(past)
+        with torch.inference_mode(False), torch.no_grad():  # which also keeps to the ordinary convolutions
+            return network(past)
     finally:
         torch.set_num_threads(num_threads)
 

@@ -157,7 +157,7 @@ class ByBorders(_Shortcut):
         for planes in sample[0].split(8):
             differs += planes.diff(dim=1).abs_().sum(0)
         rows, columns = F.pad(differs[:, across_from], (0, 0, side // 2 + 1, side // 2), value=1.0).nonzero().unbind(1)
-        if len(rows) > _MOST_BORDERS * height * width:
+        if len(rows) > _MOST_BORDERS * height * width or not differs.any():  # normalization amplifies the rounding of flat maps
             return self._conv_forward(sample, self.weight, self.bias)[0].permute(1, 2, 0)
         values = sample[0].flatten(1)
         now, above = (

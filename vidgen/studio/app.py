@@ -19,9 +19,9 @@ from pydantic import BaseModel, ConfigDict, Field
 
 from vidgen import durable
 from vidgen.errors import InputError, OutputError, VidgenError
+from vidgen.pages.guard import Guard
 from vidgen.studio import editing, painting, pictures, production, rendering
 from vidgen.studio.animation import Edits
-from vidgen.studio.guard import Guard
 from vidgen.studio.projects import MAX_CLASSES, PaintClass, canvas_size, check_clip_name, describe_failure, version_of
 from vidgen.studio.state import INCLUDED, Studio
 from vidgen.tasks import Task, command_of

@@ -104,7 +104,8 @@ def share_of(count: int, at_once: int) -> list[range]:
 
 
 def check_share(count: int, at_once: int, num_processes: int) -> None:
-    """
+    """Check that every process gets the same number of clips.
+
     Raises:
         ConfigError: a step's clips cannot be divided evenly among the processes.
     """

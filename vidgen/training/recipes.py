@@ -235,7 +235,8 @@ def _table(root: Path, folder: str) -> str:
 
 
 def _check_frames(folder: Path, pictures: Sequence[Path]) -> None:
-    """
+    """Check that pictures are the frames of one clip.
+
     Raises:
         PhotosError: pictures have several sizes, or neighbors show different things.
     """

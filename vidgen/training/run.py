@@ -119,7 +119,8 @@ class Folder:
         return bool(checkpoints.by_step(self.checkpoints))
 
     def check(self) -> None:
-        """
+        """Check that a run may be written here.
+
         Raises:
             OutputError: the folder has other files and no run, or is not a folder.
         """

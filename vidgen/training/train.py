@@ -6,13 +6,9 @@ import logging
 import math
 import os
 import signal
-import socket
-import subprocess
-import sys
 import time
-from collections.abc import Generator, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Generator, Iterable, Iterator, Sequence
 from contextlib import contextmanager, nullcontext
-from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -20,13 +16,13 @@ import torch
 
 from flow.engines import Engine, create_engine, describe
 from flow.errors import FlowError
-from vidgen import processors, translators
+from vidgen import translators
 from vidgen.data.clips import Clips
 from vidgen.data.excerpts import excerpts, footage_of
 from vidgen.data.reference_flow import CachedFlow, FlowFiles
 from vidgen.data.sequences import Sequence as ClipSequence
 from vidgen.data.sequences import find_classes, find_sequences, find_table
-from vidgen.errors import CheckpointError, ConfigError, Terminated, TrainingError, Unfinished, VidgenError
+from vidgen.errors import CheckpointError, ConfigError, Terminated, Unfinished, VidgenError
 from vidgen.media import paths
 from vidgen.media.labels import LabelTable
 from vidgen.networks.features import Vgg19Features
@@ -41,9 +37,11 @@ from vidgen.training.held_out import HeldOut
 from vidgen.training.loop import Groups, LoopSettings, Trainer, stage_of
 from vidgen.training.recipes import PhotosError, Recipe
 from vidgen.training.recorder import Recorder, StopRequest
+from vidgen.training.resuming import check_same_classes, check_same_networks, check_same_run
 from vidgen.training.run import Folder
 from vidgen.training.settings import FlowSettings, RunSettings
 from vidgen.training.timing import Clock, Forecast, Pace, Pacemaker, StepNumbers, TimeLimit, differ_in_cost, measure
+from vidgen.training.torchrun import _ended, run_under_torchrun
 from vidgen.translators.base import Networks, Translator
 from vidgen.types import Batch, Stage
 from vidgen.weights import checkpoints, pretrained
@@ -51,21 +49,6 @@ from vidgen.weights.model_file import ModelCard, start_from
 
 log = logging.getLogger(__name__)
 
-_FREE_TRAIN_KEYS = {
-    "init",
-    "max_steps",
-    "max_nonfinite_steps",
-    "keep_checkpoints",
-    "checkpoint_every_steps",
-    "sample_every_steps",
-    "sample_frames",
-    "tensorboard",
-    "process_timeout_minutes",
-}
-_FREE_DATA_KEYS = {"root", "cache_mb", "workers"}
-"""Settings that may change when a run is resumed, without changing its result."""
-_SCHEDULE_KEYS = ("model.schedule", "train.steps_per_epoch ", "train.stretch ", "train.stretch_from")
-"""Settings that may also change, as long as the finished steps fit into the new schedule."""
 _MEASURING_SECONDS = 20.0
 """Maximum time for measuring the speed of a training without a time limit."""
 _FEW_STEPS = 20
@@ -164,7 +147,7 @@ def train(
     if devices * hosts > 1 and "RANK" not in os.environ and not dry_run:
         _check_before_processes(settings, device, devices, hosts)
         patience = 60 * settings.train.process_timeout_minutes + (_REJOIN_SECONDS if restarts else _FAREWELL_SECONDS)
-        _run_under_torchrun(devices, hosts, rendezvous, restarts, threads, patience)
+        run_under_torchrun(devices, hosts, rendezvous, restarts, threads, patience)
         return _ended(folder, requeue)
     runtime = Runtime.choose(device, settings.train.precision, threads)
     sequences = find_sequences(settings.data)
@@ -281,7 +264,8 @@ def _shapes_of(settings: RunSettings, loaded: pretrained.Loaded) -> Translator[A
 
 
 def _recipe(material: Path) -> Recipe:
-    """
+    """Choose the configuration for a clip or folder.
+
     Raises:
         InputError: there is nothing to learn from.
     """
@@ -390,7 +374,7 @@ def _resume_or_start(
         if resume:
             raise CheckpointError(f"{folder.path}: no checkpoint to resume from")
         if folder.is_run and not overwrite:  # stopped before its first checkpoint: start the same run again
-            _check_same_run(folder, settings, clips, trainer.stages, 0)
+            check_same_run(folder, settings, clips, trainer.stages, 0)
         if settings.train.init is not None:
             weights, path = checkpoints.find_weights(Path(settings.train.init))
             anew = start_from(trainer.translator, card, weights, path)
@@ -411,7 +395,7 @@ def _resume_or_start(
         raise ConfigError(f"`init`: {folder.path} holds a run already", hint="choose another `out`, or use `overwrite`")
     model = found.read(checkpoints.MODEL)
     check_same_classes(model.metadata if model else {}, card, found.path)
-    _check_same_run(folder, settings, clips, trainer.stages, found.progress.step)
+    check_same_run(folder, settings, clips, trainer.stages, found.progress.step)
     check_same_networks(model.metadata if model else {}, card, found.path)
     trainer.restore(found)
     if writes:
@@ -430,98 +414,6 @@ def _calibration(trainer: Trainer, clips: Clips) -> Iterator[Batch]:
     step = max(1, len(places) // trainer.translator.num_calibration_frames)
     for index, frame in places[::step]:
         yield clips.excerpt(index, frame, 1, 0).map(trainer.runtime.place)
-
-
-def check_same_networks(metadata: Mapping[str, str], card: ModelCard, where: Path) -> None:
-    """
-    Raises:
-        CheckpointError: the run was trained with another pretrained network.
-    """
-    before = ModelCard.read(metadata, str(where)).pretrained
-    for name, sha256 in card.pretrained.items():
-        if before.get(name, sha256) != sha256:
-            raise CheckpointError(
-                f"{where}: was trained with another {name} (SHA-256 {before[name][:12]}..., this file's is {sha256[:12]}...)"
-            )
-
-
-def check_same_classes(metadata: Mapping[str, str], card: ModelCard, where: Path) -> None:
-    """
-    Raises:
-        CheckpointError: a class of the label maps has another id, color or position than when the run started.
-    """
-    tables = ModelCard.read(metadata, str(where)).table, card.table
-    before, now = ([str(code) for code in (table.values or table.colors)] if table is not None else [] for table in tables)
-    if not before or not now or before == now:
-        return
-    lost, new = ([code for code in some if code not in others] for some, others in ((before, now), (now, before)))
-    changes = [f"gone: {paths.few(lost)}"] * bool(lost) + [f"new: {paths.few(new)}"] * bool(new)
-    raise CheckpointError(
-        f"{where}: the label maps hold other classes than when the run began ({'; '.join(changes) or 'in another order'})",
-        hint="restore the label maps or their table; or start a new run from these weights with `init`",
-    )
-
-
-def _check_same_run(folder: Folder, settings: RunSettings, clips: Clips, stages: tuple[Stage, ...], num_steps_done: int) -> None:
-    """A run may only be made longer, moved, or logged differently; other changes would make it another run.
-
-    Raises:
-        CheckpointError: there are other changes.
-    """
-    before = run_settings.load_run_config(folder.config, [])
-    free = {"train": _FREE_TRAIN_KEYS, "data": _FREE_DATA_KEYS}
-    old, new = (config.model_dump(mode="json", exclude=free) for config in (before, settings))
-    changed = list(_differences(old, new))
-    rescheduled = [change for change in changed if change.startswith(_SCHEDULE_KEYS)]
-    if changed and changed == rescheduled:
-        if num_steps_done:
-            _check_schedule(folder, run.stages(before, clips), stages, num_steps_done, "; ".join(changed[:3]))
-    elif changed:
-        raise CheckpointError(
-            f"{folder.path}: has a run with other settings ({'; '.join(changed[:3])})",
-            hint="choose another `out` for a new run, or use `overwrite` to replace the old one",
-        )
-
-
-def _check_schedule(
-    folder: Folder, before: tuple[Stage, ...], stages: tuple[Stage, ...], num_steps_done: int, changed: str
-) -> None:
-    """Accept another schedule if the finished steps fit into it.
-
-    Raises:
-        CheckpointError: it is too short, or would have trained another part of the model by now.
-    """
-    total = sum(stage.num_steps for stage in stages)
-    if total < num_steps_done:
-        raise CheckpointError(
-            f"{folder.path}: {num_steps_done} steps are done, more than the schedule now has ({total}; {changed})"
-        )
-    old, new = (list(schedule)[stage_of(schedule, num_steps_done - 1)[0]] for schedule in (before, stages))
-    kinds = [
-        replace(stage, name="", num_steps=0, learning_rate=0.0, final_learning_rate=0.0, part=(0.0, 1.0)) for stage in (old, new)
-    ]
-    if kinds[0] != kinds[1]:
-        raise CheckpointError(
-            f"{folder.path}: after {num_steps_done} steps it is in the stage {old.name!r}, but with this schedule it would be in "
-            f"{new.name!r}, which trains differently ({changed})",
-            hint="make only the last stage longer, or start another run from its weights",
-        )
-    log.info("the schedule has %d steps; it had %d (%s)", total, sum(stage.num_steps for stage in before), changed)
-
-
-def _differences(old: Any, new: Any, prefix: str = "") -> Iterator[str]:
-    if isinstance(old, list) and isinstance(new, list) and len(old) == len(new):
-        old, new = (dict(enumerate(value)) for value in (old, new))
-    if isinstance(old, dict) and isinstance(new, dict):
-        for key in sorted({*old, *new}, key=str):
-            yield from _differences(old.get(key), new.get(key), f"{prefix}.{key}" if prefix else str(key))
-    elif old != new:
-        yield f"{prefix} was {_brief(old)}, is {_brief(new)}"
-
-
-def _brief(value: Any) -> str:
-    text = str(value)
-    return text if len(text) <= 60 else f"{text[:57]}..."
 
 
 def _with_train(settings: RunSettings, **changes: Any) -> RunSettings:
@@ -645,125 +537,3 @@ def _run(
         "minutes": round(trainer.progress.seconds / 60, 2),
         "ended": "before its end, as requested; run the same command to resume" if recorder.out_of_time else "complete",
     }
-
-
-def _run_under_torchrun(
-    devices: int, hosts: int, rendezvous: str | None, restarts: int, threads: int | None, patience: float
-) -> None:
-    """Let torchrun start `devices` processes of this command here, and wait for them.
-
-    Args:
-        patience: seconds after which torchrun itself is killed if none of its processes is left, since it would wait for
-            machines that it can no longer reach.
-
-    Raises:
-        TrainingError: they failed more often than they may be restarted.
-        Terminated: this process was asked to end; the run is saved.
-    """
-    environment = processors.environment(devices, threads)
-    # Each start of the processes meets at its own store. In one that outlives them, a restarted process may find where those of the
-    # previous start listened, and wait there in vain.
-    environment["TORCH_DISABLE_SHARE_RDZV_TCP_STORE"] = "1"
-    meeting = ["--standalone"]
-    if hosts > 1:
-        # The same name for processes that meet at one place; the next start of a run, or of another one, gets a new one.
-        name = os.environ.get("SLURM_JOB_ID", "vidgen")
-        meeting = [f"--nnodes={hosts}", "--rdzv-backend=c10d", f"--rdzv-endpoint={rendezvous}", f"--rdzv-id={name}"]
-        own, there = _addresses(str(rendezvous))
-        # Host names may not resolve, and addresses of namespaces and containers belong to no host.
-        meeting += [f"--local-addr={own}", f"--rdzv-conf=is_host={'true' if own == there else 'false'}"]
-    agent = [*meeting, f"--nproc-per-node={devices}", f"--max-restarts={restarts}", "-m", "vidgen", *sys.argv[1:]]
-    # Each of them would print the result; it is printed here once.
-    process = subprocess.Popen(
-        [sys.executable, "-m", "vidgen.training.launcher", *agent], env=environment, stdout=subprocess.DEVNULL
-    )
-    received: list[int] = []
-
-    def forward(number: int, frame: object) -> None:
-        received.append(number)
-        process.send_signal(number)
-
-    before = {number: signal.signal(number, forward) for number in (signal.SIGTERM, signal.SIGINT)}
-    try:
-        code = _wait(process, patience)
-    finally:
-        for number, handler in before.items():
-            signal.signal(number, handler)
-    if signal.SIGINT in received:
-        raise KeyboardInterrupt("the run is saved; run the same command to resume")
-    if received:
-        raise Terminated("the run is saved; run the same command to resume")
-    if code:
-        raise TrainingError(
-            "one of the processes failed; see above", hint="run the same command to resume from the last checkpoint"
-        )
-
-
-def _wait(agent: subprocess.Popen[bytes], patience: float) -> int:
-    """The exit code of torchrun; 1 if it had to be killed."""
-    has_worked, alone_since = False, time.monotonic()
-    while True:
-        try:
-            return agent.wait(timeout=1)
-        except subprocess.TimeoutExpired:
-            pass
-        if _has_children(agent.pid):
-            has_worked, alone_since = True, time.monotonic()
-        elif has_worked and time.monotonic() - alone_since > patience:
-            log.error("no process is left here, and the other machines do not respond")
-            agent.kill()
-            agent.wait()
-            return 1
-
-
-def _has_children(process: int) -> bool:
-    """Whether a process has running child processes; True if the system does not say."""
-    try:
-        children = Path(f"/proc/{process}/task/{process}/children").read_text().split()
-    except OSError:
-        return True
-    return any(_lives(child) for child in children)
-
-
-def _lives(process: str) -> bool:
-    """Whether a process is running, and not a zombie."""
-    try:
-        return Path(f"/proc/{process}/stat").read_text().rpartition(")")[2].split()[0] != "Z"
-    except OSError:
-        return False
-
-
-def _addresses(rendezvous: str) -> tuple[str, str]:
-    """The address of this machine on the route to the meeting place, and the address of that place.
-
-    Raises:
-        ConfigError: it cannot be reached, or is not HOST:PORT.
-    """
-    host, _, port = rendezvous.rpartition(":")
-    try:
-        family, *_, place = socket.getaddrinfo(host.strip("[]"), int(port), type=socket.SOCK_DGRAM)[0]
-        with socket.socket(family, socket.SOCK_DGRAM) as probe:
-            probe.connect(place)  # sends nothing
-            return str(probe.getsockname()[0]), str(place[0])
-    except (OSError, ValueError, OverflowError) as error:
-        raise ConfigError(f"`rendezvous` {rendezvous}: cannot be reached ({error}); expected HOST:PORT") from error
-
-
-def _ended(folder: Folder, requeue: bool) -> dict[str, Any]:
-    """The result of a run with several processes, from its folder.
-
-    Raises:
-        Unfinished: it stopped before its end, and `requeue` is set.
-    """
-    settings = run_settings.load_run_config(folder.config, [])
-    sequences = find_sequences(settings.data)
-    table = find_table(settings.data, sequences)
-    clips = Clips(settings.data, sequences, table, seed=settings.train.seed, size_multiple=1, flow=None)
-    total = sum(stage.num_steps for stage in run.stages(settings, clips))
-    total = min(total, settings.train.max_steps or total)
-    found = folder.newest_checkpoint()
-    step = found.progress.step if found is not None else 0
-    if requeue and step < total:
-        raise Unfinished(f"saved after step {step} of {total}; run the same command to resume")
-    ended = "complete" if step >= total else "before its end, as requested; run the same command to resume"
-    return {"run": str(folder.path), "steps": step, "of_steps": total, "ended": ended}

@@ -232,7 +232,8 @@ def verified(path: Path) -> Checkpoint:
 
 
 def _compare(path: Path, hashes: Mapping[str, durable.Fingerprint]) -> None:
-    """
+    """Compare the files of a checkpoint with their hashes.
+
     Raises:
         CheckpointError: a file of a checkpoint is missing or has changed.
     """

@@ -33,7 +33,8 @@ def engine_version(name: str) -> str | None:
 
 
 def require_engine(name: str) -> None:
-    """
+    """Check that an engine can be imported.
+
     Raises:
         MissingExtraError: it is not installed.
     """

@@ -111,7 +111,8 @@ class ConditionalConfig(ModelConfig):
         )
 
     def check_condition(self) -> None:
-        """
+        """Check that the model has something to read.
+
         Raises:
             ConfigError: no condition is configured.
         """

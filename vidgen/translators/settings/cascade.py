@@ -76,7 +76,8 @@ class SingleImageConfig(ModelConfig):
         return followed
 
     def check_scales(self) -> None:
-        """
+        """Check the settings that depend on the number of scales.
+
         Raises:
             ValueError: a setting does not fit the number of scales.
             InputError: the picture is too small for training.
@@ -97,7 +98,8 @@ class SingleImageConfig(ModelConfig):
 
     @property
     def known_size(self) -> Size:
-        """
+        """The size of the picture.
+
         Raises:
             ConfigError: the picture's size is not known yet.
         """

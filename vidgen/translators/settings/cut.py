@@ -52,7 +52,8 @@ class Config(ConditionalConfig):
     schedule: ScaleSchedule = ScaleSchedule()
 
     def check_condition(self) -> None:
-        """
+        """Check that the model reads one picture.
+
         Raises:
             ConfigError: the condition is not one picture.
         """

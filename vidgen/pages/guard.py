@@ -31,10 +31,14 @@ class Guard:
 
     Without a token, requests must be addressed to localhost or a loopback address, which prevents DNS rebinding. Requests that
     change anything, and all WebSockets, must come from the server's own page.
+
+    Args:
+        for_programs: also serve video players and scripts, which keep no cookie and state no origin. Routes that change
+            anything must then require a header that pages of other sites cannot send.
     """
 
-    def __init__(self, app: ASGIApp, *, token: str = "") -> None:
-        self._app, self._token = app, token
+    def __init__(self, app: ASGIApp, *, token: str = "", for_programs: bool = False) -> None:
+        self._app, self._token, self._for_programs = app, token, for_programs
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         if scope["type"] not in ("http", "websocket"):
@@ -43,7 +47,7 @@ class Guard:
         headers = Headers(scope=scope)
         given = urllib.parse.parse_qs(scope["query_string"].decode("latin-1")).get("token", [""])[0]
         fault = self._fault(scope, headers, given)
-        if fault is None and scope["type"] == "http" and self._token and given:
+        if fault is None and scope["type"] == "http" and self._token and given and not self._for_programs:
             answer = RedirectResponse("/", 303)  # the token moves to a cookie, out of the address and the history
             answer.set_cookie(COOKIE, self._token, httponly=True, samesite="strict")
             await answer(scope, receive, send)
@@ -74,10 +78,12 @@ class Guard:
                 return "the address must include its token"
         elif not is_local(host_of(host)):
             return "this server only answers requests to localhost"
+        if self._for_programs:
+            return None
         origin = headers.get("origin")
         needs_origin = scope["type"] == "websocket" or scope["method"] not in ("GET", "HEAD")
         if needs_origin and (origin is None or urllib.parse.urlsplit(origin).netloc != host):
-            return "requests must come from the studio's page"
+            return "requests must come from this server's own page"
         return None
 
 

@@ -5,8 +5,7 @@ from __future__ import annotations
 import copy
 import itertools
 import os
-import re
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import ExitStack
 from pathlib import Path
 from typing import Any, Literal, Protocol
@@ -15,6 +14,8 @@ import numpy as np
 
 import vidgen
 from vidgen import durable, kinds, progress
+from vidgen.editing.motions import parse_exchange, parse_motions
+from vidgen.editing.pictures import Edit, parse_paint
 from vidgen.errors import ConfigError, InputError
 from vidgen.media import labels as tables
 from vidgen.media import paths
@@ -23,25 +24,17 @@ from vidgen.media.edits import Scene
 from vidgen.media.frames import (
     FrameSource,
     files_read,
-    open_sink,
     open_source,
     output_place,
     sidecar_path,
     sidecar_place,
+    sink_like,
     write_like,
 )
-from vidgen.media.label_motion import MAX_BEND, Background, Change, Key, ObjectMotion, edit
+from vidgen.media.label_motion import Background, ObjectMotion, edit
 from vidgen.media.labels import LabelTable
 from vidgen.media.places import LABELS_MARK, table_path
 
-Paint = Callable[[Scene], Scene]
-_NUMBER = r"[-+]?\d+(?:\.\d+)?"
-_CHANGES: dict[Change, tuple[str, int]] = {
-    "move": ("OBJECT:DX,DY", 2),
-    "scale": ("OBJECT:FACTOR", 1),
-    "rotate": ("OBJECT:DEGREES", 1),
-    "bend": ("OBJECT:DEGREES", 1),
-}
 _MOST_FRAMES_SEEN = 200
 
 
@@ -51,7 +44,7 @@ def is_clip(where: str | Path) -> bool:
 
 
 class Orders(Protocol):
-    """The options of `vidgen edit-labels` for clips; see `vidgen.commands.edit.EditLabels`."""
+    """The edits of a clip, and how to render them; `vidgen.commands.edit.EditLabels` describes each."""
 
     out: Path | None
     instances: str | None
@@ -61,6 +54,7 @@ class Orders(Protocol):
     scale: tuple[str, ...]
     rotate: tuple[str, ...]
     bend: tuple[str, ...]
+    paint: tuple[str, ...]
     over: str | None
     copy_: tuple[str, ...]
     seed: int
@@ -70,15 +64,12 @@ class Orders(Protocol):
     threads: int | None
 
 
-def edit_clip(orders: Orders, labels: str, model: Path | None, paints: Callable[[LabelTable], Sequence[Paint]]) -> dict[str, Any]:
+def edit_clip(orders: Orders, labels: str, model: Path | None) -> dict[str, Any]:
     """Edit the label maps of a clip; with a model, also render them. Without any edit, only list the classes.
 
     An object is a class, several of them (`feathers+beak+eye`), or ids of the instance maps. `@TIME` after a value makes it a
     keyframe, with smooth changes in between. The result is the rendered video if there is a model, otherwise label maps (.mkv or a
     folder), by default next to the input.
-
-    Args:
-        paints: returns the shapes painted over every frame at the end.
 
     Raises:
         ConfigError: an option is invalid or names an unknown class.
@@ -95,14 +86,14 @@ def edit_clip(orders: Orders, labels: str, model: Path | None, paints: Callable[
         if loaded.table is None:
             raise ConfigError(f"{model}: this model does not read label maps")
     table = loaded.table if loaded is not None and loaded.table is not None else _table(labels, source)
-    motions = _motions(
+    motions = parse_motions(
         table,
         orders.remove,
         {"move": orders.move, "scale": orders.scale, "rotate": orders.rotate, "bend": orders.bend},
         orders.copy_,
     )
-    exchanged = dict(_exchange(text, table) for text in orders.set_class)
-    painted = paints(table)
+    exchanged = dict(parse_exchange(text, table) for text in orders.set_class)
+    painted = [parse_paint(text, table) for text in orders.paint]
     if not motions and not exchanged and not painted:
         return {"classes": _listed(source, table)}
     maps, film = _outputs(labels, orders.out, model)
@@ -113,12 +104,8 @@ def edit_clip(orders: Orders, labels: str, model: Path | None, paints: Callable[
     read = [file for where in (labels, orders.instances, orders.over) if where is not None for file in files_read(where)]
     with durable.claim(places, inputs=read, overwrite=orders.overwrite) as claim:
         with ExitStack() as stack:
-
-            def sink(path: Path) -> Any:
-                timing = {"time_base": source.time_base, "frame_rate": source.frame_rate, "names": source.frame_names}
-                return stack.enter_context(open_sink(path, kind="labels", claim=claim, **timing))  # type: ignore[arg-type]
-
-            written, numbered = sink(maps), None if further is None else sink(further)
+            written = stack.enter_context(sink_like(source, maps, kind="labels", claim=claim))
+            numbered = None if further is None else stack.enter_context(sink_like(source, further, kind="labels", claim=claim))
             for frame, edited, numbers in _edited(source, objects, table, copy.deepcopy(motions), exchanged, painted):
                 written.write(edited, frame.pts, frame.duration)
                 if numbered is not None and numbers is not None:
@@ -149,7 +136,8 @@ def edit_clip(orders: Orders, labels: str, model: Path | None, paints: Callable[
 
 
 def _footage(where: str, maps: FrameSource) -> FrameSource:
-    """
+    """The real clip.
+
     Raises:
         InputError: the clip is not the one that the label maps describe.
     """
@@ -196,7 +184,7 @@ def _edited(
     table: LabelTable,
     motions: Sequence[ObjectMotion],
     exchanged: dict[int, int],
-    painted: Sequence[Paint],
+    painted: Sequence[Edit],
 ) -> Iterator[tuple[Any, np.ndarray, np.ndarray | None]]:
     """Each frame, its edited label map in the format of the file, and its instance map."""
     stored = np.array([*(table.values or range(table.num_classes)), 0])
@@ -230,79 +218,3 @@ def _edited(
             yield frame, table.colorize(result), ids
         else:
             yield frame, np.where(result >= 0, stored[result], frame.pixels).astype(dtype), ids
-
-
-# -- option syntax ---------------------------------------------------------------------------------------------------------
-
-
-def _motions(
-    table: LabelTable, removals: Sequence[str], changes: dict[Change, Sequence[str]], copies: Sequence[str]
-) -> list[ObjectMotion]:
-    """The motion of each object, in the order of the options."""
-    found: dict[str, ObjectMotion] = {}
-    copied: dict[str, ObjectMotion] = {}
-
-    def motion(name: str, where: str, among: dict[str, ObjectMotion]) -> ObjectMotion:
-        if name not in among:
-            among[name] = _object(name, table, where)
-        return among[name]
-
-    for text in removals:
-        match = re.fullmatch(r"([^:@]+)(?:@([^-@]+)-([^-@]+))?", text)
-        if match is None:
-            raise ConfigError(f"`remove` {text}: expected OBJECT or OBJECT@START-END, such as bird@1s-2.5s")
-        span = (0.0, float("inf")) if match[2] is None else (_seconds(match[2], text), _seconds(match[3], text))
-        motion(match[1], f"`remove` {text}", found).gone.append(span)
-    for change, texts in changes.items():
-        form, count = _CHANGES[change]
-        for text in texts:
-            name, key = _key(text, f"`{change}`", form, count)
-            motion(name, f"`{change}` {text}", found).keys.setdefault(change, []).append(key)
-    for text in copies:
-        name, key = _key(text, "`copy`", "OBJECT:DX,DY", 2)
-        double = motion(name, f"`copy` {text}", copied)
-        double.copied = True
-        double.keys.setdefault("move", []).append(key)
-    return [*copied.values(), *found.values()]
-
-
-def _key(text: str, option: str, form: str, count: int) -> tuple[str, Key]:
-    match = re.fullmatch(rf"([^:@]+):({_NUMBER}(?:,{_NUMBER}){{{count - 1}}})(?:@(.+))?", text)
-    if match is None:
-        raise ConfigError(f"{option} {text}: expected {form} or {form}@TIME, such as bird:{','.join(['12'] * count)}@1.5s")
-    values = tuple(float(value) for value in match[2].split(","))
-    if option == "`scale`" and not 0.05 <= values[0] <= 20:
-        raise ConfigError(f"{option} {text}: expected a factor between 0.05 and 20")
-    if option == "`bend`" and abs(values[0]) > MAX_BEND:
-        raise ConfigError(f"{option} {text}: expected an angle between -{MAX_BEND} and {MAX_BEND} degrees")
-    return match[1], Key(values, None if match[3] is None else _seconds(match[3], text))
-
-
-def _seconds(moment: str, text: str) -> float:
-    try:
-        parsed = paths.parse_moment(moment, plain="seconds")
-    except InputError:
-        parsed = None
-    if parsed is None or parsed.unit != "seconds":
-        raise ConfigError(f"{text}: {moment!r} is not a time; expected seconds, such as 1.5s")
-    return float(parsed.value)
-
-
-def _object(name: str, table: LabelTable, where: str) -> ObjectMotion:
-    parts = [part.strip() for part in name.split("+")]
-    if all(part.isdecimal() and part not in table.names for part in parts):
-        return ObjectMotion(instances=tuple(map(int, parts)))
-    return ObjectMotion(classes=tuple(_class(part, table, where) for part in parts))
-
-
-def _class(name: str, table: LabelTable, where: str) -> int:
-    if name not in table.names:
-        raise ConfigError(f"{where}: no class {name!r}; known are {', '.join(table.names)}")
-    return table.names.index(name)
-
-
-def _exchange(text: str, table: LabelTable) -> tuple[int, int]:
-    old, sign, new = text.partition(":")
-    if not sign:
-        raise ConfigError(f"`set_class` {text}: expected CLASS:OTHER, such as tree:snow")
-    return _class(old, table, f"`set_class` {text}"), _class(new, table, f"`set_class` {text}")

@@ -19,14 +19,20 @@ PATIENCE_SECONDS = 120
 class Server:
     """Serves an application within a `with` block.
 
+    Args:
+        streams: whether it sends live video: slow readers then skip pictures, and are not waited for at the end.
+
     Raises:
         ConfigError: the address cannot be listened on.
     """
 
-    def __init__(self, app: Any, host: str, port: int) -> None:
+    def __init__(self, app: Any, host: str, port: int, *, streams: bool = False) -> None:
         family = socket.AF_INET6 if ":" in host else socket.AF_INET
         self._socket = socket.socket(family)
         self._socket.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        self._streams = streams
+        if streams:
+            self._socket.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, 1 << 16)
         try:
             self._socket.bind((host, port))
         except (OSError, OverflowError) as error:
@@ -41,21 +47,31 @@ class Server:
             ws_max_size=MAX_MESSAGE_BYTES,
             ws_ping_timeout=PATIENCE_SECONDS,
             server_header=False,
+            log_config=None,
         )
         self._server = uvicorn.Server(config)
-        self._thread = threading.Thread(target=self._server.run, args=([self._socket],), name="vidgen-studio", daemon=True)
+        self._thread = threading.Thread(target=self._server.run, args=([self._socket],), name="vidgen-server", daemon=True)
         name = f"[{host}]" if ":" in host else host
-        self.address = f"http://{name}:{self._socket.getsockname()[1]}/"
+        self.port: int = self._socket.getsockname()[1]
+        self.address = f"http://{name}:{self.port}/"
 
     def __enter__(self) -> Server:
-        self._thread.start()
-        while not self._server.started and self._thread.is_alive():
-            time.sleep(0.01)
+        self.start()
         return self
 
     def __exit__(self, *_: object) -> None:
+        self.stop()
+
+    def start(self) -> None:
+        """Return once requests are answered."""
+        self._thread.start()
+        while not self._server.started and self._thread.is_alive():
+            time.sleep(0.01)
+
+    def stop(self) -> None:
+        """Finish the open requests, and free the port."""
         self._server.should_exit = True
-        self._thread.join(60)
+        self._thread.join(1 if self._streams else 60)
         self._socket.close()
 
     def wait(self, seconds: float | None = None) -> None:

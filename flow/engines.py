@@ -95,8 +95,8 @@ def create_engine(name: str, *, path: Path | str | None = None, sha256: str | No
     Args:
         name: one of `ENGINES`.
         path: the weights file for raft-small and raft-large (required) or learned (default: the included one); the folder of flow
-        files for folder. sha256: expected SHA-256 of the weights file, hexadecimal; required for .pth files not published by
-        torchvision.
+            files for folder.
+        sha256: expected SHA-256 of the weights file, hexadecimal; required for .pth files not published by torchvision.
 
     Raises:
         FlowError: the name is unknown, or `path` is missing, not applicable or unusable.

@@ -21,7 +21,7 @@ def warp(image: Tensor, flow: Tensor) -> Tensor:
     Args:
         image: float [N,C,H,W].
         flow: [N,2,H,W], pixels, (dx, dy). Coordinates are computed in float32 (float64 for a float64 image) even under autocast: in
-        bfloat16 they would be off by half a pixel at x = 200.
+            bfloat16 they would be off by half a pixel at x = 200.
 
     Returns:
         [N,C,H,W] in the dtype of `image`; NaN where the flow is NaN or infinite.
@@ -76,9 +76,9 @@ def forward_backward_occlusion(
         forward: flow of the first image into the second, [N,2,H,W].
         backward: flow of the second image into the first, [N,2,H,W].
         reference_height: the height for which 0.5 square pixels is valid (436 in the paper's data). The constant is scaled to the
-        height of `forward`, so that the mask does not depend on the size of the video. None keeps 0.5. with_motion_boundaries: also
-        reject `motion_boundaries(forward)`, as in the evaluation by Lai et al. (ECCV 2018). with_out_of_frame: also reject pixels
-        that leave the frame; the border clamp of `warp` would otherwise accept them.
+            height of `forward`, so that the mask does not depend on the size of the video. None keeps 0.5.
+        with_motion_boundaries: also reject `motion_boundaries(forward)`, as in the evaluation by Lai et al. (ECCV 2018).
+        with_out_of_frame: also reject pixels that leave the frame; the border clamp of `warp` would otherwise accept them.
     """
     back = warp(backward, forward)
     absolute = FORWARD_BACKWARD_ABSOLUTE

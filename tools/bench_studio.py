@@ -9,21 +9,20 @@ Every page sends a stroke, waits for the picture of its newest map, and pauses b
 from __future__ import annotations
 
 import argparse
+import re
 import struct
+import subprocess
+import sys
 import tempfile
 import threading
 import time
-from collections.abc import Sequence
-from contextlib import ExitStack
+from collections.abc import Iterator, Sequence
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 import numpy as np
 from websockets.sync.client import ClientConnection, connect
 
-from vidgen.pages.server import Server
-from vidgen.studio.app import create_app
-
-REST_SECONDS = 0.3
 SCENES = ((1, 1), (10, 10), (10, 50))
 """Numbers of pages that draw, and of open pages."""
 
@@ -36,7 +35,7 @@ def stroke(number: int, rng: np.random.Generator, size: tuple[int, int]) -> byte
     return struct.pack("<IIHHHH", number, 0, x, y, width, height) + ids.tobytes()
 
 
-def draw(socket: ClientConnection, seed: int, size: tuple[int, int], until: float, waits: list[float]) -> None:
+def draw(socket: ClientConnection, seed: int, size: tuple[int, int], until: float, rest: float, waits: list[float]) -> None:
     """Send strokes and receive their pictures until a given time."""
     rng, number = np.random.default_rng(seed), 1
     while time.monotonic() < until:
@@ -46,10 +45,12 @@ def draw(socket: ClientConnection, seed: int, size: tuple[int, int], until: floa
         while struct.unpack("<I", socket.recv(timeout=60)[:4])[0] != number:
             pass
         waits.append(1000 * (time.monotonic() - started))
-        time.sleep(REST_SECONDS * rng.random())
+        time.sleep(2 * rest * rng.random())
 
 
-def measure(address: str, drawing: int, opened: int, size: tuple[int, int], seconds: float) -> list[list[float]]:
+def measure(
+    address: str, drawing: int, opened: int, size: tuple[int, int], seconds: float, rest: float = 0.15
+) -> list[list[float]]:
     """Milliseconds that each drawing page waited for its pictures."""
     waits: list[list[float]] = [[] for _ in range(drawing)]
     place = f"ws{address[4:]}api/draw?width={size[1]}&height={size[0]}"
@@ -61,7 +62,7 @@ def measure(address: str, drawing: int, opened: int, size: tuple[int, int], seco
             socket.recv(timeout=120)
         until = time.monotonic() + seconds
         threads = [
-            threading.Thread(target=draw, args=(socket, index, size, until, waits[index]))
+            threading.Thread(target=draw, args=(socket, index, size, until, rest, waits[index]))
             for index, socket in enumerate(sockets[:drawing])
         ]
         for thread in threads:
@@ -71,18 +72,46 @@ def measure(address: str, drawing: int, opened: int, size: tuple[int, int], seco
     return waits
 
 
+@contextmanager
+def studio(model: Path | None) -> Iterator[str]:
+    """Run `vidgen studio`, and yield its address."""
+    with tempfile.TemporaryDirectory() as folder:
+        command = [
+            sys.executable,
+            "-m",
+            "vidgen",
+            "studio",
+            *([model] if model else []),
+            "--no-browser",
+            "--port=0",
+            f"--folder={folder}",
+        ]
+        with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as server:
+            try:
+                found = re.search(r"http://\S+", line := server.stderr.readline())
+                if found is None:
+                    raise SystemExit(line)
+                yield found[0]
+            finally:
+                server.terminate()
+
+
 def main(arguments: Sequence[str] | None = None) -> None:
     """Print a line for each scene."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--model", type=Path, help="draw with this one instead of the included model")
     parser.add_argument("--size", default="256x128", metavar="WxH", help="of the map")
     parser.add_argument("--seconds", type=float, default=15, help="for each scene")
+    parser.add_argument("--rest", type=float, default=0.15, help="mean seconds between a picture and the next stroke")
     options = parser.parse_args(arguments)
     width, height = map(int, options.size.split("x"))
-    with tempfile.TemporaryDirectory() as folder, Server(create_app(Path(folder), model=options.model), "127.0.0.1", 0) as server:
+    started = time.monotonic()
+    with studio(options.model) as address:
+        measure(address, 1, 1, (height, width), 0)
+        print(f"first picture {time.monotonic() - started:.1f} s after the command")
         print(f"{'pages drawing':>14} {'open':>5} {'pictures':>9} {'median ms':>10} {'p95 ms':>7} {'fewest for a page':>18}")
         for drawing, opened in SCENES:
-            waits = measure(server.address, drawing, opened, (height, width), options.seconds)
+            waits = measure(address, drawing, opened, (height, width), options.seconds, options.rest)
             every = np.concatenate([np.array(page) for page in waits])
             middle, late = np.percentile(every, [50, 95])
             print(f"{drawing:14} {opened:5} {len(every):9} {middle:10.0f} {late:7.0f} {min(map(len, waits)):18}")

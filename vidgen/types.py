@@ -187,7 +187,7 @@ class Output:
         previous: [B,T,3,H,W], the previous frame of each, as seen by the generator (detached, uncorrupted).
         history: [B,P,3,H,W], results of earlier windows of the clip (detached), kept in training for temporal discriminators.
         extras: further values of a training window by name. Losses of one phase can store values for the next phase, such as
-        features of the ground truth.
+            features of the ground truth.
     """
 
     frames: Tensor

@@ -32,8 +32,9 @@ class EdgeMapOptions:
         detector: canny, sobel (the gradient of the smoothed picture, thinned across), or a `Detector`.
         blur: standard deviation in pixels of the Gaussian before canny and sobel; 2 at 256 pixels, 1 at 64, by default.
         threshold: lowest strength of an edge, as a fraction of the greatest; 25 of 255 in the release. Canny's upper threshold is
-        twice as high. min_pixels: smaller components are removed. 5 in the release, whose detector sees few textures; gradients
-        need more. num_spurs: number of times that the ends of lines are shortened by one pixel.
+            twice as high.
+        min_pixels: smaller components are removed. 5 in the release, whose detector sees few textures; gradients need more.
+        num_spurs: number of times that the ends of lines are shortened by one pixel.
     """
 
     detector: DetectorName | Detector = "canny"

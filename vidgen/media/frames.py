@@ -52,7 +52,8 @@ class Frame:
         pts: presentation time in units of the source's time base.
         name: for messages, a file name or "clip.mp4 frame 12".
         duration: of a clip's last frame, how long it is displayed, in the same units; None if the next frame or the rate determines
-        it. palette: of label pictures, the color of each id; see `images.read_label_picture`.
+            it.
+        palette: of label pictures, the color of each id; see `images.read_label_picture`.
     """
 
     pixels: np.ndarray

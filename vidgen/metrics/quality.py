@@ -122,7 +122,15 @@ def _ssim_terms(first: Tensor, second: Tensor) -> tuple[Tensor, Tensor]:
 def _gaussian_window(values: Tensor) -> Tensor:
     offsets = torch.arange(SSIM_WINDOW, dtype=values.dtype, device=values.device) - SSIM_WINDOW // 2
     kernel = torch.exp(-offsets.square() / (2 * SSIM_SIGMA**2))
-    kernel = kernel / kernel.sum()
+    return _filtered(values, kernel / kernel.sum())
+
+
+def _filtered(values: Tensor, kernel: Tensor) -> Tensor:
+    """[N,C,H,W] filtered down and across with a kernel [K] of odd length, where it lies inside the frame."""
+    if values.is_cpu and values.dtype == torch.float32 and not values.requires_grad:  # OpenCV is several times faster
+        planes, margin = values.contiguous().numpy(), len(kernel) // 2
+        stacked = cv2.sepFilter2D(planes.reshape(-1, planes.shape[-1]), -1, kernel.numpy(), kernel.numpy())
+        return torch.from_numpy(stacked).view(planes.shape)[..., margin:-margin, margin:-margin]
     channels = values.shape[1]
     rows = F.conv2d(values, kernel.expand(channels, 1, 1, -1), groups=channels)
     return F.conv2d(rows, kernel[:, None].expand(channels, 1, -1, 1), groups=channels)
@@ -162,9 +170,7 @@ def detail(frames: Tensor) -> Tensor:
     every 8 pixels (and so every 2 and 4) is removed. Checkerboards from upsampling are such patterns, and they are not detail. Of
     real texture, this removes a sixteenth.
     """
-    kernel = frames.new_tensor(_BINOMIAL).view(1, 1, 1, 3)
-    smooth = F.conv2d(F.conv2d(luma(frames), kernel), kernel.transpose(2, 3))
-    return _without_grid(_laplacian(smooth))
+    return _without_grid(_laplacian(_filtered(luma(frames), frames.new_tensor(_BINOMIAL))))
 
 
 def sharpness(frames: Tensor) -> Tensor:

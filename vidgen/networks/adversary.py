@@ -27,9 +27,10 @@ class Adversary:
 
     Attributes:
         discriminator: [N,C,H,W] -> the outputs of its stages, the last being the logits; for several scales, a list of those,
-        finest first; it then also takes `num_scales`. objective: "wasserstein" adds the gradient penalty. pool: history of
-        generated images (Shrivastava et al., CVPR 2017). prefix, suffix: for the names of the losses: `<prefix>gan<suffix>`,
-        `<prefix>discriminator<suffix>_real`.
+            finest first; it then also takes `num_scales`.
+        objective: "wasserstein" adds the gradient penalty.
+        pool: history of generated images (Shrivastava et al., CVPR 2017).
+        prefix, suffix: for the names of the losses: `<prefix>gan<suffix>`, `<prefix>discriminator<suffix>_real`.
     """
 
     discriminator: nn.Module

@@ -107,7 +107,7 @@ class CoarseToFineGenerator(nn.Module):
         base_channels: width of the global network; each enhancer has half of the previous width.
         num_enhancers: doublings of the size after the global network; 0 is the global network alone.
         num_trained_levels: number of fine levels that are trained as the finest one in turn, and therefore have a head; the
-        published network has a single head.
+            published network has a single head.
     """
 
     def __init__(

@@ -233,7 +233,7 @@ class FeatureDiscriminator(nn.Module):
         Args:
             frames: normalized features of each of the `num_frames` frames, oldest first.
             condition: [N,C,H,W] at the size of the frames, ids instead of one-hot labels; None if the discriminator is
-            unconditional.
+                unconditional.
         """
         mixed = [self._mixed(features) for features in frames]
         logits = []

@@ -19,7 +19,8 @@ class Vgg19Features(nn.Module):
 
     Args:
         input_normalization: "none" uses images in -1..1 directly (pix2pixHD, vid2vid); "imagenet" normalizes them first
-        (imaginaire). width_divisor: divides every width; 1 for the real network, larger only in tests.
+            (imaginaire).
+        width_divisor: divides every width; 1 for the real network, larger only in tests.
     """
 
     _PLAN = (64, 64, "pool", 128, 128, "pool", 256, 256, 256, 256, "pool", 512, 512, 512, 512, "pool", 512)

@@ -42,7 +42,8 @@ class ClassNorm(nn.Module):
 
     Args:
         statistics: "none" only scales and shifts; used for the projected noise, which the release normalizes over the batch,
-        erasing it at batch size 1. num_classes: 0 for a single scale and offset.
+            erasing it at batch size 1.
+        num_classes: 0 for a single scale and offset.
     """
 
     running_mean: Tensor
@@ -322,7 +323,7 @@ class SketchDiscriminator(nn.Module):
         sketch_channels: channels of the sketch; 0, as published, to see only the picture.
         is_spectral: use spectral normalization, except for the class head, which it would slow down.
         has_projection: use a projection discriminator (Miyato and Koyama, "cGANs with Projection Discriminator", ICLR 2018) instead
-        of a class head.
+            of a class head.
     """
 
     def __init__(

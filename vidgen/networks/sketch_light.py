@@ -32,7 +32,7 @@ class LightSketchGenerator(nn.Module):
         palettes: [classes, noise_channels, 9], of training photos; the smallest value of the noise selects the subject's colors,
             and the largest the background.
         clouds: [noise_channels, S, S], mixed by the noise. On empty paper, the network would otherwise take texture from its own
-        grid.
+            grid.
     """
 
     palettes: Tensor

@@ -70,9 +70,8 @@ class StyleAdversary:
 
     Attributes:
         objective: "bce", binary cross-entropy with the style as soft target, 0 for generated pictures; "mse", squared error
-        instead;
-            "literal", equation 3 as printed, log(D + 1 - V) + log(1 - D(G)), whose first term rises with D for any V, so the style
-            is lost.
+            instead; "literal", equation 3 as printed, log(D + 1 - V) + log(1 - D(G)), whose first term rises with D for any V, so
+            the style is lost.
         matches: the generator aims for the soft target of the desired style instead of raising all outputs.
         gan_weight: of the generator's loss.
     """

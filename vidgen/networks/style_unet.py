@@ -81,7 +81,8 @@ class StyleUNet(nn.Module):
         mid_channels: width of the bottleneck.
         num_levels: number of sizes in the encoder, including the full one; sides are multiples of 2^num_levels.
         skips: "paper" connects the first convolution of each level below full size, but the whole level at the smallest, as in the
-        figure; "symmetric" connects whole levels, including full size. norm: of the encoder.
+            figure; "symmetric" connects whole levels, including full size.
+        norm: of the encoder.
     """
 
     def __init__(

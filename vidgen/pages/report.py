@@ -93,7 +93,7 @@ def write_report(
         fps: frames per second for folders of pictures.
         rank_by: the score that ranks several outputs.
         allow_paths: folders and files, besides the folder of each file of scores, whose videos may be shown. Scores may come from
-        other people, and so may the readers of the page, so other videos named by the scores are not embedded.
+            other people, and so may the readers of the page, so other videos named by the scores are not embedded.
 
     Returns:
         descriptions of anything that could not be shown.

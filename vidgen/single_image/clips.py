@@ -36,7 +36,8 @@ def clip_variation(
         clip: uint8 [H,W,3] each.
         size: of the result; the clip's by default.
         work_side: longer side for patch matching, which takes nearly all of the time; detail is copied at the clip's full size. The
-        clip's by default. loop: whether the first frame follows the last.
+            clip's by default.
+        loop: whether the first frame follows the last.
 
     Raises:
         InputError: the clip is too short or too long.

@@ -122,7 +122,7 @@ def train(picture: Picture, folder: Path, purpose: Purpose, options: SingleImage
     Args:
         picture: at working size.
         options: with a budget, training is planned to finish in time and stops at the limit; without one, the whole schedule is
-        trained.
+            trained.
 
     Raises:
         InputError: the picture is too small to learn from.

@@ -54,7 +54,7 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
     """Add them."""
 
     def find(project: str) -> Renderer:
-        """By the id of a project; `:NAME` is an included model, and nothing the start page's own."""
+        """The renderer of a project. `:NAME` is an included model; an empty id is the start page's model."""
         if project.startswith(":"):
             return studio.renderer(project[1:])
         return studio.renderer(studio.projects.get(project) if project else None)

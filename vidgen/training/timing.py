@@ -224,11 +224,11 @@ class Forecast:
 
     @property
     def seconds(self) -> float:
-        """For the whole schedule."""
+        """The time for the whole schedule."""
         return self.seconds_until(self.num_steps)
 
     def seconds_until(self, step: int) -> float:
-        """For the first `step` steps."""
+        """The time for the first `step` steps."""
         total = 0.0
         for stage in self.stages:
             count = min(step, stage.num_steps)

@@ -49,7 +49,7 @@ class SinGANMemory(ScaleMemory):
         previous: [1,3,h+2m,w+2m], the reconstruction by the coarser scales, padded.
         noise: [1,3,h+2m,w+2m], the fixed noise, padded.
         cascades: results of the coarser scales [1,3,h+2m,w+2m] by number, generated on first use; the number is the seed, so the
-        time of generation does not matter.
+            time of generation does not matter.
     """
 
     previous: Tensor

@@ -263,7 +263,7 @@ def find_weights(model: Path, prefer: Literal["auto", "ema", "last", "best"] = "
 
     Args:
         prefer: the averaged generator if available ("auto") or required ("ema"), the last weights, or, for runs, those with the
-        best result on the held-out frames.
+            best result on the held-out frames.
 
     Raises:
         CheckpointError: there are none.

@@ -93,7 +93,7 @@ class VideoLosses:
         return losses
 
     def discriminator(self, phase: Phase, step: Step, batch: Batch, output: Output, networks: Networks) -> Losses:
-        """Of the discriminator that learns in this phase."""
+        """The losses of the discriminator that learns in this phase."""
         num_scales = self._num_scales(step.stage)
         match phase.name:
             case "feature_discriminator":
@@ -156,7 +156,7 @@ class VideoLosses:
         return [fold_time(frames) for frames in (output.frames, raw) if frames is not None]
 
     def _condition(self, batch: Batch, output: Output) -> Tensor:
-        """Of the generated frames, [N,C,H,W] with one-hot labels; made once for all discriminators of an update."""
+        """The condition of the generated frames, [N,C,H,W] with one-hot labels; computed once for all discriminators."""
         if "condition" not in output.extras:
             config = self.config
             encoded = encode(batch.window_condition, num_labels=config.num_labels, use_instances=config.use_instances)

@@ -38,7 +38,14 @@ CASES: dict[str, tuple[dict[str, Any], dict[str, Any], tuple[int, int]]] = {
     "vid2vid, compact, with an anchor": (
         {
             "kind": "vid2vid",
-            "generator": {"kind": "compact", "num_levels": 3, "width": 0.25, "anchor_frames": 4, "past_enlargement": 1.2},
+            "generator": {
+                "kind": "compact",
+                "num_levels": 3,
+                "width": 0.25,
+                "anchor_frames": 4,
+                "past_enlargement": 1.2,
+                "moving_noise": True,
+            },
         },
         MAPS,
         (32, 48),

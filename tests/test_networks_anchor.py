@@ -7,7 +7,7 @@ from torch import Tensor
 from flow.warp import warp
 from vidgen.networks.anchor import Anchor, enlargement, warp_bicubic
 from vidgen.translators import vid2vid
-from vidgen.types import Condition
+from vidgen.types import Batch, Condition, Stage, Step
 
 HEIGHT, WIDTH, CLASSES, ANCHOR_FRAMES = 32, 48, 3, 8
 
@@ -80,9 +80,9 @@ def test_what_comes_nearer_grows_from_frame_to_frame_whether_fetched_from_an_anc
         torch.testing.assert_close(anchor.enlargement[..., 16, 24].exp(), torch.tensor([[1.05**4]]))
 
 
-def _translator() -> vid2vid.Vid2Vid:
+def _translator(moving_noise: bool = False) -> vid2vid.Vid2Vid:
     torch.manual_seed(0)
-    past = {"anchor_frames": ANCHOR_FRAMES, "past_tolerance": 0.2, "past_enlargement": 1.1}
+    past = {"anchor_frames": ANCHOR_FRAMES, "past_tolerance": 0.2, "past_enlargement": 1.1, "moving_noise": moving_noise}
     shape = vid2vid.Generator(kind="compact", num_levels=3, width=0.25, **past)  # type: ignore[arg-type]
     losses = vid2vid.LossWeights(perceptual_weight=0)
     translator = vid2vid.build(vid2vid.Config(num_labels=CLASSES, generator=shape, losses=losses))
@@ -97,10 +97,11 @@ def _condition(num_frames: int) -> Condition:
     return Condition(labels=labels.repeat_interleave(8, 2).repeat_interleave(8, 3))
 
 
+@pytest.mark.parametrize("moving_noise", [False, True])
 @pytest.mark.parametrize("way", ["windows", "steps"])
 @torch.no_grad()
-def test_a_video_in_pieces_is_the_video_at_once(way: str) -> None:
-    translator, num_frames = _translator(), 2 * ANCHOR_FRAMES + 3
+def test_a_video_in_pieces_is_the_video_at_once(way: str, moving_noise: bool) -> None:
+    translator, num_frames = _translator(moving_noise), 2 * ANCHOR_FRAMES + 3
     condition = _condition(num_frames)
     expected = translator.translate(condition)[0].frames
     assert condition.labels is not None
@@ -117,3 +118,26 @@ def test_a_video_in_pieces_is_the_video_at_once(way: str) -> None:
             pieces.append(frame)
     torch.testing.assert_close(torch.cat(pieces, 1), expected, atol=1e-5, rtol=0)
     assert (expected[:, 1:] - expected[:, :-1]).abs().mean() > 1e-3
+
+
+@pytest.mark.parametrize("level", [0, 1])
+def test_noise_is_fetched_along_the_flow_like_a_picture(level: int) -> None:
+    generator, like = _translator().generator[0], torch.zeros(1, 1, HEIGHT >> level, WIDTH >> level)
+    still, moved = generator._noise(like, level, (5, 7)), generator._noise(like, level, (5, 7), _shift(-4.2))
+    assert torch.equal(moved[..., 4 >> level :], still[..., : -4 >> level])
+
+
+@torch.no_grad()
+def test_moving_noise_changes_a_video_from_its_second_frame_on() -> None:
+    still, moving = (_translator(moves).translate(_condition(2))[0].frames[0] for moves in (False, True))
+    torch.testing.assert_close(still[0], moving[0])
+    assert (still[1] - moving[1]).abs().mean() > 1e-3
+
+
+@pytest.mark.parametrize(("moving_noise", "expected"), [(False, 4), (True, 1)])
+def test_moving_noise_is_drawn_once_for_all_windows_of_a_training_clip(moving_noise: bool, expected: int) -> None:
+    translator, shifts = _translator(moving_noise), set()
+    translator.generator[0].register_forward_pre_hook(lambda _, __, given: shifts.add(given["noise_shift"]), with_kwargs=True)
+    batch, step = Batch(_condition(2), torch.zeros(1, 2, 3, HEIGHT, WIDTH)), Step(Stage("clips", 1, 1e-3, 1e-3, clip_frames=4))
+    translator.rollout(batch, step, translator.rollout(batch, step)[1].detach())
+    assert len(shifts) == expected

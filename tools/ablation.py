@@ -41,6 +41,8 @@ VARIANTS: dict[str, tuple[str, ...]] = {
     "without limits for generated frames": ("model.generator.max_generated=1",),
     "without real frames to start from": ("model.generator.num_references=0",),
     "without footage": ("model.generator.num_footage_frames=0",),
+    "network alone": ("model.generator.num_references=0", "model.generator.num_footage_frames=0"),
+    "noise that stays in place": ("model.generator.moving_noise=false",),
     "without enlarged crops": ("data.enlarge=1",),
     "with mirrored clips": ("data.flip=true",),
     "from random weights": ("train.init=null",),

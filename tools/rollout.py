@@ -18,7 +18,7 @@ from rich.console import Console
 from rich.progress import track
 from rich.table import Table
 
-from vidgen.inference.model import Inputs, Model
+from vidgen.inference.model import Inputs, Model, Options
 from vidgen.media.frames import Frame, FrameSource, open_source
 from vidgen.media.images import write_png
 
@@ -78,14 +78,16 @@ def draw(values: np.ndarray, names: list[str], path: Path) -> None:
 @click.option("--frames", "num_frames", type=click.IntRange(min=20), default=500, show_default=True)
 @click.option("-o", "--out", type=click.Path(path_type=Path), required=True, help="PNG of the curves.")
 @click.option("--stills", type=click.Path(path_type=Path), help="PNG of frames along the way.")
-def main(model: Path, labels: str, num_frames: int, out: Path, stills: Path | None) -> None:
+@click.option("--no-footage", is_flag=True, help="Measure only what the network draws.")
+def main(model: Path, labels: str, num_frames: int, out: Path, stills: Path | None, no_footage: bool) -> None:
     """Roll MODEL out over the label clip LABELS."""
     loaded = Model.load(model)
     reading = "labels" if loaded.condition.labels is not None else "pictures"
     source = BackAndForth(open_source(labels, kind=reading), num_frames)
     rows, kept = [], []
     wanted = set(np.linspace(0, num_frames - 1, 5).round().astype(int).tolist())
-    for index, frame in enumerate(track(loaded.stream(Inputs(source)), total=num_frames, console=Console(stderr=True))):
+    frames = loaded.stream(Inputs(source), Options(use_footage=not no_footage))
+    for index, frame in enumerate(track(frames, total=num_frames, console=Console(stderr=True))):
         rows.append([*frame.pixels.reshape(-1, 3).mean(0), sharpness(frame.pixels)])
         if index in wanted:
             kept.append(frame.pixels)

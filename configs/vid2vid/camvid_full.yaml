@@ -11,6 +11,7 @@ model:
     anchor_frames: 8
     past_tolerance: 0.2
     past_enlargement: 1.12
+    moving_noise: true
     num_references: 24
     num_footage_frames: 24
   discriminators: {patch: false, num_temporal_scales: 0}

@@ -3,7 +3,16 @@
 # show, and the clip obeys.
 model:
   kind: vid2vid
-  generator: {kind: compact, width: 0.8, max_generated: 0.35, anchor_frames: 8, past_tolerance: 0.2, past_enlargement: 1.12, num_references: 24, num_footage_frames: 48}
+  generator:
+    kind: compact
+    width: 0.8
+    max_generated: 0.35
+    anchor_frames: 8
+    past_tolerance: 0.2
+    past_enlargement: 1.12
+    moving_noise: true
+    num_references: 24
+    num_footage_frames: 48
   discriminators: {patch: false, num_temporal_scales: 0}
   losses:
     perceptual_weight: 0

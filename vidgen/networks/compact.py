@@ -29,7 +29,7 @@ from vidgen.networks.fast_convolution import Pointwise
 from vidgen.networks.layers import InstanceNorm, autocast_dtype, beside
 
 ADAM_BETAS = (0.5, 0.99)
-"""With which it learns; networks of the papers take 0.999."""
+"""Adam's betas for this generator; the published networks use 0.999."""
 
 _INITIAL_DEVIATION = 0.02
 _SLOPE = 0.2
@@ -146,6 +146,7 @@ class CompactGenerator(nn.Module):
         anchor_frames: number of frames with known surfaces from one `Anchor`; 1 fetches every frame from the previous one.
         past_tolerance: difference (of -1..1) at which trust in the past has fallen to 1/e; None to use only the labels.
         past_enlargement: magnification above 1 at which trust in the past has fallen to 1/e; None for no limit.
+        moving_noise: move the noise along the flow since the anchor, so that newly drawn texture travels with its surface.
         num_drawing_channels: number of the first extras that are a drawing, which an encoder reads instead of a past. Labels
             describe every pixel, but a line describes the surfaces next to it, which takes a wide view.
     """
@@ -169,6 +170,7 @@ class CompactGenerator(nn.Module):
         anchor_frames: int = 1,
         past_tolerance: float | None = None,
         past_enlargement: float | None = None,
+        moving_noise: bool = False,
         num_drawing_channels: int = 0,
     ) -> None:
         super().__init__()
@@ -185,6 +187,7 @@ class CompactGenerator(nn.Module):
         self.anchor_frames = anchor_frames
         self.past_tolerance = past_tolerance
         self.past_enlargement = past_enlargement
+        self.moving_noise = moving_noise
         self.use_flow = use_flow and num_past_frames > 0
         self.use_foreground = use_foreground
         coarsest, self.branch_level = self.num_levels, max(1, self.num_levels - 2)
@@ -256,7 +259,8 @@ class CompactGenerator(nn.Module):
             coarse: not used; there is one generator for all scales.
             anchor: of the previous frame's composition; none where that was known from elsewhere.
             noise_shift: down and right, how far the fixed noise is moved. Training draws it anew for every frame, so that new
-                surfaces take their irregularity from the noise and known ones from the past; in use it stays.
+                surfaces take their irregularity from the noise and known ones from the past; with `moving_noise`, for every
+                clip. In use it stays.
             place: [N,4], left, top, right and bottom of what is drawn, -1..1 being the whole frame; None draws all of it.
             still: [N,2,H,W], 1 where the last two conditions show what only moves with the camera.
         """
@@ -320,7 +324,7 @@ class CompactGenerator(nn.Module):
             anchor = (Anchor.none(previous) if anchor is None else anchor).moved(previous, flow, trusted, self.anchor_frames)
             warped = torch.lerp(warped, warp_bicubic(anchor.frame, anchor.flow), anchor.known)
             if raw_only is not None:
-                anchor = anchor._replace(age=anchor.age * ~raw_only)
+                anchor = anchor._replace(age=anchor.age * ~raw_only, flow=anchor.flow * ~raw_only)
         else:
             anchor = None
         warped = _sharpened(warped, MAX_SHARPENING * torch.sigmoid(boost))
@@ -346,7 +350,8 @@ class CompactGenerator(nn.Module):
         place: Tensor | None,
     ) -> _Drawn:
         """Draw the frame from its condition, with the fetched past as a hint, and the fine detail that the past has lost."""
-        modulations = self._modulations(present, noise_shift, place)
+        traveled = fetched.anchor.flow.detach() if self.moving_noise and fetched and fetched.anchor else None
+        modulations = self._modulations(present, noise_shift, place, traveled)
         features = modulations[-1]
         hints: list[Tensor] = []
         if self.hint is not None:
@@ -360,7 +365,7 @@ class CompactGenerator(nn.Module):
         features = self.trunk(self.start(features), modulations)
         if hints:
             features = features + self.hint_to_trunk(hints[1])
-        pixels = [present, self._noise(present, 0, noise_shift), *([] if fetched is None else [fetched.hint])]
+        pixels = [present, self._noise(present, 0, noise_shift, traveled), *([] if fetched is None else [fetched.hint])]
         raw, repair = self.tail(features, modulations, pixels, hints[0] if hints else None)
         return _Drawn(raw, repair, features, modulations, pixels)
 
@@ -385,7 +390,7 @@ class CompactGenerator(nn.Module):
         return self._looked_up(condition.labels[:, -1], None if condition.extras is None else self._present_extras(condition))
 
     def _present_extras(self, condition: Tensor | LabelWindow) -> Tensor:
-        """Of the window's last frame, [N,num_extras,H,W]."""
+        """The extras of the window's last frame, [N,num_extras,H,W]."""
         if isinstance(condition, Tensor):
             return self._frames(condition)[:, -1, self.num_labels :].contiguous(memory_format=torch.channels_last)
         assert condition.extras is not None
@@ -427,21 +432,27 @@ class CompactGenerator(nn.Module):
             embedded = embedded.contiguous()  # in this layout no stride hangs on whether a side is 1, which a graph cannot know
         return embedded if extras is None else embedded + F.conv2d(extras, self.embedding.weight[:, self.num_labels :])
 
-    def _noise(self, like: Tensor, level: int, shift: tuple[int, int]) -> Tensor:
-        """The level's noise, repeated to the size of `like` [N,...,h,w]; the same for all samples."""
+    def _noise(self, like: Tensor, level: int, shift: tuple[int, int], traveled: Tensor | None = None) -> Tensor:
+        """The level's noise, repeated to the size of `like` [N,...,h,w], and fetched along the flow `traveled`."""
         height, width = like.shape[-2:]
         tile = self.noise[level].roll(shift, dims=(1, 2))
         rows, columns = (torch.arange(length, device=tile.device) % NOISE_SIDE for length in (height, width))
+        if traveled is not None:  # whole places, since interpolated noise is weaker
+            across, down = (F.avg_pool2d(traveled, 2**level) / 2**level).round().long().unbind(1)
+            places = (rows[:, None] + down) % NOISE_SIDE * NOISE_SIDE + (columns + across) % NOISE_SIDE
+            return torch.stack([channel[places] for channel in tile.flatten(1)], dim=1).to(like.dtype)
         tiled = tile.index_select(1, rows).index_select(2, columns).unsqueeze(0)
         return tiled.to(like.dtype).expand(len(like), -1, -1, -1)
 
-    def _modulations(self, present: Tensor, noise_shift: tuple[int, int], place: Tensor | None) -> list[Tensor]:
+    def _modulations(
+        self, present: Tensor, noise_shift: tuple[int, int], place: Tensor | None, traveled: Tensor | None
+    ) -> list[Tensor]:
         """What the condition says at 1/2, 1/4, ..., [N,modulation_channels,h,w] each."""
         result = []
         pooled = present
         for level, layer in enumerate(self.condition_layers, start=1):
             pooled = F.avg_pool2d(pooled, 2)
-            extra = _positions(pooled, place) if self._has_positions(level) else self._noise(pooled, level, noise_shift)
+            extra = _positions(pooled, place) if self._has_positions(level) else self._noise(pooled, level, noise_shift, traveled)
             result.append(F.relu(layer(beside(pooled, extra)), inplace=True))
         return result
 
@@ -517,7 +528,7 @@ class _Modulated(nn.Module):
         return self.conv(F.leaky_relu(torch.addcmul(offset, self.norm(x), gain), _SLOPE, inplace=True))
 
     def _bias(self) -> Tensor:
-        """Of the modulation, so that gains lie around 1: adding it to a bias is cheaper than to every place."""
+        """The bias of the modulation, plus 1 for the gains, which is cheaper here than at every pixel."""
         bias = self.modulation.bias
         assert bias is not None
         gain, offset = bias.chunk(2)

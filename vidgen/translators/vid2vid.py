@@ -72,6 +72,7 @@ class Vid2VidCarry:
         num_frames: frames of the video so far; 0 means there is no past to warp.
         history: [B,P,3,H,W], generated frames (detached) that temporal discriminators may still need.
         anchor: what the compact generator fetches known surfaces from; none before the first frame.
+        noise_shift: of a training clip whose noise moves with its surfaces.
     """
 
     condition: Tensor
@@ -79,6 +80,7 @@ class Vid2VidCarry:
     num_frames: int
     history: Tensor | None
     anchor: Anchor | None = None
+    noise_shift: tuple[int, int] | None = None
 
     def detach(self) -> Vid2VidCarry:
         return Vid2VidCarry(
@@ -87,6 +89,7 @@ class Vid2VidCarry:
             self.num_frames,
             None if self.history is None else self.history.detach(),
             None if self.anchor is None else self.anchor.detach(),
+            self.noise_shift,
         )
 
 
@@ -98,6 +101,7 @@ class _Training:
     past: PastCorruption
     fresh: Tensor | None
     place: Tensor | None
+    noise_shift: tuple[int, int] | None = None
 
 
 class Vid2Vid(Translator[Vid2VidCarry]):
@@ -217,13 +221,16 @@ class Vid2Vid(Translator[Vid2VidCarry]):
     def rollout(self, batch: Batch, step: Step, carry: Vid2VidCarry | None = None) -> tuple[Output, Vid2VidCarry]:
         encoded = self._encode_for_generator(batch.window_condition)
         place = batch.condition.tensors.get("place")
-        training = _Training(step.stage, self.config.past, self._draw_fresh(batch), place)
+        shift = None if carry is None else carry.noise_shift
+        if shift is None and self.config.generator.moving_noise:
+            shift = draw_noise_shift()
+        training = _Training(step.stage, self.config.past, self._draw_fresh(batch), place, shift)
         output, after = self._generate(encoded, carry, step.stage.num_active_scales, training)
         if training.fresh is not None:
             output.extras["fresh"] = training.fresh
         frames = output.frames.detach()
         history = frames if output.history is None else torch.cat([output.history, frames], dim=1)
-        return output, replace(after, history=history[:, -self._reach :] if self._reach else None)
+        return output, replace(after, history=history[:, -self._reach :] if self._reach else None, noise_shift=shift)
 
     def _draw_fresh(self, batch: Batch) -> Tensor | None:
         """Which clips of a first window start from nothing although their first frames are known: bool [B,1,1,1]."""
@@ -307,7 +314,7 @@ class Vid2Vid(Translator[Vid2VidCarry]):
                 if training is None and self.references is not None and self._remembers:
                     further["still"] = self.references.standing(seen[:, -2:, 0])
                 if training is not None:
-                    further |= {"noise_shift": draw_noise_shift(), "place": training.place}
+                    further |= {"noise_shift": training.noise_shift or draw_noise_shift(), "place": training.place}
             learns = any(parameter.requires_grad for parameter in network.parameters())
             with torch.set_grad_enabled(torch.is_grad_enabled() and (learns or bool(generated))):
                 step = network(
@@ -514,6 +521,7 @@ def _compact(config: Config) -> CompactGenerator:
         anchor_frames=shape.anchor_frames,
         past_tolerance=shape.past_tolerance,
         past_enlargement=shape.past_enlargement,
+        moving_noise=shape.moving_noise,
     )
 
 

@@ -19,7 +19,7 @@ class Generator(Settings):
     kind: Literal["published", "compact"] = "published"
     """published: the paper's networks. compact: wide layers at a quarter of the size and below, modulated by the labels; it draws
     more detail in the same time on a CPU. Of the settings below, it only uses flow, foreground_labels, num_references,
-    num_footage_frames, num_levels, width, max_generated, anchor_frames, past_tolerance and past_enlargement."""
+    num_footage_frames, num_levels, width, max_generated, anchor_frames, past_tolerance, past_enlargement and moving_noise."""
     num_levels: Annotated[int, Field(ge=3, le=6)] = 4
     """Compact generator: number of times the size is halved; 4 up to 512x256, and one more for each doubling."""
     width: Annotated[float, Field(ge=0.25, le=4)] = 1.0
@@ -36,6 +36,8 @@ class Generator(Settings):
     past_enlargement: Annotated[float, Field(gt=1, le=4)] | None = None
     """Compact generator: maximum magnification of fetched texture, for instance when the camera approaches, before it is generated
     again. By default, there is no limit."""
+    moving_noise: bool = False
+    """Compact generator with anchor_frames above 1: its noise follows the flow, so that new texture travels with its surface."""
     num_references: Annotated[int, Field(ge=0)] = 0
     """Number of real training frames in the model file, with their conditions. A video begins as if it followed the most similar
     one, so that its surfaces look real from the first frame on. With 0, the first frame is generated only from its condition."""

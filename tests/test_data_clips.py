@@ -17,6 +17,7 @@ from torch import Tensor
 from tests import tiny
 from vidgen.commands.data import check, enforce, preview
 from vidgen.commands.train import train
+from vidgen.data.augment import draw_crop
 from vidgen.data.clips import Clips
 from vidgen.data.sequences import find_sequences, find_table
 from vidgen.data.settings import ConditionSettings, DataSettings, EdgeSettings, LabelSettings, SourceSettings, parse_range
@@ -489,3 +490,16 @@ def test_a_mixture_of_a_source_that_does_not_exist_is_named(tmp_path: Path) -> N
     stage = Stage("mixed", 10, 1e-3, 1e-3, mixture={"sketches": (1.0, 1.0)})
     with pytest.raises(ConfigError, match=r"data\.sources: the schedule uses 'sketches', but known are none"):
         clips.batch(stage, 0, range(1), primer_frames=0, batch_size=1)
+
+
+def test_crops_on_classes_show_a_small_object_in_a_corner_half_of_the_time(root: Path) -> None:
+    labels, generator = np.zeros((100, 200), np.int64), np.random.default_rng(0)
+    labels[-1, 0] = 1
+    crops = [labels[top : top + 10, left : left + 20] for top, left in (draw_crop(labels, (10, 20), generator) for _ in range(200))]
+    assert {crop.shape for crop in crops} == {(10, 20)}
+    assert 80 < sum(crop.any() for crop in crops) < 120
+    anywhere, placed, again = (
+        _batch(_clips(root, crop_width=8, crop_height=8, crop_on_classes=share)).target for share in (0, 1, 1)
+    )
+    assert torch.equal(placed, again)
+    assert not torch.equal(placed, anywhere)

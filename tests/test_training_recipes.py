@@ -171,3 +171,9 @@ def test_edges_are_learned_from_the_included_weights_too(tmp_path: Path, monkeyp
     assert train(".", tmp_path / "run", steps=1, sets=sets)["steps"] == 1
     settings = load_run_config(tmp_path / "run" / "config.yaml", [])
     assert (settings.data.target, settings.data.condition.edges is not None) == ("clip.mp4", True)
+
+
+def test_larger_frames_are_sampled_less_often_unless_the_user_says_how_often(tmp_path: Path) -> None:
+    recipe, large = choose(write_labeled(tmp_path / "clip.mkv")), ["data.width=960", "data.height=544"]
+    found = [recipe.settings(sets).train.sample_every_steps for sets in ([], large, [*large, "train.sample_every_steps=7"])]
+    assert found == [50, 200, 7]

@@ -48,6 +48,7 @@ data:
   height: 144
   max_kept_frames: 1500
   enlarge: 1.25   # one clip is little: in crops of many sizes it is not learned by heart
+  crop_on_classes: 0.7
   flip: false
 train:
   init: street-world

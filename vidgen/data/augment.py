@@ -73,6 +73,13 @@ def draw_positions(settings: AugmentSettings, generator: np.random.Generator, si
     return _swap(field, *patches) if swapped else field
 
 
+def draw_crop(labels: np.ndarray, size: tuple[int, int], generator: np.random.Generator) -> tuple[int, int]:
+    """Top and left of a crop that shows a random class of a label map [H,W]; all its classes are equally likely."""
+    place = generator.choice(np.argwhere(labels == generator.choice(np.unique(labels))))
+    top, left = np.clip(place - generator.uniform(0.25, 0.75, 2) * size, 0, np.subtract(labels.shape, size))
+    return int(top), int(left)
+
+
 def bent_positions(shifts: np.ndarray, size: tuple[int, int]) -> np.ndarray:
     """Source positions if 3x3 control points move by `shifts` [9,2], as fractions of height and width: float32 [2,H,W]."""
     extent = np.array(size, float) - 1

@@ -247,6 +247,10 @@ class Clips:
         top = int(generator.integers(0, height - crop[0] + 1))
         left = int(generator.integers(0, width - crop[1] + 1))
         frames = tuple(range(start, start + num_frames * step, step))
+        if self.table is not None and generator.random() < self.settings.crop_on_classes:
+            top, left = augment.draw_crop(
+                self._loaded(chosen, frames[len(frames) // 2], (height, width))["labels"], crop, generator
+            )
         positions = augment.draw_positions(self.settings.augment, np.random.default_rng([self._seed, 3, sample]), (height, width))
         drawn = self._draw_condition(np.random.default_rng([self._seed, 5, sample]))
         return _Cut(chosen, frames, mirrored, (height, width), positions, top, left, crop, *drawn, sample, stage.zoom is not None)

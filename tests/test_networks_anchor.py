@@ -125,6 +125,8 @@ def test_noise_is_fetched_along_the_flow_like_a_picture(level: int) -> None:
     generator, like = _translator().generator[0], torch.zeros(1, 1, HEIGHT >> level, WIDTH >> level)
     still, moved = generator._noise(like, level, (5, 7)), generator._noise(like, level, (5, 7), _shift(-4.2))
     assert torch.equal(moved[..., 4 >> level :], still[..., : -4 >> level])
+    before, after = (generator._noise(like, level, (0, 0), _shift(2**level * across)) for across in (0.49999, 0.50001))
+    torch.testing.assert_close(before, after, atol=1e-3, rtol=0)
 
 
 @torch.no_grad()

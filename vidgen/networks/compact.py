@@ -437,10 +437,9 @@ class CompactGenerator(nn.Module):
         height, width = like.shape[-2:]
         tile = self.noise[level].roll(shift, dims=(1, 2))
         rows, columns = (torch.arange(length, device=tile.device) % NOISE_SIDE for length in (height, width))
-        if traveled is not None:  # whole places, since interpolated noise is weaker
-            across, down = (F.avg_pool2d(traveled, 2**level) / 2**level).round().long().unbind(1)
-            places = (rows[:, None] + down) % NOISE_SIDE * NOISE_SIDE + (columns + across) % NOISE_SIDE
-            return torch.stack([channel[places] for channel in tile.flatten(1)], dim=1).to(like.dtype)
+        if traveled is not None:
+            across, down = (F.avg_pool2d(traveled, 2**level) / 2**level).unbind(1)
+            return _noise_at(tile, torch.stack([columns + across, rows[:, None] + down], dim=-1)).to(like.dtype)
         tiled = tile.index_select(1, rows).index_select(2, columns).unsqueeze(0)
         return tiled.to(like.dtype).expand(len(like), -1, -1, -1)
 
@@ -495,6 +494,17 @@ class CompactGenerator(nn.Module):
             return _with_margin(inside * (distance < 0.5))
         difference = (warp(before, flow) - now).abs().mean(1, keepdim=True)
         return inside * (1 - 4 * difference).clamp(min=0)
+
+
+def _noise_at(tile: Tensor, places: Tensor) -> Tensor:
+    """A repeating tile [C,S,S] at places [N,h,w,2], (x, y); [N,C,h,w].
+
+    Interpolated noise is weaker, and with the nearest value, rounding would choose the texture. So it blends only near the middle.
+    """
+    whole = places.floor()
+    places = whole - NOISE_SIDE * (whole / NOISE_SIDE).floor() + (4 * (places - whole) - 1.5).clamp(0, 1)
+    wrapped = tile.repeat(1, 2, 2)[:, : NOISE_SIDE + 1, : NOISE_SIDE + 1].expand(len(places), -1, -1, -1)
+    return F.grid_sample(wrapped, places.nan_to_num() * (2 / NOISE_SIDE) - 1, padding_mode="border", align_corners=True)
 
 
 def _with_known(frame: Tensor, known: Tensor) -> Tensor:

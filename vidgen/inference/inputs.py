@@ -1,9 +1,8 @@
-"""The inputs of one video, read side by side."""
+"""Open the inputs of one video, and read them side by side."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -11,7 +10,6 @@ import numpy as np
 
 from vidgen.data.settings import FileInput
 from vidgen.errors import InputError
-from vidgen.inference.session import Arrays, Session
 from vidgen.media.arrays import ArraySource
 from vidgen.media.frames import (
     FOLDER_FRAME_RATE,
@@ -24,40 +22,6 @@ if TYPE_CHECKING:
     pass
 
 _SMALLEST_STYLE = 8
-
-
-@dataclass(frozen=True)
-class Inputs:
-    """The inputs of one video.
-
-    Attributes:
-        main: the model's first input: label maps, or pictures.
-        further: its other inputs by name.
-        first_frames: known pictures of the first frames; the video continues them.
-        whole_video: inputs for the whole video, by name, such as a style picture.
-    """
-
-    main: FrameSource
-    further: Mapping[str, FrameSource] = field(default_factory=dict)
-    first_frames: tuple[np.ndarray, ...] = ()
-    whole_video: Mapping[str, Frame] = field(default_factory=dict)
-
-    @property
-    def files(self) -> list[Path]:
-        """Files that are read, which no output may replace."""
-        return [file for source in self.sources for file in source.paths]
-
-    @property
-    def sources(self) -> list[FrameSource]:
-        """All inputs that have a frame for each frame of the result."""
-        return [self.main, *self.further.values()]
-
-
-def moments(session: Session, inputs: Inputs, decoded: Iterator[tuple[Frame, ...]] | None = None) -> Iterator[tuple[Frame, Arrays]]:
-    """Each frame of the main input with its condition; `decoded` has the frames of all sources, if they are already read."""
-    names = [session.main_input, *inputs.further]
-    for frames in decoded or together(inputs.sources):
-        yield frames[0], session.build({**dict(zip(names, frames, strict=True)), **inputs.whole_video})
 
 
 def open_input(where: Any, item: FileInput, **opening: Any) -> FrameSource:

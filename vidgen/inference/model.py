@@ -10,7 +10,7 @@ import logging
 import time
 from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
 from contextlib import closing
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from fractions import Fraction
 from pathlib import Path
 from types import SimpleNamespace
@@ -30,8 +30,6 @@ from vidgen.inference.backends.choice import BackendName, Choice
 from vidgen.inference.backends.graphs import TITLES, EngineName, GraphBackend, engine_version, require_engine
 from vidgen.inference.facts import Facts
 from vidgen.inference.graph import read_card
-from vidgen.inference.inputs import Inputs as Inputs
-from vidgen.inference.inputs import moments as moments
 from vidgen.inference.inputs import only_frame, open_input, together
 from vidgen.inference.session import Arrays, Backend, Session, WorkSize, fit, picture_array, regions, working_size
 from vidgen.inference.styles import ObjectFeatures, StyleAssignment, object_features
@@ -40,6 +38,7 @@ from vidgen.media.footage import Footage
 from vidgen.media.frames import (
     FOLDER_FRAME_RATE,
     Frame,
+    FrameSource,
     NegativeSource,
     open_source,
     output_place,
@@ -67,6 +66,33 @@ GRAPH_SUFFIX = ".onnx"
 _FOOTAGE = "footage.content"
 WORTH_PREPARING = 100
 """Minimum number of frames for which preparing a graph for a faster backend (half a minute, once per model) pays off."""
+
+
+@dataclass(frozen=True)
+class Inputs:
+    """The inputs of one video.
+
+    Attributes:
+        main: the model's first input: label maps, or pictures.
+        further: its other inputs by name.
+        first_frames: known pictures of the first frames; the video continues them.
+        whole_video: inputs for the whole video, by name, such as a style picture.
+    """
+
+    main: FrameSource
+    further: Mapping[str, FrameSource] = field(default_factory=dict)
+    first_frames: tuple[np.ndarray, ...] = ()
+    whole_video: Mapping[str, Frame] = field(default_factory=dict)
+
+    @property
+    def files(self) -> list[Path]:
+        """Files that are read, which no output may replace."""
+        return [file for source in self.sources for file in source.paths]
+
+    @property
+    def sources(self) -> list[FrameSource]:
+        """All inputs that have a frame for each frame of the result."""
+        return [self.main, *self.further.values()]
 
 
 @dataclass(frozen=True)
@@ -739,6 +765,13 @@ def load(
         MissingExtraError: the backend is not installed.
     """
     return Model.load(path, device=device, precision=precision, weights=weights, backend=backend, pretrained=pretrained)
+
+
+def moments(session: Session, inputs: Inputs, decoded: Iterator[tuple[Frame, ...]] | None = None) -> Iterator[tuple[Frame, Arrays]]:
+    """Each frame of the main input with its condition; `decoded` has the frames of all sources, if they are already read."""
+    names = [session.main_input, *inputs.further]
+    for frames in decoded or together(inputs.sources):
+        yield frames[0], session.build({**dict(zip(names, frames, strict=True)), **inputs.whole_video})
 
 
 class Translation:

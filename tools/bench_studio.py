@@ -39,13 +39,13 @@ def draw(socket: ClientConnection, seed: int, size: tuple[int, int], until: floa
     """Send strokes and receive their pictures until a given time."""
     rng, number = np.random.default_rng(seed), 1
     while time.monotonic() < until:
+        time.sleep(2 * rest * rng.random())
         number += 1
         started = time.monotonic()
         socket.send(stroke(number, rng, size))
         while struct.unpack("<I", socket.recv(timeout=60)[:4])[0] != number:
             pass
         waits.append(1000 * (time.monotonic() - started))
-        time.sleep(2 * rest * rng.random())
 
 
 def measure(

@@ -159,7 +159,7 @@ def test_two_processes_give_the_losses_of_one(config: Path, tmp_path: Path) -> N
 def test_what_all_processes_would_refuse_is_refused_before_they_start(
     quick_config: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("vidgen.training.train.subprocess.Popen", None)
+    monkeypatch.setattr("vidgen.training.torchrun.subprocess.Popen", None)
     with pytest.raises(ConfigError, match=r"1 clips cannot be divided among 2 processes") as caught:
         train(quick_config, tmp_path / "run", devices=2)
     assert caught.value.hint == "set train.batch_size to 2"

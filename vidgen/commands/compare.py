@@ -12,18 +12,8 @@ from vidgen import durable
 from vidgen.commands.functions import call
 from vidgen.commands.inputs import named_input
 from vidgen.errors import ConfigError
-from vidgen.media.frames import (
-    files_read,
-    output_place,
-)
-from vidgen.pages.comparison import (
-    View,
-    align,
-    notes_on_rates,
-    open_named,
-    write_page,
-    write_video,
-)
+from vidgen.media.frames import files_read, output_place
+from vidgen.pages.comparison import View, align, notes_on_rates, open_named, write_page, write_video
 from vidgen.tasks import AllowTrim, Argument, FolderRate, Option, Overwrite, Source, Task, VideoQuality
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import logging
 from collections.abc import Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Any, ClassVar
+from typing import Annotated, Any, ClassVar
 
 from vidgen import durable
 from vidgen.commands.answers import film
@@ -13,21 +13,11 @@ from vidgen.commands.functions import call
 from vidgen.commands.inputs import check_order, files_of_model, further_inputs, load_model, suggestion
 from vidgen.editing.clips import edit_clip, is_clip
 from vidgen.editing.pictures import class_of as class_of
-from vidgen.editing.pictures import (
-    list_objects,
-    parse_edits,
-    read_scene,
-    stored_instances,
-    stored_labels,
-    styles_by_output,
-)
+from vidgen.editing.pictures import list_objects, parse_edits, read_scene, stored_instances, stored_labels, styles_by_output
 from vidgen.errors import ConfigError
 from vidgen.media import images
 from vidgen.media.frames import Frame, files_read
 from vidgen.tasks import Argument, Compute, Conditioning, Open, Option, Overwrite, Seed, Source, Styles
-
-if TYPE_CHECKING:
-    pass
 
 log = logging.getLogger(__name__)
 

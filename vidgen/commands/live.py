@@ -23,18 +23,7 @@ from vidgen.inference.live import LivePicture
 from vidgen.inference.live_outputs import RawFrames, recording, reporting
 from vidgen.media.cameras import STANDARD_INPUT, LiveFrame, live_frames
 from vidgen.media.frames import output_place, sidecar_path, sidecar_place
-from vidgen.tasks import (
-    ENCODINGS,
-    Argument,
-    Backend,
-    Compute,
-    Duration,
-    Option,
-    Overwrite,
-    Seed,
-    Source,
-    WorkSize,
-)
+from vidgen.tasks import ENCODINGS, Argument, Backend, Compute, Duration, Option, Overwrite, Seed, Source, WorkSize
 
 if TYPE_CHECKING:
     from vidgen.inference.model import Model
@@ -111,7 +100,6 @@ class Live(Compute):
             InputError: the stream cannot be read, breaks off or stops.
             ConfigError: the model does not fit the stream, or the address is unavailable.
         """
-
         broken: InputError | None = None
         with ExitStack() as stack:
             loaded = load_model(self.model, self, backend=self.backend)

@@ -6,12 +6,9 @@ import hashlib
 import json
 from collections.abc import Mapping
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from vidgen.errors import CheckpointError
-
-if TYPE_CHECKING:
-    pass
 
 
 def info(file: Path) -> dict[str, Any]:

@@ -4,22 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import numpy as np
 
 from vidgen.data.settings import FileInput
 from vidgen.errors import InputError
 from vidgen.media.arrays import ArraySource
-from vidgen.media.frames import (
-    FOLDER_FRAME_RATE,
-    Frame,
-    FrameSource,
-    open_source,
-)
-
-if TYPE_CHECKING:
-    pass
+from vidgen.media.frames import FOLDER_FRAME_RATE, Frame, FrameSource, open_source
 
 _SMALLEST_STYLE = 8
 

@@ -9,15 +9,11 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from fractions import Fraction
-from typing import TYPE_CHECKING
 
 from vidgen import durable
 from vidgen.inference.live import Latest, Live, LivePicture
 from vidgen.media.frames import open_sink
 from vidgen.threads import BackgroundWriter
-
-if TYPE_CHECKING:
-    pass
 
 log = logging.getLogger(__name__)
 

@@ -7,7 +7,9 @@ from pathlib import Path
 from typing import BinaryIO
 
 from vidgen.errors import InputError
-from vidgen.media.gif import gif_blocks
+from vidgen.media.gif import GifBlock as GifBlock
+from vidgen.media.gif import gif_blocks as gif_blocks
+from vidgen.media.gif import set_last_gif_delay as set_last_gif_delay
 
 MAX_PIXELS = 64_000_000
 """Largest height x width that is decoded; without a limit, a small file could fill the memory."""

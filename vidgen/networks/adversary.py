@@ -10,12 +10,7 @@ from torch import Tensor, nn
 
 from vidgen.networks.choices import CriticObjective
 from vidgen.networks.image_pool import ImagePool
-from vidgen.networks.losses import (
-    DiscriminatorFeatures,
-    feature_matching,
-    gradient_penalty,
-    multiscale_adversarial,
-)
+from vidgen.networks.losses import DiscriminatorFeatures, feature_matching, gradient_penalty, multiscale_adversarial
 from vidgen.types import Losses
 
 

@@ -16,15 +16,7 @@ import vidgen
 from vidgen import durable, progress
 from vidgen.errors import InputError
 from vidgen.media import paths
-from vidgen.media.frames import (
-    FOLDER_FRAME_RATE,
-    Frame,
-    FrameSource,
-    MappedSource,
-    PictureSource,
-    open_sink,
-    open_source,
-)
+from vidgen.media.frames import FOLDER_FRAME_RATE, Frame, FrameSource, MappedSource, PictureSource, open_sink, open_source
 from vidgen.media.labels import LabelTable
 from vidgen.media.places import table_path
 from vidgen.media.video import Quality

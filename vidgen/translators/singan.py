@@ -20,16 +20,7 @@ from torch.nn import functional as F
 from vidgen.errors import ConfigError
 from vidgen.networks import single_image
 from vidgen.networks.layers import initialize
-from vidgen.networks.single_image import (
-    LevelGenerator,
-    LevelNetwork,
-    Size,
-    mirror_to,
-    randn,
-    random_window,
-    resize_by,
-    resize_to,
-)
+from vidgen.networks.single_image import LevelGenerator, LevelNetwork, Size, mirror_to, randn, random_window, resize_by, resize_to
 from vidgen.translators.base import Networks
 from vidgen.translators.cascade import Samples, ScaleMemory, SingleImageTranslator
 from vidgen.translators.settings.singan import Config, inputs, pretrained

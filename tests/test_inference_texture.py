@@ -7,11 +7,13 @@ import pytest
 import vidgen
 from tests import tiny
 from vidgen import cli
+from vidgen.config import dump
 from vidgen.errors import CheckpointError
 from vidgen.inference import model as models
 from vidgen.inference.texture import textured
 from vidgen.media.footage import Footage, pack
 from vidgen.media.frames import open_source
+from vidgen.training.settings import load_run_config
 
 WALL = cv2.resize(np.random.default_rng(0).integers(60, 200, (24, 90, 3), np.uint8), (720, 192), interpolation=cv2.INTER_CUBIC)
 GRAY = np.full((192, 256, 3), 130, np.uint8)
@@ -107,11 +109,12 @@ def test_footage_survives_resuming_and_slimming_and_can_be_left_out(tmp_path):
     assert np.array_equal(models._footage(slim).picture(3), vidgen.load(slim).footage.picture(3))  # for the other backends
 
 
-def test_a_run_from_before_a_setting_resumes_by_a_configuration_that_now_has_it(tmp_path):
+@pytest.mark.parametrize(("section", "key"), [("model.generator", "num_footage_frames"), ("data", "crop_on_classes")])
+def test_a_run_from_before_a_setting_resumes_by_a_configuration_that_now_has_it(tmp_path, section, key):
     config, stored = tiny.write_config(tmp_path, tiny.write_data(tmp_path / "data")), tmp_path / "run" / "config.yaml"
     vidgen.train(config, tmp_path / "run", steps=1)
-    config.write_text(config.read_text().replace("num_blocks: 2", "num_blocks: 2, num_footage_frames: 4"))
-    with pytest.raises(CheckpointError, match="num_footage_frames was 0, is 4"):
+    config.write_text(dump(load_run_config(config, [f"{section}.{key}=1"])))
+    with pytest.raises(CheckpointError, match=f"{key} was 0"):
         vidgen.train(config, tmp_path / "run", steps=2)
-    stored.write_text("\n".join(line for line in stored.read_text().splitlines() if "num_footage_frames" not in line))
+    stored.write_text("\n".join(line for line in stored.read_text().splitlines() if key not in line))
     assert vidgen.train(config, tmp_path / "run", steps=2)["steps"] == 2

@@ -133,7 +133,10 @@ def train(
     settings = run_settings.without_absent_sketches(settings)
     if not is_new:
         before = run_settings.load_run_config(folder.config, [])
-        settings = settings.model_copy(update={"model": run_settings.as_started(settings.model, before.model, sets)})
+        earlier = {
+            part: run_settings.as_started(getattr(settings, part), getattr(before, part), sets) for part in ("model", "data")
+        }
+        settings = settings.model_copy(update=earlier)
         if recipe is not None:  # earlier versions chose to crop
             settings = settings.model_copy(update={"data": settings.data.model_copy(update={"fit": before.data.fit})})
     limit = None if time_limit_seconds is None else TimeLimit(started, time_limit_seconds)

@@ -64,17 +64,23 @@ class Retry(Workers):
             PartialFailure: some clips failed again.
         """
         from vidgen.jobs import driver, ledger
-        from vidgen.media import paths
 
         results = []
         for start in latest_starts(ledger.require(self.folder)):
             task = self._task_of(start)
-            place = Path(start["working_folder"])
-            if not place.is_dir():
-                raise InputError(f"{paths.display(self.folder)}: was run in {paths.display(place)}, which no longer exists")
-            with chdir(place):  # relative paths refer to it
+            with chdir(self._working_folder(Path(start["working_folder"]), task)):  # relative paths refer to it
                 results.append(driver.run(task))
         return results[0] if len(results) == 1 else {"shards": results}
+
+    def _working_folder(self, stored: Path, task: ClipTask) -> Path:
+        """Where the batch was run; if that folder has moved, the one from which `out` leads to the results now."""
+        if stored.is_dir():
+            return stored
+        results, out = self.folder.resolve(), Path(task.output)
+        moved = next((place for place in (results, *results.parents) if results.relative_to(place) == out), None)
+        if moved is None:
+            raise InputError(f"{printable(str(self.folder))}: was run in {printable(str(stored))}, which no longer exists")
+        return moved
 
     def _task_of(self, start: Mapping[str, Any]) -> ClipTask:
         """The task in a ledger entry, with the current options for workers."""

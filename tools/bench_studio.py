@@ -48,9 +48,7 @@ def draw(socket: ClientConnection, seed: int, size: tuple[int, int], until: floa
         waits.append(1000 * (time.monotonic() - started))
 
 
-def measure(
-    address: str, drawing: int, opened: int, size: tuple[int, int], seconds: float, rest: float = 0.15
-) -> list[list[float]]:
+def measure(address: str, drawing: int, opened: int, size: tuple[int, int], seconds: float, rest: float) -> list[list[float]]:
     """Milliseconds that each drawing page waited for its pictures."""
     waits: list[list[float]] = [[] for _ in range(drawing)]
     place = f"ws{address[4:]}api/draw?width={size[1]}&height={size[0]}"
@@ -107,7 +105,7 @@ def main(arguments: Sequence[str] | None = None) -> None:
     width, height = map(int, options.size.split("x"))
     started = time.monotonic()
     with studio(options.model) as address:
-        measure(address, 1, 1, (height, width), 0)
+        measure(address, 1, 1, (height, width), seconds=0, rest=0)
         print(f"first picture {time.monotonic() - started:.1f} s after the command")
         print(f"{'pages drawing':>14} {'open':>5} {'pictures':>9} {'median ms':>10} {'p95 ms':>7} {'fewest for a page':>18}")
         for drawing, opened in SCENES:

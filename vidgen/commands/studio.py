@@ -13,7 +13,7 @@ from typing import Annotated, Any
 import pydantic
 
 from vidgen import durable
-from vidgen.addresses import is_local
+from vidgen.addresses import LOCALHOST, is_local
 from vidgen.errors import InputError
 from vidgen.kinds import is_model, kind_of
 from vidgen.tasks import Argument, Duration, Option, Task, Threads
@@ -37,7 +37,7 @@ class Studio(Task):
     """Folder of the projects."""
     port: Annotated[int, pydantic.Field(ge=0, le=65535)] = 8322
     """Port of the page; 0 for any free one."""
-    host: Annotated[str, Option("ADDRESS")] = "127.0.0.1"
+    host: Annotated[str, Option("ADDRESS")] = LOCALHOST
     """Address of the page; other addresses require a token."""
     no_browser: bool = False
     """Do not open the page in the browser."""

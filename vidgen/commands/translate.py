@@ -196,7 +196,7 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
     def finish(self, tasks: Iterable[Translate]) -> None:
         """Write the contact sheet."""
         if self.sheet is not None:
-            from vidgen.commands.sheets import write_sheet
+            from vidgen.pages.sheets import write_sheet
 
             results = [(Path(task.clip), next(iter(task._styles_given[1]), None), task.seed, task.output) for task in tasks]
             write_sheet(self.sheet, results)

@@ -79,9 +79,8 @@ class _Shortcut(nn.Conv2d):
         raise NotImplementedError
 
     def sources(self, length: int) -> Tensor:
-        """For each place along a padded side, the place that it repeats; -1 for zeros."""
-        mode = "constant" if self.padding_mode == "zeros" else self.padding_mode
-        return F.pad(torch.arange(1.0, length + 1)[None], (self.kernel_size[0] // 2,) * 2, mode)[0].long() - 1
+        """For each place along a padded side, the place that it repeats."""
+        return F.pad(torch.arange(float(length))[None], (self.kernel_size[0] // 2,) * 2, self.padding_mode)[0].long()
 
     def padded(self, sample: Tensor, multiple: int = 1) -> Tensor:
         """[1,C,H,W] -> [H',W',C] with this layer's padding, then zeros up to a multiple; several times faster than `F.pad`."""

@@ -326,7 +326,7 @@ class ClipTask(Batch):
 
     @property
     def output(self) -> str:
-        """Where the result goes, which is known once work starts."""
+        """The output path, which is known once work starts."""
         assert self.out is not None
         return self.out
 

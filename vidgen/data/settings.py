@@ -1,4 +1,4 @@
-"""What a data set consists of and how a model's condition is made from it, as configurations say it. Does not import torch."""
+"""Configuration of a data set and of the conditions made from it. Does not import torch."""
 
 from __future__ import annotations
 

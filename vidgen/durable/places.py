@@ -253,7 +253,7 @@ def fingerprint(path: Path, expected: Fingerprint | None = None) -> Fingerprint:
 
 
 def read_manifest(path: Path) -> dict[str, Fingerprint]:
-    """What vidgen wrote, by its name in the folder; empty without a readable manifest."""
+    """The files that vidgen wrote, by name; empty without a readable manifest."""
     try:
         if path.is_symlink() or not path.is_file() or path.stat().st_size > _MAX_MANIFEST_BYTES:
             return {}

@@ -81,7 +81,7 @@ def list_metrics() -> dict[str, dict[str, str]]:
 
 
 def _missing(name: str, available: frozenset[Need] = frozenset()) -> list[str]:
-    """What a metric lacks, in words."""
+    """Names of the inputs that a metric lacks."""
     missing = METRICS[name].needs - available
     if len(missing) > 1:
         missing -= {"reference"}  # everything else that it needs has motion
@@ -176,7 +176,7 @@ def measure(result: FramesLike, options: Options) -> Report:
 
 
 def _available(options: Options) -> frozenset[Need]:
-    """What is available for measuring."""
+    """The kinds of input that were given."""
     needs: set[Need] = set()
     if options.source is not None:
         needs |= {"source", "reference"}

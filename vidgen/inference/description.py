@@ -1,4 +1,4 @@
-"""What a weights file holds. Imports torch only when one is read."""
+"""Describe a weights file. Imports torch only when one is read."""
 
 from __future__ import annotations
 

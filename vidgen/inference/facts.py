@@ -1,4 +1,4 @@
-"""What a session needs to know about a model, whatever runs its network; nothing here needs torch."""
+"""Properties of a model that are independent of its backend. Does not import torch."""
 
 from __future__ import annotations
 

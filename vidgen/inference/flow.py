@@ -177,7 +177,7 @@ class BackendFlow:
         return self._engines[num_halvings](first, second)
 
     def describe(self) -> dict[str, str]:
-        """What computed the flow of the last images, and why."""
+        """The backend that computed the latest flow, and why it was chosen."""
         return {"backend": self._taken, "why": self._why}
 
     def _prepared(self, num_halvings: int) -> Engine:

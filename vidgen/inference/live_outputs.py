@@ -1,4 +1,4 @@
-"""Where the pictures of a live translation go: a video file, standard output, and the log."""
+"""Outputs of a live translation: a video file, standard output, and the log."""
 
 from __future__ import annotations
 

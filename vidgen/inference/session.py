@@ -62,7 +62,7 @@ class Backend(Protocol):
 
 
 class LoadedModel(Protocol):
-    """What a session needs to know about its model."""
+    """The part of a model's interface that sessions use."""
 
     facts: Facts
 

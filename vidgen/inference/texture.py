@@ -35,7 +35,7 @@ _RECOVERY = 0.25
 
 @dataclass(frozen=True)
 class Recall:
-    """What one frame leaves for the next.
+    """State carried from one frame to the next.
 
     Attributes:
         moment: None if the map was not recognized.

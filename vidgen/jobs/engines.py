@@ -200,7 +200,7 @@ class _Process:
             pass
 
     def cause_of_death(self) -> str:
-        """How it ended, in words."""
+        """Describe how it ended."""
         code = self._process.wait()
         return f"killed by signal {-code}" if code < 0 else f"exit code {code}"
 

@@ -142,7 +142,7 @@ class Labeling:
             return writing.save(self, out, claim=claim)
 
     def frame_label(self, index: int) -> str:
-        """What a user calls a frame: the name of its picture, or its number."""
+        """The display name of a frame: the name of its picture, or its number."""
         return frame_label(self.source, index)
 
     def summary(self) -> dict[str, Any]:

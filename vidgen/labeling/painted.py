@@ -202,7 +202,7 @@ def _place(placed: dict[int, PaintedFrame], item: PaintedFrame) -> None:
 
 
 def frame_label(source: FrameSource, index: int) -> str:
-    """What a user calls a frame of a clip: the name of its picture, or its number from 0."""
+    """The display name of a frame: the name of its picture, or its number from 0."""
     return source.frame_names[index] if source.frame_names is not None else str(index)
 
 

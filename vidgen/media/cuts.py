@@ -59,7 +59,7 @@ def seen_again(before: np.ndarray, after: np.ndarray) -> float:
 
 
 def _followed(before: np.ndarray, after: np.ndarray, places: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
-    """Where places [N,1,2] of a picture are in another one, and which were found."""
+    """Track points [N,1,2] into another picture; also returns which were found."""
     there, found, _ = cv2.calcOpticalFlowPyrLK(before, after, places, np.zeros_like(places), winSize=(15, 15), maxLevel=3)
     return np.asarray(there), np.asarray(found)[:, 0] > 0
 

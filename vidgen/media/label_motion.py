@@ -46,7 +46,7 @@ class Key:
 
 @dataclass(frozen=True)
 class Placement:
-    """Where an object goes.
+    """The placement of an object.
 
     Attributes:
         mask: where the clip shows it, bool [H,W].
@@ -103,7 +103,7 @@ class ObjectMotion:
         return _NEUTRAL[change] if not keys else _between(keys, seconds)
 
     def mask(self, labels: np.ndarray, instances: np.ndarray | None) -> np.ndarray:
-        """Where the object is, bool [H,W].
+        """Mask of the object, bool [H,W].
 
         Raises:
             InputError: there are no instance maps to find it in.
@@ -136,7 +136,7 @@ class ObjectMotion:
         return turned
 
     def placement(self, mask: np.ndarray, seconds: float) -> Placement | None:
-        """Where the object goes at a moment; None if it is unchanged. A bent one stays upright at its foot, and leans at its
+        """The object's placement at a moment; None if it is unchanged. A bent one stays upright at its foot, and leans at its
         top."""
         matrix, (degrees,) = self.transform(mask, seconds), self.at("bend", seconds)
         assert self._foot is not None
@@ -212,7 +212,7 @@ class Background:
 
 
 def arrange(labels: np.ndarray, instances: np.ndarray | None, motions: Sequence[ObjectMotion], seconds: float) -> Arrangement:
-    """What the keys do to the objects of a moment. Call it once for each frame, in order.
+    """The effect of the keys on the objects of a moment. Call it once for each frame, in order.
 
     Raises:
         InputError: an object has a number and there are no instance maps.

@@ -54,7 +54,7 @@ def fetch(picture: np.ndarray, flow: np.ndarray, interpolation: int = cv2.INTER_
 
 
 def stays_inside(flow: np.ndarray) -> np.ndarray:
-    """Where a flow [H,W,2] leads into the picture, or at most two pixels beyond it; bool [H,W]."""
+    """Mask of the pixels whose flow [H,W,2] leads into the picture, or at most two pixels beyond it; bool [H,W]."""
     height, width = flow.shape[:2]
     x, y = flow[..., 0] + np.arange(width), flow[..., 1] + np.arange(height)[:, None]
     return (x >= -2) & (x <= width + 1) & (y >= -2) & (y <= height + 1)

@@ -84,7 +84,7 @@ _SIGNATURES = (
     (rb"\xff\x0a|.{4}JXL ", "a JPEG XL picture"),
     (rb"\s*<(!doctype html|html|\?xml)", "a web page, not the file that was to be downloaded"),
 )
-"""How files of kinds that are not read begin, whatever their name says."""
+"""Signatures of unsupported file types."""
 
 
 def foreign_content(path: Path) -> InputError | None:

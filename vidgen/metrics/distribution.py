@@ -273,7 +273,7 @@ def kernel_distance(
 
 @dataclass
 class DistributionSample:
-    """What is kept of a video or a reference set to compare appearances.
+    """A sample of a video or a reference set, for comparing appearances.
 
     Attributes:
         height: that frames are reduced to, so that textures are compared at one scale.

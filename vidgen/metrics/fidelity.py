@@ -112,7 +112,7 @@ class AlignmentMeter(Meter):
         return {}
 
     def remarks(self) -> list[str]:
-        """What to know before trusting scores of fidelity."""
+        """Caveats about the fidelity scores."""
         return [remark for remark in (self._shift(), self._bars()) if remark is not None]
 
     def _shift(self) -> str | None:

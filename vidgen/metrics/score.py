@@ -16,7 +16,7 @@ pictures: the target, or the reference set where there is no target."""
 
 @dataclass(frozen=True)
 class Metric:
-    """What a key of a report means.
+    """The definition of a key in a report.
 
     Attributes:
         unit: of the value.

@@ -177,7 +177,7 @@ class Meter:
         return {}
 
     def remarks(self) -> list[str]:
-        """What to know before trusting the numbers, in words."""
+        """Caveats about the scores."""
         return []
 
 

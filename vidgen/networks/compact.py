@@ -80,7 +80,7 @@ class _Fetched(NamedTuple):
 
 
 class _Drawn(NamedTuple):
-    """What is drawn from the condition: a picture, fine detail to add to the past, and what they were made from."""
+    """The decoder's output: a picture, fine detail to add to the past, and what they were made from."""
 
     raw: Tensor
     repair: Tensor
@@ -292,7 +292,7 @@ class CompactGenerator(nn.Module):
         place: Tensor | None,
         still: Tensor | None,
     ) -> _Fetched:
-        """What is still seen of the past, moved to where it is now."""
+        """Warp the visible parts of the previous frame to their present positions."""
         known = torch.ones_like(past[:, :1]) if raw_only is None else (~raw_only).to(past).expand(-1, 1, *past.shape[-2:])
         previous = past[:, -3:].float()
         if not self.use_flow:
@@ -446,7 +446,7 @@ class CompactGenerator(nn.Module):
     def _modulations(
         self, present: Tensor, noise_shift: tuple[int, int], place: Tensor | None, traveled: Tensor | None
     ) -> list[Tensor]:
-        """What the condition says at 1/2, 1/4, ..., [N,modulation_channels,h,w] each."""
+        """Features of the condition at 1/2, 1/4, ..., [N,modulation_channels,h,w] each."""
         result = []
         pooled = present
         for level, layer in enumerate(self.condition_layers, start=1):
@@ -461,7 +461,7 @@ class CompactGenerator(nn.Module):
 
     @torch.no_grad()
     def plausibility(self, past: Tensor, drawn: Tensor) -> Tensor:
-        """How far a past [N,3,H,W] has the colors of what is drawn in its place; float [N,1,H,W], 0..1."""
+        """Color similarity of the warped past [N,3,H,W] and the newly drawn frame; float [N,1,H,W], 0..1."""
         apart = F.avg_pool2d(F.avg_pool2d((past - drawn).float(), 4), 3, 1, 1, count_include_pad=False).abs().mean(1, keepdim=True)
         assert self.past_tolerance is not None
         near = torch.exp(-(apart / self.past_tolerance).square())
@@ -666,7 +666,7 @@ def _sharpened(image: Tensor, amount: Tensor) -> Tensor:
 
 
 def _detail(image: Tensor) -> Tensor:
-    """What differs from the 3x3 average of the neighborhood."""
+    """The image minus its 3x3 average."""
     return image - _averaged(image)
 
 

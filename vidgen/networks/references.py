@@ -157,7 +157,7 @@ class ReferenceFrames(_Filled):
         return tuple(label for label, each in enumerate(moved) if len(each) >= _LEAST_PLACES and float(each.median()) < _STILL)
 
     def standing(self, ids: Tensor) -> Tensor | None:
-        """Where label maps [N,T,H,W] show still classes, float; None if there are too few."""
+        """Float mask of the still classes in label maps [N,T,H,W]; None if there are too few."""
         return torch.stack([(ids == label).float() for label in self.still]).sum(0) if len(self.still) > 1 else None
 
     def _at_places(self, values: Tensor) -> Tensor:

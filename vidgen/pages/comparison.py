@@ -130,7 +130,7 @@ def align(sources: Mapping[str, FrameSource], *, allow_trim: bool) -> dict[str, 
 
 
 def notes_on_rates(sources: Mapping[str, Aligned]) -> list[str]:
-    """What viewers should know if the frame rates differ."""
+    """A note for viewers if the frame rates differ."""
     rates = {name: float(item.source.frame_rate) for name, item in sources.items()}
     if max(rates.values()) / min(rates.values()) - 1 <= SAME_RATE:
         return []

@@ -231,7 +231,7 @@ class Stage:
         return np.where(stored < self._num_classes, stored.astype(np.int64), -1)
 
     def _background(self, motions: Sequence[ObjectMotion]) -> Background:
-        """What is behind the objects; found once for each choice of them."""
+        """The background behind the objects, cached for each selection."""
         if not motions:
             return Background((), self._num_classes)
         moved = (
@@ -269,7 +269,7 @@ def layer_frame(project: Project, index: int) -> int | None:
 
 
 def read_layer(project: Project, index: int, size: tuple[int, int]) -> np.ndarray | None:
-    """What is painted over a frame, uint8 [H,W]; None for nothing."""
+    """The strokes painted over a frame, uint8 [H,W], or None."""
     frame = layer_frame(project, index)
     return None if frame is None else read_map(project.painted_path(frame, "layers"), size)
 

@@ -26,7 +26,7 @@ _JPEG_QUALITY = 92
 
 @dataclass(frozen=True)
 class Manner:
-    """How a page wants its pictures.
+    """Rendering options of a page.
 
     Attributes:
         seed: of the noise, for models that have any, and of styles that nobody chose.
@@ -122,7 +122,7 @@ class Renderer:
 
     @property
     def class_names(self) -> tuple[str, ...]:
-        """What the model can make of a drawing; empty for models without classes of pictures."""
+        """The classes that the model can draw; empty for models without classes of pictures."""
         classes = self.model.condition.classes
         return () if classes is None else tuple(classes.names)
 

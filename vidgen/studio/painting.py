@@ -50,7 +50,7 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
 
     @app.get("/api/projects/{name}/guesses/{index}")
     def guesses(name: str, index: int) -> Response:
-        """Where the label map of a frame is a guess: 1 there, otherwise 0, one byte per pixel."""
+        """Mask of the uncertain labels of a frame: 1 or 0, one byte per pixel."""
         project = studio.projects.get(name)
         size = canvas_size(studio.clip_of(project).size)
         if not project.confidence.is_file() or index in project.painted():

@@ -27,7 +27,7 @@ _LABELS = ".labels.mkv"
 
 
 class LearnBody(BaseModel):
-    """How long to learn."""
+    """The training time."""
 
     model_config = ConfigDict(extra="forbid")
 

@@ -36,7 +36,7 @@ _LARGEST_REFERENCE, _NUM_REFERENCES = 1024, 8
 
 
 class Wishes(BaseModel):
-    """How the page wants its pictures; see `Manner`."""
+    """The page's rendering options; see `Manner`."""
 
     model_config = ConfigDict(extra="forbid")
 
@@ -87,7 +87,7 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
 
     @app.get("/api/model")
     def describe_model(project: str = "") -> dict[str, Any]:
-        """What its pictures depend on beside the map: the seed, the number of styles of each class, the class of the drawing, and a
+        """The model's inputs other than the map: the seed, the number of styles of each class, the class of the drawing, and a
         style picture.
         """
         renderer = find(project)

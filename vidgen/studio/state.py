@@ -1,4 +1,4 @@
-"""What the routes share: projects, jobs, and recently used clips and models."""
+"""State shared by the routes: projects, jobs, and recently used clips and models."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What a run will need, without running it: parameters, shapes, memory."""
+"""Estimate the needs of a run without training: parameters, shapes, memory."""
 
 from __future__ import annotations
 

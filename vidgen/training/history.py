@@ -51,7 +51,7 @@ class History:
 
     @property
     def fault(self) -> str | None:
-        """What is wrong with the log, in words."""
+        """Describe any damage to the log."""
         if not self.num_unreadable:
             return None
         some, are = ("1 line", "is") if self.num_unreadable == 1 else (f"{self.num_unreadable} lines", "are")

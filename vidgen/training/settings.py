@@ -43,7 +43,7 @@ def _named_engine(value: Any) -> Any:
 
 
 class TrainSettings(Settings):
-    """How a run trains, whatever the model."""
+    """Training settings that apply to every model."""
 
     renamed: ClassVar[Mapping[str, str]] = {
         "clips_per_step": "batch_size",

@@ -320,7 +320,7 @@ def _flow_engine(settings: FlowSettings) -> Engine:
 
 
 def _reference_flow(settings: FlowSettings, engine: Engine, sequences: Sequence[ClipSequence]) -> Engine | FlowFiles:
-    """Where clips get their flow.
+    """The source of reference flow for training clips.
 
     Raises:
         ConfigError: flow files are missing or do not match the sequences.

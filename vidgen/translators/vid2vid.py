@@ -59,7 +59,7 @@ __all__ = [
 ]
 
 RENAMES = {"generator": composite.rename_original, "discriminator": discriminators.rename_original}
-"""What to rename in the published files: `G{s}` are generators, `D` and `D_T{s}` discriminators."""
+"""Renaming rules for the published files: `G{s}` are generators, `D` and `D_T{s}` discriminators."""
 
 
 @dataclass(frozen=True)
@@ -95,7 +95,7 @@ class Vid2VidCarry:
 
 @dataclass(frozen=True)
 class _Training:
-    """What training adds to a window: the stage, the corruption of the past, which clips start from nothing, where crops lie."""
+    """Training context of a window: the stage, the corruption of the past, which clips start from nothing, where crops lie."""
 
     stage: Stage
     past: PastCorruption

@@ -36,7 +36,7 @@ def packed(tensors: Mapping[str, Tensor]) -> dict[str, Tensor]:
 
 
 def unpacked(tensors: Mapping[str, Tensor], where: str) -> dict[str, Tensor]:
-    """What `packed` was given.
+    """The inverse of `packed`.
 
     Raises:
         InputError: a picture is damaged.

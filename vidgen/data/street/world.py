@@ -93,7 +93,7 @@ class _Stream(NamedTuple):
 
 
 class _Draw(NamedTuple):
-    """What chance decides about the thing in a slot: its place in fractions of the slot, its gait, and its looks."""
+    """Random properties of the object in a slot: its place in fractions of the slot, its gait, and its looks."""
 
     jitter: float
     phase: float

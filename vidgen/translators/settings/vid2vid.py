@@ -200,7 +200,7 @@ class Config(ConditionalConfig):
 
 
 def inputs(config: Config) -> tuple[Input, ...]:
-    """What it reads of every frame."""
+    """The inputs of each frame."""
     return config.frame_inputs()
 
 

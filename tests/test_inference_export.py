@@ -360,7 +360,7 @@ def _label_clip(folder: Path, num_frames: int = 4) -> str:
 
 
 def test_auto_takes_torch_where_openvino_is_not_installed_and_says_so(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("vidgen.inference.model.engine_version", lambda name: None)
+    monkeypatch.setattr("vidgen.inference.backends.preparation.engine_version", lambda name: None)
     monkeypatch.setattr(choice, "has_accelerator", lambda: False)
     weights = write_model(tmp_path / "model.safetensors", *CASES["pix2pix, ResNet"])
     model = Model.load(weights, backend="auto")
@@ -388,7 +388,7 @@ def test_graphs_run_on_the_processor_alone(tmp_path: Path) -> None:
 
 
 def test_auto_prepares_no_graph_for_a_short_clip(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("vidgen.inference.model.engine_version", lambda name: "2026.1")
+    monkeypatch.setattr("vidgen.inference.backends.preparation.engine_version", lambda name: "2026.1")
     monkeypatch.setattr(choice, "has_accelerator", lambda: False)
     weights = write_model(tmp_path / "model.safetensors", *CASES["pix2pix, ResNet"])
     model = Model.load(weights, backend="auto", num_frames=20)

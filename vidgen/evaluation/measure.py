@@ -6,7 +6,6 @@ content of its frames.
 
 from __future__ import annotations
 
-import hashlib
 import logging
 import re
 from collections import deque
@@ -23,7 +22,7 @@ import torch
 
 import vidgen
 from flow.engines import create_engine
-from vidgen import progress
+from vidgen import durable, progress
 from vidgen.errors import ConfigError
 from vidgen.evaluation.ahead import Ahead, look_ahead, workers
 from vidgen.evaluation.compare import compare_reports, rank
@@ -549,5 +548,4 @@ def _remarks(inputs: Inputs, scores: Mapping[str, Score], blank: Sequence[bool])
 def _file_hash(path: Path) -> str | None:
     if not path.is_file():
         return None
-    with path.open("rb") as file:
-        return hashlib.file_digest(file, "sha256").hexdigest()
+    return durable.fingerprint(path).sha256

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import hashlib
 import importlib.util
 import logging
 import os
@@ -14,6 +13,7 @@ from pathlib import Path
 import torch
 from torch import Tensor
 
+from vidgen import durable
 from vidgen.errors import CheckpointError, ConfigError, MissingExtraError, install_hint
 from vidgen.evaluation.report import WeightsUsed
 from vidgen.metrics.backbones import (
@@ -212,8 +212,7 @@ class _Loader:
         """The path of an existing file with the expected checksum; records it among the files used."""
         path, sha256 = self._files[name].path, self._files[name].sha256
         try:
-            with path.open("rb") as file:
-                digest = hashlib.file_digest(file, "sha256").hexdigest()
+            digest = durable.fingerprint(path).sha256
         except OSError as error:
             expected = WEIGHTS[name]
             raise CheckpointError(

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import hashlib
 import json
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
+from vidgen import durable
 from vidgen.errors import CheckpointError
 
 
@@ -76,5 +76,4 @@ def _styles_info(path: Path) -> dict[str, Any]:
 
 
 def _identity(path: Path) -> dict[str, Any]:
-    with path.open("rb") as opened:
-        return {"bytes": path.stat().st_size, "sha256": hashlib.file_digest(opened, "sha256").hexdigest()}
+    return {"bytes": path.stat().st_size, "sha256": durable.fingerprint(path).sha256}

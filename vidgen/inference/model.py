@@ -5,13 +5,13 @@ A model runs on torch, or as an exported graph. torch is only imported when need
 
 from __future__ import annotations
 
-import hashlib
 import logging
 import time
 from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
 from contextlib import closing
 from dataclasses import dataclass, field, replace
 from fractions import Fraction
+from functools import partial
 from pathlib import Path
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any, Literal
@@ -24,12 +24,13 @@ from vidgen import config, durable
 from vidgen.data.conditions import ConditionBuilder
 from vidgen.data.sequences import check_partners
 from vidgen.data.settings import ConditionSettings, FileInput, Size
-from vidgen.errors import ConfigError, InputError, MissingExtraError, VidgenError
+from vidgen.errors import ConfigError, InputError
 from vidgen.inference.backends import choice
 from vidgen.inference.backends.choice import BackendName, Choice
-from vidgen.inference.backends.graphs import TITLES, EngineName, GraphBackend, engine_version, require_engine
+from vidgen.inference.backends.graphs import TITLES, GraphBackend
+from vidgen.inference.backends.preparation import WORTH_PREPARING as WORTH_PREPARING
+from vidgen.inference.backends.preparation import engine_for, is_worth_preparing, open_exported, try_graph
 from vidgen.inference.facts import Facts
-from vidgen.inference.graph import read_card
 from vidgen.inference.inputs import only_frame, open_input, together
 from vidgen.inference.session import Arrays, Backend, Session, WorkSize, fit, picture_array, regions, working_size
 from vidgen.inference.styles import ObjectFeatures, StyleAssignment, object_features
@@ -64,8 +65,6 @@ log = logging.getLogger(__name__)
 Prefer = Literal["auto", "ema", "last", "best"]
 GRAPH_SUFFIX = ".onnx"
 _FOOTAGE = "footage.content"
-WORTH_PREPARING = 100
-"""Minimum number of frames for which preparing a graph for a faster backend (half a minute, once per model) pays off."""
 
 
 @dataclass(frozen=True)
@@ -203,23 +202,22 @@ class Model:
             raise ConfigError(f"`compiled`: only works with torch, but {path} would run as an exported graph")
         backend = "torch" if compiled else backend
         if path.suffix.lower() == GRAPH_SUFFIX:
-            return cls._of_graph(path, backend, device, precision, threads)
+            exported, chosen = open_exported(path, backend, device, precision, threads)
+            return cls(exported.card.facts, exported, chosen, path, durable.fingerprint(path).sha256)
         why = "asked for"
         if backend != "torch":
-            engine, why = _engine_for(backend, device)
+            engine, why = engine_for(backend, device)
             if engine is not None:
-                prepared = _Preparation(path, weights, engine, precision, threads)
-                graph, why = prepared.start(None if backend == "openvino" or backend == "onnxruntime" else num_frames)
-                if graph is not None:
-                    return cls(
-                        graph.card.facts,
-                        graph,
-                        Choice(engine, graph.precision, why),
-                        prepared.file,
-                        prepared.sha256,
-                        footage=_footage(prepared.whole),
-                    )
-                if backend != "auto" or prepared.failed:
+                whole, averaged = find_files(path, weights)
+                file = averaged or whole
+                sha256 = durable.fingerprint(file).sha256
+                if backend == "auto" and not is_worth_preparing(sha256, num_frames):
+                    why = f"the clip is short, and preparing the model for {TITLES[engine]} would take longer"
+                else:
+                    graph, why = try_graph(partial(_graph, path, weights, sha256), engine, precision, threads)
+                    if graph is not None:
+                        chosen = Choice(engine, graph.precision, why)
+                        return cls(graph.card.facts, graph, chosen, file, sha256, footage=_footage(whole))
                     log.warning("%s is not used: %s; using torch instead", TITLES[engine], why)
         return cls._of_weights(
             path, device, precision, weights, threads, why, pretrained=pretrained, compiler="inductor" if compiled else None
@@ -268,36 +266,7 @@ class Model:
         kept = found.tensors.get(_FOOTAGE)
         footage = Footage(kept.numpy().tobytes(), str(file)) if kept is not None and len(kept) else None
         torch_backend = TorchBackend(translator, runtime, has_noise, compiler)
-        return cls(facts, torch_backend, chosen, file, _sha256(file), _Parts(translator, card, runtime), footage)
-
-    @classmethod
-    def _of_graph(cls, path: Path, backend: BackendName, device: str, precision: Precision, threads: int | None) -> Model:
-        """Load an exported file, which has no weights for torch to fall back to."""
-        if device not in ("auto", "cpu"):
-            raise ConfigError(f"`device` {device}: exported graphs run on the processor")
-        card = read_card(path)
-        names: tuple[EngineName, ...] = ("openvino", "onnxruntime")
-        if backend in names:
-            require_engine(backend)
-            names = (backend, *(name for name in names if name != backend))
-        installed = [name for name in names if engine_version(name) is not None]
-        if not installed:
-            require_engine("onnxruntime")
-        for name in installed:
-            try:
-                cache = choice.cache_folder() / "compiled"
-                graph, verdict = choice.same_frames(path, name, precision, threads=threads, cache=cache)
-            except VidgenError as error:
-                if name == installed[-1]:
-                    raise
-                log.warning("%s is not used: %s", TITLES[name], error)
-                continue
-            if verdict.passed:
-                return cls(card.facts, graph, Choice(name, graph.precision, verdict.describe()), path, _sha256(path))
-            log.warning("%s is not used: its frames do not match those of torch (%s)", TITLES[name], verdict.describe())
-        raise ConfigError(
-            f"{path}: no installed backend gives the frames of torch here", hint="use the original weights with torch"
-        )
+        return cls(facts, torch_backend, chosen, file, durable.fingerprint(file).sha256, _Parts(translator, card, runtime), footage)
 
     @property
     def condition(self) -> ConditionSettings:
@@ -622,78 +591,13 @@ def _footage(path: Path) -> Footage | None:
     return Footage(bytes(content), str(path)) if content else None
 
 
-def _sha256(path: Path) -> str:
-    with path.open("rb") as file:
-        return hashlib.file_digest(file, "sha256").hexdigest()
-
-
-def _engine_for(backend: BackendName, device: str) -> tuple[EngineName | None, str]:
-    """The engine to try for a model, or None and why torch is used.
-
-    Raises:
-        MissingExtraError: the engine that was asked for is not installed.
-        ConfigError: it does not run on the device.
-    """
-    if backend in ("openvino", "onnxruntime"):
-        if device not in ("auto", "cpu"):
-            raise ConfigError(f"`backend` {backend}: runs on the processor, not on {device}")
-        require_engine(backend)
-        return backend, ""
-    if device not in ("auto", "cpu") or (device == "auto" and choice.has_accelerator()):
-        return None, f"the device is {device}"
-    if engine_version("openvino") is None:
-        return None, "OpenVINO is not installed"
-    return "openvino", ""
-
-
-class _Preparation:
-    """The graph of a weights file for one engine: exported when first needed, kept, and compared with torch.
-
-    Attributes:
-        file: of the weights.
-        whole: the file with all other parts of the model.
-        sha256: of all weights that are used.
-        failed: whether there was an error, rather than no need.
-    """
-
-    def __init__(self, path: Path, weights: Prefer, engine: EngineName, precision: Precision, threads: int | None) -> None:
-        self._path, self._weights, self._engine = path, weights, engine
-        self._precision, self._threads = precision, threads
-        self.whole, averaged = find_files(path, weights)
-        self.file = averaged or self.whole
-        self.sha256 = _sha256(self.file)
-        self._place = choice.graph_place(self.sha256)
-        self.failed = False
-
-    def graph(self) -> Path:
-        """The exported graph.
-
-        Raises:
-            ConfigError: the model cannot be exported.
-        """
-        if not self._place.is_file():
-            log.info("exporting the model for %s; this is done once and takes about a minute", TITLES[self._engine])
-            self._place.parent.mkdir(parents=True, exist_ok=True)
-            export_model(Model.load(self._path, device="cpu", precision="fp32", weights=self._weights), self._place)
-        return self._place
-
-    def start(self, num_frames: int | None) -> tuple[GraphBackend | None, str]:
-        """The backend, or None and why not."""
-        if not self._place.is_file() and num_frames is not None and num_frames < WORTH_PREPARING:
-            return None, f"the clip is short, and preparing the model for {TITLES[self._engine]} would take longer"
-        try:
-            place = self.graph()
-            compiled = choice.cache_folder() / "compiled"
-            graph, verdict = choice.same_frames(place, self._engine, self._precision, threads=self._threads, cache=compiled)
-        except MissingExtraError:
-            raise
-        except (VidgenError, OSError, RuntimeError) as error:
-            self.failed = True
-            return None, str(error)
-        if not verdict.passed:
-            self.failed = True
-            return None, f"its frames do not match those of torch ({verdict.describe()})"
-        return graph, verdict.describe()
+def _graph(path: Path, weights: Prefer, sha256: str) -> Path:
+    place = choice.graph_place(sha256)
+    if not place.is_file():
+        log.info("exporting the model; this is done once and takes about a minute")
+        place.parent.mkdir(parents=True, exist_ok=True)
+        export_model(Model.load(path, device="cpu", precision="fp32", weights=weights), place)
+    return place
 
 
 def prepare(path: Path | str) -> Path:
@@ -702,8 +606,8 @@ def prepare(path: Path | str) -> Path:
     Raises:
         ConfigError: the model cannot be exported.
     """
-    prepared = _Preparation(Path(path), "auto", "onnxruntime", "fp32", None)
-    return prepared.graph()
+    whole, averaged = find_files(Path(path), "auto")
+    return _graph(Path(path), "auto", durable.fingerprint(averaged or whole).sha256)
 
 
 def export_model(

@@ -5,7 +5,6 @@ Translators declare their networks (`pretrained(config)`). Nothing is downloaded
 
 from __future__ import annotations
 
-import hashlib
 import re
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
@@ -14,6 +13,7 @@ from pathlib import Path
 
 from torch import nn
 
+from vidgen import durable
 from vidgen.errors import CheckpointError, ConfigError
 from vidgen.networks.efficientnet import EfficientNetFeatures
 from vidgen.networks.features import Vgg19Features, Vgg19FirstDense
@@ -131,8 +131,7 @@ def load(declared: Iterable[Pretrained], files: Mapping[str, Path]) -> Loaded:
         if not path.is_file():
             raise CheckpointError(f"train.pretrained.{item.name}: {path}: no such file; expected {entry.about}")
         networks[item.name] = entry.load(path, expected)
-        with path.open("rb") as file:
-            hashes[item.name] = hashlib.file_digest(file, "sha256").hexdigest()
+        hashes[item.name] = durable.fingerprint(path).sha256
     unknown = files.keys() - CATALOG.keys()
     if unknown:
         raise ConfigError(f"train.pretrained: {sorted(unknown)[0]!r} is not a pretrained network; known are {', '.join(CATALOG)}")

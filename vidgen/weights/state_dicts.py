@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import hashlib
 import zipfile
 from collections.abc import Mapping, Sequence
 from pathlib import Path
@@ -11,6 +10,7 @@ from typing import Any
 import torch
 from torch import Tensor
 
+from vidgen import durable
 from vidgen.errors import CheckpointError
 from vidgen.weights.files import describe_foreign_file, read_weights
 
@@ -32,8 +32,7 @@ def read_state_dict(path: Path, sha256: str | None = None, names: Sequence[str] 
     if not path.is_file():
         raise CheckpointError(f"{path}: no such weights file")
     if sha256 is not None:
-        with path.open("rb") as file:
-            found = hashlib.file_digest(file, "sha256").hexdigest()
+        found = durable.fingerprint(path).sha256
         if not found.startswith(sha256.lower()):
             raise CheckpointError(f"{path}: its SHA-256 is {found}, expected {sha256}")
     if path.suffix == ".safetensors":

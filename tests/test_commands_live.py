@@ -385,6 +385,23 @@ def test_a_client_that_reads_slowly_misses_pictures_and_holds_up_nobody() -> Non
         quick.close()
 
 
+@pytest.mark.skipif(not hasattr(socket, "TCP_USER_TIMEOUT"), reason="needs Linux")
+def test_a_client_that_stops_reading_is_disconnected(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("vidgen.pages.server.STALLED_MILLISECONDS", 200)
+    pixels = np.random.RandomState(0).randint(0, 255, (480, 640, 3)).astype(np.uint8)
+    with served() as page, socket.create_connection(("127.0.0.1", page.port)) as stalled:
+        stalled.sendall(f"GET /stream HTTP/1.1\r\nHost: 127.0.0.1:{page.port}\r\n\r\n".encode())
+        assert page.is_viewed.wait(10)
+        connections = page._server._server.server_state.connections
+        assert connections
+        for number in range(400):
+            page.show(LivePicture(pixels, 0.0, number))
+            time.sleep(0.05)
+            if not connections:
+                break
+        assert not connections
+
+
 def test_a_picture_survives_the_way_through_jpeg() -> None:
     decoded = decode_picture(encode_jpeg(picture(4)), "a frame")
     assert np.abs(decoded.astype(int) - picture(4)).mean() < 6

@@ -12,6 +12,8 @@ import uvicorn
 from vidgen.errors import ConfigError
 
 MAX_MESSAGE_BYTES = 20 * 2**20
+STALLED_MILLISECONDS = 10_000
+"""A reader of live video that accepts nothing for this long is disconnected."""
 PATIENCE_SECONDS = 120
 """How long a page may be silent; on a busy machine, loading a model can take a while."""
 
@@ -33,6 +35,8 @@ class Server:
         self._streams = streams
         if streams:
             self._socket.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, 1 << 16)
+            if hasattr(socket, "TCP_USER_TIMEOUT"):  # Linux
+                self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, STALLED_MILLISECONDS)
         try:
             self._socket.bind((host, port))
         except (OSError, OverflowError) as error:

@@ -126,7 +126,14 @@ class Estimate(EngineTask):
 
         def open_pictures(where: str) -> AbstractContextManager[FrameSink]:
             is_pair = self.second is not None
-            return open_sink(where, time_base=source.time_base, frame_rate=source.frame_rate, single=is_pair, claim=claim)
+            return open_sink(
+                where,
+                time_base=source.time_base,
+                frame_rate=source.frame_rate,
+                pixel_aspect=source.pixel_aspect,
+                single=is_pair,
+                claim=claim,
+            )
 
         with ExitStack() as stack:
             sink = None if self.occlusion is None else stack.enter_context(open_pictures(self.occlusion))

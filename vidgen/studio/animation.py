@@ -19,7 +19,7 @@ from vidgen import durable
 from vidgen.errors import InputError
 from vidgen.media.compositing import laid_over
 from vidgen.media.conditions import resize_labels
-from vidgen.media.frames import Frame, open_sink, open_source
+from vidgen.media.frames import Frame, open_source, sink_like
 from vidgen.media.label_motion import MAX_BEND, Background, Change, Key, ObjectMotion, edit
 from vidgen.studio.projects import MAX_CLASSES, UNKNOWN, Clip, Project, canvas_size, read_map
 
@@ -195,8 +195,7 @@ class Stage:
         objects = None if self._instances is None else iter(open_source(self._instances.path, kind="labels"))
         motions = self._motions(edits, 1.0)
         background = self._background(motions)
-        timing: dict[str, Any] = {"time_base": source.time_base, "frame_rate": source.frame_rate}
-        with open_sink(out, kind="labels", overwrite=True, **timing) as sink:
+        with sink_like(source, out, kind="labels", overwrite=True) as sink:
             for index, frame in enumerate(source):
                 instances = None if objects is None else next(objects).pixels.astype(np.int64)
                 edited, _ = edit(self._classes(frame.pixels), instances, motions, index, background)

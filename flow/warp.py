@@ -5,6 +5,8 @@ Everywhere: flow is float [N,2,H,W], pixels at its own resolution, (dx, dy), fro
 
 from __future__ import annotations
 
+import math
+
 import torch
 from torch import Tensor
 from torch.nn import functional as F
@@ -13,6 +15,7 @@ FORWARD_BACKWARD_RELATIVE = 0.01
 FORWARD_BACKWARD_ABSOLUTE = 0.5
 MOTION_BOUNDARY_RELATIVE = 0.01
 MOTION_BOUNDARY_ABSOLUTE = 0.002
+_MOST_BANDS = 8
 
 
 def warp(image: Tensor, flow: Tensor) -> Tensor:
@@ -29,8 +32,29 @@ def warp(image: Tensor, flow: Tensor) -> Tensor:
     precision = torch.float64 if image.dtype == torch.float64 else torch.float32
     x, y = _targets(flow.to(precision))
     # grid_sample hides NaN in the forward pass and reads out of bounds in the backward pass, so NaN is handled separately.
-    warped = F.grid_sample(image.to(precision), _grid(x, y), mode="bilinear", padding_mode="border", align_corners=True)
+    warped = sample(image.to(precision), _grid(x, y), "bilinear")
     return (warped + ((x - x) + (y - y)).detach()[:, None]).to(image.dtype)
+
+
+def sample(image: Tensor, grid: Tensor, mode: str) -> Tensor:
+    """`grid_sample` at a `sampling_grid`, clamped to the border.
+
+    On a CPU, torch gives each image of a batch to one thread. So in inference, bands of a single image form a batch.
+    """
+    num_bands = 1
+    if not torch.compiler.is_compiling() and torch.is_inference_mode_enabled() and image.is_cpu and len(image) == 1:
+        num_bands = math.gcd(grid.shape[1], _MOST_BANDS) if torch.get_num_threads() > 1 else 1
+    if num_bands == 1:
+        return F.grid_sample(image, grid, mode, "border", align_corners=True)
+    bands = sample(image.expand(num_bands, -1, -1, -1), grid[0].unflatten(0, (num_bands, -1)), mode)
+    return bands.transpose(0, 1).flatten(1, 2)[None].contiguous()
+
+
+def bounded(grid: Tensor) -> Tensor:
+    """A grid that is safe to sample at: within -2..2, with 0 for NaN."""
+    if torch.compiler.is_exporting():  # nan_to_num becomes ten operations in a graph
+        return torch.where(grid.isnan(), 0.0, grid).clamp(-2, 2)
+    return grid.nan_to_num().clamp(-2, 2)
 
 
 def sampling_grid(flow: Tensor) -> Tensor:
@@ -128,7 +152,7 @@ def _targets(flow: Tensor) -> tuple[Tensor, Tensor]:
 def _grid(x: Tensor, y: Tensor) -> Tensor:
     height, width = x.shape[-2:]
     grid = torch.stack([2 * x / max(width - 1, 1) - 1, 2 * y / max(height - 1, 1) - 1], dim=-1)
-    return grid.nan_to_num().clamp(-2, 2)
+    return bounded(grid)
 
 
 def _squared_length(flow: Tensor) -> Tensor:

@@ -187,3 +187,12 @@ def test_the_smallest_pictures_are_warped_too(size):
     image = ramp(*size)
     still = warp(image, torch.zeros(1, 2, *size, dtype=torch.float64))
     assert (still - image).abs().max() < 1e-12
+
+
+@pytest.mark.parametrize("height", [7, 8, 12, 32])
+def test_warping_in_bands_gives_the_same_bits(height: int, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(torch, "get_num_threads", lambda: 4)
+    image, flow = (5 * torch.randn(1, 5, height, 19, generator=torch.Generator().manual_seed(0))).split(3, dim=1)
+    with torch.inference_mode():
+        banded = warp(image, flow)
+    assert torch.equal(banded, warp(image, flow))

@@ -8,7 +8,7 @@ import torch
 from torch import Tensor
 from torch.nn import functional as F
 
-from flow.warp import compose, sampling_grid, warp
+from flow.warp import compose, sample, sampling_grid, warp
 
 
 class Anchor(NamedTuple):
@@ -86,9 +86,9 @@ def warp_bicubic(image: Tensor, flow: Tensor) -> Tensor:
 
     Source: Keys, "Cubic Convolution Interpolation for Digital Image Processing", 1981, with a = -0.75.
     """
-    return F.grid_sample(image.float(), sampling_grid(flow), mode="bicubic", padding_mode="border", align_corners=True).clamp(-1, 1)
+    return sample(image.float(), sampling_grid(flow), "bicubic").clamp(-1, 1)
 
 
 def warp_nearest(image: Tensor, flow: Tensor) -> Tensor:
     """Sample `image` [N,C,H,W] along `flow` with nearest-neighbor interpolation."""
-    return F.grid_sample(image.float(), sampling_grid(flow), mode="nearest", padding_mode="border", align_corners=True)
+    return sample(image.float(), sampling_grid(flow), "nearest")

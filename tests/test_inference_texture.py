@@ -3,6 +3,7 @@
 import cv2
 import numpy as np
 import pytest
+from safetensors.numpy import load, save
 
 import vidgen
 from tests import tiny
@@ -41,6 +42,18 @@ def test_frames_between_and_after_the_kept_ones_get_their_real_texture(footage):
     for time in (*range(13), 12):
         result, last = textured(footage, GRAY, labels(time), last)
         assert cv2.absdiff(result, picture(time))[:, :230].mean() < 6, time  # gray is 28 away
+
+
+def test_jittering_borders_shake_the_picture_less_but_older_models_keep_their_frames():
+    content = pack((labels(time), picture(time), time % 4 == 0) for time in range(9))
+    older = save({name: value for name, value in load(content).items() if name != "camera_gain"})
+    shaken = []
+    for footage in (Footage(content, "the model"), Footage(older, "the model")):
+        last = None
+        for time in range(8, 13):
+            _, last = textured(footage, GRAY, np.roll(labels(time), 2 * (time == 12), axis=0), last)
+        shaken.append(-4 * last.camera[..., 1].mean())
+    assert shaken == pytest.approx([1, 2], abs=0.4)
 
 
 def test_a_moved_object_takes_its_texture_along_and_leaves_none_behind(footage):

@@ -61,7 +61,10 @@ def textured(footage: Footage, drawn: np.ndarray, labels: np.ndarray, last: Reca
         expected, camera, resemblance = footage.layouts[moment], None, 1.0
     else:
         (view,) = views
-        camera = _camera(footage.labels_in(view), labels, None if last is None else last.camera)
+        before = None if last is None else last.camera
+        camera = footage.camera_gain * _camera(footage.labels_in(view), labels, before)
+        if before is not None:
+            camera += (1 - footage.camera_gain) * before
         shift = TILE * cv2.resize(camera, footage.size[::-1])
         views = [replace(view, flow=shift + fetch(view.flow, shift))]
         expected = layout_of(footage.labels_in(views[0]))

@@ -26,6 +26,7 @@ MAX_CLASSES = 255
 _MOST_PIXELS, _QUALITY, _THUMBNAIL_QUALITY = 1920 * 1080, 88, 70
 _BEYOND, _FADE, _BASELINE = 16, 5, 3
 """Frames by which the clip is continued, over how many of them it fades, and over how many its speed is measured."""
+_CAMERA_GAIN = 0.5
 _SAME_COLOR = 30.0
 """Difference to a thumbnail, of 255, at which a moved frame counts by half."""
 
@@ -70,7 +71,7 @@ def pack(frames: Iterable[tuple[np.ndarray, np.ndarray, bool]]) -> bytes:
         layouts.append(layout_of(labels).astype(np.uint8))
     files["layouts"] = images.encode_png(np.concatenate(layouts))
     arrays = {name: np.frombuffer(content, np.uint8) for name, content in files.items()}
-    return save({**arrays, "kept": np.array(kept, np.int64)})
+    return save({**arrays, "kept": np.array(kept, np.int64), "camera_gain": np.array([_CAMERA_GAIN])})
 
 
 class Footage:
@@ -79,6 +80,8 @@ class Footage:
     Attributes:
         size: (height, width) of the label maps.
         picture, labels: the picture uint8 [H,W,3] and the label map uint8 [h,w] of a kept frame.
+        camera_gain: beyond the clip, the share of a measured camera movement that is followed at once; drawn borders jitter. It is
+            stored, so that models without it keep their frames.
 
     Raises:
         CheckpointError: the content is damaged.
@@ -93,6 +96,7 @@ class Footage:
         try:
             self._arrays = load(content)
             self._kept = self._arrays["kept"]
+            self.camera_gain = float(self._arrays.get("camera_gain", [1])[0])
             self.size: tuple[int, int] = self.labels(0).shape
             self._layouts = self._decoded("layouts").reshape(self._kept[-1] + 1, *layout_of(self.labels(0)).shape)
         except (SafetensorError, KeyError, IndexError, ValueError) as error:

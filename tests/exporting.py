@@ -50,6 +50,11 @@ CASES: dict[str, tuple[dict[str, Any], dict[str, Any], tuple[int, int]]] = {
         MAPS,
         (32, 48),
     ),
+    "vid2vid, lean": (
+        {"kind": "vid2vid", "generator": {"kind": "compact", "lean": True, "width": 0.25, "anchor_frames": 4}},
+        MAPS,
+        (32, 48),
+    ),
     "vid2vid, compact, with real frames to begin from": (
         {
             "kind": "vid2vid",

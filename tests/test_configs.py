@@ -28,7 +28,7 @@ def test_a_shipped_configuration_is_valid_and_begins_with_its_command(path: Path
     assert settings.model.kind == CONFIGS_OF_ANOTHER_KIND.get(path.parent.name, path.parent.name)
     first = path.read_text().splitlines()[0]
     by_name, by_clip = f"# vidgen train configs/{path.parent.name}/{path.name} --set data.root=", "# vidgen train mine/clip.mp4"
-    assert first.startswith(by_clip if path.stem in ("one_clip", "one_clip_labels") else by_name)
+    assert first.startswith(by_clip if path.stem in ("one_clip", "one_clip_lean") else by_name)
     stages = available()[settings.model.kind].stages(settings.model, 10)
     assert sum(stage.num_steps for stage in stages) > 0
 

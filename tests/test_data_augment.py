@@ -11,7 +11,7 @@ import torch
 from hypothesis import given, settings
 from hypothesis import strategies as some
 
-from vidgen.data.augment import AugmentSettings, deform, draw_positions, thin_plate_spline
+from vidgen.data.augment import AugmentSettings, deform, draw_positions, draw_start, thin_plate_spline
 from vidgen.data.clips import Clips
 from vidgen.data.sequences import find_sequences, find_table
 from vidgen.data.settings import DataSettings
@@ -201,3 +201,13 @@ def test_a_cutmix_range_upside_down_is_refused_with_its_place(tmp_path):
     path.write_text("model: {kind: vid2vid}\ndata: {root: x, augment: {cutmix_smallest: 90, cutmix_largest: 9}}\n")
     with pytest.raises(ConfigError, match=r"data.augment.*cutmix_smallest 90 exceeds cutmix_largest 9"):
         load_run_config(path, [])
+
+
+@pytest.mark.parametrize("length", [240, 256, 480, 1920])
+def test_crops_can_reach_the_edges_nearly_as_often_as_the_middle(length: int) -> None:
+    generator, seen = np.random.default_rng(0), np.zeros(length)
+    for _ in range(2000):
+        start = draw_start(length, 240, generator, to_edges=True)
+        assert 0 <= start <= length - 240
+        seen[start : start + 240] += 1
+    assert seen.min() > 0.25 * seen[length // 2]

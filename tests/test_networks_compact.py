@@ -3,6 +3,7 @@
 import pytest
 import torch
 from torch import Tensor
+from torch.utils.flop_counter import FlopCounterMode
 
 from flow.warp import warp
 from vidgen.networks.anchor import Anchor
@@ -323,3 +324,28 @@ def test_a_crop_has_the_positions_of_its_place_in_the_frame() -> None:
     crop = _positions(torch.zeros(2, 1, 5, 9), place)
     torch.testing.assert_close(crop[0], whole[0, :, 4:, 4:13])
     torch.testing.assert_close(crop[1], _positions(torch.zeros(1, 1, 5, 9))[0])
+
+
+@pytest.mark.parametrize("num_levels", [3, 4, 5])
+def test_a_lean_generator_needs_less_arithmetic_and_trains_all_of_its_weights(num_levels: int) -> None:
+    size, flops = (3 * 2**num_levels, 2 * 2**num_levels), []
+    for lean in (False, True):
+        shape = {"widths": default_widths(num_levels, 0.25), "num_blocks": default_blocks(num_levels, lean=lean)}
+        generator = video_generator(lean=lean, use_foreground=True, **shape)
+        with FlopCounterMode(display=False) as counter:
+            result = generator(window(1, *size)[1], past_of(1, *size), foreground_mask=torch.full((1, 1, *size), 0.5))
+        flops.append(counter.get_total_flops())
+    assert result.frame.shape[2:] == result.flow.shape[2:] == size
+    assert flops[1] < 0.7 * flops[0]
+    result.frame.square().mean().backward()
+    assert [name for name, weight in generator.named_parameters() if weight.grad is None] == []
+
+
+@torch.no_grad()
+def test_a_pattern_in_the_past_of_a_lean_generator_fades_where_nothing_moves() -> None:
+    generator = video_generator(lean=True, max_generated=0.25)
+    for head in (generator.tail.head, generator.flow_branch.head):
+        head.weight.zero_()
+    still = LabelWindow(torch.zeros(1, 2, 32, 48).long(), torch.zeros(1, 2, 32, 48))
+    torch.testing.assert_close(generator(still, past_of(1)).frame, 0.75 * past_of(1)[:, 3:], atol=1e-3, rtol=0)
+    assert {weight for part in generator.learning_rates() for weight in part.parameters()} == set(generator.parameters())

@@ -11,10 +11,11 @@ import pytest
 
 from tests.media_clips import write_clip
 from vidgen.commands.train import train
-from vidgen.data.excerpts import excerpts
+from vidgen.data.excerpts import excerpts, footage_of
 from vidgen.data.sequences import find_sequences, find_table
 from vidgen.errors import InputError
 from vidgen.media import images
+from vidgen.media.footage import Footage
 from vidgen.media.frames import open_sink
 from vidgen.media.labels import plain
 from vidgen.media.places import labels_beside, table_path
@@ -176,4 +177,24 @@ def test_edges_are_learned_from_the_included_weights_too(tmp_path: Path, monkeyp
 def test_larger_frames_are_sampled_less_often_unless_the_user_says_how_often(tmp_path: Path) -> None:
     recipe, large = choose(write_labeled(tmp_path / "clip.mkv")), ["data.width=960", "data.height=544"]
     found = [recipe.settings(sets).train.sample_every_steps for sets in ([], large, [*large, "train.sample_every_steps=7"])]
-    assert found == [50, 200, 7]
+    assert found == [150, 600, 7]
+
+
+def test_runs_and_weights_with_the_full_generator_keep_it(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    clip, sets = write_labeled(tmp_path / "clip.mkv"), ["train.sample_every_steps=0", "data.width=64", "data.height=32"]
+    with monkeypatch.context() as earlier:
+        earlier.setattr(recipes, "OF_LABELS", "vid2vid/one_clip_labels")
+        train(clip, tmp_path / "old", steps=1, sets=sets)
+    assert train(clip, tmp_path / "old", steps=2, sets=sets)["steps"] == 2
+    train(clip, tmp_path / "refined", steps=1, sets=sets, init=tmp_path / "old")
+    train(clip, tmp_path / "new", steps=1, sets=sets)
+    found = [load_run_config(tmp_path / name / "config.yaml", []) for name in ("old", "refined", "new")]
+    assert [(one.model.generator.lean, one.train.optimizer) for one in found] == [(False, "adam"), (False, "adam"), (True, "muon")]
+
+
+def test_the_footage_of_a_longer_clip_has_no_gaps(tmp_path: Path) -> None:
+    recipe = choose(write_labeled(tmp_path / "clip.mkv", 801))
+    settings = recipe.settings()
+    content = footage_of(find_sequences(settings.data), plain(2), (16, 32), settings.model.generator.num_footage_frames)
+    assert sum(map(Footage(content, "the model").was_filmed, range(900))) == 801
+    assert recipe.with_full_generator().settings().model.generator.num_footage_frames == 48

@@ -18,6 +18,7 @@ import numpy as np
 import vidgen
 from vidgen.commands.train import train
 from vidgen.evaluation import evaluate
+from vidgen.inference.model import Options
 from vidgen.media.frames import open_source
 from vidgen.media.images import write_png
 
@@ -43,6 +44,7 @@ VARIANTS: dict[str, tuple[str, ...]] = {
     "without footage": ("model.generator.num_footage_frames=0",),
     "network alone": ("model.generator.num_references=0", "model.generator.num_footage_frames=0"),
     "noise that stays in place": ("model.generator.moving_noise=false",),
+    "without growth": ("model.schedules.0.crops_from_epoch=0", "model.schedules.0.crops_ramp_epochs=1"),
     "without enlarged crops": ("data.enlarge=1",),
     "with mirrored clips": ("data.flip=true",),
     "from random weights": ("train.init=null",),
@@ -75,6 +77,7 @@ def seconds(text: str) -> float:
 @click.option("--target", default="images", show_default=True, help="Folder of the real frames under the root.")
 @click.option("--only", multiple=True, type=click.Choice(list(VARIANTS)), help="Only these variants; repeatable.")
 @click.option("--seed", "seeds", multiple=True, type=int, default=(0,), show_default=True, help="Seed; repeatable.")
+@click.option("--no-footage", is_flag=True, help="Translate without the kept footage, which hides what the network draws.")
 @click.option("-o", "--out", type=click.Path(path_type=Path), required=True, help="Folder for runs, videos and the sheet.")
 def main(
     config: Path,
@@ -88,6 +91,7 @@ def main(
     target: str,
     only: tuple[str, ...],
     seeds: tuple[int, ...],
+    no_footage: bool,
     out: Path,
 ) -> None:
     """Train, translate and measure each variant."""
@@ -105,10 +109,12 @@ def main(
         for seed in seeds:
             run = out / f"{variant.replace(' ', '-')}-{seed}"
             sets = [f"data.root={root}", f"train.seed={seed}", *VARIANTS[variant]]
-            train(config, run, sets=sets, **({} if run.exists() else {"time_limit_seconds": seconds(time_limit)}))
+            train(config, run, sets=sets, time_limit_seconds=seconds(time_limit))
             video = run.with_suffix(".mkv")
             seen = f"{root / labels / clip}[{first - lead}:{first + len(truth)}]"
-            vidgen.load(run).translate(seen).save(video, quality="lossless", overwrite=True)
+            vidgen.load(run).translate(seen, options=Options(use_footage=not no_footage)).save(
+                video, quality="lossless", overwrite=True
+            )
             report = evaluate(f"{video}[{lead}:{lead + len(truth)}]", source=real, target=real, strides=(1,), **height)
             values = [format(report.get(key) or float("nan"), style) for _, key, style in MEASURES]
             ranked = "yes" if report.verdict.rankable else "no"

@@ -1,6 +1,6 @@
-# vidgen train mine/clip.mp4
-# Your own clip from its label maps: chosen by `vidgen train CLIP` where `vidgen label` has written them. Move or repaint what they
-# show, and the clip obeys.
+# vidgen train configs/vid2vid/one_clip_labels.yaml --set data.root=data/clip
+# Your own clip from its label maps, with the full compact generator and Adam. `vidgen train CLIP` prefers one_clip_lean.yaml, and
+# chooses this one for runs and `--init` weights that have this generator.
 model:
   kind: vid2vid
   generator:

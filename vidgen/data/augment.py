@@ -73,6 +73,12 @@ def draw_positions(settings: AugmentSettings, generator: np.random.Generator, si
     return _swap(field, *patches) if swapped else field
 
 
+def draw_start(length: int, crop: int, generator: np.random.Generator, *, to_edges: bool) -> int:
+    """First row or column of a random crop; with `to_edges`, it may stick out, and is then pushed back into the frame."""
+    beyond = 3 * min(crop, length - crop) // 4 if to_edges else 0
+    return int(np.clip(generator.integers(-beyond, length - crop + beyond + 1), 0, length - crop))
+
+
 def draw_crop(labels: np.ndarray, size: tuple[int, int], generator: np.random.Generator) -> tuple[int, int]:
     """Top and left of a crop that shows a random class of a label map [H,W]; all its classes are equally likely."""
     place = generator.choice(np.argwhere(labels == generator.choice(np.unique(labels))))

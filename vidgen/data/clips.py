@@ -244,8 +244,10 @@ class Clips:
             min(width, (crop_width or width * divisor) // divisor),
         )
         crop = (max(multiple, crop[0] // multiple * multiple), max(multiple, crop[1] // multiple * multiple))
-        top = int(generator.integers(0, height - crop[0] + 1))
-        left = int(generator.integers(0, width - crop[1] + 1))
+        top, left = (
+            augment.draw_start(side, part, generator, to_edges=self.settings.crop_to_edges)
+            for side, part in zip((height, width), crop, strict=True)
+        )
         frames = tuple(range(start, start + num_frames * step, step))
         if self.table is not None and generator.random() < self.settings.crop_on_classes:
             top, left = augment.draw_crop(

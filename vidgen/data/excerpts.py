@@ -26,7 +26,7 @@ PART = 48
 """Maximum length of a part: long scenes are divided, so that scenes are sampled in proportion to their length."""
 
 _LEAST = 12
-_MOST_SPACING = 16
+MOST_SPACING = 16
 """Kept frames that are further apart say little about those between them."""
 
 
@@ -67,7 +67,7 @@ def footage_of(sequences: Listed[Sequence], table: LabelTable, size: Size, count
     chosen = chosen[:: 1 + 4 * len(chosen) // max(5, count)]
     if not chosen or table.num_classes > footage.MAX_CLASSES:
         return b""
-    parts = [(one, *ends) for one in chosen for ends in _ranges(one.num_frames, _MOST_SPACING * count // len(chosen))]
+    parts = [(one, *ends) for one in chosen for ends in _ranges(one.num_frames, MOST_SPACING * count // len(chosen))]
     total = sum(stop - first for _, first, stop in parts)
 
     def frames() -> Iterator[tuple[np.ndarray, np.ndarray, bool]]:

@@ -316,6 +316,8 @@ class DataSettings(Settings):
     crop_width: Annotated[int, Field(ge=8)] | None = None
     crop_height: Annotated[int, Field(ge=8)] | None = None
     """Size of a random crop, the same for all frames of a clip; no crop by default."""
+    crop_to_edges: bool = False
+    """Place more crops at the edges of the frame. Uniformly placed crops almost never include its outermost pixels."""
     crop_on_classes: Annotated[float, Field(ge=0, le=1)] = 0.0
     """Share of the crops that are placed on a random class of the label map, so that small objects are seen as often as the sky."""
     enlarge: Annotated[float, Field(ge=1, le=2)] = 1.0

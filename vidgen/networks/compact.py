@@ -20,7 +20,7 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
-from flow.warp import in_frame, warp
+from flow.warp import bounded, in_frame, sample, warp
 from vidgen.networks.alignment import correction
 from vidgen.networks.anchor import Anchor, warp_bicubic, warp_nearest
 from vidgen.networks.composite import FLOW_SCALE, Composition
@@ -31,9 +31,14 @@ from vidgen.networks.layers import InstanceNorm, autocast_dtype, beside
 ADAM_BETAS = (0.5, 0.99)
 """Adam's betas for this generator; the published networks use 0.999."""
 
+LEAN_FLOW_RATE = 0.2
+"""Factor on the learning rate of a lean flow branch, which has no normalization and diverges at the rate of the rest."""
+
 _INITIAL_DEVIATION = 0.02
 _SLOPE = 0.2
 _NOISE_CHANNELS = 2
+_HEAD_GAIN = 0.25
+"""Factor on the output of the lean tail, which keeps its steps small at the learning rates that Muon needs."""
 _ALL = 0.999
 NOISE_SIDE = 64
 """Side of the noise tile, in places of each level; it repeats."""
@@ -83,7 +88,7 @@ class _Drawn(NamedTuple):
     """The decoder's output: a picture, fine detail to add to the past, and what they were made from."""
 
     raw: Tensor
-    repair: Tensor
+    repair: Tensor | None
     features: Tensor
     modulations: list[Tensor]
     pixels: list[Tensor]
@@ -100,9 +105,9 @@ def default_widths(num_levels: int, width: float = 1.0) -> tuple[int, ...]:
     return tuple(max(8, round(channels * width / 8) * 8) for channels in (*fine, *coarse[-num_levels:]))
 
 
-def default_blocks(num_levels: int) -> tuple[int, ...]:
+def default_blocks(num_levels: int, *, lean: bool = False) -> tuple[int, ...]:
     """Residual blocks at full size, 1/2, ..., 1/2^num_levels."""
-    coarse = (1, 2, 2, 1)
+    coarse = (0, 1, 2, 1) if lean else (1, 2, 2, 1)
     return (0,) * (num_levels - 3) + coarse if num_levels > 4 else (0, *coarse[-num_levels:])
 
 
@@ -149,6 +154,8 @@ class CompactGenerator(nn.Module):
         moving_noise: move the noise along the flow since the anchor, so that newly drawn texture travels with its surface.
         num_drawing_channels: number of the first extras that are a drawing, which an encoder reads instead of a past. Labels
             describe every pixel, but a line describes the surfaces next to it, which takes a wide view.
+        lean: run no convolution at full size, and predict the flow from frames of half the size. The past is neither sharpened nor
+            repaired, and always gets `max_generated` of new pixels, so that patterns cannot build up where nothing moves.
     """
 
     noise: Tensor
@@ -172,6 +179,7 @@ class CompactGenerator(nn.Module):
         past_enlargement: float | None = None,
         moving_noise: bool = False,
         num_drawing_channels: int = 0,
+        lean: bool = False,
     ) -> None:
         super().__init__()
         if num_drawing_channels and (num_past_frames or num_drawing_channels > num_extras):
@@ -188,6 +196,7 @@ class CompactGenerator(nn.Module):
         self.past_tolerance = past_tolerance
         self.past_enlargement = past_enlargement
         self.moving_noise = moving_noise
+        self.lean = lean
         self.use_flow = use_flow and num_past_frames > 0
         self.use_foreground = use_foreground
         coarsest, self.branch_level = self.num_levels, max(1, self.num_levels - 2)
@@ -196,11 +205,13 @@ class CompactGenerator(nn.Module):
             nn.Conv2d(
                 embedding_channels + (2 if self._has_positions(level) else _NOISE_CHANNELS), modulation_channels, 3, padding=1
             )
+            if not lean or num_blocks[level] or level == coarsest
+            else nn.Identity()
             for level in range(1, self.num_levels + 1)
         )
         self.num_drawing_channels = num_drawing_channels
         seen = 3 if num_past_frames else num_drawing_channels
-        self.hint = _Hint(seen, self.branch_level, self.num_levels, widths[1]) if seen else None
+        self.hint = _Hint(seen, self.branch_level, self.num_levels, 0 if lean else widths[1]) if seen else None
         self.start = nn.Conv2d(
             modulation_channels + (0 if self.hint is None else self.hint.channels[-1]), widths[coarsest], 3, padding=1
         )
@@ -208,12 +219,13 @@ class CompactGenerator(nn.Module):
         if self.hint is not None:
             self.hint_to_trunk = nn.Conv2d(self.hint.channels[0], widths[self.branch_level], 1)
         pixel_channels = embedding_channels + _NOISE_CHANNELS + (4 if num_past_frames else 0)
-        self.tail = _Tail(widths, num_blocks, self.branch_level, modulation_channels, pixel_channels)
+        tail = _LeanTail if lean else _Tail
+        self.tail = tail(widths, num_blocks, self.branch_level, modulation_channels, pixel_channels)
         if use_foreground:
             narrow = [widths[level] if level >= self.branch_level else widths[level] // 2 for level in range(len(widths))]
-            self.foreground_tail = _Tail(narrow, num_blocks, self.branch_level, modulation_channels, pixel_channels)
+            self.foreground_tail = tail(narrow, num_blocks, self.branch_level, modulation_channels, pixel_channels)
         if self.use_flow:
-            self.flow_branch = _FlowBranch(embedding_channels * num_condition_frames, 3 * num_past_frames, self.branch_level)
+            self.flow_branch = _FlowBranch(embedding_channels * num_condition_frames, 3 * num_past_frames, self.branch_level, lean)
         _initialize(self)
         tiles = torch.randn(len(widths), _NOISE_CHANNELS, NOISE_SIDE, NOISE_SIDE, generator=torch.Generator().manual_seed(0))
         self.register_buffer("noise", tiles, persistent=False)
@@ -227,6 +239,12 @@ class CompactGenerator(nn.Module):
     def size_multiple(self) -> int:
         """Heights and widths must be multiples of this."""
         return int(2**self.num_levels)
+
+    def learning_rates(self) -> dict[nn.Module, float]:
+        """Its parts, with a factor on the learning rate for each; empty if they all learn at the same rate."""
+        if not self.lean:
+            return {}
+        return {part: LEAN_FLOW_RATE if isinstance(part, _FlowBranch) else 1.0 for part in self.children()}
 
     def _has_positions(self, level: int) -> bool:
         """Whether a level sees coordinates (the two coarsest, for the layout) or noise; finer coordinates would nail texture to the
@@ -318,7 +336,7 @@ class CompactGenerator(nn.Module):
                 of_camera = self._camera_motion(before, now, still)
                 flow = torch.lerp(flow, of_camera, still[:, 1:])
         is_bounded = self.max_generated < 1
-        trusted = self.agreement(condition, flow.detach()) if self.has_anchor or is_bounded else torch.zeros_like(logit)
+        trusted = self.agreement(condition, flow.detach()) if self.has_anchor or is_bounded else torch.zeros_like(flow[:, :1])
         warped = warp_bicubic(previous, flow)
         if self.has_anchor:
             anchor = (Anchor.none(previous) if anchor is None else anchor).moved(previous, flow, trusted, self.anchor_frames)
@@ -327,7 +345,8 @@ class CompactGenerator(nn.Module):
                 anchor = anchor._replace(age=anchor.age * ~raw_only, flow=anchor.flow * ~raw_only)
         else:
             anchor = None
-        warped = _sharpened(warped, MAX_SHARPENING * torch.sigmoid(boost))
+        if not self.lean:
+            warped = _sharpened(warped, MAX_SHARPENING * torch.sigmoid(boost))
         crisp = None
         if anchor is not None and self.past_enlargement is not None:
             crisp = torch.exp(-anchor.enlargement / math.log(self.past_enlargement))
@@ -381,7 +400,8 @@ class CompactGenerator(nn.Module):
         mask = self._mask(logit, trusted)
         if raw_only is not None:
             mask = torch.where(raw_only, torch.ones_like(mask), mask)
-        return drawn.raw * mask + (fetched.frame + drawn.repair).clamp(-1, 1) * (1 - mask), mask
+        past = fetched.frame if drawn.repair is None else (fetched.frame + drawn.repair).clamp(-1, 1)
+        return drawn.raw * mask + past * (1 - mask), mask
 
     def _present(self, condition: Tensor | LabelWindow) -> Tensor:
         """The embedded present condition, [N,E,H,W]: a learned vector per class plus a linear map of the extras."""
@@ -451,11 +471,16 @@ class CompactGenerator(nn.Module):
         pooled = present
         for level, layer in enumerate(self.condition_layers, start=1):
             pooled = F.avg_pool2d(pooled, 2)
+            if isinstance(layer, nn.Identity):  # a level without blocks
+                result.append(pooled)
+                continue
             extra = _positions(pooled, place) if self._has_positions(level) else self._noise(pooled, level, noise_shift, traveled)
             result.append(F.relu(layer(beside(pooled, extra)), inplace=True))
         return result
 
     def _mask(self, logit: Tensor, trusted: Tensor) -> Tensor:
+        if self.lean:
+            return 1 - trusted * (1 - self.max_generated)
         free = torch.sigmoid(logit)
         return free if self.max_generated >= 1 else (1 - trusted) + trusted * self.max_generated * free
 
@@ -504,7 +529,7 @@ def _noise_at(tile: Tensor, places: Tensor) -> Tensor:
     whole = places.floor()
     places = whole - NOISE_SIDE * (whole / NOISE_SIDE).floor() + (4 * (places - whole) - 1.5).clamp(0, 1)
     wrapped = tile.repeat(1, 2, 2)[:, : NOISE_SIDE + 1, : NOISE_SIDE + 1].expand(len(places), -1, -1, -1)
-    return F.grid_sample(wrapped, places.nan_to_num() * (2 / NOISE_SIDE) - 1, padding_mode="border", align_corners=True)
+    return sample(wrapped, bounded(places * (2 / NOISE_SIDE) - 1), "bilinear")
 
 
 def _with_known(frame: Tensor, known: Tensor) -> Tensor:
@@ -514,8 +539,9 @@ def _with_known(frame: Tensor, known: Tensor) -> Tensor:
 
 def _with_margin(trusted: Tensor) -> Tensor:
     """A mask [N,1,H,W] of 0 and 1 less one pixel along its border, with a ramp of three pixels."""
-    shrunk = -F.max_pool2d(-trusted, 3, 1, 1)
-    return _averaged(shrunk)
+    padded = F.pad(trusted, (1, 1, 1, 1), value=1.0)
+    across = padded[..., :-2] * padded[..., 1:-1] * padded[..., 2:]
+    return _averaged(across[..., :-2, :] * across[..., 1:-1, :] * across[..., 2:, :])
 
 
 class _Modulated(nn.Module):
@@ -604,6 +630,30 @@ class _Tail(nn.Module):
         return raw, _detail(MAX_REPAIR * repair)
 
 
+class _LeanTail(nn.Module):
+    """The same without a layer at full size: each place at half size reads and draws its four pixels.
+
+    Source: Shi et al., "Real-Time Single Image and Video Super-Resolution Using an Efficient Sub-Pixel Convolutional Neural
+        Network", CVPR 2016.
+    """
+
+    def __init__(
+        self, widths: Sequence[int], num_blocks: Sequence[int], branch_level: int, modulation_channels: int, pixel_channels: int
+    ) -> None:
+        super().__init__()
+        blocks = [0 if level == branch_level else count for level, count in enumerate(num_blocks)]
+        self.decoder = _Decoder(widths, blocks, branch_level, 1, modulation_channels)
+        self.read = nn.Conv2d(pixel_channels, widths[1], 2, 2)
+        self.mix = nn.Conv2d(widths[1], widths[0] + 8, 3, padding=1)
+        self.head = nn.Conv2d(widths[0] + 8, 4 * 3, 3, padding=1)
+
+    def forward(self, x: Tensor, modulations: list[Tensor], pixels: Sequence[Tensor], hint: Tensor | None) -> tuple[Tensor, None]:
+        """See `_Tail`; the past is only read from `pixels`, and is not repaired."""
+        x = self.decoder(x, modulations) + self.read(beside(*pixels))
+        x = F.leaky_relu(self.mix(F.leaky_relu(x, _SLOPE, inplace=True)), _SLOPE, inplace=True)
+        return torch.tanh(F.pixel_shuffle(self.head(x).float().contiguous(), 2) * _HEAD_GAIN), None
+
+
 class _Hint(nn.Module):
     """The warped past, or a drawing, at half size and, from the branching level down, at every level, fine to coarse."""
 
@@ -611,7 +661,7 @@ class _Hint(nn.Module):
         super().__init__()
         self.stride = 2**branch_level
         self.channels = [64 + 32 * step for step in range(num_levels - branch_level + 1)]
-        self.fine = nn.Conv2d(4 * in_channels, fine_channels, 3, padding=1)
+        self.fine = nn.Conv2d(4 * in_channels, fine_channels, 3, padding=1) if fine_channels else None
         self.first = nn.Conv2d(in_channels * self.stride**2, self.channels[0], 3, padding=1)
         self.downs = nn.ModuleList(nn.Conv2d(a, b, 3, 2, 1) for a, b in itertools.pairwise(self.channels))
 
@@ -619,23 +669,25 @@ class _Hint(nn.Module):
         levels = [F.relu(self.first(space_to_depth(picture, self.stride)), inplace=True)]
         for layer in self.downs:
             levels.append(F.relu(layer(levels[-1]), inplace=True))
-        return [self.fine(space_to_depth(picture, 2)), *levels]
+        return [picture if self.fine is None else self.fine(space_to_depth(picture, 2)), *levels]
 
 
 class _FlowBranch(nn.Module):
     """Flow, mask and sharpening from the window of conditions and the past frames, at the branching level and two below it."""
 
-    def __init__(self, window_channels: int, past_channels: int, level: int) -> None:
+    def __init__(self, window_channels: int, past_channels: int, level: int, lean: bool = False) -> None:
         super().__init__()
-        self.stride = 2**level
+        self.stride, self.reduction = 2**level, 2 if lean else 1
         self.stem = nn.Conv2d(window_channels + past_channels * self.stride**2 + 2, 64, 3, padding=1)
         self.down = nn.ModuleList([nn.Conv2d(64, 96, 3, 2, 1), nn.Conv2d(96, 128, 3, 2, 1)])
         self.blocks = nn.ModuleList(nn.Sequential(*_plain_block(128)) for _ in range(2))
         self.up = nn.ModuleList([nn.Conv2d(128, 96, 3, padding=1), nn.Conv2d(96, 64, 3, padding=1)])
-        self.head = nn.Conv2d(64, 4, 3, padding=1)
+        self.head = nn.Conv2d(64, 2 if lean else 4, 3, padding=1)
 
     def forward(self, window: Tensor, past: Tensor, place: Tensor | None = None) -> tuple[Tensor, Tensor, Tensor]:
-        """Flow [N,2,H,W] in pixels, the logits of mask and sharpening [N,1,H,W] each, float32."""
+        """Flow [N,2,H,W] in pixels, the logits of mask and sharpening [N,1,H,W] each (no channels if lean), float32."""
+        if self.reduction > 1:
+            window, past = F.avg_pool2d(window, self.reduction), F.avg_pool2d(past, self.reduction)
         seen = beside(window, space_to_depth(past, self.stride), _positions(window, place))
         fine = F.leaky_relu(self.stem(seen), _SLOPE, inplace=True)
         middle = F.leaky_relu(self.down[0](fine), _SLOPE, inplace=True)
@@ -644,7 +696,9 @@ class _FlowBranch(nn.Module):
             x = x + block(x)
         for layer, skip in zip(self.up, (middle, fine), strict=True):
             x = F.leaky_relu(layer(F.interpolate(x, size=skip.shape[-2:], mode="nearest")) + skip, _SLOPE, inplace=True)
-        result = F.interpolate(self.head(x).float(), scale_factor=float(self.stride), mode="bilinear", align_corners=False)
+        result = F.interpolate(
+            self.head(x).float(), scale_factor=float(self.stride * self.reduction), mode="bilinear", align_corners=False
+        )
         return result[:, :2] * FLOW_SCALE, result[:, 2:3], result[:, 3:]
 
 
@@ -713,3 +767,6 @@ def _initialize(network: CompactGenerator) -> None:
             nn.init.kaiming_normal_(module.weight, a=_SLOPE)
             with torch.no_grad():
                 module.weight.mul_(0.5)
+    for tail in network.modules():
+        if isinstance(tail, _LeanTail):  # four pixels that start differently would show as a grid
+            tail.head.weight.data = tail.head.weight.data[::4].repeat_interleave(4, dim=0)

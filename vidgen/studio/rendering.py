@@ -25,7 +25,6 @@ from vidgen.media.cameras import decode_picture
 from vidgen.studio.drawing import Manner, Renderer
 from vidgen.studio.projects import UNKNOWN, describe_failure
 from vidgen.studio.state import INCLUDED, Studio, read_body
-from vidgen.weights.checkpoints import shipped
 
 _HEAD = struct.Struct("<IIHHHH")
 """A message from the canvas: number, frame in the clip plus 1 (0 for none), x, y, width, height; then the ids of that rectangle."""
@@ -78,7 +77,7 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
             "width": width,
             "height": height,
             "brush": {"id": int(draws), "size": 3 if draws else 16},
-            "models": {"": studio.model.stem, **{f":{name}": name for name in shipped() if Path(name) != studio.model}},
+            "models": {"": studio.model.stem, **{f":{name}": name for name in sorted(_EXAMPLES) if Path(name) != studio.model}},
         }
 
     @app.get("/api/first/map")

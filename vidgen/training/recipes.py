@@ -6,7 +6,7 @@ import json
 import math
 import os
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
@@ -14,6 +14,7 @@ import cv2
 import numpy as np
 
 from vidgen import config, kinds
+from vidgen.data.excerpts import MOST_SPACING
 from vidgen.data.inspection import guess
 from vidgen.data.sequences import find_sequences
 from vidgen.data.settings import DataSettings
@@ -23,8 +24,11 @@ from vidgen.media.frames import FrameSource, open_source
 from vidgen.media.places import LABELS_MARK, is_generated, labels_beside
 from vidgen.training.settings import RunSettings, run_schema
 
-OF_LABELS, OF_EDGES = "vid2vid/one_clip_labels", "vid2vid/one_clip"
+OF_LABELS, OF_EDGES = "vid2vid/one_clip_lean", "vid2vid/one_clip"
 """The included configurations to choose from."""
+_FULL = "vid2vid/one_clip_labels"
+_FOOTAGE = "model.generator.num_footage_frames"
+_FOOTAGE_COUNTS = range(49, 257)
 
 MIN_FRAMES = 6
 """Minimum number of frames for a clip to have motion to learn."""
@@ -62,6 +66,13 @@ class Recipe:
         """What was chosen and why, one line each, for the final `settings` of the run."""
         sides = "mirrored too" if settings.data.flip else "never mirrored, since left and right differ in a clip"
         return self.material, f"it learns at {settings.data.width}x{settings.data.height}, {sides}"
+
+    def with_full_generator(self) -> Recipe:
+        """The choice for a run whose generator is not lean."""
+        if self.configuration != OF_LABELS:
+            return self
+        values = {key: value for key, value in self.values.items() if key != _FOOTAGE}
+        return replace(self, configuration=_FULL, values=values, material=self.material.replace(OF_LABELS, _FULL))
 
     def settings(self, sets: Sequence[str] = ()) -> RunSettings:
         """The complete configuration.
@@ -131,6 +142,9 @@ def choose(where: str | Path) -> Recipe:
         values |= {"data.crop_width": crop_width, "data.crop_height": crop_height}
     if labels is not None:
         values |= {"data.condition.labels.folder": labels.folder, "data.condition.labels.table": labels.table}
+        needed = len(counts) * math.ceil(max(counts) / MOST_SPACING)
+        if needed in _FOOTAGE_COUNTS and sum(counts) * shown_height * shown_width <= _MOST_DECODED:
+            values[_FOOTAGE] = needed
     shown = f"{shown_width}x{shown_height}"
     clips = f"{counts[0]} frames of {shown}" if len(counts) == 1 else f"{len(counts)} clips, {sum(counts)} frames of {shown}"
     configuration = OF_EDGES if labels is None else OF_LABELS

@@ -43,9 +43,10 @@ from vidgen.training.settings import FlowSettings, RunSettings
 from vidgen.training.timing import Clock, Forecast, Pace, Pacemaker, StepNumbers, TimeLimit, differ_in_cost, measure
 from vidgen.training.torchrun import _ended, run_under_torchrun
 from vidgen.translators.base import Networks, Translator
+from vidgen.translators.settings import vid2vid
 from vidgen.types import Batch, Stage
 from vidgen.weights import checkpoints, pretrained
-from vidgen.weights.model_file import ModelCard, start_from
+from vidgen.weights.model_file import ModelCard, read_card, start_from
 
 log = logging.getLogger(__name__)
 
@@ -123,6 +124,9 @@ def train(
     if not dry_run:
         folder.check()
     settings = _settings(recipe or config, folder, sets, steps, precision)
+    if recipe is not None and _needs_full_generator(settings, None if overwrite else folder, init):
+        recipe = recipe.with_full_generator()
+        settings = _settings(recipe, folder, sets, steps, precision)
     if resume and not dry_run and not folder.has_checkpoint:  # before data are read and steps are timed
         raise CheckpointError(f"{folder.path}: no checkpoint to resume from")
     if init is not None:
@@ -276,6 +280,20 @@ def _recipe(material: Path) -> Recipe:
         return recipes.choose(material)
     except PhotosError as error:
         raise PhotosError(str(error), hint="for a photo, no training is needed: vidgen animate PHOTO") from error
+
+
+def _needs_full_generator(settings: RunSettings, folder: Folder | None, init: Path | None) -> bool:
+    """Whether the user's settings, the run to resume or the initial weights have a generator that is not lean."""
+
+    def is_lean(model: object) -> bool:
+        return isinstance(model, vid2vid.Config) and model.generator.kind == "compact" and model.generator.lean
+
+    if not is_lean(settings.model):
+        return True
+    if folder is not None and folder.config.is_file():
+        return not is_lean(run_settings.load_run_config(folder.config, []).model)
+    start = init or settings.train.init
+    return start is not None and not is_lean(read_card(Path(start))[0].model)
 
 
 def _explain(recipe: Recipe, settings: RunSettings, folder: Folder, runtime: Runtime) -> None:

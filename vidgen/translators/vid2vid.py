@@ -434,7 +434,9 @@ class Vid2Vid(Translator[Vid2VidCarry]):
             generators = generators[-1:]
         slow, fast, betas = (0.5, 2.0, (0.0, 0.9)) if self.config.two_time_scales else (1.0, 1.0, (0.5, 0.999))
         discriminating = OptimizerSettings(fast, betas)
-        phases = [Phase("generator", tuple(generators), OptimizerSettings(slow, self._generator_betas or betas))]
+        rates = generators[0].learning_rates() if isinstance(generators[0], CompactGenerator) else {}
+        generating = OptimizerSettings(slow, self._generator_betas or betas, module_scales=tuple(rates.values()))
+        phases = [Phase("generator", tuple(rates or generators), generating)]
         if stage.adversarial == (0.0, 0.0):
             return tuple(phases)
         phases += feature_phases(self.config.features, self.features)
@@ -514,7 +516,8 @@ def _compact(config: Config) -> CompactGenerator:
         num_condition_frames=config.num_input_frames,
         num_past_frames=config.num_input_frames - 1,
         widths=default_widths(shape.num_levels, shape.width),
-        num_blocks=default_blocks(shape.num_levels),
+        num_blocks=default_blocks(shape.num_levels, lean=shape.lean),
+        lean=shape.lean,
         use_flow=shape.flow == "learned",
         use_foreground=bool(shape.foreground_labels),
         max_generated=shape.max_generated,

@@ -19,11 +19,14 @@ class Generator(Settings):
     kind: Literal["published", "compact"] = "published"
     """published: the paper's networks. compact: wide layers at a quarter of the size and below, modulated by the labels; it draws
     more detail in the same time on a CPU. Of the settings below, it only uses flow, foreground_labels, num_references,
-    num_footage_frames, num_levels, width, max_generated, anchor_frames, past_tolerance, past_enlargement and moving_noise."""
+    num_footage_frames, num_levels, width, lean, max_generated, anchor_frames, past_tolerance, past_enlargement and moving_noise."""
     num_levels: Annotated[int, Field(ge=3, le=6)] = 4
     """Compact generator: number of times the size is halved; 4 up to 512x256, and one more for each doubling."""
     width: Annotated[float, Field(ge=0.25, le=4)] = 1.0
     """Compact generator: factor for the number of channels at all levels."""
+    lean: bool = False
+    """Compact generator: fewer layers at the fine levels, and none at full size. Frames take about half the time.
+    max_generated is then the exact share, not a limit."""
     max_generated: Annotated[float, Field(ge=0, le=1)] = 0.25
     """Compact generator: largest newly generated share of a pixel if the labels, moved along the flow, agree."""
     anchor_frames: Count = 1

@@ -10,13 +10,12 @@ from vidgen.networks.anchor import Anchor
 from vidgen.networks.compact import (
     CompactGenerator,
     LabelWindow,
-    _positions,
-    _sharpened,
     default_blocks,
     default_widths,
     space_to_depth,
     warp_bicubic,
 )
+from vidgen.networks.compact_layers import coordinates, sharpened
 from vidgen.networks.encoding import one_hot
 
 SMALL = {"widths": (8, 8, 16, 16, 16), "num_blocks": (0, 1, 1, 1, 1), "modulation_channels": 8, "embedding_channels": 6}
@@ -125,10 +124,10 @@ def test_noise_varies_flat_surfaces_stays_put_and_moves_when_told() -> None:
 
 def test_sharpening_leaves_flat_surfaces_alone_and_amplifies_detail() -> None:
     flat = torch.full((1, 3, 8, 8), 0.4)
-    torch.testing.assert_close(_sharpened(flat, torch.ones(1, 1, 8, 8)), flat)
+    torch.testing.assert_close(sharpened(flat, torch.ones(1, 1, 8, 8)), flat)
     dot = torch.zeros(1, 3, 9, 9)
     dot[..., 4, 4] = 0.5
-    assert _sharpened(dot, torch.full((1, 1, 9, 9), 0.5))[0, 0, 4, 4].item() == pytest.approx(0.5 + 0.5 * (0.5 - 0.5 / 9))
+    assert sharpened(dot, torch.full((1, 1, 9, 9), 0.5))[0, 0, 4, 4].item() == pytest.approx(0.5 + 0.5 * (0.5 - 0.5 / 9))
 
 
 def test_where_labels_agree_little_is_generated_anew_and_elsewhere_all() -> None:
@@ -319,11 +318,11 @@ def test_every_convolution_finds_its_input_in_its_own_layout() -> None:
 
 
 def test_a_crop_has_the_positions_of_its_place_in_the_frame() -> None:
-    whole = _positions(torch.zeros(1, 1, 9, 17))
+    whole = coordinates(torch.zeros(1, 1, 9, 17))
     place = torch.tensor([[-0.5, 0.0, 0.5, 1.0], [-1.0, -1.0, 1.0, 1.0]])
-    crop = _positions(torch.zeros(2, 1, 5, 9), place)
+    crop = coordinates(torch.zeros(2, 1, 5, 9), place)
     torch.testing.assert_close(crop[0], whole[0, :, 4:, 4:13])
-    torch.testing.assert_close(crop[1], _positions(torch.zeros(1, 1, 5, 9))[0])
+    torch.testing.assert_close(crop[1], coordinates(torch.zeros(1, 1, 5, 9))[0])
 
 
 @pytest.mark.parametrize("num_levels", [3, 4, 5])

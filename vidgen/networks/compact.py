@@ -10,7 +10,6 @@ warped past: Wang et al., "Video-to-Video Synthesis", NeurIPS 2018, section 3; b
 
 from __future__ import annotations
 
-import itertools
 import math
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -23,10 +22,22 @@ from torch.nn import functional as F
 from flow.warp import bounded, in_frame, sample, warp
 from vidgen.networks.alignment import correction
 from vidgen.networks.anchor import Anchor, warp_bicubic, warp_nearest
-from vidgen.networks.composite import FLOW_SCALE, Composition
+from vidgen.networks.compact_layers import MAX_REPAIR as MAX_REPAIR
+from vidgen.networks.compact_layers import (
+    SLOPE,
+    Decoder,
+    FlowBranch,
+    Hint,
+    LeanTail,
+    Tail,
+    averaged,
+    coordinates,
+    sharpened,
+)
+from vidgen.networks.compact_layers import space_to_depth as space_to_depth
+from vidgen.networks.composite import Composition
 from vidgen.networks.encoding import tile_averages
-from vidgen.networks.fast_convolution import Pointwise
-from vidgen.networks.layers import InstanceNorm, autocast_dtype, beside
+from vidgen.networks.layers import autocast_dtype, beside
 
 ADAM_BETAS = (0.5, 0.99)
 """Adam's betas for this generator; the published networks use 0.999."""
@@ -35,20 +46,12 @@ LEAN_FLOW_RATE = 0.2
 """Factor on the learning rate of a lean flow branch, which has no normalization and diverges at the rate of the rest."""
 
 _INITIAL_DEVIATION = 0.02
-_SLOPE = 0.2
 _NOISE_CHANNELS = 2
-_HEAD_GAIN = 0.25
-"""Factor on the output of the lean tail, which keeps its steps small at the learning rates that Muon needs."""
 _ALL = 0.999
 NOISE_SIDE = 64
 """Side of the noise tile, in places of each level; it repeats."""
 MAX_SHARPENING = 0.5
-"""How much detail finer than a 3x3 average may be amplified in the warped past; with what is generated anew it stays a
-contraction.
-"""
-
-MAX_REPAIR = 0.2
-"""Largest detail that is added to the warped past, in units of the -1..1 range."""
+"""Largest amplification of detail finer than a 3x3 average in the warped past."""
 
 
 @dataclass(frozen=True)
@@ -211,21 +214,21 @@ class CompactGenerator(nn.Module):
         )
         self.num_drawing_channels = num_drawing_channels
         seen = 3 if num_past_frames else num_drawing_channels
-        self.hint = _Hint(seen, self.branch_level, self.num_levels, 0 if lean else widths[1]) if seen else None
+        self.hint = Hint(seen, self.branch_level, self.num_levels, 0 if lean else widths[1]) if seen else None
         self.start = nn.Conv2d(
             modulation_channels + (0 if self.hint is None else self.hint.channels[-1]), widths[coarsest], 3, padding=1
         )
-        self.trunk = _Decoder(widths, num_blocks, coarsest, self.branch_level, modulation_channels)
+        self.trunk = Decoder(widths, num_blocks, coarsest, self.branch_level, modulation_channels)
         if self.hint is not None:
             self.hint_to_trunk = nn.Conv2d(self.hint.channels[0], widths[self.branch_level], 1)
         pixel_channels = embedding_channels + _NOISE_CHANNELS + (4 if num_past_frames else 0)
-        tail = _LeanTail if lean else _Tail
+        tail = LeanTail if lean else Tail
         self.tail = tail(widths, num_blocks, self.branch_level, modulation_channels, pixel_channels)
         if use_foreground:
             narrow = [widths[level] if level >= self.branch_level else widths[level] // 2 for level in range(len(widths))]
             self.foreground_tail = tail(narrow, num_blocks, self.branch_level, modulation_channels, pixel_channels)
         if self.use_flow:
-            self.flow_branch = _FlowBranch(embedding_channels * num_condition_frames, 3 * num_past_frames, self.branch_level, lean)
+            self.flow_branch = FlowBranch(embedding_channels * num_condition_frames, 3 * num_past_frames, self.branch_level, lean)
         _initialize(self)
         tiles = torch.randn(len(widths), _NOISE_CHANNELS, NOISE_SIDE, NOISE_SIDE, generator=torch.Generator().manual_seed(0))
         self.register_buffer("noise", tiles, persistent=False)
@@ -244,7 +247,7 @@ class CompactGenerator(nn.Module):
         """Its parts, with a factor on the learning rate for each; empty if they all learn at the same rate."""
         if not self.lean:
             return {}
-        return {part: LEAN_FLOW_RATE if isinstance(part, _FlowBranch) else 1.0 for part in self.children()}
+        return {part: LEAN_FLOW_RATE if isinstance(part, FlowBranch) else 1.0 for part in self.children()}
 
     def _has_positions(self, level: int) -> bool:
         """Whether a level sees coordinates (the two coarsest, for the layout) or noise; finer coordinates would nail texture to the
@@ -346,7 +349,7 @@ class CompactGenerator(nn.Module):
         else:
             anchor = None
         if not self.lean:
-            warped = _sharpened(warped, MAX_SHARPENING * torch.sigmoid(boost))
+            warped = sharpened(warped, MAX_SHARPENING * torch.sigmoid(boost))
         crisp = None
         if anchor is not None and self.past_enlargement is not None:
             crisp = torch.exp(-anchor.enlargement / math.log(self.past_enlargement))
@@ -474,7 +477,7 @@ class CompactGenerator(nn.Module):
             if isinstance(layer, nn.Identity):  # a level without blocks
                 result.append(pooled)
                 continue
-            extra = _positions(pooled, place) if self._has_positions(level) else self._noise(pooled, level, noise_shift, traveled)
+            extra = coordinates(pooled, place) if self._has_positions(level) else self._noise(pooled, level, noise_shift, traveled)
             result.append(F.relu(layer(beside(pooled, extra)), inplace=True))
         return result
 
@@ -541,212 +544,7 @@ def _with_margin(trusted: Tensor) -> Tensor:
     """A mask [N,1,H,W] of 0 and 1 less one pixel along its border, with a ramp of three pixels."""
     padded = F.pad(trusted, (1, 1, 1, 1), value=1.0)
     across = padded[..., :-2] * padded[..., 1:-1] * padded[..., 2:]
-    return _averaged(across[..., :-2, :] * across[..., 1:-1, :] * across[..., 2:, :])
-
-
-class _Modulated(nn.Module):
-    """Instance normalization, scaled and shifted place by place by what the condition says, then leaky ReLU and a 3x3
-    convolution.
-    """
-
-    def __init__(self, channels: int, modulation_channels: int) -> None:
-        super().__init__()
-        self.norm = InstanceNorm()
-        self.modulation = nn.Conv2d(modulation_channels, 2 * channels, 1)
-        self.conv = nn.Conv2d(channels, channels, 3, padding=1)
-
-    def forward(self, x: Tensor, modulation: Tensor) -> Tensor:
-        if isinstance(self.modulation, Pointwise) and self.modulation.applies(x):
-            gain, offset = self.modulation(modulation).chunk(2, dim=1)
-            x = self.norm(x)
-            return self.conv(F.leaky_relu_(x.addcmul_(x, gain).add_(offset), _SLOPE))
-        gain, offset = F.conv2d(modulation, self.modulation.weight, self._bias()).chunk(2, dim=1)
-        return self.conv(F.leaky_relu(torch.addcmul(offset, self.norm(x), gain), _SLOPE, inplace=True))
-
-    def _bias(self) -> Tensor:
-        """The bias of the modulation, plus 1 for the gains, which is cheaper here than at every pixel."""
-        bias = self.modulation.bias
-        assert bias is not None
-        gain, offset = bias.chunk(2)
-        return torch.cat([1 + gain, offset])
-
-
-class _Block(nn.Module):
-    def __init__(self, channels: int, modulation_channels: int) -> None:
-        super().__init__()
-        self.first, self.second = _Modulated(channels, modulation_channels), _Modulated(channels, modulation_channels)
-
-    def forward(self, x: Tensor, modulation: Tensor) -> Tensor:
-        return x + self.second(self.first(x, modulation), modulation)
-
-
-class _Decoder(nn.Module):
-    """Residual blocks from the level `first` up to the level `last`, each finer one after a narrowing 1x1 and bilinear doubling."""
-
-    def __init__(self, widths: Sequence[int], num_blocks: Sequence[int], first: int, last: int, modulation_channels: int) -> None:
-        super().__init__()
-        self.levels = range(first, last - 1, -1)
-        self.blocks = nn.ModuleList(
-            nn.ModuleList(_Block(widths[level], modulation_channels) for _ in range(num_blocks[level])) for level in self.levels
-        )
-        self.narrow = nn.ModuleList(nn.Conv2d(widths[a], widths[b], 1) for a, b in itertools.pairwise(self.levels))
-
-    def forward(self, x: Tensor, modulations: list[Tensor]) -> Tensor:
-        for place, level in enumerate(self.levels):
-            if place:
-                x = F.interpolate(self.narrow[place - 1](x), scale_factor=2.0, mode="bilinear", align_corners=False)
-            blocks = self.blocks[place]
-            assert isinstance(blocks, nn.ModuleList)
-            for block in blocks:
-                x = block(x, modulations[level - 1])
-        return x
-
-
-class _Tail(nn.Module):
-    """From the branching level to pixels in -1..1; full size sees two convolutions."""
-
-    def __init__(
-        self, widths: Sequence[int], num_blocks: Sequence[int], branch_level: int, modulation_channels: int, pixel_channels: int
-    ) -> None:
-        super().__init__()
-        self.has_levels = branch_level > 1
-        if self.has_levels:
-            self.narrow = nn.Conv2d(widths[branch_level], widths[branch_level - 1], 1)
-            self.decoder = _Decoder(widths, num_blocks, branch_level - 1, 1, modulation_channels)
-        self.widths = widths
-        self.last = nn.Conv2d(widths[1], widths[0], 1)
-        self.full = nn.Conv2d(widths[0] + pixel_channels, widths[0], 3, padding=1)
-        self.head = nn.Conv2d(widths[0], 6, 3, padding=1)
-
-    def forward(self, x: Tensor, modulations: list[Tensor], pixels: Sequence[Tensor], hint: Tensor | None) -> tuple[Tensor, Tensor]:
-        """A picture, and fine detail to add to another one. `pixels` are seen at full size; `hint` is added at half size."""
-        if self.has_levels:
-            x = self.decoder(F.interpolate(self.narrow(x), scale_factor=2.0, mode="bilinear", align_corners=False), modulations)
-        if hint is not None:
-            x = x + hint
-        x = F.interpolate(self.last(F.leaky_relu(x, _SLOPE)), scale_factor=2.0, mode="bilinear", align_corners=False)
-        x = F.leaky_relu(self.full(beside(x, *pixels)), _SLOPE, inplace=True)
-        raw, repair = torch.tanh(self.head(x).float()).chunk(2, dim=1)
-        return raw, _detail(MAX_REPAIR * repair)
-
-
-class _LeanTail(nn.Module):
-    """The same without a layer at full size: each place at half size reads and draws its four pixels.
-
-    Source: Shi et al., "Real-Time Single Image and Video Super-Resolution Using an Efficient Sub-Pixel Convolutional Neural
-        Network", CVPR 2016.
-    """
-
-    def __init__(
-        self, widths: Sequence[int], num_blocks: Sequence[int], branch_level: int, modulation_channels: int, pixel_channels: int
-    ) -> None:
-        super().__init__()
-        blocks = [0 if level == branch_level else count for level, count in enumerate(num_blocks)]
-        self.decoder = _Decoder(widths, blocks, branch_level, 1, modulation_channels)
-        self.read = nn.Conv2d(pixel_channels, widths[1], 2, 2)
-        self.mix = nn.Conv2d(widths[1], widths[0] + 8, 3, padding=1)
-        self.head = nn.Conv2d(widths[0] + 8, 4 * 3, 3, padding=1)
-
-    def forward(self, x: Tensor, modulations: list[Tensor], pixels: Sequence[Tensor], hint: Tensor | None) -> tuple[Tensor, None]:
-        """See `_Tail`; the past is only read from `pixels`, and is not repaired."""
-        x = self.decoder(x, modulations) + self.read(beside(*pixels))
-        x = F.leaky_relu(self.mix(F.leaky_relu(x, _SLOPE, inplace=True)), _SLOPE, inplace=True)
-        return torch.tanh(F.pixel_shuffle(self.head(x).float().contiguous(), 2) * _HEAD_GAIN), None
-
-
-class _Hint(nn.Module):
-    """The warped past, or a drawing, at half size and, from the branching level down, at every level, fine to coarse."""
-
-    def __init__(self, in_channels: int, branch_level: int, num_levels: int, fine_channels: int) -> None:
-        super().__init__()
-        self.stride = 2**branch_level
-        self.channels = [64 + 32 * step for step in range(num_levels - branch_level + 1)]
-        self.fine = nn.Conv2d(4 * in_channels, fine_channels, 3, padding=1) if fine_channels else None
-        self.first = nn.Conv2d(in_channels * self.stride**2, self.channels[0], 3, padding=1)
-        self.downs = nn.ModuleList(nn.Conv2d(a, b, 3, 2, 1) for a, b in itertools.pairwise(self.channels))
-
-    def forward(self, picture: Tensor) -> list[Tensor]:
-        levels = [F.relu(self.first(space_to_depth(picture, self.stride)), inplace=True)]
-        for layer in self.downs:
-            levels.append(F.relu(layer(levels[-1]), inplace=True))
-        return [picture if self.fine is None else self.fine(space_to_depth(picture, 2)), *levels]
-
-
-class _FlowBranch(nn.Module):
-    """Flow, mask and sharpening from the window of conditions and the past frames, at the branching level and two below it."""
-
-    def __init__(self, window_channels: int, past_channels: int, level: int, lean: bool = False) -> None:
-        super().__init__()
-        self.stride, self.reduction = 2**level, 2 if lean else 1
-        self.stem = nn.Conv2d(window_channels + past_channels * self.stride**2 + 2, 64, 3, padding=1)
-        self.down = nn.ModuleList([nn.Conv2d(64, 96, 3, 2, 1), nn.Conv2d(96, 128, 3, 2, 1)])
-        self.blocks = nn.ModuleList(nn.Sequential(*_plain_block(128)) for _ in range(2))
-        self.up = nn.ModuleList([nn.Conv2d(128, 96, 3, padding=1), nn.Conv2d(96, 64, 3, padding=1)])
-        self.head = nn.Conv2d(64, 2 if lean else 4, 3, padding=1)
-
-    def forward(self, window: Tensor, past: Tensor, place: Tensor | None = None) -> tuple[Tensor, Tensor, Tensor]:
-        """Flow [N,2,H,W] in pixels, the logits of mask and sharpening [N,1,H,W] each (no channels if lean), float32."""
-        if self.reduction > 1:
-            window, past = F.avg_pool2d(window, self.reduction), F.avg_pool2d(past, self.reduction)
-        seen = beside(window, space_to_depth(past, self.stride), _positions(window, place))
-        fine = F.leaky_relu(self.stem(seen), _SLOPE, inplace=True)
-        middle = F.leaky_relu(self.down[0](fine), _SLOPE, inplace=True)
-        x = F.leaky_relu(self.down[1](middle), _SLOPE, inplace=True)
-        for block in self.blocks:
-            x = x + block(x)
-        for layer, skip in zip(self.up, (middle, fine), strict=True):
-            x = F.leaky_relu(layer(F.interpolate(x, size=skip.shape[-2:], mode="nearest")) + skip, _SLOPE, inplace=True)
-        result = F.interpolate(
-            self.head(x).float(), scale_factor=float(self.stride * self.reduction), mode="bilinear", align_corners=False
-        )
-        return result[:, :2] * FLOW_SCALE, result[:, 2:3], result[:, 3:]
-
-
-def _plain_block(channels: int) -> list[nn.Module]:
-    first, second = (nn.Conv2d(channels, channels, 3, padding=1) for _ in range(2))
-    return [nn.LeakyReLU(_SLOPE), first, nn.LeakyReLU(_SLOPE), second]
-
-
-def space_to_depth(x: Tensor, stride: int) -> Tensor:
-    """[N,C,H,W] -> [N,C*stride^2,H/stride,W/stride]: the pixels of each tile as channels."""
-    return F.pixel_unshuffle(x, stride).contiguous(memory_format=torch.channels_last)
-
-
-def _sharpened(image: Tensor, amount: Tensor) -> Tensor:
-    """Undo the blur of resampling: what differs from the 3x3 average of its neighborhood is amplified by 1 + `amount`; kept in
-    -1..1.
-    """
-    return (image + amount * _detail(image)).clamp(-1, 1)
-
-
-def _detail(image: Tensor) -> Tensor:
-    """The image minus its 3x3 average."""
-    return image - _averaged(image)
-
-
-def _averaged(image: Tensor) -> Tensor:
-    """The 3x3 average around each pixel, borders repeated; sums of slices take a fifth of the time of torch's pooling."""
-    padded = F.pad(image, (1, 1, 1, 1), mode="replicate")
-    across = padded[..., :-2] + padded[..., 1:-1] + padded[..., 2:]
-    return (across[..., :-2, :] + across[..., 1:-1, :] + across[..., 2:, :]) / 9
-
-
-def _positions(x: Tensor, place: Tensor | None = None) -> Tensor:
-    """Horizontal and vertical coordinates in the whole frame, -1..1, [N,2,h,w]; `place` as `CompactGenerator` takes it."""
-    height, width = x.shape[-2:]
-    across = _evenly_spaced(width, x).expand(height, width)
-    down = _evenly_spaced(height, x)[:, None].expand(height, width)
-    positions = torch.stack([across, down]).expand(len(x), -1, -1, -1)
-    if place is None:
-        return positions
-    start, stop = place.to(x.dtype)[:, :, None, None].chunk(2, dim=1)
-    return start + (stop - start) * (positions + 1) / 2
-
-
-def _evenly_spaced(count: int, like: Tensor) -> Tensor:
-    if torch.compiler.is_exporting():  # exported graphs know a range of any length, but linspace only of a fixed one
-        return torch.arange(count, device=like.device, dtype=torch.float32).mul(2 / (count - 1)).sub(1).to(like.dtype)
-    return torch.linspace(-1, 1, count, device=like.device, dtype=like.dtype)
+    return averaged(across[..., :-2, :] * across[..., 1:-1, :] * across[..., 2:, :])
 
 
 def _initialize(network: CompactGenerator) -> None:
@@ -754,7 +552,7 @@ def _initialize(network: CompactGenerator) -> None:
     for name, module in network.named_modules():
         if not isinstance(module, nn.Conv2d):
             continue
-        nn.init.kaiming_normal_(module.weight, a=_SLOPE)
+        nn.init.kaiming_normal_(module.weight, a=SLOPE)
         if module.bias is not None:
             nn.init.zeros_(module.bias)
         if name.endswith((".modulation", "tail.head")):
@@ -764,9 +562,9 @@ def _initialize(network: CompactGenerator) -> None:
         elif name == "embedding":
             nn.init.normal_(module.weight, 0.0, 1.0)
         elif name.endswith(".second.conv"):
-            nn.init.kaiming_normal_(module.weight, a=_SLOPE)
+            nn.init.kaiming_normal_(module.weight, a=SLOPE)
             with torch.no_grad():
                 module.weight.mul_(0.5)
     for tail in network.modules():
-        if isinstance(tail, _LeanTail):  # four pixels that start differently would show as a grid
+        if isinstance(tail, LeanTail):  # four pixels that start differently would show as a grid
             tail.head.weight.data = tail.head.weight.data[::4].repeat_interleave(4, dim=0)

@@ -22,7 +22,7 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 from torch.nn.utils.parametrizations import spectral_norm
 
-from vidgen.networks.compact import space_to_depth
+from vidgen.networks.compact_layers import space_to_depth
 from vidgen.networks.encoding import tile_averages
 from vidgen.networks.layers import beside
 

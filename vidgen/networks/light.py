@@ -17,7 +17,7 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
-from vidgen.networks.compact import space_to_depth
+from vidgen.networks.compact_layers import space_to_depth
 
 _WIDTHS = (32, 48, 80, 112, 144, 144, 144, 144)
 """Channels at 1/2, 1/4, ... of the size."""

@@ -1,0 +1,225 @@
+"""The layers of the compact generator: modulated blocks, tails, the encoder of the past, and the flow branch."""
+
+from __future__ import annotations
+
+import itertools
+from collections.abc import Sequence
+
+import torch
+from torch import Tensor, nn
+from torch.nn import functional as F
+
+from vidgen.networks.composite import FLOW_SCALE
+from vidgen.networks.fast_convolution import Pointwise
+from vidgen.networks.layers import InstanceNorm, beside
+
+SLOPE = 0.2
+_HEAD_GAIN = 0.25
+"""Factor on the output of the lean tail, which keeps its steps small at the learning rates that Muon needs."""
+MAX_REPAIR = 0.2
+"""Largest detail that is added to the warped past, in units of the -1..1 range."""
+
+
+class _Modulated(nn.Module):
+    """Instance normalization, scaled and shifted place by place by what the condition says, then leaky ReLU and a 3x3
+    convolution.
+    """
+
+    def __init__(self, channels: int, modulation_channels: int) -> None:
+        super().__init__()
+        self.norm = InstanceNorm()
+        self.modulation = nn.Conv2d(modulation_channels, 2 * channels, 1)
+        self.conv = nn.Conv2d(channels, channels, 3, padding=1)
+
+    def forward(self, x: Tensor, modulation: Tensor) -> Tensor:
+        if isinstance(self.modulation, Pointwise) and self.modulation.applies(x):
+            gain, offset = self.modulation(modulation).chunk(2, dim=1)
+            x = self.norm(x)
+            return self.conv(F.leaky_relu_(x.addcmul_(x, gain).add_(offset), SLOPE))
+        gain, offset = F.conv2d(modulation, self.modulation.weight, self._bias()).chunk(2, dim=1)
+        return self.conv(F.leaky_relu(torch.addcmul(offset, self.norm(x), gain), SLOPE, inplace=True))
+
+    def _bias(self) -> Tensor:
+        """The bias of the modulation, plus 1 for the gains, which is cheaper here than at every pixel."""
+        bias = self.modulation.bias
+        assert bias is not None
+        gain, offset = bias.chunk(2)
+        return torch.cat([1 + gain, offset])
+
+
+class _Block(nn.Module):
+    def __init__(self, channels: int, modulation_channels: int) -> None:
+        super().__init__()
+        self.first, self.second = _Modulated(channels, modulation_channels), _Modulated(channels, modulation_channels)
+
+    def forward(self, x: Tensor, modulation: Tensor) -> Tensor:
+        return x + self.second(self.first(x, modulation), modulation)
+
+
+class Decoder(nn.Module):
+    """Residual blocks from the level `first` up to the level `last`, each finer one after a narrowing 1x1 and bilinear doubling."""
+
+    def __init__(self, widths: Sequence[int], num_blocks: Sequence[int], first: int, last: int, modulation_channels: int) -> None:
+        super().__init__()
+        self.levels = range(first, last - 1, -1)
+        self.blocks = nn.ModuleList(
+            nn.ModuleList(_Block(widths[level], modulation_channels) for _ in range(num_blocks[level])) for level in self.levels
+        )
+        self.narrow = nn.ModuleList(nn.Conv2d(widths[a], widths[b], 1) for a, b in itertools.pairwise(self.levels))
+
+    def forward(self, x: Tensor, modulations: list[Tensor]) -> Tensor:
+        for place, level in enumerate(self.levels):
+            if place:
+                x = F.interpolate(self.narrow[place - 1](x), scale_factor=2.0, mode="bilinear", align_corners=False)
+            blocks = self.blocks[place]
+            assert isinstance(blocks, nn.ModuleList)
+            for block in blocks:
+                x = block(x, modulations[level - 1])
+        return x
+
+
+class Tail(nn.Module):
+    """From the branching level to pixels in -1..1; full size sees two convolutions."""
+
+    def __init__(
+        self, widths: Sequence[int], num_blocks: Sequence[int], branch_level: int, modulation_channels: int, pixel_channels: int
+    ) -> None:
+        super().__init__()
+        self.has_levels = branch_level > 1
+        if self.has_levels:
+            self.narrow = nn.Conv2d(widths[branch_level], widths[branch_level - 1], 1)
+            self.decoder = Decoder(widths, num_blocks, branch_level - 1, 1, modulation_channels)
+        self.widths = widths
+        self.last = nn.Conv2d(widths[1], widths[0], 1)
+        self.full = nn.Conv2d(widths[0] + pixel_channels, widths[0], 3, padding=1)
+        self.head = nn.Conv2d(widths[0], 6, 3, padding=1)
+
+    def forward(self, x: Tensor, modulations: list[Tensor], pixels: Sequence[Tensor], hint: Tensor | None) -> tuple[Tensor, Tensor]:
+        """A picture, and fine detail to add to another one. `pixels` are seen at full size; `hint` is added at half size."""
+        if self.has_levels:
+            x = self.decoder(F.interpolate(self.narrow(x), scale_factor=2.0, mode="bilinear", align_corners=False), modulations)
+        if hint is not None:
+            x = x + hint
+        x = F.interpolate(self.last(F.leaky_relu(x, SLOPE)), scale_factor=2.0, mode="bilinear", align_corners=False)
+        x = F.leaky_relu(self.full(beside(x, *pixels)), SLOPE, inplace=True)
+        raw, repair = torch.tanh(self.head(x).float()).chunk(2, dim=1)
+        return raw, _detail(MAX_REPAIR * repair)
+
+
+class LeanTail(nn.Module):
+    """The same without a layer at full size: each place at half size reads and draws its four pixels.
+
+    Source: Shi et al., "Real-Time Single Image and Video Super-Resolution Using an Efficient Sub-Pixel Convolutional Neural
+        Network", CVPR 2016.
+    """
+
+    def __init__(
+        self, widths: Sequence[int], num_blocks: Sequence[int], branch_level: int, modulation_channels: int, pixel_channels: int
+    ) -> None:
+        super().__init__()
+        blocks = [0 if level == branch_level else count for level, count in enumerate(num_blocks)]
+        self.decoder = Decoder(widths, blocks, branch_level, 1, modulation_channels)
+        self.read = nn.Conv2d(pixel_channels, widths[1], 2, 2)
+        self.mix = nn.Conv2d(widths[1], widths[0] + 8, 3, padding=1)
+        self.head = nn.Conv2d(widths[0] + 8, 4 * 3, 3, padding=1)
+
+    def forward(self, x: Tensor, modulations: list[Tensor], pixels: Sequence[Tensor], hint: Tensor | None) -> tuple[Tensor, None]:
+        """See `Tail`; the past is only read from `pixels`, and is not repaired."""
+        x = self.decoder(x, modulations) + self.read(beside(*pixels))
+        x = F.leaky_relu(self.mix(F.leaky_relu(x, SLOPE, inplace=True)), SLOPE, inplace=True)
+        return torch.tanh(F.pixel_shuffle(self.head(x).float().contiguous(), 2) * _HEAD_GAIN), None
+
+
+class Hint(nn.Module):
+    """The warped past, or a drawing, at half size and, from the branching level down, at every level, fine to coarse."""
+
+    def __init__(self, in_channels: int, branch_level: int, num_levels: int, fine_channels: int) -> None:
+        super().__init__()
+        self.stride = 2**branch_level
+        self.channels = [64 + 32 * step for step in range(num_levels - branch_level + 1)]
+        self.fine = nn.Conv2d(4 * in_channels, fine_channels, 3, padding=1) if fine_channels else None
+        self.first = nn.Conv2d(in_channels * self.stride**2, self.channels[0], 3, padding=1)
+        self.downs = nn.ModuleList(nn.Conv2d(a, b, 3, 2, 1) for a, b in itertools.pairwise(self.channels))
+
+    def forward(self, picture: Tensor) -> list[Tensor]:
+        levels = [F.relu(self.first(space_to_depth(picture, self.stride)), inplace=True)]
+        for layer in self.downs:
+            levels.append(F.relu(layer(levels[-1]), inplace=True))
+        return [picture if self.fine is None else self.fine(space_to_depth(picture, 2)), *levels]
+
+
+class FlowBranch(nn.Module):
+    """Flow, mask and sharpening from the window of conditions and the past frames, at the branching level and two below it."""
+
+    def __init__(self, window_channels: int, past_channels: int, level: int, lean: bool = False) -> None:
+        super().__init__()
+        self.stride, self.reduction = 2**level, 2 if lean else 1
+        self.stem = nn.Conv2d(window_channels + past_channels * self.stride**2 + 2, 64, 3, padding=1)
+        self.down = nn.ModuleList([nn.Conv2d(64, 96, 3, 2, 1), nn.Conv2d(96, 128, 3, 2, 1)])
+        self.blocks = nn.ModuleList(nn.Sequential(*_plain_block(128)) for _ in range(2))
+        self.up = nn.ModuleList([nn.Conv2d(128, 96, 3, padding=1), nn.Conv2d(96, 64, 3, padding=1)])
+        self.head = nn.Conv2d(64, 2 if lean else 4, 3, padding=1)
+
+    def forward(self, window: Tensor, past: Tensor, place: Tensor | None = None) -> tuple[Tensor, Tensor, Tensor]:
+        """Flow [N,2,H,W] in pixels, the logits of mask and sharpening [N,1,H,W] each (no channels if lean), float32."""
+        if self.reduction > 1:
+            window, past = F.avg_pool2d(window, self.reduction), F.avg_pool2d(past, self.reduction)
+        seen = beside(window, space_to_depth(past, self.stride), coordinates(window, place))
+        fine = F.leaky_relu(self.stem(seen), SLOPE, inplace=True)
+        middle = F.leaky_relu(self.down[0](fine), SLOPE, inplace=True)
+        x = F.leaky_relu(self.down[1](middle), SLOPE, inplace=True)
+        for block in self.blocks:
+            x = x + block(x)
+        for layer, skip in zip(self.up, (middle, fine), strict=True):
+            x = F.leaky_relu(layer(F.interpolate(x, size=skip.shape[-2:], mode="nearest")) + skip, SLOPE, inplace=True)
+        result = F.interpolate(
+            self.head(x).float(), scale_factor=float(self.stride * self.reduction), mode="bilinear", align_corners=False
+        )
+        return result[:, :2] * FLOW_SCALE, result[:, 2:3], result[:, 3:]
+
+
+def _plain_block(channels: int) -> list[nn.Module]:
+    first, second = (nn.Conv2d(channels, channels, 3, padding=1) for _ in range(2))
+    return [nn.LeakyReLU(SLOPE), first, nn.LeakyReLU(SLOPE), second]
+
+
+def space_to_depth(x: Tensor, stride: int) -> Tensor:
+    """[N,C,H,W] -> [N,C*stride^2,H/stride,W/stride]: the pixels of each tile as channels."""
+    return F.pixel_unshuffle(x, stride).contiguous(memory_format=torch.channels_last)
+
+
+def sharpened(image: Tensor, amount: Tensor) -> Tensor:
+    """Undo the blur of resampling: what differs from the 3x3 average of its neighborhood is amplified by 1 + `amount`; kept in
+    -1..1.
+    """
+    return (image + amount * _detail(image)).clamp(-1, 1)
+
+
+def _detail(image: Tensor) -> Tensor:
+    """The image minus its 3x3 average."""
+    return image - averaged(image)
+
+
+def averaged(image: Tensor) -> Tensor:
+    """The 3x3 average around each pixel, borders repeated; sums of slices take a fifth of the time of torch's pooling."""
+    padded = F.pad(image, (1, 1, 1, 1), mode="replicate")
+    across = padded[..., :-2] + padded[..., 1:-1] + padded[..., 2:]
+    return (across[..., :-2, :] + across[..., 1:-1, :] + across[..., 2:, :]) / 9
+
+
+def coordinates(x: Tensor, place: Tensor | None = None) -> Tensor:
+    """Horizontal and vertical coordinates in the whole frame, -1..1, [N,2,h,w]; `place` as `CompactGenerator` takes it."""
+    height, width = x.shape[-2:]
+    across = _evenly_spaced(width, x).expand(height, width)
+    down = _evenly_spaced(height, x)[:, None].expand(height, width)
+    positions = torch.stack([across, down]).expand(len(x), -1, -1, -1)
+    if place is None:
+        return positions
+    start, stop = place.to(x.dtype)[:, :, None, None].chunk(2, dim=1)
+    return start + (stop - start) * (positions + 1) / 2
+
+
+def _evenly_spaced(count: int, like: Tensor) -> Tensor:
+    if torch.compiler.is_exporting():  # exported graphs know a range of any length, but linspace only of a fixed one
+        return torch.arange(count, device=like.device, dtype=torch.float32).mul(2 / (count - 1)).sub(1).to(like.dtype)
+    return torch.linspace(-1, 1, count, device=like.device, dtype=like.dtype)

@@ -198,3 +198,8 @@ def test_the_footage_of_a_longer_clip_has_no_gaps(tmp_path: Path) -> None:
     content = footage_of(find_sequences(settings.data), plain(2), (16, 32), settings.model.generator.num_footage_frames)
     assert sum(map(Footage(content, "the model").was_filmed, range(900))) == 801
     assert recipe.with_full_generator().settings().model.generator.num_footage_frames == 48
+
+
+def test_the_batch_grows_with_the_micro_batch_unless_both_are_set(tmp_path: Path) -> None:
+    recipe, two = choose(write_labeled(tmp_path / "clip.mkv")), "train.micro_batch_size=2"
+    assert [recipe.settings(sets).train.batch_size for sets in ([], [two], [two, "train.batch_size=1"])] == [1, 2, 1]

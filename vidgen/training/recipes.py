@@ -86,6 +86,10 @@ class Recipe:
         changed = [assignment.partition("=")[0].strip() for assignment in sets]
         values = {key: value for key, value in self.values.items() if not any(_covers(other, key) for other in changed)}
         settings: RunSettings = config.load(Path(self.configuration), run_schema(), sets, values)
+        if settings.train.micro_batch_size > settings.train.batch_size and not any(
+            _covers(other, key) for other in changed for key in ("train.batch_size", "train.clips_per_step")
+        ):
+            return self.settings([*sets, f"train.batch_size={settings.train.micro_batch_size}"])
         # Samples are whole frames, while updates are crops: large ones would take a sixth of the time.
         factor = round((settings.data.width or 0) * (settings.data.height or 0) / _MOST_PIXELS)
         if factor < 2 or any(_covers(other, "train.sample_every_steps") for other in changed):

@@ -359,6 +359,7 @@ def _row(name: str, seconds: dict[str, float]) -> dict[str, Any]:
 BACKEND_CASES: dict[str, tuple[dict[str, Any], int, bool]] = {
     "published small recipe, 32 channels": ({"base_channels": 32, "num_blocks": 6}, NUM_LABELS, True),
     "vid2vid/camvid_small": ({"kind": "compact", "width": 0.8}, 32, False),
+    "lean, as for your own clip": ({"kind": "compact", "width": 0.8, "lean": True}, 32, False),
     "compact, width 1": ({"kind": "compact"}, NUM_LABELS, True),
 }
 

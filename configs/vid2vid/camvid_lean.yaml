@@ -9,7 +9,7 @@ model:
     max_generated: 0.06
     anchor_frames: 8
     past_tolerance: 0.3
-    past_enlargement: 1.5
+    past_enlargement: 1.3
     moving_noise: true
     num_references: 24
     num_footage_frames: 24
@@ -22,7 +22,7 @@ model:
     flow_weight: 1
     flow_warp_weight: 5
     warp_weight: 20
-  features: {likeness_weight: 10, texture_weight: 8, detail_weight: 10, gan_weight: 0.35, learning_rate_scale: 0.25}
+  features: {likeness_weight: 10, texture_weight: 8, detail_weight: 7, gan_weight: 0.35, learning_rate_scale: 0.25}
   past: {noise: 0.05, dropout: 0.5, from_nothing: 0.35}
   schedules:
     # whole frames for a sixth of the updates, crops at full size after a third; at the end, clips of 8 on their own past
@@ -46,7 +46,6 @@ data:
   condition:
     labels: {table: camvid}
   frames: "0:70"
-  fit: stretch
   width: 480
   height: 352
   crop_to_edges: true
@@ -54,7 +53,7 @@ data:
   crop_height: 176
 train:
   optimizer: muon
-  init: any
+  init: street-world
   steps_per_epoch: 1
   batch_size: 1
   micro_batch_size: 1

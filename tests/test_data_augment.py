@@ -204,7 +204,7 @@ def test_a_cutmix_range_upside_down_is_refused_with_its_place(tmp_path):
 
 
 @pytest.mark.parametrize("length", [240, 256, 480, 1920])
-def test_crops_can_reach_the_edges_nearly_as_often_as_the_middle(length: int) -> None:
+def test_crops_cover_the_edges_at_least_a_quarter_as_often_as_the_middle(length: int) -> None:
     generator, seen = np.random.default_rng(0), np.zeros(length)
     for _ in range(2000):
         start = draw_start(length, 240, generator, to_edges=True)

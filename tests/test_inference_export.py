@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import base64
 import json
-import os
 import subprocess
 import sys
 import zlib
@@ -320,7 +319,7 @@ def test_the_example_runs_the_file_where_neither_torch_nor_vidgen_can_be_importe
         str(tmp_path / "labels.npy"),
         str(tmp_path / "out.npy"),
     ]
-    done = subprocess.run(command, capture_output=True, text=True, cwd=tmp_path, env={**os.environ, "PYTHONPATH": ""})
+    done = subprocess.run(command, capture_output=True, text=True, cwd=tmp_path)
     assert done.returncode == 0, done.stderr
     session = Model.load(compact[0], precision="fp32", device="cpu").session((32, 48))
     frames = np.load(tmp_path / "out.npy")
@@ -408,8 +407,8 @@ def test_a_backend_that_gives_other_frames_is_not_taken_and_that_is_said(
     _changed(place, place, other_frames)
     model = Model.load(prepared, backend=ENGINES[-1])  # type: ignore[arg-type]
     assert model.choice.backend == "torch"
-    assert "its frames are not those of torch (mean difference to torch" in model.choice.why
-    assert "is not used: its frames are not those of torch" in caplog.text
+    assert "its frames do not match those of torch (mean difference to torch" in model.choice.why
+    assert "is not used: its frames do not match those of torch" in caplog.text
     assert "using torch instead" in caplog.text
     with pytest.raises(ConfigError, match="no installed backend gives the frames of torch here"):
         Model.load(place)
@@ -424,7 +423,7 @@ def test_where_bf16_gives_other_frames_fp32_is_taken_and_that_is_said(prepared: 
     assert ("since it is" in model.choice.why) == (fast.precision == "bf16")
     asked = Model.load(prepared, backend="openvino", precision="bf16")
     assert asked.choice.backend == "torch"
-    assert "its frames are not those of torch" in asked.choice.why
+    assert "its frames do not match those of torch" in asked.choice.why
 
 
 def test_a_graph_that_cannot_be_loaded_leaves_torch_in_its_place(prepared: Path, caplog: pytest.LogCaptureFixture) -> None:

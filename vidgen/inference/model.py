@@ -29,7 +29,7 @@ from vidgen.inference.backends import choice
 from vidgen.inference.backends.choice import BackendName, Choice
 from vidgen.inference.backends.graphs import TITLES, GraphBackend
 from vidgen.inference.backends.preparation import WORTH_PREPARING as WORTH_PREPARING
-from vidgen.inference.backends.preparation import engine_for, is_worth_preparing, open_exported, try_graph
+from vidgen.inference.backends.preparation import engine_for, open_exported, try_graph, why_torch_is_faster
 from vidgen.inference.facts import Facts
 from vidgen.inference.inputs import only_frame, open_input, together
 from vidgen.inference.session import Arrays, Backend, Session, WorkSize, fit, picture_array, regions, working_size
@@ -184,8 +184,8 @@ class Model:
 
         Args:
             weights: of a checkpoint: the averaged ones, the last ones, or the averaged ones where there are any.
-            backend: "auto" uses OpenVINO if it is installed and its frames match torch's. If a backend that was asked for
-                fails, torch is used instead, with a warning.
+            backend: "auto" uses OpenVINO if it is installed, suits the model, and its frames match torch's. If a backend that was
+                asked for fails, torch is used instead, with a warning.
             threads: of the processor.
             num_frames: how many frames will be translated, if known; "auto" prepares no graph for a few.
             pretrained: weights files of the pretrained networks that the model needs and that no package includes; by default
@@ -204,21 +204,17 @@ class Model:
         if path.suffix.lower() == GRAPH_SUFFIX:
             exported, chosen = open_exported(path, backend, device, precision, threads)
             return cls(exported.card.facts, exported, chosen, path, durable.fingerprint(path).sha256)
-        why = "asked for"
-        if backend != "torch":
-            engine, why = engine_for(backend, device)
-            if engine is not None:
-                whole, averaged = find_files(path, weights)
-                file = averaged or whole
-                sha256 = durable.fingerprint(file).sha256
-                if backend == "auto" and not is_worth_preparing(sha256, num_frames):
-                    why = f"the clip is short, and preparing the model for {TITLES[engine]} would take longer"
-                else:
-                    graph, why = try_graph(partial(_graph, path, weights, sha256), engine, precision, threads)
-                    if graph is not None:
-                        chosen = Choice(engine, graph.precision, why)
-                        return cls(graph.card.facts, graph, chosen, file, sha256, footage=_footage(whole))
-                    log.warning("%s is not used: %s; using torch instead", TITLES[engine], why)
+        engine, why = (None, "asked for") if backend == "torch" else engine_for(backend, device)
+        if engine is not None:
+            whole, averaged = find_files(path, weights)
+            file = averaged or whole
+            sha256 = durable.fingerprint(file).sha256
+            why = why_torch_is_faster(whole, sha256, num_frames) if backend == "auto" else ""
+            if not why:
+                graph, why = try_graph(partial(_graph, path, weights, sha256), engine, precision, threads)
+                if graph is not None:
+                    return cls(graph.card.facts, graph, Choice(engine, graph.precision, why), file, sha256, footage=_footage(whole))
+                log.warning("%s is not used: %s; using torch instead", TITLES[engine], why)
         return cls._of_weights(
             path, device, precision, weights, threads, why, pretrained=pretrained, compiler="inductor" if compiled else None
         )

@@ -12,6 +12,7 @@ from vidgen.inference.backends import choice
 from vidgen.inference.backends.choice import BackendName, Choice
 from vidgen.inference.backends.graphs import TITLES, EngineName, GraphBackend, engine_version, require_engine
 from vidgen.inference.graph import read_card
+from vidgen.weights.files import has_tensor
 
 if TYPE_CHECKING:
     from vidgen.runtime import Precision
@@ -73,6 +74,15 @@ def engine_for(backend: BackendName, device: str) -> tuple[EngineName | None, st
 def is_worth_preparing(sha256: str, num_frames: int | None) -> bool:
     """Whether the graph of these weights exists, or exporting it pays off for this many frames."""
     return num_frames is None or num_frames >= WORTH_PREPARING or choice.graph_place(sha256).is_file()
+
+
+def why_torch_is_faster(weights: Path, sha256: str, num_frames: int | None) -> str:
+    """Why a graph would not pay off for a weights file; empty if it would."""
+    if has_tensor(weights, "references.pictures"):
+        return "the model keeps real frames, which a graph would search for every frame"
+    if not is_worth_preparing(sha256, num_frames):
+        return "the clip is short, and preparing the model for OpenVINO would take longer"
+    return ""
 
 
 def try_graph(

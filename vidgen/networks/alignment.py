@@ -58,7 +58,7 @@ def _correction(flow: Tensor, before: Tensor, now: Tensor, stride: int, counted:
     for _ in range(_NUM_STEPS):
         moved = warp(before, start + total)
         difference = moved - now
-        weight = 1 / (difference.norm(dim=1, keepdim=True) + _ROBUSTNESS)
+        weight = 1 / (_lengths(difference) + _ROBUSTNESS)
         weight = weight if counted is None else weight * counted
         dx, dy = _slopes(moved)
         products = [
@@ -70,6 +70,13 @@ def _correction(flow: Tensor, before: Tensor, now: Tensor, stride: int, counted:
         step = (torch.cat([xy * y - yy * x, xy * x - xx * y], dim=1) / (xx * yy - xy * xy)).clamp(-_LARGEST_STEP, _LARGEST_STEP)
         total = total + F.interpolate(step, size=(height, width), mode="bilinear", align_corners=False)
     return F.interpolate(stride * total, scale_factor=float(stride), mode="bilinear", align_corners=False)
+
+
+def _lengths(vectors: Tensor) -> Tensor:
+    """The norm over the channels. torch's is ten times slower; training keeps it, so that resumed runs round as before."""
+    if not torch.compiler.is_compiling() and torch.is_inference_mode_enabled():
+        return vectors.square().sum(1, keepdim=True).sqrt()
+    return vectors.norm(dim=1, keepdim=True)
 
 
 def _windows(length: int, like: Tensor) -> Tensor:

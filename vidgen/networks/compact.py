@@ -461,7 +461,7 @@ class CompactGenerator(nn.Module):
         tile = self.noise[level].roll(shift, dims=(1, 2))
         rows, columns = (torch.arange(length, device=tile.device) % NOISE_SIDE for length in (height, width))
         if traveled is not None:
-            across, down = (F.avg_pool2d(traveled, 2**level) / 2**level).unbind(1)
+            across, down = (F.avg_pool2d(traveled, 2**level) / 2**level if level else traveled).unbind(1)
             return _noise_at(tile, torch.stack([columns + across, rows[:, None] + down], dim=-1)).to(like.dtype)
         tiled = tile.index_select(1, rows).index_select(2, columns).unsqueeze(0)
         return tiled.to(like.dtype).expand(len(like), -1, -1, -1)

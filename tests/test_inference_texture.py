@@ -81,7 +81,7 @@ def test_a_map_that_is_only_similar_to_a_kept_one_is_left_to_the_network(footage
     similar = labels(4)
     for column in range(0, 128, 12):  # ragged borders, as those of another frame are
         similar[:, column : column + 4] = np.roll(similar, 4, axis=0)[:, column : column + 4]
-    assert np.array_equal(textured(footage, GRAY, similar, None)[0], GRAY)
+    assert np.array_equal(textured(footage, GRAY, similar, None)[0][100:], GRAY[100:])
 
 
 def test_labels_win_over_the_footage(footage):
@@ -131,3 +131,18 @@ def test_a_run_from_before_a_setting_resumes_by_a_configuration_that_now_has_it(
         vidgen.train(config, tmp_path / "run", steps=2)
     stored.write_text("\n".join(line for line in stored.read_text().splitlines() if key not in line))
     assert vidgen.train(config, tmp_path / "run", steps=2)["steps"] == 2
+
+
+def test_the_frame_after_the_clip_is_recognized_even_if_it_looks_most_like_the_last_one(footage):
+    after = labels(8)
+    for column in range(0, 128, 12):
+        after[:, column : column + 4] = np.roll(after, 4, axis=0)[:, column : column + 4]
+    assert textured(footage, GRAY, after, None)[1].moment == textured(footage, GRAY, labels(8), None)[1].moment + 1
+
+
+def test_beyond_the_clip_texture_gives_way_where_the_labels_go_elsewhere(footage):
+    last = None
+    for time in range(8, 12):
+        result, last = textured(footage, GRAY, labels(time, (60, 0) if time == 11 else (0, 0)), last)
+    assert result[20:28, 44:84].std((0, 1)).max() < 5  # the wall above the place where the box was expected
+    assert cv2.absdiff(result, picture(11))[150:, :230].mean() < 8

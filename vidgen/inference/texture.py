@@ -2,7 +2,7 @@
 
 The borders in a label map say which moment of the clip it resembles. Each class takes its pixels from that moment: in place, or
 moved along if its shape is found elsewhere. Labels win: a real pixel is only used if it had the label that the map asks for.
-Everything else stays as the network drew it, with its colors matched to the real pixels around it.
+Other objects get `stand_ins`. The rest stays as the network drew it, with its colors matched to the real pixels around it.
 """
 
 from __future__ import annotations
@@ -14,6 +14,7 @@ from dataclasses import dataclass, replace
 import cv2
 import numpy as np
 
+from vidgen.inference.stand_ins import StandIn, cast, drawn_over
 from vidgen.media.compositing import MARGIN, around, continued
 from vidgen.media.conditions import resize_labels, resize_picture
 from vidgen.media.footage import TILE, Footage, layout_of
@@ -29,6 +30,8 @@ _SAME_SHAPE, _UNCHANGED = 0.88, 0.97
 _NEIGHBORS = np.ones((3, 3), np.uint8)
 _INERTIA, _AS_WELL = 0.02, 0.8
 """Advantage of the moment that follows the last one, and how well it must fit an edited map, relative to the best."""
+_MISPLACED = (0.05, 0.2)
+"""Share of the nearby borders that are elsewhere than expected, at which real texture starts to give way, and is gone."""
 _RECOVERY = 0.25
 """Wherever it was not used, real texture fades in by this much per frame."""
 
@@ -40,22 +43,35 @@ class Recall:
     Attributes:
         moment: None if the map was not recognized.
         trust: how far each class was real, float32 [256].
-        camera: the result of `_camera` for a moment beyond the clip.
+        camera, foreseen: the results of `_camera` and `_foreseen` for a moment beyond the clip.
     """
 
     moment: int | None
     layout: np.ndarray
     trust: np.ndarray
     camera: np.ndarray | None = None
+    foreseen: np.ndarray | None = None
+    stand_ins: Sequence[StandIn] = ()
 
 
 def textured(footage: Footage, drawn: np.ndarray, labels: np.ndarray, last: Recall | None) -> tuple[np.ndarray, Recall]:
     """A generated frame, uint8 [H,W,3] at the size of the result, with real texture; `labels` is its map, int, at any size."""
     labels = resize_labels(labels, footage.size).astype(np.uint8)
-    layout = layout_of(labels)
+    picture, real, recall = _from_moment(footage, drawn, labels, last)
+    if footage.revision < 2 or real.all():
+        return picture, recall
+    stand_ins = cast(footage, labels, real, last.stand_ins if last else (), last.layout if last else None)
+    return drawn_over(picture, stand_ins, footage, labels, real), replace(recall, stand_ins=stand_ins)
+
+
+def _from_moment(
+    footage: Footage, drawn: np.ndarray, labels: np.ndarray, last: Recall | None
+) -> tuple[np.ndarray, np.ndarray, Recall]:
+    """The frame with the texture of the moment that it shows, and where that was filmed, float32 [h,w]."""
+    layout, filmed = layout_of(labels), np.zeros(footage.size, np.float32)
     moment = _moment(footage, layout, last)
     if moment is None:
-        return drawn, Recall(None, layout, np.zeros(256, np.float32))
+        return drawn, filmed, Recall(None, layout, np.zeros(256, np.float32))
     views, known = footage.views(moment)
     if footage.was_filmed(moment):
         expected, camera, resemblance = footage.layouts[moment], None, 1.0
@@ -79,18 +95,41 @@ def textured(footage: Footage, drawn: np.ndarray, labels: np.ndarray, last: Reca
     real, maps = footage.picture_of(views, (drawn.shape[0], drawn.shape[1])), [footage.labels_in(view) for view in views]
     agrees = np.any([shown == labels for shown in maps], axis=0)
     share = known * trust[labels] * ~np.isin(labels, moved)
+    foreseen = None
     if camera is None:
         agrees |= resize_labels(cv2.erode((expected == layout).astype(np.uint8), _NEIGHBORS), footage.size) > 0
+        filmed[resize_labels((expected == layout) & ~np.isin(layout, moved), footage.size)] = 1
         share *= 1 - _vacated(expected, layout, moved, footage.size)
+    elif footage.revision > 1:
+        foreseen = np.minimum(_foreseen(expected, layout), 1 if last is None or last.foreseen is None else last.foreseen)
+        share *= cv2.resize(foreseen, footage.size[::-1])
     share *= _soft(agrees)
     result = _blend(_matched(drawn, real, layout, share), real, share)
     for parts, matrix in objects:
         was_there = _warped(known * np.isin(maps, parts).any(axis=0), matrix, footage.size)
-        result = _blend(result, _warped(real, matrix, footage.size), trust[parts[0]] * _soft(was_there * np.isin(labels, parts)))
+        share = trust[parts[0]] * _soft(was_there * np.isin(labels, parts))
+        result, filmed = _blend(result, _warped(real, matrix, footage.size), share), np.maximum(filmed, share)
     for label, place, matrix in singles:
         was_there = _warped(known * np.isin(maps, label).any(axis=0), matrix, footage.size) * resize_labels(place, footage.size)
-        result = _blend(result, _warped(real, matrix, footage.size), trust[label] * _soft(was_there * (labels == label)))
-    return result, Recall(moment, layout, trust, camera)
+        share = trust[label] * _soft(was_there * (labels == label))
+        result, filmed = _blend(result, _warped(real, matrix, footage.size), share), np.maximum(filmed, share)
+    return result, filmed, Recall(moment, layout, trust, camera, foreseen)
+
+
+def _foreseen(expected: np.ndarray, layout: np.ndarray) -> np.ndarray:
+    """How well the continued clip predicts the borders around each tile, float32 in 0..1.
+
+    A street keeps its speed, but a head turns back. Its eyelids would stay on the cheeks, which have the same label.
+    """
+    borders, misplaced = np.zeros((2, *layout.shape), np.float32)
+    for label in np.union1d(expected, layout):
+        masks = [(side == label).astype(np.uint8) for side in (expected, layout)]
+        rims = [mask - cv2.erode(mask, _NEIGHBORS) for mask in masks]
+        for one, other in (rims, rims[::-1]):
+            borders += one
+            misplaced += one > cv2.dilate(other, _NEIGHBORS)
+    wrong, total = (cv2.GaussianBlur(count, (0, 0), min(layout.shape) / 16) for count in (misplaced, borders))
+    return np.interp(wrong / (total + 0.05), _MISPLACED, (1, 0)).astype(np.float32)
 
 
 def _vacated(real: np.ndarray, layout: np.ndarray, moved: Sequence[int], size: tuple[int, int]) -> np.ndarray:
@@ -139,7 +178,9 @@ def _moment(footage: Footage, layout: np.ndarray, last: Recall | None) -> int | 
         return best if footage.was_filmed(best - 2) or footage.was_filmed(best + 2) else None
     # A subject in front of a single background class takes all borders along when it moves, but keeps its area.
     guesses = (best, footage.by_areas(layout)) if before is None else (before + 1, best)
-    return next((guess for guess in guesses if footage.was_filmed(guess) and _is_edit_of(footage.layouts[guess], layout)), None)
+    edited = next((guess for guess in guesses if footage.was_filmed(guess) and _is_edit_of(footage.layouts[guess], layout)), None)
+    is_at_end = footage.was_filmed(best) and not footage.was_filmed(best + 1) and found[best] > _RESEMBLANCE[1]
+    return best + 1 if edited is None and last is None and is_at_end and footage.revision > 1 else edited
 
 
 def _is_edit_of(real: np.ndarray, layout: np.ndarray) -> bool:

@@ -19,6 +19,7 @@ from vidgen.errors import CheckpointError, InputError
 from vidgen.media import images
 from vidgen.media.conditions import resize_picture
 from vidgen.media.motion import fetch, fine_flow, stays_inside
+from vidgen.media.shapes import Shape, shapes_of
 
 TILE = 4
 """Layouts have one label for this many pixels of the model's size, down and across."""
@@ -27,6 +28,10 @@ _MOST_PIXELS, _QUALITY, _THUMBNAIL_QUALITY = 1920 * 1080, 88, 70
 _BEYOND, _FADE, _BASELINE = 16, 5, 3
 """Frames by which the clip is continued, over how many of them it fades, and over how many its speed is measured."""
 _CAMERA_GAIN = 0.5
+_SEPARATE, _MOST_SEARCHED = 0.3, 48
+"""A class consists of objects if this share of it lies in separate areas, in up to this many kept frames."""
+_LARGEST = 0.05
+"""Share of the frame above which an object would look like a rigid cutout."""
 _SAME_COLOR = 30.0
 """Difference to a thumbnail, of 255, at which a moved frame counts by half."""
 
@@ -44,6 +49,15 @@ class View:
     frame: int
     flow: np.ndarray
     weight: np.ndarray
+
+
+class Specimens:
+    """The objects of one class in the kept frames, with their poses [N,4] and silhouettes [N,M] stacked for comparisons."""
+
+    def __init__(self, found: Sequence[tuple[int, Shape]]) -> None:
+        self.frames, self.shapes = [frame for frame, _ in found], [shape for _, shape in found]
+        self.poses = np.stack([shape.pose for shape in self.shapes])
+        self.silhouettes = np.stack([shape.silhouette for shape in self.shapes])
 
 
 def layout_of(labels: np.ndarray) -> np.ndarray:
@@ -71,7 +85,7 @@ def pack(frames: Iterable[tuple[np.ndarray, np.ndarray, bool]]) -> bytes:
         layouts.append(layout_of(labels).astype(np.uint8))
     files["layouts"] = images.encode_png(np.concatenate(layouts))
     arrays = {name: np.frombuffer(content, np.uint8) for name, content in files.items()}
-    return save({**arrays, "kept": np.array(kept, np.int64), "camera_gain": np.array([_CAMERA_GAIN])})
+    return save({**arrays, "kept": np.array(kept, np.int64), "camera_gain": np.array([_CAMERA_GAIN]), "revision": np.array([2])})
 
 
 class Footage:
@@ -82,6 +96,9 @@ class Footage:
         picture, labels: the picture uint8 [H,W,3] and the label map uint8 [h,w] of a kept frame.
         camera_gain: beyond the clip, the share of a measured camera movement that is followed at once; drawn borders jitter. It is
             stored, so that models without it keep their frames.
+        revision: which rules the model was made for, for the same reason; 2 adds stand-ins and checks continuations.
+        specimens: the kept objects of a class; None for surfaces such as the sky, even if a piece is sometimes cut off.
+        cutout: the surroundings of a shape in a kept frame: pixels, their corner (x, y), and their number per pixel of a map.
 
     Raises:
         CheckpointError: the content is damaged.
@@ -91,12 +108,15 @@ class Footage:
         self._where = where
         self.picture = functools.lru_cache(4)(functools.partial(self._decoded, "picture"))
         self.labels = functools.cache(functools.partial(self._decoded, "labels"))
+        self.specimens = functools.cache(self._specimens)
+        self.cutout = functools.lru_cache(64)(self._cutout)
         self._small = functools.lru_cache(4)(lambda time: resize_picture(self._decoded("thumbnail", time), self.size))
         self._flow = functools.cache(lambda *frames: fine_flow(*(resize_picture(self.picture(one), self.size) for one in frames)))
         try:
             self._arrays = load(content)
             self._kept = self._arrays["kept"]
             self.camera_gain = float(self._arrays.get("camera_gain", [1])[0])
+            self.revision = int(self._arrays.get("revision", [1])[0])
             self.size: tuple[int, int] = self.labels(0).shape
             self._layouts = self._decoded("layouts").reshape(self._kept[-1] + 1, *layout_of(self.labels(0)).shape)
         except (SafetensorError, KeyError, IndexError, ValueError) as error:
@@ -112,6 +132,19 @@ class Footage:
                 for moment, time in enumerate(self._moments)
             ]
         )
+
+    def _specimens(self, label: int) -> Specimens | None:
+        frames = np.unique(np.linspace(0, len(self._kept) - 1, _MOST_SEARCHED).round().astype(int)).tolist()
+        areas = {frame: np.count_nonzero(self.labels(frame) == label) for frame in frames}
+        found = [(frame, shape) for frame in frames if areas[frame] for shape in shapes_of(self.labels(frame), label)]
+        small = [(frame, shape) for frame, shape in found if shape.area < _LARGEST * self.size[0] * self.size[1]]
+        return Specimens(small) if sum(shape.area for _, shape in small) > _SEPARATE * sum(areas.values()) else None
+
+    def _cutout(self, frame: int, shape: Shape) -> tuple[np.ndarray, np.ndarray, np.ndarray]:
+        picture, outline = self.picture(frame), shape.outline_at(shape.pose)
+        density = np.divide(picture.shape[:2], self.size)[::-1]
+        start, stop = (np.array([outline.min(axis=0) - 3, outline.max(axis=0) + 4]) * density).astype(int).clip(min=0)
+        return picture[start[1] : stop[1], start[0] : stop[0]].copy(), start, density
 
     @functools.cached_property
     def _areas(self) -> np.ndarray:

@@ -1,0 +1,91 @@
+"""Real objects for areas of a label map that the clip does not show."""
+
+import cv2
+import numpy as np
+import pytest
+from safetensors.numpy import load, save
+
+from vidgen.inference.texture import textured
+from vidgen.media.footage import Footage, pack
+
+GRAY = np.full((240, 320, 3), 130, np.uint8)
+RED, YELLOW, BLUE = (220, 30, 30), (220, 220, 30), (30, 30, 220)
+WIDE, TALL = (16, 9), (7, 15)
+
+
+def scene(*things, horizon=30):
+    ids = np.zeros((120, 160), np.uint8)
+    ids[horizon:] = 1
+    for center, radii in things:
+        cv2.ellipse(ids, center, radii, 0, 0, 360, 2, -1)
+    return ids
+
+
+FILMED = (((30, 50), WIDE), ((130, 50), TALL))
+
+
+@pytest.fixture(scope="module")
+def content():
+    picture = np.full_like(GRAY, 90)
+    picture[76:124, 20:60], picture[76:124, 60:100], picture[62:140, 236:284] = RED, YELLOW, BLUE
+    return pack([(scene(*FILMED), picture, True)] * 3)
+
+
+def film(content, maps):
+    footage, last = Footage(content, "the model"), None
+    for ids in maps:
+        result, last = textured(footage, GRAY, ids, last)
+        yield result[::2, ::2].astype(int)
+
+
+@pytest.mark.parametrize(("others", "horizon"), [(FILMED, 30), ((), 70)], ids=["edited", "new"])
+def test_painted_areas_get_the_object_with_their_shape(content, others, horizon):
+    (result,) = film(content, [scene(*others, ((100, 95), (24, 14)), ((30, 95), TALL), horizon=horizon)])
+    assert np.abs(result[95, [85, 115, 30]] - [RED, YELLOW, BLUE]).max() < 10
+
+
+def test_nothing_is_drawn_outside_the_label(content):
+    ids = scene(((80, 95), (24, 14)), horizon=70)
+    ids[92:97, 70:76] = 1
+    (result,) = film(content, [ids])
+    assert (result[ids != 2] == 130).all()
+    assert np.abs(result[95, 64] - RED).max() < 10
+
+
+@pytest.mark.parametrize("speed", [2, 20])
+def test_a_stand_in_follows_its_area_out_of_the_picture(content, speed):
+    places = range(60, 161, speed)
+    for x, result in zip(places, film(content, (scene(((x, 95), WIDE), horizon=70) for x in places)), strict=True):
+        assert np.abs(result[95, x - 6] - RED).max() < 10, x
+
+
+def test_objects_keep_their_looks_when_they_touch(content):
+    *_, result = film(content, (scene(((x, 95), WIDE), ((100, 95), TALL), horizon=70) for x in range(60, 82, 2)))
+    assert np.abs(result[95, [72, 85, 101]] - [RED, YELLOW, BLUE]).max() < 10
+
+
+def test_a_new_object_is_there_at_once_and_another_shape_replaces_it(content):
+    maps = [scene(horizon=70), scene(((80, 95), WIDE), horizon=70), *[scene(((80, 95), (9, 20)), horizon=70)] * 6]
+    _, first, *_, last = film(content, maps)
+    assert np.abs(first[95, 75] - RED).max() < 10
+    assert np.abs(last[95, 75] - BLUE).max() < 10
+
+
+def test_unlike_shapes_and_pieces_of_surfaces_are_left_to_the_network(content):
+    ids = scene(horizon=70)
+    ids[80:110, 60:66] = ids[104:110, 60:100] = 2
+    cv2.ellipse(ids, (30, 95), WIDE, 0, 0, 360, 0, -1)
+    assert (next(film(content, [ids])) == 130).all()
+
+
+def test_older_models_keep_their_frames(content):
+    older = save({name: value for name, value in load(content).items() if name != "revision"})
+    assert (next(film(older, [scene(((80, 95), WIDE), horizon=70)])) == 130).all()
+
+
+def test_unrelated_maps_in_a_row_stay_within_their_labels(content):
+    draw = np.random.default_rng(0)
+    maps = [scene(*((draw.integers(0, 160, 2), draw.integers(1, 30, 2)) for _ in range(5)), horizon=70) for _ in range(40)]
+    maps.insert(20, np.full((120, 160), 2, np.uint8))
+    for ids, result in zip(maps, film(content, maps), strict=True):
+        assert (result[ids != 2] == 130).all()

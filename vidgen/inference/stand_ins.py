@@ -1,0 +1,146 @@
+"""Real objects from a model's footage that stand in for objects the clip does not show, such as a painted car.
+
+An area of the label map gets the kept object of its class with the most similar outline. The stand-in follows the area for as long
+as it fits, so that it does not change from frame to frame. It is only visible where the map has its label.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+
+import cv2
+import numpy as np
+
+from vidgen.media.compositing import around, continued
+from vidgen.media.footage import MAX_CLASSES, TILE, Footage, Specimens
+from vidgen.media.shapes import Shape, border_distances, fitted, overlaps, shapes_of
+
+_LEAST_FIT = 0.7
+_STRETCH, _ENLARGEMENT, _DISTANCE = 0.3, 0.08, 0.1
+"""Overlap that is subtracted for the logarithms of stretch and magnification, and for a distance of one frame width."""
+_ON_BORDER, _INSIDE = 0.4, 0.7
+"""A stand-in stays while this share of its outline lies on borders of its class, and this share of its area inside."""
+_COVERED = 0.6
+"""Share of real pixels at which an area needs no stand-in."""
+_FADE = 0.25
+_REACH = 0.15
+"""How far the colors of its edge fill an area that is larger than the stand-in, in units of its spread."""
+
+
+@dataclass(frozen=True)
+class StandIn:
+    """A kept object in a generated frame.
+
+    Attributes:
+        frame: number of the kept frame that shows it.
+        pose: where it is now; see `Shape`.
+        velocity: its last change of pose.
+    """
+
+    frame: int
+    shape: Shape
+    pose: np.ndarray
+    velocity: np.ndarray
+    opacity: float
+    is_leaving: bool = False
+
+
+def cast(
+    footage: Footage, labels: np.ndarray, real: np.ndarray, before: Sequence[StandIn], layout_before: np.ndarray | None
+) -> list[StandIn]:
+    """The stand-ins of a label map [h,w], from back to front.
+
+    Args:
+        real: float32 [h,w], how far each pixel has real texture already.
+        before: the stand-ins of the previous frame.
+        layout_before: of the previous frame. Stand-ins fade in over objects that were already visible there.
+    """
+    result = []
+    for label in np.flatnonzero(np.bincount(labels[real < _COVERED])[:MAX_CLASSES]).tolist():
+        mask, shapes, covered = labels == label, list(shapes_of(labels, label)), real.copy()
+        earlier = [one for one in before if one.shape.label == label]
+        if earlier:
+            distances = border_distances(mask)
+            for one in earlier:
+                followed = _followed(one, shapes, mask, distances)
+                if followed.opacity > 0:
+                    result.append(followed)
+                if not followed.is_leaving:
+                    cv2.fillPoly(covered, [np.rint(one.shape.outline_at(followed.pose)).astype(np.int32)], (1,))
+        for shape in shapes:
+            specimens = footage.specimens(label) if shape.mean_of(covered, shape.pose) < _COVERED else None
+            if specimens and (best := _best(shape, specimens, footage.size[1])) is not None:
+                was_visible = layout_before is not None and shape.mean_of(layout_before == label, shape.pose / TILE) > 0.3
+                result.append(
+                    StandIn(specimens.frames[best], specimens.shapes[best], shape.pose, np.zeros(4), _FADE if was_visible else 1)
+                )
+    return result
+
+
+def _best(shape: Shape, specimens: Specimens, width: int) -> int | None:
+    """The specimen that fits a shape best, if any fits."""
+    growth = np.log(shape.pose[2:] / specimens.poses[:, 2:])
+    fit = (
+        overlaps(shape, specimens.silhouettes) - _STRETCH * np.ptp(growth, axis=1) - _ENLARGEMENT * growth.mean(axis=1).clip(min=0)
+    )
+    best = int((fit - _DISTANCE * np.linalg.norm(specimens.poses[:, :2] - shape.pose[:2], axis=1) / width).argmax())
+    return best if fit[best] > _LEAST_FIT else None
+
+
+def _followed(one: StandIn, shapes: Sequence[Shape], mask: np.ndarray, distances: np.ndarray) -> StandIn:
+    """A stand-in one frame later. A fast object is out of reach of its old outline, so the nearest shape is tried too."""
+    expected = one.pose + one.velocity * (1, 1, 0, 0)
+    pose, on_border = fitted(one.shape, expected, distances)
+    nearest = min(shapes, key=lambda shape: np.abs(shape.pose - expected).sum(), default=None)
+    if nearest is not None and (np.abs(nearest.pose - expected) < np.outer((4, 0.2), expected[2:]).ravel()).all():
+        jumped, better = fitted(one.shape, nearest.pose, distances)
+        if better > on_border + 0.2:
+            pose, on_border = jumped, better
+    is_leaving = one.is_leaving or on_border < _ON_BORDER or one.shape.mean_of(mask, pose) < _INSIDE
+    opacity = min(1, one.opacity + (-_FADE if is_leaving else _FADE))
+    return replace(one, pose=pose, velocity=(one.velocity + pose - one.pose) / 2, opacity=opacity, is_leaving=is_leaving)
+
+
+def drawn_over(
+    picture: np.ndarray, stand_ins: Sequence[StandIn], footage: Footage, labels: np.ndarray, real: np.ndarray
+) -> np.ndarray:
+    """A frame, uint8 [H,W,3] at any size, with stand-ins wherever it is not `real` yet."""
+    result = picture.copy()
+    size, scale = picture.shape[1::-1], np.divide(picture.shape[1::-1], labels.shape[::-1])
+    for one in stand_ins:
+        outline = one.shape.outline_at(one.pose)
+        reach = 1 + _REACH * one.pose[2:].min()
+        start = ((outline.min(axis=0) - 2 * reach) * scale).astype(int).clip(0, size)
+        stop = ((outline.max(axis=0) + 2 * reach + 1) * scale).astype(int).clip(0, size)
+        if (stop <= start).any():
+            continue
+        # Where each pixel of the box lies in the label map, and in that of the kept frame.
+        here = (np.dstack(np.meshgrid(*map(np.arange, start, stop))) + 0.5) / scale - 0.5
+        there = (here - one.pose[:2]) / one.pose[2:] * one.shape.pose[2:] + one.shape.pose[:2]
+        alone = cv2.fillPoly(
+            np.zeros(here.shape[:2], np.float32), [np.rint((outline + 0.5) * scale - 0.5 - start).astype(np.int32)], (1,)
+        )
+        alone *= _at(footage.labels(one.frame), there, cv2.INTER_NEAREST) == one.shape.label
+        texture = _texture(footage, one, there, scale)
+        texture[alone == 0] = (continued(texture, alone, 0) / continued(np.ones_like(texture), alone, 0).clip(min=1e-6))[alone == 0]
+        inside = (_at(labels, here, cv2.INTER_NEAREST) == one.shape.label).astype(np.float32)
+        inside *= cv2.GaussianBlur(inside, (0, 0), 0.6 * scale.mean()) * (1 - _at(real, here))
+        share = inside * around(alone > 0, reach * scale.mean()) * one.opacity
+        box = result[start[1] : stop[1], start[0] : stop[0]]
+        box[:] = cv2.blendLinear(box, texture, 1 - share, share)
+    return result
+
+
+def _texture(footage: Footage, one: StandIn, places: np.ndarray, scale: np.ndarray) -> np.ndarray:
+    """The pixels of a stand-in at places of its own label map; blurred first if it shrinks, since it would shimmer."""
+    pixels, corner, density = footage.cutout(one.frame, one.shape)
+    shrinking = (density * one.shape.pose[2:] / (scale * one.pose[2:])).mean()
+    if shrinking > 1:
+        pixels = cv2.GaussianBlur(pixels, (0, 0), 0.01 + 0.4 * np.sqrt(shrinking**2 - 1))
+    return _at(pixels, (places + 0.5) * density - 0.5 - corner, cv2.INTER_CUBIC)
+
+
+def _at(values: np.ndarray, places: np.ndarray, interpolation: int = cv2.INTER_LINEAR) -> np.ndarray:
+    x, y = places.transpose(2, 0, 1).astype(np.float32, order="C")
+    return cv2.remap(values, x, y, interpolation, borderMode=cv2.BORDER_REPLICATE)

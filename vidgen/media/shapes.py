@@ -1,0 +1,104 @@
+"""The separate objects of a label map, compared by their outlines and followed from map to map.
+
+Source: Fitzgibbon, "Robust Registration of 2D and 3D Point Sets", BMVC 2001, for fitting an outline to a distance transform.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+
+import cv2
+import numpy as np
+
+_LEAST_PIXELS, _LEAST_SPREAD, _MOST_PER_CLASS = 60, 2.0, 12
+_SIDE, _REACH = 24, 2.6
+"""Silhouettes have this many samples down and across, and reach this many standard deviations from the center."""
+_NUM_POINTS = 96
+_ON_BORDER = 0.15
+"""Distance at which a point counts as lying on a border, in units of the object's spread."""
+_STIFFNESS = np.diag([0.01, 0.01, 0.3, 0.3]) + np.outer([0, 0, 1, -1], [0, 0, 1, -1])
+"""Cost of changing a pose. Objects move more readily than they grow, and grow more readily than they stretch."""
+
+
+@dataclass(frozen=True, eq=False)
+class Shape:
+    """A connected area of one class.
+
+    Attributes:
+        pose: its center (x, y) and its standard deviations across and down, in pixels, float [4].
+        outline: its border in units of that pose, float [N,2].
+        silhouette: samples of its mask in the same units, bool [M].
+    """
+
+    label: int
+    area: int
+    pose: np.ndarray
+    outline: np.ndarray
+    silhouette: np.ndarray
+
+    def outline_at(self, pose: np.ndarray) -> np.ndarray:
+        """Its border in pixels, if it had another pose."""
+        return pose[:2] + pose[2:] * self.outline
+
+    def mean_of(self, values: np.ndarray, pose: np.ndarray) -> float:
+        """The mean of values [h,w] under its silhouette at a pose."""
+        return float(_samples(values, pose)[self.silhouette].mean())
+
+
+def shapes_of(labels: np.ndarray, label: int) -> Iterator[Shape]:
+    """The largest areas of a class that are neither tiny, nor thin, nor cut by the edge of the map."""
+    _, areas, stats, _ = cv2.connectedComponentsWithStats((labels == label).astype(np.uint8))
+    for index in 1 + np.argsort(-stats[1:, cv2.CC_STAT_AREA], kind="stable")[:_MOST_PER_CLASS]:
+        left, top, width, height, area = stats[index].tolist()
+        if area < _LEAST_PIXELS or 0 in (left, top, labels.shape[1] - left - width, labels.shape[0] - top - height):
+            continue
+        mask = (areas[top - 1 : top + height + 1, left - 1 : left + width + 1] == index).astype(np.uint8)
+        points = np.argwhere(mask)[:, ::-1]
+        pose = np.concatenate([points.mean(axis=0), points.std(axis=0)])
+        silhouette = _samples(mask, pose) > 0
+        if pose[2:].min() >= _LEAST_SPREAD and silhouette.mean() > 0.25:
+            border = cv2.findContours(mask, cv2.RETR_EXTERNAL, cv2.CHAIN_APPROX_NONE)[0][0][:, 0]
+            yield Shape(label, area, np.add(pose, (left - 1, top - 1, 0, 0)), (border - pose[:2]) / pose[2:], silhouette)
+
+
+def overlaps(shape: Shape, silhouettes: np.ndarray) -> np.ndarray:
+    """Intersection over union with each of some silhouettes [N,M], regardless of place, size and proportions."""
+    return (silhouettes & shape.silhouette).sum(axis=1) / (silhouettes | shape.silhouette).sum(axis=1)
+
+
+def border_distances(mask: np.ndarray) -> np.ndarray:
+    """The distance to the outermost pixels of a mask [h,w], negative inside; float32."""
+    inside, outside = (cv2.distanceTransform(side.astype(np.uint8), cv2.DIST_L2, 3).clip(max=mask.size) for side in (mask, ~mask))
+    return outside - inside + mask
+
+
+def fitted(shape: Shape, start: np.ndarray, distances: np.ndarray) -> tuple[np.ndarray, float]:
+    """The pose near `start` at which an outline follows `border_distances`, and the share of its visible part that does.
+
+    The rest of the outline is ignored, so the object may touch another one, be partly hidden, or leave the picture.
+    """
+    outline = shape.outline[:: max(1, len(shape.outline) // _NUM_POINTS)]
+    pose, near = start, max(1.5, _ON_BORDER * np.sqrt(start[2:].prod()))
+    for tolerance in near * np.array([3, 3, 2, 2, 1, 1]):
+        points = pose[:2] + pose[2:] * outline
+        is_visible = ((points >= 0) & (points < distances.shape[::-1])).all(axis=1)
+        beside = points + np.array([(0, 0), (1, 0), (-1, 0), (0, 1), (0, -1)])[:, None]
+        x, y = beside.transpose(2, 0, 1).astype(np.float32, order="C")
+        apart, right, left, below, above = cv2.remap(distances, x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
+        normals = np.column_stack([right - left, below - above]) / 2
+        slopes = np.hstack([normals, normals * outline * start[2:] / start[2:].mean()])
+        weighted = slopes.T * is_visible / np.square(1 + np.square(apart / tolerance)) / len(outline)
+        units = np.array([1, 1, *start[2:] / start[2:].mean()])
+        pose = pose - units * np.linalg.solve(
+            weighted @ slopes + _STIFFNESS, weighted @ apart + _STIFFNESS @ ((pose - start) / units)
+        )
+        pose[2:] = pose[2:].clip(min=1)
+    return pose, float((np.abs(apart[is_visible]) < near).sum() / max(1, is_visible.sum()))
+
+
+def _samples(values: np.ndarray, pose: np.ndarray) -> np.ndarray:
+    """Values [h,w] on the grid of a silhouette, flattened; the edge is repeated."""
+    steps = np.linspace(-_REACH, _REACH, _SIDE)
+    x, y = (np.rint(pose[axis] + pose[2 + axis] * steps).astype(int).clip(0, values.shape[1 - axis] - 1) for axis in (0, 1))
+    return values[y[:, None], x].ravel()

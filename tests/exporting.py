@@ -10,6 +10,8 @@ import torch
 from vidgen import translators
 from vidgen.data.settings import ConditionSettings
 from vidgen.media import labels
+from vidgen.training.recipes import OF_LABELS
+from vidgen.training.settings import load_run_config
 from vidgen.weights.files import pack
 from vidgen.weights.model_file import ModelCard
 
@@ -51,7 +53,10 @@ CASES: dict[str, tuple[dict[str, Any], dict[str, Any], tuple[int, int]]] = {
         (32, 48),
     ),
     "vid2vid, lean": (
-        {"kind": "vid2vid", "generator": {"kind": "compact", "lean": True, "width": 0.25, "anchor_frames": 4}},
+        {
+            "kind": "vid2vid",
+            "generator": {**load_run_config(Path(OF_LABELS), []).model.generator.model_dump(exclude_defaults=True), "width": 0.25},
+        },
         MAPS,
         (32, 48),
     ),

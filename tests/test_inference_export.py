@@ -33,7 +33,8 @@ ENGINES = [name for name in ("onnxruntime", "openvino") if engine_version(name)]
 needs_export = pytest.mark.skipif(
     not ENGINES or any(engine_version(name) is None for name in ("onnx", "onnxscript")), reason="the extra export is not installed"
 )
-QUICK = ("pix2pix, ResNet", "singan")  # drawing a graph takes up to a minute
+QUICK = ("pix2pix, ResNet", "singan", "vid2vid, lean")  # exporting takes up to a minute
+pytestmark = pytest.mark.long
 
 
 @pytest.fixture(autouse=True)
@@ -83,7 +84,13 @@ def test_every_translator_runs_in_every_engine_as_in_torch_at_any_size(case: str
 
 
 @needs_export
-@pytest.mark.parametrize("case", ["vid2vid of poses, two scales", "vid2vid, compact", "vid2vid, compact, with an anchor"])
+@pytest.mark.parametrize(
+    "case",
+    [
+        "vid2vid of poses, two scales",
+        *(pytest.param(case, marks=pytest.mark.slow) for case in ("vid2vid, compact", "vid2vid, compact, with an anchor")),
+    ],
+)
 @pytest.mark.parametrize("num_known", [1, 3])
 def test_a_video_that_begins_with_known_frames_goes_on_as_in_torch(case: str, num_known: int, tmp_path: Path) -> None:
     weights = write_model(tmp_path / "model.safetensors", *CASES[case])

@@ -45,6 +45,8 @@ VARIANTS: dict[str, tuple[str, ...]] = {
     "network alone": ("model.generator.num_references=0", "model.generator.num_footage_frames=0"),
     "noise that stays in place": ("model.generator.moving_noise=false",),
     "without growth": ("model.schedules.0.crops_from_epoch=0", "model.schedules.0.crops_ramp_epochs=1"),
+    "two frames per window": ("model.schedules.0.window_frames=2", "model.schedules.0.max_window_frames=2"),
+    "narrow generator": ("model.generator.width=0.35", "train.init=null"),
     "without enlarged crops": ("data.enlarge=1",),
     "with mirrored clips": ("data.flip=true",),
     "from random weights": ("train.init=null",),

@@ -285,11 +285,14 @@ def _dtype(value: Tensor) -> str:
 
 
 def _trace_sizes(facts: Facts) -> tuple[tuple[int, int], tuple[int, int]]:
-    """Two sizes at which shapes are compared; the graph is traced at the first."""
+    """Two sizes at which shapes are compared; the graph is traced at the first.
+
+    Tracing fixes any side of one pixel, and the lean flow branch works at half the size of the coarsest level.
+    """
     if facts.fixed_size:
         return facts.size, facts.size
     multiple = facts.size_multiple * max(1, -(-16 // facts.size_multiple))
-    return (2 * multiple, 3 * multiple), (4 * multiple, 9 * multiple)
+    return (4 * multiple, 6 * multiple), (8 * multiple, 18 * multiple)
 
 
 def _symbolic(

@@ -1,5 +1,7 @@
 """Real objects for areas of a label map that the clip does not show."""
 
+from pathlib import Path
+
 import cv2
 import numpy as np
 import pytest
@@ -7,6 +9,7 @@ from safetensors.numpy import load, save
 
 from vidgen.inference.texture import textured
 from vidgen.media.footage import Footage, pack
+from vidgen.media.images import read_picture
 
 GRAY = np.full((240, 320, 3), 130, np.uint8)
 RED, YELLOW, BLUE = (220, 30, 30), (220, 220, 30), (30, 30, 220)
@@ -22,6 +25,7 @@ def scene(*things, horizon=30):
 
 
 FILMED = (((30, 50), WIDE), ((130, 50), TALL))
+DRIVE = [scene(((60 + 5 * time, 95), (18 + time, 11)), horizon=70) for time in range(4)]
 
 
 @pytest.fixture(scope="module")
@@ -42,6 +46,17 @@ def film(content, maps):
 def test_painted_areas_get_the_object_with_their_shape(content, others, horizon):
     (result,) = film(content, [scene(*others, ((100, 95), (24, 14)), ((30, 95), TALL), horizon=horizon)])
     assert np.abs(result[95, [85, 115, 30]] - [RED, YELLOW, BLUE]).max() < 10
+
+
+def test_a_painted_object_may_touch_a_filmed_one(content):
+    (result,) = film(content, [scene(*FILMED, ((108, 50), WIDE))])
+    assert np.abs(result[50, [100, 113, 131]] - [RED, YELLOW, BLUE]).max() < 10
+
+
+def test_stored_footage_gives_the_frames_that_it_gave():
+    folder = Path(__file__).with_name("data") / "stored" / "0.2"
+    frames = np.vstack(list(film((folder / "footage-2.safetensors").read_bytes(), DRIVE)))
+    assert np.abs(frames - read_picture(folder / "expected" / "footage-2.png")).mean() < 0.05
 
 
 def test_nothing_is_drawn_outside_the_label(content):

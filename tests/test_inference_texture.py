@@ -146,3 +146,20 @@ def test_beyond_the_clip_texture_gives_way_where_the_labels_go_elsewhere(footage
         result, last = textured(footage, GRAY, labels(time, (60, 0) if time == 11 else (0, 0)), last)
     assert result[20:28, 44:84].std((0, 1)).max() < 5  # the wall above the place where the box was expected
     assert cv2.absdiff(result, picture(11))[150:, :230].mean() < 8
+
+
+def test_clips_of_another_size_are_kept_and_another_aspect_ratio_is_reported(tmp_path, caplog):
+    config = tiny.write_config(tmp_path, tiny.write_data(tmp_path / "data", 3))
+    for clip, across in (("clip1", 2), ("clip2", 3)):
+        for path in tmp_path.glob(f"data/*/{clip}/*.png"):
+            cv2.imwrite(str(path), cv2.imread(str(path), cv2.IMREAD_UNCHANGED).repeat(2, 0).repeat(across, 1))
+    height, width = open_source(tmp_path / "data/images/clip0").size
+    vidgen.train(
+        config,
+        tmp_path / "run",
+        sets=["model.generator.num_footage_frames=10", f"data.width={width}", f"data.height={height}"],
+        steps=1,
+    )
+    kept = vidgen.load(tmp_path / "run").footage
+    assert {kept.picture(frame).shape[:2] for frame in range(10)} == {(height, width), (2 * height, 2 * width)}
+    assert "clip0 get real texture" in caplog.text

@@ -178,6 +178,7 @@ def test_larger_frames_are_sampled_less_often_unless_the_user_says_how_often(tmp
     recipe, large = choose(write_labeled(tmp_path / "clip.mkv")), ["data.width=960", "data.height=544"]
     found = [recipe.settings(sets).train.sample_every_steps for sets in ([], large, [*large, "train.sample_every_steps=7"])]
     assert found == [150, 600, 7]
+    assert recipe.settings(["data.width=1920", "data.height=1088"]).train.sample_frames == 2
 
 
 def test_runs_and_weights_with_the_full_generator_keep_it(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -29,9 +29,10 @@ CROP = (224, 128)
 MAX_VIDEO_BYTES = 12e6
 
 _MOUNTAINS = "hills:polygon:60,88,95,66,112,58,134,40,150,36,163,47,181,60,196,64,214,88"
+_CAR = "car:polygon:146,128,145,116,151,107,169,107,175,116,174,128"
 _TREES = "tree:polygon:0,92,0,30,9,22,20,24,28,34,36,36,43,48,48,62,57,70,62,90"
 FILMS: dict[str, tuple[str, dict[str, Any]]] = {
-    "car.mp4": ("no traffic, and bushes on the bank", {"remove": ["car"], "set_class": ["grass:tree"]}),
+    "car.mp4": ("a painted car, and bushes on the bank", {"paints": [_CAR], "set_class": ["grass:tree"]}),
     "mountains.mp4": ("mountains, and taller trees", {"paints": [_MOUNTAINS, _TREES]}),
 }
 """The rendered edits: captions and options."""

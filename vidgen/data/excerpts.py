@@ -6,6 +6,7 @@ Does not import torch.
 from __future__ import annotations
 
 import itertools
+import logging
 from collections.abc import Iterator, Mapping
 from collections.abc import Sequence as Listed
 from dataclasses import replace
@@ -17,10 +18,12 @@ from vidgen.data.sequences import Sequence
 from vidgen.data.settings import Size
 from vidgen.media import footage
 from vidgen.media.arrays import ArraySource
-from vidgen.media.conditions import resize_labels, resize_picture
+from vidgen.media.conditions import is_same_shape, resize_labels, resize_picture
 from vidgen.media.cuts import find_cuts
 from vidgen.media.frames import Frame, FrameSource
 from vidgen.media.labels import LabelTable
+
+log = logging.getLogger(__name__)
 
 PART = 48
 """Maximum length of a part: long scenes are divided, so that scenes are sampled in proportion to their length."""
@@ -63,7 +66,12 @@ def footage_of(sequences: Listed[Sequence], table: LabelTable, size: Size, count
     Raises:
         InputError: a frame cannot be read.
     """
-    chosen = [sequence for sequence in sequences if sequence.num_frames > 1 and sequence.target.size == sequences[0].target.size]
+    clips = [sequence for sequence in sequences if sequence.num_frames > 1]
+    chosen = [clip for clip in clips if is_same_shape(clip.target.size, clips[0].target.size)]
+    if len(chosen) < len(clips):
+        log.warning(
+            "only clips with the aspect ratio of %s get real texture; train separate models for the others", clips[0].target.name
+        )
     chosen = chosen[:: 1 + 4 * len(chosen) // max(5, count)]
     if not chosen or table.num_classes > footage.MAX_CLASSES:
         return b""

@@ -32,8 +32,6 @@ WorkSize = Literal["auto", "input"]
 
 _SIZE_TOLERANCE = 1.25
 """Inputs whose height differs from that of the training by up to this factor are translated at their own size."""
-_SAME_SHAPE = 0.05
-"""How much an input may be stretched to the size of the frames that a model stores."""
 
 
 class Backend(Protocol):
@@ -109,7 +107,7 @@ class Session:
         self._seed = seed
         self._state: Any = None
         self._whole_video: dict[str, Frame] = {}
-        self._footage = footage if footage is not None and _is_same_shape(size, footage.picture(0).shape) else None
+        self._footage = footage if footage is not None and conditions.is_same_shape(size, footage.picture(0).shape) else None
         self._recall: Recall | None = None
         self.size = size
         self.work_size = model.working_size(size, work_size)
@@ -256,17 +254,13 @@ def working_size(
     """
     height, width = size
     factor = trained_size[0] / height
-    if work_size == "auto" and keeps_frames and _is_same_shape(size, trained_size):
+    if work_size == "auto" and keeps_frames and conditions.is_same_shape(size, trained_size):
         return trained_size
     if work_size == "auto" and not 1 / _SIZE_TOLERANCE <= factor <= _SIZE_TOLERANCE:
         height, width = round(height * factor), round(width * factor)
     if min(height, width) < size_multiple:
         raise InputError(f"the input is {size[1]}x{size[0]}; this model needs at least {size_multiple}x{size_multiple}")
     return height, width
-
-
-def _is_same_shape(size: Size, other: Sequence[int]) -> bool:
-    return abs(size[1] * other[0] / size[0] / other[1] - 1) < _SAME_SHAPE
 
 
 def fit(picture: np.ndarray, work: Size, size: Size) -> np.ndarray:

@@ -45,6 +45,10 @@ class StandIn:
     opacity: float
     is_leaving: bool = False
 
+    def cover(self, mask: np.ndarray) -> None:
+        """Set its area in a mask [h,w] to 1."""
+        cv2.fillPoly(mask, [np.rint(self.shape.outline_at(self.pose)).astype(np.int32)], (1,))
+
 
 def cast(
     footage: Footage, labels: np.ndarray, real: np.ndarray, before: Sequence[StandIn], layout_before: np.ndarray | None
@@ -59,6 +63,8 @@ def cast(
     result = []
     for label in np.flatnonzero(np.bincount(labels[real < _COVERED])[:MAX_CLASSES]).tolist():
         mask, shapes, covered = labels == label, list(shapes_of(labels, label)), real.copy()
+        if (real[mask] >= _COVERED).any():  # a painted object may touch a filmed one
+            shapes = [*shapes_of(np.where(real < _COVERED, labels, MAX_CLASSES), label), *shapes]
         earlier = [one for one in before if one.shape.label == label]
         if earlier:
             distances = border_distances(mask)
@@ -67,7 +73,7 @@ def cast(
                 if followed.opacity > 0:
                     result.append(followed)
                 if not followed.is_leaving:
-                    cv2.fillPoly(covered, [np.rint(one.shape.outline_at(followed.pose)).astype(np.int32)], (1,))
+                    followed.cover(covered)
         for shape in shapes:
             specimens = footage.specimens(label) if shape.mean_of(covered, shape.pose) < _COVERED else None
             if specimens and (best := _best(shape, specimens, footage.size[1])) is not None:
@@ -75,6 +81,7 @@ def cast(
                 result.append(
                     StandIn(specimens.frames[best], specimens.shapes[best], shape.pose, np.zeros(4), _FADE if was_visible else 1)
                 )
+                result[-1].cover(covered)
     return result
 
 

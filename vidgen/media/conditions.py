@@ -69,3 +69,8 @@ def middle_of_aspect(size: tuple[int, int], wanted: tuple[int, int]) -> tuple[sl
         height, width = (height, max(1, round(width / factor))) if factor > 1 else (max(1, round(height * factor)), width)
     top, left = (size[0] - height) // 2, (size[1] - width) // 2
     return slice(top, top + height), slice(left, left + width)
+
+
+def is_same_shape(size: tuple[int, ...], other: tuple[int, ...]) -> bool:
+    """Whether two sizes, (height, width) first, have the same aspect ratio within 5 %."""
+    return abs(size[1] * other[0] / size[0] / other[1] - 1) < 0.05

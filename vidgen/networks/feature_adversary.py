@@ -30,6 +30,7 @@ LITE0_CHANNELS = (32, 16, 24, 40, 112, 320)
 LITE0_STRIDES = (2, 2, 4, 8, 16, 32)
 """Feature maps of EfficientNet-Lite0."""
 
+_MOST_PIXELS = 1024 * 512
 _KEY = "features"
 _NUM_TEXTURE_MAPS, _NUM_LIKENESS_MAPS = 3, 5
 
@@ -127,7 +128,7 @@ class FeatureAdversary(nn.Module):
     def calibrate(self, frames: Iterable[Tensor], backbone: nn.Module) -> None:
         """Measure the feature statistics of real frames, [N,3,H,W] in -1..1 each."""
         with torch.no_grad():
-            self.statistics.measure(backbone(frame) for frame in frames)
+            self.statistics.measure(backbone(_part(frame, turn)) for turn, frame in enumerate(frames))
         self.calibrated.fill_(1)
 
     def generator_losses(
@@ -260,3 +261,9 @@ def _by_side(logits: list[Tensor], count: int) -> list[list[Tensor]]:
 
 def _joined(parts: list[Tensor]) -> Tensor:
     return parts[0] if len(parts) == 1 else torch.cat(parts)
+
+
+def _part(frame: Tensor, turn: int) -> Tensor:
+    """A frame [N,3,H,W], or by turns one of its vertical strips if it is large."""
+    strips = frame.tensor_split(-(-frame.shape[-2:].numel() // _MOST_PIXELS), dim=-1)
+    return strips[turn % len(strips)]

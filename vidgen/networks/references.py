@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import itertools
 from collections.abc import Sequence
 from typing import Any
 
@@ -145,14 +146,13 @@ class ReferenceFrames(_Filled):
         if not self.labels.numel():
             return ()
         found: list[list[Tensor]] = [[] for _ in range(self.num_labels)]
-        grays = F.avg_pool2d(self.pictures.float().mean(1, keepdim=True), 3, 1)[:, 0]
-        ids = self.labels[:, 0, 1:-1, 1:-1].long() - 1
-        for one, other, shown, after in zip(grays[:-1], grays[1:], ids[:-1], ids[1:], strict=True):
-            slope = torch.stack(torch.gradient(one)).norm(dim=0)
-            seen = (slope > _LEAST_SLOPE) & (shown == after) & (shown >= 0)
-            for index in torch.unique(shown[seen]).tolist():
-                here = seen & (shown == index)
-                found[index].append((other - one).abs()[here] / slope[here])
+        grays = (F.avg_pool2d(picture.float().mean(0, keepdim=True), 3, 1)[0] for picture in self.pictures)
+        for (one, shown), (other, after) in itertools.pairwise(zip(grays, self.labels[:, 0, 1:-1, 1:-1], strict=True)):
+            slope = torch.hypot(*torch.gradient(one))
+            seen = (slope > _LEAST_SLOPE) & (shown == after) & (shown > 0)
+            ids, displacements = shown[seen], ((other - one).abs() / slope)[seen]
+            for index in torch.unique(ids).tolist():
+                found[index - 1].append(displacements[ids == index])
         moved = [torch.cat(parts) if parts else torch.empty(0) for parts in found]
         return tuple(label for label, each in enumerate(moved) if len(each) >= _LEAST_PLACES and float(each.median()) < _STILL)
 

@@ -92,9 +92,11 @@ class Recipe:
             return self.settings([*sets, f"train.batch_size={settings.train.micro_batch_size}"])
         # Samples are whole frames, while updates are crops: large ones would take a sixth of the time.
         factor = round((settings.data.width or 0) * (settings.data.height or 0) / _MOST_PIXELS)
-        if factor < 2 or any(_covers(other, "train.sample_every_steps") for other in changed):
+        if factor < 2:
             return settings
-        return self.settings([*sets, f"train.sample_every_steps={factor * settings.train.sample_every_steps}"])
+        samples = {"sample_every_steps": factor * settings.train.sample_every_steps, "sample_frames": max(2, min(8, 32 // factor))}
+        fewer = {key: value for key, value in samples.items() if not any(_covers(other, f"train.{key}") for other in changed)}
+        return settings.model_copy(update={"train": settings.train.model_copy(update=fewer)})
 
 
 def _covers(changed: str, key: str) -> bool:

@@ -227,10 +227,13 @@ class Recorder:
         with torch.no_grad(), trainer.runtime.autocast():
             batch = batch.map(trainer.runtime.place)
             condition = in_use(batch.window_condition, self.card.inputs, batch.window_target)
-            output, _ = translator.translate(condition, trainer.primed(batch))
+            drawn, carry = [], trainer.primed(batch)
+            for index in range(batch.window_target.shape[1]):  # one call would keep the features of all frames
+                output, carry = translator.translate(condition.slice_time(index, index + 1), carry)
+                drawn.append(to_pixels(output.frames[0])[0])
         translator.train()
         torch.random.set_rng_state(generator_state)
-        pictures = (self._condition_pictures(clips, batch), to_pixels(output.frames[0]), to_pixels(batch.window_target[0]))
+        pictures = (self._condition_pictures(clips, batch), drawn, to_pixels(batch.window_target[0]))
         rows = [row for row in pictures if len(row)]
         columns = [np.concatenate(moment, axis=0) for moment in zip(*rows, strict=True)]
         name = f"step-{record.step:07d}"

@@ -124,7 +124,11 @@ def train(
     if not dry_run:
         folder.check()
     settings = _settings(recipe or config, folder, sets, steps, precision)
-    if recipe is not None and _needs_full_generator(settings, None if overwrite else folder, init):
+    if (
+        recipe is not None
+        and recipe.configuration == recipes.OF_LABELS
+        and _needs_full_generator(settings, None if overwrite else folder, init)
+    ):
         recipe = recipe.with_full_generator()
         settings = _settings(recipe, folder, sets, steps, precision)
     if resume and not dry_run and not folder.has_checkpoint:  # before data are read and steps are timed

@@ -211,12 +211,12 @@ class Clips:
         epoch, place = divmod(sample, len(self.sequences))
         return int(np.random.default_rng([self._seed, 1, epoch]).permutation(len(self.sequences))[place])
 
-    def excerpt(self, sequence: int, first: int, num_frames: int, primer_frames: int) -> Batch:
+    def excerpt(self, sequence: int, first: int, num_frames: int, primer_frames: int, *, with_flow: bool = True) -> Batch:
         """Consecutive frames without augmentation, for samples and validation."""
         owner = self.sequences[sequence]
         frames = tuple(range(first, min(first + num_frames, owner.num_frames)))
         size = self._whole_size(self._sizes[sequence])
-        batch = self._clip(_Cut(sequence, frames, False, size, None, 0, 0, size), primer_frames)
+        batch = self._clip(_Cut(sequence, frames, False, size, None, 0, 0, size), primer_frames, with_flow=with_flow)
         if self._unpaired is None:
             return batch
         return _under(batch, self._unpaired.excerpt(sequence % len(self._unpaired.sequences), 0, len(frames), primer_frames))
@@ -273,7 +273,7 @@ class Clips:
         recoloring = draw_recoloring(generator)
         return pen, view, recoloring if generator.random() < condition.style.recolor else None
 
-    def _clip(self, cut: _Cut, primer_frames: int) -> Batch:
+    def _clip(self, cut: _Cut, primer_frames: int, *, with_flow: bool = True) -> Batch:
         moments = [self._builder.encode(self._layers(cut, frame)) for frame in cut.frames]
         rows = slice(cut.top, cut.top + cut.crop_size[0])
         columns = slice(cut.left, cut.left + cut.crop_size[1])
@@ -294,7 +294,7 @@ class Clips:
             condition = condition.with_tensors(place=cut.place)
         pictures = np.stack([moment["target"] for moment in cut_moments])
         target = torch.from_numpy(pixels.normalize(pictures))[None]
-        if self._flow is None:
+        if self._flow is None or not with_flow:
             return Batch(condition, target, primer_frames=primer_frames)
         pairs = [self._reference_flow(cut, index, target) for index in range(target.shape[1])]
         flows = torch.stack([pair[0] for pair in pairs])[None]

@@ -221,7 +221,9 @@ class Recorder:
         stage = trainer.stages[record.stage]
         if stage.size_divisor > 1:
             return
-        batch = clips.excerpt(0, 0, self._settings.sample_frames + translator.num_past_frames, translator.num_past_frames)
+        batch = clips.excerpt(
+            0, 0, self._settings.sample_frames + translator.num_past_frames, translator.num_past_frames, with_flow=False
+        )
         generator_state = torch.random.get_rng_state()
         translator.eval()
         with torch.no_grad(), trainer.runtime.autocast():

@@ -151,8 +151,8 @@ def _targets(flow: Tensor) -> tuple[Tensor, Tensor]:
 
 def _grid(x: Tensor, y: Tensor) -> Tensor:
     height, width = x.shape[-2:]
-    grid = torch.stack([2 * x / max(width - 1, 1) - 1, 2 * y / max(height - 1, 1) - 1], dim=-1)
-    return bounded(grid)
+    grid = torch.stack([2 * x / max(width - 1, 1) - 1, 2 * y / max(height - 1, 1) - 1], dim=1)
+    return bounded(grid).permute(0, 2, 3, 1)  # planes are faster to write than pairs
 
 
 def _squared_length(flow: Tensor) -> Tensor:

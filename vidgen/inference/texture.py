@@ -30,7 +30,7 @@ _SAME_SHAPE, _UNCHANGED = 0.88, 0.97
 _NEIGHBORS = np.ones((3, 3), np.uint8)
 _INERTIA, _AS_WELL = 0.02, 0.8
 """Advantage of the moment that follows the last one, and how well it must fit an edited map, relative to the best."""
-_MISPLACED = (0.05, 0.2)
+_MISPLACED = (0.1, 0.25)
 """Share of the nearby borders that are elsewhere than expected, at which real texture starts to give way, and is gone."""
 _RECOVERY = 0.25
 """Wherever it was not used, real texture fades in by this much per frame."""
@@ -128,8 +128,8 @@ def _foreseen(expected: np.ndarray, layout: np.ndarray) -> np.ndarray:
         for one, other in (rims, rims[::-1]):
             borders += one
             misplaced += one > cv2.dilate(other, _NEIGHBORS)
-    wrong, total = (cv2.GaussianBlur(count, (0, 0), min(layout.shape) / 16) for count in (misplaced, borders))
-    return np.interp(wrong / (total + 0.05), _MISPLACED, (1, 0)).astype(np.float32)
+    wrong, total = (cv2.GaussianBlur(count, (0, 0), min(layout.shape) / 28) for count in (misplaced, borders))
+    return np.interp(wrong / (total + 0.15), _MISPLACED, (1, 0)).astype(np.float32)
 
 
 def _vacated(real: np.ndarray, layout: np.ndarray, moved: Sequence[int], size: tuple[int, int]) -> np.ndarray:

@@ -7,7 +7,7 @@ from torch import Tensor
 from torch.nn import functional as F
 
 from flow.warp import warp
-from vidgen.networks.layers import without_autocast
+from vidgen.networks.layers import is_plain_inference, without_autocast
 
 _NUM_STEPS = 2
 _NUM_WINDOWS = 8
@@ -73,8 +73,8 @@ def _correction(flow: Tensor, before: Tensor, now: Tensor, stride: int, counted:
 
 
 def _lengths(vectors: Tensor) -> Tensor:
-    """The norm over the channels. torch's is ten times slower; training keeps it, so that resumed runs round as before."""
-    if not torch.compiler.is_compiling() and torch.is_inference_mode_enabled():
+    """The norm over the channels; torch's own is ten times slower."""
+    if is_plain_inference():
         return vectors.square().sum(1, keepdim=True).sqrt()
     return vectors.norm(dim=1, keepdim=True)
 

@@ -37,7 +37,7 @@ from vidgen.networks.compact_layers import (
 from vidgen.networks.compact_layers import space_to_depth as space_to_depth
 from vidgen.networks.composite import Composition
 from vidgen.networks.encoding import tile_averages
-from vidgen.networks.layers import autocast_dtype, beside
+from vidgen.networks.layers import autocast_dtype, beside, is_plain_inference
 
 ADAM_BETAS = (0.5, 0.99)
 """Adam's betas for this generator; the published networks use 0.999."""
@@ -318,7 +318,7 @@ class CompactGenerator(nn.Module):
         previous = past[:, -3:].float()
         if not self.use_flow:
             return _Fetched(previous, _with_known(previous, known))
-        if raw_only is not None and not torch.compiler.is_compiling() and torch.is_inference_mode_enabled() and raw_only.all():
+        if raw_only is not None and is_plain_inference() and raw_only.all():
             # Nothing of the past would be used, and a single picture is a quarter faster without it.
             empty = Anchor.none(previous)
             return _Fetched(

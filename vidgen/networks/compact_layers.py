@@ -11,7 +11,7 @@ from torch.nn import functional as F
 
 from vidgen.networks.composite import FLOW_SCALE
 from vidgen.networks.fast_convolution import Pointwise
-from vidgen.networks.layers import InstanceNorm, beside
+from vidgen.networks.layers import InstanceNorm, beside, planar
 
 SLOPE = 0.2
 _HEAD_GAIN = 0.25
@@ -173,7 +173,7 @@ class FlowBranch(nn.Module):
         for layer, skip in zip(self.up, (middle, fine), strict=True):
             x = F.leaky_relu(layer(F.interpolate(x, size=skip.shape[-2:], mode="nearest")) + skip, SLOPE, inplace=True)
         result = F.interpolate(
-            self.head(x).float(), scale_factor=float(self.stride * self.reduction), mode="bilinear", align_corners=False
+            planar(self.head(x).float()), scale_factor=float(self.stride * self.reduction), mode="bilinear", align_corners=False
         )
         return result[:, :2] * FLOW_SCALE, result[:, 2:3], result[:, 3:]
 

@@ -25,6 +25,16 @@ def without_autocast(x: Tensor) -> AbstractContextManager[object]:
     return nullcontext() if x.is_meta else torch.autocast(x.device.type, enabled=False)
 
 
+def is_plain_inference() -> bool:
+    """Whether a faster operation may round differently: not in training, which resumes bit for bit, and not for a compiler."""
+    return not torch.compiler.is_compiling() and torch.is_inference_mode_enabled()
+
+
+def planar(x: Tensor) -> Tensor:
+    """In inference, [N,C,H,W] stored channel by channel; with two or three channels, channels_last is several times slower."""
+    return x.contiguous() if is_plain_inference() else x
+
+
 def beside(*parts: Tensor) -> Tensor:
     """Concatenate channels, [N,C_i,H,W] each, in the precision of the first tensor.
 

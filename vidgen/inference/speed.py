@@ -123,7 +123,7 @@ def row(
         if loaded.choice.backend != backend:
             return {"failed": loaded.choice.why}
         height, width = size or loaded.trained_size
-        session = loaded.session((height, width), work_size="input")
+        session = loaded.session((height, width), work_size="input", use_footage=False)  # no backend computes the footage
         multiple = loaded.size_multiple
         inputs = [
             moving_inputs(loaded, -(-height // multiple) * multiple, -(-width // multiple) * multiple, frame) for frame in range(4)

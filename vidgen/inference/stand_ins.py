@@ -23,6 +23,8 @@ _ON_BORDER, _INSIDE = 0.4, 0.7
 """A stand-in stays while this share of its outline lies on borders of its class, and this share of its area inside."""
 _COVERED = 0.6
 """Share of real pixels at which an area needs no stand-in."""
+_MOST_PER_CLASS = 48
+"""Bounds the work for a frame, however long the clip is."""
 _FADE = 0.25
 _REACH = 0.15
 """How far the colors of its edge fill an area that is larger than the stand-in, in units of its spread."""
@@ -74,7 +76,7 @@ def cast(
                     result.append(followed)
                 if not followed.is_leaving:
                     followed.cover(covered)
-        for shape in shapes:
+        for shape in shapes[: _MOST_PER_CLASS - len(earlier)]:
             specimens = footage.specimens(label) if shape.mean_of(covered, shape.pose) < _COVERED else None
             if specimens and (best := _best(shape, specimens, footage.size[1])) is not None:
                 was_visible = layout_before is not None and shape.mean_of(layout_before == label, shape.pose / TILE) > 0.3

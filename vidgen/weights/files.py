@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping
+from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, TypeVar
@@ -70,9 +71,11 @@ def read_json(path: Path, kind: type[S]) -> S:
 
 
 def has_tensor(path: Path, name: str) -> bool:
-    """Whether a valid weights file has a tensor; only its header is read, and nothing is mapped into memory."""
-    with path.open("rb") as file:
-        return name in json.loads(file.read(int.from_bytes(file.read(8), "little")))
+    """Whether a weights file has a tensor, by its header alone. A damaged header has none; `read_weights` names the damage."""
+    with path.open("rb") as file, suppress(ValueError, TypeError, RecursionError):
+        length = int.from_bytes(file.read(8), "little")
+        return length < path.stat().st_size and name in json.loads(file.read(length))
+    return False
 
 
 def read_weights(path: Path) -> Weights:

@@ -1,0 +1,25 @@
+"""What `--backend auto` chooses if OpenVINO is installed."""
+
+import pytest
+
+from tests.exporting import CASES, write_model
+from vidgen.errors import CheckpointError
+from vidgen.inference import model
+
+
+@pytest.fixture(autouse=True)
+def _with_openvino(monkeypatch):
+    monkeypatch.setattr(model, "engine_for", lambda backend, device: ("openvino", ""))
+
+
+def test_a_model_with_real_frames_stays_on_torch(tmp_path):
+    chosen = model.Model.load(write_model(tmp_path / "model.safetensors", *CASES["vid2vid, lean"]), backend="auto").choice
+    assert chosen.backend == "torch"
+    assert "keeps real frames" in chosen.why
+
+
+@pytest.mark.parametrize("content", [b"", b"<html>not found</html>", b"\x02" + bytes(7) + b"{x", b"\x01" + bytes(7) + b"7"])
+def test_a_damaged_model_is_named(tmp_path, content):
+    (tmp_path / "broken.safetensors").write_bytes(content)
+    with pytest.raises(CheckpointError, match="broken"):
+        model.Model.load(tmp_path / "broken.safetensors", backend="auto", num_frames=1)

@@ -14,6 +14,7 @@ import numpy as np
 
 from vidgen.media.compositing import around, continued
 from vidgen.media.footage import MAX_CLASSES, TILE, Footage, Specimens
+from vidgen.media.motion import values_at
 from vidgen.media.shapes import Shape, border_distances, fitted, overlaps, shapes_of
 
 _LEAST_FIT = 0.7
@@ -130,11 +131,11 @@ def drawn_over(
         alone = cv2.fillPoly(
             np.zeros(here.shape[:2], np.float32), [np.rint((outline + 0.5) * scale - 0.5 - start).astype(np.int32)], (1,)
         )
-        alone *= _at(footage.labels(one.frame), there, cv2.INTER_NEAREST) == one.shape.label
+        alone *= values_at(footage.labels(one.frame), there, cv2.INTER_NEAREST) == one.shape.label
         texture = _texture(footage, one, there, scale)
         texture[alone == 0] = (continued(texture, alone, 0) / continued(np.ones_like(texture), alone, 0).clip(min=1e-6))[alone == 0]
-        inside = (_at(labels, here, cv2.INTER_NEAREST) == one.shape.label).astype(np.float32)
-        inside *= cv2.GaussianBlur(inside, (0, 0), 0.6 * scale.mean()) * (1 - _at(real, here))
+        inside = (values_at(labels, here, cv2.INTER_NEAREST) == one.shape.label).astype(np.float32)
+        inside *= cv2.GaussianBlur(inside, (0, 0), 0.6 * scale.mean()) * (1 - values_at(real, here))
         share = inside * around(alone > 0, reach * scale.mean()) * one.opacity
         box = result[start[1] : stop[1], start[0] : stop[0]]
         box[:] = cv2.blendLinear(box, texture, 1 - share, share)
@@ -147,9 +148,4 @@ def _texture(footage: Footage, one: StandIn, places: np.ndarray, scale: np.ndarr
     shrinking = (density * one.shape.pose[2:] / (scale * one.pose[2:])).mean()
     if shrinking > 1:
         pixels = cv2.GaussianBlur(pixels, (0, 0), 0.01 + 0.4 * np.sqrt(shrinking**2 - 1))
-    return _at(pixels, (places + 0.5) * density - 0.5 - corner, cv2.INTER_CUBIC)
-
-
-def _at(values: np.ndarray, places: np.ndarray, interpolation: int = cv2.INTER_LINEAR) -> np.ndarray:
-    x, y = places.transpose(2, 0, 1).astype(np.float32, order="C")
-    return cv2.remap(values, x, y, interpolation, borderMode=cv2.BORDER_REPLICATE)
+    return values_at(pixels, (places + 0.5) * density - 0.5 - corner, cv2.INTER_CUBIC)

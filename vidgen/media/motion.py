@@ -53,6 +53,12 @@ def fetch(picture: np.ndarray, flow: np.ndarray, interpolation: int = cv2.INTER_
     return cv2.remap(picture, x, y, interpolation, borderMode=cv2.BORDER_REPLICATE)
 
 
+def values_at(values: np.ndarray, places: np.ndarray, interpolation: int = cv2.INTER_LINEAR) -> np.ndarray:
+    """Like `fetch`, at absolute places [h,w,2], (x, y)."""
+    x, y = places.transpose(2, 0, 1).astype(np.float32, order="C")
+    return cv2.remap(values, x, y, interpolation, borderMode=cv2.BORDER_REPLICATE)
+
+
 def stays_inside(flow: np.ndarray) -> np.ndarray:
     """Mask of the pixels whose flow [H,W,2] leads into the picture, or at most two pixels beyond it; bool [H,W]."""
     height, width = flow.shape[:2]

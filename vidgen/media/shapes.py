@@ -1,7 +1,4 @@
-"""The separate objects of a label map, compared by their outlines and followed from map to map.
-
-Source: Fitzgibbon, "Robust Registration of 2D and 3D Point Sets", BMVC 2001, for fitting an outline to a distance transform.
-"""
+"""The separate objects of a label map, compared by their outlines and followed from map to map."""
 
 from __future__ import annotations
 
@@ -10,6 +7,8 @@ from dataclasses import dataclass
 
 import cv2
 import numpy as np
+
+from vidgen.media.motion import values_at
 
 _LEAST_PIXELS, _LEAST_SPREAD, _MOST_PER_CLASS = 60, 2.0, 12
 _SIDE, _REACH = 24, 2.6
@@ -84,8 +83,7 @@ def fitted(shape: Shape, start: np.ndarray, distances: np.ndarray) -> tuple[np.n
         points = pose[:2] + pose[2:] * outline
         is_visible = ((points >= 0) & (points < distances.shape[::-1])).all(axis=1)
         beside = points + np.array([(0, 0), (1, 0), (-1, 0), (0, 1), (0, -1)])[:, None]
-        x, y = beside.transpose(2, 0, 1).astype(np.float32, order="C")
-        apart, right, left, below, above = cv2.remap(distances, x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
+        apart, right, left, below, above = values_at(distances, beside)
         normals = np.column_stack([right - left, below - above]) / 2
         slopes = np.hstack([normals, normals * outline * start[2:] / start[2:].mean()])
         weighted = slopes.T * is_visible / np.square(1 + np.square(apart / tolerance)) / len(outline)

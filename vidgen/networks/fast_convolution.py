@@ -18,6 +18,8 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
+from vidgen.networks.layers import is_plain_inference
+
 _POINTS = (0.0, 0.625, -0.625, 1.5, -1.5)
 """Where Winograd's polynomials are evaluated; these round less than the paper's 0, 1 and 2."""
 _TILE, _PATCH = 4, 6
@@ -57,7 +59,7 @@ class _Shortcut(nn.Conv2d):
 
     def applies(self, x: Tensor) -> bool:
         """Whether the second algorithm is used for this input."""
-        if torch.compiler.is_compiling() or not torch.is_inference_mode_enabled() or torch.is_autocast_enabled("cpu"):
+        if not is_plain_inference() or torch.is_autocast_enabled("cpu"):
             return False
         return x.is_cpu and x.dtype == torch.float32 and x.shape[-2:].numel() >= _FEW_PIXELS and not self.weight.is_inference()
 

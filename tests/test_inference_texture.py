@@ -1,5 +1,7 @@
 """Real texture from the frames that a model keeps at the size of its clip."""
 
+from pathlib import Path
+
 import cv2
 import numpy as np
 import pytest
@@ -14,8 +16,10 @@ from vidgen.inference import model as models
 from vidgen.inference.texture import textured
 from vidgen.media.footage import Footage, pack
 from vidgen.media.frames import open_source
+from vidgen.media.images import read_picture
 from vidgen.training.settings import load_run_config
 
+STORED = Path(__file__).with_name("data") / "stored" / "0.2"
 WALL = cv2.resize(np.random.default_rng(0).integers(60, 200, (24, 90, 3), np.uint8), (720, 192), interpolation=cv2.INTER_CUBIC)
 GRAY = np.full((192, 256, 3), 130, np.uint8)
 
@@ -44,16 +48,31 @@ def test_frames_between_and_after_the_kept_ones_get_their_real_texture(footage):
         assert cv2.absdiff(result, picture(time))[:, :230].mean() < 6, time  # gray is 28 away
 
 
-def test_jittering_borders_shake_the_picture_less_but_older_models_keep_their_frames():
-    content = pack((labels(time), picture(time), time % 4 == 0) for time in range(9))
-    older = save({name: value for name, value in load(content).items() if name != "camera_gain"})
+def test_older_footage_follows_a_jump_of_the_borders_as_it_did():
+    content = (STORED / "pan-2.safetensors").read_bytes()
+    oldest = save({name: value for name, value in load(content).items() if name != "camera_gain"})
     shaken = []
-    for footage in (Footage(content, "the model"), Footage(older, "the model")):
+    for footage in (Footage(content, "the model"), Footage(oldest, "the model")):
         last = None
         for time in range(8, 13):
             _, last = textured(footage, GRAY, np.roll(labels(time), 2 * (time == 12), axis=0), last)
         shaken.append(-4 * last.camera[..., 1].mean())
     assert shaken == pytest.approx([1, 2], abs=0.4)
+
+
+def continuation(content):
+    """Four frames of the pan after its end, at half size; the box jumps in the last one."""
+    footage, last, frames = Footage(content, "the model"), None, []
+    for time in range(8, 13):
+        result, last = textured(footage, GRAY, labels(time, (60, 0) if time == 12 else (0, 0)), last)
+        frames.append(cv2.resize(result, (128, 96), interpolation=cv2.INTER_AREA))
+    return np.vstack(frames[1:])
+
+
+@pytest.mark.parametrize("revision", [2, 3])
+def test_stored_footage_continues_its_clip_as_it_did(revision):
+    frames = continuation((STORED / f"pan-{revision}.safetensors").read_bytes())
+    assert cv2.absdiff(frames, read_picture(STORED / "expected" / f"pan-{revision}.png")).mean() < 0.1
 
 
 def test_a_moved_object_takes_its_texture_along_and_leaves_none_behind(footage):
@@ -144,7 +163,7 @@ def test_beyond_the_clip_texture_gives_way_where_the_labels_go_elsewhere(footage
     last = None
     for time in range(8, 12):
         result, last = textured(footage, GRAY, labels(time, (60, 0) if time == 11 else (0, 0)), last)
-    assert result[20:28, 44:84].std((0, 1)).max() < 5  # the wall above the place where the box was expected
+    assert result[28:84, 40:88].std((0, 1)).max() < 5  # the place where the box was expected, and its rim
     assert cv2.absdiff(result, picture(11))[150:, :230].mean() < 8
 
 

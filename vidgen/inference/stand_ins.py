@@ -65,6 +65,8 @@ def cast(
     """
     result = []
     for label in np.flatnonzero(np.bincount(labels[real < _COVERED])[:MAX_CLASSES]).tolist():
+        if (specimens := footage.specimens(label)) is None:
+            continue
         mask, shapes, covered = labels == label, list(shapes_of(labels, label)), real.copy()
         if (real[mask] >= _COVERED).any():  # a painted object may touch a filmed one
             shapes = [*shapes_of(np.where(real < _COVERED, labels, MAX_CLASSES), label), *shapes]
@@ -78,8 +80,7 @@ def cast(
                 if not followed.is_leaving:
                     followed.cover(covered)
         for shape in shapes[: _MOST_PER_CLASS - len(earlier)]:
-            specimens = footage.specimens(label) if shape.mean_of(covered, shape.pose) < _COVERED else None
-            if specimens and (best := _best(shape, specimens, footage.size[1])) is not None:
+            if shape.mean_of(covered, shape.pose) < _COVERED and (best := _best(shape, specimens, footage.size[1])) is not None:
                 was_visible = layout_before is not None and shape.mean_of(layout_before == label, shape.pose / TILE) > 0.3
                 result.append(
                     StandIn(specimens.frames[best], specimens.shapes[best], shape.pose, np.zeros(4), _FADE if was_visible else 1)

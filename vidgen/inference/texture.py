@@ -14,11 +14,14 @@ from dataclasses import dataclass, replace
 import cv2
 import numpy as np
 
+from vidgen.inference.affine_continuation import affine_camera, foreseen_share
+from vidgen.inference.continuation import Continuation, agreement, continuation_of
 from vidgen.inference.stand_ins import StandIn, cast, drawn_over
 from vidgen.media.compositing import MARGIN, around, continued
 from vidgen.media.conditions import resize_labels, resize_picture
+from vidgen.media.course import Course
 from vidgen.media.footage import TILE, Footage, layout_of
-from vidgen.media.motion import fetch
+from vidgen.media.motion import fetch, resized_flow
 
 _RESEMBLANCE = (0.05, 0.1)
 """Share of the borders that must be where a moment has them, for it to count at all, and fully."""
@@ -30,8 +33,6 @@ _SAME_SHAPE, _UNCHANGED = 0.88, 0.97
 _NEIGHBORS = np.ones((3, 3), np.uint8)
 _INERTIA, _AS_WELL = 0.02, 0.8
 """Advantage of the moment that follows the last one, and how well it must fit an edited map, relative to the best."""
-_MISPLACED = (0.1, 0.25)
-"""Share of the nearby borders that are elsewhere than expected, at which real texture starts to give way, and is gone."""
 _RECOVERY = 0.25
 """Wherever it was not used, real texture fades in by this much per frame."""
 
@@ -43,7 +44,8 @@ class Recall:
     Attributes:
         moment: None if the map was not recognized.
         trust: how far each class was real, float32 [256].
-        camera, foreseen: the results of `_camera` and `_foreseen` for a moment beyond the clip.
+        continuation: for a moment beyond the clip.
+        camera, foreseen: the same for footage without courses; see `affine_continuation`.
     """
 
     moment: int | None
@@ -52,6 +54,7 @@ class Recall:
     camera: np.ndarray | None = None
     foreseen: np.ndarray | None = None
     stand_ins: Sequence[StandIn] = ()
+    continuation: Continuation | None = None
 
 
 def textured(footage: Footage, drawn: np.ndarray, labels: np.ndarray, last: Recall | None) -> tuple[np.ndarray, Recall]:
@@ -72,13 +75,15 @@ def _from_moment(
     moment = _moment(footage, layout, last)
     if moment is None:
         return drawn, filmed, Recall(None, layout, np.zeros(256, np.float32))
+    if not footage.was_filmed(moment) and (course := footage.course(moment)):
+        return _on_course(footage, course, moment, drawn, labels, last)
     views, known = footage.views(moment)
     if footage.was_filmed(moment):
         expected, camera, resemblance = footage.layouts[moment], None, 1.0
     else:
         (view,) = views
         before = None if last is None else last.camera
-        camera = footage.camera_gain * _camera(footage.labels_in(view), labels, before)
+        camera = footage.camera_gain * affine_camera(footage.labels_in(view), labels, before)
         if before is not None:
             camera += (1 - footage.camera_gain) * before
         shift = TILE * cv2.resize(camera, footage.size[::-1])
@@ -101,7 +106,7 @@ def _from_moment(
         filmed[resize_labels((expected == layout) & ~np.isin(layout, moved), footage.size)] = 1
         share *= 1 - _vacated(expected, layout, moved, footage.size)
     elif footage.revision > 1:
-        foreseen = np.minimum(_foreseen(expected, layout), 1 if last is None or last.foreseen is None else last.foreseen)
+        foreseen = np.minimum(foreseen_share(expected, layout), 1 if last is None or last.foreseen is None else last.foreseen)
         share *= cv2.resize(foreseen, footage.size[::-1])
     share *= _soft(agrees)
     result = _blend(_matched(drawn, real, layout, share), real, share)
@@ -116,20 +121,21 @@ def _from_moment(
     return result, filmed, Recall(moment, layout, trust, camera, foreseen)
 
 
-def _foreseen(expected: np.ndarray, layout: np.ndarray) -> np.ndarray:
-    """How well the continued clip predicts the borders around each tile, float32 in 0..1.
-
-    A street keeps its speed, but a head turns back. Its eyelids would stay on the cheeks, which have the same label.
-    """
-    borders, misplaced = np.zeros((2, *layout.shape), np.float32)
-    for label in np.union1d(expected, layout):
-        masks = [(side == label).astype(np.uint8) for side in (expected, layout)]
-        rims = [mask - cv2.erode(mask, _NEIGHBORS) for mask in masks]
-        for one, other in (rims, rims[::-1]):
-            borders += one
-            misplaced += one > cv2.dilate(other, _NEIGHBORS)
-    wrong, total = (cv2.GaussianBlur(count, (0, 0), min(layout.shape) / 28) for count in (misplaced, borders))
-    return np.interp(wrong / (total + 0.15), _MISPLACED, (1, 0)).astype(np.float32)
+def _on_course(
+    footage: Footage, course: Course, moment: int, drawn: np.ndarray, labels: np.ndarray, last: Recall | None
+) -> tuple[np.ndarray, np.ndarray, Recall]:
+    """`_from_moment` beyond the clip."""
+    before, num_frames = None, footage.distance(moment)
+    if last is not None and last.moment is not None and last.continuation is not None:
+        before, num_frames = last.continuation, abs(moment - last.moment)
+    continuation = continuation_of(course, labels, before, num_frames)
+    views, known = footage.continued(moment, resized_flow(continuation.flow, footage.size))
+    layout, shown = layout_of(labels), footage.labels_in(views[0])
+    trust = _ramp(float(_resemblance(layout_of(shown)[None], layout)[0]), _RESEMBLANCE)
+    share = trust * known * _soft(agreement(shown, labels)) * cv2.resize(continuation.usable(), footage.size[::-1])
+    real = footage.picture_of(views, (drawn.shape[0], drawn.shape[1]))
+    recall = Recall(moment if trust else None, layout, np.full(256, trust, np.float32), continuation=continuation)
+    return _blend(_matched(drawn, real, layout, share), real, share), share, recall
 
 
 def _vacated(real: np.ndarray, layout: np.ndarray, moved: Sequence[int], size: tuple[int, int]) -> np.ndarray:
@@ -171,7 +177,7 @@ def _moment(footage: Footage, layout: np.ndarray, last: Recall | None) -> int | 
             return before + (footage.was_filmed(before + 1) and np.array_equal(*footage.layouts[before : before + 2]))
         if not footage.was_filmed(before):  # beyond the clip, borders are too vague to tell the time
             following = before + (1 if 2 * before > len(found) else -1)
-            return following if 0 <= following < len(found) else None
+            return following if footage.presence(following) else None
         if found[before + 1] > max(_RESEMBLANCE[1], _AS_WELL * found[best]):
             return before + 1
     if last is None and found[best] > _RESEMBLANCE[1] and not footage.was_filmed(best):
@@ -179,6 +185,8 @@ def _moment(footage: Footage, layout: np.ndarray, last: Recall | None) -> int | 
     # A subject in front of a single background class takes all borders along when it moves, but keeps its area.
     guesses = (best, footage.by_areas(layout)) if before is None else (before + 1, best)
     edited = next((guess for guess in guesses if footage.was_filmed(guess) and _is_edit_of(footage.layouts[guess], layout)), None)
+    if edited is None and before is not None and footage.revision > 2 and not footage.was_filmed(before + 1):
+        return before + 1  # the course shows whether the map follows the clip
     is_at_end = footage.was_filmed(best) and not footage.was_filmed(best + 1) and found[best] > _RESEMBLANCE[1]
     return best + 1 if edited is None and last is None and is_at_end and footage.revision > 1 else edited
 
@@ -259,29 +267,6 @@ def _affine(now: np.ndarray, then: np.ndarray) -> tuple[float, np.ndarray]:
         until = (cv2.TERM_CRITERIA_COUNT | cv2.TERM_CRITERIA_EPS, 15, 1e-4)
         matrices.append(cv2.findTransformECC(now, then, matrices[0].copy(), cv2.MOTION_AFFINE, until)[1])
     return max(((_overlap(now, _fetched(then, matrix)), matrix) for matrix in matrices), key=lambda found: found[0])
-
-
-def _camera(expected: np.ndarray, labels: np.ndarray, start: np.ndarray | None) -> np.ndarray:
-    """The affine flow, in tiles, from a label map into the expected one: reweighted Lucas-Kanade on the shares of the classes."""
-    rows, columns = layout_of(labels).shape
-    shares = [
-        [
-            cv2.resize((side == label).astype(np.float32), (columns, rows), interpolation=cv2.INTER_AREA)
-            for label in np.unique(labels)
-        ]
-        for side in (expected, labels)
-    ]
-    basis = np.dstack([*np.meshgrid(np.linspace(-1, 1, columns), np.linspace(-1, 1, rows)), np.ones((rows, columns))])
-    flow = np.zeros((rows, columns, 2), np.float32) if start is None else start.copy()
-    for _ in range(5):
-        moved = np.stack([fetch(share, flow) for share in shares[0]])
-        dy, dx = np.gradient(moved, axis=(1, 2))
-        border = np.nonzero(np.abs(dx) + np.abs(dy))
-        slopes = np.hstack([slope[border][:, None] * basis[border[1:]] for slope in (dx, dy)])
-        wrong = (shares[1] - moved)[border]
-        weighted = slopes.T / (np.abs(wrong) + 0.2)
-        flow += basis @ np.linalg.solve(weighted @ slopes + np.eye(6), weighted @ wrong).reshape(2, 3).T
-    return flow
 
 
 def _warped(values: np.ndarray, matrix: np.ndarray, size: tuple[int, int]) -> np.ndarray:

@@ -1,14 +1,15 @@
 """A few dozen real frames at the size of their clip, as a model keeps them, and what the clip looked like between them.
 
 Of the frames in between, it keeps thumbnails. They only tell how the two nearest kept frames move to that moment, and where they
-fail to show it. For a short while before and after the clip, every surface is assumed to keep its speed.
+fail to show it. For a short while before and after the clip, its outermost frames follow their `Course`.
 """
 
 from __future__ import annotations
 
 import functools
+from collections import deque
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass, fields
 
 import cv2
 import numpy as np
@@ -18,16 +19,20 @@ from safetensors.numpy import load, save
 from vidgen.errors import CheckpointError, InputError
 from vidgen.media import images
 from vidgen.media.conditions import resize_picture
-from vidgen.media.motion import fetch, fine_flow, stays_inside
+from vidgen.media.course import Course
+from vidgen.media.motion import fetch, fine_flow, resized_flow, stays_inside
 from vidgen.media.shapes import Shape, shapes_of
+from vidgen.media.survey import NUM_FRAMES, course_of
 
 TILE = 4
 """Layouts have one label for this many pixels of the model's size, down and across."""
 MAX_CLASSES = 255
 _MOST_PIXELS, _QUALITY, _THUMBNAIL_QUALITY = 1920 * 1080, 88, 70
-_BEYOND, _FADE, _BASELINE = 16, 5, 3
-"""Frames by which the clip is continued, over how many of them it fades, and over how many its speed is measured."""
-_CAMERA_GAIN = 0.5
+_REVISION = 3
+_REACH, _FADE = 48, 5
+"""Frames by which the clip is continued, and over how many of them it fades."""
+_BEYOND, _BASELINE = 16, 3
+"""Continued frames that have a layout, which are all before revision 3; and over how many frames those revisions measure speed."""
 _SEPARATE, _MOST_SEARCHED = 0.3, 48
 """A class consists of objects if this share of it lies in separate areas, in up to this many kept frames."""
 _LARGEST = 0.05
@@ -73,6 +78,7 @@ def pack(frames: Iterable[tuple[np.ndarray, np.ndarray, bool]]) -> bytes:
             full size. The first and the last one must be kept.
     """
     files, layouts, kept = {}, [], list[int]()
+    first, last = [], deque[tuple[np.ndarray, np.ndarray]](maxlen=NUM_FRAMES)
     for time, (labels, picture, is_kept) in enumerate(frames):
         if is_kept:
             scale = min(1.0, (_MOST_PIXELS / picture[..., 0].size) ** 0.5)
@@ -83,9 +89,14 @@ def pack(frames: Iterable[tuple[np.ndarray, np.ndarray, bool]]) -> bytes:
         thumbnail = resize_picture(picture, (labels.shape[0] // 2, labels.shape[1] // 2))
         files[f"thumbnail {time}"] = images.encode_jpeg(thumbnail, _THUMBNAIL_QUALITY)
         layouts.append(layout_of(labels).astype(np.uint8))
+        last.appendleft((labels, resize_picture(picture, labels.shape)))
+        if time < NUM_FRAMES:
+            first.append(last[0])
     files["layouts"] = images.encode_png(np.concatenate(layouts))
     arrays = {name: np.frombuffer(content, np.uint8) for name, content in files.items()}
-    return save({**arrays, "kept": np.array(kept, np.int64), "camera_gain": np.array([_CAMERA_GAIN]), "revision": np.array([2])})
+    for end, outermost in (("before", first), ("after", list(last))):
+        arrays |= {f"{end} {name}": np.ascontiguousarray(part) for name, part in asdict(course_of(outermost)).items()}
+    return save({**arrays, "kept": np.array(kept, np.int64), "revision": np.array([_REVISION])})
 
 
 class Footage:
@@ -94,9 +105,9 @@ class Footage:
     Attributes:
         size: (height, width) of the label maps.
         picture, labels: the picture uint8 [H,W,3] and the label map uint8 [h,w] of a kept frame.
-        camera_gain: beyond the clip, the share of a measured camera movement that is followed at once; drawn borders jitter. It is
-            stored, so that models without it keep their frames.
-        revision: which rules the model was made for, for the same reason; 2 adds stand-ins and checks continuations.
+        revision: which rules the model was made for, so that it keeps its frames. 2 adds stand-ins and checks continuations, 3
+            adds courses.
+        camera_gain: before revision 3, the share of a measured camera movement that is followed at once beyond the clip.
         specimens: the kept objects of a class; None for surfaces such as the sky, even if a piece is sometimes cut off.
         cutout: the surroundings of a shape in a kept frame: pixels, their corner (x, y), and their number per pixel of a map.
 
@@ -119,6 +130,11 @@ class Footage:
             self.revision = int(self._arrays.get("revision", [1])[0])
             self.size: tuple[int, int] = self.labels(0).shape
             self._layouts = self._decoded("layouts").reshape(self._kept[-1] + 1, *layout_of(self.labels(0)).shape)
+            self._courses = [
+                Course(*(self._arrays[f"{end} {field.name}"] for field in fields(Course)))
+                for end in ("before", "after")
+                if self.revision > 2
+            ]
         except (SafetensorError, KeyError, IndexError, ValueError) as error:
             raise CheckpointError(f"{where}: its real frames are damaged ({error})") from error
         self._moments = range(-_BEYOND, len(self._layouts) + _BEYOND)
@@ -158,14 +174,31 @@ class Footage:
         """Whether a moment is a frame of the clip, and not a continuation."""
         return 0 <= moment - _BEYOND < len(self._layouts)
 
+    def distance(self, moment: int) -> int:
+        """By how many frames a moment continues the clip; 0 if it was filmed."""
+        return max(0, _BEYOND - moment, moment - _BEYOND - len(self._layouts) + 1)
+
+    def presence(self, moment: int) -> float:
+        """1 for a moment that the footage can show, falling to 0 at the end of a continuation."""
+        return float(np.clip(((_REACH if self._courses else _BEYOND) + 1 - self.distance(moment)) / _FADE, 0, 1))
+
+    def course(self, moment: int) -> Course | None:
+        """The course that a moment beyond the clip is on; None before revision 3."""
+        return self._courses[moment > _BEYOND] if self._courses else None
+
+    def continued(self, moment: int, flow: np.ndarray) -> tuple[list[View], np.ndarray]:
+        """Like `views`, for a moment beyond the clip and its flow into the outermost frame."""
+        view = View(0 if moment < _BEYOND else len(self._kept) - 1, flow, np.ones(self.size, np.float32))
+        return [view], self.presence(moment) * cv2.blur(stays_inside(flow).astype(np.float32), (5, 5))
+
     def views(self, moment: int) -> tuple[list[View], np.ndarray]:
         """The kept frames that make up a moment, and how well they tell what it looks like, float32 [h,w] in 0..1."""
-        time, everywhere = self._moments[moment], np.ones(self.size, np.float32)
-        if not self.was_filmed(moment):
-            frame, velocity, steps = self._continuation(time)
-            flow = cv2.resize(TILE * _carried(layout_of(velocity) / TILE, steps), self.size[::-1])
-            inside = cv2.blur(stays_inside(flow).astype(np.float32), (5, 5))
-            return [View(frame, flow, everywhere)], min(1.0, (_BEYOND + 1 - steps) / _FADE) * inside
+        time, everywhere = moment - _BEYOND, np.ones(self.size, np.float32)
+        if steps := self.distance(moment):
+            if course := self.course(moment):
+                return self.continued(moment, resized_flow(course.flow(course.after(steps)), self.size))
+            flow = _carried(layout_of(self._velocity(time)) / TILE, steps)
+            return self.continued(moment, cv2.resize(TILE * flow, self.size[::-1]))
         after = int(np.searchsorted(self._kept, time))
         if self._kept[after] == time:
             return [View(after, np.zeros((*self.size, 2), np.float32), everywhere)], everywhere
@@ -185,20 +218,20 @@ class Footage:
 
     def picture_of(self, views: Sequence[View], size: tuple[int, int]) -> np.ndarray:
         """The blend of one or two views, uint8 [H,W,3] at `size`."""
-        scale = np.divide(size, self.size)[::-1].astype(np.float32)
         moved = [
-            fetch(resize_picture(self.picture(view.frame), size), cv2.resize(view.flow * scale, size[::-1]), cv2.INTER_CUBIC)
-            for view in views
+            fetch(resize_picture(self.picture(view.frame), size), resized_flow(view.flow, size), cv2.INTER_CUBIC) for view in views
         ]
+        if len(views) == 1:
+            return moved[0]
         share = cv2.resize(views[0].weight / (views[0].weight + views[-1].weight), size[::-1])
         return cv2.blendLinear(moved[0], moved[-1], share, 1 - share)
 
-    def _continuation(self, time: int) -> tuple[int, np.ndarray, int]:
-        """The outermost kept frame, the flow of one frame from it into the clip, and its distance from a time outside."""
+    def _velocity(self, time: int) -> np.ndarray:
+        """The flow of one frame into the clip, from the kept frame next to a time outside."""
         frame = 0 if time < 0 else len(self._kept) - 1
         distances = np.abs(self._kept - self._kept[frame])
         other = int(np.where(distances > 0, np.abs(distances - _BASELINE), np.inf).argmin())
-        return frame, self._flow(frame, other) / np.float32(distances[other]), abs(time - int(self._kept[frame]))
+        return self._flow(frame, other) / np.float32(distances[other])
 
     def _decoded(self, *name: object) -> np.ndarray:
         try:

@@ -72,6 +72,18 @@ def fine_flow(here: np.ndarray, there: np.ndarray) -> np.ndarray:
     return _flow(search, cv2.cvtColor(here, cv2.COLOR_RGB2GRAY), cv2.cvtColor(there, cv2.COLOR_RGB2GRAY))
 
 
+def resized_flow(flow: np.ndarray, size: tuple[int, int]) -> np.ndarray:
+    """The same motion [h,w,2] on a grid of another (height, width)."""
+    return cv2.resize(flow * np.divide(size, flow.shape[:2])[::-1].astype(np.float32), size[::-1])
+
+
+def exact_flow(here: np.ndarray, there: np.ndarray) -> np.ndarray:
+    """Like `fine_flow`, for gray pictures [H,W], searched at their full resolution."""
+    search = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_MEDIUM)
+    search.setFinestScale(0)
+    return _flow(search, here, there)
+
+
 class Follower:
     """Estimates the motion between two results of `structure`. It has buffers, so use it only in one thread.
 

@@ -1,0 +1,80 @@
+"""The outermost frame of a clip, moved on to a label map beyond the clip, and where it still fits that map."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+import cv2
+import numpy as np
+
+from vidgen.inference.steering import Bearing, steered
+from vidgen.media.course import CELL, Course
+from vidgen.media.motion import fetch
+
+_SLACK = np.ones((5, 5), np.uint8)
+"""A border may be two pixels from where the label map has it; following its jitter would make it flicker."""
+_MISPLACED = (0.15, 0.4)
+"""Share of the nearby borders that have strayed, at which real texture starts to give way, and is gone."""
+_LOOSE, _RIGID_DOUBT = (0.1, 0.6), 0.3
+"""Looseness from which strayed borders count more, and fully; and how much they count next to a rigid surface."""
+_MAGNIFIED = (2.5, 4.0)
+
+
+@dataclass(frozen=True)
+class Continuation:
+    """A frame of the clip at one moment beyond it.
+
+    Attributes:
+        flow: from that moment into the frame; see `Course.flow`.
+        intact: float32 in 0..1 on the cells of the frame, 0 where the label maps have gone another way since.
+    """
+
+    bearing: Bearing
+    flow: np.ndarray
+    intact: np.ndarray
+
+    def usable(self) -> np.ndarray:
+        """How far each cell of the moment can take its texture from the frame, float32 in 0..1."""
+        (xy, yy), (xx, yx) = (np.moveaxis(slopes, 2, 0) for slopes in np.gradient(self.flow, axis=(0, 1)))
+        least_scale = (np.hypot(2 + xx + yy, xy - yx) - np.hypot(xx - yy, xy + yx)) / 2
+        magnification = cv2.GaussianBlur(1 / least_scale.clip(min=0.2), (0, 0), 1.5)
+        return fetch(self.intact, self.flow) * np.interp(magnification, _MAGNIFIED, (1, 0)).astype(np.float32)
+
+
+def continuation_of(course: Course, labels: np.ndarray, last: Continuation | None, num_frames: int) -> Continuation:
+    """The continuation for a label map, uint8 [h,w], `num_frames` after the last one, or after the clip if there is none."""
+    bearing = steered(course, labels, last.bearing if last else None, num_frames)
+    return Continuation(bearing, course.flow(bearing.parameters), np.minimum(_intact(course, bearing), last.intact if last else 1))
+
+
+def agreement(shown: np.ndarray, labels: np.ndarray) -> np.ndarray:
+    """Where two label maps are equal, or each has the other's label right next to it; bool [h,w].
+
+    Labels are rough, so the rim of a wide area that differs is left out too: it would stay behind as an outline.
+    """
+    differs = shown != labels
+    agrees = np.ones_like(differs)
+    for one, other in ((shown, labels), (labels, shown)):
+        for label in np.flatnonzero(np.bincount(one[differs])).tolist():
+            agrees &= (one != label) | cv2.dilate((other == label).view(np.uint8), _SLACK).view(bool)
+    wide = cv2.erode((~agrees).view(np.uint8), _SLACK, iterations=3)
+    return agrees & ~cv2.dilate(wide, _SLACK, iterations=5).view(bool)
+
+
+def _intact(course: Course, bearing: Bearing) -> np.ndarray:
+    """How well the borders around each cell have stayed on their surfaces.
+
+    If an eye closes, its lashes must not stay on the cheek, which has the same label. A cyclist who swerves says little about the
+    wall behind.
+    """
+    rows, columns = course.looseness.shape
+    cells = (course.places // CELL).astype(int) @ (1, columns)
+    strayed = np.interp(bearing.strays / (1 + 1.5 * course.jitters), (1, 2), (0, 1))
+    wrong, total = (
+        cv2.GaussianBlur(
+            np.bincount(cells, count, rows * columns).reshape(rows, -1).astype(np.float32), (0, 0), min(rows, columns) / 28
+        )
+        for count in (strayed / course.jitters, 1 / course.jitters)
+    )
+    doubt = wrong / (total + total.mean() / 2 + 1e-6) * np.interp(course.looseness, _LOOSE, (_RIGID_DOUBT, 1))
+    return np.interp(doubt, _MISPLACED, (1, 0)).astype(np.float32)

@@ -1,0 +1,98 @@
+"""The course of a clip, steered by the label maps that follow it.
+
+A border counts as much as it stuck to its surface in the clip, and a parameter changes as readily as it did there. So a ragged
+tree line does not shake the street, and a head that turns does not move the wall behind it.
+
+Source: Bell and Cathey, "The Iterated Kalman Filter Update as a Gauss-Newton Method", 1993; reweighted here for robustness.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+
+import numpy as np
+
+from vidgen.media.borders import Distances
+from vidgen.media.conditions import resize_labels
+from vidgen.media.course import NUM_CAMERA, Course
+
+_TOLERANCES = (8, 4, 2, 1.5, 1.5)
+"""For each iteration, the miss in pixels at which a border counts by half."""
+_REDUNDANCY = 10
+"""This many points of a border make the same error."""
+_ADAPTATION, _MOST_ADAPTED = 0.6, 4.0
+"""The share of a miss that a border is expected to repeat in the next frame, and the largest such miss."""
+_BUMP_CHANGE, _BUMP_PERSISTENCE = 0.35, 0.8
+_BESIDE = np.array([(0, 0), (0.5, 0), (0, 0.5), (-0.5, 0), (0, -0.5)])[:, None]
+
+
+@dataclass(frozen=True)
+class Bearing:
+    """What is known about a course at one moment.
+
+    Attributes:
+        state: [2P], its parameters, then their changes per frame.
+        covariance: of the state, [2P,2P].
+        offsets: [N], how far each border is expected to lie from its place, in pixels.
+        strays: [N], how far it lies from where it was in the clip; infinite if it is gone, and 0 outside the picture.
+    """
+
+    state: np.ndarray
+    covariance: np.ndarray
+    offsets: np.ndarray
+    strays: np.ndarray
+
+    @property
+    def parameters(self) -> np.ndarray:
+        """See `Course`."""
+        return self.state[: len(self.state) // 2]
+
+
+def steered(course: Course, labels: np.ndarray, last: Bearing | None, num_frames: int) -> Bearing:
+    """The bearing for a label map [h,w] that comes `num_frames` after the last one, or after the clip if there is none."""
+    changes = np.square(np.pad(course.changes, (0, course.num_parameters - NUM_CAMERA), constant_values=_BUMP_CHANGE))
+    bearing = last or Bearing(
+        np.concatenate([course.after(0), course.after(1)]), np.diag(np.kron((0, 4), changes)), course.offsets, 0 * course.offsets
+    )
+    for _ in range(num_frames):
+        bearing = _predicted(bearing, changes)
+    if not num_frames or not len(course.places):
+        return bearing
+    return _corrected(bearing, course, Distances(resize_labels(labels, course.size)))
+
+
+def _predicted(bearing: Bearing, changes: np.ndarray) -> Bearing:
+    """One frame later. Each parameter shakes, and changes its speed, with the variance `changes`."""
+    count = len(changes)
+    persistence = np.where(np.arange(count) < NUM_CAMERA, 1, _BUMP_PERSISTENCE)[:, None]
+
+    def advanced(rows: np.ndarray) -> np.ndarray:
+        rates = persistence * rows[count:]
+        return np.vstack([rows[:count] + rates, rates])
+
+    covariance = advanced(advanced(bearing.covariance).T) + np.kron([[2, 1], [1, 1]], np.diag(changes))
+    return replace(bearing, state=advanced(bearing.state[:, None])[:, 0], covariance=covariance)
+
+
+def _corrected(bearing: Bearing, course: Course, distances: Distances) -> Bearing:
+    """The bearing that puts the borders of the course on those of a label map."""
+    count, bumps = course.num_parameters, course.bumps
+    parameters = expected = bearing.parameters
+    certainty = np.linalg.inv(bearing.covariance[:count, :count])
+    of_camera = course.slopes(expected[:NUM_CAMERA], course.places)
+    for tolerance in _TOLERANCES:
+        places = course.seen_by(parameters, course.places) + bumps @ parameters[NUM_CAMERA:].reshape(2, -1).T
+        found, is_seen = distances.of(places + _BESIDE, course.classes)
+        misses, normals = found[0] - bearing.offsets, (found[1:3] - found[3:]).T
+        roots = np.sqrt(is_seen[0] / (_REDUNDANCY * (1 + np.square(misses / tolerance)))) / course.jitters
+        normals = normals * roots[:, None]
+        slopes = np.hstack([np.einsum("nd,ndp->np", normals, of_camera), normals[:, :1] * bumps, normals[:, 1:] * bumps])
+        total = certainty + slopes.T @ slopes
+        parameters = parameters + np.linalg.solve(total, certainty @ (expected - parameters) - slopes.T @ (roots * misses))
+    gain = bearing.covariance[:, :count] @ certainty
+    return Bearing(
+        bearing.state + gain @ (parameters - expected),
+        bearing.covariance + gain @ (np.linalg.inv(total) - bearing.covariance[:count, :count]) @ gain.T,
+        bearing.offsets + _ADAPTATION * is_seen[0] * misses.clip(-_MOST_ADAPTED, _MOST_ADAPTED),
+        np.where(is_seen[0], np.abs(found[0] - course.offsets), np.where(distances.contains(places), np.inf, 0)),
+    )

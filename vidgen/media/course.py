@@ -1,0 +1,129 @@
+"""How the surfaces of a clip's last frame would move on; `vidgen.media.survey` measures this.
+
+Every point keeps its velocity in space, so near things speed up as they pass the camera, and straight lines stay straight. The
+camera's turn, its pace, and the ways of things that move by themselves remain open. They are the parameters of a course.
+"""
+
+from __future__ import annotations
+
+import functools
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+import cv2
+import numpy as np
+
+from vidgen.media.motion import fetch, values_at
+
+CELL = 4
+"""Fields have one value for this many pixels, down and across."""
+NUM_CAMERA = 4
+"""Parameters of the camera: its turn about three axes, in pixels at the center, and the distance traveled, in frames."""
+_NUM_SPACES = 8
+"""Between the bumps along the longer side. A bump has two parameters, which move whatever is loose around it."""
+
+
+@dataclass(frozen=True)
+class Course:
+    """The motion of a frame's surfaces. Places are (x, y) in pixels of its `size`.
+
+    Attributes:
+        velocity: float32 [h,w,3], per frame, in the space of `rays`.
+        looseness: float32 [h,w], by how many pixels per frame that velocity changes from frame to frame.
+        rates, changes: [NUM_CAMERA], the camera's parameters per frame, and how much these change from frame to frame.
+        places, classes: the `Borders` of the frame's label map.
+        offsets, jitters: [N], how far each border usually lies from its place, and how far it jumps from frame to frame.
+    """
+
+    velocity: np.ndarray
+    looseness: np.ndarray
+    rates: np.ndarray
+    changes: np.ndarray
+    places: np.ndarray
+    classes: np.ndarray
+    offsets: np.ndarray
+    jitters: np.ndarray
+
+    def __post_init__(self) -> None:
+        count = len(self.places)
+        shapes = [(*self.looseness.shape, 3), self.velocity.shape[:2], *[(NUM_CAMERA,)] * 2, *[(count, 2)] * 2, *[(count,)] * 2]
+        for (name, values), shape in zip(vars(self).items(), shapes, strict=True):
+            if values.shape != shape or not np.isfinite(values).all():
+                raise ValueError(f"{name}: expected finite values of shape {shape}")
+
+    @property
+    def size(self) -> tuple[int, int]:
+        """(height, width) at which it was measured."""
+        return CELL * self.velocity.shape[0], CELL * self.velocity.shape[1]
+
+    @property
+    def num_parameters(self) -> int:
+        """Those of the camera, then how far each bump moves across, then how far down."""
+        return NUM_CAMERA + 2 * len(self._centers(0)) * len(self._centers(1))
+
+    @functools.cached_property
+    def bumps(self) -> np.ndarray:
+        """How far each bump moves the borders, [N,K]."""
+        bells = self._bells(self.places[:, 1], 0)[:, :, None] * self._bells(self.places[:, 0], 1)[:, None]
+        return bells.reshape(len(bells), -1) * _at(self.looseness, self.places)[:, None]
+
+    def after(self, num_frames: int) -> np.ndarray:
+        """The parameters if nothing changes its speed."""
+        return np.pad(num_frames * self.rates, (0, self.num_parameters - NUM_CAMERA))
+
+    def seen_by(self, camera: np.ndarray, places: np.ndarray) -> np.ndarray:
+        """Where places [N,2] appear for the parameters of a camera."""
+        rotation = cv2.Rodrigues(camera[:3] / max(self.size))[0]
+        points = (rays(places, self.size) + camera[3] * _at(self.velocity, places)) @ rotation.T
+        return points[:, :2] / points[:, 2:].clip(min=0.05) * max(self.size) + _center(self.size)
+
+    def slopes(self, camera: np.ndarray, places: np.ndarray) -> np.ndarray:
+        """The derivatives of `seen_by`, [N,2,NUM_CAMERA]."""
+        moved = [self.seen_by(camera + step, places) for step in 0.01 * np.eye(NUM_CAMERA)]
+        return 100 * (np.dstack(moved) - self.seen_by(camera, places)[..., None])
+
+    def flow(self, parameters: np.ndarray) -> np.ndarray:
+        """From the moment with these parameters into the frame, float32 [h,w,2], in cells."""
+        cells = cell_centers(self.velocity.shape)
+        down, across = self._bells(cells[:, 0, 1], 0), self._bells(cells[0, :, 0], 1)
+        heights = parameters[NUM_CAMERA:].reshape(2, down.shape[1], -1)
+        own = self.looseness[..., None] * (down @ heights @ across.T).transpose(1, 2, 0)
+        forward = self.seen_by(parameters, cells.reshape(-1, 2)).reshape(cells.shape) + own - cells
+        return _inverted((forward / CELL).astype(np.float32))
+
+    def _centers(self, axis: int) -> np.ndarray:
+        return np.linspace(0, self.size[axis], round(_NUM_SPACES * self.size[axis] / max(self.size)) + 1)
+
+    def _bells(self, coordinates: np.ndarray, axis: int) -> np.ndarray:
+        """The bumps along one axis; their squares add up to about 1."""
+        return 0.75 * np.exp(-np.square((coordinates[:, None] - self._centers(axis)) * _NUM_SPACES / max(self.size)) / 2)
+
+
+def cell_centers(shape: Sequence[int]) -> np.ndarray:
+    """The places of the values of a field, [h,w,2]."""
+    return CELL * (np.dstack(np.meshgrid(np.arange(shape[1]), np.arange(shape[0]))) + 0.5) - 0.5
+
+
+def rays(places: np.ndarray, size: tuple[int, int]) -> np.ndarray:
+    """Places [...,2] as points (x, y, 1) in front of a camera whose focal length is the longer side."""
+    centered = (places - _center(size)) / max(size)
+    return np.concatenate([centered, np.ones_like(centered[..., :1])], axis=-1)
+
+
+def _center(size: tuple[int, int]) -> np.ndarray:
+    return np.subtract(size[::-1], 1) / 2
+
+
+def _at(field: np.ndarray, places: np.ndarray) -> np.ndarray:
+    return values_at(field, (places[None] + 0.5) / CELL - 0.5)[0]
+
+
+def _inverted(forward: np.ndarray) -> np.ndarray:
+    """The flow back, for a flow [h,w,2]. Steps are shorter where it stretches, since plain iteration diverges there."""
+    stretch = 1 + np.abs(np.dstack(np.gradient(forward, axis=(0, 1)))).sum(axis=2)
+    rate = cv2.merge([1 / cv2.dilate(stretch, np.ones((3, 3), np.uint8))] * 2)
+    both, flow = np.dstack([forward, rate]), np.zeros_like(forward)
+    for share in np.arange(1, 17, dtype=np.float32).clip(max=8) / 8:
+        found = fetch(both, flow)
+        flow -= (flow + share * found[..., :2]) * found[..., 2:]
+    return flow

@@ -23,7 +23,7 @@ from torch import Tensor, nn
 from flow.errors import FlowError
 from flow.files import SUFFIXES, read_flow
 from flow.network import FlowNetwork
-from flow.pixels import quantize
+from flow.pixels import is_finite, quantize
 from flow.warp import pad_images
 
 Engine = Callable[[Tensor, Tensor], Tensor]
@@ -333,7 +333,7 @@ def check_images(first: Tensor, second: Tensor) -> None:
     for name, images in (("first", first), ("second", second)):
         if images.ndim != 4 or images.shape[1] != 3 or 0 in images.shape or not images.is_floating_point():
             raise FlowError(f"{name}: images for flow must be float [N,3,H,W] in -1..1, got {images.dtype} {tuple(images.shape)}")
-        if not images.isfinite().all():
+        if not is_finite(images):
             raise FlowError(f"{name}: the images for flow contain NaN or infinity")
     if first.shape != second.shape:
         raise FlowError(f"first is {tuple(first.shape)} and second {tuple(second.shape)}; a pair for flow must have equal shapes")
@@ -415,8 +415,7 @@ def _by_opencv(
 def _luma(images: Tensor, min_size: int = _OPENCV_MIN_SIZE) -> list[np.ndarray]:
     """uint8 [H,W] for each image, with at least OpenCV's minimum size."""
     images = pad_images(images.detach().float().cpu(), 1, min_size)
-    pixels = quantize(images).permute(0, 2, 3, 1).numpy()
-    return [cv2.cvtColor(np.ascontiguousarray(image), cv2.COLOR_RGB2GRAY) for image in pixels]
+    return [cv2.cvtColor(cv2.merge(list(planes)), cv2.COLOR_RGB2GRAY) for planes in quantize(images).numpy()]
 
 
 def _natural_order(file: Path) -> list[tuple[int, str]]:

@@ -30,7 +30,7 @@ COLOR_BINS = 256
 NUM_COLOR_DIRECTIONS = 64
 MAX_COLORS_PER_FRAME = 1 << 14
 MIN_NATURAL_SCENE_BLOCKS = 72
-_KERNEL_ROWS = 1024
+_KERNEL_ROWS = 256
 """Number of rows of a kernel matrix that are held in memory at a time."""
 
 
@@ -219,7 +219,7 @@ def squared_mmd(first: Tensor, second: Tensor, *, dtype: torch.dtype = torch.flo
     Source: Bińkowski et al., "Demystifying MMD GANs", 2018. It can be negative, and is for identical sets.
 
     Args:
-        dtype: of the kernel's values; sums are float64. For bounded vectors, float32 is exact enough and faster.
+        dtype: of the kernel's values; rows are added up in float64. For bounded vectors, float32 is exact enough and faster.
 
     Raises:
         ValueError: a set has fewer than two members.
@@ -230,7 +230,7 @@ def squared_mmd(first: Tensor, second: Tensor, *, dtype: torch.dtype = torch.flo
 
     def cube(products: Tensor) -> Tensor:
         values = products.div_(first.shape[1]).add_(1)
-        return (values * values).mul_(values).sum(dtype=torch.float64)
+        return (values * values).mul_(values).sum(-1).sum(dtype=torch.float64)
 
     def total(left: Tensor, right: Tensor) -> Tensor:
         if left is not right:

@@ -111,12 +111,11 @@ def ssim_terms(first: Tensor, second: Tensor) -> SsimTerms | None:
 def _ssim_terms(first: Tensor, second: Tensor) -> tuple[Tensor, Tensor]:
     """The luminance term and the contrast-structure term of every window inside the frame."""
     constant_1, constant_2 = 0.01**2, 0.03**2
-    moments = torch.cat([first, second, first.square(), second.square(), first * second], dim=1)
-    mean_1, mean_2, square_1, square_2, product = _gaussian_window(moments).chunk(5, dim=1)
-    variances = square_1 - mean_1.square() + square_2 - mean_2.square()
-    covariance = product - mean_1 * mean_2
-    luminance = (2 * mean_1 * mean_2 + constant_1) / (mean_1.square() + mean_2.square() + constant_1)
-    return luminance, (2 * covariance + constant_2) / (variances + constant_2)
+    mean_1, mean_2 = _gaussian_window(first), _gaussian_window(second)
+    product, squares = mean_1 * mean_2, mean_1.square() + mean_2.square()
+    variances = _gaussian_window(first.square() + second.square()) - squares
+    covariance = _gaussian_window(first * second) - product
+    return (2 * product + constant_1) / (squares + constant_1), (2 * covariance + constant_2) / (variances + constant_2)
 
 
 def _gaussian_window(values: Tensor) -> Tensor:
@@ -144,7 +143,8 @@ def local_variance(frames: Tensor, window: int = 7) -> Tensor:
 
     # Shifting by the frame's mean first keeps the difference of squares exact for flat frames.
     centered = frames - frames.mean(dim=(-2, -1), keepdim=True)
-    return (smooth(centered.square()) - smooth(centered).square()).clamp(min=0).mean(dim=1, keepdim=True)
+    squares = smooth(centered.square().mean(dim=1, keepdim=True))
+    return (squares - smooth(centered).square().mean(dim=1, keepdim=True)).clamp(min=0)
 
 
 def _window_mean(values: Tensor, window: int, dim: Literal[-1, -2]) -> Tensor:

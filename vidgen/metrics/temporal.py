@@ -18,6 +18,7 @@ import torch
 from torch import Tensor
 from torch.nn import functional as F
 
+from flow.pixels import is_finite
 from flow.warp import forward_backward_occlusion, warp
 from vidgen.errors import InputError
 from vidgen.metrics.quality import MAX_DECIBELS, decibels, detail, frame_mean, grid_share, local_variance, luma
@@ -157,7 +158,7 @@ class Frames:
         for name, frame in self.named():
             if frame.shape != self.output.shape:
                 raise InputError(f"frame {index}: the {name} has shape {tuple(frame.shape)}, the output {tuple(self.output.shape)}")
-            if not torch.isfinite(frame).all():
+            if not is_finite(frame):
                 raise InputError(f"frame {index}: the {name} has values that are not finite")
 
     def named(self) -> list[tuple[str, Tensor]]:
@@ -188,7 +189,11 @@ def key_of(frame: np.ndarray | Tensor) -> int:
 
 
 def _is_flat(frame: Tensor) -> bool:
-    return frame.flatten(2).std(dim=2, correction=0).max().item() < BLANK_DEVIATION
+    def deviation(values: Tensor) -> float:
+        return values.flatten(2).std(dim=2, correction=0).max().item()
+
+    # A sample of at least a 64th of the pixels has at most 8 times the deviation of all, which settles nearly every frame.
+    return deviation(frame[..., ::8, ::8]) < 8 * BLANK_DEVIATION and deviation(frame) < BLANK_DEVIATION
 
 
 @dataclass

@@ -24,6 +24,7 @@ FLOORS = {
     "spinning": 2,
     "deprecation": 1,
     "privacy": 1,
+    "heap": 1,
     "progress": 1,
     "kinds": 1,
     "types": 1,

@@ -18,12 +18,15 @@ _WAITING = ("OMP_WAIT_POLICY", "GOMP_SPINCOUNT", "KMP_BLOCKTIME")
 _SPINS = "5000"
 """Spin count for at most a fifth of a millisecond, which covers the gaps between parallel parts of a network on an idle machine.
 GNU OpenMP's default is 300,000; `tools/bench_busy.py` measures its cost."""
+_BLAS_SPINS = "16"
+"""NumPy's threads spin for 2^16 cycles; by default, they spin long enough to slow down the next frame."""
 
 
 def settle() -> None:
     """Make waiting threads sleep early, for libraries loaded after this call and for child processes; see `vidgen.spinning`."""
     if chooses_waiting():
         os.environ["GOMP_SPINCOUNT"] = _SPINS
+    os.environ.setdefault("OPENBLAS_THREAD_TIMEOUT", _BLAS_SPINS)
 
 
 def chooses_waiting() -> bool:

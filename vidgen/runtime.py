@@ -10,7 +10,7 @@ from typing import Literal
 import torch
 from torch import Tensor, nn
 
-from vidgen import processors, spinning
+from vidgen import heap, processors, spinning
 from vidgen.errors import ConfigError
 from vidgen.networks.fast_convolution import accelerate
 
@@ -51,6 +51,7 @@ class Runtime:
             ConfigError: the device is not available.
         """
         limit_threads(threads)
+        heap.keep_freed_memory()
         if device == "auto":
             device = "cuda" if torch.cuda.is_available() else "mps" if torch.backends.mps.is_available() else "cpu"
         if device == "cuda" and "LOCAL_RANK" in os.environ:

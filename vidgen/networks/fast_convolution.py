@@ -127,9 +127,11 @@ class Winograd(_Shortcut):
         bias = sample.new_zeros(1) if self.bias is None else self.bias
         step = -(-_STRIP_TILES // columns)
         for strip, place in zip(patches.split(step), result.split(step), strict=True):
-            transformed = into @ strip.permute(3, 4, 0, 1, 2).reshape(_PATCH**2, -1)
-            tiles = back @ (transformed.view(_PATCH**2, -1, self.in_channels) @ weights).flatten(1)
-            torch.add(tiles.view(_TILE, _TILE, len(strip), columns, -1).permute(2, 0, 3, 1, 4), bias, out=place)
+            # One small product per tile: a single wide one would run on one thread only.
+            tiles = strip.permute(0, 1, 3, 4, 2).reshape(-1, _PATCH**2, self.in_channels)
+            products = torch.bmm(torch.bmm(into.expand(len(tiles), -1, -1), tiles).transpose(0, 1), weights)
+            tiles = torch.bmm(back.expand(len(tiles), -1, -1), products.transpose(0, 1))
+            torch.add(tiles.view(len(strip), columns, _TILE, _TILE, -1).transpose(1, 2), bias, out=place)
         return result.view(rows * _TILE, columns * _TILE, -1)[:height, :width].contiguous()
 
 

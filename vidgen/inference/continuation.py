@@ -15,9 +15,10 @@ _SLACK = np.ones((5, 5), np.uint8)
 """A border may be two pixels from where the label map has it; following its jitter would make it flicker."""
 _MISPLACED = (0.15, 0.4)
 """Share of the nearby borders that have strayed, at which real texture starts to give way, and is gone."""
+_STRETCHED = (2.5, 4.0)
+"""The same for the factor by which texture is magnified, or stretched in one direction."""
 _LOOSE, _RIGID_DOUBT = (0.1, 0.6), 0.3
 """Looseness from which strayed borders count more, and fully; and how much they count next to a rigid surface."""
-_MAGNIFIED = (2.5, 4.0)
 
 
 @dataclass(frozen=True)
@@ -36,9 +37,9 @@ class Continuation:
     def usable(self) -> np.ndarray:
         """How far each cell of the moment can take its texture from the frame, float32 in 0..1."""
         (xy, yy), (xx, yx) = (np.moveaxis(slopes, 2, 0) for slopes in np.gradient(self.flow, axis=(0, 1)))
-        least_scale = (np.hypot(2 + xx + yy, xy - yx) - np.hypot(xx - yy, xy + yx)) / 2
-        magnification = cv2.GaussianBlur(1 / least_scale.clip(min=0.2), (0, 0), 1.5)
-        return fetch(self.intact, self.flow) * np.interp(magnification, _MAGNIFIED, (1, 0)).astype(np.float32)
+        scale, shear = np.hypot(2 + xx + yy, xy - yx) / 2, np.hypot(xx - yy, xy + yx) / 2
+        stretch = cv2.GaussianBlur((scale + shear).clip(min=1) / (scale - shear).clip(min=0.2), (0, 0), 1.5)
+        return fetch(self.intact, self.flow) * np.interp(stretch, _STRETCHED, (1, 0)).astype(np.float32)
 
 
 def continuation_of(course: Course, labels: np.ndarray, last: Continuation | None, num_frames: int) -> Continuation:

@@ -33,6 +33,8 @@ _SAME_SHAPE, _UNCHANGED = 0.88, 0.97
 _NEIGHBORS = np.ones((3, 3), np.uint8)
 _INERTIA, _AS_WELL = 0.02, 0.8
 """Advantage of the moment that follows the last one, and how well it must fit an edited map, relative to the best."""
+_REMAINING = (0.45, 0.65)
+"""Share of a continued frame that still fits, for it to count at all, and fully; the last shreds are distorted."""
 _RECOVERY = 0.25
 """Wherever it was not used, real texture fades in by this much per frame."""
 
@@ -131,8 +133,12 @@ def _on_course(
     continuation = continuation_of(course, labels, before, num_frames)
     views, known = footage.continued(moment, resized_flow(continuation.flow, footage.size))
     layout, shown = layout_of(labels), footage.labels_in(views[0])
+    share = known * _soft(agreement(shown, labels)) * cv2.resize(continuation.usable(), footage.size[::-1])
     trust = _ramp(float(_resemblance(layout_of(shown)[None], layout)[0]), _RESEMBLANCE)
-    share = trust * known * _soft(agreement(shown, labels)) * cv2.resize(continuation.usable(), footage.size[::-1])
+    trust *= _ramp(float(share.sum()) / max(1.0, float(known.sum())), _REMAINING)
+    if before is not None and last is not None:
+        trust = min(trust, float(last.trust[0]))
+    share *= trust
     real = footage.picture_of(views, (drawn.shape[0], drawn.shape[1]))
     recall = Recall(moment if trust else None, layout, np.full(256, trust, np.float32), continuation=continuation)
     return _blend(_matched(drawn, real, layout, share), real, share), share, recall

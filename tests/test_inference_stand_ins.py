@@ -104,3 +104,14 @@ def test_unrelated_maps_in_a_row_stay_within_their_labels(content):
     maps.insert(20, np.full((120, 160), 2, np.uint8))
     for ids, result in zip(maps, film(content, maps), strict=True):
         assert (result[ids != 2] == 130).all()
+
+
+def test_an_object_that_leaves_its_course_beyond_the_clip_keeps_its_looks():
+    """By its outline and its new place, it would become the red one."""
+    maps = [scene(((70 + time, 95), (12, 12)), ((115, 95), (11, 13)), horizon=30 + 2 * time) for time in range(3)]
+    pictures = [
+        np.where(ids[..., None] == 2, np.where(np.arange(160)[:, None] < 95, BLUE, RED), 90).astype(np.uint8) for ids in maps
+    ]
+    content = pack((ids, picture.repeat(2, 0).repeat(2, 1), True) for ids, picture in zip(maps, pictures, strict=True))
+    *_, result = film(content, [maps[2], *(scene(((72 + 6 * step, 95), (11, 13)), horizon=34 + 2 * step) for step in range(1, 7))])
+    assert np.abs(result[95, 108] - BLUE).max() < 10

@@ -64,7 +64,10 @@ def cast(
         layout_before: of the previous frame. Stand-ins fade in over objects that were already visible there.
     """
     result = []
-    for label in np.flatnonzero(np.bincount(labels[real < _COVERED])[:MAX_CLASSES]).tolist():
+    wanted = set(np.flatnonzero(np.bincount(labels[real < _COVERED])[:MAX_CLASSES]).tolist())
+    if footage.revision > 2:  # a stand-in under real texture is kept for when that gives way
+        wanted |= {one.shape.label for one in before}
+    for label in sorted(wanted):
         if (specimens := footage.specimens(label)) is None:
             continue
         mask, shapes, covered = labels == label, list(shapes_of(labels, label)), real.copy()
@@ -87,6 +90,18 @@ def cast(
                 )
                 result[-1].cover(covered)
     return result
+
+
+def own_objects(footage: Footage, frame: int, flow: np.ndarray) -> list[StandIn]:
+    """The objects of a kept frame as stand-ins for themselves, about to move against a flow [h,w,2] into that frame."""
+    found = []
+    for label in np.flatnonzero(np.bincount(footage.labels(frame).ravel())[:MAX_CLASSES]).tolist():
+        if specimens := footage.specimens(label):
+            found += [shape for shape, shown in zip(specimens.shapes, specimens.frames, strict=True) if shown == frame]
+    return [
+        StandIn(frame, shape, shape.pose, -np.array([*(shape.mean_of(flow[..., axis], shape.pose) for axis in (0, 1)), 0, 0]), 1)
+        for shape in found
+    ]
 
 
 def _best(shape: Shape, specimens: Specimens, width: int) -> int | None:

@@ -16,7 +16,7 @@ import numpy as np
 
 from vidgen.inference.affine_continuation import affine_camera, foreseen_share
 from vidgen.inference.continuation import Continuation, agreement, continuation_of
-from vidgen.inference.stand_ins import StandIn, cast, drawn_over
+from vidgen.inference.stand_ins import StandIn, cast, drawn_over, own_objects
 from vidgen.media.compositing import MARGIN, around, continued
 from vidgen.media.conditions import resize_labels, resize_picture
 from vidgen.media.course import Course
@@ -65,7 +65,10 @@ def textured(footage: Footage, drawn: np.ndarray, labels: np.ndarray, last: Reca
     picture, real, recall = _from_moment(footage, drawn, labels, last)
     if footage.revision < 2 or real.all():
         return picture, recall
-    stand_ins = cast(footage, labels, real, last.stand_ins if last else (), last.layout if last else None)
+    before = last.stand_ins if last else ()
+    if recall.continuation is not None and recall.moment is not None and (last is None or last.continuation is None):
+        before = own_objects(footage, footage.outermost(recall.moment), resized_flow(recall.continuation.flow, footage.size))
+    stand_ins = cast(footage, labels, real, before, last.layout if last else None)
     return drawn_over(picture, stand_ins, footage, labels, real), replace(recall, stand_ins=stand_ins)
 
 

@@ -186,9 +186,13 @@ class Footage:
         """The course that a moment beyond the clip is on; None before revision 3."""
         return self._courses[moment > _BEYOND] if self._courses else None
 
+    def outermost(self, moment: int) -> int:
+        """The kept frame that a moment beyond the clip continues."""
+        return 0 if moment < _BEYOND else len(self._kept) - 1
+
     def continued(self, moment: int, flow: np.ndarray) -> tuple[list[View], np.ndarray]:
         """Like `views`, for a moment beyond the clip and its flow into the outermost frame."""
-        view = View(0 if moment < _BEYOND else len(self._kept) - 1, flow, np.ones(self.size, np.float32))
+        view = View(self.outermost(moment), flow, np.ones(self.size, np.float32))
         return [view], self.presence(moment) * cv2.blur(stays_inside(flow).astype(np.float32), (5, 5))
 
     def views(self, moment: int) -> tuple[list[View], np.ndarray]:

@@ -6,7 +6,7 @@ import pytest
 from safetensors.numpy import load, save
 
 from vidgen.errors import CheckpointError
-from vidgen.inference.continuation import agreement
+from vidgen.inference.continuation import agreement, continuation_of
 from vidgen.inference.texture import textured
 from vidgen.media.footage import Footage, pack
 
@@ -132,3 +132,30 @@ def test_a_border_may_be_two_pixels_off_but_a_thin_new_line_is_obeyed():
     labels = (ROWS > 62).astype(np.uint8)
     labels[:50, 80] = 1
     assert np.array_equal(~agreement(shown, labels), (COLUMNS == 80) & (ROWS < 50))
+
+
+def test_the_same_clip_gives_the_same_bytes():
+    assert len({pack((*swing(time), True) for time in range(5)) for _ in range(2)}) == 1
+
+
+def odd_clip(seed):
+    """Frames of any small size that are still, noisy, flashing, fast or nearly flat, with unrelated labels."""
+    rng = np.random.default_rng(seed)
+    size, speed, zoom = rng.integers(8, 90, 2), rng.normal(0, 1, 2) * rng.choice([0, 0.01, 1, 20]), rng.choice([1, 1, 0.8, 1.2])
+    contrast, noise, flash = rng.choice([0, 0.01, 1, 1]), rng.choice([0, 0, 2, 200]), rng.choice([0, 0, 100])
+    rows, columns = np.indices(size)
+    for time in range(12):
+        picture = painted(*((side + time * step) * zoom**time for side, step in zip((columns, rows), speed, strict=True)))
+        picture = contrast * picture + rng.normal(flash * (time % 2), noise, picture.shape)
+        ids = cv2.resize(rng.integers(-1, 1 + seed % 5, (1 + seed % 7,) * 2).astype(np.uint8), size[::-1], interpolation=0)
+        yield ids, picture.clip(0, 255).astype(np.uint8)
+
+
+@pytest.mark.parametrize("seed", range(20))
+def test_any_clip_can_be_steered_by_any_labels(seed):
+    frames = list(odd_clip(seed))
+    course, last = kept(frames[: 2 + seed % 8]).course(100), None
+    for ids, _ in frames[-3:]:
+        last = continuation_of(course, ids, last, 1)
+        assert np.isfinite(last.flow).all()
+        assert 0 <= last.usable().min() <= last.usable().max() <= 1 + 1e-6

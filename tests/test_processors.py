@@ -65,6 +65,13 @@ def test_threads_sleep_while_they_wait_unless_the_user_says_otherwise(said: dict
     assert done.stdout.strip() == expected, done.stderr
 
 
+@pytest.mark.parametrize(("said", "expected"), [(None, "16"), ("30", "30")])
+def test_the_threads_of_numpy_sleep_early_unless_the_user_says_otherwise(monkeypatch, said, expected):
+    monkeypatch.setattr(os, "environ", {"OPENBLAS_THREAD_TIMEOUT": said} if said else {})
+    processors.settle()
+    assert os.environ["OPENBLAS_THREAD_TIMEOUT"] == expected
+
+
 def test_threads_that_only_sleep_outnumber_the_processors_and_end_with_their_context() -> None:
     before = set(threading.enumerate())
     with spinning.no_spinning():

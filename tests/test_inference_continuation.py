@@ -159,3 +159,12 @@ def test_any_clip_can_be_steered_by_any_labels(seed):
         last = continuation_of(course, ids, last, 1)
         assert np.isfinite(last.flow).all()
         assert 0 <= last.usable().min() <= last.usable().max() <= 1 + 1e-6
+
+
+def test_magnified_texture_gets_the_grain_of_the_generated_frame_but_not_its_edges(wall):
+    course, drawn = wall.course(100), np.dstack([(255 * (COLUMNS % 2)).astype(np.uint8)] * 3)
+    added = [
+        cv2.absdiff(continuation_of(course, approach(7 + steps)[0], None, steps).with_grain(GRAY, drawn, 1), GRAY).max()
+        for steps in (0, 15)
+    ]
+    assert added == [0, 2]

@@ -17,6 +17,8 @@ _MISPLACED = (0.15, 0.4)
 """Share of the nearby borders that have strayed, at which real texture starts to give way, and is gone."""
 _STRETCHED = (2.5, 4.0)
 """The same for the factor by which texture is magnified, or stretched in one direction."""
+_GRAIN = 3
+"""Largest added detail, of 255; generated edges must not show through."""
 _LOOSE, _RIGID_DOUBT = (0.1, 0.6), 0.3
 """Looseness from which strayed borders count more, and fully; and how much they count next to a rigid surface."""
 
@@ -36,10 +38,27 @@ class Continuation:
 
     def usable(self) -> np.ndarray:
         """How far each cell of the moment can take its texture from the frame, float32 in 0..1."""
+        least, most = self._scales()
+        stretch = cv2.GaussianBlur(most.clip(min=1) / least, (0, 0), 1.5)
+        return fetch(self.intact, self.flow) * np.interp(stretch, _STRETCHED, (1, 0)).astype(np.float32)
+
+    def with_grain(self, real: np.ndarray, drawn: np.ndarray, scale: float) -> np.ndarray:
+        """The moved frame with the faint detail of a generated one wherever it is magnified; near asphalt would look polished.
+
+        Args:
+            real, drawn: uint8 [H,W,3].
+            scale: their size, relative to that of the network.
+        """
+        lost = 1 - np.square(cv2.GaussianBlur(self._scales()[0].clip(max=1), (0, 0), 1.5))
+        fine = drawn.astype(np.float32)
+        grain = (fine - cv2.GaussianBlur(fine, (0, 0), scale)).clip(-_GRAIN, _GRAIN)
+        return cv2.add(real, grain * cv2.resize(cv2.merge([lost] * 3), real.shape[1::-1]), dtype=cv2.CV_8U)
+
+    def _scales(self) -> tuple[np.ndarray, np.ndarray]:
+        """The shortest and the longest side of each cell in the frame, in cells."""
         (xy, yy), (xx, yx) = (np.moveaxis(slopes, 2, 0) for slopes in np.gradient(self.flow, axis=(0, 1)))
         scale, shear = np.hypot(2 + xx + yy, xy - yx) / 2, np.hypot(xx - yy, xy + yx) / 2
-        stretch = cv2.GaussianBlur((scale + shear).clip(min=1) / (scale - shear).clip(min=0.2), (0, 0), 1.5)
-        return fetch(self.intact, self.flow) * np.interp(stretch, _STRETCHED, (1, 0)).astype(np.float32)
+        return (scale - shear).clip(min=0.2), scale + shear
 
 
 def continuation_of(course: Course, labels: np.ndarray, last: Continuation | None, num_frames: int) -> Continuation:

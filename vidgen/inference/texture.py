@@ -142,7 +142,7 @@ def _on_course(
     if before is not None and last is not None:
         trust = min(trust, float(last.trust[0]))
     share *= trust
-    real = footage.picture_of(views, (drawn.shape[0], drawn.shape[1]))
+    real = continuation.with_grain(footage.picture_of(views, (drawn.shape[0], drawn.shape[1])), drawn, len(drawn) / len(labels))
     recall = Recall(moment if trust else None, layout, np.full(256, trust, np.float32), continuation=continuation)
     return _blend(_matched(drawn, real, layout, share), real, share), share, recall
 

@@ -158,7 +158,7 @@ def test_any_clip_can_be_steered_by_any_labels(seed):
     for ids, _ in frames[-3:]:
         last = continuation_of(course, ids, last, 1)
         assert np.isfinite(last.flow).all()
-        assert 0 <= last.usable().min() <= last.usable().max() <= 1 + 1e-6
+        assert np.abs(last.fitting() * last.crisp() - 0.5).max() < 0.501
 
 
 def test_magnified_texture_gets_the_grain_of_the_generated_frame_but_not_its_edges(wall):
@@ -168,3 +168,14 @@ def test_magnified_texture_gets_the_grain_of_the_generated_frame_but_not_its_edg
         for steps in (0, 15)
     ]
     assert added == [0, 2]
+
+
+@pytest.mark.parametrize(("time", "turn"), [(8, 4.0), (8, -4.0), (11, 0.0)])
+def test_a_video_may_begin_just_after_the_clip_even_with_a_jolt(time, turn):
+    def frame(time, turn):
+        """With a class for bright paint, so that the windows alone do not pass for a moved object."""
+        ids, picture = approach(time, turn)
+        return np.where(cv2.GaussianBlur(picture[..., 0], (0, 0), 3) > 135, 2, ids), picture
+
+    footage = kept(frame(time, 2.0 * (time % 3)) for time in range(8))
+    assert errors(footage, [frame(time, turn + 2)])[0] < 9

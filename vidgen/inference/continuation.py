@@ -36,11 +36,15 @@ class Continuation:
     flow: np.ndarray
     intact: np.ndarray
 
-    def usable(self) -> np.ndarray:
-        """How far each cell of the moment can take its texture from the frame, float32 in 0..1."""
+    def fitting(self) -> np.ndarray:
+        """`intact` on the cells of the moment."""
+        return fetch(self.intact, self.flow)
+
+    def crisp(self) -> np.ndarray:
+        """How far the texture of each cell is free of distortion, float32 in 0..1."""
         least, most = self._scales()
         stretch = cv2.GaussianBlur(most.clip(min=1) / least, (0, 0), 1.5)
-        return fetch(self.intact, self.flow) * np.interp(stretch, _STRETCHED, (1, 0)).astype(np.float32)
+        return np.interp(stretch, _STRETCHED, (1, 0)).astype(np.float32)
 
     def with_grain(self, real: np.ndarray, drawn: np.ndarray, scale: float) -> np.ndarray:
         """The moved frame with the faint detail of a generated one wherever it is magnified; near asphalt would look polished.

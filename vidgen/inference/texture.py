@@ -33,8 +33,12 @@ _SAME_SHAPE, _UNCHANGED = 0.88, 0.97
 _NEIGHBORS = np.ones((3, 3), np.uint8)
 _INERTIA, _AS_WELL = 0.02, 0.8
 """Advantage of the moment that follows the last one, and how well it must fit an edited map, relative to the best."""
+_LATEST_ENTRY = 4
+"""A video may begin this many frames beyond the clip."""
 _REMAINING = (0.45, 0.65)
 """Share of a continued frame that still fits, for it to count at all, and fully; the last shreds are distorted."""
+_FADING = 0.1
+"""Once a continued frame has begun to fade, it loses at least this much per frame."""
 _RECOVERY = 0.25
 """Wherever it was not used, real texture fades in by this much per frame."""
 
@@ -78,6 +82,8 @@ def _from_moment(
     """The frame with the texture of the moment that it shows, and where that was filmed, float32 [h,w]."""
     layout, filmed = layout_of(labels), np.zeros(footage.size, np.float32)
     moment = _moment(footage, layout, last)
+    if last is None and footage.revision > 2 and (moment is None or not footage.was_filmed(moment)):
+        moment = _entry(footage, labels) or moment
     if moment is None:
         return drawn, filmed, Recall(None, layout, np.zeros(256, np.float32))
     if not footage.was_filmed(moment) and (course := footage.course(moment)):
@@ -126,6 +132,24 @@ def _from_moment(
     return result, filmed, Recall(moment, layout, trust, camera, foreseen)
 
 
+def _entry(footage: Footage, labels: np.ndarray) -> int | None:
+    """The moment just beyond the clip that a first map shows, if its course can be steered to fit better than any filmed frame.
+
+    The layouts of these moments cannot tell: one jolt of the camera moves all borders.
+    """
+    layout = layout_of(labels)
+    found = _resemblance(footage.layouts, layout)
+    to_beat, entry = max(_RESEMBLANCE[1], *(share for moment, share in enumerate(found) if footage.was_filmed(moment))), None
+    for moment in sorted(range(len(found)), key=footage.distance):
+        course, num_frames = footage.course(moment), footage.distance(moment)
+        if course and 0 < num_frames <= _LATEST_ENTRY and found[moment] > to_beat / 2:
+            flow = resized_flow(continuation_of(course, labels, None, num_frames).flow, footage.size)
+            shown = footage.labels_in(*footage.continued(moment, flow)[0])
+            if (fit := float(_resemblance(layout_of(shown)[None], layout)[0])) > to_beat:
+                to_beat, entry = fit + _INERTIA, moment
+    return entry
+
+
 def _on_course(
     footage: Footage, course: Course, moment: int, drawn: np.ndarray, labels: np.ndarray, last: Recall | None
 ) -> tuple[np.ndarray, np.ndarray, Recall]:
@@ -136,12 +160,12 @@ def _on_course(
     continuation = continuation_of(course, labels, before, num_frames)
     views, known = footage.continued(moment, resized_flow(continuation.flow, footage.size))
     layout, shown = layout_of(labels), footage.labels_in(views[0])
-    share = known * _soft(agreement(shown, labels)) * cv2.resize(continuation.usable(), footage.size[::-1])
+    share = known * _soft(agreement(shown, labels)) * cv2.resize(continuation.fitting(), footage.size[::-1])
     trust = _ramp(float(_resemblance(layout_of(shown)[None], layout)[0]), _RESEMBLANCE)
     trust *= _ramp(float(share.sum()) / max(1.0, float(known.sum())), _REMAINING)
     if before is not None and last is not None:
-        trust = min(trust, float(last.trust[0]))
-    share *= trust
+        trust = max(0.0, min(trust, float(last.trust[0]) - _FADING * num_frames * bool(last.trust[0] < 1)))
+    share *= trust * cv2.resize(continuation.crisp(), footage.size[::-1])
     real = continuation.with_grain(footage.picture_of(views, (drawn.shape[0], drawn.shape[1])), drawn, len(drawn) / len(labels))
     recall = Recall(moment if trust else None, layout, np.full(256, trust, np.float32), continuation=continuation)
     return _blend(_matched(drawn, real, layout, share), real, share), share, recall

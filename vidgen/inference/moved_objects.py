@@ -1,0 +1,101 @@
+"""Compares the layout of a label map with a filmed one, to find what an edit has moved."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+
+import cv2
+import numpy as np
+
+_IN_PLACE, _MOVED = (0.55, 0.75), (0.7, 0.8)
+"""Overlap of a class with its real shape, for it to count at all, and fully."""
+_SAME_SHAPE, _UNCHANGED = 0.88, 0.97
+_NEIGHBORS = np.ones((3, 3), np.uint8)
+
+
+def moved_classes(real: np.ndarray, layout: np.ndarray) -> tuple[list[tuple[list[int], np.ndarray]], np.ndarray]:
+    """The objects that have moved, and how far each class has its real shape, float32 [256].
+
+    An object is the classes that moved together, the largest first, with their map [2,3] into the real layout.
+    """
+    objects, trust = list[tuple[list[int], np.ndarray]](), np.zeros(256, np.float32)
+    for label in sorted(np.intersect1d(layout, real).tolist(), key=lambda label: -(layout == label).sum()):
+        now, then = ((side == label).astype(np.float32) for side in (layout, real))
+        staying, within = _overlap(now, then), float((now * then).sum() / min(now.sum(), then.sum()))
+        trust[label] = ramp(within, _IN_PLACE)
+        if staying >= _UNCHANGED:
+            continue
+        owner = next((parts for parts, matrix in objects if _moves_with(now, then, matrix)), None)
+        if owner is not None:
+            owner.append(label)
+            continue
+        overlap, matrix = _affine(now, then)
+        if 1 - overlap < (1 - staying) / 2:
+            objects.append(([label], matrix))
+            trust[label] = ramp(overlap, _MOVED)
+    return objects, trust
+
+
+def moved_singles(
+    real: np.ndarray, layout: np.ndarray, objects: Sequence[tuple[list[int], np.ndarray]]
+) -> Iterator[tuple[int, np.ndarray, np.ndarray]]:
+    """Things that moved while others of their class stayed: the class, where the thing is now, and its map into the real layout."""
+    changed = real != layout
+    for label in sorted({*real[changed].tolist()} & {*layout[changed].tolist()} - {part for parts, _ in objects for part in parts}):
+        shapes = []
+        for side in (layout, real):
+            _, areas = cv2.connectedComponents((side == label).astype(np.uint8))
+            is_new = np.bincount(areas.ravel(), changed.ravel()) > 0.3 * np.bincount(areas.ravel())
+            shapes.append((is_new[areas] & (areas > 0)).astype(np.float32))
+        if all(shape.any() for shape in shapes):
+            overlap, matrix = _affine(*shapes)
+            if overlap > _MOVED[0]:
+                yield label, cv2.dilate(shapes[0], _NEIGHBORS), matrix
+
+
+def is_edit_of(real: np.ndarray, layout: np.ndarray) -> bool:
+    """Whether a layout has exactly the real borders, apart from moved objects and repainted areas."""
+    objects = moved_classes(real, layout)[0]
+    moved = [label for parts, _ in objects for label in parts]
+    repainted: np.ndarray = cv2.morphologyEx((real != layout).astype(np.uint8), cv2.MORPH_OPEN, _NEIGHBORS)
+    edited = cv2.dilate((repainted | np.isin(layout, moved) | np.isin(real, moved)).astype(np.uint8), _NEIGHBORS, iterations=2) > 0
+    borders = cv2.morphologyEx(layout, cv2.MORPH_GRADIENT, _NEIGHBORS) > 0
+    if (borders & ~edited).sum() > 0.2 * borders.sum():
+        return bool((cv2.erode((real == layout).astype(np.uint8), _NEIGHBORS) > 0)[borders & ~edited].mean() > _SAME_SHAPE)
+    return (
+        len(np.setdiff1d(layout, moved)) == 1
+        and bool(objects)
+        and all(_overlap(np.isin(_fetched(real, matrix), parts), np.isin(layout, parts)) > _SAME_SHAPE for parts, matrix in objects)
+    )
+
+
+def _moves_with(now: np.ndarray, then: np.ndarray, matrix: np.ndarray) -> bool:
+    """Whether a map takes one shape to another, give or take a tile, and better than none."""
+    moved = _fetched(then, matrix)
+    is_near = all((one * cv2.dilate(other, _NEIGHBORS)).sum() > 0.85 * one.sum() for one, other in ((now, moved), (moved, now)))
+    return is_near and _overlap(now, moved) >= _overlap(now, then)
+
+
+def _fetched(shape: np.ndarray, matrix: np.ndarray) -> np.ndarray:
+    return cv2.warpAffine(shape, matrix, shape.shape[::-1], flags=cv2.INTER_NEAREST | cv2.WARP_INVERSE_MAP)
+
+
+def _affine(now: np.ndarray, then: np.ndarray) -> tuple[float, np.ndarray]:
+    """The overlap of two shapes, float32 [h,w], under the best map [2,3] from the first into the second."""
+    scale = float(np.sqrt(then.sum() / now.sum()))
+    here, there = (np.argwhere(shape).mean(axis=0)[::-1] for shape in (now, then))
+    matrices: list[np.ndarray] = [np.column_stack([scale * np.eye(2), there - scale * here]).astype(np.float32)]
+    with suppress(cv2.error):  # for shapes that have nothing in common
+        until = (cv2.TERM_CRITERIA_COUNT | cv2.TERM_CRITERIA_EPS, 15, 1e-4)
+        matrices.append(cv2.findTransformECC(now, then, matrices[0].copy(), cv2.MOTION_AFFINE, until)[1])
+    return max(((_overlap(now, _fetched(then, matrix)), matrix) for matrix in matrices), key=lambda found: found[0])
+
+
+def _overlap(one: np.ndarray, other: np.ndarray) -> float:
+    return float(np.minimum(one, other).sum() / np.maximum(one, other).sum())
+
+
+def ramp(value: float, ends: tuple[float, float]) -> float:
+    """0 up to the first end, rising to 1 at the second."""
+    return float(np.interp(value, ends, (0, 1)))

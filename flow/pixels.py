@@ -14,7 +14,7 @@ def normalize(pixels: Tensor) -> Tensor:
 
 
 def is_finite(values: Tensor) -> bool:
-    """Whether a tensor has neither NaN nor infinity. Its extremes tell, ten times faster than a test of every value."""
+    """Whether a tensor has neither NaN nor infinity. Its extremes tell, which is faster than a test of every value."""
     return not values.numel() or bool(torch.stack(torch.aminmax(values)).isfinite().all())
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 from dataclasses import dataclass
 
 import cv2
@@ -42,7 +43,7 @@ class Continuation:
 
     def crisp(self) -> np.ndarray:
         """How far the texture of each cell is free of distortion, float32 in 0..1."""
-        least, most = self._scales()
+        least, most = self._scales
         stretch = cv2.GaussianBlur(most.clip(min=1) / least, (0, 0), 1.5)
         return np.interp(stretch, _STRETCHED, (1, 0)).astype(np.float32)
 
@@ -53,11 +54,12 @@ class Continuation:
             real, drawn: uint8 [H,W,3].
             scale: their size, relative to that of the network.
         """
-        lost = 1 - np.square(cv2.GaussianBlur(self._scales()[0].clip(max=1), (0, 0), 1.5))
+        lost = 1 - np.square(cv2.GaussianBlur(self._scales[0].clip(max=1), (0, 0), 1.5))
         fine = drawn.astype(np.float32)
         grain = (fine - cv2.GaussianBlur(fine, (0, 0), scale)).clip(-_GRAIN, _GRAIN)
         return cv2.add(real, grain * cv2.resize(cv2.merge([lost] * 3), real.shape[1::-1]), dtype=cv2.CV_8U)
 
+    @functools.cached_property
     def _scales(self) -> tuple[np.ndarray, np.ndarray]:
         """The shortest and the longest side of each cell in the frame, in cells."""
         (xy, yy), (xx, yx) = (np.moveaxis(slopes, 2, 0) for slopes in np.gradient(self.flow, axis=(0, 1)))

@@ -3,7 +3,7 @@
 A border counts as much as it stuck to its surface in the clip, and a parameter changes as readily as it did there. So a ragged
 tree line does not shake the street, and a head that turns does not move the wall behind it.
 
-Source: Bell and Cathey, "The Iterated Kalman Filter Update as a Gauss-Newton Method", 1993; reweighted here for robustness.
+This is an iterated Kalman filter, reweighted for robustness.
 """
 
 from __future__ import annotations

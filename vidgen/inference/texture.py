@@ -1,8 +1,9 @@
 """Real texture for generated frames, at the size of the clip, from the footage that a model keeps.
 
 The borders in a label map say which moment of the clip it resembles. Each class takes its pixels from that moment: in place, or
-moved along if its shape is found elsewhere. Labels win: a real pixel is only used if it had the label that the map asks for.
-Other objects get `stand_ins`. The rest stays as the network drew it, with its colors matched to the real pixels around it.
+moved along if its shape is found elsewhere. Labels win: a real pixel is only used if it had the label that the map asks for,
+or lies right at a border of that label. Other objects get `stand_ins`. The rest stays as the network drew it, with its colors
+matched to the real pixels around it.
 """
 
 from __future__ import annotations

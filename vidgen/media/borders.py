@@ -35,7 +35,7 @@ class Borders:
 
 
 def borders_of(labels: np.ndarray) -> Borders:
-    """Up to 1,500 points, evenly spread over the borders of a map, uint8 [h,w]."""
+    """Up to 1,500 points, sampled from the borders of a map, uint8 [h,w]."""
     places, classes = [], []
     for one, other, half in ((labels[:, :-1], labels[:, 1:], (0.5, 0)), (labels[:-1], labels[1:], (0, 0.5))):
         differs = one != other

@@ -31,8 +31,10 @@ _MOST_PIXELS, _QUALITY, _THUMBNAIL_QUALITY = 1920 * 1080, 88, 70
 _REVISION = 3
 _REACH, _FADE = 48, 5
 """Frames by which the clip is continued, and over how many of them it fades."""
-_BEYOND, _BASELINE = 16, 3
-"""Continued frames that have a layout, which are all before revision 3; and over how many frames those revisions measure speed."""
+_BEYOND = 16
+"""This many continued frames have a layout. Before revision 3, a continuation ends there."""
+_BASELINE = 3
+"""Before revision 3, speed is measured over this many frames."""
 _SEPARATE, _MOST_SEARCHED = 0.3, 48
 """A class consists of objects if this share of it lies in separate areas, in up to this many kept frames."""
 _LARGEST = 0.05
@@ -89,12 +91,12 @@ def pack(frames: Iterable[tuple[np.ndarray, np.ndarray, bool]]) -> bytes:
         thumbnail = resize_picture(picture, (labels.shape[0] // 2, labels.shape[1] // 2))
         files[f"thumbnail {time}"] = images.encode_jpeg(thumbnail, _THUMBNAIL_QUALITY)
         layouts.append(layout_of(labels).astype(np.uint8))
-        last.appendleft((labels, resize_picture(picture, labels.shape)))
+        last.appendleft((labels, picture))
         if time < NUM_FRAMES:
-            first.append(last[0])
+            first.append((labels, resize_picture(picture, labels.shape)))
     files["layouts"] = images.encode_png(np.concatenate(layouts))
     arrays = {name: np.frombuffer(content, np.uint8) for name, content in files.items()}
-    for end, outermost in (("before", first), ("after", list(last))):
+    for end, outermost in (("before", first), ("after", [(ids, resize_picture(one, ids.shape)) for ids, one in last])):
         arrays |= {f"{end} {name}": np.ascontiguousarray(part) for name, part in asdict(course_of(outermost)).items()}
     return save({**arrays, "kept": np.array(kept, np.int64), "revision": np.array([_REVISION])})
 
@@ -172,7 +174,7 @@ class Footage:
 
     def was_filmed(self, moment: int) -> bool:
         """Whether a moment is a frame of the clip, and not a continuation."""
-        return 0 <= moment - _BEYOND < len(self._layouts)
+        return not self.distance(moment)
 
     def distance(self, moment: int) -> int:
         """By how many frames a moment continues the clip; 0 if it was filmed."""
@@ -201,7 +203,7 @@ class Footage:
         if steps := self.distance(moment):
             if course := self.course(moment):
                 return self.continued(moment, resized_flow(course.flow(course.after(steps)), self.size))
-            flow = _carried(layout_of(self._velocity(time)) / TILE, steps)
+            flow = _carried(layout_of(self._velocity(self.outermost(moment))) / TILE, steps)
             return self.continued(moment, cv2.resize(TILE * flow, self.size[::-1]))
         after = int(np.searchsorted(self._kept, time))
         if self._kept[after] == time:
@@ -230,9 +232,8 @@ class Footage:
         share = cv2.resize(views[0].weight / (views[0].weight + views[-1].weight), size[::-1])
         return cv2.blendLinear(moved[0], moved[-1], share, 1 - share)
 
-    def _velocity(self, time: int) -> np.ndarray:
-        """The flow of one frame into the clip, from the kept frame next to a time outside."""
-        frame = 0 if time < 0 else len(self._kept) - 1
+    def _velocity(self, frame: int) -> np.ndarray:
+        """The flow of one frame into the clip, from its first or last kept frame."""
         distances = np.abs(self._kept - self._kept[frame])
         other = int(np.where(distances > 0, np.abs(distances - _BASELINE), np.inf).argmin())
         return self._flow(frame, other) / np.float32(distances[other])

@@ -1,7 +1,6 @@
 """Measures the `Course` of a frame on the frames that lead up to it.
 
-Source: Longuet-Higgins and Prazdny, "The Interpretation of a Moving Retinal Image", 1980: the flow of a rigid scene is a
-    rotation plus a parallax that is proportional to inverse depth.
+The flow of a rigid scene is a rotation plus a parallax that is proportional to inverse depth.
 """
 
 from __future__ import annotations

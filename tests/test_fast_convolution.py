@@ -7,10 +7,11 @@ import torch
 from torch import nn
 
 from vidgen.networks import fast_convolution as fast
+from vidgen.networks.anchor import Anchor
 from vidgen.networks.compact import CompactGenerator, LabelWindow
 from vidgen.networks.composite import CompositeGenerator
 from vidgen.networks.encoding import one_hot
-from vidgen.networks.layers import halve
+from vidgen.networks.layers import halve, pooled
 
 pytestmark = pytest.mark.skipif(not torch.backends.mkl.is_available(), reason="they are only used on x86")
 
@@ -29,15 +30,62 @@ def _assert_same(plain, quick, x):
         torch.testing.assert_close(quick(x), plain(x), atol=5e-5, rtol=0)
 
 
-@pytest.mark.parametrize("size", [(16, 16), (61, 47), (4, 131)])
-@pytest.mark.parametrize("options", [{}, {"padding_mode": "reflect", "bias": False}])
+SIZES = [(16, 16), (61, 47), (4, 131), (150, 90)]
+
+
+@pytest.mark.parametrize("size", SIZES)
 @pytest.mark.parametrize(
-    ("layer", "kind"), [((96, 104, 3), fast.Winograd), ((8, 3, 7), fast.ByColumns), ((8, 5, 1), fast.Pointwise)]
+    ("layer", "options", "kind"),
+    [
+        ((48, 40, 3), {}, fast.Winograd),
+        ((48, 40, 3), {"padding_mode": "reflect", "bias": False}, fast.Winograd),
+        ((160, 168, 3), {"stride": 2}, fast.StridedWinograd),
+        ((160, 168, 3), {"stride": 2, "padding_mode": "reflect"}, fast.StridedWinograd),
+        ((8, 3, 7), {"padding_mode": "reflect"}, fast.ByRows),
+        ((8, 1, 7), {"padding_mode": "reflect", "bias": False}, fast.ByRows),
+        ((8, 5, 1), {}, fast.Packed),
+        ((8, 5, 3), {"stride": 2, "bias": False}, fast.Packed),
+    ],
 )
-def test_any_size_and_padding_gives_the_same_result(layer, kind, options, size):
+def test_any_size_and_padding_gives_the_same_result(layer, options, kind, size):
     plain, quick = _pair(*layer, **options)
     assert type(quick) is kind
     _assert_same(plain, quick, torch.randn(2, layer[0], *size))
+
+
+def test_a_transposed_convolution_gives_the_same_result_as_sizes_change():
+    plain = nn.ConvTranspose2d(168, 160, 3, 2, 1, 1)
+    quick = copy.deepcopy(plain)
+    fast.accelerate(quick)
+    assert type(quick) is fast.TransposedWinograd
+    for size in SIZES:
+        _assert_same(plain, quick, torch.randn(1, 168, *size))
+    with torch.inference_mode():
+        assert quick(torch.randn(1, 168, 16, 16), output_size=(31, 31)).shape[-2:] == (31, 31)
+
+
+def test_a_layer_that_has_run_can_be_copied():
+    (plain, quick), x = _pair(48, 48, 3), torch.randn(1, 48, 16, 16)
+    _assert_same(plain, quick, x)
+    _assert_same(plain, copy.deepcopy(quick), x)
+
+
+@pytest.mark.parametrize("share", [0.0, 0.7, 1.0])
+def test_an_anchor_fetches_the_same_pixels_if_only_unknown_ones_are_sampled_twice(share):
+    torch.manual_seed(0)
+    previous, flow = torch.rand(1, 3, 24, 32) * 2 - 1, 3 * torch.randn(1, 2, 24, 32)
+    known = torch.where(torch.rand(1, 1, 24, 32) < share, 1.0, torch.rand(1, 1, 24, 32))
+    anchor = Anchor.none(previous.flip(1))._replace(flow=flow.flip(2), known=known)
+    expected = anchor.fetch(previous, flow)
+    with torch.inference_mode():
+        torch.testing.assert_close(anchor.fetch(previous, flow), expected)
+
+
+@pytest.mark.parametrize("side", [1, 2, 4])
+def test_planes_are_pooled_as_by_torch(side):
+    x = torch.randn(2, 3, 13, 18)
+    with torch.inference_mode():
+        torch.testing.assert_close(pooled(x, side), nn.functional.avg_pool2d(x, side))
 
 
 @pytest.mark.parametrize("change", [torch.clone, halve, torch.zeros_like, torch.randn_like])
@@ -54,6 +102,9 @@ def test_new_weights_take_effect_and_training_is_untouched():
     _assert_same(plain, quick, x)
     plain.reset_parameters()
     quick.load_state_dict(plain.state_dict())
+    _assert_same(plain, quick, x)
+    for layer in (plain, quick):
+        nn.init.ones_(layer.bias)
     _assert_same(plain, quick, x)
     assert torch.equal(quick(x), plain(x))
 

@@ -69,12 +69,18 @@ def median_seconds(work: Callable[[], object], repeats: int) -> float:
     On a shared machine, only processor time is repeatable.
     """
     work()
-    times = []
+    return _in_turns({"": work}, repeats)[""]
+
+
+def _in_turns(works: dict[str, Callable[[], object]], repeats: int) -> dict[str, float]:
+    """Median processor seconds of each call; they take turns, so that other work affects all equally."""
+    seconds: dict[str, list[float]] = {name: [] for name in works}
     for _ in range(repeats):
-        started = time.process_time()
-        work()
-        times.append(time.process_time() - started)
-    return statistics.median(times)
+        for name, work in works.items():
+            started = time.process_time()
+            work()
+            seconds[name].append(time.process_time() - started)
+    return {name: statistics.median(values) for name, values in seconds.items()}
 
 
 def instruction_set() -> str:
@@ -114,21 +120,25 @@ def bench_translate(repeats: int, only: str = "") -> list[dict[str, Any]]:
         if only not in name:
             continue
         condition = _condition(3, size)
-        seconds = {}
-        for way, runtime in (("plain", Runtime(torch.device("cpu"), use_bf16=False)), ("shipped", Runtime.choose("cpu"))):
-            model = _model(shape).eval()
-            if way == "shipped":
-                runtime.prepare(model)
-                runtime.prepare_for_use(model)
-            with torch.inference_mode(), runtime.autocast():
-                _, carry = model.translate(condition.slice_time(0, 1))
-                _, carry = model.translate(condition.slice_time(1, 2), carry)
-                frame = condition.slice_time(2, 3)
-                seconds[way] = median_seconds(lambda m=model, f=frame, c=carry: m.translate(f, c), repeats)  # type: ignore[misc]
-            del model, carry
-            gc.collect()
-        rows.append(_row(name, seconds))
+        plain, shipped = Runtime(torch.device("cpu"), use_bf16=False), Runtime.choose("cpu")
+        models = {way: _model(shape).eval() for way in ("plain", "shipped")}
+        shipped.prepare_for_use(shipped.prepare(models["shipped"]))
+        works = {way: _third_frame(models[way], runtime, condition) for way, runtime in (("plain", plain), ("shipped", shipped))}
+        rows.append(_row(name, _in_turns(works, repeats * (5 if name.startswith("small") else 1))))
+        del models, works
+        gc.collect()
     return rows
+
+
+def _third_frame(model: Translator, runtime: Runtime, condition: Condition) -> Callable[[], object]:
+    """A function that draws a frame with a full past."""
+
+    def draw(time: int, carry: Any) -> Any:
+        with torch.inference_mode(), runtime.autocast():
+            return model.translate(condition.slice_time(time, time + 1), carry)[1]
+
+    past = draw(1, draw(0, None))
+    return lambda: draw(2, past)
 
 
 def bench_train(repeats: int) -> list[dict[str, Any]]:
@@ -186,20 +196,14 @@ def bench_efficiency(repeats: int) -> list[dict[str, Any]]:
 
 
 def _rates(works: dict[str, Callable[[], object]], repeats: int) -> dict[str, dict[str, float]]:
-    """GFLOP, processor seconds, and TFLOP per second of each call; they take turns, so that other work affects all equally."""
+    """GFLOP, processor seconds, and TFLOP per second of each call."""
     gflop = {}
     for name, work in works.items():
         work()
         with FlopCounterMode(display=False) as counter:
             work()
         gflop[name] = counter.get_total_flops() / 1e9
-    seconds: dict[str, list[float]] = {name: [] for name in works}
-    for _ in range(repeats):
-        for name, work in works.items():
-            started = time.process_time()
-            work()
-            seconds[name].append(time.process_time() - started)
-    medians = {name: statistics.median(values) for name, values in seconds.items()}
+    medians = _in_turns(works, repeats)
     return {
         name: {
             "gflop": round(gflop[name], 1),

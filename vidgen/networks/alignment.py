@@ -7,7 +7,7 @@ from torch import Tensor
 from torch.nn import functional as F
 
 from flow.warp import warp
-from vidgen.networks.layers import is_plain_inference, without_autocast
+from vidgen.networks.layers import is_plain_inference, pooled, without_autocast
 
 _NUM_STEPS = 2
 _NUM_WINDOWS = 8
@@ -53,7 +53,7 @@ def _correction(flow: Tensor, before: Tensor, now: Tensor, stride: int, counted:
     spread = centered.square().sum(2, keepdim=True).mean(dim=(0, 3, 4), keepdim=True).sqrt()
     before, now = centered / spread.clamp(min=_LEAST_SPREAD)
     down, across = _windows(height, now), _windows(width, now)
-    start = F.avg_pool2d(flow, stride) / stride
+    start = pooled(flow, stride) / stride
     total = torch.zeros_like(start)
     for _ in range(_NUM_STEPS):
         moved = warp(before, start + total)

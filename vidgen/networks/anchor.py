@@ -9,6 +9,7 @@ from torch import Tensor
 from torch.nn import functional as F
 
 from flow.warp import compose, sample, sampling_grid, warp
+from vidgen.networks.layers import is_plain_inference, pooled
 
 
 class Anchor(NamedTuple):
@@ -47,6 +48,17 @@ class Anchor(NamedTuple):
         """The anchor without gradients to the generated frames."""
         return Anchor(*(part.detach() for part in self))
 
+    def fetch(self, previous: Tensor, flow: Tensor) -> Tensor:
+        """Its pixels where they are known, and elsewhere those of `previous` [N,3,H,W] along `flow` [N,2,H,W]."""
+        fetched = warp_bicubic(self.frame, self.flow)
+        if not is_plain_inference() or not fetched.is_cpu or len(fetched) > 1:
+            return torch.lerp(warp_bicubic(previous, flow), fetched, self.known)
+        rows, columns = (self.known[0, 0] != 1).nonzero().unbind(1)  # most pixels are known, and sampling is slow
+        if len(rows):
+            others = sample(previous.float(), sampling_grid(flow)[:, None, rows, columns], "bicubic")[:, :, 0].clamp(-1, 1)
+            fetched[..., rows, columns] = torch.lerp(others, fetched[..., rows, columns], self.known[..., rows, columns])
+        return fetched
+
     def moved(self, previous: Tensor, flow: Tensor, known: Tensor, max_age: int) -> Anchor:
         """The anchor of the next frame.
 
@@ -72,7 +84,7 @@ def enlargement(flow: Tensor) -> Tensor:
     At least 0. H and W are multiples of 4. The magnification is linear (the root of the area's) and at most 1.4.
     """
     tile = 4
-    coarse = F.avg_pool2d(F.pad(F.avg_pool2d(flow.float(), tile), (1, 1, 1, 1), mode="replicate"), 3, 1)
+    coarse = F.avg_pool2d(F.pad(pooled(flow.float(), tile), (1, 1, 1, 1), mode="replicate"), 3, 1)
     padded = F.pad(coarse, (1, 1, 1, 1), mode="replicate")
     across = (padded[:, :, 1:-1, 2:] - padded[:, :, 1:-1, :-2]) / (2 * tile)
     down = (padded[:, :, 2:, 1:-1] - padded[:, :, :-2, 1:-1]) / (2 * tile)

@@ -37,7 +37,7 @@ from vidgen.networks.compact_layers import (
 from vidgen.networks.compact_layers import space_to_depth as space_to_depth
 from vidgen.networks.composite import Composition
 from vidgen.networks.encoding import tile_averages
-from vidgen.networks.layers import autocast_dtype, beside, is_plain_inference
+from vidgen.networks.layers import autocast_dtype, beside, is_plain_inference, pooled
 
 ADAM_BETAS = (0.5, 0.99)
 """Adam's betas for this generator; the published networks use 0.999."""
@@ -340,14 +340,13 @@ class CompactGenerator(nn.Module):
                 flow = torch.lerp(flow, of_camera, still[:, 1:])
         is_bounded = self.max_generated < 1
         trusted = self.agreement(condition, flow.detach()) if self.has_anchor or is_bounded else torch.zeros_like(flow[:, :1])
-        warped = warp_bicubic(previous, flow)
         if self.has_anchor:
             anchor = (Anchor.none(previous) if anchor is None else anchor).moved(previous, flow, trusted, self.anchor_frames)
-            warped = torch.lerp(warped, warp_bicubic(anchor.frame, anchor.flow), anchor.known)
+            warped = anchor.fetch(previous, flow)
             if raw_only is not None:
                 anchor = anchor._replace(age=anchor.age * ~raw_only, flow=anchor.flow * ~raw_only)
         else:
-            anchor = None
+            anchor, warped = None, warp_bicubic(previous, flow)
         if not self.lean:
             warped = sharpened(warped, MAX_SHARPENING * torch.sigmoid(boost))
         crisp = None
@@ -461,7 +460,7 @@ class CompactGenerator(nn.Module):
         tile = self.noise[level].roll(shift, dims=(1, 2))
         rows, columns = (torch.arange(length, device=tile.device) % NOISE_SIDE for length in (height, width))
         if traveled is not None:
-            across, down = (F.avg_pool2d(traveled, 2**level) / 2**level if level else traveled).unbind(1)
+            across, down = (pooled(traveled, 2**level) / 2**level if level else traveled).unbind(1)
             return _noise_at(tile, torch.stack([columns + across, rows[:, None] + down], dim=-1)).to(like.dtype)
         tiled = tile.index_select(1, rows).index_select(2, columns).unsqueeze(0)
         return tiled.to(like.dtype).expand(len(like), -1, -1, -1)
@@ -471,14 +470,14 @@ class CompactGenerator(nn.Module):
     ) -> list[Tensor]:
         """Features of the condition at 1/2, 1/4, ..., [N,modulation_channels,h,w] each."""
         result = []
-        pooled = present
+        coarse = present
         for level, layer in enumerate(self.condition_layers, start=1):
-            pooled = F.avg_pool2d(pooled, 2)
+            coarse = F.avg_pool2d(coarse, 2)
             if isinstance(layer, nn.Identity):  # a level without blocks
-                result.append(pooled)
+                result.append(coarse)
                 continue
-            extra = coordinates(pooled, place) if self._has_positions(level) else self._noise(pooled, level, noise_shift, traveled)
-            result.append(F.relu(layer(beside(pooled, extra)), inplace=True))
+            extra = coordinates(coarse, place) if self._has_positions(level) else self._noise(coarse, level, noise_shift, traveled)
+            result.append(F.relu(layer(beside(coarse, extra)), inplace=True))
         return result
 
     def _mask(self, logit: Tensor, trusted: Tensor) -> Tensor:
@@ -490,7 +489,7 @@ class CompactGenerator(nn.Module):
     @torch.no_grad()
     def plausibility(self, past: Tensor, drawn: Tensor) -> Tensor:
         """Color similarity of the warped past [N,3,H,W] and the newly drawn frame; float [N,1,H,W], 0..1."""
-        apart = F.avg_pool2d(F.avg_pool2d((past - drawn).float(), 4), 3, 1, 1, count_include_pad=False).abs().mean(1, keepdim=True)
+        apart = F.avg_pool2d(pooled((past - drawn).float(), 4), 3, 1, 1, count_include_pad=False).abs().mean(1, keepdim=True)
         assert self.past_tolerance is not None
         near = torch.exp(-(apart / self.past_tolerance).square())
         return F.interpolate(near, size=past.shape[-2:], mode="bilinear", align_corners=False)

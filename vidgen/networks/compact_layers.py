@@ -10,8 +10,8 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 
 from vidgen.networks.composite import FLOW_SCALE
-from vidgen.networks.fast_convolution import Pointwise
-from vidgen.networks.layers import InstanceNorm, beside, planar
+from vidgen.networks.fast_convolution import Packed
+from vidgen.networks.layers import InstanceNorm, beside, planar, pooled
 
 SLOPE = 0.2
 _HEAD_GAIN = 0.25
@@ -32,7 +32,7 @@ class _Modulated(nn.Module):
         self.conv = nn.Conv2d(channels, channels, 3, padding=1)
 
     def forward(self, x: Tensor, modulation: Tensor) -> Tensor:
-        if isinstance(self.modulation, Pointwise) and self.modulation.applies(x):
+        if isinstance(self.modulation, Packed) and self.modulation.applies(x):
             gain, offset = self.modulation(modulation).chunk(2, dim=1)
             x = self.norm(x)
             return self.conv(F.leaky_relu_(x.addcmul_(x, gain).add_(offset), SLOPE))
@@ -163,7 +163,7 @@ class FlowBranch(nn.Module):
     def forward(self, window: Tensor, past: Tensor, place: Tensor | None = None) -> tuple[Tensor, Tensor, Tensor]:
         """Flow [N,2,H,W] in pixels, the logits of mask and sharpening [N,1,H,W] each (no channels if lean), float32."""
         if self.reduction > 1:
-            window, past = F.avg_pool2d(window, self.reduction), F.avg_pool2d(past, self.reduction)
+            window, past = pooled(window, self.reduction), pooled(past, self.reduction)
         seen = beside(window, space_to_depth(past, self.stride), coordinates(window, place))
         fine = F.leaky_relu(self.stem(seen), SLOPE, inplace=True)
         middle = F.leaky_relu(self.down[0](fine), SLOPE, inplace=True)

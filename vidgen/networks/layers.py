@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 from collections.abc import Callable
 from contextlib import AbstractContextManager, nullcontext
 from typing import Literal
@@ -33,6 +34,14 @@ def is_plain_inference() -> bool:
 def planar(x: Tensor) -> Tensor:
     """In inference, [N,C,H,W] stored channel by channel; with two or three channels, channels_last is several times slower."""
     return x.contiguous() if is_plain_inference() else x
+
+
+def pooled(x: Tensor, side: int) -> Tensor:
+    """`F.avg_pool2d(x, side)`. For planes on a processor, sums of slices take a fraction of its time."""
+    if not is_plain_inference() or not x.is_cpu or x.dtype != torch.float32 or x.stride(-1) != 1:
+        return F.avg_pool2d(x, side)
+    rows = x.unfold(-2, side, side).sum(-1)
+    return functools.reduce(torch.add, rows.unfold(-1, side, side).unbind(-1)) / side**2
 
 
 def beside(*parts: Tensor) -> Tensor:
@@ -170,7 +179,7 @@ class UpBlock(nn.Module):
     def forward(self, x: Tensor) -> Tensor:
         if self.upsampling == "resize":
             x = F.interpolate(x, scale_factor=2.0, mode="nearest")
-        return F.relu(self.norm(self.conv(x)))
+        return F.relu(self.norm(self.conv(x)), inplace=True)
 
 
 class ResidualBlock(nn.Module):
@@ -178,7 +187,7 @@ class ResidualBlock(nn.Module):
 
     def __init__(self, channels: int, *, norm: NormKind, dropout: float = 0.0, bias: bool = True) -> None:
         super().__init__()
-        self.first = ConvBlock(channels, channels, 3, norm=norm, activation=nn.ReLU(), bias=bias)
+        self.first = ConvBlock(channels, channels, 3, norm=norm, activation=nn.ReLU(inplace=True), bias=bias)
         self.second = ConvBlock(channels, channels, 3, norm=norm, bias=bias)
         self.dropout = NoiseDropout(dropout) if dropout else None
 
@@ -190,12 +199,12 @@ class ResidualBlock(nn.Module):
 
 def stem(in_channels: int, out_channels: int, norm: NormKind, bias: bool = True) -> ConvBlock:
     """The first layer of every encoder: a reflection-padded 7x7 convolution."""
-    return ConvBlock(in_channels, out_channels, 7, norm=norm, activation=nn.ReLU(), bias=bias)
+    return ConvBlock(in_channels, out_channels, 7, norm=norm, activation=nn.ReLU(inplace=True), bias=bias)
 
 
 def down(in_channels: int, out_channels: int, norm: NormKind, bias: bool = True) -> ConvBlock:
     """A 3x3 convolution of stride 2, zero-padded."""
-    activation = nn.ReLU()
+    activation = nn.ReLU(inplace=True)
     return ConvBlock(in_channels, out_channels, 3, stride=2, norm=norm, activation=activation, padding_mode="zeros", bias=bias)
 
 

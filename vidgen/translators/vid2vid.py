@@ -315,8 +315,8 @@ class Vid2Vid(Translator[Vid2VidCarry]):
                     further["still"] = self.references.standing(seen[:, -2:, 0])
                 if training is not None:
                     further |= {"noise_shift": training.noise_shift or draw_noise_shift(), "place": training.place}
-            learns = any(parameter.requires_grad for parameter in network.parameters())
-            with torch.set_grad_enabled(torch.is_grad_enabled() and (learns or bool(generated))):
+            learning = (parameter.requires_grad for parameter in network.parameters())
+            with torch.set_grad_enabled(torch.is_grad_enabled() and (bool(generated) or any(learning))):
                 step = network(
                     windows[scale],
                     before,

@@ -1,0 +1,164 @@
+"""Winograd's algorithm for 3x3 convolutions: plain, with a stride of 2, and transposed.
+
+Weighted sums turn a patch of pixels into factors, each factor is multiplied by a matrix of its own, and weighted sums turn the
+products into a tile of the result. The sums are sparse, so `embedding_bag` computes them straight from the pixels and into their
+final places, without padding or copies.
+
+Source: Lavin and Gray, "Fast Algorithms for Convolutional Neural Networks", CVPR 2016.
+"""
+
+from __future__ import annotations
+
+import functools
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import NamedTuple
+
+import torch
+from torch import Tensor
+from torch.nn import functional as F
+
+_MOST_FACTORS = 14_000
+"""Tiles are processed in strips that fit the cache."""
+_STRIP_COST = 12
+"""Reading the weights for a strip takes as long as this many more tiles."""
+_ZERO = 1e-9
+
+
+@dataclass(frozen=True, eq=False)
+class Scheme:
+    """A convolution along one side as `back @ ((kernel @ taps) * (into @ patch))`, with patches that are `step` pixels apart."""
+
+    into: Tensor
+    kernel: Tensor
+    back: Tensor
+    step: int
+
+    @property
+    def num_factors(self) -> int:
+        """Factors per tile, along both sides."""
+        return len(self.kernel) ** 2
+
+
+@functools.cache
+def plain() -> Scheme:
+    """16 pixels take 36 products per pair of channels instead of 144. These points round less than the paper's 0, 1 and 2."""
+    return Scheme(*_toom_cook(3, (0.0, 0.625, -0.625, 1.5, -1.5)), step=4)
+
+
+@functools.cache
+def strided() -> Scheme:
+    """They take 81: the outer taps only meet every second pixel, and the middle one meets the others."""
+    into, kernel, back = _toom_cook(2, (0.0, 1.0, -1.0, 0.5))
+    pixels, taps = _identity(9), _identity(3)
+    into, kernel = torch.cat([into @ pixels[::2], pixels[1::2]]), torch.cat([kernel @ taps[::2], taps[[1] * 4]])
+    return Scheme(into, kernel, torch.cat([back, _identity(4)], dim=1), step=8)
+
+
+@functools.cache
+def transposed() -> Scheme:
+    """The same for a transposed convolution: the middle tap draws every second pixel, and the outer ones draw the others."""
+    into, kernel, back = _toom_cook(2, (0.0, 1.0, -1.0, 0.5))
+    pixels, taps = _identity(8), _identity(3)
+    into, kernel = torch.cat([into, _identity(5)[:4]]), torch.cat([kernel @ taps[[2, 0]], taps[[1] * 4]])
+    return Scheme(into, kernel, torch.cat([pixels[:, 1::2] @ back, pixels[:, ::2]], dim=1), step=4)
+
+
+def _toom_cook(num_taps: int, points: tuple[float, ...]) -> tuple[Tensor, Tensor, Tensor]:
+    """The matrices of a `Scheme` that evaluates its polynomials at these points, and at infinity."""
+
+    def powers(count: int) -> Tensor:
+        return torch.cat([torch.vander(torch.tensor(points, dtype=torch.float64), count, increasing=True), _identity(count)[-1:]])
+
+    return powers(len(points) + 1).inverse().t(), powers(num_taps), powers(len(points) + 2 - num_taps).t()
+
+
+def _identity(count: int) -> Tensor:
+    return torch.eye(count, dtype=torch.float64)
+
+
+def _both_sides(matrix: Tensor) -> Tensor:
+    return torch.kron(matrix.contiguous(), matrix.contiguous()).float()
+
+
+class Convolution:
+    """A convolution of pictures of one size. oneDNN chooses the layout of the weights by that size and the number of threads.
+
+    Args:
+        weight: [out_channels,in_channels,3,3].
+        rows, columns: for each place along a padded side, the place that it repeats, or -1 for zeros. More zeros may follow.
+        size: (height, width) of the result.
+    """
+
+    def __init__(
+        self, scheme: Scheme, weight: Tensor, bias: Tensor | None, rows: Sequence[int], columns: Sequence[int], size: Sequence[int]
+    ) -> None:
+        (height, width), side, count = size, len(scheme.back), scheme.num_factors
+        down, across = -(-height // side), -(-width // side)
+        choices = range(1, max(1, _MOST_FACTORS // (count * across)) + 1)
+        per_strip = min(choices, key=lambda number: -(-down // number) * (number * across + _STRIP_COST))
+
+        def read(places: Sequence[int], start: int, number: int) -> tuple[int, ...]:
+            length = (number - 1) * scheme.step + scheme.into.shape[1]
+            return (*places[start * scheme.step :][:length], *[-1] * length)[:length]
+
+        self._strips: list[tuple[int, _Sums, _Sums]] = []
+        for top in range(0, down, per_strip):
+            seen = read(rows, top, per_strip)
+            first = min(row for row in seen if row >= 0)  # counted from this row, most strips have the same sums
+            into = _into(scheme, tuple(max(-1, row - first) for row in seen), read(columns, 0, across))
+            self._strips.append((first, into, _back(scheme, min(per_strip * side, height - top * side), width)))
+        # All products are one 1x1 convolution over the tiles, with a group of channels for each factor.
+        self._size, self._num_tiles, self._shape = size, per_strip * across, ([0, 0], [1, 1], [1, 1], count)
+        matrices = (_both_sides(scheme.kernel) @ weight.permute(2, 3, 0, 1).reshape(9, -1)).view(-1, weight.shape[1], 1, 1)
+        factors = [1, count * weight.shape[1], 1, self._num_tiles]
+        self._weights = torch.ops.mkldnn._reorder_convolution_weight(matrices, *self._shape, factors)
+        shares = _both_sides(torch.linalg.pinv(scheme.back).sum(1))  # products that sum to 1 at every pixel
+        self._bias = None if bias is None else torch.kron(shares, bias)
+
+    def __call__(self, pixels: Tensor) -> Tensor:
+        """[H,W,in_channels] -> [h,w,out_channels]."""
+        pixels, results = pixels.contiguous(), []
+        for first, into, back in self._strips:
+            factors = into(pixels[first:].flatten(0, 1))
+            tiles = factors.view(1, 1, self._num_tiles, -1).permute(0, 3, 1, 2)
+            products = torch.ops.mkldnn._convolution_pointwise(tiles, self._weights, self._bias, *self._shape, "none", [], None)
+            results.append(back(products.permute(0, 2, 3, 1).reshape(len(factors), -1)))
+        return (results[0] if len(results) == 1 else torch.cat(results)).unflatten(0, self._size)
+
+
+class _Sums(NamedTuple):
+    """Weighted sums of rows: which rows, where each sum begins, and the weights."""
+
+    rows: Tensor
+    starts: Tensor
+    amounts: Tensor
+
+    @staticmethod
+    def of(rows: Tensor, amounts: Tensor) -> _Sums:
+        """From the terms of each sum, [sums,terms] each; zeros are left out."""
+        kept = amounts.abs() > _ZERO
+        return _Sums(rows[kept].int(), F.pad(kept.sum(1).cumsum(0), (1, 0)).int(), amounts[kept])
+
+    def __call__(self, table: Tensor) -> Tensor:
+        return F.embedding_bag(self.rows, table, self.starts, mode="sum", per_sample_weights=self.amounts, include_last_offset=True)
+
+
+@functools.lru_cache(maxsize=32)
+def _into(scheme: Scheme, rows: tuple[int, ...], columns: tuple[int, ...]) -> _Sums:
+    """The pixels of a padded strip -> its factors, tile by tile."""
+    patch = scheme.into.shape[1]
+    down, across = (torch.tensor(side).unfold(0, patch, scheme.step) for side in (rows, columns))
+    down, across = down[:, None, :, None], across[:, None]
+    places = (down * (max(columns) + 1) + across).view(-1, 1, patch**2)
+    amounts = _both_sides(scheme.into) * ((down >= 0) & (across >= 0)).view(-1, 1, patch**2)
+    return _Sums.of(places.expand_as(amounts).flatten(0, 1), amounts.flatten(0, 1))
+
+
+@functools.lru_cache(maxsize=32)
+def _back(scheme: Scheme, height: int, width: int) -> _Sums:
+    """The products of a strip, tile by tile -> its pixels."""
+    side, down, across = len(scheme.back), torch.arange(height)[:, None], torch.arange(width)
+    tiles = (down // side * -(-width // side) + across // side).view(-1, 1)
+    amounts = _both_sides(scheme.back)[(down % side * side + across % side).flatten()]
+    return _Sums.of(tiles * scheme.num_factors + torch.arange(scheme.num_factors), amounts)

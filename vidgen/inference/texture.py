@@ -71,53 +71,65 @@ def _from_moment(
     footage: Footage, drawn: np.ndarray, labels: np.ndarray, last: Recall | None
 ) -> tuple[np.ndarray, np.ndarray, Recall]:
     """The frame with the texture of the moment that it shows, and where that was filmed, float32 [h,w]."""
-    layout, filmed = layout_of(labels), np.zeros(footage.size, np.float32)
+    layout = layout_of(labels)
     moment = moment_of(footage, labels, last.moment if last else None, last.layout if last else None)
     if moment is None:
-        return drawn, filmed, Recall(None, layout, np.zeros(256, np.float32))
-    if not footage.was_filmed(moment) and (course := footage.course(moment)):
-        return _on_course(footage, course, moment, drawn, labels, last)
-    views, known = footage.views(moment)
+        return drawn, np.zeros(footage.size, np.float32), Recall(None, layout, np.zeros(256, np.float32))
     if footage.was_filmed(moment):
-        expected, camera, resemblance = footage.layouts[moment], None, 1.0
-    else:
-        (view,) = views
-        before = None if last is None else last.camera
-        camera = footage.camera_gain * affine_camera(footage.labels_in(view), labels, before)
-        if before is not None:
-            camera += (1 - footage.camera_gain) * before
-        shift = TILE * cv2.resize(camera, footage.size[::-1])
-        views = [replace(view, flow=shift + fetch(view.flow, shift))]
-        expected = layout_of(footage.labels_in(views[0]))
-        resemblance = float(resemblances(expected[None], layout)[0])
+        return _as_filmed(footage, moment, drawn, labels, last)
+    if course := footage.course(moment):
+        return _on_course(footage, course, moment, drawn, labels, last)
+    return _by_camera(footage, moment, drawn, labels, last)
+
+
+def _as_filmed(
+    footage: Footage, moment: int, drawn: np.ndarray, labels: np.ndarray, last: Recall | None
+) -> tuple[np.ndarray, np.ndarray, Recall]:
+    """`_from_moment` within the clip."""
+    layout, expected, (views, known) = layout_of(labels), footage.layouts[moment], footage.views(moment)
     objects, trust = moved_classes(expected, layout)
-    singles = [] if camera is not None else list(moved_singles(expected, layout, objects))
+    singles = list(moved_singles(expected, layout, objects))
     trust[[label for label, _, _ in singles]] = 1
+    trust = _recovering(trust, last)
     moved = [label for parts, _ in objects for label in parts]
-    trust *= ramp(resemblance, RESEMBLANCE)
-    if last is not None:
-        trust = np.minimum(trust, _RECOVERY + last.trust)
     real, maps = footage.picture_of(views, (drawn.shape[0], drawn.shape[1])), [footage.labels_in(view) for view in views]
     agrees = np.any([shown == labels for shown in maps], axis=0)
+    agrees |= resize_labels(cv2.erode((expected == layout).astype(np.uint8), _NEIGHBORS), footage.size) > 0
     share = known * trust[labels] * ~np.isin(labels, moved)
-    foreseen = None
-    if camera is None:
-        agrees |= resize_labels(cv2.erode((expected == layout).astype(np.uint8), _NEIGHBORS), footage.size) > 0
-        filmed[resize_labels((expected == layout) & ~np.isin(layout, moved), footage.size)] = 1
-        share *= 1 - _vacated(expected, layout, moved, footage.size)
-    elif footage.revision > 1:
-        foreseen = np.minimum(foreseen_share(expected, layout), 1 if last is None or last.foreseen is None else last.foreseen)
-        share *= cv2.resize(foreseen, footage.size[::-1])
+    share *= 1 - _vacated(expected, layout, moved, footage.size)
     share *= _soft(agrees)
     result = _blend(_matched(drawn, real, layout, share), real, share)
-    for parts, matrix in objects:
-        was_there = _warped(known * np.isin(maps, parts).any(axis=0), matrix, footage.size)
-        share = trust[parts[0]] * _soft(was_there * np.isin(labels, parts))
-        result, filmed = _blend(result, _warped(real, matrix, footage.size), share), np.maximum(filmed, share)
-    for label, place, matrix in singles:
-        was_there = _warped(known * np.isin(maps, label).any(axis=0), matrix, footage.size) * resize_labels(place, footage.size)
-        share = trust[label] * _soft(was_there * (labels == label))
-        result, filmed = _blend(result, _warped(real, matrix, footage.size), share), np.maximum(filmed, share)
+    things = [
+        *((parts, None, matrix) for parts, matrix in objects),
+        *(([label], place, matrix) for label, place, matrix in singles),
+    ]
+    result, filmed = _with_moved(result, real, known, maps, labels, things, trust)
+    filmed[resize_labels((expected == layout) & ~np.isin(layout, moved), footage.size)] = 1
+    return result, filmed, Recall(moment, layout, trust)
+
+
+def _by_camera(
+    footage: Footage, moment: int, drawn: np.ndarray, labels: np.ndarray, last: Recall | None
+) -> tuple[np.ndarray, np.ndarray, Recall]:
+    """`_from_moment` beyond the clip, for footage without courses."""
+    layout, ((view,), known) = layout_of(labels), footage.views(moment)
+    before = None if last is None else last.camera
+    camera = footage.camera_gain * affine_camera(footage.labels_in(view), labels, before)
+    if before is not None:
+        camera += (1 - footage.camera_gain) * before
+    shift = TILE * cv2.resize(camera, footage.size[::-1])
+    view = replace(view, flow=shift + fetch(view.flow, shift))
+    real, shown = footage.picture_of([view], (drawn.shape[0], drawn.shape[1])), footage.labels_in(view)
+    expected, foreseen = layout_of(shown), None
+    objects, trust = moved_classes(expected, layout)
+    trust = _recovering(trust * ramp(float(resemblances(expected[None], layout)[0]), RESEMBLANCE), last)
+    share = known * trust[labels] * ~np.isin(labels, [label for parts, _ in objects for label in parts])
+    if footage.revision > 1:
+        foreseen = np.minimum(foreseen_share(expected, layout), 1 if last is None or last.foreseen is None else last.foreseen)
+        share *= cv2.resize(foreseen, footage.size[::-1])
+    share *= _soft(shown == labels)
+    result = _blend(_matched(drawn, real, layout, share), real, share)
+    result, filmed = _with_moved(result, real, known, [shown], labels, [(parts, None, matrix) for parts, matrix in objects], trust)
     return result, filmed, Recall(moment, layout, trust, camera, foreseen)
 
 
@@ -140,6 +152,36 @@ def _on_course(
     real = continuation.with_grain(footage.picture_of(views, (drawn.shape[0], drawn.shape[1])), drawn, len(drawn) / len(labels))
     recall = Recall(moment if trust else None, layout, np.full(256, trust, np.float32), continuation=continuation)
     return _blend(_matched(drawn, real, layout, share), real, share), share, recall
+
+
+def _recovering(trust: np.ndarray, last: Recall | None) -> np.ndarray:
+    return trust if last is None else np.minimum(trust, _RECOVERY + last.trust)
+
+
+def _with_moved(
+    picture: np.ndarray,
+    real: np.ndarray,
+    known: np.ndarray,
+    maps: Sequence[np.ndarray],
+    labels: np.ndarray,
+    things: Sequence[tuple[list[int], np.ndarray | None, np.ndarray]],
+    trust: np.ndarray,
+) -> tuple[np.ndarray, np.ndarray]:
+    """The picture with the real pixels of what has moved, and their share, float32 [h,w].
+
+    Args:
+        known, maps: where `real` has pixels, and the labels that they had.
+        things: the classes of each, its place in the layout if others of its class stayed, and its map into the real layout.
+    """
+    size = (labels.shape[0], labels.shape[1])
+    filmed = np.zeros(size, np.float32)
+    for parts, place, matrix in things:
+        was_there = _warped(known * np.isin(maps, parts).any(axis=0), matrix, size)
+        if place is not None:
+            was_there = was_there * resize_labels(place, size)
+        share = trust[parts[0]] * _soft(was_there * np.isin(labels, parts))
+        picture, filmed = _blend(picture, _warped(real, matrix, size), share), np.maximum(filmed, share)
+    return picture, filmed
 
 
 def _vacated(real: np.ndarray, layout: np.ndarray, moved: Sequence[int], size: tuple[int, int]) -> np.ndarray:

@@ -275,15 +275,16 @@ class TemporalMeter(Meter):
     def _compare_motion(self, first: Tensor, second: Tensor, reference: Tensor, motion: Motion) -> dict[str, float]:
         """Sums over textured followed pixels, so that scores of a clip are not means of means."""
         where = textured(reference) & motion.mask
+        places = where.flatten().nonzero()[:, 0]
         moved = self.flow_of(first, second) if self.flow_of else flow_between(first, second, self.estimate)
         wrong = _length(moved - motion.flow)
 
         def total(values: Tensor) -> float:
-            return values[where].sum(dtype=torch.float64).item()
+            return values.flatten().index_select(0, places).sum(dtype=torch.float64).item()
 
         return {
             "textured": frame_mean(where.double()).item(),
-            "motion_pixels": float(where.sum()),
+            "motion_pixels": float(len(places)),
             "motion_reference": total(_length(motion.flow)),
             "motion_output": total(_length(moved)),
             "motion_wrong": total(wrong),

@@ -429,8 +429,11 @@ def test_where_bf16_gives_other_frames_fp32_is_taken_and_that_is_said(prepared: 
     assert (model.choice.backend, model.choice.precision) == ("openvino", "fp32")
     assert ("since it is" in model.choice.why) == (fast.precision == "bf16")
     asked = Model.load(prepared, backend="openvino", precision="bf16")
-    assert asked.choice.backend == "torch"
-    assert "its frames do not match those of torch" in asked.choice.why
+    if fast.precision == "bf16":
+        assert asked.choice.backend == "torch"
+        assert "its frames do not match those of torch" in asked.choice.why
+    else:  # without the instructions, OpenVINO computes in fp32
+        assert (asked.choice.backend, asked.choice.precision) == ("openvino", "fp32")
 
 
 def test_a_graph_that_cannot_be_loaded_leaves_torch_in_its_place(prepared: Path, caplog: pytest.LogCaptureFixture) -> None:
@@ -522,6 +525,8 @@ def test_bench_measures_every_installed_backend(prepared: Path) -> None:
     result = bench(prepared, sizes=("48x32",), num_frames=2)
     assert {row["backend"] for row in result["rows"]} == {"torch", *ENGINES}
     for row in result["rows"]:
+        if (row["backend"], row["precision"]) == ("openvino", "bf16") and "no instructions" in row.get("failed", ""):
+            continue
         assert row["ms_per_frame"] > 0
         assert row["difference"] < (1 if row["precision"] == "fp32" else 60)  # random weights make much of rounding
     assert "CPU ms" in as_text(result)

@@ -52,7 +52,8 @@ class Screen:
         """Send the log to stderr with the chosen verbosity."""
         logging.captureWarnings(True)
         logging.basicConfig(handlers=[Log()], level=logging.WARNING, format="%(message)s", force=True)
-        logging.getLogger("py.warnings").setLevel(logging.WARNING if self.verbosity > 0 else logging.CRITICAL)
+        for chatty in ("py.warnings", "onnxscript"):
+            logging.getLogger(chatty).setLevel(logging.WARNING if self.verbosity > 0 else logging.CRITICAL)
         level = {-1: logging.ERROR, 0: logging.INFO, 1: logging.DEBUG}[self.verbosity]
         for package in ("vidgen", "flow"):
             logging.getLogger(package).setLevel(level)

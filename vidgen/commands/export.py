@@ -14,6 +14,7 @@ from vidgen.tasks import Argument, Checkpoint, Conditioning, Option, Overwrite, 
 Form = Literal["onnx", "openvino", "pt2"]
 SUFFIXES: dict[Form, str] = {"onnx": ".onnx", "openvino": ".xml", "pt2": ".pt2"}
 NUM_REAL_FRAMES = 3
+NUM_INT8_FRAMES = 24
 
 
 class Export(Conditioning):
@@ -36,6 +37,8 @@ class Export(Conditioning):
     """File format; pt2 is a torch.export program.  [default: by the suffix]"""
     check_on: Annotated[Source | None, Option("INPUT")] = None
     """Also compare with PyTorch on the first frames of this input."""
+    precision: Literal["fp32", "int8"] = "fp32"
+    """Precision of the wide layers; int8 is calibrated on --check-on, and is faster but changes the frames a little."""
     checkpoint: Checkpoint = "auto"
     overwrite: Overwrite = False
 
@@ -75,8 +78,9 @@ class Export(Conditioning):
         if self.check_on is not None:
             opened = loaded.open(self.check_on, further=further_inputs(loaded, self.input, instances=self.instances))
             session = loaded.session(opened.main.size)
-            arrays = [moment for _, moment in itertools.islice(moments(session, opened), NUM_REAL_FRAMES)]
-        result = export_model(loaded, self.out, form=self.form, real=arrays)
+            count = NUM_INT8_FRAMES if self.precision == "int8" else NUM_REAL_FRAMES
+            arrays = [moment for _, moment in itertools.islice(moments(session, opened), count)]
+        result = export_model(loaded, self.out, form=self.form, real=arrays, precision=self.precision)
         return {**result, "megabytes": round(sum(Path(file).stat().st_size for file in result["files"]) / 1e6, 1)}
 
 

@@ -22,7 +22,7 @@ from torch import Tensor, nn
 import vidgen
 from vidgen import durable
 from vidgen.errors import ConfigError, MissingExtraError, install_hint
-from vidgen.inference.backends.graphs import ENGINES, EngineName, GraphBackend, GraphState, engine_version
+from vidgen.inference.backends.graphs import ENGINES, EngineName, GraphBackend, GraphState, engine_version, require_engine
 from vidgen.inference.facts import Facts
 from vidgen.inference.graph import (
     METADATA_KEY,
@@ -35,6 +35,7 @@ from vidgen.inference.graph import (
     probe_inputs,
     with_time,
 )
+from vidgen.inference.quantization import quantize
 from vidgen.networks import noise
 from vidgen.privacy import import_openvino
 from vidgen.translators.base import Translator
@@ -50,6 +51,8 @@ OUTLIERS = 1e-3
 """Share of values that may differ by more: rounding may fetch the neighbor of a label's pixel along the flow."""
 PROBE_SIDE = 64
 """Minimum height of the frames for comparison."""
+NUM_REAL_FRAMES = 3
+"""Frames of real input that are compared with torch."""
 _LEAST_OF_PROGRAMS = 2
 """Exported programs treat a coarsest feature of one pixel as a special case, so their sides start at twice the multiple."""
 _ROUNDING = 1e-6
@@ -140,6 +143,7 @@ def export(
     form: Form = "onnx",
     hashes: Mapping[str, str] | None = None,
     real: Sequence[Mapping[str, np.ndarray]] = (),
+    precision: Literal["fp32", "int8"] = "fp32",
 ) -> Exported:
     """Write one step of a translator to `path`.
 
@@ -149,12 +153,19 @@ def export(
         form: onnx; openvino (path.xml with a .bin beside it); or pt2, a program of `torch.export`.
         hashes: SHA-256 of its weights ("weights") and pretrained networks.
         real: moments of real input from `Session.build`, for further comparison.
+        precision: int8 quantizes the wide convolutions, with ranges from `real`.
 
     Raises:
         MissingExtraError: a library for exporting is not installed.
         ConfigError: a part of the translator cannot be exported, or the graph's frames do not match torch's; no file is kept.
         OutputError: the file cannot be written.
     """
+    if precision == "int8":
+        if form == "pt2":
+            raise ConfigError("`precision` int8: is only for the formats onnx and openvino")
+        if not real:
+            raise ConfigError("`precision` int8: needs input to calibrate on", hint="add `check_on` with a typical input")
+        require_engine("onnxruntime")
     require_libraries(form)
     size = sum(value.numel() * value.element_size() for value in translator.generator.state_dict().values())
     if size > _LARGEST and form != "pt2":
@@ -178,11 +189,13 @@ def export(
             program.model.metadata_props[METADATA_KEY] = card.to_json()
             program.save(str(draft))
             difference = _differs(draft, step, _moments(plan, probe))
-            real_difference = _differs(draft, step, [real]) if real else None
+            real_difference = _differs(draft, step, [real[:NUM_REAL_FRAMES]]) if real else None
             check = Check(probe, frames, difference, TOLERANCE, real_difference)
             card = GraphCard(facts, plan.inputs, plan.noise, plan.states, check, hashes or {}, vidgen.__version__)
             program.model.metadata_props[METADATA_KEY] = card.to_json()
             program.save(str(draft))
+            if precision == "int8":
+                card = quantize(draft, real)
             if form == "openvino":
                 return _write_openvino(draft, card, path)
             durable.write_bytes(path, draft.read_bytes())

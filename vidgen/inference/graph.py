@@ -6,6 +6,7 @@ The card is JSON under the key `vidgen`:
 - `inputs`, `noise`, `states`, `outputs`: tensors by name, each with its type, its shape (numbers, or "height", "width",
   "height/2", ...), and its meaning; a state is read under its name and returned as `next_NAME`; a video starts with zeros;
 - `model`: the facts of `vidgen.inference.facts`: condition, label table, size, multiple;
+- `precision`: of the wide convolutions, fp32 or int8; fp32 if it is missing;
 - `hashes`: SHA-256 of the weights it was made from, and of pretrained networks;
 - `check`: the graph's difference to torch when it was exported, and two frames of torch to compare with anywhere.
 
@@ -97,7 +98,7 @@ class Check:
         frames: [2,3,H,W] in -1..1, stored in 16 bits.
         difference: largest difference between the graph and torch when it was exported, on random and on blocky input.
         tolerance: the largest difference that was accepted.
-        real_difference: the difference on real input, if any was given.
+        real_difference: the difference on real input, if any was given; in int8, the largest mean of a frame.
     """
 
     size: Size
@@ -137,6 +138,7 @@ class GraphCard:
     check: Check
     hashes: Mapping[str, str]
     version: str
+    precision: str = "fp32"
 
     @property
     def output(self) -> Port:
@@ -154,6 +156,7 @@ class GraphCard:
                 "states": [port.to_dict() for port in self.states],
                 "outputs": [self.output.to_dict(), *({"name": f"{STATE_PREFIX}{port.name}"} for port in self.states)],
                 "model": self.facts.to_dict(),
+                "precision": self.precision,
                 "hashes": dict(self.hashes),
                 "check": self.check.to_dict(),
             }
@@ -185,6 +188,7 @@ class GraphCard:
                 Check.from_dict(values["check"]),
                 dict(values["hashes"]),
                 values["vidgen"],
+                values.get("precision", "fp32"),
             )
         except (KeyError, TypeError, ValueError, AttributeError, RecursionError, zlib.error, ConfigError) as error:
             raise CheckpointError(f"{where}: its card is damaged ({error})") from error

@@ -607,13 +607,19 @@ def prepare(path: Path | str) -> Path:
 
 
 def export_model(
-    model: Model, path: Path, *, form: Literal["onnx", "openvino", "pt2"] = "onnx", real: Sequence[Arrays] = ()
+    model: Model,
+    path: Path,
+    *,
+    form: Literal["onnx", "openvino", "pt2"] = "onnx",
+    real: Sequence[Arrays] = (),
+    precision: Literal["fp32", "int8"] = "fp32",
 ) -> dict[str, Any]:
     """Export one step of a model as a file; see `vidgen.inference.export`.
 
     Args:
         model: on torch, on the processor, in fp32.
         real: moments of real input from `Session.build`, for comparison with torch.
+        precision: of the graph; int8 is calibrated on `real`.
 
     Returns:
         the written files, and their difference to torch.
@@ -624,11 +630,14 @@ def export_model(
     from vidgen.inference.export import export
 
     hashes = {"weights": model.sha256, **model.card.pretrained}
-    exported = export(model.translator, model.facts, model.card.inputs, path, form=form, hashes=hashes, real=real)
+    exported = export(
+        model.translator, model.facts, model.card.inputs, path, form=form, hashes=hashes, real=real, precision=precision
+    )
     card = exported.card
     return {
         "files": [str(file) for file in exported.files.values()],
         "kind": model.kind,
+        "precision": card.precision,
         "inputs": {port.name: f"{port.dtype} {list(port.shape)}" for port in (*card.inputs, *card.noise)},
         "states": {port.name: f"{port.dtype} {list(port.shape)}" for port in card.states},
         "size_multiple": None if card.facts.fixed_size else card.facts.size_multiple,

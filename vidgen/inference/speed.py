@@ -20,8 +20,9 @@ from vidgen.errors import ConfigError, VidgenError
 from vidgen.inference.backends import choice
 from vidgen.inference.backends.choice import BackendName
 from vidgen.inference.backends.graphs import TITLES, engine_version
+from vidgen.inference.graph import probe_frames, read_card
 from vidgen.inference.model import GRAPH_SUFFIX, Model
-from vidgen.media import images
+from vidgen.media import images, pixels
 from vidgen.processors import default_threads
 
 log = logging.getLogger(__name__)
@@ -45,13 +46,15 @@ def measure(model: Path, sizes: Sequence[tuple[int, int]], num_frames: int, thre
 
     Returns:
         the processor, and for each row: median milliseconds per frame, frames per second, peak memory, and the mean difference
-        of the second frame to torch in fp32, in levels of 255.
+        of one frame to that of the first row (torch in fp32, unless the model is a graph), in levels of 255.
 
     Raises:
         ConfigError: no backend could run the model.
     """
     is_graph = model.suffix.lower() == GRAPH_SUFFIX
     ways = [way for way in WAYS if engine_version(way[0]) is not None and not (is_graph and way[0] == "torch")]
+    if is_graph and read_card(model).precision == "int8":
+        ways = [(name, "int8") for name, precision in ways if precision == "fp32"]
     if not is_graph and len(ways) > 2:
         _prepare(model)
     rows: list[dict[str, Any]] = []
@@ -65,7 +68,7 @@ def measure(model: Path, sizes: Sequence[tuple[int, int]], num_frames: int, thre
                     {
                         "model": str(model),
                         "backend": name,
-                        "precision": precision,
+                        "precision": "auto" if precision == "int8" else precision,
                         "size": size,
                         "num_frames": num_frames,
                         "threads": threads,
@@ -116,12 +119,14 @@ def row(
     threads: int | None,
     keep: str,
 ) -> dict[str, Any]:
-    """One measurement, in this process; writes its second frame to the file `keep`."""
+    """One measurement, in this process; writes a frame for comparison to the file `keep`."""
     started = time.monotonic()
     try:
         loaded = Model.load(model, device="cpu", precision=precision, backend=backend, threads=threads)
         if loaded.choice.backend != backend:
             return {"failed": loaded.choice.why}
+        if precision not in ("auto", loaded.choice.precision):
+            return {"failed": f"this processor has no instructions for {precision}"}
         height, width = size or loaded.trained_size
         session = loaded.session((height, width), work_size="input", use_footage=False)  # no backend computes the footage
         multiple = loaded.size_multiple
@@ -132,14 +137,16 @@ def row(
     except VidgenError as error:
         return {"failed": str(error)}
     first = time.monotonic() - started
-    second = session.step(inputs[1])
+    session.step(inputs[1])
     times, processor_times = [], []
     for frame in range(num_frames):
         began, began_processor = time.perf_counter(), time.process_time()
         session.step(inputs[frame % 4])
         times.append(time.perf_counter() - began)
         processor_times.append(time.process_time() - began_processor)
-    images.write_png(Path(keep), second)
+    if loaded.facts.num_past_frames:  # published models amplify the rounding of an empty past
+        session.prime(inputs[0], list(pixels.quantize(probe_frames((height, width))).transpose(0, 2, 3, 1)))
+    images.write_png(Path(keep), session.step(inputs[1]))
     seconds = statistics.median(times)
     return {
         "size": f"{width}x{height}",
@@ -184,5 +191,5 @@ def as_text(result: dict[str, Any]) -> str:
     widths = [max(len(line[column]) for line in lines) for column in range(len(heads))]
     table = ["  ".join(cell.ljust(width) for cell, width in zip(line, widths, strict=True)).rstrip() for line in lines]
     failed = [f"{item['backend']} {item['precision']}: {item['failed']}" for item in result["rows"] if "failed" in item]
-    head = f"{result['model']} on {result['processor']}, {result['threads']} threads; difference to torch fp32 in levels of 255"
+    head = f"{result['model']} on {result['processor']}, {result['threads']} threads; difference to the first row in levels of 255"
     return os.linesep.join([head, *table, *failed])

@@ -11,8 +11,7 @@ import logging
 import os
 import platform
 import sys
-import time
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from typing import Any, Literal
@@ -22,13 +21,13 @@ import numpy as np
 import vidgen
 from vidgen import durable
 from vidgen.errors import OutputError
-from vidgen.inference.backends.graphs import TITLES, EngineName, GraphBackend, engine_version
+from vidgen.inference.backends.graphs import TITLES, EngineName, GraphBackend, GraphStep, engine_version
 from vidgen.inference.graph import probe_frames, probe_inputs, with_time
 
 log = logging.getLogger(__name__)
 
 BackendName = Literal["auto", "torch", "openvino", "onnxruntime"]
-LIMITS = {"fp32": 0.002, "bf16": 0.03}
+LIMITS = {"fp32": 0.002, "bf16": 0.03, "int8": 0.03}
 """Largest mean difference to torch in float32, in units of the -1..1 range, at which frames count as the same."""
 
 
@@ -38,7 +37,7 @@ class Choice:
 
     Attributes:
         backend: torch, openvino or onnxruntime.
-        precision: fp32 or bf16.
+        precision: fp32, bf16 or int8.
         why: the reason, in words.
     """
 
@@ -122,18 +121,18 @@ def compare(backend: GraphBackend) -> Verdict:
     Raises:
         Exception: any error of the engine.
     """
-    check, card = backend.card.check, backend.card
-    state, differences, milliseconds = None, [], 0.0
-    for moment in range(2):
-        arrays = with_time(card.inputs, probe_inputs(card.inputs, check.size, moment), check.size)
-        if card.states and moment == 0:
-            state = backend.prime(arrays, probe_frames(check.size))
-        started = time.perf_counter()
-        frame, state = backend.step(arrays, state, 0)
-        milliseconds = 1000 * (time.perf_counter() - started)
-        differences.append(np.abs(frame - check.frames[moment]).mean())
-    difference = float(np.mean(differences))
-    return Verdict(difference if np.isfinite(difference) else float("inf"), LIMITS[backend.precision], round(milliseconds, 2))
+    steps = list(probe_steps(backend))
+    difference = float(np.abs(np.stack([step.frame for step in steps]) - backend.card.check.frames).mean())
+    return Verdict(
+        difference if np.isfinite(difference) else float("inf"), LIMITS[backend.precision], round(1000 * steps[-1].seconds, 2)
+    )
+
+
+def probe_steps(backend: GraphBackend) -> Iterator[GraphStep]:
+    """The two steps whose frames the graph's card has."""
+    card, size = backend.card, backend.card.check.size
+    video = [with_time(card.inputs, probe_inputs(card.inputs, size, moment), size) for moment in range(2)]
+    return backend.steps(video, backend.prime(video[0], probe_frames(size)))
 
 
 def verdict_of(backend: GraphBackend) -> Verdict:
@@ -180,7 +179,7 @@ def remembered() -> dict[str, Any]:
 
 def describe_difference(entry: Mapping[str, Any], key: str) -> str:
     """A remembered comparison in words."""
-    limit = LIMITS["bf16" if key.endswith("bf16") else "fp32"]
+    limit = LIMITS.get(key.rpartition(" ")[2], LIMITS["fp32"])
     difference = float(entry.get("difference", "inf"))
     return f"{'the same' if difference <= limit else 'different'} frames (mean difference {difference:.4f})"
 

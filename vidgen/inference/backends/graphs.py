@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import importlib.util
-from collections.abc import Callable, Mapping
+import time
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from importlib.metadata import PackageNotFoundError, version
 from pathlib import Path
@@ -61,7 +62,7 @@ class OpenVino:
     """A graph run by OpenVINO on the processor.
 
     Args:
-        precision: auto uses bf16 if the processor has instructions for it. It is always set explicitly.
+        precision: bf16, and auto, only use bf16 if the processor has instructions for it. It is always set explicitly.
         cache: folder for compiled graphs; loading one is much faster than compiling it.
     """
 
@@ -70,7 +71,7 @@ class OpenVino:
 
         core = openvino.Core()
         has_bf16 = "BF16" in core.get_property("CPU", "OPTIMIZATION_CAPABILITIES")
-        self.precision: Literal["fp32", "bf16"] = "bf16" if precision == "bf16" or (precision == "auto" and has_bf16) else "fp32"
+        self.precision: Literal["fp32", "bf16"] = "bf16" if precision != "fp32" and has_bf16 else "fp32"
         settings: dict[str, Any] = {
             "INFERENCE_PRECISION_HINT": "bf16" if self.precision == "bf16" else "f32",
             "INFERENCE_NUM_THREADS": threads,
@@ -140,6 +141,16 @@ class GraphState:
     num_frames: int
 
 
+@dataclass(frozen=True)
+class GraphStep:
+    """One step: its input, the state before it, its frame, and how long it took."""
+
+    arrays: Mapping[str, np.ndarray]
+    state: GraphState | None
+    frame: np.ndarray
+    seconds: float
+
+
 class GraphBackend:
     """Computes the steps of an exported graph; see `vidgen.inference.session.Backend`.
 
@@ -167,29 +178,41 @@ class GraphBackend:
         self.name = name
         self.card: GraphCard = read_card(path)
         self.threads = threads or default_threads()
-        self._engine = MAKERS[name](path, precision, self.threads, cache)
+        others = "fp32" if self.card.precision == "int8" else precision  # the layers that are not quantized
+        self._engine = MAKERS[name](path, others, self.threads, cache)
         stated = {port.name for port in (*self.card.inputs, *self.card.noise, *self.card.states)}
         found = {min(names & stated or names): shape for names, shape in self._engine.inputs}
         self.card.require_ports(found, str(path))
 
     @property
-    def precision(self) -> Literal["fp32", "bf16"]:
+    def precision(self) -> Literal["fp32", "bf16", "int8"]:
         """The precision it computes in."""
-        return self._engine.precision
+        return "int8" if self.card.precision == "int8" else self._engine.precision
 
     def step(self, arrays: Mapping[str, np.ndarray], state: Any, seed: int) -> tuple[np.ndarray, Any]:
+        results = self._engine.run(self.feeds(arrays, state, seed))
+        after = {port.name: results[f"{STATE_PREFIX}{port.name}"] for port in self.card.states}
+        return results[self.card.output.name][0], GraphState(after, 1 if state is None else state.num_frames + 1)
+
+    def steps(self, video: Iterable[Mapping[str, np.ndarray]], state: GraphState | None = None) -> Iterator[GraphStep]:
+        """The steps of a video with the seed 0."""
+        for arrays in video:
+            started = time.perf_counter()
+            frame, after = self.step(arrays, state, 0)
+            yield GraphStep(arrays, state, frame, time.perf_counter() - started)
+            state = after
+
+    def feeds(self, arrays: Mapping[str, np.ndarray], state: GraphState | None, seed: int) -> dict[str, np.ndarray]:
+        """All that the graph reads in a step: inputs, noise and states."""
         size = self._size(arrays)
         state = state or GraphState({port.name: port.zeros(size) for port in self.card.states}, 0)
-        feeds = {
+        inputs = {
             port.name: (arrays[port.name][:, 0] if port.per_frame else arrays[port.name])
             if port.name in arrays
             else port.zeros(size)  # styles are neutral unless chosen
             for port in self.card.inputs
         }
-        noise = draw_noise(self.card.noise, size, seed, state.num_frames)
-        results = self._engine.run({**feeds, **noise, **state.tensors})
-        after = {port.name: results[f"{STATE_PREFIX}{port.name}"] for port in self.card.states}
-        return results[self.card.output.name][0], GraphState(after, state.num_frames + 1)
+        return {**inputs, **draw_noise(self.card.noise, size, seed, state.num_frames), **state.tensors}
 
     def prime(self, arrays: Mapping[str, np.ndarray], frames: np.ndarray) -> Any:
         """States by the names of `Translator.first_state`: inputs of the past, frames of every scale, their count."""

@@ -29,7 +29,9 @@ def open_exported(
     """Load an exported file on the first engine whose frames match. It has no weights for torch to fall back to."""
     if device not in ("auto", "cpu"):
         raise ConfigError(f"`device` {device}: exported graphs run on the processor")
-    read_card(path)  # a damaged file is reported before a missing engine
+    card = read_card(path)  # a damaged file is reported before a missing engine
+    if card.precision == "int8" and precision != "auto":
+        raise ConfigError(f"`precision` {precision}: {path} was exported in int8", hint="leave out `precision`")
     names: tuple[EngineName, ...] = ("openvino", "onnxruntime")
     if backend in names:
         require_engine(backend)

@@ -10,7 +10,7 @@ from vidgen.networks import fast_convolution as fast
 from vidgen.networks.anchor import Anchor
 from vidgen.networks.compact import CompactGenerator, LabelWindow
 from vidgen.networks.composite import CompositeGenerator
-from vidgen.networks.encoding import one_hot
+from vidgen.networks.encoding import IdWindow, instance_edges, one_hot
 from vidgen.networks.layers import halve, pooled
 
 pytestmark = pytest.mark.skipif(not torch.backends.mkl.is_available(), reason="they are only used on x86")
@@ -134,3 +134,15 @@ def test_the_published_generator_draws_the_same_first_frame(num_classes):
         before = network(condition, torch.zeros(1, 6, 64, 64)).frame
         fast.accelerate(network)
         torch.testing.assert_close(network(condition, torch.zeros(1, 6, 64, 64)).frame, before, atol=2e-3, rtol=0)
+
+
+@pytest.mark.parametrize("block", [1, 20])
+def test_a_window_of_ids_gives_the_result_of_its_one_hot_channels(block):
+    plain, quick = _pair(2 * 16, 8, 7, padding_mode="reflect")
+    labels = torch.randint(-1, 15, (2, 2, 40 // block, 33)).repeat_interleave(block, 2)
+    edges = instance_edges(labels[:, :, :1].expand_as(labels))
+    window = IdWindow(torch.cat([labels[:, :, None], edges], dim=2).flatten(1, 2), 2, 15)
+    with torch.inference_mode():
+        expected = plain(torch.cat([one_hot(labels, 15), edges], dim=2).flatten(1, 2))
+        for conv in (plain, quick):
+            torch.testing.assert_close(fast.convolve_window(conv, window), expected, atol=5e-5, rtol=0)

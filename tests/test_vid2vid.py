@@ -331,10 +331,10 @@ def test_classes_that_are_looked_up_give_the_frames_of_one_hot_channels(instance
     model = vid2vid.build(vid2vid.Config(num_labels=30, use_instances=instances, generator=vid2vid.Generator(**shape))).eval()
     labels = torch.randint(-1, 30, (1, 3, 4, 6)).repeat_interleave(8, 2).repeat_interleave(8, 3)
     condition = Condition(labels=labels, instances=labels.clamp(min=0) if instances else None)
-    assert model._looks_up
+    assert model._has_ids
     with torch.no_grad():
         ids = model.translate(condition)[0].frames
-        monkeypatch.setattr(vid2vid.Vid2Vid, "_looks_up", False)
+        monkeypatch.setattr(vid2vid.Vid2Vid, "_has_ids", False)
         one_hot = model.translate(condition)[0].frames
     assert torch.allclose(ids, one_hot, atol=1e-4)
 
@@ -350,7 +350,7 @@ def test_training_goes_on_from_known_frames_however_classes_are_encoded_in_use(
     batch = Batch(condition, lit.pictures("clip", 1, 4, 3, 32, 48), primer_frames=2)
     step, frames = Step(Stage("clips", 1, 1e-3, 1e-3, clip_frames=2, window_frames=2)), []
     for looks_up in (True, False):
-        monkeypatch.setattr(vid2vid.Vid2Vid, "_looks_up", looks_up)
+        monkeypatch.setattr(vid2vid.Vid2Vid, "_has_ids", looks_up)
         torch.manual_seed(0)
         carry = model.prime(condition.slice_time(0, 2), batch.target[:, :2])
         frames.append(model.rollout(batch, step, carry)[0].frames)
@@ -374,3 +374,16 @@ def test_the_first_frame_of_a_video_does_not_depend_on_the_number_of_threads() -
             frames.append(generator(condition, nothing).frame)
         assert torch.get_num_threads() == num_threads
     assert max(float((frame - frames[0]).abs().max()) for frame in frames) < 1e-4  # 0.5 where each layer enlarges the last bits
+
+
+def test_a_published_generator_begins_from_real_frames_that_are_stored_one_hot():
+    generator = vid2vid.Generator(base_channels=4, num_downsamplings=2, num_blocks=2, num_references=1)
+    model = vid2vid.build(vid2vid.Config(num_labels=3, use_instances=False, generator=generator)).eval()
+    labels = torch.randint(3, (1, 2, 32, 48))
+    one_hot = torch.nn.functional.one_hot(labels[0, 0], 3).permute(2, 0, 1).float()
+    frames = []
+    for level in (-0.5, 0.5):
+        model.references.fill([model.references.packed(torch.full((3, 32, 48), level), one_hot)], 1)
+        with torch.inference_mode():
+            frames.append(model.translate(Condition(labels=labels))[0].frames)
+    assert (frames[1] - frames[0]).mean() > 0.1

@@ -15,7 +15,9 @@ from torch import Tensor, nn
 from flow.warp import warp
 from vidgen.networks.anchor import Anchor
 from vidgen.networks.choices import NormKind, Upsampling
-from vidgen.networks.layers import ResidualBlock, UpBlock, down, head, stem
+from vidgen.networks.encoding import IdWindow
+from vidgen.networks.fast_convolution import convolve_window
+from vidgen.networks.layers import ConvBlock, ResidualBlock, UpBlock, down, head, stem
 
 FLOW_SCALE = 20.0
 """Pixels per unit of the flow head, at the coarsest scale."""
@@ -64,7 +66,7 @@ class _Blending(nn.Module):
 
     def forward(
         self,
-        condition: Tensor,
+        condition: Tensor | IdWindow,
         past: Tensor | None,
         *,
         raw_only: Tensor | None = None,
@@ -74,13 +76,13 @@ class _Blending(nn.Module):
         """One frame per sample.
 
         Args:
-            condition: [N,condition_channels,H,W], the window flattened frame by frame, oldest first.
+            condition: [N,condition_channels,H,W], the window flattened frame by frame, oldest first; or the same with ids.
             past: [N,past_channels,H,W] in -1..1, oldest first; the last three channels are the previous frame.
             raw_only: bool [N,1,1,1]; True ignores the warped past.
             foreground_mask: [N,1,H,W], 0..1.
             coarse: the result of the next coarser scale at half the size; None at the coarsest.
         """
-        encoded = self.condition_down(condition)
+        encoded = _encoded(self.condition_down, condition)
         if self.past_down is not None:
             assert past is not None
             encoded = encoded + _encoded_past(self.past_down, past)
@@ -89,7 +91,7 @@ class _Blending(nn.Module):
         if self.use_flow:
             flow_features = self.flow_up(self.flow_blocks(_plus(encoded, coarse.flow_features if coarse else None)))
         if self.use_foreground:
-            foreground = _plus(self.foreground_down(condition), coarse.foreground_features if coarse else None)
+            foreground = _plus(_encoded(self.foreground_down, condition), coarse.foreground_features if coarse else None)
             foreground_features = self.foreground_up(self.foreground_blocks(foreground))
         return self._compose(image_features, flow_features, foreground_features, past, raw_only, foreground_mask)
 
@@ -230,6 +232,18 @@ class LocalCompositeGenerator(_Blending):
             self.foreground_down = encoder(condition_channels, narrow)
             self.foreground_up = decoder(narrow)
             self.foreground_head = head(narrow, 3)
+
+
+def _encoded(encoder: nn.Module, condition: Tensor | IdWindow) -> Tensor:
+    """Features of the condition, by an encoder that begins with a `stem`."""
+    if isinstance(condition, Tensor):
+        return encoder(condition)
+    first, *others = encoder.children()
+    assert isinstance(first, ConvBlock)
+    features = first.after(convolve_window(first.conv, condition))
+    for block in others:
+        features = block(features)
+    return features
 
 
 def _encoded_past(network: Callable[[Tensor], Tensor], past: Tensor) -> Tensor:

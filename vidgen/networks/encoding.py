@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
+
 import torch
 from einops import rearrange
 from torch import Tensor
@@ -17,7 +19,7 @@ def fold_time(frames: Tensor) -> Tensor:
 
 
 def one_hot(labels: Tensor, num_classes: int) -> Tensor:
-    """[..., H, W] int64 ids -> float [..., num_classes, H, W]; the ignored id -1 becomes all zeros."""
+    """[..., H, W] ids -> float [..., num_classes, H, W]; the ignored id -1 becomes all zeros."""
     classes = torch.arange(num_classes, device=labels.device).view(-1, 1, 1)
     return (labels.unsqueeze(-3) == classes).float()
 
@@ -62,6 +64,24 @@ def encode(condition: Condition, *, num_labels: int, use_instances: bool, as_ids
             raise ValueError("this model reads instance maps, but the condition has none")
         channels.append(instance_edges(condition.instances))
     return torch.cat(channels, dim=2)
+
+
+@dataclass(frozen=True)
+class IdWindow:
+    """A condition window whose one-hot channels are only made where they are needed.
+
+    Attributes:
+        planes: [N,T*C,H,W], frame by frame as `encode` gives them with ids.
+    """
+
+    planes: Tensor
+    num_frames: int
+    num_labels: int
+
+    def expanded(self, planes: Tensor | None = None) -> Tensor:
+        """The window with one-hot channels, or some of its pixels [N,T*C,h,w]."""
+        frames = (self.planes if planes is None else planes).unflatten(1, (self.num_frames, -1))
+        return torch.cat([one_hot(frames[:, :, 0], self.num_labels), frames[:, :, 1:]], dim=2).flatten(1, 2)
 
 
 def tile_averages(encoded: Tensor, size: tuple[int, int], num_labels: int) -> Tensor:

@@ -21,9 +21,10 @@ from torch.nn import functional as F
 from torch.nn.modules.conv import _ConvNd
 
 from vidgen.networks import winograd
+from vidgen.networks.encoding import IdWindow
 from vidgen.networks.layers import is_plain_inference
 
-_Convolve = Callable[[Tensor], Tensor]
+_Convolve = Callable[..., Tensor]
 """[H,W,in_channels] -> [H,W,out_channels]."""
 
 _WIDE, _WIDE_RESAMPLING = 19, 80
@@ -48,6 +49,19 @@ def accelerate(network: nn.Module) -> None:
         room -= kind.weight_copies * conv.weight.nbytes
         if room > 0:
             conv.__class__ = kind
+
+
+def convolve_window(conv: nn.Module, window: IdWindow) -> Tensor:
+    """A layer's result for the one-hot channels of a window, which are only made at borders if the layer allows it."""
+    if not isinstance(conv, ByBorders) or not conv.applies(window.planes):
+        return conv(window.expanded())
+    convolve = conv.prepared_for(window.planes)
+    return _stacked([convolve(sample, expand=window.expanded) for sample in window.planes.permute(0, 2, 3, 1)])
+
+
+def _stacked(pictures: list[Tensor]) -> Tensor:
+    """[H,W,C] each -> [N,C,H,W]."""
+    return (pictures[0][None] if len(pictures) == 1 else torch.stack(pictures)).permute(0, 3, 1, 2)
 
 
 def _shortcut_for(conv: _ConvNd) -> type[_Shortcut] | None:
@@ -85,13 +99,17 @@ class _Shortcut(_ConvNd):
     def forward(self, *inputs: Any, **options: Any) -> Tensor:
         if len(inputs) != 1 or options or not self.applies(x := inputs[0]):
             return super().forward(*inputs, **options)
+        convolve = self.prepared_for(x)
+        return _stacked([convolve(sample) for sample in x.permute(0, 2, 3, 1)])
+
+    def prepared_for(self, x: Tensor) -> _Convolve:
+        """The result of `prepare` for this input and the present weights."""
         tensors = (tensor for tensor in (self.weight, self.bias) if tensor is not None)
         state = (*x.shape[-2:], torch.get_num_threads(), *(part for each in tensors for part in (each.data_ptr(), each._version)))
         prepared = self._prepared  # another thread may replace it for another size
         if prepared is None or prepared[0] != state:
             prepared = self._prepared = state, self.prepare(*x.shape[-2:])
-        results = [prepared[1](sample) for sample in x.permute(0, 2, 3, 1)]
-        return (results[0][None] if len(results) == 1 else torch.stack(results)).permute(0, 3, 1, 2)
+        return prepared[1]
 
     def __getstate__(self) -> dict[str, Any]:
         return {**super().__getstate__(), "_prepared": None}  # the layouts of oneDNN cannot be copied
@@ -161,7 +179,14 @@ class ByBorders(_Shortcut, nn.Conv2d):
         weights = self.weight.flip(2, 3).permute(2, 1, 3, 0).flatten(2).contiguous()
         return functools.partial(self._convolve, weights=weights, down_from=self.sources(height), across_from=self.sources(width))
 
-    def _convolve(self, pixels: Tensor, weights: Tensor, down_from: Tensor, across_from: Tensor) -> Tensor:
+    def _convolve(
+        self,
+        pixels: Tensor,
+        weights: Tensor,
+        down_from: Tensor,
+        across_from: Tensor,
+        expand: Callable[[Tensor], Tensor] = lambda planes: planes,
+    ) -> Tensor:
         planes = pixels.permute(2, 0, 1)
         height, width, side = len(down_from), len(across_from), len(weights)
         differs = planes.new_zeros(planes.shape[1] - 1, planes.shape[2])
@@ -169,12 +194,10 @@ class ByBorders(_Shortcut, nn.Conv2d):
             differs += some.diff(dim=1).abs_().sum(0)
         rows, columns = F.pad(differs[:, across_from], (0, 0, side // 2 + 1, side // 2), value=1.0).nonzero().unbind(1)
         if len(rows) > _MOST_BORDERS * height * width or not differs.any():  # normalization amplifies the rounding of flat maps
-            return self._conv_forward(planes[None], self.weight, self.bias)[0].permute(1, 2, 0)
+            return self._conv_forward(expand(planes[None]), self.weight, self.bias)[0].permute(1, 2, 0)
         values = planes.flatten(1)
-        now, above = (
-            values.gather(1, (down_from[row] * planes.shape[2] + across_from[columns]).expand(len(values), -1))
-            for row in (rows, rows - 1)
-        )
+        both = down_from[torch.stack([rows, rows - 1])] * planes.shape[2] + across_from[columns]
+        now, above = expand(values.gather(1, both.view(1, -1).expand(len(values), -1)).view(1, len(values), 2, -1))[0].unbind(1)
         changes = (now - above * (rows > 0)).t()
         changed, channels = changes.nonzero().t().contiguous()
         amounts, starts = changes[changed, channels], torch.searchsorted(changed, torch.arange(len(rows)))

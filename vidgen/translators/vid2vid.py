@@ -23,8 +23,8 @@ from vidgen.networks.anchor import Anchor
 from vidgen.networks.compact import ADAM_BETAS, CompactGenerator, LabelWindow, default_blocks, default_widths, draw_noise_shift
 from vidgen.networks.composite import CompositeGenerator, Composition, LocalCompositeGenerator
 from vidgen.networks.discriminators import MultiscaleDiscriminator
-from vidgen.networks.encoding import encode, fold_time
-from vidgen.networks.layers import initialize, pyramid
+from vidgen.networks.encoding import IdWindow, encode, fold_time
+from vidgen.networks.layers import initialize, is_plain_inference, pyramid
 from vidgen.networks.references import KeptFootage, ReferenceFrames
 from vidgen.translators.base import Networks, Translator
 from vidgen.translators.losses.vid2vid import VideoLosses, temporal_windows
@@ -293,12 +293,7 @@ class Vid2Vid(Translator[Vid2VidCarry]):
         the generator.
         """
         active = len(past) if self.num_past_frames else (training.stage.num_active_scales if training else self.num_active_scales)
-        windows: Sequence[Tensor | LabelWindow]
-        if self._looks_up:
-            extras = seen[:, :, 1:].flatten(1, 2) if self._extras else None
-            windows = [LabelWindow(seen[:, :, 0].long(), extras)]
-        else:
-            windows = pyramid(seen.flatten(1, 2), active)
+        windows = self._windows(seen, active)
         masks = pyramid(self._foreground_mask(seen[:, -1]), active) if self.config.generator.foreground_labels else [None] * active
         raw_only = _raw_only(len(seen), num_frames, seen.device, training)
         if fresh is not None:
@@ -327,6 +322,15 @@ class Vid2Vid(Translator[Vid2VidCarry]):
                 )
             generated.append(step)
         return generated
+
+    def _windows(self, seen: Tensor, num_scales: int) -> Sequence[Tensor | LabelWindow | IdWindow]:
+        """The condition window of each scale, in the form that its generator takes."""
+        if not self._has_ids:
+            return pyramid(seen.flatten(1, 2), num_scales)
+        if self.config.generator.kind == "compact":
+            return [LabelWindow(seen[:, :, 0].long(), seen[:, :, 1:].flatten(1, 2) if self._extras else None)]
+        window = IdWindow(seen.flatten(1, 2), seen.shape[1], self.config.num_labels)
+        return [window] if num_scales == 1 and is_plain_inference() else pyramid(window.expanded(), num_scales)
 
     @property
     def keeps_frames(self) -> bool:
@@ -367,8 +371,8 @@ class Vid2Vid(Translator[Vid2VidCarry]):
         return encode(condition, num_labels=config.num_labels, use_instances=config.use_instances, as_ids=as_ids)
 
     def _encode_for_generator(self, condition: Condition) -> Tensor:
-        """As `_encode`, but where the generator looks classes up, ids stand in place of one-hot channels."""
-        return self._encode(condition, as_ids=self._looks_up)
+        """As `_encode`, but with ids in place of one-hot channels."""
+        return self._encode(condition, as_ids=self._has_ids)
 
     @property
     def _extras(self) -> int:
@@ -376,12 +380,15 @@ class Vid2Vid(Translator[Vid2VidCarry]):
         return self.config.condition_channels + self.config.use_instances
 
     @property
-    def _looks_up(self) -> bool:
-        """Whether the generator takes ids: to the compact one, one-hot channels of many classes cost a tenth of an update."""
-        return self.config.generator.kind == "compact" and self.config.num_labels > 0
+    def _has_ids(self) -> bool:
+        """Whether conditions are carried with ids; one-hot channels of many classes would take up to a tenth of the time.
+
+        The real frames in the files of a published generator are stored with one-hot channels.
+        """
+        return self.config.num_labels > 0 and (self.config.generator.kind == "compact" or self.references is None)
 
     def _foreground_mask(self, encoded: Tensor) -> Tensor:
-        if self._looks_up:
+        if self._has_ids:
             ids = torch.stack([encoded[:, :1] == label for label in self.config.generator.foreground_labels])
             return ids.any(0).float()
         return encoded[:, list(self.config.generator.foreground_labels)].sum(1, keepdim=True).clamp(0, 1)

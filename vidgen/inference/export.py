@@ -51,8 +51,8 @@ OUTLIERS = 1e-3
 """Share of values that may differ by more: rounding may fetch the neighbor of a label's pixel along the flow."""
 PROBE_SIDE = 64
 """Minimum height of the frames for comparison."""
-NUM_REAL_FRAMES = 3
-"""Frames of real input that are compared with torch."""
+_FRAMES_BEFORE_INT8 = 3
+"""Of the input for calibration, only this many frames are also compared with torch."""
 _LEAST_OF_PROGRAMS = 2
 """Exported programs treat a coarsest feature of one pixel as a special case, so their sides start at twice the multiple."""
 _ROUNDING = 1e-6
@@ -189,7 +189,8 @@ def export(
             program.model.metadata_props[METADATA_KEY] = card.to_json()
             program.save(str(draft))
             difference = _differs(draft, step, _moments(plan, probe))
-            real_difference = _differs(draft, step, [real[:NUM_REAL_FRAMES]]) if real else None
+            compared = real[:_FRAMES_BEFORE_INT8] if precision == "int8" else real
+            real_difference = _differs(draft, step, [compared]) if real else None
             check = Check(probe, frames, difference, TOLERANCE, real_difference)
             card = GraphCard(facts, plan.inputs, plan.noise, plan.states, check, hashes or {}, vidgen.__version__)
             program.model.metadata_props[METADATA_KEY] = card.to_json()

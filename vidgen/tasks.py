@@ -218,7 +218,7 @@ WorkSize = Annotated[Literal["auto", "input"], _meaning("Resolution the network 
 Backend = Annotated[
     Literal["auto", "torch", "openvino", "onnxruntime"],
     Option(several="all", decides=False),
-    _meaning("Inference engine; auto uses OpenVINO if it is installed and matches PyTorch on this machine."),
+    _meaning("Inference engine; auto uses OpenVINO if it is installed, faster, and matches PyTorch on this machine."),
 ]
 Checkpoint = Annotated[
     Literal["auto", "ema", "last", "best"],

@@ -102,17 +102,27 @@ def has_accelerator() -> bool:
 
 def processor() -> str:
     """Name and instruction sets of the processor, as one line that identifies it."""
-    try:
-        lines = Path("/proc/cpuinfo").read_text().splitlines()
-    except OSError:
+    found = _processor_facts()
+    if not found:
         return f"{platform.machine()} {platform.processor()}"
-    found: dict[str, str] = {}
-    for line in lines:
-        name, _, value = line.partition(":")
-        found.setdefault(name.strip(), value.strip())
     flags = hashlib.sha256(found.get("flags", found.get("Features", "")).encode()).hexdigest()[:12]
     name = found.get("model name", platform.machine())
     return f"{name}, family {found.get('cpu family')}, model {found.get('model')}, flags {flags}"
+
+
+def lacks_bf16() -> bool:
+    """Whether the processor is known to be an x86 without instructions for bf16, checked without loading torch."""
+    flags = set(_processor_facts().get("flags", "").split())
+    return "avx2" in flags and not flags & {"avx512_bf16", "amx_bf16"}
+
+
+def _processor_facts() -> dict[str, str]:
+    """What Linux tells about the first processor; nothing on other systems."""
+    try:
+        lines = Path("/proc/cpuinfo").read_text().splitlines()
+    except OSError:
+        return {}
+    return {name.strip(): value.strip() for name, _, value in (line.partition(":") for line in reversed(lines))}
 
 
 def compare(backend: GraphBackend) -> Verdict:

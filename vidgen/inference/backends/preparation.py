@@ -84,6 +84,8 @@ def why_torch_is_faster(weights: Path, sha256: str, num_frames: int | None) -> s
         return "the model keeps real frames, which a graph would search for every frame"
     if not is_worth_preparing(sha256, num_frames):
         return "the clip is short, and preparing the model for OpenVINO would take longer"
+    if choice.lacks_bf16():
+        return "the processor has no bf16, and in fp32 torch is faster than OpenVINO"
     return ""
 
 

@@ -1,6 +1,6 @@
 """Exported graphs whose wide convolutions compute in 8 bits, calibrated on frames that the model draws itself.
 
-Flow, warping, normalization and the layers next to the pixels stay in float32: they are cheap, and their errors would show.
+Warping, normalization, narrow layers and the last wide one stay in float32.
 """
 
 from __future__ import annotations

@@ -55,7 +55,7 @@ class Anchor(NamedTuple):
             return torch.lerp(warp_bicubic(previous, flow), fetched, self.known)
         rows, columns = (self.known[0, 0] != 1).nonzero().unbind(1)  # most pixels are known, and sampling is slow
         if len(rows):
-            others = sample(previous.float(), sampling_grid(flow)[:, None, rows, columns], "bicubic")[:, :, 0].clamp(-1, 1)
+            others = _bicubic(previous, sampling_grid(flow)[:, None, rows, columns])[:, :, 0]
             fetched[..., rows, columns] = torch.lerp(others, fetched[..., rows, columns], self.known[..., rows, columns])
         return fetched
 
@@ -98,7 +98,11 @@ def warp_bicubic(image: Tensor, flow: Tensor) -> Tensor:
 
     Source: Keys, "Cubic Convolution Interpolation for Digital Image Processing", 1981, with a = -0.75.
     """
-    return sample(image.float(), sampling_grid(flow), "bicubic").clamp(-1, 1)
+    return _bicubic(image, sampling_grid(flow))
+
+
+def _bicubic(image: Tensor, grid: Tensor) -> Tensor:
+    return sample(image.float(), grid, "bicubic").clamp(-1, 1)
 
 
 def warp_nearest(image: Tensor, flow: Tensor) -> Tensor:

@@ -20,7 +20,7 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 from torch.nn.modules.conv import _ConvNd
 
-from vidgen.networks import winograd
+from vidgen.networks import onednn, winograd
 from vidgen.networks.encoding import IdWindow
 from vidgen.networks.layers import is_plain_inference
 
@@ -131,16 +131,8 @@ class Packed(_Shortcut, nn.Conv2d):
     """
 
     def prepare(self, height: int, width: int) -> _Convolve:
-        shape = (self.padding, self.stride, self.dilation, self.groups)
-        weight = torch.ops.mkldnn._reorder_convolution_weight(
-            self.weight.contiguous(), *shape, [1, self.in_channels, height, width]
-        )
-
-        def convolve(pixels: Tensor) -> Tensor:
-            sample = pixels.contiguous()[None].permute(0, 3, 1, 2)
-            return torch.ops.mkldnn._convolution_pointwise(sample, weight, self.bias, *shape, "none", [], None)[0].permute(1, 2, 0)
-
-        return convolve
+        assert not isinstance(self.padding, str)
+        return onednn.packed(self.weight, self.bias, (height, width), padding=self.padding, stride=self.stride)
 
 
 class Winograd(_Shortcut, nn.Conv2d):

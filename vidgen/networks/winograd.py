@@ -18,6 +18,8 @@ import torch
 from torch import Tensor
 from torch.nn import functional as F
 
+from vidgen.networks import onednn
+
 _MOST_FACTORS = 14_000
 """Tiles are processed in strips that fit the cache."""
 _STRIP_COST = 12
@@ -82,7 +84,7 @@ def _both_sides(matrix: Tensor) -> Tensor:
 
 
 class Convolution:
-    """A convolution of pictures of one size. oneDNN chooses the layout of the weights by that size and the number of threads.
+    """A convolution of pictures of one size.
 
     Args:
         weight: [out_channels,in_channels,3,3].
@@ -109,21 +111,18 @@ class Convolution:
             into = _into(scheme, tuple(max(-1, row - first) for row in seen), read(columns, 0, across))
             self._strips.append((first, into, _back(scheme, min(per_strip * side, height - top * side), width)))
         # All products are one 1x1 convolution over the tiles, with a group of channels for each factor.
-        self._size, self._num_tiles, self._shape = size, per_strip * across, ([0, 0], [1, 1], [1, 1], count)
+        self._size, self._num_tiles = size, per_strip * across
         matrices = (_both_sides(scheme.kernel) @ weight.permute(2, 3, 0, 1).reshape(9, -1)).view(-1, weight.shape[1], 1, 1)
-        factors = [1, count * weight.shape[1], 1, self._num_tiles]
-        self._weights = torch.ops.mkldnn._reorder_convolution_weight(matrices, *self._shape, factors)
         shares = _both_sides(torch.linalg.pinv(scheme.back).sum(1))  # products that sum to 1 at every pixel
-        self._bias = None if bias is None else torch.kron(shares, bias)
+        offsets = None if bias is None else torch.kron(shares, bias)
+        self._multiply = onednn.packed(matrices, offsets, (1, self._num_tiles), groups=count)
 
     def __call__(self, pixels: Tensor) -> Tensor:
         """[H,W,in_channels] -> [h,w,out_channels]."""
         pixels, results = pixels.contiguous(), []
         for first, into, back in self._strips:
             factors = into(pixels[first:].flatten(0, 1))
-            tiles = factors.view(1, 1, self._num_tiles, -1).permute(0, 3, 1, 2)
-            products = torch.ops.mkldnn._convolution_pointwise(tiles, self._weights, self._bias, *self._shape, "none", [], None)
-            results.append(back(products.permute(0, 2, 3, 1).reshape(len(factors), -1)))
+            results.append(back(self._multiply(factors.view(1, self._num_tiles, -1)).reshape(len(factors), -1)))
         return (results[0] if len(results) == 1 else torch.cat(results)).unflatten(0, self._size)
 
 

@@ -371,7 +371,7 @@ class Vid2Vid(Translator[Vid2VidCarry]):
         return encode(condition, num_labels=config.num_labels, use_instances=config.use_instances, as_ids=as_ids)
 
     def _encode_for_generator(self, condition: Condition) -> Tensor:
-        """As `_encode`, but with ids in place of one-hot channels."""
+        """As `_encode`, but with ids in place of one-hot channels if `_has_ids`."""
         return self._encode(condition, as_ids=self._has_ids)
 
     @property

@@ -1,0 +1,31 @@
+"""The direct convolution of oneDNN with packed weights, through the operators that torch keeps for its compiler."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+
+import torch
+from torch import Tensor
+
+
+def packed(
+    weight: Tensor,
+    bias: Tensor | None,
+    size: tuple[int, int],
+    *,
+    padding: Sequence[int] = (0, 0),
+    stride: Sequence[int] = (1, 1),
+    groups: int = 1,
+) -> Callable[[Tensor], Tensor]:
+    """A convolution [H,W,in_channels] -> [h,w,out_channels] for inputs of one size, (H, W).
+
+    oneDNN chooses the layout of the weights by that size and the number of threads. With others, every call converts them again.
+    """
+    shape = (padding, stride, (1, 1), groups)
+    weight = torch.ops.mkldnn._reorder_convolution_weight(weight.contiguous(), *shape, [1, groups * weight.shape[1], *size])
+
+    def convolve(pixels: Tensor) -> Tensor:
+        sample = pixels.contiguous()[None].permute(0, 3, 1, 2)
+        return torch.ops.mkldnn._convolution_pointwise(sample, weight, bias, *shape, "none", [], None)[0].permute(1, 2, 0)
+
+    return convolve

@@ -15,7 +15,7 @@ FORWARD_BACKWARD_RELATIVE = 0.01
 FORWARD_BACKWARD_ABSOLUTE = 0.5
 MOTION_BOUNDARY_RELATIVE = 0.01
 MOTION_BOUNDARY_ABSOLUTE = 0.002
-_MOST_BANDS = 8
+MOST_BANDS = 8
 
 
 def warp(image: Tensor, flow: Tensor) -> Tensor:
@@ -30,10 +30,11 @@ def warp(image: Tensor, flow: Tensor) -> Tensor:
         [N,C,H,W] in the dtype of `image`; NaN where the flow is NaN or infinite.
     """
     precision = torch.float64 if image.dtype == torch.float64 else torch.float32
-    x, y = _targets(flow.to(precision))
+    flow = flow.to(precision)
     # grid_sample hides NaN in the forward pass and reads out of bounds in the backward pass, so NaN is handled separately.
-    warped = sample(image.to(precision), _grid(x, y), "bilinear")
-    return (warped + ((x - x) + (y - y)).detach()[:, None]).to(image.dtype)
+    warped = sample(image.to(precision), _grid(flow), "bilinear")
+    across, down = (flow - flow).detach().split(1, dim=1)
+    return (warped + (across + down)).to(image.dtype)
 
 
 def sample(image: Tensor, grid: Tensor, mode: str) -> Tensor:
@@ -42,12 +43,17 @@ def sample(image: Tensor, grid: Tensor, mode: str) -> Tensor:
     On a CPU, torch gives each image of a batch to one thread. So in inference, bands of a single image form a batch.
     """
     num_bands = 1
-    if not torch.compiler.is_compiling() and torch.is_inference_mode_enabled() and image.is_cpu and len(image) == 1:
-        num_bands = math.gcd(grid.shape[1], _MOST_BANDS) if torch.get_num_threads() > 1 else 1
+    if is_plain_inference() and image.is_cpu and len(image) == 1:
+        num_bands = math.gcd(grid.shape[1], MOST_BANDS) if torch.get_num_threads() > 1 else 1
     if num_bands == 1:
         return F.grid_sample(image, grid, mode, "border", align_corners=True)
     bands = sample(image.expand(num_bands, -1, -1, -1), grid[0].unflatten(0, (num_bands, -1)), mode)
     return bands.transpose(0, 1).flatten(1, 2)[None].contiguous()
+
+
+def is_plain_inference() -> bool:
+    """Whether a faster operation may round differently: not in training, which resumes bit for bit, and not for a compiler."""
+    return not torch.compiler.is_compiling() and torch.is_inference_mode_enabled()
 
 
 def bounded(grid: Tensor) -> Tensor:
@@ -60,7 +66,7 @@ def bounded(grid: Tensor) -> Tensor:
 def sampling_grid(flow: Tensor) -> Tensor:
     """Sampling positions, float32 [N,H,W,2] in the units of `grid_sample` with aligned corners; finite, and at most one frame size
     outside."""
-    return _grid(*_targets(flow.float()))
+    return _grid(flow.float())
 
 
 def in_frame(flow: Tensor) -> Tensor:
@@ -149,10 +155,17 @@ def _targets(flow: Tensor) -> tuple[Tensor, Tensor]:
     return x, y
 
 
-def _grid(x: Tensor, y: Tensor) -> Tensor:
-    height, width = x.shape[-2:]
-    grid = torch.stack([2 * x / max(width - 1, 1) - 1, 2 * y / max(height - 1, 1) - 1], dim=1)
-    return bounded(grid).permute(0, 2, 3, 1)  # planes are faster to write than pairs
+def _grid(flow: Tensor) -> Tensor:
+    """See `sampling_grid`. It is stored as planes, which are faster to write than pairs."""
+    height, width = flow.shape[-2:]
+    if not is_plain_inference():
+        x, y = _targets(flow)
+        return bounded(torch.stack([2 * x / max(width - 1, 1) - 1, 2 * y / max(height - 1, 1) - 1], dim=1)).permute(0, 2, 3, 1)
+    grid = flow.new_empty(flow.shape)  # the same bits without temporaries
+    for axis, (length, shape) in enumerate(((width, (-1,)), (height, (-1, 1)))):
+        places = torch.arange(length, device=flow.device, dtype=flow.dtype).view(shape)
+        torch.add(places, flow[:, axis], out=grid[:, axis]).div_(max(length - 1, 1) / 2)
+    return grid.sub_(1).nan_to_num_().clamp_(-2, 2).permute(0, 2, 3, 1)
 
 
 def _squared_length(flow: Tensor) -> Tensor:

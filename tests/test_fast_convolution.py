@@ -6,6 +6,7 @@ import pytest
 import torch
 from torch import nn
 
+from flow.warp import warp
 from vidgen.networks import fast_convolution as fast
 from vidgen.networks.anchor import Anchor
 from vidgen.networks.compact import CompactGenerator, LabelWindow
@@ -123,6 +124,44 @@ def test_the_compact_generator_draws_the_same_picture():
         before = network(window).frame
         fast.accelerate(network)
         torch.testing.assert_close(network(window).frame, before, atol=2e-4, rtol=0)
+
+
+@pytest.mark.parametrize(("num_extras", "widths"), [(0, (16, 24, 40, 48, 64)), (2, (16, 24, 40))])
+def test_the_lean_generator_continues_a_video_as_in_training(num_extras, widths):
+    torch.manual_seed(0)
+    shape = {"widths": widths, "num_blocks": (0, *[1] * (len(widths) - 1)), "lean": True, "use_foreground": True}
+    network = CompactGenerator(
+        5, num_extras, num_condition_frames=2, num_past_frames=1, anchor_frames=2, moving_noise=True, **shape
+    )
+    fast.accelerate(network)
+    labels = torch.randint(-1, 5, (1, 1, 8, 10)).repeat_interleave(8, 2).repeat_interleave(8, 3)
+    window = LabelWindow(torch.cat([labels, labels.roll(2, 3)], 1), torch.rand(1, 4, 64, 80) if num_extras else None)
+    past, anchor, foreground = torch.zeros(1, 3, 64, 80), None, (labels == 1).float()
+    for _ in range(3):
+        with torch.no_grad():
+            expected = network(window, past, anchor=anchor, foreground_mask=foreground)
+        with torch.inference_mode():
+            found = network(window, past, anchor=anchor, foreground_mask=foreground)
+        torch.testing.assert_close(found, expected, atol=2e-3, rtol=0)
+        past, anchor = expected.frame, expected.anchor
+
+
+@pytest.mark.parametrize("layout", [torch.contiguous_format, torch.channels_last])
+def test_a_layer_adds_its_last_channels_for_an_input_in_parts(layout):
+    plain, quick = _pair(7, 10, 3)
+    x, total = torch.randn(2, 7, 12, 16), torch.randn(2, 4, 12, 16).to(memory_format=layout)
+    with torch.inference_mode():
+        torch.testing.assert_close(quick.first_outputs(x, 6), plain(x)[:, :6])
+        torch.testing.assert_close(quick.add_to(total.clone(), x[:, :5], x[:, 5:]), total + plain(x)[:, 6:])
+
+
+@pytest.mark.parametrize("size", [(1, 1), (13, 18)])
+def test_warping_gives_the_same_bits_in_inference(size):
+    image, flow = torch.rand(2, 3, *size), 9 * torch.randn(2, 2, *size)
+    flow[0, 0, 0, 0], flow[1, 1, 0, 0] = torch.nan, torch.inf
+    expected = warp(image, flow)
+    with torch.inference_mode():
+        torch.testing.assert_close(warp(image, flow), expected, atol=0, rtol=0, equal_nan=True)
 
 
 @pytest.mark.parametrize("num_classes", [1, 30])

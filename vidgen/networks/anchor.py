@@ -8,7 +8,7 @@ import torch
 from torch import Tensor
 from torch.nn import functional as F
 
-from flow.warp import compose, sample, sampling_grid, warp
+from flow.warp import MOST_BANDS, sample, sampling_grid, warp
 from vidgen.networks.layers import is_plain_inference, pooled
 
 
@@ -53,10 +53,13 @@ class Anchor(NamedTuple):
         fetched = warp_bicubic(self.frame, self.flow)
         if not is_plain_inference() or not fetched.is_cpu or len(fetched) > 1:
             return torch.lerp(warp_bicubic(previous, flow), fetched, self.known)
-        rows, columns = (self.known[0, 0] != 1).nonzero().unbind(1)  # most pixels are known, and sampling is slow
-        if len(rows):
-            others = _bicubic(previous, sampling_grid(flow)[:, None, rows, columns])[:, :, 0]
-            fetched[..., rows, columns] = torch.lerp(others, fetched[..., rows, columns], self.known[..., rows, columns])
+        (places,) = (self.known.flatten() != 1).nonzero().unbind(1)  # most pixels are known, and sampling is slow
+        if len(places):
+            places = torch.cat([places, places[:1].expand(-len(places) % MOST_BANDS)])  # threads share rows of equal length
+            grid = sampling_grid(flow).permute(0, 3, 1, 2).flatten(2).gather(2, places.expand(1, 2, -1))
+            others = _bicubic(previous, grid.unflatten(2, (MOST_BANDS, -1)).permute(0, 2, 3, 1)).flatten(2)
+            pixels, index = fetched.view(1, 3, -1), places.expand_as(others)
+            pixels.scatter_(2, index, torch.lerp(others, pixels.gather(2, index), self.known.take(places)))
         return fetched
 
     def moved(self, previous: Tensor, flow: Tensor, known: Tensor, max_age: int) -> Anchor:
@@ -69,13 +72,21 @@ class Anchor(NamedTuple):
             max_age: number of frames after which `previous` replaces an anchor.
         """
         renewed = (self.age == 0) | (self.age >= max_age)
+        further, enlarged = warp(torch.cat([self.flow, self.enlargement], dim=1), flow).split([2, 1], dim=1)
         return Anchor(
-            torch.where(renewed, previous, self.frame),
-            torch.where(renewed, flow, compose(flow, self.flow)),
-            known * torch.where(renewed, torch.ones_like(known), warp_nearest(self.known, flow.detach())),
+            _chosen(renewed, previous, self.frame),
+            _chosen(renewed, flow, flow + further),
+            _chosen(renewed, known, known * warp_nearest(self.known, flow.detach())),
             torch.where(renewed, torch.ones_like(self.age), self.age + 1),
-            warp(self.enlargement, flow.detach()) + enlargement(flow.detach()),
+            enlarged.detach() + enlargement(flow.detach()),
         )
+
+
+def _chosen(which: Tensor, one: Tensor, other: Tensor) -> Tensor:
+    """`torch.where` by sample, bool [N,1,1,1], which needs no copy for a single one."""
+    if is_plain_inference() and which.is_cpu and len(which) == 1:
+        return one if which else other
+    return torch.where(which, one, other)
 
 
 def enlargement(flow: Tensor) -> Tensor:

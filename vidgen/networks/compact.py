@@ -12,7 +12,6 @@ from __future__ import annotations
 
 import math
 from collections.abc import Sequence
-from dataclasses import dataclass
 from typing import NamedTuple
 
 import torch
@@ -22,6 +21,8 @@ from torch.nn import functional as F
 from flow.warp import bounded, in_frame, sample, warp
 from vidgen.networks.alignment import correction
 from vidgen.networks.anchor import Anchor, warp_bicubic, warp_nearest
+from vidgen.networks.compact_embedding import Embedding
+from vidgen.networks.compact_embedding import LabelWindow as LabelWindow
 from vidgen.networks.compact_layers import MAX_REPAIR as MAX_REPAIR
 from vidgen.networks.compact_layers import (
     SLOPE,
@@ -36,8 +37,7 @@ from vidgen.networks.compact_layers import (
 )
 from vidgen.networks.compact_layers import space_to_depth as space_to_depth
 from vidgen.networks.composite import Composition
-from vidgen.networks.encoding import tile_averages
-from vidgen.networks.layers import autocast_dtype, beside, is_plain_inference, pooled
+from vidgen.networks.layers import beside, is_plain_inference, pooled
 
 ADAM_BETAS = (0.5, 0.99)
 """Adam's betas for this generator; the published networks use 0.999."""
@@ -52,19 +52,6 @@ NOISE_SIDE = 64
 """Side of the noise tile, in places of each level; it repeats."""
 MAX_SHARPENING = 0.5
 """Largest amplification of detail finer than a 3x3 average in the warped past."""
-
-
-@dataclass(frozen=True)
-class LabelWindow:
-    """A condition window with label ids to look up.
-
-    Attributes:
-        labels: int64 [N,T,H,W], oldest first; -1 has no class.
-        extras: [N,T*E,H,W], the other channels frame by frame, or None.
-    """
-
-    labels: Tensor
-    extras: Tensor | None = None
 
 
 class _Fetched(NamedTuple):
@@ -203,7 +190,7 @@ class CompactGenerator(nn.Module):
         self.use_flow = use_flow and num_past_frames > 0
         self.use_foreground = use_foreground
         coarsest, self.branch_level = self.num_levels, max(1, self.num_levels - 2)
-        self.embedding = nn.Conv2d(num_labels + num_extras, embedding_channels, 1)
+        self.embedding = Embedding(num_labels, num_extras, embedding_channels, num_condition_frames)
         self.condition_layers = nn.ModuleList(
             nn.Conv2d(
                 embedding_channels + (2 if self._has_positions(level) else _NOISE_CHANNELS), modulation_channels, 3, padding=1
@@ -285,7 +272,7 @@ class CompactGenerator(nn.Module):
             place: [N,4], left, top, right and bottom of what is drawn, -1..1 being the whole frame; None draws all of it.
             still: [N,2,H,W], 1 where the last two conditions show what only moves with the camera.
         """
-        present = self._present(condition)
+        present = self.embedding.present(condition)
         fetched = None
         if past is not None and self.num_past_frames:
             fetched = self._fetch(condition, past, raw_only, anchor, place, still)
@@ -330,10 +317,10 @@ class CompactGenerator(nn.Module):
                 None,
                 empty if self.has_anchor else None,
             )
-        window = self._pooled_window(condition)
+        window = self.embedding.pooled(condition, self.flow_branch.stride)
         flow, logit, boost = self.flow_branch(window, past, place)
         if self.num_condition_frames > 1:
-            before, now = self._frames(window)[:, -2:].unbind(1)
+            before, now = self.embedding.frames(window)[:, -2:].unbind(1)
             flow = flow + correction(flow, before, now, self.flow_branch.stride)
             if still is not None:
                 of_camera = self._camera_motion(before, now, still)
@@ -377,7 +364,7 @@ class CompactGenerator(nn.Module):
         hints: list[Tensor] = []
         if self.hint is not None:
             if self.num_drawing_channels:
-                hints = self.hint(self._present_extras(condition)[:, : self.num_drawing_channels])
+                hints = self.hint(self.embedding.present_extras(condition)[:, : self.num_drawing_channels])
             elif fetched is not None:
                 hints = self.hint(fetched.hint[:, :3])
             else:
@@ -405,55 +392,6 @@ class CompactGenerator(nn.Module):
         past = fetched.frame if drawn.repair is None else (fetched.frame + drawn.repair).clamp(-1, 1)
         return drawn.raw * mask + past * (1 - mask), mask
 
-    def _present(self, condition: Tensor | LabelWindow) -> Tensor:
-        """The embedded present condition, [N,E,H,W]: a learned vector per class plus a linear map of the extras."""
-        if isinstance(condition, Tensor):
-            return self.embedding(self._frames(condition)[:, -1].contiguous(memory_format=torch.channels_last))
-        return self._looked_up(condition.labels[:, -1], None if condition.extras is None else self._present_extras(condition))
-
-    def _present_extras(self, condition: Tensor | LabelWindow) -> Tensor:
-        """The extras of the window's last frame, [N,num_extras,H,W]."""
-        if isinstance(condition, Tensor):
-            return self._frames(condition)[:, -1, self.num_labels :].contiguous(memory_format=torch.channels_last)
-        assert condition.extras is not None
-        return self._frames(condition.extras)[:, -1]
-
-    def _pooled_window(self, condition: Tensor | LabelWindow) -> Tensor:
-        """The embedded window averaged over the flow branch's tiles, [N,T*E,h,w]. Embedding is linear, so averages may come
-        first.
-        """
-        stride = 2**self.branch_level
-        if isinstance(condition, Tensor):
-            averages = self._frames(F.avg_pool2d(condition, stride)).flatten(0, 1)
-        else:
-            labels = condition.labels.flatten(0, 1)
-            extras = None if condition.extras is None else self._frames(condition.extras).flatten(0, 1)
-            if torch.compiler.is_exporting():  # graphs have no counting
-                return self._frames_to_channels(F.avg_pool2d(self._looked_up(labels, extras), stride))
-            ids = labels.unsqueeze(1).float()
-            encoded = ids if extras is None else torch.cat([ids, extras], dim=1)
-            averages = tile_averages(encoded, (labels.shape[-2] // stride, labels.shape[-1] // stride), self.num_labels)
-        return self._frames_to_channels(self.embedding(averages.contiguous(memory_format=torch.channels_last)))
-
-    def _frames(self, window: Tensor) -> Tensor:
-        return window.unflatten(1, (self.num_condition_frames, -1))
-
-    def _frames_to_channels(self, embedded: Tensor) -> Tensor:
-        return embedded.unflatten(0, (-1, self.num_condition_frames)).flatten(1, 2)
-
-    def _looked_up(self, labels: Tensor, extras: Tensor | None) -> Tensor:
-        """Embedding of ids [N,H,W] and extras [N,num_extras,H,W] without their one-hot channels."""
-        weight, bias = self.embedding.weight[:, :, 0, 0], self.embedding.bias
-        assert bias is not None
-        table = torch.cat([weight[:, : self.num_labels].t(), torch.zeros_like(weight[:, :1]).t()]) + bias
-        embedded = F.embedding(torch.where(labels < 0, self.num_labels, labels), table).movedim(-1, 1)
-        precision = autocast_dtype(labels)
-        if precision is not None:  # rounded after the look-up: gradients of the table are sums of many
-            embedded = embedded.to(precision)
-        if torch.compiler.is_exporting():
-            embedded = embedded.contiguous()  # in this layout no stride hangs on whether a side is 1, which a graph cannot know
-        return embedded if extras is None else embedded + F.conv2d(extras, self.embedding.weight[:, self.num_labels :])
-
     def _noise(self, like: Tensor, level: int, shift: tuple[int, int], traveled: Tensor | None = None) -> Tensor:
         """The level's noise, repeated to the size of `like` [N,...,h,w], and fetched along the flow `traveled`."""
         height, width = like.shape[-2:]
@@ -461,7 +399,7 @@ class CompactGenerator(nn.Module):
         rows, columns = (torch.arange(length, device=tile.device) % NOISE_SIDE for length in (height, width))
         if traveled is not None:
             across, down = (pooled(traveled, 2**level) / 2**level if level else traveled).unbind(1)
-            return _noise_at(tile, torch.stack([columns + across, rows[:, None] + down], dim=-1)).to(like.dtype)
+            return _noise_at(tile, torch.stack([columns + across, rows[:, None] + down], dim=1)).to(like.dtype)
         tiled = tile.index_select(1, rows).index_select(2, columns).unsqueeze(0)
         return tiled.to(like.dtype).expand(len(like), -1, -1, -1)
 
@@ -524,19 +462,21 @@ class CompactGenerator(nn.Module):
 
 
 def _noise_at(tile: Tensor, places: Tensor) -> Tensor:
-    """A repeating tile [C,S,S] at places [N,h,w,2], (x, y); [N,C,h,w].
+    """A repeating tile [C,S,S] at places [N,2,h,w], (x, y); [N,C,h,w].
 
     Interpolated noise is weaker, and with the nearest value, rounding would choose the texture. So it blends only near the middle.
     """
     whole = places.floor()
-    places = whole - NOISE_SIDE * (whole / NOISE_SIDE).floor() + (4 * (places - whole) - 1.5).clamp(0, 1)
+    beyond = (places - whole).mul_(4).sub_(1.5).clamp_(0, 1)
+    places = whole.sub_((whole / NOISE_SIDE).floor_(), alpha=NOISE_SIDE).add_(beyond)
     wrapped = tile.repeat(1, 2, 2)[:, : NOISE_SIDE + 1, : NOISE_SIDE + 1].expand(len(places), -1, -1, -1)
-    return sample(wrapped, bounded(places * (2 / NOISE_SIDE) - 1), "bilinear")
+    return sample(wrapped, bounded(places.mul_(2 / NOISE_SIDE).sub_(1)).permute(0, 2, 3, 1), "bilinear")
 
 
 def _with_known(frame: Tensor, known: Tensor) -> Tensor:
     """A frame [N,3,H,W] where it is known [N,1,H,W], beside how far it is."""
-    return torch.cat([frame * known, known], dim=1).to(memory_format=torch.channels_last)
+    both = torch.cat([frame * known, known], dim=1)
+    return both if is_plain_inference() else both.to(memory_format=torch.channels_last)
 
 
 def _with_margin(trusted: Tensor) -> Tensor:

@@ -6,12 +6,13 @@ import itertools
 from collections.abc import Sequence
 
 import torch
+from einops import rearrange
 from torch import Tensor, nn
 from torch.nn import functional as F
 
 from vidgen.networks.composite import FLOW_SCALE
 from vidgen.networks.fast_convolution import Packed
-from vidgen.networks.layers import InstanceNorm, beside, planar, pooled
+from vidgen.networks.layers import InstanceNorm, beside, is_plain_inference, planar, pooled
 
 SLOPE = 0.2
 _HEAD_GAIN = 0.25
@@ -33,9 +34,9 @@ class _Modulated(nn.Module):
 
     def forward(self, x: Tensor, modulation: Tensor) -> Tensor:
         if isinstance(self.modulation, Packed) and self.modulation.applies(x):
-            gain, offset = self.modulation(modulation).chunk(2, dim=1)
             x = self.norm(x)
-            return self.conv(F.leaky_relu_(x.addcmul_(x, gain).add_(offset), SLOPE))
+            x.addcmul_(x, self.modulation.first_outputs(modulation, x.shape[1]))
+            return self.conv(F.leaky_relu_(self.modulation.add_to(x, modulation), SLOPE))
         gain, offset = F.conv2d(modulation, self.modulation.weight, self._bias()).chunk(2, dim=1)
         return self.conv(F.leaky_relu(torch.addcmul(offset, self.norm(x), gain), SLOPE, inplace=True))
 
@@ -53,7 +54,8 @@ class _Block(nn.Module):
         self.first, self.second = _Modulated(channels, modulation_channels), _Modulated(channels, modulation_channels)
 
     def forward(self, x: Tensor, modulation: Tensor) -> Tensor:
-        return x + self.second(self.first(x, modulation), modulation)
+        change = self.second(self.first(x, modulation), modulation)
+        return change.add_(x) if is_plain_inference() and change.dtype == x.dtype else x + change
 
 
 class Decoder(nn.Module):
@@ -125,9 +127,13 @@ class LeanTail(nn.Module):
 
     def forward(self, x: Tensor, modulations: list[Tensor], pixels: Sequence[Tensor], hint: Tensor | None) -> tuple[Tensor, None]:
         """See `Tail`; the past is only read from `pixels`, and is not repaired."""
-        x = self.decoder(x, modulations) + self.read(beside(*pixels))
+        decoded = self.decoder(x, modulations)
+        if isinstance(self.read, Packed) and self.read.applies(decoded) and decoded is not x:
+            x = self.read.add_to(decoded, pixels[0], torch.cat(list(pixels[1:]), dim=1))
+        else:
+            x = decoded + self.read(beside(*pixels))
         x = F.leaky_relu(self.mix(F.leaky_relu(x, SLOPE, inplace=True)), SLOPE, inplace=True)
-        return torch.tanh(F.pixel_shuffle(self.head(x).float().contiguous(), 2) * _HEAD_GAIN), None
+        return _pixels_of(self.head(x).float()), None
 
 
 class Hint(nn.Module):
@@ -183,8 +189,17 @@ def _plain_block(channels: int) -> list[nn.Module]:
     return [nn.LeakyReLU(SLOPE), first, nn.LeakyReLU(SLOPE), second]
 
 
+def _pixels_of(head: Tensor) -> Tensor:
+    """The output of a lean tail [N,12,h,w] -> [N,3,2h,2w] in -1..1."""
+    if is_plain_inference():  # one copy instead of two, and the sigmoid is three times as fast
+        return rearrange(head, "n (c a b) h w -> n c (h a) (w b)", a=2, b=2).mul_(2 * _HEAD_GAIN).sigmoid_().mul_(2).sub_(1)
+    return torch.tanh(F.pixel_shuffle(head.contiguous(), 2) * _HEAD_GAIN)
+
+
 def space_to_depth(x: Tensor, stride: int) -> Tensor:
     """[N,C,H,W] -> [N,C*stride^2,H/stride,W/stride]: the pixels of each tile as channels."""
+    if is_plain_inference():
+        return rearrange(x, "n c (h a) (w b) -> n h w (c a b)", a=stride, b=stride).permute(0, 3, 1, 2)
     return F.pixel_unshuffle(x, stride).contiguous(memory_format=torch.channels_last)
 
 

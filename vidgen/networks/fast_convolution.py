@@ -88,7 +88,7 @@ class _Shortcut(_ConvNd):
 
     weight_copies = 1
     """Size of the prepared weights, relative to the originals."""
-    _prepared: tuple[tuple[int, ...], _Convolve] | None = None
+    _prepared: tuple[tuple[int, ...], dict[tuple[int, ...], _Convolve]] | None = None
 
     def applies(self, x: Tensor) -> bool:
         """Whether the second algorithm is used for this input."""
@@ -102,14 +102,16 @@ class _Shortcut(_ConvNd):
         convolve = self.prepared_for(x)
         return _stacked([convolve(sample) for sample in x.permute(0, 2, 3, 1)])
 
-    def prepared_for(self, x: Tensor) -> _Convolve:
-        """The result of `prepare` for this input and the present weights."""
+    def prepared_for(self, x: Tensor, *part: int) -> _Convolve:
+        """The result of `prepare` for this input, the present weights and any further arguments."""
         tensors = (tensor for tensor in (self.weight, self.bias) if tensor is not None)
         state = (*x.shape[-2:], torch.get_num_threads(), *(part for each in tensors for part in (each.data_ptr(), each._version)))
         prepared = self._prepared  # another thread may replace it for another size
         if prepared is None or prepared[0] != state:
-            prepared = self._prepared = state, self.prepare(*x.shape[-2:])
-        return prepared[1]
+            prepared = self._prepared = state, {}
+        if part not in prepared[1]:
+            prepared[1][part] = self.prepare(*x.shape[-2:], *part)
+        return prepared[1][part]
 
     def __getstate__(self) -> dict[str, Any]:
         return {**super().__getstate__(), "_prepared": None}  # the layouts of oneDNN cannot be copied
@@ -130,9 +132,30 @@ class Packed(_Shortcut, nn.Conv2d):
     For 1x1 layers on one thread, torch would use a slower kernel of its own.
     """
 
-    def prepare(self, height: int, width: int) -> _Convolve:
+    def prepare(self, height: int, width: int, *part: int) -> _Convolve:
         assert not isinstance(self.padding, str)
-        return onednn.packed(self.weight, self.bias, (height, width), padding=self.padding, stride=self.stride)
+        first, last, first_input, last_input = part or (0, self.out_channels, 0, self.in_channels)
+        bias = None if self.bias is None or first_input else self.bias[first:last]
+        weight = self.weight[first:last, first_input:last_input]
+        return onednn.packed(weight, bias, (height, width), padding=self.padding, stride=self.stride)
+
+    def first_outputs(self, x: Tensor, count: int) -> Tensor:
+        """The first channels of the result, for an input that it `applies` to."""
+        convolve = self.prepared_for(x, 0, count, 0, self.in_channels)
+        return _stacked([convolve(sample) for sample in x.permute(0, 2, 3, 1)])
+
+    def add_to(self, total: Tensor, *inputs: Tensor) -> Tensor:
+        """Add the last channels of the result to `total`, which this may overwrite; the input comes in groups of channels.
+
+        That spares the memory traffic of a concatenation and a sum, which is most of the cost of a narrow layer.
+        """
+        total, first = total.contiguous(memory_format=torch.channels_last), 0
+        for x in inputs:
+            convolve = self.prepared_for(x, self.out_channels - total.shape[1], self.out_channels, first, first + x.shape[1])
+            for sample, sums in zip(x.permute(0, 2, 3, 1), total.permute(0, 2, 3, 1), strict=True):
+                convolve(sample, sums)
+            first += x.shape[1]
+        return total
 
 
 class Winograd(_Shortcut, nn.Conv2d):

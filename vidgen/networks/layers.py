@@ -11,6 +11,7 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
+from flow.warp import is_plain_inference as is_plain_inference
 from vidgen.networks.choices import NormKind, Upsampling
 from vidgen.networks.noise import uniform_of_video
 
@@ -24,11 +25,6 @@ def autocast_dtype(x: Tensor) -> torch.dtype | None:
 def without_autocast(x: Tensor) -> AbstractContextManager[object]:
     """A context for matrix products in the precision of `x`; the meta device, used to estimate memory, has no autocast."""
     return nullcontext() if x.is_meta else torch.autocast(x.device.type, enabled=False)
-
-
-def is_plain_inference() -> bool:
-    """Whether a faster operation may round differently: not in training, which resumes bit for bit, and not for a compiler."""
-    return not torch.compiler.is_compiling() and torch.is_inference_mode_enabled()
 
 
 def planar(x: Tensor) -> Tensor:

@@ -16,16 +16,22 @@ def packed(
     padding: Sequence[int] = (0, 0),
     stride: Sequence[int] = (1, 1),
     groups: int = 1,
-) -> Callable[[Tensor], Tensor]:
+) -> Callable[..., Tensor]:
     """A convolution [H,W,in_channels] -> [h,w,out_channels] for inputs of one size, (H, W).
+
+    If it gets a second argument, a contiguous [h,w,out_channels], it adds its result to that in place.
 
     oneDNN chooses the layout of the weights by that size and the number of threads. With others, every call converts them again.
     """
     shape = (padding, stride, (1, 1), groups)
     weight = torch.ops.mkldnn._reorder_convolution_weight(weight.contiguous(), *shape, [1, groups * weight.shape[1], *size])
 
-    def convolve(pixels: Tensor) -> Tensor:
+    def convolve(pixels: Tensor, total: Tensor | None = None) -> Tensor:
         sample = pixels.contiguous()[None].permute(0, 3, 1, 2)
+        if total is not None:
+            add = torch.ops.mkldnn._convolution_pointwise_.binary
+            add(total[None].permute(0, 3, 1, 2), sample, weight, bias, *shape, "add", None, None, [], None)
+            return total
         return torch.ops.mkldnn._convolution_pointwise(sample, weight, bias, *shape, "none", [], None)[0].permute(1, 2, 0)
 
     return convolve

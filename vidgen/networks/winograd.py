@@ -20,8 +20,8 @@ from torch.nn import functional as F
 
 from vidgen.networks import onednn
 
-_MOST_FACTORS = 14_000
-"""Tiles are processed in strips that fit the cache."""
+_MOST_FACTORS, _STRIP_BYTES = 14_000, 9 << 20
+"""Tiles are processed in strips that fit the cache: of this many factors, or in narrow layers of this size."""
 _STRIP_COST = 12
 """Reading the weights for a strip takes as long as this many more tiles."""
 _ZERO = 1e-9
@@ -97,7 +97,8 @@ class Convolution:
     ) -> None:
         (height, width), side, count = size, len(scheme.back), scheme.num_factors
         down, across = -(-height // side), -(-width // side)
-        choices = range(1, max(1, _MOST_FACTORS // (count * across)) + 1)
+        most_factors = max(_MOST_FACTORS, _STRIP_BYTES // (weight.element_size() * sum(weight.shape[:2])))
+        choices = range(1, max(1, most_factors // (count * across)) + 1)
         per_strip = min(choices, key=lambda number: -(-down // number) * (number * across + _STRIP_COST))
 
         def read(places: Sequence[int], start: int, number: int) -> tuple[int, ...]:

@@ -9,6 +9,7 @@ import torch
 from torch import Tensor
 from torch.nn import functional as F
 
+from vidgen.networks import efficientnet_inference
 from vidgen.networks.efficientnet import LITE0, LITE2, EfficientNetFeatures, EfficientNetShape
 
 PLAN = [
@@ -134,3 +135,19 @@ def test_the_published_weights_fit_and_fold() -> None:
     weights = torch.load(str(path), weights_only=True)
     images = torch.rand(1, 3, 64, 64, generator=torch.Generator().manual_seed(0)) * 2 - 1
     assert_close(EfficientNetFeatures(weights)(images), unfolded(weights, images))
+
+
+@pytest.mark.parametrize("size", [(32, 32), (64, 45), (97, 40), (150, 35), (139, 33)])
+@pytest.mark.parametrize("least_rows", [3, 1000])
+def test_strips_of_any_size_give_the_features_of_the_whole_frame(size, least_rows, monkeypatch):
+    monkeypatch.setattr(efficientnet_inference, "_STRIP_BYTES", 0)
+    monkeypatch.setattr(efficientnet_inference, "_LEAST_ROWS", least_rows)
+    features = EfficientNetFeatures(random_weights(LITE0))
+    images = 8 * torch.randn(2, 3, *size, generator=torch.Generator().manual_seed(0))  # large enough to be clipped
+    torch.testing.assert_close(efficientnet_inference.for_inference(features)(images), features(images), atol=1e-4, rtol=1e-4)
+
+
+def test_the_features_for_inference_still_have_a_gradient():
+    images = torch.rand(1, 3, 32, 32, requires_grad=True)
+    efficientnet_inference.for_inference(EfficientNetFeatures(random_weights(LITE0)))(images)[2].sum().backward()
+    assert images.grad.abs().sum() > 0

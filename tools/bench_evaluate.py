@@ -5,23 +5,28 @@
     python tools/bench_evaluate.py --memory                   # peak memory for 60 and for 480 frames
 
 The plain script works like published ones: for each metric it goes through the clip, reads the frames from their files, estimates
-flow with the same engine at full size if the metric needs it, and measures. Both must give the same scores to a thousandth, since
-vidgen rounds flow to half precision. "cold" is the first measurement of a clip; "warm" has measured another output of the same clip
-before. Compare processor seconds if other programs are running, and elapsed seconds otherwise.
+flow with the same engine at full size if the metric needs it, and measures. Its feature network runs in plain PyTorch. Both must
+give the same scores to a thousandth, since vidgen rounds flow to half precision. "cold" is the first measurement of a clip; "warm"
+has measured another output of the same clip before. Compare processor seconds if other programs are running, and elapsed seconds
+otherwise.
 """
 
 from __future__ import annotations
 
 import json
 import resource
+import shutil
 import signal
 import subprocess
 import sys
 import tempfile
 import time
+from collections import defaultdict
 from collections.abc import Callable
+from concurrent.futures import ProcessPoolExecutor
 from fractions import Fraction
 from itertools import pairwise
+from multiprocessing import get_context
 from pathlib import Path
 
 import click
@@ -34,11 +39,12 @@ from rich.table import Table
 from flow.engines import create_engine
 from vidgen.data.street import Street
 from vidgen.evaluation.measure import evaluate
-from vidgen.evaluation.networks import load_networks
 from vidgen.media.frames import open_sink
 from vidgen.media.images import read_picture
 from vidgen.metrics import quality, temporal
 from vidgen.metrics.features import feature_distance, unit_features
+from vidgen.types import Pretrained
+from vidgen.weights.pretrained import load as load_pretrained
 
 KEYS = ("warp_error@1", "warp_error_target@1", "tof", "psnr", "ssim", "feature_distance")
 MEMORY_FRAMES = (60, 480)
@@ -47,9 +53,10 @@ MEMORY_FRAMES = (60, 480)
 @click.command(help=__doc__)
 @click.option("--size", default="384x288", show_default=True)
 @click.option("--frames", default=48, show_default=True)
+@click.option("--turns", default=3, show_default=True, help="Time each way this often, in turns, and take the medians.")
 @click.option("--memory", is_flag=True, help="Measure memory instead of speed.")
 @click.option("--peak-of", type=click.Path(path_type=Path), hidden=True)
-def main(size: str, frames: int, memory: bool, peak_of: Path | None) -> None:
+def main(size: str, frames: int, turns: int, memory: bool, peak_of: Path | None) -> None:
     """Measure."""
     width, height = (int(side) for side in size.split("x"))
     if peak_of is not None:
@@ -60,15 +67,21 @@ def main(size: str, frames: int, memory: bool, peak_of: Path | None) -> None:
         if memory:
             _show_memory(Path(folder), width, height)
         else:
-            _show_speed(Path(folder), width, height, frames)
+            _show_speed(Path(folder), width, height, frames, turns)
 
 
-def _show_speed(folder: Path, width: int, height: int, num_frames: int) -> None:
+def _show_speed(folder: Path, width: int, height: int, num_frames: int, num_turns: int) -> None:
     write_clip(folder, width, height, num_frames)
-    ours = _ours(folder)
-    seconds, scores = {}, {}
-    for name, work in {"plain script": lambda: plain(folder), "vidgen, cold": ours, "vidgen, warm": ours}.items():
-        seconds[name], scores[name] = _timed(work)
+    times, scores = defaultdict(list), {}
+    with ProcessPoolExecutor(1, get_context("spawn")) as other:  # vidgen tunes the allocator of its process
+        for _ in range(num_turns):
+            turn = {"plain script": other.submit(_timed, plain, folder).result()}
+            turn |= {name: _timed(_ours, folder) for name in ("vidgen, cold", "vidgen, warm")}
+            shutil.rmtree(folder / "cache")
+            for name, (spent, found) in turn.items():
+                times[name].append(spent)
+                scores[name] = found
+    seconds = {name: np.median(turns, axis=0) for name, turns in times.items()}
     if not all(np.allclose(scores["plain script"], other, rtol=1e-3) for other in scores.values()):
         raise click.ClickException(f"the scores differ: {json.dumps(scores)}")
     table = Table(
@@ -83,19 +96,11 @@ def _show_speed(folder: Path, width: int, height: int, num_frames: int) -> None:
     Console().print(", ".join(f"{key} {value:.6g}" for key, value in zip(KEYS, scores["vidgen, warm"], strict=True)))
 
 
-def _ours(folder: Path) -> Callable[[], list[float]]:
-    def measure() -> list[float]:
-        report = evaluate(
-            folder / "output",
-            target=folder / "target",
-            metrics=",".join(KEYS),
-            eval_height=None,
-            strides=(1,),
-            cache=folder / "cache",
-        )
-        return [report[key] or 0.0 for key in KEYS]
-
-    return measure
+def _ours(folder: Path) -> list[float]:
+    report = evaluate(
+        folder / "output", target=folder / "target", metrics=",".join(KEYS), eval_height=None, strides=(1,), cache=folder / "cache"
+    )
+    return [report[key] or 0.0 for key in KEYS]
 
 
 def _show_memory(folder: Path, width: int, height: int) -> None:
@@ -149,8 +154,7 @@ def plain(folder: Path) -> list[float]:
     def mean(score: Callable[[torch.Tensor, torch.Tensor], float]) -> float:
         return float(np.mean([score(load("output", name), load("target", name)) for name in names]))
 
-    backbone = load_networks(["efficientnet_lite0"], {})[0].features
-    assert backbone is not None
+    backbone = load_pretrained([Pretrained("efficientnet_lite0", "the plain script")], {}).networks["efficientnet_lite0"]
     return [
         warping_error("output"),
         warping_error("target"),
@@ -161,10 +165,10 @@ def plain(folder: Path) -> list[float]:
     ]
 
 
-def _timed(work: Callable[[], list[float]]) -> tuple[tuple[float, float], list[float]]:
+def _timed(work: Callable[[Path], list[float]], folder: Path) -> tuple[tuple[float, float], list[float]]:
     """Elapsed seconds, processor seconds, and the result."""
     started = time.perf_counter(), time.process_time()
-    result = work()
+    result = work(folder)
     return (time.perf_counter() - started[0], time.process_time() - started[1]), result
 
 

@@ -28,6 +28,8 @@ from vidgen.metrics.backbones import (
 )
 from vidgen.metrics.learned import MetricNetworks
 from vidgen.metrics.programs import is_torchscript, load_torchscript
+from vidgen.networks.efficientnet import EfficientNetFeatures
+from vidgen.networks.efficientnet_inference import for_inference
 from vidgen.types import Pretrained
 from vidgen.weights.pretrained import CATALOG
 from vidgen.weights.pretrained import load as load_pretrained
@@ -189,7 +191,9 @@ class _Loader:
         """EfficientNet-Lite0, from its package unless `files` has another one."""
         files = {_PACKAGED: self._checked(_PACKAGED)} if _PACKAGED in self._files else {}
         loaded = load_pretrained([Pretrained(_PACKAGED, "`metrics`")], files)
-        self.networks.features = loaded.networks[_PACKAGED]
+        features = loaded.networks[_PACKAGED]
+        assert isinstance(features, EfficientNetFeatures)
+        self.networks.features = for_inference(features)
         if not files:
             self.used[_PACKAGED] = WeightsUsed(path=f"package {_PACKAGED}", sha256=loaded.sha256[_PACKAGED], published=True)
 

@@ -41,12 +41,12 @@ TOO_SMALL = f"needs frames of at least {MIN_SIDE} pixels on the shorter side"
 def unit_features(backbone: Backbone, frames: Tensor) -> list[Tensor]:
     """Features of [N,3,H,W] in 0..1, with unit length at every position."""
     with torch.no_grad():
-        return [values / values.square().sum(dim=1, keepdim=True).add(1e-8).sqrt() for values in backbone(frames * 2 - 1)]
+        return [values / values.norm(dim=1, keepdim=True).square_().add_(1e-8).sqrt_() for values in backbone(frames * 2 - 1)]
 
 
 def feature_distance(first: Sequence[Tensor], second: Sequence[Tensor]) -> float:
     """Squared distance of unit features at the same position, averaged over positions, then over five depths; 0 (equal) to 4."""
-    distances = [(a - b).square().sum(dim=1).mean() for a, b in zip(first[_DEPTHS], second[_DEPTHS], strict=True)]
+    distances = [(a - b).square_().mean() * a.shape[1] for a, b in zip(first[_DEPTHS], second[_DEPTHS], strict=True)]
     return torch.stack(distances).mean().item()
 
 

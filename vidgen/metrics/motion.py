@@ -74,7 +74,7 @@ class MotionCache:
             return None
         digest = hashlib.sha256(f"motion 2, {self._engine.name}, {tuple(first.shape)}".encode())
         for frame in (first, second):
-            digest.update(frame.numpy().tobytes())
+            digest.update(frame.contiguous().numpy().data)
         return self._folder / f"{digest.hexdigest()[:32]}.npz"
 
     def _write(self, path: Path, motion: temporal.Motion) -> None:

@@ -83,7 +83,7 @@ class _SameConv(nn.Conv2d):
         return F.conv2d(F.pad(x, (left, right, top, bottom)), self.weight, self.bias, stride, 0, 1, self.groups)
 
 
-class _Block(nn.Module):
+class Block(nn.Module):
     """Expansion, depthwise convolution, projection; with a residual connection if the shape stays the same."""
 
     def __init__(self, in_channels: int, stage: _Stage, out_channels: int, stride: int) -> None:
@@ -113,6 +113,7 @@ class EfficientNetFeatures(nn.Module):
 
     Attributes:
         tap_channels, tap_strides: width and stride of each feature map.
+        tapped_blocks: the blocks whose results follow that of the stem.
 
     Raises:
         KeyError: a tensor is missing.
@@ -123,22 +124,22 @@ class EfficientNetFeatures(nn.Module):
         super().__init__()
         self.stem = _SameConv(3, _STEM_CHANNELS, 3, 2)
         blocks: list[nn.Module] = []
-        self._tapped_blocks: list[int] = []
+        self.tapped_blocks: list[int] = []
         self.tap_channels, self.tap_strides = [_STEM_CHANNELS], [2]
         channels, pixels = _STEM_CHANNELS, 2
         for index, stage in enumerate(_STAGES):
             for number in range(shape.num_blocks(index)):
                 stride = stage.stride if number == 0 else 1
-                blocks.append(_Block(channels, stage, shape.channels(index), stride))
+                blocks.append(Block(channels, stage, shape.channels(index), stride))
                 channels, pixels = shape.channels(index), pixels * stride
             if index in _TAPPED_STAGES:
-                self._tapped_blocks.append(len(blocks) - 1)
+                self.tapped_blocks.append(len(blocks) - 1)
                 self.tap_channels.append(channels)
                 self.tap_strides.append(pixels)
         self.blocks = nn.ModuleList(blocks)
         _fold(self.stem, weights, "_conv_stem", "_bn0")
         for index, block in enumerate(blocks):
-            assert isinstance(block, _Block)
+            assert isinstance(block, Block)
             prefix = f"_blocks.{index}."
             if block.expand is not None:
                 _fold(block.expand, weights, f"{prefix}_expand_conv", f"{prefix}_bn0")
@@ -160,7 +161,7 @@ class EfficientNetFeatures(nn.Module):
                 if len(taps) == num_taps:
                     break
                 x = block(x)
-                if index in self._tapped_blocks:
+                if index in self.tapped_blocks:
                     taps.append(x)
         return taps
 

@@ -39,8 +39,8 @@ _MANY_CLASSES, _MOST_BORDERS = 24, 0.3
 
 def accelerate(network: nn.Module) -> None:
     """Let the suitable convolutions of a network use these algorithms in inference mode. Its weights keep their names."""
-    if not torch.backends.mkl.is_available() or not torch.backends.mkldnn.is_available():
-        return  # not x86
+    if not onednn.is_available():
+        return
     convolutions = [part for part in network.modules() if isinstance(part, _ConvNd)]
     suited = [(conv, kind) for conv in convolutions if (kind := _shortcut_for(conv))]
     room = _EXTRA_BYTES
@@ -56,12 +56,7 @@ def convolve_window(conv: nn.Module, window: IdWindow) -> Tensor:
     if not isinstance(conv, ByBorders) or not conv.applies(window.planes):
         return conv(window.expanded())
     convolve = conv.prepared_for(window.planes)
-    return _stacked([convolve(sample, expand=window.expanded) for sample in window.planes.permute(0, 2, 3, 1)])
-
-
-def _stacked(pictures: list[Tensor]) -> Tensor:
-    """[H,W,C] each -> [N,C,H,W]."""
-    return (pictures[0][None] if len(pictures) == 1 else torch.stack(pictures)).permute(0, 3, 1, 2)
+    return onednn.stacked([convolve(sample, expand=window.expanded) for sample in window.planes.permute(0, 2, 3, 1)])
 
 
 def _shortcut_for(conv: _ConvNd) -> type[_Shortcut] | None:
@@ -100,7 +95,7 @@ class _Shortcut(_ConvNd):
         if len(inputs) != 1 or options or not self.applies(x := inputs[0]):
             return super().forward(*inputs, **options)
         convolve = self.prepared_for(x)
-        return _stacked([convolve(sample) for sample in x.permute(0, 2, 3, 1)])
+        return onednn.stacked([convolve(sample) for sample in x.permute(0, 2, 3, 1)])
 
     def prepared_for(self, x: Tensor, *part: int) -> _Convolve:
         """The result of `prepare` for this input, the present weights and any further arguments."""
@@ -142,7 +137,7 @@ class Packed(_Shortcut, nn.Conv2d):
     def first_outputs(self, x: Tensor, count: int) -> Tensor:
         """The first channels of the result, for an input that it `applies` to."""
         convolve = self.prepared_for(x, 0, count, 0, self.in_channels)
-        return _stacked([convolve(sample) for sample in x.permute(0, 2, 3, 1)])
+        return onednn.stacked([convolve(sample) for sample in x.permute(0, 2, 3, 1)])
 
     def add_to(self, total: Tensor, *inputs: Tensor) -> Tensor:
         """Add the last channels of the result to `total`, which this may overwrite; the input comes in groups of channels.

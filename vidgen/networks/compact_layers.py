@@ -128,7 +128,7 @@ class LeanTail(nn.Module):
     def forward(self, x: Tensor, modulations: list[Tensor], pixels: Sequence[Tensor], hint: Tensor | None) -> tuple[Tensor, None]:
         """See `Tail`; the past is only read from `pixels`, and is not repaired."""
         decoded = self.decoder(x, modulations)
-        if isinstance(self.read, Packed) and self.read.applies(decoded) and decoded is not x:
+        if isinstance(self.read, Packed) and self.read.applies(decoded) and decoded is not x:  # other tails also get x
             x = self.read.add_to(decoded, pixels[0], torch.cat(list(pixels[1:]), dim=1))
         else:
             x = decoded + self.read(beside(*pixels))

@@ -8,6 +8,7 @@ import cv2
 import numpy as np
 
 from vidgen.media.motion import values_at
+from vidgen.media.shapes import border_distances
 
 _MOST_POINTS = 1500
 _FAR = 100.0
@@ -70,7 +71,6 @@ class Distances:
     def _to(self, label: int) -> np.ndarray:
         """The distance to a class, negative inside."""
         if label not in self._to_class:
-            mask = (self._labels == label).view(np.uint8)
-            inside, outside = (cv2.distanceTransform(side, cv2.DIST_L2, 5) for side in (mask, 1 - mask))
-            self._to_class[label] = cv2.GaussianBlur((outside - inside + mask - 0.5).clip(-2 * _FAR, 2 * _FAR), (5, 5), 1)
+            distances = border_distances(self._labels == label, 5) - 0.5
+            self._to_class[label] = cv2.GaussianBlur(distances.clip(-2 * _FAR, 2 * _FAR), (5, 5), 1)
         return self._to_class[label]

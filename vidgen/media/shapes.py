@@ -72,10 +72,17 @@ def overlaps(shape: Shape, silhouettes: np.ndarray) -> np.ndarray:
     return (silhouettes & shape.silhouette).sum(axis=1) / (silhouettes | shape.silhouette).sum(axis=1)
 
 
-def border_distances(mask: np.ndarray) -> np.ndarray:
-    """The distance to the outermost pixels of a mask [h,w], negative inside; float32."""
-    inside, outside = (cv2.distanceTransform(side.astype(np.uint8), cv2.DIST_L2, 3).clip(max=mask.size) for side in (mask, ~mask))
-    return outside - inside + mask
+def border_distances(mask: np.ndarray, window: int = 3) -> np.ndarray:
+    """The distance to the outermost pixels of a mask, bool [h,w], negative inside; float32. A `window` of 5 is more accurate."""
+
+    def depth(area: np.ndarray) -> np.ndarray:
+        return cv2.distanceTransform(area.view(np.uint8), cv2.DIST_L2, window).clip(max=mask.size)
+
+    left, top, width, height = cv2.boundingRect(mask.view(np.uint8))
+    box = np.s_[max(0, top - 2) : top + height + 2, max(0, left - 2) : left + width + 2]  # most classes are small
+    distances = depth(~mask)
+    distances[box] += mask[box] - depth(mask[box])
+    return distances
 
 
 def fitted(shape: Shape, start: np.ndarray, distances: np.ndarray) -> tuple[np.ndarray, float]:

@@ -103,6 +103,12 @@ def enlargement(flow: Tensor) -> Tensor:
     return F.interpolate(-area.clamp(0.5, 1.0).log() / 2, scale_factor=float(tile), mode="bilinear", align_corners=False)
 
 
+def color_likeness(one: Tensor, other: Tensor, tolerance: float) -> Tensor:
+    """How alike two frames [N,3,H,W] are in their colors over about twelve pixels; float [N,1,H,W], 1/e at `tolerance` apart."""
+    apart = F.avg_pool2d(pooled((one - other).float(), 4), 3, 1, 1, count_include_pad=False).abs().mean(1, keepdim=True)
+    return F.interpolate(torch.exp(-(apart / tolerance).square()), size=one.shape[-2:], mode="bilinear", align_corners=False)
+
+
 def warp_bicubic(image: Tensor, flow: Tensor) -> Tensor:
     """Sample `image` [N,C,H,W] along `flow` like `flow.warp.warp`, but with bicubic interpolation, clipped to -1..1; far less
     blurry.

@@ -20,7 +20,7 @@ from torch.nn import functional as F
 
 from flow.warp import bounded, in_frame, sample, warp
 from vidgen.networks.alignment import correction
-from vidgen.networks.anchor import Anchor, warp_bicubic, warp_nearest
+from vidgen.networks.anchor import Anchor, color_likeness, warp_bicubic, warp_nearest
 from vidgen.networks.compact_embedding import Embedding
 from vidgen.networks.compact_embedding import LabelWindow as LabelWindow
 from vidgen.networks.compact_layers import MAX_REPAIR as MAX_REPAIR
@@ -427,10 +427,8 @@ class CompactGenerator(nn.Module):
     @torch.no_grad()
     def plausibility(self, past: Tensor, drawn: Tensor) -> Tensor:
         """Color similarity of the warped past [N,3,H,W] and the newly drawn frame; float [N,1,H,W], 0..1."""
-        apart = F.avg_pool2d(pooled((past - drawn).float(), 4), 3, 1, 1, count_include_pad=False).abs().mean(1, keepdim=True)
         assert self.past_tolerance is not None
-        near = torch.exp(-(apart / self.past_tolerance).square())
-        return F.interpolate(near, size=past.shape[-2:], mode="bilinear", align_corners=False)
+        return color_likeness(past, drawn, self.past_tolerance)
 
     @torch.no_grad()
     def agreement(self, condition: Tensor | LabelWindow, flow: Tensor) -> Tensor:

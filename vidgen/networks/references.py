@@ -12,7 +12,7 @@ from torch.nn import functional as F
 
 from flow.warp import in_frame
 from vidgen.networks.alignment import correction
-from vidgen.networks.anchor import warp_bicubic, warp_nearest
+from vidgen.networks.anchor import color_likeness, warp_bicubic, warp_nearest
 
 PackedFrame = tuple[Tensor, Tensor, Tensor]
 """A picture, its ids + 1, and the other channels of its condition, [C,H,W] each, as integers."""
@@ -127,9 +127,7 @@ class ReferenceFrames(_Filled):
         for tile in _TILES:
             flow = flow + correction(flow, F.avg_pool2d(picture, tile), F.avg_pool2d(frame, tile), tile)
         moved = warp_bicubic(picture, flow)
-        apart = F.avg_pool2d(F.avg_pool2d(moved - frame, 4), 3, 1, 1, count_include_pad=False).abs().mean(1, keepdim=True)
-        share = torch.exp(-(apart / _TOLERANCE).square())
-        share = F.interpolate(share, size=frame.shape[-2:], mode="bilinear", align_corners=False) * in_frame(flow)
+        share = color_likeness(moved, frame, _TOLERANCE) * in_frame(flow)
         if self.num_labels:
             share = share * (warp_nearest(before[:, :1] + 1, flow).round() == condition[:, :1] + 1)
         return torch.lerp(frame, moved, share)

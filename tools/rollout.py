@@ -98,6 +98,8 @@ def main(model: Path, labels: str, num_frames: int, out: Path, stills: Path | No
         part = values[start : start + max(1, num_frames // 10)]
         table.add_row(f"{start}-{start + len(part) - 1}", *(f"{value:.2f}" for value in part.mean(0)))
     Console().print(table)
+    kept_sharpness = values[-(num_frames // 10) :, -1].mean() / values[:10, -1].mean()
+    Console().print(f"The last tenth has {kept_sharpness:.1%} of the sharpness of the first ten frames.")
     draw(values, names, out)
     if stills is not None:
         write_png(stills, np.concatenate(kept, axis=1))

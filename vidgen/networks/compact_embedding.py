@@ -50,7 +50,7 @@ class Embedding(nn.Conv2d):
         """The embedded window averaged over tiles, [N,T*E,H/side,W/side]. Embedding is linear, so averages may come first."""
         if isinstance(condition, Tensor):
             averages = self.frames(F.avg_pool2d(condition, side)).flatten(0, 1)
-        elif condition.extras is None and is_plain_inference() and autocast_dtype(condition.labels) is None:
+        elif condition.extras is None and is_plain_inference() and self.weight.is_cpu and autocast_dtype(self.weight) is None:
             tiles = rearrange(self._rows(condition.labels.int()), "n t (h a) (w b) -> n h w t (a b)", a=side, b=side)
             sums = F.embedding_bag(tiles.flatten(0, 3), self._table() / side**2, mode="sum")
             return sums.view(*tiles.shape[:3], -1).permute(0, 3, 1, 2)

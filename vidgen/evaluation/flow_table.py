@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
@@ -19,6 +20,9 @@ from vidgen.data.street_pairs import street_pairs
 from vidgen.errors import MissingExtraError
 from vidgen.evaluation.known_flow import KnownFlow, mean_scores, measure, read_pairs
 from vidgen.media.pixels import to_tensor
+from vidgen.runtime import bf16_is_fast
+
+log = logging.getLogger(__name__)
 
 ENGINES = ("dis", "dis-fast", "farneback", "learned")
 
@@ -26,6 +30,7 @@ _FIRST_HELD_OUT_SEED = 100_000
 _STREET_SIZE = (256, 512)
 _FIRST_FRAME, _PAIRS_PER_STREET = 40, 2
 _LARGE_SIZE = (448, 1024)
+_NUM_TIMINGS = 3
 _CLOSED_PIXELS = 0.5
 
 
@@ -120,15 +125,17 @@ def _behaviour(engine: Engine, sets: Mapping[str, Sequence[KnownFlow]], num_scen
         "large_milliseconds": _milliseconds(engine, large),
     }
     if can_bfloat16:
+        if is_emulated := not bf16_is_fast(large.device):
+            log.info("timing bf16, which this processor only emulates; that can take a minute")
         with torch.autocast("cpu", torch.bfloat16):
-            result["large_bfloat16_milliseconds"] = _milliseconds(engine, large)
+            result["large_bfloat16_milliseconds"] = _milliseconds(engine, large, 1 if is_emulated else _NUM_TIMINGS)
     return result
 
 
-def _milliseconds(engine: Engine, images: Tensor) -> float:
+def _milliseconds(engine: Engine, images: Tensor, num_timings: int = _NUM_TIMINGS) -> float:
     first, second = images[:1], images[1:]
     truth, known = torch.zeros(1, 2, *images.shape[-2:]), torch.ones(1, 1, *images.shape[-2:], dtype=torch.bool)
-    return min(measure(engine, first, second, truth, known)["milliseconds"] for _ in range(3))
+    return min(measure(engine, first, second, truth, known)["milliseconds"] for _ in range(num_timings))
 
 
 def _motorcycle() -> KnownFlow:

@@ -27,6 +27,7 @@ import torch
 from flow.files import write_flow
 from tests.conftest import REPOSITORY
 from tests.study_people import answers_to, confused, prefers, study_in
+from tests.test_networks_hed import line_detector
 from vidgen import cli, durable
 from vidgen.cli.options import Command
 from vidgen.commands import demo_street
@@ -85,6 +86,12 @@ def small(line: str) -> str:
     return line
 
 
+def _expanded(word: str, line: str) -> list[str]:
+    """A word as a shell passes it on: a pattern without quotes becomes its files."""
+    is_pattern = "*" in word and word in line.split()
+    return (sorted(map(str, Path().glob(word))) if is_pattern else []) or [word]
+
+
 def type_line(line: str, capsys: pytest.CaptureFixture[str]) -> str:
     """Run one command line in this process, and give what it printed; a redirection into a file is obeyed."""
     line, _, file = small(line).partition(" > ")
@@ -94,7 +101,7 @@ def type_line(line: str, capsys: pytest.CaptureFixture[str]) -> str:
         done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=300, env=environment)
         code, out, err = done.returncode, done.stdout, done.stderr
     else:
-        code = cli.main(shlex.split(line)[1:])
+        code = cli.main([found for word in shlex.split(line)[1:] for found in _expanded(word, line)])
         out, err = capsys.readouterr()
     assert code == 0, f"{line}\n{err}"
     assert "is now written" not in err
@@ -346,6 +353,37 @@ def test_the_readme_can_be_typed_from_top_to_bottom(
 PAGES = sorted(path for path in (REPOSITORY / "docs").rglob("*.md") if commands_of(path))
 
 
+def _write_inputs_of(page: str) -> None:
+    """What the reader of a page brings along, beyond the workshop."""
+    copies = {
+        "labels": {
+            "datasets/clips/train/images/SNIPPET/18.png": "a.png",
+            "datasets/clips/train/images/SNIPPET/19.png": "b.png",
+            "datasets/clips/train/painted/SNIPPET/19.png": "labels.png",
+        },
+        "one-frame": {
+            "data/deepsim_car/image.png": "photo.png",
+            "data/deepsim_car/labels.png": "mask.png",
+            "edited.png": "mask.png",
+        },
+        "paint-drawings": {
+            **dict.fromkeys(("lines.png", "drawings/a.png", "drawings/b.png"), "car.png"),
+            "sunset.png": "photo.png",
+            "styles/photo.png": "photo.png",
+            "styles/street.png": "a.png",
+        },
+    }
+    for name, source in copies.get(page, {}).items():
+        Path(name).parent.mkdir(parents=True, exist_ok=True)
+        shutil.copy(source, name)
+    if page == "paint-drawings":
+        shutil.rmtree("painted")  # it writes a folder of this name
+    if page == "sketches":
+        torch.save(line_detector().state_dict(), "network-bsds500.pytorch")
+        for photo in Path("datasets/things/photos").glob("*/*"):
+            images.write_png(photo, images.read_picture(photo) // 2 | 255 - images.read_picture(Path("car.png")))
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: page.stem)
 def test_the_commands_of_a_page_can_be_typed_in_order(
@@ -355,6 +393,7 @@ def test_the_commands_of_a_page_can_be_typed_in_order(
         shutil.copytree(workshop, tmp_path, dirs_exist_ok=True)
     monkeypatch.chdir(tmp_path)
     _shrink_demo(monkeypatch)
+    _write_inputs_of(page.stem)
     for line in commands_of(page):
         (words := shlex.split(line)).append("-o")
         output = Path([*words, "none"][words.index("-o") + 1])

@@ -60,8 +60,8 @@ def test_a_file_of_something_else_is_refused_before_anything_is_written(tmp_path
     assert not (tmp_path / "out.png").exists()
 
 
-def test_a_video_is_drawn_with_the_edges_of_the_network(tmp_path: Path) -> None:
-    torch.manual_seed(0)
+def line_detector() -> HolisticallyNestedEdges:
+    """Of the published size; it finds what is bright."""
     network = HolisticallyNestedEdges()
     for name, value in network.named_parameters():
         value.copy_(torch.zeros_like(value))
@@ -73,7 +73,11 @@ def test_a_video_is_drawn_with_the_edges_of_the_network(tmp_path: Path) -> None:
             value[0, 0] = 1.0
         elif name == "netCombine.0.bias":
             value.fill_(-300.0)
-    torch.save(network.state_dict(), tmp_path / "hed.pth")
+    return network
+
+
+def test_a_video_is_drawn_with_the_edges_of_the_network(tmp_path: Path) -> None:
+    torch.save(line_detector().state_dict(), tmp_path / "hed.pth")
     picture = np.zeros((64, 64, 3), np.uint8)
     cv2.line(picture, (8, 32), (56, 32), (255, 255, 255), 1)
     write_png(tmp_path / "a.png", picture)

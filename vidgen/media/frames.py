@@ -344,7 +344,7 @@ class PictureSource(FrameSource):
                 f"{paths.display(path)}: {width}x{height},"
                 f" but {paths.display(self.files[0].name)} is {self.size[1]}x{self.size[0]};"
                 " all frames of a clip have one size",
-                hint="if they are unrelated pictures, train with data.pairs=stills",
+                hint="if they are unrelated pictures, name each file as an input, or train with data.pairs=stills",
             )
         return Frame(pixels, index, paths.display(path), palette=palette)
 

@@ -123,6 +123,13 @@ def test_a_truncated_clip_is_refused_wherever_it_ends(tmp_path, name, count):
     assert damaged_results(path, reading, truncations(path.read_bytes(), count)) == {"refused": count}
 
 
+@pytest.mark.parametrize("kept_bytes", [0, 6])
+def test_a_clip_that_ends_before_the_frames_of_a_fragment_is_refused(tmp_path, kept_bytes):
+    path = media_clips.write_clip(tmp_path / "a.mp4", media_clips.smooth_frames(20), **CLIPS["fragmented.mp4"])
+    content = path.read_bytes()
+    assert damaged_results(path, "pictures", iter([content[: content.rindex(b"mdat") - 4 + kept_bytes]])) == {"refused": 1}
+
+
 @pytest.mark.parametrize("count", [25, pytest.param(150, marks=pytest.mark.slow)])
 @pytest.mark.parametrize("name", CLIPS)
 def test_flipped_bits_never_crash_or_hang_and_lose_frames_in_silence_at_most_rarely(tmp_path, name, count):

@@ -74,6 +74,8 @@ def _boxes_end(file: BinaryIO, size: int) -> int:
         if length < 8 or (position + length > size and header[4:8] not in _BOXES):
             return size
         position += length
+        if header[4:8] == b"moof" and position + 8 > size:  # the frames of a fragment follow in a box of their own
+            return position + 8
     return position
 
 

@@ -384,7 +384,7 @@ def _write_inputs_of(page: str) -> None:
             images.write_png(photo, images.read_picture(photo) // 2 | 255 - images.read_picture(Path("car.png")))
 
 
-@pytest.mark.slow
+@pytest.mark.long
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: page.stem)
 def test_the_commands_of_a_page_can_be_typed_in_order(
     page: Path, workshop: Path, tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch

@@ -535,7 +535,7 @@ def test_bench_measures_every_installed_backend(prepared: Path) -> None:
 
 
 @pytest.mark.parametrize("case", ["pix2pixhd with styles", pytest.param("vid2vid, compact", marks=pytest.mark.slow)])
-def test_compiled_steps_give_the_frames_of_plain_ones(case: str, tmp_path: Path) -> None:
+def test_compiled_steps_give_the_frames_of_plain_ones(case: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     plain = Model.load(write_model(tmp_path / "model.safetensors", *CASES[case]), device="cpu", precision="fp32")
     graphs: list[Any] = []
 
@@ -548,8 +548,10 @@ def test_compiled_steps_give_the_frames_of_plain_ones(case: str, tmp_path: Path)
     counts = []
     for moment in range(6):
         main, further = inputs_of(plain, (32, 48), moment)
-        pictures = [session.step(main, **further) for session in sessions]
-        assert (pictures[0] == pictures[1]).all()
+        with monkeypatch.context() as patch:  # a compiler gets no shortcuts, which round differently
+            patch.setattr(torch, "is_inference_mode_enabled", lambda: False)
+            expected = sessions[0].step(main, **further)
+        assert (sessions[1].step(main, **further) == expected).all()
         counts.append(len(graphs))
     assert 0 < counts[3] == counts[5]  # frames after the first few compile nothing more
     assert compiled.describe().endswith("compiled")

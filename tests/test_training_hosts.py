@@ -15,6 +15,7 @@ from pathlib import Path
 
 import pytest
 import torch
+import yaml
 from safetensors.torch import load_file
 
 from tests import tiny
@@ -93,6 +94,10 @@ def _largest_of_kind(moments: dict[str, torch.Tensor], name: str) -> float:
 
 @pytest.mark.slow
 def test_any_number_of_processes_goes_on_with_the_losses_and_gradients_of_one(config: Path, tmp_path: Path) -> None:
+    settings = yaml.safe_load(config.read_text())
+    # One update per step: a second one starts from rounded weights, and a ReLU that flips changes whole channels.
+    settings["model"]["schedules"][0] |= {"window_frames": 4, "max_window_frames": 4}
+    config.write_text(yaml.safe_dump(settings))
     _run(config, tmp_path / "begun", "--devices", "2", "--steps", "2")
     for devices in ("1", "2", "4"):
         shutil.copytree(tmp_path / "begun", tmp_path / devices)

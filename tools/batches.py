@@ -25,7 +25,7 @@ import tempfile
 import time
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import contextmanager, nullcontext
+from contextlib import contextmanager, nullcontext, suppress
 from fractions import Fraction
 from pathlib import Path
 from typing import Any
@@ -304,8 +304,11 @@ def _faults(root: Path, count: int, out: Path) -> list[str]:
             content = hashlib.sha256((out / entry["output"]).read_bytes()).hexdigest()
             if not content == entry["sha256"] == designs[index % NUM_DESIGNS]:
                 faults.append(f"{index}: has another hash")
-    lines = (out / ledger.NAME).read_text().splitlines()  # the full disk may have truncated some
-    times = Counter(json.loads(line)["output"] for line in lines if line.startswith('{"clip"') and '"status": "done"' in line)
+    times = Counter[str]()
+    for line in (out / ledger.NAME).read_text().splitlines():
+        with suppress(json.JSONDecodeError):  # the full disk may have truncated it
+            if "clip" in (entry := json.loads(line)) and entry["status"] == "done":
+                times[entry["output"]] += 1
     faults += [f"{name}: was done {number} times" for name, number in times.items() if number > 1]
     return faults + [f"{part}: is left over" for part in out.rglob(".*.part*")]
 

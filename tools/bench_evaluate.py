@@ -53,7 +53,13 @@ MEMORY_FRAMES = (60, 480)
 @click.command(help=__doc__)
 @click.option("--size", default="384x288", show_default=True)
 @click.option("--frames", default=48, show_default=True)
-@click.option("--turns", default=3, show_default=True, help="Time each way this often, in turns, and take the medians.")
+@click.option(
+    "--turns",
+    default=3,
+    type=click.IntRange(1),
+    show_default=True,
+    help="Time each way this often, in turns, and take the medians.",
+)
 @click.option("--memory", is_flag=True, help="Measure memory instead of speed.")
 @click.option("--peak-of", type=click.Path(path_type=Path), hidden=True)
 def main(size: str, frames: int, turns: int, memory: bool, peak_of: Path | None) -> None:
@@ -72,18 +78,18 @@ def main(size: str, frames: int, turns: int, memory: bool, peak_of: Path | None)
 
 def _show_speed(folder: Path, width: int, height: int, num_frames: int, num_turns: int) -> None:
     write_clip(folder, width, height, num_frames)
-    times, scores = defaultdict(list), {}
+    times = defaultdict(list)
     with ProcessPoolExecutor(1, get_context("spawn")) as other:  # vidgen tunes the allocator of its process
         for _ in range(num_turns):
             turn = {"plain script": other.submit(_timed, plain, folder).result()}
             turn |= {name: _timed(_ours, folder) for name in ("vidgen, cold", "vidgen, warm")}
             shutil.rmtree(folder / "cache")
-            for name, (spent, found) in turn.items():
+            scores = {name: found for name, (_, found) in turn.items()}
+            if not all(np.allclose(scores["plain script"], other, rtol=1e-3) for other in scores.values()):
+                raise click.ClickException(f"the scores differ: {json.dumps(scores)}")
+            for name, (spent, _) in turn.items():
                 times[name].append(spent)
-                scores[name] = found
     seconds = {name: np.median(turns, axis=0) for name, turns in times.items()}
-    if not all(np.allclose(scores["plain script"], other, rtol=1e-3) for other in scores.values()):
-        raise click.ClickException(f"the scores differ: {json.dumps(scores)}")
     table = Table(
         "", "s a frame", "times as fast", "processor s a frame", "times as little", title=f"{width}x{height}, {num_frames} frames"
     )

@@ -10,6 +10,7 @@ from flow.warp import warp
 from vidgen.networks import fast_convolution as fast
 from vidgen.networks.anchor import Anchor
 from vidgen.networks.compact import CompactGenerator, LabelWindow
+from vidgen.networks.compact_layers import Sum
 from vidgen.networks.composite import CompositeGenerator
 from vidgen.networks.encoding import IdWindow, instance_edges, one_hot
 from vidgen.networks.layers import halve, pooled
@@ -126,10 +127,13 @@ def test_the_compact_generator_draws_the_same_picture():
         torch.testing.assert_close(network(window).frame, before, atol=2e-4, rtol=0)
 
 
-@pytest.mark.parametrize(("num_extras", "widths"), [(0, (16, 24, 40, 48, 64)), (2, (16, 24, 40))])
-def test_the_lean_generator_continues_a_video_as_in_training(num_extras, widths):
+@pytest.mark.parametrize(
+    ("num_extras", "widths", "use_foreground"),
+    [(0, (16, 24, 40, 48, 64), True), (0, (16, 24, 40, 48, 64), False), (2, (16, 24, 40), True)],
+)
+def test_the_lean_generator_continues_a_video_as_in_training(num_extras, widths, use_foreground):
     torch.manual_seed(0)
-    shape = {"widths": widths, "num_blocks": (0, *[1] * (len(widths) - 1)), "lean": True, "use_foreground": True}
+    shape = {"widths": widths, "num_blocks": (0, *[1] * (len(widths) - 1)), "lean": True, "use_foreground": use_foreground}
     network = CompactGenerator(
         5, num_extras, num_condition_frames=2, num_past_frames=1, anchor_frames=2, moving_noise=True, **shape
     )
@@ -142,7 +146,10 @@ def test_the_lean_generator_continues_a_video_as_in_training(num_extras, widths)
             expected = network(window, past, anchor=anchor, foreground_mask=foreground)
         with torch.inference_mode():
             found = network(window, past, anchor=anchor, foreground_mask=foreground)
+            bare = network(window, past, anchor=anchor, foreground_mask=foreground, with_features=False)
         torch.testing.assert_close(found, expected, atol=2e-3, rtol=0)
+        torch.testing.assert_close(bare.frame, expected.frame, atol=2e-3, rtol=0)
+        assert bare.image_features.numel() == 0 < found.image_features.numel()
         past, anchor = expected.frame, expected.anchor
 
 
@@ -153,6 +160,20 @@ def test_a_layer_adds_its_last_channels_for_an_input_in_parts(layout):
     with torch.inference_mode():
         torch.testing.assert_close(quick.first_outputs(x, 6), plain(x)[:, :6])
         torch.testing.assert_close(quick.add_to(total.clone(), x[:, :5], x[:, 5:]), total + plain(x)[:, 6:])
+
+
+@pytest.mark.parametrize("size", [(12, 16), (150, 190)])
+def test_a_sum_is_narrowed_within_its_layers_and_follows_new_weights(size):
+    (wide, quick_wide), (small, quick_small), (narrow, quick_narrow) = _pair(48, 48, 3), _pair(8, 48, 1), _pair(48, 16, 1)
+    start, x, y = (torch.randn(2, channels, *size) for channels in (48, 48, 8))
+    pending = Sum(start).plus(quick_wide, x).plus(quick_small, y)
+    assert (type(quick_wide), type(quick_small)) == (fast.Winograd, fast.Packed)
+    for _ in range(2):
+        with torch.inference_mode():
+            torch.testing.assert_close(pending.narrowed(quick_narrow), narrow(start + wide(x) + small(y)), atol=5e-5, rtol=0)
+        narrow.reset_parameters()
+        quick_narrow.load_state_dict(narrow.state_dict())
+    assert torch.equal(pending.narrowed(quick_narrow), narrow(start + wide(x) + small(y)))
 
 
 @pytest.mark.parametrize("size", [(1, 1), (13, 18)])

@@ -30,6 +30,7 @@ from vidgen.networks.compact_layers import (
     FlowBranch,
     Hint,
     LeanTail,
+    Sum,
     Tail,
     averaged,
     coordinates,
@@ -79,7 +80,7 @@ class _Drawn(NamedTuple):
 
     raw: Tensor
     repair: Tensor | None
-    features: Tensor
+    features: Sum
     modulations: list[Tensor]
     pixels: list[Tensor]
 
@@ -254,6 +255,7 @@ class CompactGenerator(nn.Module):
         noise_shift: tuple[int, int] = (0, 0),
         place: Tensor | None = None,
         still: Tensor | None = None,
+        with_features: bool = True,
     ) -> Composition:
         """One frame per sample.
 
@@ -271,12 +273,13 @@ class CompactGenerator(nn.Module):
                 clip. In use it stays.
             place: [N,4], left, top, right and bottom of what is drawn, -1..1 being the whole frame; None draws all of it.
             still: [N,2,H,W], 1 where the last two conditions show what only moves with the camera.
+            with_features: return the features that the tail reads. Without, they have no channels, and inference is faster.
         """
         present = self.embedding.present(condition)
         fetched = None
         if past is not None and self.num_past_frames:
             fetched = self._fetch(condition, past, raw_only, anchor, place, still)
-        drawn = self._draw(condition, present, fetched, noise_shift, place)
+        drawn = self._draw(condition, present, fetched, noise_shift, place, with_features)
         frame, mask = (drawn.raw, None) if fetched is None or fetched.flow is None else self._blend(drawn, fetched, raw_only)
         raw = drawn.raw
         if self.use_foreground:
@@ -284,12 +287,13 @@ class CompactGenerator(nn.Module):
             foreground, _ = self.foreground_tail(drawn.features, drawn.modulations, drawn.pixels, None)
             frame = foreground * foreground_mask + frame * (1 - foreground_mask)
             raw = foreground * foreground_mask + raw * (1 - foreground_mask)
+        features = drawn.features.start if with_features else drawn.features.start[:, :0]
         if fetched is None:
-            return Composition(frame, raw, None, None, drawn.features, None, None, None)
+            return Composition(frame, raw, None, None, features, None, None, None)
         after = fetched.anchor
         if after is not None and mask is not None:
             after = after._replace(enlargement=after.enlargement * (1 - mask.detach()))
-        return Composition(frame, raw, fetched.flow, mask, drawn.features, None, None, after)
+        return Composition(frame, raw, fetched.flow, mask, features, None, None, after)
 
     def _fetch(
         self,
@@ -356,11 +360,12 @@ class CompactGenerator(nn.Module):
         fetched: _Fetched | None,
         noise_shift: tuple[int, int],
         place: Tensor | None,
+        with_features: bool,
     ) -> _Drawn:
         """Draw the frame from its condition, with the fetched past as a hint, and the fine detail that the past has lost."""
         traveled = fetched.anchor.flow.detach() if self.moving_noise and fetched and fetched.anchor else None
         modulations = self._modulations(present, noise_shift, place, traveled)
-        features = modulations[-1]
+        seen = modulations[-1]
         hints: list[Tensor] = []
         if self.hint is not None:
             if self.num_drawing_channels:
@@ -369,10 +374,12 @@ class CompactGenerator(nn.Module):
                 hints = self.hint(fetched.hint[:, :3])
             else:
                 raise ValueError("this generator needs past frames (zeros and raw_only where there are none)")
-            features = beside(features, hints[-1])
-        features = self.trunk(self.start(features), modulations)
+            seen = beside(seen, hints[-1])
+        features = self.trunk(Sum(self.start(seen)), modulations)
         if hints:
-            features = features + self.hint_to_trunk(hints[1])
+            features = features.plus(self.hint_to_trunk, hints[1])
+        if with_features or self.use_foreground:
+            features = Sum(features.total())
         pixels = [present, self._noise(present, 0, noise_shift, traveled), *([] if fetched is None else [fetched.hint])]
         raw, repair = self.tail(features, modulations, pixels, hints[0] if hints else None)
         return _Drawn(raw, repair, features, modulations, pixels)

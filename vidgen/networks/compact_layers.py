@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import itertools
 from collections.abc import Sequence
+from typing import NamedTuple
 
 import torch
 from einops import rearrange
@@ -11,7 +12,7 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 
 from vidgen.networks.composite import FLOW_SCALE
-from vidgen.networks.fast_convolution import Packed
+from vidgen.networks.fast_convolution import Divisible, Packed
 from vidgen.networks.layers import InstanceNorm, beside, is_plain_inference, planar, pooled
 
 SLOPE = 0.2
@@ -21,9 +22,38 @@ MAX_REPAIR = 0.2
 """Largest detail that is added to the warped past, in units of the -1..1 range."""
 
 
+class Sum(NamedTuple):
+    """Features plus the results of layers on their inputs, which are computed once it is known what reads them."""
+
+    start: Tensor
+    terms: tuple[tuple[nn.Conv2d, Tensor], ...] = ()
+
+    def plus(self, layer: nn.Conv2d, x: Tensor) -> Sum:
+        """With one more term."""
+        return Sum(self.start, (*self.terms, (layer, x)))
+
+    def total(self) -> Tensor:
+        """The sum itself."""
+        total = self.start
+        for layer, x in self.terms:
+            total = total + layer(x)
+        return total
+
+    def narrowed(self, narrow: nn.Module) -> Tensor:
+        """A 1x1 layer on the sum. Both are linear, so a layer that can takes it into its weights and computes fewer channels."""
+        fast = [(layer, x) for layer, x in self.terms if isinstance(layer, Divisible) and layer.applies(x)]
+        if len(fast) < len(self.terms):
+            return narrow(self.total())
+        assert isinstance(narrow, nn.Conv2d)
+        total = narrow(self.start)
+        for layer, x in fast:
+            total = layer.add_through(total, x, narrow.weight)
+        return total
+
+
 class _Modulated(nn.Module):
-    """Instance normalization, scaled and shifted place by place by what the condition says, then leaky ReLU and a 3x3
-    convolution.
+    """Instance normalization, scaled and shifted place by place by what the condition says, then leaky ReLU: the input of its 3x3
+    convolution, which the block applies.
     """
 
     def __init__(self, channels: int, modulation_channels: int) -> None:
@@ -36,9 +66,9 @@ class _Modulated(nn.Module):
         if isinstance(self.modulation, Packed) and self.modulation.applies(x):
             x = self.norm(x)
             x.addcmul_(x, self.modulation.first_outputs(modulation, x.shape[1]))
-            return self.conv(F.leaky_relu_(self.modulation.add_to(x, modulation), SLOPE))
+            return F.leaky_relu_(self.modulation.add_to(x, modulation), SLOPE)
         gain, offset = F.conv2d(modulation, self.modulation.weight, self._bias()).chunk(2, dim=1)
-        return self.conv(F.leaky_relu(torch.addcmul(offset, self.norm(x), gain), SLOPE, inplace=True))
+        return F.leaky_relu(torch.addcmul(offset, self.norm(x), gain), SLOPE, inplace=True)
 
     def _bias(self) -> Tensor:
         """The bias of the modulation, plus 1 for the gains, which is cheaper here than at every pixel."""
@@ -53,9 +83,9 @@ class _Block(nn.Module):
         super().__init__()
         self.first, self.second = _Modulated(channels, modulation_channels), _Modulated(channels, modulation_channels)
 
-    def forward(self, x: Tensor, modulation: Tensor) -> Tensor:
-        change = self.second(self.first(x, modulation), modulation)
-        return change.add_(x) if is_plain_inference() and change.dtype == x.dtype else x + change
+    def forward(self, x: Tensor, modulation: Tensor) -> Sum:
+        halfway = self.first.conv(self.first(x, modulation))
+        return Sum(x).plus(self.second.conv, self.second(halfway, modulation))
 
 
 class Decoder(nn.Module):
@@ -69,14 +99,14 @@ class Decoder(nn.Module):
         )
         self.narrow = nn.ModuleList(nn.Conv2d(widths[a], widths[b], 1) for a, b in itertools.pairwise(self.levels))
 
-    def forward(self, x: Tensor, modulations: list[Tensor]) -> Tensor:
+    def forward(self, x: Sum, modulations: list[Tensor]) -> Sum:
         for place, level in enumerate(self.levels):
             if place:
-                x = F.interpolate(self.narrow[place - 1](x), scale_factor=2.0, mode="bilinear", align_corners=False)
+                x = Sum(_doubled(x.narrowed(self.narrow[place - 1])))
             blocks = self.blocks[place]
             assert isinstance(blocks, nn.ModuleList)
             for block in blocks:
-                x = block(x, modulations[level - 1])
+                x = block(x.total(), modulations[level - 1])
         return x
 
 
@@ -96,13 +126,14 @@ class Tail(nn.Module):
         self.full = nn.Conv2d(widths[0] + pixel_channels, widths[0], 3, padding=1)
         self.head = nn.Conv2d(widths[0], 6, 3, padding=1)
 
-    def forward(self, x: Tensor, modulations: list[Tensor], pixels: Sequence[Tensor], hint: Tensor | None) -> tuple[Tensor, Tensor]:
+    def forward(
+        self, features: Sum, modulations: list[Tensor], pixels: Sequence[Tensor], hint: Tensor | None
+    ) -> tuple[Tensor, Tensor]:
         """A picture, and fine detail to add to another one. `pixels` are seen at full size; `hint` is added at half size."""
         if self.has_levels:
-            x = self.decoder(F.interpolate(self.narrow(x), scale_factor=2.0, mode="bilinear", align_corners=False), modulations)
-        if hint is not None:
-            x = x + hint
-        x = F.interpolate(self.last(F.leaky_relu(x, SLOPE)), scale_factor=2.0, mode="bilinear", align_corners=False)
+            features = self.decoder(Sum(_doubled(features.narrowed(self.narrow))), modulations)
+        x = features.total() if hint is None else features.total() + hint
+        x = _doubled(self.last(F.leaky_relu(x, SLOPE)))
         x = F.leaky_relu(self.full(beside(x, *pixels)), SLOPE, inplace=True)
         raw, repair = torch.tanh(self.head(x).float()).chunk(2, dim=1)
         return raw, _detail(MAX_REPAIR * repair)
@@ -125,10 +156,12 @@ class LeanTail(nn.Module):
         self.mix = nn.Conv2d(widths[1], widths[0] + 8, 3, padding=1)
         self.head = nn.Conv2d(widths[0] + 8, 4 * 3, 3, padding=1)
 
-    def forward(self, x: Tensor, modulations: list[Tensor], pixels: Sequence[Tensor], hint: Tensor | None) -> tuple[Tensor, None]:
+    def forward(
+        self, features: Sum, modulations: list[Tensor], pixels: Sequence[Tensor], hint: Tensor | None
+    ) -> tuple[Tensor, None]:
         """See `Tail`; the past is only read from `pixels`, and is not repaired."""
-        decoded = self.decoder(x, modulations)
-        if isinstance(self.read, Packed) and self.read.applies(decoded) and decoded is not x:  # other tails also get x
+        decoded = self.decoder(features, modulations).total()
+        if isinstance(self.read, Packed) and self.read.applies(decoded) and decoded is not features.start:  # others read it too
             x = self.read.add_to(decoded, pixels[0], torch.cat(list(pixels[1:]), dim=1))
         else:
             x = decoded + self.read(beside(*pixels))
@@ -182,6 +215,10 @@ class FlowBranch(nn.Module):
             planar(self.head(x).float()), scale_factor=float(self.stride * self.reduction), mode="bilinear", align_corners=False
         )
         return result[:, :2] * FLOW_SCALE, result[:, 2:3], result[:, 3:]
+
+
+def _doubled(x: Tensor) -> Tensor:
+    return F.interpolate(x, scale_factor=2.0, mode="bilinear", align_corners=False)
 
 
 def _plain_block(channels: int) -> list[nn.Module]:

@@ -4,7 +4,8 @@ torch computes every convolution directly, near the peak rate of the processor. 
 
 * wide 3x3 layers take as few as a quarter of them with Winograd's algorithm;
 * a 7x7 layer on label maps only has to look at their borders;
-* a 7x7 layer with three outputs fills the vector registers if the rows of its window become channels.
+* a 7x7 layer with three outputs fills the vector registers if the rows of its window become channels;
+* a layer that a narrowing 1x1 layer follows only has to compute the channels of that one.
 
 A layer prepares its weights for one size of input, and again when that changes, which takes about as long as a frame.
 """
@@ -55,8 +56,7 @@ def convolve_window(conv: nn.Module, window: IdWindow) -> Tensor:
     """A layer's result for the one-hot channels of a window, which are only made at borders if the layer allows it."""
     if not isinstance(conv, ByBorders) or not conv.applies(window.planes):
         return conv(window.expanded())
-    convolve = conv.prepared_for(window.planes)
-    return onednn.stacked([convolve(sample, expand=window.expanded) for sample in window.planes.permute(0, 2, 3, 1)])
+    return _each(functools.partial(conv.prepared_for(window.planes), expand=window.expanded), window.planes)
 
 
 def _shortcut_for(conv: _ConvNd) -> type[_Shortcut] | None:
@@ -78,6 +78,17 @@ def _shortcut_for(conv: _ConvNd) -> type[_Shortcut] | None:
     return Packed if conv.padding_mode == "zeros" and conv.weight.nbytes <= _SMALL_BYTES else None
 
 
+def _each(convolve: _Convolve, x: Tensor) -> Tensor:
+    return onednn.stacked([convolve(sample) for sample in x.permute(0, 2, 3, 1)])
+
+
+def _added(convolve: _Convolve, x: Tensor, total: Tensor) -> Tensor:
+    total = total.contiguous(memory_format=torch.channels_last)
+    for sample, sums in zip(x.permute(0, 2, 3, 1), total.permute(0, 2, 3, 1), strict=True):
+        convolve(sample, sums)
+    return total
+
+
 class _Shortcut(_ConvNd):
     """A convolution with a second algorithm. Training, autocast, compilers and exporters get the ordinary one."""
 
@@ -94,18 +105,21 @@ class _Shortcut(_ConvNd):
     def forward(self, *inputs: Any, **options: Any) -> Tensor:
         if len(inputs) != 1 or options or not self.applies(x := inputs[0]):
             return super().forward(*inputs, **options)
-        convolve = self.prepared_for(x)
-        return onednn.stacked([convolve(sample) for sample in x.permute(0, 2, 3, 1)])
+        return _each(self.prepared_for(x), x)
 
-    def prepared_for(self, x: Tensor, *part: int) -> _Convolve:
-        """The result of `prepare` for this input, the present weights and any further arguments."""
-        tensors = (tensor for tensor in (self.weight, self.bias) if tensor is not None)
+    def prepared_for(self, x: Tensor) -> _Convolve:
+        """The result of `prepare` for this input and the present weights."""
+        return self._kept(x, (), self.prepare)
+
+    def _kept(self, x: Tensor, part: tuple[int, ...], prepare: Callable[[int, int], _Convolve], *further: Tensor) -> _Convolve:
+        """One prepared convolution for each `part`, until the size, the weights or the `further` ones change."""
+        tensors = (tensor for tensor in (self.weight, self.bias, *further) if tensor is not None)
         state = (*x.shape[-2:], torch.get_num_threads(), *(part for each in tensors for part in (each.data_ptr(), each._version)))
         prepared = self._prepared  # another thread may replace it for another size
         if prepared is None or prepared[0] != state:
             prepared = self._prepared = state, {}
         if part not in prepared[1]:
-            prepared[1][part] = self.prepare(*x.shape[-2:], *part)
+            prepared[1][part] = prepare(x.shape[-2], x.shape[-1])
         return prepared[1][part]
 
     def __getstate__(self) -> dict[str, Any]:
@@ -121,48 +135,70 @@ class _Shortcut(_ConvNd):
         return F.pad(torch.arange(1.0, length + 1)[None], (self.kernel_size[0] // 2,) * 2, mode)[0].long() - 1
 
 
-class Packed(_Shortcut, nn.Conv2d):
-    """The direct convolution of oneDNN, with weights that are brought into its layout only once.
+class Divisible(_Shortcut, nn.Conv2d):
+    """A shortcut that can compute a part of its layer, and add it to a sum. Its methods take inputs that it `applies` to."""
 
-    For 1x1 layers on one thread, torch would use a slower kernel of its own.
-    """
+    def prepare(self, height: int, width: int) -> _Convolve:
+        return self.prepare_with(self.weight, self.bias, height, width)
 
-    def prepare(self, height: int, width: int, *part: int) -> _Convolve:
-        assert not isinstance(self.padding, str)
-        first, last, first_input, last_input = part or (0, self.out_channels, 0, self.in_channels)
-        bias = None if self.bias is None or first_input else self.bias[first:last]
-        weight = self.weight[first:last, first_input:last_input]
-        return onednn.packed(weight, bias, (height, width), padding=self.padding, stride=self.stride)
+    def prepare_with(self, weight: Tensor, bias: Tensor | None, height: int, width: int) -> _Convolve:
+        """The same with other weights. With a second argument, the convolution adds its result to that in place."""
+        raise NotImplementedError
 
     def first_outputs(self, x: Tensor, count: int) -> Tensor:
-        """The first channels of the result, for an input that it `applies` to."""
-        convolve = self.prepared_for(x, 0, count, 0, self.in_channels)
-        return onednn.stacked([convolve(sample) for sample in x.permute(0, 2, 3, 1)])
+        """The first channels of the result."""
+        return _each(self._part(x, 0, count, 0), x)
 
     def add_to(self, total: Tensor, *inputs: Tensor) -> Tensor:
         """Add the last channels of the result to `total`, which this may overwrite; the input comes in groups of channels.
 
         That spares the memory traffic of a concatenation and a sum, which is most of the cost of a narrow layer.
         """
-        total, first = total.contiguous(memory_format=torch.channels_last), 0
+        first = 0
         for x in inputs:
-            convolve = self.prepared_for(x, self.out_channels - total.shape[1], self.out_channels, first, first + x.shape[1])
-            for sample, sums in zip(x.permute(0, 2, 3, 1), total.permute(0, 2, 3, 1), strict=True):
-                convolve(sample, sums)
+            total = _added(self._part(x, self.out_channels - total.shape[1], self.out_channels, first), x, total)
             first += x.shape[1]
         return total
 
+    def add_through(self, total: Tensor, x: Tensor, mixing: Tensor) -> Tensor:
+        """Add the result, mixed by the weight of a 1x1 layer, to `total`, which this may overwrite."""
 
-class Winograd(_Shortcut, nn.Conv2d):
+        def prepare(height: int, width: int) -> _Convolve:
+            matrix = mixing.flatten(1)
+            bias = None if self.bias is None else matrix @ self.bias
+            return self.prepare_with(torch.tensordot(matrix, self.weight, 1), bias, height, width)
+
+        return _added(self._kept(x, (len(mixing),), prepare, mixing), x, total)
+
+    def _part(self, x: Tensor, first: int, last: int, first_input: int) -> _Convolve:
+        def prepare(height: int, width: int) -> _Convolve:
+            bias = None if self.bias is None or first_input else self.bias[first:last]
+            return self.prepare_with(self.weight[first:last].narrow(1, first_input, x.shape[1]), bias, height, width)
+
+        return self._kept(x, (first, last, first_input, x.shape[1]), prepare)
+
+
+class Packed(Divisible):
+    """The direct convolution of oneDNN, with weights that are brought into its layout only once.
+
+    For 1x1 layers on one thread, torch would use a slower kernel of its own.
+    """
+
+    def prepare_with(self, weight: Tensor, bias: Tensor | None, height: int, width: int) -> _Convolve:
+        assert not isinstance(self.padding, str)
+        return onednn.packed(weight, bias, (height, width), padding=self.padding, stride=self.stride)
+
+
+class Winograd(Divisible):
     """A 3x3 convolution with a quarter of the multiplications."""
 
     weight_copies = 4
     scheme = staticmethod(winograd.plain)
 
-    def prepare(self, height: int, width: int) -> _Convolve:
+    def prepare_with(self, weight: Tensor, bias: Tensor | None, height: int, width: int) -> _Convolve:
         rows, columns = (self.sources(side).tolist() for side in (height, width))
         size = [-(-side // self.stride[0]) for side in (height, width)]
-        return winograd.Convolution(self.scheme(), self.weight, self.bias, rows, columns, size)
+        return winograd.Convolution(self.scheme(), weight, bias, rows, columns, size)
 
 
 class StridedWinograd(Winograd):

@@ -10,7 +10,7 @@ Source: Lavin and Gray, "Fast Algorithms for Convolutional Neural Networks", CVP
 from __future__ import annotations
 
 import functools
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
 
@@ -118,13 +118,21 @@ class Convolution:
         offsets = None if bias is None else torch.kron(shares, bias)
         self._multiply = onednn.packed(matrices, offsets, (1, self._num_tiles), groups=count)
 
-    def __call__(self, pixels: Tensor) -> Tensor:
-        """[H,W,in_channels] -> [h,w,out_channels]."""
-        pixels, results = pixels.contiguous(), []
+    def __call__(self, pixels: Tensor, total: Tensor | None = None) -> Tensor:
+        """[H,W,in_channels] -> [h,w,out_channels]; with a contiguous `total` of that shape, the result is added to it in place."""
+        strips = self._results(pixels.contiguous())
+        if total is None:
+            return (next(strips) if len(self._strips) == 1 else torch.cat(list(strips))).unflatten(0, self._size)
+        start = 0
+        for strip in strips:
+            total.flatten(0, 1)[start : start + len(strip)].add_(strip)
+            start += len(strip)
+        return total
+
+    def _results(self, pixels: Tensor) -> Iterator[Tensor]:
         for first, into, back in self._strips:
             factors = into(pixels[first:].flatten(0, 1))
-            results.append(back(self._multiply(factors.view(1, self._num_tiles, -1)).reshape(len(factors), -1)))
-        return (results[0] if len(results) == 1 else torch.cat(results)).unflatten(0, self._size)
+            yield back(self._multiply(factors.view(1, self._num_tiles, -1)).reshape(len(factors), -1))
 
 
 class _Sums(NamedTuple):

@@ -305,7 +305,7 @@ class Vid2Vid(Translator[Vid2VidCarry]):
             network = self.generator[scale]
             further: dict[str, Any] = {}
             if isinstance(network, CompactGenerator):
-                further = {"anchor": anchor}
+                further = {"anchor": anchor, "with_features": False}
                 if training is None and self.references is not None and self._remembers:
                     further["still"] = self.references.standing(seen[:, -2:, 0])
                 if training is not None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import copy
 import itertools
 import os
+import shlex
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack
 from pathlib import Path
@@ -92,6 +93,11 @@ def edit_clip(orders: Orders, labels: str, model: Path | None) -> dict[str, Any]
         {"move": orders.move, "scale": orders.scale, "rotate": orders.rotate, "bend": orders.bend},
         orders.copy_,
     )
+    if objects is None and (wanted := [number for motion in motions for number in motion.instances]):
+        raise InputError(
+            f"object {wanted[0]}: is given by number, but there are no instance maps",
+            hint=f"name a class instead: {', '.join(map(shlex.quote, table.names))}; or give the maps with `instances`",
+        )
     exchanged = dict(parse_exchange(text, table) for text in orders.set_class)
     painted = [parse_paint(text, table) for text in orders.paint]
     if not motions and not exchanged and not painted:

@@ -61,6 +61,16 @@ def test_nothing_that_was_generated_is_lost_by_enlarging(data_root):
     assert cv2.PSNR(enlarged, picture) > cv2.PSNR(conditions.resize_picture(small, (360, 480)), picture)
 
 
+@pytest.mark.parametrize("size", [(19, 25), (41, 24), (50, 77), (144, 192)])
+def test_enlarging_equals_corrections_at_the_large_size(size):
+    pixels = np.random.default_rng(0).integers(0, 256, (18, 24, 3), np.uint8)
+    expected = np.zeros((*size, 3), np.float32)
+    for _ in range(5):
+        missing = pixels - cv2.resize(expected, (24, 18), interpolation=cv2.INTER_AREA)
+        expected += cv2.resize(missing, size[::-1], interpolation=cv2.INTER_CUBIC)
+    assert np.abs(conditions.enlarge_generated(pixels, size) - expected.clip(0, 255)).max() < 0.51
+
+
 @pytest.mark.parametrize("value", [0, 255])
 def test_enlarging_keeps_what_is_flat(value):
     assert (conditions.enlarge_generated(np.full((8, 12, 3), value, np.uint8), (13, 20)) == value).all()

@@ -36,13 +36,20 @@ def enlarge_generated(pixels: np.ndarray, size: tuple[int, int]) -> np.ndarray:
     fine detail. Other pictures are only resized, since the correction would amplify their noise and compression blocks. Source:
     Irani and Peleg, "Improving Resolution by Image Registration", 1991, for one picture.
     """
-    height, width = size
-    generated = pixels.astype(np.float32)
-    enlarged = cv2.resize(generated, (width, height), interpolation=cv2.INTER_CUBIC)
-    for _ in range(_CORRECTIONS):
-        reduced = cv2.resize(enlarged, (pixels.shape[1], pixels.shape[0]), interpolation=cv2.INTER_AREA)
-        enlarged = enlarged + cv2.resize(generated - reduced, (width, height), interpolation=cv2.INTER_CUBIC)
-    return np.clip(np.rint(enlarged), 0, 255).astype(np.uint8)
+    corrected = generated = pixels.astype(np.float32)
+    for _ in range(_CORRECTIONS):  # all steps are linear, so the corrections add up at the small size
+        corrected = corrected + (generated - _there_and_back(corrected, size))
+    enlarged = cv2.resize(corrected, size[::-1], interpolation=cv2.INTER_CUBIC)
+    return cv2.convertScaleAbs(np.maximum(enlarged, 0, out=enlarged))  # rounds and saturates
+
+
+def _there_and_back(values: np.ndarray, size: tuple[int, int]) -> np.ndarray:
+    """The area averages of a bicubic enlargement to `size`. One side at a time takes far fewer pixels."""
+    height, width = values.shape[:2]
+    for stretched in ((size[1], height), (width, size[0])):
+        enlarged = cv2.resize(values, stretched, interpolation=cv2.INTER_CUBIC)
+        values = cv2.resize(enlarged, (width, height), interpolation=cv2.INTER_AREA)
+    return values
 
 
 def resize_labels(labels: np.ndarray, size: tuple[int, int]) -> np.ndarray:

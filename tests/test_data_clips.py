@@ -357,6 +357,17 @@ def test_names_are_equal_however_their_accents_are_stored(root: Path) -> None:
     assert [sequence.num_frames for sequence in _clips(root, sequences=(name,)).sequences] == [10]
 
 
+def test_the_warning_about_cropping_names_the_sequence_that_loses_the_most(tmp_path, caplog):
+    for name, height in {"almost": 28, "exact": 24, "tall": 96}.items():
+        for frame in range(6):
+            write_png(tmp_path / "images" / name / f"{frame}.png", np.zeros((height, 48, 3), np.uint8))
+            write_png(tmp_path / "labels" / name / f"{frame}.png", np.zeros((height, 48), np.uint8))
+    caplog.set_level("WARNING", "vidgen")
+    _clips(tmp_path, width=48, height=24)
+    assert "tall: is 48x96;" in caplog.text
+    assert "2 of 3 sequences are cropped" in caplog.text
+
+
 def test_frames_of_another_aspect_than_width_and_height_are_cropped_and_it_is_said(
     tmp_path: Path, caplog: pytest.LogCaptureFixture
 ) -> None:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import glob
 import logging
+import math
 import os
 from collections.abc import Iterator, Mapping
 from collections.abc import Sequence as Listed
@@ -494,20 +495,19 @@ class MiddleSource(MappedSource):
 
 
 def _mention_crops(settings: DataSettings, sequences: list[Sequence]) -> None:
-    """Log, for the first sequence, how frames with another aspect are cropped."""
-    for sequence in sequences:
-        if isinstance(sequence.target, MiddleSource):
-            (height, width), (part_height, part_width) = sequence.target.whole_size, sequence.target.size
-            log.warning(
-                "%s: is %dx%d; data.width and data.height have another aspect, so only its middle %dx%d is used"
-                " (data.fit: stretch distorts it instead)",
-                sequence.target.name,
-                width,
-                height,
-                part_width,
-                part_height,
-            )
-            return
+    """Log how frames with another aspect are cropped, for the sequence that loses the most."""
+    cropped = [sequence.target for sequence in sequences if isinstance(sequence.target, MiddleSource)]
+    if not cropped:
+        return
+    worst = min(cropped, key=lambda source: math.prod(source.size) / math.prod(source.whole_size))
+    log.warning(
+        "%s: is %dx%d; data.width and data.height have another aspect, so only its middle %dx%d is used"
+        " (data.fit: stretch distorts it instead)%s",
+        worst.name,
+        *worst.whole_size[::-1],
+        *worst.size[::-1],
+        f"; {len(cropped)} of {len(sequences)} sequences are cropped, and none more than this one" if len(cropped) > 1 else "",
+    )
 
 
 def _size(shape: Listed[int]) -> str:

@@ -11,6 +11,7 @@ from vidgen.inference.texture import textured
 from vidgen.media.footage import Footage, pack
 from vidgen.media.images import read_picture
 
+STORED = Path(__file__).with_name("data") / "stored" / "0.2"
 GRAY = np.full((240, 320, 3), 130, np.uint8)
 RED, YELLOW, BLUE = (220, 30, 30), (220, 220, 30), (30, 30, 220)
 WIDE, TALL = (16, 9), (7, 15)
@@ -54,9 +55,8 @@ def test_a_painted_object_may_touch_a_filmed_one(content):
 
 
 def test_stored_footage_gives_the_frames_that_it_gave():
-    folder = Path(__file__).with_name("data") / "stored" / "0.2"
-    frames = np.vstack(list(film((folder / "footage-2.safetensors").read_bytes(), DRIVE)))
-    assert np.abs(frames - read_picture(folder / "expected" / "footage-2.png")).mean() < 0.05
+    frames = np.vstack(list(film((STORED / "footage-2.safetensors").read_bytes(), DRIVE)))
+    assert np.abs(frames - read_picture(STORED / "expected" / "footage-2.png")).mean() < 0.05
 
 
 def test_nothing_is_drawn_outside_the_label(content):
@@ -93,7 +93,8 @@ def test_unlike_shapes_and_pieces_of_surfaces_are_left_to_the_network(content):
     assert (next(film(content, [ids])) == 130).all()
 
 
-def test_older_models_keep_their_frames(content):
+def test_older_models_keep_their_frames():
+    content = (STORED / "footage-2.safetensors").read_bytes()
     older = save({name: value for name, value in load(content).items() if name != "revision"})
     assert (next(film(older, [scene(((80, 95), WIDE), horizon=70)])) == 130).all()
 

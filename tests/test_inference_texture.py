@@ -69,10 +69,17 @@ def continuation(content):
     return np.vstack(frames[1:])
 
 
-@pytest.mark.parametrize("revision", [2, 3])
+@pytest.mark.parametrize("revision", [2, 3, 4])
 def test_stored_footage_continues_its_clip_as_it_did(revision):
     frames = continuation((STORED / f"pan-{revision}.safetensors").read_bytes())
     assert cv2.absdiff(frames, read_picture(STORED / "expected" / f"pan-{revision}.png")).mean() < 0.1
+
+
+@pytest.mark.parametrize("revision", [2, 3, 4])
+def test_stored_footage_shows_an_edit_between_its_keyframes_as_it_did(revision):
+    footage = Footage((STORED / f"pan-{revision}.safetensors").read_bytes(), "the model")
+    frame = cv2.resize(textured(footage, GRAY, labels(6, (48, 8)), None)[0], (128, 96), interpolation=cv2.INTER_AREA)
+    assert cv2.absdiff(frame, read_picture(STORED / "expected" / f"pan-{revision}-edited.png")).mean() < 0.1
 
 
 def test_a_moved_object_takes_its_texture_along_and_leaves_none_behind(footage):
@@ -114,15 +121,46 @@ def test_maps_of_another_scene_get_nothing(footage):
         assert np.array_equal(textured(footage, GRAY, other, None)[0], GRAY)
 
 
-def test_kept_frames_are_not_used_for_a_moment_that_looked_different():
+def test_a_moment_that_looked_different_from_its_keyframes_is_shown_as_it_was():
     kept = {0: np.zeros_like(GRAY), 4: np.full_like(GRAY, 200)}
-    footage = Footage(pack((labels(time), kept.get(time, GRAY - 30), time in kept) for time in range(5)), "the model")
-    assert cv2.absdiff(textured(footage, GRAY, labels(2), None)[0], GRAY).max() <= 3
+    footage = Footage(pack((labels(time), kept.get(time, picture(time)), time in kept) for time in range(5)), "the model")
+    assert cv2.absdiff(textured(footage, GRAY, labels(2), None)[0], picture(2)).mean() < 3
+
+
+def test_fine_detail_does_not_pulse_with_the_keyframes():
+    grain = np.random.default_rng(1).normal(128, 12, (192, 300, 1)).repeat(3, axis=2).astype(np.uint8)
+    pictures = [cv2.warpAffine(grain, np.array([[1, 0, -4.0 * time], [0, 1, 0]]), (256, 192)) for time in range(9)]
+    footage = Footage(pack((labels(time), pictures[time], time % 4 == 0) for time in range(9)), "the model")
+    for time, real in enumerate(pictures):
+        shown = textured(footage, GRAY, labels(time), None)[0]
+        assert cv2.Laplacian(shown, cv2.CV_32F).std() / cv2.Laplacian(real, cv2.CV_32F).std() == pytest.approx(1, abs=0.03), time
+
+
+def test_frames_of_odd_size_are_found_in_any_order_however_few_keyframes_are_asked_for():
+    frames = [(labels(0), np.full((37, 51, 3), (6 * time, 250 - 6 * time, 90), np.uint8), time in (0, 39)) for time in range(40)]
+    content = pack(frames)
+    assert content == pack(frames)
+    footage = Footage(content, "the model")
+    for time in np.random.default_rng(0).permutation(40).tolist():
+        assert cv2.absdiff(footage.picture(time), frames[time][1]).max() <= 3, time
 
 
 def test_damaged_footage_is_named():
     with pytest.raises(CheckpointError, match="the model: its real frames are damaged"):
         Footage(b"nothing of the kind", "the model")
+
+
+@pytest.mark.parametrize("length", [0, 0.1, 0.5, 0.99])
+def test_a_truncated_piece_of_footage_is_named(length):
+    arrays = load((STORED / "pan-4.safetensors").read_bytes())
+    arrays["pictures 4"] = arrays["pictures 4"][: int(length * len(arrays["pictures 4"]))]
+    with pytest.raises(CheckpointError, match="the model: its real frames are damaged"):
+        Footage(save(arrays), "the model").picture(7)
+
+
+def test_footage_of_a_later_revision_is_refused():
+    with pytest.raises(CheckpointError, match="have revision 99; this version of vidgen reads up to"):
+        Footage(save({"revision": np.array([99])}), "the model")
 
 
 def test_footage_survives_resuming_and_slimming_and_can_be_left_out(tmp_path):
@@ -180,5 +218,8 @@ def test_clips_of_another_size_are_kept_and_another_aspect_ratio_is_reported(tmp
         steps=1,
     )
     kept = vidgen.load(tmp_path / "run").footage
-    assert {kept.picture(frame).shape[:2] for frame in range(10)} == {(height, width), (2 * height, 2 * width)}
+    assert {kept.picture(frame).shape[:2] for frame in range(2 * len(list(open_source(tmp_path / "data/images/clip0"))))} == {
+        (height, width),
+        (2 * height, 2 * width),
+    }
     assert "clip0 get real texture" in caplog.text

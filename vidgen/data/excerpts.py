@@ -29,8 +29,6 @@ PART = 48
 """Maximum length of a part: long scenes are divided, so that scenes are sampled in proportion to their length."""
 
 _LEAST = 12
-MOST_SPACING = 16
-"""Kept frames that are further apart say little about those between them."""
 
 
 def excerpts(sequences: Listed[Sequence], size: Size, *, max_frames: int) -> list[Sequence]:
@@ -55,7 +53,7 @@ def excerpts(sequences: Listed[Sequence], size: Size, *, max_frames: int) -> lis
 
 
 def footage_of(sequences: Listed[Sequence], table: LabelTable, size: Size, count: int) -> bytes:
-    """About `count` frames at full size for a model to keep, with the layouts between them; see `vidgen.media.footage`.
+    """About `count` keyframes and the frames between them, for a model to keep; see `vidgen.media.footage`.
 
     Args:
         size: (height, width) of the model.
@@ -75,15 +73,15 @@ def footage_of(sequences: Listed[Sequence], table: LabelTable, size: Size, count
     chosen = chosen[:: 1 + 4 * len(chosen) // max(5, count)]
     if not chosen or table.num_classes > footage.MAX_CLASSES:
         return b""
-    parts = [(one, *ends) for one in chosen for ends in _ranges(one.num_frames, MOST_SPACING * count // len(chosen))]
+    parts = [(one, *ends) for one in chosen for ends in _ranges(one.num_frames, footage.MOST_SPACING * count // len(chosen))]
     total = sum(stop - first for _, first, stop in parts)
 
     def frames() -> Iterator[tuple[np.ndarray, np.ndarray, bool]]:
         for sequence, first, stop in parts:
-            kept = np.linspace(0, stop - first - 1, max(2, count * (stop - first) // total)).round()
+            keyframes = np.linspace(0, stop - first - 1, max(2, count * (stop - first) // total)).round()
             for index, moment in enumerate(sequence.moments(first, stop)):
                 labels = table.read(replace(moment["labels"], pixels=resize_labels(moment["labels"].pixels, size)))
-                yield labels, moment["target"].pixels, index in kept
+                yield labels, moment["target"].pixels, index in keyframes
 
     return footage.pack(progress.follow(frames(), "keeping real frames", total))
 

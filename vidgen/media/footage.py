@@ -1,14 +1,15 @@
-"""A few dozen real frames at the size of their clip, as a model keeps them, and what the clip looked like between them.
+"""The real frames that a model keeps at the size of its clip, as short pieces of video with their label maps.
 
-Of the frames in between, it keeps thumbnails. They only tell how the two nearest kept frames move to that moment, and where they
-fail to show it. For a short while before and after the clip, its outermost frames follow their `Course`.
+For a short while before and after the clip, its outermost frames follow their `Course`. Before revision 4, only the keyframes were
+kept, as JPEG; thumbnails tell how they move to the moments between them.
 """
 
 from __future__ import annotations
 
+import contextlib
 import functools
 from collections import deque
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import asdict, dataclass, fields
 
 import cv2
@@ -17,7 +18,7 @@ from safetensors import SafetensorError
 from safetensors.numpy import load, save
 
 from vidgen.errors import CheckpointError, InputError
-from vidgen.media import images
+from vidgen.media import images, reel
 from vidgen.media.conditions import resize_picture
 from vidgen.media.course import Course
 from vidgen.media.motion import fetch, fine_flow, resized_flow, stays_inside
@@ -27,8 +28,9 @@ from vidgen.media.survey import NUM_FRAMES, course_of
 TILE = 4
 """Layouts have one label for this many pixels of the model's size, down and across."""
 MAX_CLASSES = 255
-_MOST_PIXELS, _QUALITY, _THUMBNAIL_QUALITY = 1920 * 1080, 88, 70
-_REVISION = 3
+MOST_SPACING = 16
+"""Frames from one keyframe to the next. They are decoded together."""
+_REVISION = 4
 _REACH, _FADE = 48, 5
 """Frames by which the clip is continued, and over how many of them it fades."""
 _BEYOND = 16
@@ -36,7 +38,7 @@ _BEYOND = 16
 _BASELINE = 3
 """Before revision 3, speed is measured over this many frames."""
 _SEPARATE, _MOST_SEARCHED = 0.3, 48
-"""A class consists of objects if this share of it lies in separate areas, in up to this many kept frames."""
+"""A class consists of objects if this share of it lies in separate areas, in up to this many keyframes."""
 _LARGEST = 0.05
 """Share of the frame above which an object would look like a rigid cutout."""
 _SAME_COLOR = 30.0
@@ -76,29 +78,28 @@ def pack(frames: Iterable[tuple[np.ndarray, np.ndarray, bool]]) -> bytes:
     """The content of a `Footage`.
 
     Args:
-        frames: for each one, its label map, int [h,w] at the model's size; its picture, uint8 [H,W,3]; and whether to keep it at
-            full size. The first and the last one must be kept.
+        frames: for each one, its label map, int [h,w] at the model's size; its picture, uint8 [H,W,3]; and whether it is a
+            keyframe. The first and the last frame of each clip must be keyframes.
     """
-    files, layouts, kept = {}, [], list[int]()
+    files, layouts, keyframes, piece = {}, [], [0], list[np.ndarray]()
     first, last = [], deque[tuple[np.ndarray, np.ndarray]](maxlen=NUM_FRAMES)
-    for time, (labels, picture, is_kept) in enumerate(frames):
-        if is_kept:
-            scale = min(1.0, (_MOST_PIXELS / picture[..., 0].size) ** 0.5)
-            size = round(picture.shape[0] * scale), round(picture.shape[1] * scale)
-            files[f"picture {len(kept)}"] = images.encode_jpeg(resize_picture(picture, size), _QUALITY)
-            files[f"labels {len(kept)}"] = images.encode_png(labels.astype(np.uint8))
-            kept.append(time)
-        thumbnail = resize_picture(picture, (labels.shape[0] // 2, labels.shape[1] // 2))
-        files[f"thumbnail {time}"] = images.encode_jpeg(thumbnail, _THUMBNAIL_QUALITY)
+    for time, (labels, picture, is_keyframe) in enumerate(frames):
+        if piece and (is_keyframe or len(piece) == MOST_SPACING):
+            files[f"pictures {keyframes[-1]}"], piece = reel.encode(piece), []
+            keyframes.append(time)
+        scale = min(1.0, (reel.MOST_PIXELS / picture[..., 0].size) ** 0.5)
+        piece.append(resize_picture(picture, (round(picture.shape[0] * scale), round(picture.shape[1] * scale))))
+        files[f"labels {time}"] = images.encode_png(labels.astype(np.uint8))
         layouts.append(layout_of(labels).astype(np.uint8))
         last.appendleft((labels, picture))
         if time < NUM_FRAMES:
             first.append((labels, resize_picture(picture, labels.shape)))
+    files[f"pictures {keyframes[-1]}"] = reel.encode(piece)
     files["layouts"] = images.encode_png(np.concatenate(layouts))
     arrays = {name: np.frombuffer(content, np.uint8) for name, content in files.items()}
     for end, outermost in (("before", first), ("after", [(ids, resize_picture(one, ids.shape)) for ids, one in last])):
         arrays |= {f"{end} {name}": np.ascontiguousarray(part) for name, part in asdict(course_of(outermost)).items()}
-    return save({**arrays, "kept": np.array(kept, np.int64), "revision": np.array([_REVISION])})
+    return save({**arrays, "kept": np.array(keyframes, np.int64), "revision": np.array([_REVISION])})
 
 
 class Footage:
@@ -108,37 +109,42 @@ class Footage:
         size: (height, width) of the label maps.
         picture, labels: the picture uint8 [H,W,3] and the label map uint8 [h,w] of a kept frame.
         revision: which rules the model was made for, so that it keeps its frames. 2 adds stand-ins and checks continuations, 3
-            adds courses.
+            adds courses, 4 keeps every frame.
         camera_gain: before revision 3, the share of a measured camera movement that is followed at once beyond the clip.
         specimens: the kept objects of a class; None for surfaces such as the sky, even if a piece is sometimes cut off.
         cutout: the surroundings of a shape in a kept frame: pixels, their corner (x, y), and their number per pixel of a map.
 
     Raises:
-        CheckpointError: the content is damaged.
+        CheckpointError: the content is damaged, or of a later revision.
     """
 
     def __init__(self, content: bytes, where: str) -> None:
         self._where = where
-        self.picture = functools.lru_cache(4)(functools.partial(self._decoded, "picture"))
-        self.labels = functools.cache(functools.partial(self._decoded, "labels"))
+        self.picture = functools.lru_cache(4)(self._picture)
+        self.labels = functools.lru_cache(2 * _MOST_SEARCHED)(functools.partial(self._decoded, "labels"))
+        self._piece = functools.lru_cache(1)(self._pictures)
         self.specimens = functools.cache(self._specimens)
         self.cutout = functools.lru_cache(64)(self._cutout)
         self._small = functools.lru_cache(4)(lambda time: resize_picture(self._decoded("thumbnail", time), self.size))
         self._flow = functools.cache(lambda *frames: fine_flow(*(resize_picture(self.picture(one), self.size) for one in frames)))
-        try:
+        with self._reading():
             self._arrays = load(content)
-            self._kept = self._arrays["kept"]
-            self.camera_gain = float(self._arrays.get("camera_gain", [1])[0])
             self.revision = int(self._arrays.get("revision", [1])[0])
+            if self.revision > _REVISION:
+                raise CheckpointError(
+                    f"{where}: its real frames have revision {self.revision}; this version of vidgen reads up to {_REVISION}"
+                )
+            self.camera_gain = float(self._arrays.get("camera_gain", [1])[0])
             self.size: tuple[int, int] = self.labels(0).shape
-            self._layouts = self._decoded("layouts").reshape(self._kept[-1] + 1, *layout_of(self.labels(0)).shape)
+            times = self._arrays["kept"]
+            self._layouts = self._decoded("layouts").reshape(times[-1] + 1, *layout_of(self.labels(0)).shape)
+            self._kept: np.ndarray = np.arange(times[-1] + 1) if self.revision > 3 else times  # the time of each kept frame
+            self._keyframes: np.ndarray = times if self.revision > 3 else np.arange(len(times))  # their numbers among those
             self._courses = [
                 Course(*(self._arrays[f"{end} {field.name}"] for field in fields(Course)))
                 for end in ("before", "after")
                 if self.revision > 2
             ]
-        except (SafetensorError, KeyError, IndexError, ValueError) as error:
-            raise CheckpointError(f"{where}: its real frames are damaged ({error})") from error
         self._moments = range(-_BEYOND, len(self._layouts) + _BEYOND)
 
     @functools.cached_property
@@ -152,7 +158,7 @@ class Footage:
         )
 
     def _specimens(self, label: int) -> Specimens | None:
-        frames = np.unique(np.linspace(0, len(self._kept) - 1, _MOST_SEARCHED).round().astype(int)).tolist()
+        frames = np.unique(self._keyframes[np.linspace(0, len(self._keyframes) - 1, _MOST_SEARCHED).round().astype(int)]).tolist()
         areas = {frame: np.count_nonzero(self.labels(frame) == label) for frame in frames}
         found = [(frame, shape) for frame in frames if areas[frame] for shape in shapes_of(self.labels(frame), label)]
         small = [(frame, shape) for frame, shape in found if shape.area < _LARGEST * self.size[0] * self.size[1]]
@@ -208,6 +214,10 @@ class Footage:
         after = int(np.searchsorted(self._kept, time))
         if self._kept[after] == time:
             return [View(after, np.zeros((*self.size, 2), np.float32), everywhere)], everywhere
+        return self._between(after, time)
+
+    def _between(self, after: int, time: int) -> tuple[list[View], np.ndarray]:
+        """`views` of a time of which only a thumbnail was kept; `after` is the next kept frame."""
         now, views, known = self._small(time), [], []
         for frame in (after - 1, after):
             then = self._small(int(self._kept[frame]))
@@ -224,9 +234,10 @@ class Footage:
 
     def picture_of(self, views: Sequence[View], size: tuple[int, int]) -> np.ndarray:
         """The blend of one or two views, uint8 [H,W,3] at `size`."""
-        moved = [
-            fetch(resize_picture(self.picture(view.frame), size), resized_flow(view.flow, size), cv2.INTER_CUBIC) for view in views
-        ]
+        moved = []
+        for view in views:
+            picture = resize_picture(self.picture(view.frame), size)
+            moved.append(fetch(picture, resized_flow(view.flow, size), cv2.INTER_CUBIC) if view.flow.any() else picture)
         if len(views) == 1:
             return moved[0]
         share = cv2.resize(views[0].weight / (views[0].weight + views[-1].weight), size[::-1])
@@ -238,10 +249,28 @@ class Footage:
         other = int(np.where(distances > 0, np.abs(distances - _BASELINE), np.inf).argmin())
         return self._flow(frame, other) / np.float32(distances[other])
 
+    def _picture(self, frame: int) -> np.ndarray:
+        if self.revision < 4:
+            return self._decoded("picture", frame)
+        with self._reading():
+            index = int(np.searchsorted(self._keyframes, frame, "right")) - 1
+            first = int(self._keyframes[index])
+            if frame == first:  # stand-ins come from keyframes all over the clip
+                return self._pictures(first, 1)[0]
+            return self._piece(first, min(int(self._keyframes[index + 1]) - first, MOST_SPACING))[frame - first]
+
+    def _pictures(self, keyframe: int, count: int) -> list[np.ndarray]:
+        return reel.decode(self._arrays[f"pictures {keyframe}"].tobytes(), count)
+
     def _decoded(self, *name: object) -> np.ndarray:
-        try:
+        with self._reading():
             return images.decode(self._arrays[" ".join(map(str, name))].tobytes(), self._where)
-        except (KeyError, InputError) as error:
+
+    @contextlib.contextmanager
+    def _reading(self) -> Iterator[None]:
+        try:
+            yield
+        except (SafetensorError, KeyError, IndexError, ValueError, InputError) as error:
             raise CheckpointError(f"{self._where}: its real frames are damaged ({error})") from error
 
 

@@ -14,12 +14,12 @@ import cv2
 import numpy as np
 
 from vidgen import config, kinds
-from vidgen.data.excerpts import MOST_SPACING
 from vidgen.data.inspection import guess
 from vidgen.data.sequences import find_sequences
 from vidgen.data.settings import DataSettings
 from vidgen.errors import ConfigError, InputError
 from vidgen.media import images, masks_beside, paths, video
+from vidgen.media.footage import MOST_SPACING
 from vidgen.media.frames import FrameSource, open_source
 from vidgen.media.places import LABELS_MARK, is_generated, labels_beside
 from vidgen.training.settings import RunSettings, run_schema

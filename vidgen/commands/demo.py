@@ -155,7 +155,8 @@ def _write_page(out: Path, trained: dict[str, Any]) -> None:
         title="A clip re-rendered from one painted frame",
         intro=f"One frame of the clip was painted. vidgen used it to label all {count} frames, and trained a model for"
         f" {trained['minutes']:.1f} minutes on this machine. The other videos were made by that model from label maps,"
-        " the original ones and edited ones. It keeps some real frames for their texture, and draws what they do not show."
+        " the original ones and edited ones. It keeps the frames of the clip, uses their pixels wherever a label map agrees with"
+        " them, and draws the rest."
         " The clip is by Udacity (MIT license).",
         videos=[{"name": caption, "color": None, "uri": clips.uri(caption)} for caption in clips.videos],
         payload={"players": {"main": {"times": clips.times, "cuts": []}}},

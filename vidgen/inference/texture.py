@@ -30,6 +30,8 @@ _REMAINING = (0.45, 0.65)
 """Share of a continued frame that still fits, for it to count at all, and fully; the last shreds are distorted."""
 _FADING = 0.1
 """Once a continued frame has begun to fade, it loses at least this much per frame."""
+_OPAQUE = 1 - 0.25 / 255
+"""From this share on, what lies below a real pixel cannot change it."""
 _RECOVERY = 0.25
 """Wherever it was not used, real texture fades in by this much per frame."""
 
@@ -98,7 +100,7 @@ def _as_filmed(
     share = known * trust[labels] * ~np.isin(labels, moved)
     share *= 1 - _vacated(expected, layout, moved, footage.size)
     share *= _soft(agrees)
-    result = _blend(_matched(drawn, real, layout, share), real, share)
+    result = _mixed(drawn, real, layout, share)
     things = [
         *((parts, None, matrix) for parts, matrix in objects),
         *(([label], place, matrix) for label, place, matrix in singles),
@@ -128,7 +130,7 @@ def _by_camera(
         foreseen = np.minimum(foreseen_share(expected, layout), 1 if last is None or last.foreseen is None else last.foreseen)
         share *= cv2.resize(foreseen, footage.size[::-1])
     share *= _soft(shown == labels)
-    result = _blend(_matched(drawn, real, layout, share), real, share)
+    result = _mixed(drawn, real, layout, share)
     result, filmed = _with_moved(result, real, known, [shown], labels, [(parts, None, matrix) for parts, matrix in objects], trust)
     return result, filmed, Recall(moment, layout, trust, camera, foreseen)
 
@@ -151,7 +153,7 @@ def _on_course(
     share *= trust * cv2.resize(continuation.crisp(), footage.size[::-1])
     real = continuation.with_grain(footage.picture_of(views, (drawn.shape[0], drawn.shape[1])), drawn, len(drawn) / len(labels))
     recall = Recall(moment if trust else None, layout, np.full(256, trust, np.float32), continuation=continuation)
-    return _blend(_matched(drawn, real, layout, share), real, share), share, recall
+    return _mixed(drawn, real, layout, share), share, recall
 
 
 def _recovering(trust: np.ndarray, last: Recall | None) -> np.ndarray:
@@ -189,6 +191,11 @@ def _vacated(real: np.ndarray, layout: np.ndarray, moved: Sequence[int], size: t
     changed = (real != layout) & ~np.isin(layout, moved)
     gone = (cv2.morphologyEx(changed.astype(np.uint8), cv2.MORPH_OPEN, _NEIGHBORS) > 0) | (changed & np.isin(real, moved))
     return around(resize_labels(gone, size), MARGIN * min(size))
+
+
+def _mixed(drawn: np.ndarray, real: np.ndarray, layout: np.ndarray, share: np.ndarray) -> np.ndarray:
+    """The real frame over the generated one, by its share, float32 [h,w]."""
+    return real if share.min() > _OPAQUE else _blend(_matched(drawn, real, layout, share), real, share)
 
 
 def _matched(drawn: np.ndarray, real: np.ndarray, layout: np.ndarray, share: np.ndarray) -> np.ndarray:

@@ -55,7 +55,7 @@ def _there_and_back(values: np.ndarray, size: tuple[int, int]) -> np.ndarray:
 def resize_labels(labels: np.ndarray, size: tuple[int, int]) -> np.ndarray:
     """Labels [H,W] or [H,W,3] of any dtype at `size` (height, width); nearest neighbor, never a blend."""
     rows, columns = (((np.arange(new) + 0.5) * old / new).astype(int) for old, new in zip(labels.shape[:2], size, strict=True))
-    return labels[rows[:, None], columns[None, :]]
+    return labels.take(rows, axis=0).take(columns, axis=1)
 
 
 def pad_to_multiple(array: np.ndarray, multiple: int) -> np.ndarray:

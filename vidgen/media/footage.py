@@ -17,6 +17,7 @@ import numpy as np
 from safetensors import SafetensorError
 from safetensors.numpy import load, save
 
+from vidgen import processors
 from vidgen.errors import CheckpointError, InputError
 from vidgen.media import images, reel
 from vidgen.media.conditions import resize_picture
@@ -24,12 +25,15 @@ from vidgen.media.course import Course
 from vidgen.media.motion import fetch, fine_flow, resized_flow, stays_inside
 from vidgen.media.shapes import Shape, shapes_of
 from vidgen.media.survey import NUM_FRAMES, course_of
+from vidgen.threads import in_order
 
 TILE = 4
 """Layouts have one label for this many pixels of the model's size, down and across."""
 MAX_CLASSES = 255
 MOST_SPACING = 16
 """Frames from one keyframe to the next. They are decoded together."""
+_MOST_ENCODERS = 4
+"""Each holds up to 100 MB of frames."""
 _REVISION = 4
 _REACH, _FADE = 48, 5
 """Frames by which the clip is continued, and over how many of them it fades."""
@@ -81,20 +85,28 @@ def pack(frames: Iterable[tuple[np.ndarray, np.ndarray, bool]]) -> bytes:
         frames: for each one, its label map, int [h,w] at the model's size; its picture, uint8 [H,W,3]; and whether it is a
             keyframe. The first and the last frame of each clip must be keyframes.
     """
-    files, layouts, keyframes, piece = {}, [], [0], list[np.ndarray]()
+    files, layouts, keyframes = {}, list[np.ndarray](), []
     first, last = [], deque[tuple[np.ndarray, np.ndarray]](maxlen=NUM_FRAMES)
-    for time, (labels, picture, is_keyframe) in enumerate(frames):
-        if piece and (is_keyframe or len(piece) == MOST_SPACING):
-            files[f"pictures {keyframes[-1]}"], piece = reel.encode(piece), []
-            keyframes.append(time)
-        scale = min(1.0, (reel.MOST_PIXELS / picture[..., 0].size) ** 0.5)
-        piece.append(resize_picture(picture, (round(picture.shape[0] * scale), round(picture.shape[1] * scale))))
-        files[f"labels {time}"] = images.encode_png(labels.astype(np.uint8))
-        layouts.append(layout_of(labels).astype(np.uint8))
-        last.appendleft((labels, picture))
-        if time < NUM_FRAMES:
-            first.append((labels, resize_picture(picture, labels.shape)))
-    files[f"pictures {keyframes[-1]}"] = reel.encode(piece)
+
+    def pieces() -> Iterator[list[np.ndarray]]:
+        piece: list[np.ndarray] = []
+        for time, (labels, picture, is_keyframe) in enumerate(frames):
+            if piece and (is_keyframe or len(piece) == MOST_SPACING):
+                yield piece
+                piece = []
+            if not piece:
+                keyframes.append(time)
+            scale = min(1.0, (reel.MOST_PIXELS / picture[..., 0].size) ** 0.5)
+            piece.append(resize_picture(picture, (round(picture.shape[0] * scale), round(picture.shape[1] * scale))))
+            files[f"labels {time}"] = images.encode_png(labels.astype(np.uint8))
+            layouts.append(layout_of(labels).astype(np.uint8))
+            last.appendleft((labels, picture))
+            if time < NUM_FRAMES:
+                first.append((labels, resize_picture(picture, labels.shape)))
+        yield piece
+
+    encoded = list(in_order(reel.encode, pieces(), min(processors.default_threads(), _MOST_ENCODERS)))
+    files |= {f"pictures {time}": content for time, content in zip(keyframes, encoded, strict=True)}
     files["layouts"] = images.encode_png(np.concatenate(layouts))
     arrays = {name: np.frombuffer(content, np.uint8) for name, content in files.items()}
     for end, outermost in (("before", first), ("after", [(ids, resize_picture(one, ids.shape)) for ids, one in last])):
@@ -165,7 +177,7 @@ class Footage:
         return Specimens(small) if sum(shape.area for _, shape in small) > _SEPARATE * sum(areas.values()) else None
 
     def _cutout(self, frame: int, shape: Shape) -> tuple[np.ndarray, np.ndarray, np.ndarray]:
-        picture, outline = self.picture(frame), shape.outline_at(shape.pose)
+        picture, outline = self.picture(frame, is_keyframe=True), shape.outline_at(shape.pose)
         density = np.divide(picture.shape[:2], self.size)[::-1]
         start, stop = (np.array([outline.min(axis=0) - 3, outline.max(axis=0) + 4]) * density).astype(int).clip(min=0)
         return picture[start[1] : stop[1], start[0] : stop[0]].copy(), start, density
@@ -249,15 +261,16 @@ class Footage:
         other = int(np.where(distances > 0, np.abs(distances - _BASELINE), np.inf).argmin())
         return self._flow(frame, other) / np.float32(distances[other])
 
-    def _picture(self, frame: int) -> np.ndarray:
+    def _picture(self, frame: int, is_keyframe: bool = False) -> np.ndarray:
+        """With `is_keyframe`, the frames that follow it are not decoded."""
         if self.revision < 4:
             return self._decoded("picture", frame)
         with self._reading():
-            index = int(np.searchsorted(self._keyframes, frame, "right")) - 1
-            first = int(self._keyframes[index])
-            if frame == first:  # stand-ins come from keyframes all over the clip
-                return self._pictures(first, 1)[0]
-            return self._piece(first, min(int(self._keyframes[index + 1]) - first, MOST_SPACING))[frame - first]
+            if is_keyframe:
+                return self._pictures(frame, 1)[0]
+            index = int(np.searchsorted(self._keyframes, frame, "right"))
+            first, stop = np.append(self._keyframes, len(self._kept))[index - 1 : index + 1].tolist()
+            return self._piece(first, min(stop - first, MOST_SPACING))[frame - first]
 
     def _pictures(self, keyframe: int, count: int) -> list[np.ndarray]:
         return reel.decode(self._arrays[f"pictures {keyframe}"].tobytes(), count)

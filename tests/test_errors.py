@@ -4,13 +4,15 @@ from __future__ import annotations
 
 import logging
 import os
+import subprocess
+import sys
 from pathlib import Path
 
 import pytest
 
 from vidgen import cli
 from vidgen.commands import answers
-from vidgen.errors import printable, printable_lines
+from vidgen.errors import ConfigError, InputError, printable, printable_lines
 
 HOSTILE = "a\x1b]0;title\x07\nerror: forged\r\x9b31m\u202egpj.exe\u2028x\x7f\x00b"
 
@@ -87,3 +89,33 @@ def test_a_lack_of_memory_is_no_bug_whichever_library_meets_it(
     shown = capsys.readouterr().err
     assert "error: out of memory" in shown
     assert "bug" not in shown
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="other systems do not enforce the limit")
+def test_memory_is_short_under_a_tight_limit_only():
+    script = (
+        "import resource; from vidgen.errors import is_memory_short; print(is_memory_short());"
+        " resource.setrlimit(resource.RLIMIT_DATA, (200 << 20, 200 << 20)); print(is_memory_short())"
+    )
+    assert subprocess.check_output([sys.executable, "-c", script], text=True).split() == ["False", "True"]
+
+
+@pytest.mark.parametrize(
+    ("error", "cause", "is_short", "expected"),
+    [
+        (RuntimeError("could not create a primitive"), None, True, "error: out of memory"),
+        (RuntimeError("could not create a primitive"), None, False, "bug: RuntimeError"),
+        (InputError("a.mp4: damaged"), MemoryError(), True, "error: out of memory"),
+        (InputError("a.mp4: damaged"), MemoryError(), False, "error: a.mp4: damaged"),
+        (InputError("out of memory.mp4: is empty"), None, True, "error: out of memory.mp4: is empty"),
+        (ConfigError("a.yaml: unknown key"), None, True, "error: a.yaml: unknown key"),
+    ],
+)
+def test_neither_vidgen_nor_a_file_is_blamed_when_memory_is_short(error, cause, is_short, expected, monkeypatch, capsys):
+    def fail(*_, **__):
+        raise error from cause
+
+    monkeypatch.setattr("vidgen.inference.environment.describe", fail)
+    monkeypatch.setattr("vidgen.errors.is_memory_short", lambda: is_short)
+    assert cli.main(["doctor"])
+    assert capsys.readouterr().err.startswith(expected)

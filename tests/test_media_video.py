@@ -633,6 +633,14 @@ def test_sound_that_a_container_refuses_is_converted(tmp_path, codec, suffix, ex
     assert np.argmax(np.abs(np.fft.rfft(middle))) == pytest.approx(440 * 24000 / 48000, abs=1)
 
 
+def test_frames_that_are_refused_for_lack_of_memory_are_not_skipped_as_damage(tmp_path, monkeypatch):
+    source = frames.open_source(media_clips.write_clip(tmp_path / "in.mp4", media_clips.smooth_frames(5)))
+    monkeypatch.setattr("vidgen.media.decoding._decoded", lambda _: None)
+    monkeypatch.setattr("vidgen.media.decoding.is_memory_short", lambda: True)
+    with pytest.raises(MemoryError):
+        list(source)
+
+
 def test_damaged_sound_ends_early_and_the_pictures_stay(tmp_path):
     clip = media_clips.write_clip(tmp_path / "in.mkv", media_clips.smooth_frames(50), with_sound=True)
     content = bytearray(clip.read_bytes())

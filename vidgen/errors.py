@@ -8,6 +8,8 @@ from __future__ import annotations
 import os
 import unicodedata
 
+from flow.errors import FlowError
+
 DISTRIBUTION = "vidgen-toolkit"
 """Name of the distribution for pip; the package and the command are named vidgen."""
 
@@ -20,11 +22,32 @@ _NO_MEMORY = (
     "insufficient memory",
     "bad_alloc",
 )
+_RESERVE = 256 << 20
+"""With less than this many bytes to spare, memory counts as used up."""
+
+
+def is_memory_short() -> bool:
+    """Whether this process can hardly get more memory, as under `ulimit -v`. The memory that it asks for is not touched."""
+    try:
+        bytes(_RESERVE)
+    except MemoryError:
+        return True
+    return False
 
 
 def is_out_of_memory(error: BaseException) -> bool:
-    """Whether an error or one of its causes means that memory ran out; libraries report this in different ways."""
-    seen: BaseException | None = error
+    """Whether an error that was just caught should be reported as a lack of memory.
+
+    Some libraries, such as x264 and oneDNN, give no reason. A file that could not be read for lack of memory is not to blame,
+    unless there is plenty: a damaged one can ask for any amount.
+    """
+    if isinstance(error, InputError | CheckpointError | FlowError):
+        return _says_no_memory(error.__cause__) and is_memory_short()
+    return not isinstance(error, VidgenError) and (_says_no_memory(error) or is_memory_short())
+
+
+def _says_no_memory(error: BaseException | None) -> bool:
+    seen = error
     while seen is not None:
         if isinstance(seen, MemoryError) or any(words in str(seen).lower() for words in _NO_MEMORY):
             return True

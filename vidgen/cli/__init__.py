@@ -179,10 +179,6 @@ def _run(arguments: list[str], screen: Screen) -> int:
     except click.ClickException as error:
         screen.show_error(error.format_message(), hint=_usage_hint(error))
         return error.exit_code
-    except (VidgenError, FlowError) as error:
-        hint = next((hint for kind, hint in _FLAG_HINTS.items() if isinstance(error, kind)), error.hint)
-        screen.show_error(str(error), hint=hint, word="stopped" if isinstance(error, Terminated | Unfinished) else "error")
-        return error.exit_code
     except KeyboardInterrupt as stop:
         screen.show_error(str(stop) or "no further work was done", word="interrupted")
         return EXIT_INTERRUPTED
@@ -190,10 +186,12 @@ def _run(arguments: list[str], screen: Screen) -> int:
         raise
     except Exception as error:
         if is_out_of_memory(error):
-            screen.show_error(
-                "out of memory", hint="close other programs, or use smaller pictures, smaller batches or fewer --workers"
-            )
+            screen.show_error("out of memory", hint=_MEMORY_HINT)
             return 1
+        if isinstance(error, VidgenError | FlowError):
+            hint = next((hint for kind, hint in _FLAG_HINTS.items() if isinstance(error, kind)), error.hint)
+            screen.show_error(str(error), hint=hint, word="stopped" if isinstance(error, Terminated | Unfinished) else "error")
+            return error.exit_code
         place = traceback.extract_tb(error.__traceback__)[-1]
         message = f"{type(error).__name__} in {Path(place.filename).name}:{place.lineno}: {' '.join(str(error).split())}"
         screen.show_error(message, word="bug", hint="please report it with the output of the same command under --debug")
@@ -202,6 +200,7 @@ def _run(arguments: list[str], screen: Screen) -> int:
 
 
 # Hints with flags belong here, since the library does not know the command line.
+_MEMORY_HINT = "close other programs, raise the memory limit, or use smaller pictures, smaller batches or fewer --workers"
 _FLAG_HINTS: dict[type[Exception], str] = {
     OutputExistsError: "add --overwrite to replace it, or choose another name with -o",
     DamagedVideoError: "with --allow-truncated, animate and evaluate use the available frames",

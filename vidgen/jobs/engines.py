@@ -128,10 +128,10 @@ def outcome_of(clip: Clip, reply: Mapping[str, Any]) -> Outcome:
 def reason_of(error: BaseException) -> str:
     """An error in one line; unexpected errors include their type and place."""
     text = printable(" ".join(str(error).split()))
-    if isinstance(error, VidgenError):
-        return text
     if errors.is_out_of_memory(error):
         return "out of memory"
+    if isinstance(error, VidgenError):
+        return text
     frames = traceback.extract_tb(error.__traceback__)
     place = f" ({Path(frames[-1].filename).name}:{frames[-1].lineno})" if frames else ""
     return f"{type(error).__name__}: {text or 'no message'}{place}"

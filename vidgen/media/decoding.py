@@ -30,7 +30,7 @@ from av.sidedata.sidedata import Type as SideDataType
 from av.video.reformatter import ColorRange, Colorspace, ColorTrc, Interpolation, VideoReformatter
 
 from vidgen import kinds, processors
-from vidgen.errors import DamagedVideoError, InputError, VidgenError
+from vidgen.errors import DamagedVideoError, InputError, VidgenError, is_memory_short
 from vidgen.media import images, integrity, paths
 
 log = logging.getLogger(__name__)
@@ -377,6 +377,8 @@ class _Damage:
 
     def add(self, reason: str) -> None:
         """Count a damaged place."""
+        if is_memory_short():  # a decoder that gets no memory refuses good packets
+            raise MemoryError(reason)
         self._num_places += 1
         if self._is_fatal:
             of_all = f" of {self._stream.frames}" if self._stream.frames else ""

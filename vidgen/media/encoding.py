@@ -18,7 +18,7 @@ from av.filter import Graph
 from av.video.reformatter import ColorPrimaries, ColorRange, Colorspace, ColorTrc, VideoReformatter
 
 from vidgen import kinds, processors
-from vidgen.errors import InputError, OutputError
+from vidgen.errors import InputError, OutputError, is_memory_short
 from vidgen.media import gif, paths
 from vidgen.media.decoding import CROP_KEY, SCALING, FrameKind, mean_frame_rate, open_container, reason_of, stated_end, video_stream
 
@@ -360,6 +360,8 @@ class _AudioCopy:
                     packet.pts = None if packet.pts is None else packet.pts - shift
                 yield packet
         except (av.FFmpegError, OSError, ValueError) as error:
+            if is_memory_short():
+                raise
             log.warning("%s: its sound is damaged and ends early (%s)", self.name, reason_of(error))
 
     def copy_until(self, end: Fraction | None) -> bool:

@@ -1,7 +1,7 @@
 # vidgen train configs/vid2vid/camvid_full.yaml --set data.root=data/camvid --time-limit 20m -o out/camvid
 # The street of camvid_small at the size of its frames, 480x352. A run first learns whole frames at reduced size, then crops at full
 # size, so the time and memory of an update do not depend on the size of the frames: set data.width and data.height to those of your
-# clip. The model keeps 24 real frames: a video begins from the most similar one, and takes real texture from them.
+# clip. The model keeps the real frames: a video begins from the most similar one, and takes real texture from them.
 model:
   kind: vid2vid
   generator:

@@ -617,6 +617,25 @@ def _unopenable(path: Path, error: Exception) -> InputError:
     return paths.foreign_content(path) or InputError(f"{name}: damaged or not a readable video ({reason_of(error)})")
 
 
+def decode_planes(content: bytes, count: int, max_pixels: int) -> Iterator[np.ndarray]:
+    """The first `count` frames, uint8 [3,H,W], of a result of `encoding.encode_planes`.
+
+    Raises:
+        InputError: the content is damaged, or its frames are too few or too large.
+    """
+    decoder = av.VideoCodecContext.create("h264", "r")
+    decoder.thread_count, decoder.options = 1, {"err_detect": "explode", "max_pixels": str(max_pixels)}
+    try:
+        frames = (frame for packet in [*decoder.parse(content), *decoder.parse(None), None] for frame in decoder.decode(packet))
+        for _ in range(count):
+            frame = next(frames, None)
+            if frame is None or frame.is_corrupt or frame.format.name != "yuv444p":
+                raise InputError("a frame is missing or incomplete")
+            yield frame.to_ndarray()
+    except av.FFmpegError as error:
+        raise InputError(reason_of(error)) from error
+
+
 def reason_of(error: Exception) -> str:
     """The reason stated by FFmpeg."""
     return str(getattr(error, "strerror", None) or error)

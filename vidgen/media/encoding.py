@@ -5,7 +5,7 @@ from __future__ import annotations
 import io
 import logging
 import os
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from fractions import Fraction
@@ -91,6 +91,20 @@ def encoding_for(suffix: str, quality: Quality, pixels: np.ndarray, kind: FrameK
     if quality == "lossless":
         return Encoding("ffv1", "bgr0", _FFV1) if suffix == ".mkv" else Encoding("libx264rgb", "rgb24", {"qp": "0"})
     return Encoding("libx264", "yuv420p", _X264[quality], even=True)
+
+
+def encode_planes(frames: Iterable[np.ndarray], options: dict[str, str]) -> bytes:
+    """Frames of one size, uint8 [3,H,W], as raw H.264 in 4:4:4, which allows odd sides. Uses one thread, so that bytes repeat."""
+    encoder = av.VideoCodecContext.create("libx264", "w")
+    encoder.pix_fmt, encoder.thread_count, encoder.options = "yuv444p", 1, options
+    packets = []
+    for time, planes in enumerate(frames):
+        if not time:
+            encoder.height, encoder.width = planes.shape[1:]
+        frame = av.VideoFrame.from_ndarray(planes, "yuv444p")
+        frame.pts = time
+        packets += encoder.encode(frame)
+    return b"".join(map(bytes, packets + encoder.encode(None)))
 
 
 class VideoWriter:

@@ -44,7 +44,7 @@ class KeptFootage(_Filled):
     """Frames at the size of the clip, which travel with the weights; sessions use them after the network.
 
     Args:
-        num_frames: how many are wanted.
+        num_frames: how many keyframes are wanted.
 
     Buffers:
         content: uint8 [N], the result of `vidgen.media.footage.pack`; empty until filled.

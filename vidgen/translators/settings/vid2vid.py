@@ -45,8 +45,8 @@ class Generator(Settings):
     """Number of real training frames in the model file, with their conditions. A video begins as if it followed the most similar
     one, so that its surfaces look real from the first frame on. With 0, the first frame is generated only from its condition."""
     num_footage_frames: Annotated[int, Field(ge=0, le=256)] = 0
-    """Number of real frames that the model file keeps at the size of the clip, up to 1920x1080. Wherever a label map shows what the
-    clip showed, the result takes its texture from them. Needs label maps; exported graphs do not include these frames."""
+    """Number of keyframes of the real video that the model file keeps, up to 1920x1080; each covers up to 16 frames. Wherever a
+    label map shows what the clip showed, the result takes its texture from there. Needs label maps; exported graphs omit it."""
     base_channels: Count = 128
     """Width after the first convolution at the coarsest scale; finer scales halve it."""
     num_downsamplings: Annotated[int, Field(ge=1, le=6)] = 3

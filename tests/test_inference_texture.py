@@ -14,6 +14,7 @@ from vidgen.config import dump
 from vidgen.errors import CheckpointError
 from vidgen.inference import model as models
 from vidgen.inference.texture import textured
+from vidgen.media import reel
 from vidgen.media.footage import Footage, pack
 from vidgen.media.frames import open_source
 from vidgen.media.images import read_picture
@@ -143,6 +144,11 @@ def test_frames_of_odd_size_are_found_in_any_order_however_few_keyframes_are_ask
     footage = Footage(content, "the model")
     for time in np.random.default_rng(0).permutation(40).tolist():
         assert cv2.absdiff(footage.picture(time), frames[time][1]).max() <= 3, time
+
+
+@pytest.mark.parametrize(("size", "kept"), [((2160, 3840), (1080, 1920)), ((16, 32768), (8, 16384))])
+def test_large_frames_are_kept_smaller(size, kept):
+    assert reel.decode(reel.encode([reel.limited(np.zeros((*size, 3), np.uint8))]), 1)[0].shape[:2] == kept
 
 
 def test_damaged_footage_is_named():

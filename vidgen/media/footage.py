@@ -96,8 +96,7 @@ def pack(frames: Iterable[tuple[np.ndarray, np.ndarray, bool]]) -> bytes:
                 piece = []
             if not piece:
                 keyframes.append(time)
-            scale = min(1.0, (reel.MOST_PIXELS / picture[..., 0].size) ** 0.5)
-            piece.append(resize_picture(picture, (round(picture.shape[0] * scale), round(picture.shape[1] * scale))))
+            piece.append(reel.limited(picture))
             files[f"labels {time}"] = images.encode_png(labels.astype(np.uint8))
             layouts.append(layout_of(labels).astype(np.uint8))
             last.appendleft((labels, picture))

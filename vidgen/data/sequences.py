@@ -172,7 +172,7 @@ def survey(settings: DataSettings) -> Survey:
             faults.append(error)
             unusable.add(name)
     _mention_offsets(sequences)
-    _mention_crops(settings, sequences)
+    _mention_crops(sequences)
     return Survey(sequences, faults, _opened(settings, roles, found, unusable))
 
 
@@ -494,7 +494,7 @@ class MiddleSource(MappedSource):
         return np.ascontiguousarray(pixels[self._rows, self._columns])
 
 
-def _mention_crops(settings: DataSettings, sequences: list[Sequence]) -> None:
+def _mention_crops(sequences: list[Sequence]) -> None:
     """Log how frames with another aspect are cropped, for the sequence that loses the most."""
     cropped = [sequence.target for sequence in sequences if isinstance(sequence.target, MiddleSource)]
     if not cropped:

@@ -136,7 +136,7 @@ class _Shortcut(_ConvNd):
 
 
 class Divisible(_Shortcut, nn.Conv2d):
-    """A shortcut that can compute a part of its layer, and add it to a sum. Its methods take inputs that it `applies` to."""
+    """A shortcut that can use other weights, and add its result to a sum. Its methods take inputs that it `applies` to."""
 
     def prepare(self, height: int, width: int) -> _Convolve:
         return self.prepare_with(self.weight, self.bias, height, width)
@@ -144,6 +144,27 @@ class Divisible(_Shortcut, nn.Conv2d):
     def prepare_with(self, weight: Tensor, bias: Tensor | None, height: int, width: int) -> _Convolve:
         """The same with other weights. With a second argument, the convolution adds its result to that in place."""
         raise NotImplementedError
+
+    def add_through(self, total: Tensor, x: Tensor, mixing: Tensor) -> Tensor:
+        """Add the result, mixed by the weight of a 1x1 layer, to `total`, which this may overwrite."""
+
+        def prepare(height: int, width: int) -> _Convolve:
+            matrix = mixing.flatten(1)
+            bias = None if self.bias is None else matrix @ self.bias
+            return self.prepare_with(torch.tensordot(matrix, self.weight, 1), bias, height, width)
+
+        return _added(self._kept(x, (len(mixing),), prepare, mixing), x, total)
+
+
+class Packed(Divisible):
+    """The direct convolution of oneDNN, with weights that are brought into its layout only once.
+
+    For 1x1 layers on one thread, torch would use a slower kernel of its own.
+    """
+
+    def prepare_with(self, weight: Tensor, bias: Tensor | None, height: int, width: int) -> _Convolve:
+        assert not isinstance(self.padding, str)
+        return onednn.packed(weight, bias, (height, width), padding=self.padding, stride=self.stride)
 
     def first_outputs(self, x: Tensor, count: int) -> Tensor:
         """The first channels of the result."""
@@ -160,33 +181,12 @@ class Divisible(_Shortcut, nn.Conv2d):
             first += x.shape[1]
         return total
 
-    def add_through(self, total: Tensor, x: Tensor, mixing: Tensor) -> Tensor:
-        """Add the result, mixed by the weight of a 1x1 layer, to `total`, which this may overwrite."""
-
-        def prepare(height: int, width: int) -> _Convolve:
-            matrix = mixing.flatten(1)
-            bias = None if self.bias is None else matrix @ self.bias
-            return self.prepare_with(torch.tensordot(matrix, self.weight, 1), bias, height, width)
-
-        return _added(self._kept(x, (len(mixing),), prepare, mixing), x, total)
-
     def _part(self, x: Tensor, first: int, last: int, first_input: int) -> _Convolve:
         def prepare(height: int, width: int) -> _Convolve:
             bias = None if self.bias is None or first_input else self.bias[first:last]
             return self.prepare_with(self.weight[first:last].narrow(1, first_input, x.shape[1]), bias, height, width)
 
         return self._kept(x, (first, last, first_input, x.shape[1]), prepare)
-
-
-class Packed(Divisible):
-    """The direct convolution of oneDNN, with weights that are brought into its layout only once.
-
-    For 1x1 layers on one thread, torch would use a slower kernel of its own.
-    """
-
-    def prepare_with(self, weight: Tensor, bias: Tensor | None, height: int, width: int) -> _Convolve:
-        assert not isinstance(self.padding, str)
-        return onednn.packed(weight, bias, (height, width), padding=self.padding, stride=self.stride)
 
 
 class Winograd(Divisible):

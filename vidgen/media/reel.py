@@ -17,7 +17,7 @@ from vidgen.media.encoding import encode_planes
 _MOST_PIXELS, _LONGEST_SIDE = 1920 * 1080, 16384
 _X264 = (
     "qp=23:ipratio=1:bframes=0:scenecut=0"  # all frames are equally good, or sharpness would pulse
-    ":deblock=-3,-3:deadzone-intra=2:deadzone-inter=2:dct-decimate=0"  # keeps faint texture
+    ":deblock=-3,-3:deadzone-intra=2:deadzone-inter=6:dct-decimate=0"  # keeps faint texture
     ":psy=0"  # or colors would be stored half as precisely
     ":cpu-independent=1"
 )

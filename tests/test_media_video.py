@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import hashlib
 import itertools
 import logging
@@ -639,6 +640,16 @@ def test_frames_that_are_refused_for_lack_of_memory_are_not_skipped_as_damage(tm
     monkeypatch.setattr("vidgen.media.decoding.is_memory_short", lambda: True)
     with pytest.raises(MemoryError):
         list(source)
+
+
+def test_decoded_frames_are_freed_without_the_garbage_collector(tmp_path):
+    source = frames.open_source(media_clips.write_clip(tmp_path / "in.mp4", media_clips.smooth_frames(40)))
+    gc.disable()
+    try:
+        counts = [sum(type(one) is av.VideoFrame for one in gc.get_objects(0)) for _ in source]
+    finally:
+        gc.enable()
+    assert max(counts) - counts[0] < 10
 
 
 def test_damaged_sound_ends_early_and_the_pictures_stay(tmp_path):

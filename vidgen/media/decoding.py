@@ -26,6 +26,7 @@ from typing import Any, Literal
 
 import av
 import numpy as np
+from av.sidedata.sidedata import SideDataContainer
 from av.sidedata.sidedata import Type as SideDataType
 from av.video.reformatter import ColorRange, Colorspace, ColorTrc, Interpolation, VideoReformatter
 
@@ -531,7 +532,8 @@ class _Orientation:
     def of(frame: Any) -> _Orientation:
         """From the display matrix: (x, y) is shown at (a x + c y, b x + d y); other angles are rounded to a multiple of 90
         degrees."""
-        side_data = frame.side_data.get(SideDataType.DISPLAYMATRIX)
+        # `frame.side_data` makes a reference cycle, so hundreds of frames would wait for the garbage collector.
+        side_data = SideDataContainer(frame).get(SideDataType.DISPLAYMATRIX)  # type: ignore[call-arg,unused-ignore]
         if side_data is None:
             return _Orientation()
         a, b, _, c, d, *_ = struct.unpack("<9i", bytes(side_data))

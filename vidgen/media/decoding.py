@@ -54,6 +54,8 @@ _FORMATS_IN_PARTS = ("mov,mp4,m4a,3gp,3g2,mj2", "matroska,webm")
 _MAX_REST, _MIN_REST = 0.2, 16 << 10  # share of a file after its last frame: sound, an index, attachments
 _MAX_GAP = 100  # bytes that Matroska puts between two frames; a label map that the demuxer skips leaves more
 _TICK = Fraction(1, 1000)
+_ANY_TAGS: dict[str, Any] = {"metadata_errors": "replace"} if int(av.__version__.split(".")[0]) < 19 else {}
+"""Accept tags that are not UTF-8. PyAV 19 always does, and no longer has the argument."""
 _MAX_UNTIMED = 16
 _HIGH_DYNAMIC_RANGE = (ColorTrc.SMPTE2084, ColorTrc.ARIB_STD_B67)
 _LIBRARY_ERRORS = (av.FFmpegError, OSError, ValueError, IndexError, EOFError)
@@ -604,7 +606,7 @@ def open_container(path: Path) -> Iterator[Any]:
     paths.check_file(path)
     options = {"format_whitelist": _FORMATS, "protocol_whitelist": "file", "max_pixels": str(integrity.MAX_PIXELS)}
     try:
-        with av.open(os.path.abspath(path), options=options, metadata_errors="replace") as container:
+        with av.open(os.path.abspath(path), options=options, **_ANY_TAGS) as container:
             yield container
     except VidgenError:
         raise

@@ -148,6 +148,16 @@ def test_flipped_bits_never_change_labels_in_silence(tmp_path, count):
     assert results["refused"] > 0.8 * count
 
 
+def test_a_changed_frame_size_or_a_lost_last_label_map_is_refused(tmp_path):
+    path = label_video(tmp_path / "a.mkv")
+    content = path.read_bytes()
+    with av.open(str(path)) as container:
+        last = max(packet.pos for packet in container.demux() if packet.size)
+    wider, shorter = content.replace(b"\xb0\x81\x40\xba", b"\xb0\x81\x41\xba", 1), bytearray(content)
+    shorter[last - 2] |= 0x20  # the length of its block
+    assert damaged_results(path, "labels", iter([wider, bytes(shorter)])) == {"refused": 2}
+
+
 @pytest.mark.parametrize("name", ["index_first.mp4", "intra.mov", "plain.mkv", "fragmented.mp4", "gif.gif"])
 def test_the_frames_before_the_damage_are_used_on_demand_and_the_damage_is_told(tmp_path, caplog, name):
     path = media_clips.write_clip(tmp_path / name, media_clips.smooth_frames(40), **CLIPS[name])

@@ -377,6 +377,9 @@ class _Damage:
         self._num_places = self._num_packets = 0
         self._end = Fraction(0)
         self._lost: list[int] = []
+        self._knows_end = False
+        if self._is_gapless and integrity.has_damaged_tracks(path):
+            raise InputError(f"{self._name}: damaged (the checksum of its header does not match)")
 
     def add(self, reason: str) -> None:
         """Count a damaged place."""
@@ -399,6 +402,7 @@ class _Damage:
         self._last_byte = max(self._last_byte, (packet.pos or 0) + packet.size)
         if packet.pts is not None:
             self._end = max(self._end, (packet.pts + (packet.duration or 0)) * packet.time_base)
+            self._knows_end = self._is_gapless and bool(packet.duration)
 
     def lose(self, packet: Any) -> None:
         """Count a packet that the decoder refuses."""
@@ -425,7 +429,8 @@ class _Damage:
             self.add(f"{num_stored} are stored")
         stated = stated_end(container, self._stream)
         end = ""
-        if stated is not None and self._end + 1 / mean_frame_rate(self._stream) + _TICK < stated:
+        slack = 1 / mean_frame_rate(self._stream) + (-2 * _TICK if self._knows_end else _TICK)  # the last label map may be lost
+        if stated is not None and self._end + max(slack, _TICK) < stated:
             end = f" and ends at {float(self._end):.2f} s of the {float(stated):.2f} s that it states"
             self.add(f"it{end[4:]}")
         rest = self._size - self._last_byte

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import zlib
 from pathlib import Path
 from typing import BinaryIO
@@ -20,11 +21,10 @@ _FIRST_BOXES = (b"ftyp", b"styp", b"moov", b"mdat", b"moof", b"wide", b"free", b
 _BOXES = (*_FIRST_BOXES, b"sidx", b"mfra", b"udta", b"uuid", b"meta")
 """Boxes of MP4 and MOV; data that cameras add between or after them may appear to have any length."""
 _EBML, _SEGMENT = b"\x1a\x45\xdf\xa3", b"\x18\x53\x80\x67"
-_PARTS = tuple(
-    bytes.fromhex(part)
-    for part in ("114d9b74", "1549a966", "1654ae6b", "1254c367", "1f43b675", "1c53bb6b", "1941a469", "1043a770", "ec")
-)
-"""Elements of a Matroska segment by their first bytes; 1f43b675 is a cluster of frames."""
+_TRACKS, _CLUSTER, _CHECKSUM = b"\x16\x54\xae\x6b", b"\x1f\x43\xb6\x75", b"\xbf\x84"
+_PARTS = (_TRACKS, _CLUSTER, *map(bytes.fromhex, ("114d9b74", "1549a966", "1254c367", "1c53bb6b", "1941a469", "1043a770", "ec")))
+"""Elements of a Matroska segment by their first bytes; a cluster holds frames."""
+_LONGEST_TRACKS = 1 << 20
 _SLICE_FOOTER_BYTES = 8
 _MIRRORED_BITS = bytes(int(f"{value:08b}"[::-1], 2) for value in range(256))
 
@@ -81,26 +81,56 @@ def _boxes_end(file: BinaryIO, size: int) -> int:
 
 def _matroska_end(file: BinaryIO, head: bytes, size: int) -> int:
     """End of the segment of a Matroska file; in a live recording, which does not state it, end of its last element."""
-    if len(head) <= 4:
+    if (segment := _segment(head)) is None:
         return 0
-    after, header_size = _element_size(head, 4)
-    segment = after + (header_size or 0)
-    if head[segment : segment + 4] != _SEGMENT or segment + 12 > len(head):
-        return 0
-    position, length = _element_size(head, segment + 4)
+    position, length = segment
     if length is not None:
         return position + length
     while position < size:
-        file.seek(position)
-        part = file.read(12).ljust(12, b"\0")
-        id_length = 9 - part[0].bit_length()
-        if part[:id_length] not in _PARTS or not part[id_length]:
+        if (part := _part_at(file, position)) is None:
             return size
-        after, length = _element_size(part, id_length)
-        if length is None:
-            return size
-        position += after + length
+        position = part[2]
     return position
+
+
+def has_damaged_tracks(path: Path) -> bool:
+    """Whether the tracks of a Matroska file have a wrong checksum. FFV1 takes the size of its frames from there, unchecked.
+
+    Source: RFC 8794 section 11.3.1.
+    """
+    with open(path, "rb") as file:
+        segment = _segment(file.read(64))
+        part = None if segment is None else _part_at(file, segment[0])
+        while part is not None and part[0] not in (_TRACKS, _CLUSTER):
+            part = _part_at(file, part[2])
+        if part is None or part[0] != _TRACKS or part[2] - part[1] > _LONGEST_TRACKS:
+            return False
+        file.seek(part[1])
+        content = file.read(part[2] - part[1])
+    return content.startswith(_CHECKSUM) and zlib.crc32(content[6:]) != int.from_bytes(content[2:6], "little")
+
+
+def _segment(head: bytes) -> tuple[int, int | None] | None:
+    """`_element_size` of the segment in the first bytes of a Matroska file; None if it is not there."""
+    if len(head) <= 4:
+        return None
+    after, header_size = _element_size(head, 4)
+    segment = after + (header_size or 0)
+    return _element_size(head, segment + 4) if head[segment : segment + 4] == _SEGMENT and segment + 12 <= len(head) else None
+
+
+def _part_at(file: BinaryIO, position: int) -> tuple[bytes, int, int] | None:
+    """The id of one of `_PARTS`, and where its content starts and ends; None for anything else, or an unknown length."""
+    part = b""
+    if position < file.seek(0, os.SEEK_END):
+        file.seek(position)
+        part = file.read(12)
+    part = part.ljust(12, b"\0")
+    id_length = 9 - part[0].bit_length()
+    if part[:id_length] not in _PARTS or not part[id_length]:
+        return None
+    after, length = _element_size(part, id_length)
+    return None if length is None else (part[:id_length], position + after, position + after + length)
 
 
 def _element_size(head: bytes, start: int) -> tuple[int, int | None]:

@@ -107,7 +107,7 @@ def probe(path: Path, *, kind: FrameKind = "pictures") -> VideoInfo:
         aspect, transposed = _pixel_aspect(stream), _Orientation.of(frame).transposed
         return VideoInfo(
             size=(width, height) if transposed else (height, width),
-            time_base=stream.time_base,
+            time_base=Fraction(stream.time_base),  # PyAV 19 has a class of its own
             frame_rate=mean_frame_rate(stream),
             num_frames=_num_frames(container, stream),
             missing_bytes=integrity.missing_bytes(path),

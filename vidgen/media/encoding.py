@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import io
 import logging
+import math
 import os
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import ExitStack, contextmanager
@@ -367,7 +368,7 @@ class _AudioCopy:
                 last = packet.dts
                 if self.start is not None:
                     # Rounded up, so that nothing comes before time 0.
-                    shift = -(-self.start // packet.time_base)
+                    shift = math.ceil(self.start / packet.time_base)
                     if packet.dts < shift:
                         continue
                     packet.dts -= shift

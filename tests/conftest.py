@@ -16,6 +16,7 @@ os.environ.setdefault("OMP_NUM_THREADS", "1")  # of the programs that tests star
 import pytest
 import torch
 
+from tests.real_data import data_root as data_root
 from vidgen import cli
 
 REPOSITORY = Path(__file__).resolve().parents[1]
@@ -33,15 +34,6 @@ LONGEST = (
 )
 """Beginnings of the names of files that train and start programs."""
 _STARTED = time.monotonic()
-
-
-@pytest.fixture(scope="session")
-def data_root() -> Path:
-    """Real clips, images and flow ground truth."""
-    folder = Path(os.environ.get("VIDGEN_DATA", REPOSITORY.parent / "shared" / "data"))
-    if not folder.is_dir():
-        pytest.skip(f"{folder} is absent (set VIDGEN_DATA)")
-    return folder
 
 
 @pytest.fixture(scope="session")

@@ -790,12 +790,14 @@ def test_a_run_that_is_to_stop_early_is_gone_on_with_by_the_same_call(quick_conf
 def test_a_time_limit_shortens_every_stage_so_that_the_schedule_is_complete(
     quick_config: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    note = timing.Pace.note
+    monkeypatch.setattr(timing.Pace, "note", lambda pace, stage, *_: note(pace, stage, 0.01, 0.01))  # on any machine
     monkeypatch.setattr(timing.TimeLimit, "left", 0.3)
     monkeypatch.setattr(timing, "_LOOKING_SHARE", 1e6)  # a clock that stands still would prolong the run at every look
     long = ["model.schedule={epochs: 3000, decay_epochs: 2000}"]
     result = train(quick_config, tmp_path / "run", sets=long, time_limit_seconds=60.0)
     assert result["ended"] == "complete"
-    assert 2 <= result["steps"] == result["of_steps"] < 20_000
+    assert 20 <= result["steps"] == result["of_steps"] <= 30
     stretch = run_settings.load_run_config(tmp_path / "run" / "config.yaml", []).train.stretch
     assert stretch < 1
     rates = [line["learning_rate"] for line in _log(tmp_path / "run")]

@@ -107,7 +107,8 @@ class Session:
         self._seed = seed
         self._state: Any = None
         self._whole_video: dict[str, Frame] = {}
-        self._footage = footage if footage is not None and conditions.is_same_shape(size, footage.picture(0).shape) else None
+        fits = footage is not None and conditions.is_same_shape(size, footage.picture(0, is_keyframe=True).shape)
+        self._footage = footage if fits else None
         self._recall: Recall | None = None
         self.size = size
         self.work_size = model.working_size(size, work_size)

@@ -96,7 +96,7 @@ def test_points_move_as_the_picture_does_and_those_that_jump_are_followed_at_onc
         frame = PointFrame((Person(body), other) if time % 2 else (other, Person(body)), "")  # files list people in any order
         pixels = np.ascontiguousarray(texture[:, 30 - 3 * time : 230 - 3 * time])
         steady = steadier(pixels, frame).people[1 - time % 2]
-        assert np.array_equal([one.body for one in measuring(pixels, frame).people], [one.body for one in frame.people])
+        np.testing.assert_equal([vars(one) for one in measuring(pixels, frame).people], [vars(one) for one in frame.people])
         given.append(steady.body - places - (3 * time, 0, 0))
     assert given[7][5, 1] == pytest.approx(30, abs=2)
     assert np.diff([each[:, :2] for each in given[:7]], axis=0).std() < 0.35  # of 0.57 as they were found

@@ -17,7 +17,7 @@ from vidgen.inference.texture import textured
 from vidgen.media import reel
 from vidgen.media.footage import Footage, pack
 from vidgen.media.frames import open_source
-from vidgen.media.images import read_picture
+from vidgen.media.images import encode_jpeg, read_picture
 from vidgen.training.settings import load_run_config
 
 STORED = Path(__file__).with_name("data") / "stored" / "0.2"
@@ -120,6 +120,14 @@ def test_labels_win_over_the_footage(footage):
 def test_maps_of_another_scene_get_nothing(footage):
     for other in ((np.indices((96, 128)).sum(0) // 50) % 3, np.zeros((96, 128), int), np.full((96, 128), -1)):
         assert np.array_equal(textured(footage, GRAY, other, None)[0], GRAY)
+
+
+def test_older_kept_frames_are_not_used_for_a_moment_that_looked_different():
+    arrays = load((STORED / "pan-3.safetensors").read_bytes())
+    changed = {"picture 0": np.zeros_like(GRAY), "picture 1": np.full_like(GRAY, 200), "thumbnail 2": GRAY[::4, ::4] - 30}
+    arrays |= {name: np.frombuffer(encode_jpeg(pixels), np.uint8) for name, pixels in changed.items()}
+    arrays |= {f"thumbnail {time}": arrays[f"picture {frame}"] for frame, time in enumerate((0, 4))}
+    assert cv2.absdiff(textured(Footage(save(arrays), "the model"), GRAY, labels(2), None)[0], GRAY).max() <= 3
 
 
 def test_a_moment_that_looked_different_from_its_keyframes_is_shown_as_it_was():

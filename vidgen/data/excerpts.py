@@ -21,6 +21,7 @@ from vidgen.media.arrays import ArraySource
 from vidgen.media.conditions import is_same_shape, resize_labels, resize_picture
 from vidgen.media.cuts import find_cuts
 from vidgen.media.frames import Frame, FrameSource
+from vidgen.media.kept_frames import MOST_SPACING
 from vidgen.media.labels import LabelTable
 
 log = logging.getLogger(__name__)
@@ -73,7 +74,7 @@ def footage_of(sequences: Listed[Sequence], table: LabelTable, size: Size, count
     chosen = chosen[:: 1 + 4 * len(chosen) // max(5, count)]
     if not chosen or table.num_classes > footage.MAX_CLASSES:
         return b""
-    parts = [(one, *ends) for one in chosen for ends in _ranges(one.num_frames, footage.MOST_SPACING * count // len(chosen))]
+    parts = [(one, *ends) for one in chosen for ends in _ranges(one.num_frames, MOST_SPACING * count // len(chosen))]
     total = sum(stop - first for _, first, stop in parts)
 
     def frames() -> Iterator[tuple[np.ndarray, np.ndarray, bool]]:

@@ -107,7 +107,7 @@ class Session:
         self._seed = seed
         self._state: Any = None
         self._whole_video: dict[str, Frame] = {}
-        fits = footage is not None and conditions.is_same_shape(size, footage.picture(0, is_keyframe=True).shape)
+        fits = footage is not None and conditions.is_same_shape(size, footage.keyframe(0).shape)
         self._footage = footage if fits else None
         self._recall: Recall | None = None
         self.size = size

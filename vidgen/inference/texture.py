@@ -23,7 +23,7 @@ from vidgen.media.compositing import MARGIN, around, continued
 from vidgen.media.conditions import resize_labels, resize_picture
 from vidgen.media.course import Course
 from vidgen.media.footage import TILE, Footage, layout_of
-from vidgen.media.motion import fetch, resized_flow
+from vidgen.media.motion import resized_flow
 
 _NEIGHBORS = np.ones((3, 3), np.uint8)
 _REMAINING = (0.45, 0.65)
@@ -119,8 +119,7 @@ def _by_camera(
     camera = footage.camera_gain * affine_camera(footage.labels_in(view), labels, before)
     if before is not None:
         camera += (1 - footage.camera_gain) * before
-    shift = TILE * cv2.resize(camera, footage.size[::-1])
-    view = replace(view, flow=shift + fetch(view.flow, shift))
+    view = view.shifted(TILE * cv2.resize(camera, footage.size[::-1]))
     real, shown = footage.picture_of([view], (drawn.shape[0], drawn.shape[1])), footage.labels_in(view)
     expected, foreseen = layout_of(shown), None
     objects, trust = moved_classes(expected, layout)

@@ -19,8 +19,8 @@ from vidgen.data.sequences import find_sequences
 from vidgen.data.settings import DataSettings
 from vidgen.errors import ConfigError, InputError
 from vidgen.media import images, masks_beside, paths, video
-from vidgen.media.footage import MOST_SPACING
 from vidgen.media.frames import FrameSource, open_source
+from vidgen.media.kept_frames import MOST_SPACING
 from vidgen.media.places import LABELS_MARK, is_generated, labels_beside
 from vidgen.training.settings import RunSettings, run_schema
 

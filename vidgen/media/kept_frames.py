@@ -1,0 +1,87 @@
+"""How a footage stores its pictures, and reads them back."""
+
+from __future__ import annotations
+
+import contextlib
+import functools
+from collections.abc import Iterator
+from dataclasses import dataclass
+
+import numpy as np
+from safetensors import SafetensorError
+
+from vidgen.errors import CheckpointError, InputError
+from vidgen.media import images, reel
+from vidgen.media.motion import fetch
+
+MOST_SPACING = 16
+"""Frames from one keyframe to the next. They are decoded together."""
+
+
+@dataclass(frozen=True)
+class View:
+    """One kept frame, as it is or moved to another moment.
+
+    Attributes:
+        frame: its number among the kept ones.
+        flow: float32 [h,w,2], from that moment into it, at the model's size; None at its own moment.
+        weight: float32 [h,w], how much it counts, if there is a second view.
+    """
+
+    frame: int
+    flow: np.ndarray | None = None
+    weight: np.ndarray | float = 1.0
+
+    def shifted(self, shift: np.ndarray) -> View:
+        """The same, seen through one more flow."""
+        return View(self.frame, shift if self.flow is None else shift + fetch(self.flow, shift), self.weight)
+
+
+@contextlib.contextmanager
+def reading(where: str) -> Iterator[None]:
+    """Report whatever goes wrong with the footage of a model as a `CheckpointError`."""
+    try:
+        yield
+    except (SafetensorError, KeyError, IndexError, ValueError, InputError) as error:
+        raise CheckpointError(f"{where}: its real frames are damaged ({error})") from error
+
+
+@dataclass(frozen=True)
+class Archive:
+    """The named parts of a footage, and the model that they are from."""
+
+    arrays: dict[str, np.ndarray]
+    where: str
+
+    def image(self, *name: object) -> np.ndarray:
+        """The part with these words as its name, decoded."""
+        with reading(self.where):
+            return images.decode(self.arrays[" ".join(map(str, name))].tobytes(), self.where)
+
+
+class Reels:
+    """Every frame of a clip, in short pieces of video that each begin with a keyframe.
+
+    Attributes:
+        times: the place of each kept frame in the clip.
+        keyframes: the numbers of the keyframes among the kept frames.
+        keyframe: the picture of one of those, uint8 [H,W,3], without decoding the frames that follow it.
+    """
+
+    def __init__(self, archive: Archive) -> None:
+        self._archive = archive
+        self.keyframes = archive.arrays["kept"]
+        self.times = np.arange(self.keyframes[-1] + 1)
+        self.keyframe = functools.lru_cache(4)(lambda frame: self._pictures(frame, 1)[0])
+        self._piece = functools.lru_cache(1)(self._pictures)
+
+    def picture(self, frame: int) -> np.ndarray:
+        """A kept frame, uint8 [H,W,3]."""
+        with reading(self._archive.where):
+            index = int(np.searchsorted(self.keyframes, frame, "right"))
+            first, stop = np.append(self.keyframes, len(self.times))[index - 1 : index + 1].tolist()
+            return self._piece(first, min(stop - first, MOST_SPACING))[frame - first]
+
+    def _pictures(self, keyframe: int, count: int) -> list[np.ndarray]:
+        with reading(self._archive.where):
+            return reel.decode(self._archive.arrays[f"pictures {keyframe}"].tobytes(), count)

@@ -8,14 +8,25 @@ from torch import nn
 
 from flow.warp import warp
 from vidgen.networks import fast_convolution as fast
+from vidgen.networks import products
 from vidgen.networks.anchor import Anchor
 from vidgen.networks.compact import CompactGenerator, LabelWindow
 from vidgen.networks.compact_layers import Sum
 from vidgen.networks.composite import CompositeGenerator
 from vidgen.networks.encoding import IdWindow, instance_edges, one_hot
-from vidgen.networks.layers import halve, pooled
+from vidgen.networks.layers import halve, pooled, tiles_of
 
 pytestmark = pytest.mark.skipif(not torch.backends.mkl.is_available(), reason="they are only used on x86")
+
+
+@pytest.fixture(params=["MKL", "oneDNN"])
+def either_library(request, monkeypatch):
+    monkeypatch.setattr(products, "prefers_mkl", lambda: request.param == "MKL")
+
+
+@pytest.fixture(autouse=True)
+def _narrow_layers_use_winograd_on_any_processor(monkeypatch):
+    monkeypatch.setattr(fast, "_WIDE", 19)
 
 
 def _pair(inputs, outputs, side, **options):
@@ -49,13 +60,13 @@ SIZES = [(16, 16), (61, 47), (4, 131), (150, 90)]
         ((8, 5, 3), {"stride": 2, "bias": False}, fast.Packed),
     ],
 )
-def test_any_size_and_padding_gives_the_same_result(layer, options, kind, size):
+def test_any_size_and_padding_gives_the_same_result(layer, options, kind, size, either_library):
     plain, quick = _pair(*layer, **options)
     assert type(quick) is kind
     _assert_same(plain, quick, torch.randn(2, layer[0], *size))
 
 
-def test_a_transposed_convolution_gives_the_same_result_as_sizes_change():
+def test_a_transposed_convolution_gives_the_same_result_as_sizes_change(either_library):
     plain = nn.ConvTranspose2d(168, 160, 3, 2, 1, 1)
     quick = copy.deepcopy(plain)
     fast.accelerate(quick)
@@ -72,15 +83,28 @@ def test_a_layer_that_has_run_can_be_copied():
     _assert_same(plain, copy.deepcopy(quick), x)
 
 
-@pytest.mark.parametrize("share", [0.0, 0.7, 1.0])
-def test_an_anchor_fetches_the_same_pixels_if_only_unknown_ones_are_sampled_twice(share):
+@pytest.mark.parametrize("share", [0.0, 0.2, 0.7, 1.0])
+@pytest.mark.parametrize("usual", [0.0, 1.0])
+def test_an_anchor_fetches_the_same_pixels_if_only_some_are_sampled_twice(usual, share):
     torch.manual_seed(0)
     previous, flow = torch.rand(1, 3, 24, 32) * 2 - 1, 3 * torch.randn(1, 2, 24, 32)
-    known = torch.where(torch.rand(1, 1, 24, 32) < share, 1.0, torch.rand(1, 1, 24, 32))
+    known = torch.where(torch.rand(1, 1, 24, 32) < share, usual, torch.rand(1, 1, 24, 32))
     anchor = Anchor.none(previous.flip(1))._replace(flow=flow.flip(2), known=known)
     expected = anchor.fetch(previous, flow)
     with torch.inference_mode():
         torch.testing.assert_close(anchor.fetch(previous, flow), expected)
+
+
+def test_a_renewed_anchor_fetches_the_previous_frame():
+    torch.manual_seed(0)
+    previous, flow, known = torch.rand(1, 3, 24, 32) * 2 - 1, 3 * torch.randn(1, 2, 24, 32), torch.rand(1, 1, 24, 32)
+
+    def fetched():
+        return Anchor.none(previous.flip(1)).moved(previous, flow, known, 8).fetch(previous, flow)
+
+    expected = fetched()
+    with torch.inference_mode():
+        torch.testing.assert_close(fetched(), expected)
 
 
 @pytest.mark.parametrize("side", [1, 2, 4])
@@ -88,6 +112,15 @@ def test_planes_are_pooled_as_by_torch(side):
     x = torch.randn(2, 3, 13, 18)
     with torch.inference_mode():
         torch.testing.assert_close(pooled(x, side), nn.functional.avg_pool2d(x, side))
+
+
+@pytest.mark.parametrize("side", [1, 2, 4, 8])
+@pytest.mark.parametrize("dtype", [torch.float32, torch.int32, torch.bfloat16])
+def test_tiles_keep_every_bit_of_any_view(side, dtype):
+    x = (1000 * torch.randn(2, 4, 16, 32)).to(dtype)
+    views = (x, x[:, 1:], x[:1, :1, :side, :side], x[..., 1:25], x[..., ::2], x.contiguous(memory_format=torch.channels_last))
+    for view in views:
+        assert torch.equal(tiles_of(view, side), nn.functional.pixel_unshuffle(view, side).permute(0, 2, 3, 1))
 
 
 @pytest.mark.parametrize("change", [torch.clone, halve, torch.zeros_like, torch.randn_like])

@@ -30,6 +30,6 @@ def test_a_damaged_model_is_named(tmp_path, content):
     ("flags", "stays"), [("sse2 avx2", True), ("avx2 avx512_bf16", False), ("avx2 amx_bf16", False), ("", False)]
 )
 def test_long_videos_stay_on_torch_on_x86_without_bf16(flags, stays, tmp_path, monkeypatch):
-    monkeypatch.setattr(choice, "_processor_facts", lambda: {"flags": flags})
+    monkeypatch.setattr(choice.processors, "facts", lambda: {"flags": flags})
     weights = write_model(tmp_path / "model.safetensors", *CASES["pix2pix, ResNet"])
     assert bool(preparation.why_torch_is_faster(weights, "0" * 64, 1000)) == stays

@@ -79,6 +79,12 @@ def quota(groups: str, root: Path = Path("/sys/fs/cgroup")) -> float:
     return min(limits)
 
 
+def facts() -> dict[str, str]:
+    """What Linux tells about the first processor; nothing on other systems."""
+    lines = _text(Path("/proc/cpuinfo")).splitlines()
+    return {name.strip(): value.strip() for name, _, value in (line.partition(":") for line in reversed(lines))}
+
+
 def _text(path: Path) -> str:
     try:
         return path.read_text().strip()

@@ -50,17 +50,14 @@ class Anchor(NamedTuple):
 
     def fetch(self, previous: Tensor, flow: Tensor) -> Tensor:
         """Its pixels where they are known, and elsewhere those of `previous` [N,3,H,W] along `flow` [N,2,H,W]."""
-        fetched = warp_bicubic(self.frame, self.flow)
-        if not is_plain_inference() or not fetched.is_cpu or len(fetched) > 1:
+        if not is_plain_inference() or not previous.is_cpu or len(previous) > 1:
+            fetched = warp_bicubic(self.frame, self.flow)
             return torch.lerp(warp_bicubic(previous, flow), fetched, self.known)
-        (places,) = (self.known.flatten() != 1).nonzero().unbind(1)  # most pixels are known, and sampling is slow
-        if len(places):
-            places = torch.cat([places, places[:1].expand(-len(places) % MOST_BANDS)])  # threads share rows of equal length
-            grid = sampling_grid(flow).permute(0, 3, 1, 2).flatten(2).gather(2, places.expand(1, 2, -1))
-            others = _bicubic(previous, grid.unflatten(2, (MOST_BANDS, -1)).permute(0, 2, 3, 1)).flatten(2)
-            pixels, index = fetched.view(1, 3, -1), places.expand_as(others)
-            pixels.scatter_(2, index, torch.lerp(others, pixels.gather(2, index), self.known.take(places)))
-        return fetched
+        if self.frame is previous and self.flow is flow:
+            return warp_bicubic(previous, flow)
+        if self.known.mean() < 0.5:
+            return _mixed_in(warp_bicubic(previous, flow), self.frame, self.flow, self.known)
+        return _mixed_in(warp_bicubic(self.frame, self.flow), previous, flow, 1 - self.known)
 
     def moved(self, previous: Tensor, flow: Tensor, known: Tensor, max_age: int) -> Anchor:
         """The anchor of the next frame.
@@ -80,6 +77,18 @@ class Anchor(NamedTuple):
             torch.where(renewed, torch.ones_like(self.age), self.age + 1),
             enlarged.detach() + enlargement(flow.detach()),
         )
+
+
+def _mixed_in(base: Tensor, image: Tensor, flow: Tensor, share: Tensor) -> Tensor:
+    """`base` [1,3,H,W] blended in place with `warp_bicubic(image, flow)`. Sampling is slow, and is left out where `share` is 0."""
+    (places,) = share.flatten().nonzero().unbind(1)
+    if len(places):
+        places = torch.cat([places, places[:1].expand(-len(places) % MOST_BANDS)])  # threads share rows of equal length
+        grid = sampling_grid(flow).permute(0, 3, 1, 2).flatten(2).gather(2, places.expand(1, 2, -1))
+        others = _bicubic(image, grid.unflatten(2, (MOST_BANDS, -1)).permute(0, 2, 3, 1)).flatten(2)
+        pixels, index = base.view(1, 3, -1), places.expand_as(others)
+        pixels.scatter_(2, index, torch.lerp(pixels.gather(2, index), others, share.take(places)))
+    return base
 
 
 def _chosen(which: Tensor, one: Tensor, other: Tensor) -> Tensor:

@@ -5,12 +5,11 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 import torch
-from einops import rearrange
 from torch import Tensor, nn
 from torch.nn import functional as F
 
 from vidgen.networks.encoding import tile_averages
-from vidgen.networks.layers import autocast_dtype, is_plain_inference
+from vidgen.networks.layers import autocast_dtype, is_plain_inference, tiles_of
 
 
 @dataclass(frozen=True)
@@ -51,8 +50,8 @@ class Embedding(nn.Conv2d):
         if isinstance(condition, Tensor):
             averages = self.frames(F.avg_pool2d(condition, side)).flatten(0, 1)
         elif condition.extras is None and is_plain_inference() and self.weight.is_cpu and autocast_dtype(self.weight) is None:
-            tiles = rearrange(self._rows(condition.labels.int()), "n t (h a) (w b) -> n h w t (a b)", a=side, b=side)
-            sums = F.embedding_bag(tiles.flatten(0, 3), self._table() / side**2, mode="sum")
+            tiles = tiles_of(condition.labels.int().clamp(min=-1).add_(1), side)  # quicker than `_rows`
+            sums = F.embedding_bag(tiles.reshape(-1, side**2), self._table().roll(1, 0) / side**2, mode="sum")
             return sums.view(*tiles.shape[:3], -1).permute(0, 3, 1, 2)
         else:
             labels = condition.labels.flatten(0, 1)

@@ -13,7 +13,7 @@ from torch.nn import functional as F
 
 from vidgen.networks.composite import FLOW_SCALE
 from vidgen.networks.fast_convolution import Divisible, Packed
-from vidgen.networks.layers import InstanceNorm, beside, is_plain_inference, planar, pooled
+from vidgen.networks.layers import InstanceNorm, beside, is_plain_inference, planar, pooled, tiles_of
 
 SLOPE = 0.2
 _HEAD_GAIN = 0.25
@@ -236,7 +236,7 @@ def _pixels_of(head: Tensor) -> Tensor:
 def space_to_depth(x: Tensor, stride: int) -> Tensor:
     """[N,C,H,W] -> [N,C*stride^2,H/stride,W/stride]: the pixels of each tile as channels."""
     if is_plain_inference():
-        return rearrange(x, "n c (h a) (w b) -> n h w (c a b)", a=stride, b=stride).permute(0, 3, 1, 2)
+        return tiles_of(x, stride).permute(0, 3, 1, 2)
     return F.pixel_unshuffle(x, stride).contiguous(memory_format=torch.channels_last)
 
 

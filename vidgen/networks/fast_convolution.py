@@ -28,8 +28,9 @@ from vidgen.networks.layers import is_plain_inference
 _Convolve = Callable[..., Tensor]
 """[H,W,in_channels] -> [H,W,out_channels]."""
 
-_WIDE, _WIDE_RESAMPLING = 19, 80
-"""Winograd's algorithm pays from this many pairs of channels per channel that it transforms: 48 by 32, or 128 by 256."""
+_WIDE, _WIDE_RESAMPLING = 40 if torch.backends.cpu.get_cpu_capability() == "AVX512" else 19, 80
+"""Winograd's algorithm pays from this many pairs of channels per channel that it transforms; 19 is 48 by 32, 80 is 128 by 256.
+Wider registers speed up the multiplications that it saves, but not its sums."""
 _SMALL_BYTES = 1 << 20
 _FEW_PIXELS = 128
 _REGISTER = 8

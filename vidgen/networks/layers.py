@@ -8,6 +8,7 @@ from contextlib import AbstractContextManager, nullcontext
 from typing import Literal
 
 import torch
+from einops import rearrange
 from torch import Tensor, nn
 from torch.nn import functional as F
 
@@ -36,8 +37,21 @@ def pooled(x: Tensor, side: int) -> Tensor:
     """`F.avg_pool2d(x, side)`. For planes on a processor, sums of slices take a fraction of its time."""
     if not is_plain_inference() or not x.is_cpu or x.dtype != torch.float32 or x.stride(-1) != 1:
         return F.avg_pool2d(x, side)
-    rows = x.unfold(-2, side, side).sum(-1)
-    return functools.reduce(torch.add, rows.unfold(-1, side, side).unbind(-1)) / side**2
+    for axis in (-2, -1):
+        x = functools.reduce(torch.add, x.unfold(axis, side, side).unbind(-1))
+    return x / side**2
+
+
+def tiles_of(x: Tensor, side: int) -> Tensor:
+    """[N,C,H,W] -> [N,H/side,W/side,C*side^2], without a gradient.
+
+    A copy takes its time per element, so each row of a tile is moved as one wide number, if there is such a type.
+    """
+    wide = {8: torch.int64, 16: torch.complex128}.get(side * x.element_size())
+    if wide is None or not x.is_cpu or x.stride(-1) != 1 or any(step % side for step in (x.storage_offset(), *x.stride()[:-1])):
+        return rearrange(x, "n c (h a) (w b) -> n h w (c a b)", a=side, b=side)
+    rows = rearrange(x.view(wide), "n c (h a) w -> n h w c a", a=side)
+    return rows.clone(memory_format=torch.contiguous_format).view(x.dtype).flatten(3)
 
 
 def beside(*parts: Tensor) -> Tensor:

@@ -18,7 +18,7 @@ import torch
 from torch import Tensor
 from torch.nn import functional as F
 
-from vidgen.networks import onednn
+from vidgen.networks import products
 
 _MOST_FACTORS, _STRIP_BYTES = 14_000, 9 << 20
 """Tiles are processed in strips that fit the cache: of this many factors, or in narrow layers of this size."""
@@ -105,18 +105,16 @@ class Convolution:
             length = (number - 1) * scheme.step + scheme.into.shape[1]
             return (*places[start * scheme.step :][:length], *[-1] * length)[:length]
 
+        matrices = (_both_sides(scheme.kernel) @ weight.permute(2, 3, 0, 1).reshape(9, -1)).view(count, *weight.shape[:2])
+        shares = _both_sides(torch.linalg.pinv(scheme.back).sum(1))  # products that sum to 1 at every pixel
+        self._multiply, steps = products.grouped(matrices, None if bias is None else torch.outer(shares, bias), per_strip * across)
+        self._size = size
         self._strips: list[tuple[int, _Sums, _Sums]] = []
         for top in range(0, down, per_strip):
             seen = read(rows, top, per_strip)
             first = min(row for row in seen if row >= 0)  # counted from this row, most strips have the same sums
             into = _into(scheme, tuple(max(-1, row - first) for row in seen), read(columns, 0, across))
-            self._strips.append((first, into, _back(scheme, min(per_strip * side, height - top * side), width)))
-        # All products are one 1x1 convolution over the tiles, with a group of channels for each factor.
-        self._size, self._num_tiles = size, per_strip * across
-        matrices = (_both_sides(scheme.kernel) @ weight.permute(2, 3, 0, 1).reshape(9, -1)).view(-1, weight.shape[1], 1, 1)
-        shares = _both_sides(torch.linalg.pinv(scheme.back).sum(1))  # products that sum to 1 at every pixel
-        offsets = None if bias is None else torch.kron(shares, bias)
-        self._multiply = onednn.packed(matrices, offsets, (1, self._num_tiles), groups=count)
+            self._strips.append((first, into, _back(scheme, min(per_strip * side, height - top * side), width, steps)))
 
     def __call__(self, pixels: Tensor, total: Tensor | None = None) -> Tensor:
         """[H,W,in_channels] -> [h,w,out_channels]; with a contiguous `total` of that shape, the result is added to it in place."""
@@ -131,8 +129,7 @@ class Convolution:
 
     def _results(self, pixels: Tensor) -> Iterator[Tensor]:
         for first, into, back in self._strips:
-            factors = into(pixels[first:].flatten(0, 1))
-            yield back(self._multiply(factors.view(1, self._num_tiles, -1)).reshape(len(factors), -1))
+            yield back(self._multiply(into(pixels[first:].flatten(0, 1))))
 
 
 class _Sums(NamedTuple):
@@ -164,9 +161,9 @@ def _into(scheme: Scheme, rows: tuple[int, ...], columns: tuple[int, ...]) -> _S
 
 
 @functools.lru_cache(maxsize=32)
-def _back(scheme: Scheme, height: int, width: int) -> _Sums:
-    """The products of a strip, tile by tile -> its pixels."""
+def _back(scheme: Scheme, height: int, width: int, steps: tuple[int, int]) -> _Sums:
+    """The products of a strip -> its pixels; `steps` lead to the next tile, and to the next factor."""
     side, down, across = len(scheme.back), torch.arange(height)[:, None], torch.arange(width)
     tiles = (down // side * -(-width // side) + across // side).view(-1, 1)
     amounts = _both_sides(scheme.back)[(down % side * side + across % side).flatten()]
-    return _Sums.of(tiles * scheme.num_factors + torch.arange(scheme.num_factors), amounts)
+    return _Sums.of(tiles * steps[0] + torch.arange(scheme.num_factors) * steps[1], amounts)

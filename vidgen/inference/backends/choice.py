@@ -19,7 +19,7 @@ from typing import Any, Literal
 import numpy as np
 
 import vidgen
-from vidgen import durable
+from vidgen import durable, processors
 from vidgen.errors import OutputError
 from vidgen.inference.backends.graphs import TITLES, EngineName, GraphBackend, GraphStep, engine_version
 from vidgen.inference.graph import probe_frames, probe_inputs, with_time
@@ -102,7 +102,7 @@ def has_accelerator() -> bool:
 
 def processor() -> str:
     """Name and instruction sets of the processor, as one line that identifies it."""
-    found = _processor_facts()
+    found = processors.facts()
     if not found:
         return f"{platform.machine()} {platform.processor()}"
     flags = hashlib.sha256(found.get("flags", found.get("Features", "")).encode()).hexdigest()[:12]
@@ -112,17 +112,8 @@ def processor() -> str:
 
 def lacks_bf16() -> bool:
     """Whether the processor is known to be an x86 without instructions for bf16, checked without loading torch."""
-    flags = set(_processor_facts().get("flags", "").split())
+    flags = set(processors.facts().get("flags", "").split())
     return "avx2" in flags and not flags & {"avx512_bf16", "amx_bf16"}
-
-
-def _processor_facts() -> dict[str, str]:
-    """What Linux tells about the first processor; nothing on other systems."""
-    try:
-        lines = Path("/proc/cpuinfo").read_text().splitlines()
-    except OSError:
-        return {}
-    return {name.strip(): value.strip() for name, _, value in (line.partition(":") for line in reversed(lines))}
 
 
 def compare(backend: GraphBackend) -> Verdict:

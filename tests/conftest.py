@@ -13,6 +13,7 @@ from pathlib import Path
 
 os.environ.setdefault("OMP_NUM_THREADS", "1")  # of the programs that tests start; read when torch is imported
 
+import cv2
 import pytest
 import torch
 
@@ -69,6 +70,8 @@ def _one_thread_again() -> Iterator[None]:
     yield
     if torch.get_num_threads() != 1:
         torch.set_num_threads(1)
+    if cv2.getNumThreads() != 1:
+        cv2.setNumThreads(1)
 
 
 @pytest.fixture(autouse=True)

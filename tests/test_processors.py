@@ -9,6 +9,7 @@ import threading
 from contextlib import contextmanager
 from pathlib import Path
 
+import cv2
 import pytest
 import torch
 
@@ -118,6 +119,25 @@ def test_a_container_limits_the_threads_of_torch_and_the_user_comes_first(monkey
         assert torch.get_num_threads() == 3
     finally:
         torch.set_num_threads(before)
+
+
+@pytest.mark.parametrize(("said", "expected"), [({}, "7"), ({"OPENCV_FOR_THREADS_NUM": "5"}, "5")])
+def test_opencv_follows_omp_num_threads_unless_it_has_a_number_of_its_own(said, expected):
+    code = "import cv2, vidgen; print(cv2.getNumThreads())"
+    environment = {name: value for name, value in os.environ.items() if name != "OPENCV_FOR_THREADS_NUM"} | {"OMP_NUM_THREADS": "7"}
+    done = subprocess.run([sys.executable, "-c", code], env=environment | said, cwd=REPOSITORY, capture_output=True, text=True)
+    assert done.stdout.strip() == expected, done.stderr
+
+
+def test_a_number_of_threads_also_holds_for_opencv():
+    before = cv2.getNumThreads()
+    try:
+        runtime.limit_threads(3)
+        runtime.limit_threads(None)
+        assert cv2.getNumThreads() == 3
+    finally:
+        cv2.setNumThreads(before)
+    assert processors.environment(2, threads=5)["OPENCV_FOR_THREADS_NUM"] == "5"
 
 
 def test_a_frame_of_the_included_model_is_timed() -> None:

@@ -14,6 +14,8 @@ import os
 from pathlib import Path
 
 _NUM_THREADS = "OMP_NUM_THREADS"
+_OPENCV_THREADS = "OPENCV_FOR_THREADS_NUM"
+"""OpenCV has threads of its own, and ignores OMP_NUM_THREADS."""
 _WAITING = ("OMP_WAIT_POLICY", "GOMP_SPINCOUNT", "KMP_BLOCKTIME")
 _SPINS = "5000"
 """Spin count for at most a fifth of a millisecond, which covers the gaps between parallel parts of a network on an idle machine.
@@ -23,7 +25,12 @@ _BLAS_SPINS = "16"
 
 
 def settle() -> None:
-    """Make waiting threads sleep early, for libraries loaded after this call and for child processes; see `vidgen.spinning`."""
+    """Set up the threads of libraries loaded after this call, and of child processes: waiting ones sleep early.
+
+    See `vidgen.spinning`.
+    """
+    if threads := stated_threads():
+        os.environ.setdefault(_OPENCV_THREADS, str(threads))
     if chooses_waiting():
         os.environ["GOMP_SPINCOUNT"] = _SPINS
     os.environ.setdefault("OPENBLAS_THREAD_TIMEOUT", _BLAS_SPINS)
@@ -103,6 +110,14 @@ def default_threads() -> int:
     return stated_threads() or available()
 
 
+def limit_opencv(threads: int | None) -> None:
+    """Set the number of threads of OpenCV; None leaves it."""
+    import cv2
+
+    if threads is not None and threads != cv2.getNumThreads():
+        cv2.setNumThreads(threads)
+
+
 def environment(num_processes: int, threads: int | None = None) -> dict[str, str]:
     """The environment for one of several parallel processes.
 
@@ -110,4 +125,4 @@ def environment(num_processes: int, threads: int | None = None) -> dict[str, str
         threads: per process; by default OMP_NUM_THREADS or an equal share.
     """
     share = threads or stated_threads() or max(1, available() // num_processes)
-    return {**os.environ, _NUM_THREADS: str(share)}
+    return {**os.environ, _NUM_THREADS: str(share), _OPENCV_THREADS: str(share)}

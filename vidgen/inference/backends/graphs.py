@@ -15,7 +15,7 @@ import numpy as np
 from vidgen.errors import CheckpointError, ConfigError, InputError, MissingExtraError, install_hint
 from vidgen.inference.graph import STATE_PREFIX, GraphCard, draw_noise, read_card
 from vidgen.privacy import import_openvino
-from vidgen.processors import default_threads
+from vidgen.processors import default_threads, limit_opencv
 
 EngineName = Literal["openvino", "onnxruntime"]
 ENGINES: tuple[EngineName, ...] = ("openvino", "onnxruntime")
@@ -178,6 +178,7 @@ class GraphBackend:
         self.name = name
         self.card: GraphCard = read_card(path)
         self.threads = threads or default_threads()
+        limit_opencv(threads)  # which resizes and textures the frames
         others = "fp32" if self.card.precision == "int8" else precision  # the layers that are not quantized
         self._engine = MAKERS[name](path, others, self.threads, cache)
         stated = {port.name for port in (*self.card.inputs, *self.card.noise, *self.card.states)}

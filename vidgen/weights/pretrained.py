@@ -131,7 +131,7 @@ def load(declared: Iterable[Pretrained], files: Mapping[str, Path]) -> Loaded:
         if not path.is_file():
             raise CheckpointError(f"train.pretrained.{item.name}: {path}: no such file; expected {entry.about}")
         networks[item.name] = entry.load(path, expected)
-        hashes[item.name] = durable.fingerprint(path).sha256
+        hashes[item.name] = expected or durable.fingerprint(path).sha256
     unknown = files.keys() - CATALOG.keys()
     if unknown:
         raise ConfigError(f"train.pretrained: {sorted(unknown)[0]!r} is not a pretrained network; known are {', '.join(CATALOG)}")

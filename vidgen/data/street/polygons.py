@@ -131,7 +131,7 @@ class Builder:
         right = _unit(points[1] - points[0])
         front = _unit(cross(points[-1] - points[0], right))
         origin = points[0] if pivot is None else np.asarray(pivot, dtype=np.float64)
-        frame = np.stack([right, cross(right, front), origin], axis=1)
+        frame = np.array([right, cross(right, front), origin]).T.copy()
         light = self._sun.on(front) if light is None else np.asarray(light)
         tint = np.clip(np.asarray(color) * light, 0, 255)
         texture = (1 / repeat[0], 1 / repeat[1], *offset)
@@ -146,9 +146,10 @@ class Builder:
 
 def cross(a: Array, b: Array) -> Array:
     """Cross product over the last axis; numpy's own takes ten times as long for a few vectors."""
-    ax, ay, az = a[..., 0], a[..., 1], a[..., 2]
-    bx, by, bz = b[..., 0], b[..., 1], b[..., 2]
-    return np.stack([ay * bz - az * by, az * bx - ax * bz, ax * by - ay * bx], axis=-1)
+    is_single = a.ndim == b.ndim == 1
+    (ax, ay, az), (bx, by, bz) = (one.tolist() if is_single else (one[..., 0], one[..., 1], one[..., 2]) for one in (a, b))
+    parts = [ay * bz - az * by, az * bx - ax * bz, ax * by - ay * bx]
+    return np.array(parts) if is_single else np.stack(parts, axis=-1)
 
 
 def _unit(vector: Array) -> Array:

@@ -17,7 +17,7 @@ test: .venv/.ready ## run the tests
 	@.venv/bin/python -m compileall -q vidgen flow
 	.venv/bin/python -m pytest -n 2 --dist loadfile --no-loadscope-reorder
 
-test-long: .venv/.ready ## run the tests that take several seconds each
+test-long: .venv/.ready ## run the tests that take seconds each
 	.venv/bin/python -m pytest -n 2 -m 'long and not slow'
 
 test-slow: .venv/.ready ## run the tests that take minutes

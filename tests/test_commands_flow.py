@@ -241,6 +241,7 @@ def test_an_engine_that_is_two_pixels_off_somewhere_is_wrong_beyond_one_pixel_th
 TINY = {"num_steps": 2, "batch_size": 1, "height": 48, "width": 64, "warmup_steps": 1, "checkpoint_every_steps": 1}
 
 
+@pytest.mark.long
 def test_training_and_fine_tuning_make_weights_that_the_learned_engine_uses(clip, tmp_path):
     trained = command.train(tmp_path / "run", textures=clip, **TINY)
     tuned = command.train(tmp_path / "tuned", video=clip, initial=Path(trained["weights"]), **TINY)

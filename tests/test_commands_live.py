@@ -189,6 +189,7 @@ def test_a_stream_is_drawn_as_a_clip_is_before_it_is_translated(tmp_path: Path) 
     assert (shown[0] == model.session(SIZE).step(expected)).all()
 
 
+@pytest.mark.long
 def test_a_stream_is_labeled_by_a_head_in_the_words_of_the_model(tmp_path: Path) -> None:
     first = picture(3)
     ours = LabelTable(("ground", "square"), ((0, 0, 0), (255, 255, 0)), (0, 1))

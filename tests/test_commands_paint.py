@@ -206,6 +206,7 @@ def test_what_cannot_be_painted_is_refused_in_one_line(painter: Path, styles: Pa
     assert not (tmp_path / "out.png").exists()
 
 
+@pytest.mark.long
 def test_a_training_that_is_gone_on_with_gives_the_same_bits_and_can_be_planned(painter: Path, tmp_path: Path) -> None:
     config = tmp_path / "config.yaml"
     config.write_text((painter / "config.yaml").read_text())

@@ -85,6 +85,7 @@ def test_a_clip_gives_another_clip(home, capsys):
     assert not (home / "other.mkv").exists()
 
 
+@pytest.mark.long
 def test_a_clip_that_is_cut_off_is_refused_unless_what_is_left_will_do(home, capsys):
     run("animate a.png -o whole.mkv --num-frames 20 --quality lossless", capsys)
     content = (home / "whole.mkv").read_bytes()

@@ -224,6 +224,7 @@ def test_no_model_is_one_clear_line(tmp_path: Path) -> None:
         vidgen.load(str(tmp_path / "empty"))
 
 
+@pytest.mark.long
 def test_an_interrupted_translation_leaves_no_file(run_folder: Path, tmp_path: Path) -> None:
     source = _label_video(tmp_path / "in.mkv", list(range(0, 12000, 4)))
     command = [sys.executable, "-m", "vidgen", "translate", str(run_folder), str(source), "-o", str(tmp_path / "out.mp4")]

@@ -159,6 +159,7 @@ def traced(scene: Scene, height: int, width: int) -> np.ndarray:
 
 
 @pytest.mark.parametrize(("seed", "number"), [(21, 140), (2, 60)])
+@pytest.mark.long
 def test_what_is_seen_is_the_nearest_thing_on_the_ray_but_for_the_edges(seed, number):
     frame = next(Street(seed, 48, 96).frames(1, start=number))
     scene = World(seed, 0.3, None).scene(number / 12, number / 12, 48, 96)

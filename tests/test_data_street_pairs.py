@@ -32,6 +32,7 @@ def test_label_maps_and_line_art_share_the_flow_of_their_frames():
     assert set(np.unique(pairs["lines"].first)) == {0, 255}
 
 
+@pytest.mark.long
 def test_training_streets_are_large_enough_to_train_on():
     pairs = [pair for street in training_streets(3, 64, 160) for _, pair in street_pairs(street, 5, 1)]
     assert len(pairs) == 9

@@ -287,6 +287,7 @@ def test_poses_are_drawn_frame_by_frame_and_empty_frames_are_listed(
     assert result["largest_step"] == pytest.approx(3)
 
 
+@pytest.mark.long
 def test_saved_points_are_read_back_and_draw_the_same(clip: Path, tmp_path: Path) -> None:
     points = tmp_path / "poses"
     points.mkdir()

@@ -88,6 +88,7 @@ def test_a_result_is_measured_against_its_source(output: Path, truth: Path):
     assert chosen["warp_error@1"] == scores["warp_error@1"]
 
 
+@pytest.mark.long
 def test_videos_folders_and_frames_in_memory_score_alike(tmp_path: Path, output: Path, truth: Path):
     folder = measure(output, target=truth)
     memory = measure(grainy(pan()), target=pan())
@@ -101,6 +102,7 @@ def test_videos_folders_and_frames_in_memory_score_alike(tmp_path: Path, output:
     assert video.provenance.frame_rate == 25
 
 
+@pytest.mark.long
 def test_a_cache_changes_no_score_and_saves_the_motion_of_the_reference(tmp_path: Path, output: Path, truth: Path, monkeypatch):
     cache = tmp_path / "cache"
     without = measure(output, target=truth)
@@ -116,6 +118,7 @@ def test_a_cache_changes_no_score_and_saves_the_motion_of_the_reference(tmp_path
         assert file.suffix == ".npz"
 
 
+@pytest.mark.long
 def test_a_damaged_cache_is_measured_again_and_another_engine_has_its_own(tmp_path: Path, output: Path, truth: Path):
     cache = tmp_path / "cache"
     first = measure(output, target=truth, cache=cache, strides=(1,))
@@ -137,12 +140,14 @@ def test_a_cache_is_kept_below_its_limit(tmp_path: Path, output: Path, truth: Pa
     assert 0 < sum(file.stat().st_size for file in cache.iterdir()) <= 60_000
 
 
+@pytest.mark.long
 def test_a_cache_that_cannot_be_written_does_not_stop_the_work(tmp_path: Path, output: Path, truth: Path):
     blocked = tmp_path / "file"
     blocked.write_text("not a folder")
     assert measure(output, target=truth, cache=blocked / "cache").to_dict() == measure(output, target=truth).to_dict()
 
 
+@pytest.mark.long
 def test_inputs_of_different_length_are_refused_and_can_be_trimmed(tmp_path: Path, output: Path):
     longer = save(tmp_path / "longer", pan(8))
     with pytest.raises(InputError, match=r"output\) ends after 6 frames, but .*longer"):
@@ -203,6 +208,7 @@ def test_only_the_metrics_asked_for_are_measured(output: Path, truth: Path, monk
     assert list(measure(output, metrics="default").metrics) == alone
 
 
+@pytest.mark.long
 def test_all_adds_the_slow_metrics(output: Path, truth: Path):
     default, everything = measure(output, target=truth), measure(output, target=truth, metrics="all")
     assert set(everything.metrics) - set(default.metrics) == {"tof_farneback"}
@@ -247,6 +253,7 @@ def test_even_strides_are_measured_with_a_warning(output: Path, truth: Path, cap
     assert "even strides" in caplog.text
 
 
+@pytest.mark.long
 def test_a_reference_set_of_pictures_or_clips_is_compared_by_looks(tmp_path: Path, output: Path, truth: Path):
     pictures = measure(output, reference_set=truth)
     assert pictures["swd"] > 10
@@ -281,6 +288,7 @@ def test_options_of_the_command_line_are_checked(options):
         command.run("out", **options)
 
 
+@pytest.mark.long
 def test_files_are_written_whole(tmp_path: Path, output: Path, truth: Path):
     table, frames = tmp_path / "scores.csv", tmp_path / "frames.csv"
     options = {"csv": table, "per_frame": frames, "compare": [f"again={output}"], "no_cache": True}
@@ -322,6 +330,7 @@ def test_every_metric_is_listed_with_what_it_needs():
     assert needs["fid"] == "reference_set and weights inception"
 
 
+@pytest.mark.long
 def test_a_missed_gate_leaves_one_document_on_the_command_line_that_is_read_back(tmp_path: Path, output: Path, truth: Path, capsys):
     line = ["evaluate", str(output), "--target", str(truth), "--no-cache", "--strides", "1", "--fail-if", "psnr<60"]
     assert main([*line, "--json"]) == 4

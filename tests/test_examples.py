@@ -43,6 +43,7 @@ SMALL_MODEL = (
     "model.discriminators={base_channels: 4, num_scales: 1, num_temporal_scales: 1}",
 )
 SLOW = ("vidgen demo", "vidgen flow table", "vidgen flow train", "vidgen bench")
+LONG = ("vidgen export", "vidgen sample", "vidgen label", "vidgen keyframes", "vidgen animate", "vidgen live")
 SUBSTITUTIONS = (
     (r"--time-limit \d+[hm]", "--time-limit 2s"),
     (r"^(vidgen demo\b(?!.*--time-limit).*)", r"\1 --time-limit 2s"),
@@ -273,7 +274,11 @@ def _write_answers() -> None:
         durable.write_json(Path(f"preferences/{name}.json"), answers_to(study, name, prefers("ours", 0.8, number), seed=number))
 
 
-@pytest.mark.parametrize("line", [pytest.param(line, marks=[pytest.mark.slow] * line.startswith(SLOW)) for line in examples()])
+def _marks(line: str) -> list[pytest.MarkDecorator]:
+    return [mark for mark, commands in ((pytest.mark.slow, SLOW), (pytest.mark.long, LONG)) if line.startswith(commands)]
+
+
+@pytest.mark.parametrize("line", [pytest.param(line, marks=_marks(line)) for line in examples()])
 def test_an_example_of_a_help_text_runs(
     line: str,
     workshop: Path,

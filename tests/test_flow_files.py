@@ -124,6 +124,7 @@ def test_a_flo_header_that_lies_about_its_size_is_refused(tmp_path, width, heigh
 
 @FAST
 @given(data=st.data(), suffix=st.sampled_from([".flo", ".png", ".pfm"]))
+@pytest.mark.long
 def test_only_flow_errors_escape_from_damaged_files(tmp_path, data, suffix):
     path = tmp_path / f"damaged{suffix}"
     write_flow(path, random_flow(4, 3, seed=data.draw(st.integers(0, 9))))

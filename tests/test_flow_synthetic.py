@@ -67,6 +67,7 @@ def test_values_have_the_promised_shapes_and_ranges():
     assert max(pairs.first.max(), pairs.second.max()) <= 1
 
 
+@pytest.mark.long
 def test_motion_has_a_heavy_tail_and_stillness_happens():
     lengths = torch.stack([Scenes(32, 32, flat_share=1).pair(step, 0)[2].norm(dim=0) for step in range(120)])
     assert 0.1 < lengths.median() < 5
@@ -122,6 +123,7 @@ def test_known_pairs_are_cropped_and_varied_but_stay_exact():
     assert len({float(image.sum()) for image in pairs.first}) > 12
 
 
+@pytest.mark.long
 def test_known_pairs_come_as_often_as_asked():
     red = KnownPair(*(np.full((64, 64, 3), 7, np.uint8),) * 2, np.zeros((64, 64, 2), np.float32), np.ones((64, 64), bool))
     scenes = Scenes(64, 64, known_pairs=[red], known_share=0.25, photometric_scale=0)

@@ -52,6 +52,7 @@ def test_a_run_killed_between_checkpoints_goes_on_to_the_same_bits(tmp_path):
     assert steps == [2, 4]
 
 
+@pytest.mark.long
 def test_a_finished_run_leaves_weights_a_log_and_nothing_half_written(tmp_path):
     weights = train(tmp_path, evaluate=lambda network: {"mine": 7.0})
     assert sorted(path.name for path in tmp_path.iterdir()) == sorted([CHECKPOINT, LOG, WEIGHTS])
@@ -75,6 +76,7 @@ def test_a_folder_is_not_resumed_with_another_configuration(tmp_path):
         train(tmp_path)
 
 
+@pytest.mark.long
 def test_the_network_learns_a_pair_by_heart():
     torch.manual_seed(0)
     network, pairs = FlowNetwork(), Scenes(64, 64).batch(0, 1)

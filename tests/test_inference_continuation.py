@@ -103,6 +103,7 @@ def test_a_cut_just_before_the_end_is_not_taken_for_motion():
     assert max(errors(footage, [approach(time) for time in range(1, 5)])) < 7
 
 
+@pytest.mark.long
 def test_the_continuation_fades_out_after_48_frames():
     def frame(time):
         return (60 + 20 * np.sin((COLUMNS + time / 2) / 9) > ROWS).astype(np.uint8), painted(COLUMNS + time / 2, ROWS)

@@ -177,6 +177,7 @@ def test_footage_of_a_later_revision_is_refused():
         Footage(save({"revision": np.array([99])}), "the model")
 
 
+@pytest.mark.long
 def test_footage_survives_resuming_and_slimming_and_can_be_left_out(tmp_path):
     config, slim = tiny.write_config(tmp_path, tiny.write_data(tmp_path / "data", 1)), tmp_path / "slim.safetensors"
     for steps in (1, 2):

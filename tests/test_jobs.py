@@ -45,6 +45,7 @@ def _entries(folder: Path) -> dict[str, dict[str, Any]]:
 
 
 @pytest.mark.parametrize("engine", [in_this_process, in_processes(2)], ids=["here", "processes"])
+@pytest.mark.long
 def test_every_clip_is_done_or_listed_with_its_reason(tmp_path: Path, engine: Engine) -> None:
     contents = {**CONTENTS, "once": b"once", "die": b"die"} if engine is not in_this_process else CONTENTS
     report = batch.run(job_of(tmp_path), clips_of(tmp_path, contents), engine=engine)
@@ -118,6 +119,7 @@ batch.run(job_of(folder, seconds=0.05), clips_of(folder, contents), engine=engin
 
 
 @pytest.mark.parametrize("engine", [pytest.param("here", marks=pytest.mark.slow), "processes"])
+@pytest.mark.long
 def test_a_driver_that_was_killed_continues_where_it_was(tmp_path: Path, engine: str) -> None:
     command = [sys.executable, "-c", _DRIVER, str(tmp_path), engine]
     driver = subprocess.Popen(command, cwd=REPOSITORY, stdout=subprocess.DEVNULL)

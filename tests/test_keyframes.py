@@ -85,6 +85,7 @@ def test_a_stated_time_places_even_a_free_painting_but_only_one(clip):
         read_keys([free, free], open_source(clip), at=["2f", "2f"])
 
 
+@pytest.mark.long
 def test_the_command_writes_the_film_and_a_model_of_the_look(clip, capsys):
     wanted = [(frame * [1, 0.2, 0.2]).astype(np.uint8) for frame in pan(0)]
     write_png(clip.with_name("3.png"), wanted[3])

@@ -128,6 +128,7 @@ def test_the_same_seed_gives_the_same_labels(clip: Path, labeled: dict[str, Labe
     assert all((one == other).all() for one, other in zip(first, second, strict=True))
 
 
+@pytest.mark.long
 def test_what_was_not_painted_is_learned_around(clip: Path, tmp_path: Path) -> None:
     painted = images.read_labels(clip / "labels" / "f004.png")
     painted[:, :20] = 255

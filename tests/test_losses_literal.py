@@ -300,6 +300,7 @@ def test_vid2vid_with_other_objectives(objective: str) -> None:
 
 
 @pytest.mark.parametrize("two_time_scales", [False, True])
+@pytest.mark.long
 def test_vid2vid_learns_at_the_published_rates(two_time_scales: bool) -> None:
     """TTUR (Heusel et al., NeurIPS 2017): generator at half, discriminators at twice the rate; those of motion as without it."""
     seen = lit.learning_of(_vid2vid(two_time_scales=two_time_scales), lambda stage: _street(lit.divisor_of(stage)))
@@ -633,6 +634,7 @@ def fill_again(translator: Any, level: int) -> None:
         lit.fill(networks[level], f"{name} {level}")
 
 
+@pytest.mark.long
 def test_singan_learns_at_the_published_rates() -> None:
     """5e-4, a tenth of it after most of a scale's steps; three updates each of discriminator and generator a step."""
     seen = lit.learning_of(_singan(), lambda stage: _picture())

@@ -340,6 +340,7 @@ def read_and_write(folder: Path, num_frames: int) -> str:
 
 
 @pytest.mark.parametrize("num_frames", [1000, pytest.param(10000, marks=pytest.mark.slow)])
+@pytest.mark.long
 def test_memory_does_not_grow_with_the_length_of_a_video(tmp_path, num_frames):
     short = float(in_child(lambda: read_and_write(tmp_path, 100), 300))
     long = float(in_child(lambda: read_and_write(tmp_path, num_frames), 600))

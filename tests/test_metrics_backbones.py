@@ -62,6 +62,7 @@ def test_dists_equals_that_of_torchmetrics_on_the_same_weights(frames, monkeypat
     assert ours(frames[0], frames[0]).abs().max() < 1e-12
 
 
+@pytest.mark.long
 def test_the_inception_network_of_fid_equals_that_of_torch_fidelity(tmp_path: Path):
     theirs = pytest.importorskip("torch_fidelity.feature_extractor_inceptionv3")
     network = random_inception(aux_logits=False, num_classes=1008)
@@ -149,6 +150,7 @@ def pool(values: np.ndarray, kernel: tuple[int, ...], stride: tuple[int, ...]) -
     return result
 
 
+@pytest.mark.long
 def test_i3d_equals_loops_over_positions():
     tensors = i3d_tensors(width=2)
     clip = torch.rand(1, 3, 10, 196, 196, generator=torch.Generator().manual_seed(3)) * 2 - 1

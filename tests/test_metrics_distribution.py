@@ -177,6 +177,7 @@ def sample_of(frames: list[Tensor]) -> PatchSample:
     return sample
 
 
+@pytest.mark.long
 def test_patches_do_not_depend_on_the_order_of_the_frames_and_stay_bounded():
     frames = photo_frames(12)
     assert sample_of(frames).distances(sample_of(frames[::-1])) == [0, 0, 0]
@@ -185,6 +186,7 @@ def test_patches_do_not_depend_on_the_order_of_the_frames_and_stay_bounded():
     assert all(len(ranks) <= 2 * distribution.MAX_PATCHES for _, ranks in sample._levels)
 
 
+@pytest.mark.long
 def test_patches_tell_textures_apart():
     cat = sample_of(photo_frames(20))
     other_cat = sample_of([frame.flip(-1) for frame in photo_frames(20)])

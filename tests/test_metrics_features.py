@@ -155,6 +155,7 @@ def test_a_short_clip_is_enough_to_settle_a_kernel_distance():
     assert np.ptp(values) < 0.1 * np.mean(values)
 
 
+@pytest.mark.long
 def test_without_a_target_kernel_distances_are_to_the_reference_set(tmp_path: Path):
     frames = pan(6, height=96, width=128)
     alike = evaluate(frames, reference_set=_saved(tmp_path / "set", frames), metrics="kernel_distance,pair_kernel_distance")

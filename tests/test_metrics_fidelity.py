@@ -23,6 +23,7 @@ def scores(output: Clip, target: Clip, metrics: str, **options: object):
     return evaluate(output, target=target, metrics=metrics, cache=None, fast=True, **options)
 
 
+@pytest.mark.long
 def test_scores_do_not_depend_on_the_number_of_threads():
     num_threads = torch.get_num_threads()
     found = []
@@ -39,6 +40,7 @@ def test_scores_do_not_depend_on_the_number_of_threads():
         assert other == pytest.approx(found[0], rel=1e-6)
 
 
+@pytest.mark.long
 def test_a_black_intro_changes_no_score_of_fidelity_or_steadiness():
     names = "psnr,ssim,ssim_luma,tpsnr,tssim,warp_error,noise_temporal,feature_distance,kernel_distance"
     alone = scores(grainy(pan(8)), pan(8), names)

@@ -108,6 +108,7 @@ def sample(rows: Tensor) -> FeatureSample:
     return found
 
 
+@pytest.mark.long
 def test_frechet_distances_are_marked_below_2048_samples_and_refused_below_two():
     rows = torch.randn(2048, 2, generator=torch.Generator().manual_seed(0))
     shifted = rows + 3

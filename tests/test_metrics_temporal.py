@@ -239,6 +239,7 @@ def test_a_grey_output_has_no_error_but_cannot_be_ranked(pan: Video):
     assert len(temporal.verdict(scores)) >= 3
 
 
+@pytest.mark.long
 def test_blur_lowers_the_error_of_real_footage_but_hardly_its_error_relative_to_texture(data_root):
     files = sorted((data_root / "camvid" / "images" / "0016E5").iterdir())[:4]
     photos = [cv2.cvtColor(cv2.imread(str(file)), cv2.COLOR_BGR2RGB).astype(np.float32) for file in files]
@@ -289,6 +290,7 @@ def test_a_frame_pulled_along_for_ever_smears_and_is_refused():
     assert "smeared" in "; ".join(temporal.verdict(scores))
 
 
+@pytest.mark.long
 def test_a_jump_at_every_fresh_frame_is_counted_and_refused(pan: Video, noise: Video):
     """A grain that moves with the scene, and is another one after every five frames."""
     frames = [frame.clone() for frame in pan]
@@ -301,6 +303,7 @@ def test_a_jump_at_every_fresh_frame_is_counted_and_refused(pan: Video, noise: V
     assert value(measure(pan, pan), "jumps") == 0
 
 
+@pytest.mark.long
 def test_a_checkerboard_does_not_make_a_blur_sharp(pan: Video):
     rows, columns = torch.meshgrid(torch.arange(HEIGHT), torch.arange(WIDTH), indexing="ij")
     board = ((rows + columns) % 2 * 2 - 1) * 6 * LEVEL
@@ -350,6 +353,7 @@ def test_a_pattern_fixed_to_the_screen_does_not_move(pan: Video):
     assert temporal.verdict(scores)
 
 
+@pytest.mark.long
 def test_every_error_grows_with_flicker_and_with_noise(pan: Video, noise: Video):
     short = pan[:4]
     flickering = [measure(alternating(short, levels), short, (1, 3)) for levels in (0, 1, 2, 4, 8)]
@@ -383,6 +387,7 @@ def test_mirroring_and_playing_backwards_hardly_change_a_score(pan: Video, noise
         assert value(backwards, key) == pytest.approx(value(scores, key), rel=0.1), key
 
 
+@pytest.mark.long
 def test_a_video_played_twice_scores_as_once_and_the_seam_is_listed_as_a_cut(pan: Video):
     other = to_frame(skimage.data.coffee()[100 : 100 + HEIGHT, 200 : 200 + WIDTH])
     clip = [*pan[:4], other, other]

@@ -100,6 +100,7 @@ def _condition(num_frames: int) -> Condition:
 @pytest.mark.parametrize("moving_noise", [False, True])
 @pytest.mark.parametrize("way", ["windows", "steps"])
 @torch.no_grad()
+@pytest.mark.long
 def test_a_video_in_pieces_is_the_video_at_once(way: str, moving_noise: bool) -> None:
     translator, num_frames = _translator(moving_noise), 2 * ANCHOR_FRAMES + 3
     condition = _condition(num_frames)

@@ -118,6 +118,7 @@ def _play_pairs(game: FeatureAdversary, fake: Tensor, truth: Tensor) -> tuple[Lo
     return game.generator_losses(*both, output, Backbone()), game.discriminator_losses(*both, output, Backbone())
 
 
+@pytest.mark.long
 def test_a_discriminator_of_pairs_tells_the_order_of_frames_and_shows_the_way() -> None:
     game = _pair_game()
     learned = [parameter for module in game.heads for parameter in module.parameters()]

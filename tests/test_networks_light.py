@@ -55,6 +55,7 @@ def test_color_is_flat_up_to_a_line_and_does_not_cross_it():
     assert result[..., 32].max() < -0.5
 
 
+@pytest.mark.long
 def test_one_photo_per_class_is_enough_to_train_and_gives_its_palette(tmp_path):
     for name, color in (("blue", (0, 0, 255)), ("red", (255, 0, 0))):
         write_png(tmp_path / "photos" / name / "only.png", disc(color))

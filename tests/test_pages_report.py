@@ -161,6 +161,7 @@ def test_outputs_are_ranked_and_what_the_verdict_refuses_has_no_place(tmp_path: 
     assert re.match(r" 1 copy .* 2 grain [\d.]+ [\d.]+ [\d.e-]+ … [\d.e-]+ – blur ", table)
 
 
+@pytest.mark.long
 def test_another_score_can_rank_but_not_one_that_has_no_better_end(tmp_path: Path, scored):
     inputs = [str(scored["grain"]), str(scored["copy"])]
     report(inputs, tmp_path / "page.html", rank_by="flicker_local")
@@ -228,6 +229,7 @@ def test_label_maps_are_shown_in_colors_and_a_dark_start_is_not_taken_for_one(tm
         assert np.abs(frame.pixels.astype(int) - truth).mean() < 6
 
 
+@pytest.mark.long
 def test_videos_are_found_from_wherever_scores_were_measured_or_are_shown(tmp_path: Path, monkeypatch):
     folder = tmp_path / "work"
     source, output = save(folder / "source", pan()), save_video(folder / "grain.mkv", grainy(pan(), 8))

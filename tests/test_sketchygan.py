@@ -130,6 +130,7 @@ def test_pictures_have_the_size_of_the_sketch_and_do_not_depend_on_their_batch(s
     assert generator(torch.zeros(1, 1, size, 2 * size), noise[:1], classes[:1]).shape == (1, 3, size, 2 * size)
 
 
+@pytest.mark.long
 def test_the_published_widths_have_the_published_numbers_of_weights() -> None:
     with torch.device("meta"):
         generator = SketchGenerator(3, 50, encoder_form="image", decoder_form="stretched", num_convs=2)

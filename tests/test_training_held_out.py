@@ -28,6 +28,7 @@ def distances(folder: Path) -> dict[int, float]:
     return {line["step"]: line["held_out"] for line in lines if "held_out" in line}
 
 
+@pytest.mark.long
 def test_the_distance_is_that_of_evaluate_and_the_best_weights_are_those_of_its_step(config: Path, tmp_path: Path) -> None:
     train(config, tmp_path / "run", sets=[*SETS, "train.ema_decay=0.5"], steps=8)
     found = distances(tmp_path / "run")
@@ -52,6 +53,7 @@ def test_a_stopped_run_goes_on_to_the_same_log_and_the_same_best_weights(config:
     assert (tmp_path / "parts" / "best.safetensors").read_bytes() == (tmp_path / "whole" / "best.safetensors").read_bytes()
 
 
+@pytest.mark.long
 def test_measuring_does_not_change_the_training(config: Path, tmp_path: Path) -> None:
     train(config, tmp_path / "with", sets=[*SETS, "train.ema_decay=0.9"], steps=5)
     train(config, tmp_path / "without", sets=[SETS[0], *SETS[2:], "train.ema_decay=0.9"], steps=5)

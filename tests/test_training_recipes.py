@@ -165,6 +165,7 @@ def test_a_clip_is_trained_without_any_setting_and_the_run_says_what_was_chosen(
     assert "target: bird.mp4" in (tmp_path / "runs" / "bird" / "config.yaml").read_text()
 
 
+@pytest.mark.long
 def test_edges_are_learned_from_the_included_weights_too(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     (tmp_path / "bare").mkdir()
     monkeypatch.chdir(write_clip(tmp_path / "bare" / "clip.mp4", pictures(14)).parent)
@@ -181,6 +182,7 @@ def test_larger_frames_are_sampled_less_often_unless_the_user_says_how_often(tmp
     assert recipe.settings(["data.width=1920", "data.height=1088"]).train.sample_frames == 2
 
 
+@pytest.mark.long
 def test_runs_and_weights_with_the_full_generator_keep_it(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     clip, sets = write_labeled(tmp_path / "clip.mkv"), ["train.sample_every_steps=0", "data.width=64", "data.height=32"]
     with monkeypatch.context() as earlier:
@@ -193,6 +195,7 @@ def test_runs_and_weights_with_the_full_generator_keep_it(tmp_path: Path, monkey
     assert [(one.model.generator.lean, one.train.optimizer) for one in found] == [(False, "adam"), (False, "adam"), (True, "muon")]
 
 
+@pytest.mark.long
 def test_the_footage_of_a_longer_clip_has_no_gaps(tmp_path: Path) -> None:
     recipe = choose(write_labeled(tmp_path / "clip.mkv", 801))
     settings = recipe.settings()

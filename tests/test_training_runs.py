@@ -551,6 +551,7 @@ def test_init_takes_what_fits_where_the_data_have_other_classes(
     assert "start from scratch: discriminator, generator.0.condition_down.0.conv" in caplog.text
 
 
+@pytest.mark.long
 def test_init_starts_from_the_weights_of_another_run(config: Path, tmp_path: Path) -> None:
     train(config, tmp_path / "run", steps=3)
     train(config, tmp_path / "tuned", init=tmp_path / "run", steps=1, sets=["train.seed=5"])
@@ -558,6 +559,7 @@ def test_init_starts_from_the_weights_of_another_run(config: Path, tmp_path: Pat
     assert _log(tmp_path / "tuned")[0]["losses"]["l1"] != _log(tmp_path / "fresh")[0]["losses"]["l1"]
 
 
+@pytest.mark.long
 def test_losses_that_stay_non_finite_stop_the_run_and_spare_the_checkpoint(
     config: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -769,6 +771,7 @@ def test_a_label_outside_the_table_names_the_file_the_value_and_the_range(quick_
         train(quick_config, tmp_path / "run", steps=8)
 
 
+@pytest.mark.long
 def test_samples_and_tensorboard_are_written_and_change_nothing(config: Path, tmp_path: Path) -> None:
     pytest.importorskip("tensorboard")
     train(config, tmp_path / "plain", steps=4)
@@ -787,6 +790,7 @@ def test_a_run_that_is_to_stop_early_is_gone_on_with_by_the_same_call(quick_conf
     assert (second["steps"], second["ended"]) == (3, "complete")
 
 
+@pytest.mark.long
 def test_a_time_limit_shortens_every_stage_so_that_the_schedule_is_complete(
     quick_config: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -815,6 +819,7 @@ def test_a_resumed_run_keeps_its_schedule_and_stops_in_time(quick_config: Path, 
     assert (after.stretch, after.stretch_from) == (before.stretch, before.stretch_from)
 
 
+@pytest.mark.long
 def test_what_a_time_limit_decided_on_the_way_is_repeated_bit_for_bit(
     quick_config: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -42,6 +42,7 @@ def sets(tmp_path):
     return [f"data.root={tmp_path}", *sizes, "model.generator.width=0.25", "train.stretch=0.01"]
 
 
+@pytest.mark.long
 def test_a_look_is_learned_from_folders_that_have_nothing_in_common(sets, tmp_path):
     vidgen.train(
         "cut/unpaired",

@@ -248,6 +248,7 @@ def test_painting_retrains_one_scale_on_few_colors(learned: singan.SinGAN, pictu
 
 
 @pytest.mark.parametrize("repeats", [1, 2])
+@pytest.mark.long
 def test_a_run_stopped_inside_any_scale_goes_on_to_the_same_bits(data_root: Path, tmp_path: Path, repeats: int) -> None:
     config = tmp_path / "run.yaml"
     config.write_text(CONFIG.format(side=40, repeats=repeats, steps=4, root=data_root / "single"))

@@ -389,6 +389,7 @@ def _discriminate(objective: Any, num_steps: int = 100) -> tuple[float, float, f
         )
 
 
+@pytest.mark.long
 def test_the_discriminator_learns_styles_by_soft_targets_and_loses_them_by_the_printed_equation() -> None:
     of_fake, _, difference, retrieved = _discriminate("bce")
     assert of_fake < 0.05

@@ -50,6 +50,7 @@ def street_files(parity_root: Path, tmp_path: Path) -> list[str]:
     return _save(tmp_path, G0=coarse, G1=fine)
 
 
+@pytest.mark.long
 def test_an_imported_vid2vid_generator_gives_the_originals_output(parity_root: Path, tmp_path: Path) -> None:
     for name, options in (("vid2vid_composite", {}), ("vid2vid_composite_fg", {"foreground": [1]})):
         weights, values = _parity(parity_root / f"{name}.npz")
@@ -62,6 +63,7 @@ def test_an_imported_vid2vid_generator_gives_the_originals_output(parity_root: P
         torch.testing.assert_close(made.flow, values["output/flow"], atol=1e-4, rtol=0)
 
 
+@pytest.mark.long
 def test_an_imported_model_with_a_finer_scale_translates(street_files: list[str], tmp_path: Path) -> None:
     file = _import(tmp_path, street_files, labels="7", foreground=[1], size="64x32")
     for index in range(3):

@@ -90,7 +90,7 @@ def _check_drawn(sequence: Sequence, name: str, chosen: PeopleSettings, found: P
     picture = sequence.read(0)[name].pixels
     drawing = drawings.draw_pose(found.people, (picture.shape[0], picture.shape[1]), only=chosen.drawn)
     differs = (cv2.absdiff(picture, drawing).max(2) > _CLEARLY).sum()
-    if differs > _MOST_UNLIKE * max(1, (drawing.max(2) > 0).sum(), (picture.max(2) > 0).sum()):
+    if differs > _MOST_UNLIKE * max(1, int((drawing.max(2) > 0).sum()), int((picture.max(2) > 0).sum())):
         raise InputError(
             f"{sequence.inputs[name].name}: its first picture does not show the points of {found.name}",
             hint="draw the pictures from these points, with the same people and parts, and do not crop them",

@@ -94,7 +94,7 @@ def _intact(course: Course, bearing: Bearing) -> np.ndarray:
     wall behind.
     """
     rows, columns = course.looseness.shape
-    cells = (course.places // CELL).astype(int) @ (1, columns)
+    cells: np.ndarray = (course.places // CELL).astype(int) @ (1, columns)
     strayed = np.interp(bearing.strays / (1 + 1.5 * course.jitters), (1, 2), (0, 1))
     wrong, total = (
         cv2.GaussianBlur(

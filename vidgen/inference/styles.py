@@ -141,7 +141,7 @@ def cluster(features: Mapping[int, np.ndarray], num_styles: int = 10, *, seed: i
         if len(found) > num_styles:
             cv2.setRNGSeed(seed % 2**31)  # it does not accept larger ones
             _, members, means = cv2.kmeans(vectors, num_styles, np.zeros(0, np.int32), criteria, 10, cv2.KMEANS_PP_CENTERS)
-            found, counts = np.asarray(means), np.bincount(members.ravel(), minlength=num_styles)
+            found, counts = np.asarray(means), np.bincount(members.ravel().astype(np.intp), minlength=num_styles)
         centers[label] = found[np.argsort(-counts, kind="stable")]
     return centers
 

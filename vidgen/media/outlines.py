@@ -30,12 +30,13 @@ def outlines(picture: np.ndarray, detail: float = 0.5) -> np.ndarray:
         (8 * dx).astype(np.int16), (8 * dy).astype(np.int16), 8 * (0.7 - 0.3 * detail) * high, 8 * high, L2gradient=True
     )
     count, strokes = cv2.connectedComponents(edges, connectivity=8)
-    lengths = np.bincount(strokes[edges > 0], minlength=count)
-    merit = np.bincount(strokes[edges > 0], strength[edges > 0], count) / np.maximum(lengths, 1) ** 0.6
+    members = strokes[edges > 0].astype(np.intp)
+    lengths = np.bincount(members, minlength=count)
+    merit = np.bincount(members, strength[edges > 0], count) / np.maximum(lengths, 1) ** 0.6
     order = np.argsort(-merit, kind="stable")
     kept = np.zeros(count, bool)
     kept[order] = np.cumsum(lengths[order]) - lengths[order] < side * np.interp(detail, (0, 1), _INK)
-    return (kept & (lengths >= min(10 * scale, max(1, lengths.max()))))[strokes]
+    return (kept & (lengths >= min(10 * scale, max(1, int(lengths.max())))))[strokes]
 
 
 def freehand(picture: np.ndarray, generator: np.random.Generator | None = None) -> np.ndarray:

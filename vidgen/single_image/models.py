@@ -566,7 +566,7 @@ def _edges_in_place(picture: Tensor, drawn: Tensor) -> float:
     """Share of the picture's edges with an edge nearby in the sample."""
     edges = [canny_edges(to_pixels(image[0]), 100, 200, blur=1.0) > 0 for image in (picture, drawn)]
     near = cv2.dilate(edges[1].astype(np.uint8), np.ones((3, 3), np.uint8)) > 0
-    return float((edges[0] & near).sum() / max(1, edges[0].sum()))
+    return float((edges[0] & near).sum() / max(1, int(edges[0].sum())))
 
 
 def _volume(picture: Picture) -> Tensor:

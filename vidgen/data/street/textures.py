@@ -63,7 +63,7 @@ def _storeys(rng: np.random.Generator, wall: Array, width: int, height: int) -> 
     for bay in range(4):
         for storey in range(4):
             x0, y0 = 64 * bay + (64 - width) // 2, 64 * storey + (60 - height) // 2
-            _window(wall, x0, y0, width, height, rng.uniform(0.8, 1.2), rng.choice([0.0, 0.0, 0.3, 0.55]))
+            _window(wall, x0, y0, width, height, rng.uniform(0.8, 1.2), float(rng.choice([0.0, 0.0, 0.3, 0.55])))
     return wall
 
 
@@ -84,7 +84,7 @@ def _ground_floor(rng: np.random.Generator, wall: Array, shop: bool) -> Array:
             wall[80:112, x0 + 24 : x0 + 41] = (66.0, 78.0, 88.0)
             wall[[124, 176, 232], x0 + 23 : x0 + 42] = 46.0
         else:
-            _window(wall, x0 + 16, 84, 32, 92, rng.uniform(0.8, 1.2), rng.choice([0.0, 0.35]))
+            _window(wall, x0 + 16, 84, 32, 92, rng.uniform(0.8, 1.2), float(rng.choice([0.0, 0.35])))
     wall[238:] *= 0.72
     return wall
 

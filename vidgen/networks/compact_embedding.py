@@ -50,8 +50,8 @@ class Embedding(nn.Conv2d):
         if isinstance(condition, Tensor):
             averages = self.frames(F.avg_pool2d(condition, side)).flatten(0, 1)
         elif condition.extras is None and is_plain_inference() and self.weight.is_cpu and autocast_dtype(self.weight) is None:
-            tiles = tiles_of(condition.labels.int().clamp(min=-1).add_(1), side)  # quicker than `_rows`
-            sums = F.embedding_bag(tiles.reshape(-1, side**2), self._table().roll(1, 0) / side**2, mode="sum")
+            tiles = tiles_of(self._rows(condition.labels.int()), side)
+            sums = F.embedding_bag(tiles.reshape(-1, side**2), self._table() / side**2, mode="sum")
             return sums.view(*tiles.shape[:3], -1).permute(0, 3, 1, 2)
         else:
             labels = condition.labels.flatten(0, 1)

@@ -18,7 +18,7 @@ import pytest
 import torch
 
 from tests.real_data import data_root as data_root
-from vidgen import cli
+from vidgen import cli, processors
 
 REPOSITORY = Path(__file__).resolve().parents[1]
 LONGEST = (
@@ -72,6 +72,12 @@ def _one_thread_again() -> Iterator[None]:
         torch.set_num_threads(1)
     if cv2.getNumThreads() != 1:
         cv2.setNumThreads(1)
+
+
+@pytest.fixture(autouse=True)
+def _codecs_have_their_threads() -> None:
+    """Despite OMP_NUM_THREADS: with threads, as users have them, a decoder reports damage later or not at all."""
+    processors._asked = processors.available()
 
 
 @pytest.fixture(autouse=True)

@@ -137,7 +137,29 @@ def test_a_number_of_threads_also_holds_for_opencv():
         assert cv2.getNumThreads() == 3
     finally:
         cv2.setNumThreads(before)
-    assert processors.environment(2, threads=5)["OPENCV_FOR_THREADS_NUM"] == "5"
+
+
+@pytest.mark.parametrize(
+    ("said", "expected"),
+    [({}, "5"), ({"OMP_NUM_THREADS": "7"}, "5"), ({"OMP_NUM_THREADS": "7", "OPENCV_FOR_THREADS_NUM": "3"}, "3")],
+)
+def test_opencv_gets_the_share_of_its_process_unless_it_has_a_number_of_its_own(monkeypatch, said, expected):
+    monkeypatch.setattr(os, "environ", dict(said))
+    processors.settle()
+    assert processors.environment(2, threads=5)["OPENCV_FOR_THREADS_NUM"] == expected
+
+
+@pytest.mark.parametrize(
+    ("available", "stated", "asked", "expected"),
+    [(8, "", None, 0), (6, "", None, 6), (8, "3", None, 3), (8, "3", 2, 2), (8, "3", 5, 5), (4, "", 6, 4)],
+)
+def test_codecs_keep_to_the_number_of_threads(monkeypatch, available, stated, asked, expected):
+    monkeypatch.setattr(os, "cpu_count", lambda: 8)
+    monkeypatch.setattr(processors, "available", lambda: available)
+    monkeypatch.setattr(processors, "_asked", None)
+    monkeypatch.setenv("OMP_NUM_THREADS", stated)
+    runtime.limit_threads(asked)
+    assert processors.codec_threads() == expected
 
 
 def test_a_frame_of_the_included_model_is_timed() -> None:

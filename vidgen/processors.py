@@ -23,6 +23,9 @@ GNU OpenMP's default is 300,000; `tools/bench_busy.py` measures its cost."""
 _BLAS_SPINS = "16"
 """NumPy's threads spin for 2^16 cycles; by default, they spin long enough to slow down the next frame."""
 
+_asked: int | None = None
+"""The last number given to `limit`."""
+
 
 def settle() -> None:
     """Set up the threads of libraries loaded after this call, and of child processes: waiting ones sleep early.
@@ -57,9 +60,9 @@ def available() -> int:
 
 
 def codec_threads() -> int:
-    """How many threads a codec may start; 0 lets FFmpeg choose, which sees the cores but no quota."""
-    allowed = available()
-    return 0 if allowed == os.cpu_count() else allowed
+    """How many threads a codec may start; 0 lets FFmpeg choose, which sees the cores but no limits."""
+    threads = allowed()
+    return 0 if threads == os.cpu_count() else threads
 
 
 def quota(groups: str, root: Path = Path("/sys/fs/cgroup")) -> float:
@@ -110,12 +113,20 @@ def default_threads() -> int:
     return stated_threads() or available()
 
 
-def limit_opencv(threads: int | None) -> None:
-    """Set the number of threads of OpenCV; None leaves it."""
+def allowed() -> int:
+    """How many processors the work on one clip may keep busy."""
+    return min(_asked or default_threads(), available())
+
+
+def limit(threads: int | None) -> None:
+    """Set the number of threads of OpenCV and of codecs opened from now on; None leaves it."""
+    global _asked
     import cv2
 
-    if threads is not None and threads != cv2.getNumThreads():
-        cv2.setNumThreads(threads)
+    if threads is not None:
+        _asked = threads
+        if threads != cv2.getNumThreads():
+            cv2.setNumThreads(threads)
 
 
 def environment(num_processes: int, threads: int | None = None) -> dict[str, str]:
@@ -125,4 +136,7 @@ def environment(num_processes: int, threads: int | None = None) -> dict[str, str
         threads: per process; by default OMP_NUM_THREADS or an equal share.
     """
     share = threads or stated_threads() or max(1, available() // num_processes)
-    return {**os.environ, _NUM_THREADS: str(share), _OPENCV_THREADS: str(share)}
+    variables = {**os.environ, _NUM_THREADS: str(share)}
+    if variables.get(_OPENCV_THREADS) in (None, str(stated_threads())):  # any other number is the user's, not that of `settle`
+        variables[_OPENCV_THREADS] = str(share)
+    return variables

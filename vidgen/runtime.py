@@ -27,8 +27,8 @@ def bf16_is_fast(device: torch.device) -> bool:
 
 
 def limit_threads(threads: int | None) -> None:
-    """Set the number of CPU threads of torch and OpenCV; None only applies the limits of a container."""
-    processors.limit_opencv(threads)
+    """Set the number of CPU threads of torch, OpenCV and codecs; None only applies the limits of a container."""
+    processors.limit(threads)
     if threads is None and processors.stated_threads() is None:
         threads = min(torch.get_num_threads(), processors.available())
     if threads is not None and threads != torch.get_num_threads():

@@ -14,6 +14,7 @@ import cv2
 import numpy as np
 from safetensors.numpy import load, save
 
+from vidgen import processors
 from vidgen.errors import CheckpointError
 from vidgen.media import images, reel
 from vidgen.media.conditions import resize_picture
@@ -67,7 +68,7 @@ def pack(frames: Iterable[tuple[np.ndarray, np.ndarray, bool]]) -> bytes:
     """
     maps, reels, layouts = list[bytes](), dict[int, bytes](), list[np.ndarray]()
     first, last = list[_Frame](), deque[_Frame](maxlen=NUM_FRAMES)
-    for piece, content in in_order(_encoded, _pieces(frames), min(cv2.getNumThreads(), _MOST_ENCODERS)):
+    for piece, content in in_order(_encoded, _pieces(frames), min(processors.allowed(), _MOST_ENCODERS)):
         reels[len(maps)] = content
         maps += [images.encode_png(labels) for labels, _ in piece]
         layouts += [layout_of(labels).copy() for labels, _ in piece]

@@ -104,3 +104,13 @@ def test_a_run_that_is_late_gets_a_shorter_rest_and_what_was_prepared_keeps_its_
     assert factor == pytest.approx((0.97 * 250 - 3) / (87 + 400), rel=0.01)
     assert pace.seconds(trainer.stages, 10) == pytest.approx(0.97 * 250, rel=0.02)
     assert [len(list(numbers)), numbers.following] == [trainer.total_steps - 13, trainer.total_steps]
+
+
+@pytest.mark.parametrize(
+    ("left", "needed", "expected"),
+    [(3300, 2800, 3300), (3300, 9000, 3300), (3300, 60, 60), (100, 130, 130), (-20, 15, 15)],
+    ids=["faster", "slower", "over before the next look", "near the limit", "late"],
+)
+def test_the_time_left_is_that_of_the_limit_while_the_schedule_can_be_fitted(monkeypatch, left, needed, expected):
+    monkeypatch.setattr(TimeLimit, "left", left)
+    assert TimeLimit(0.0, 3600.0).expected(needed) == expected

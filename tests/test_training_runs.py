@@ -809,6 +809,15 @@ def test_a_time_limit_shortens_every_stage_so_that_the_schedule_is_complete(
     assert rates[-1] < 2e-4, "the decay is part of the shortened schedule"
 
 
+def test_a_change_of_speed_does_not_change_the_time_left_of_a_limit(quick_config, tmp_path, monkeypatch, caplog):
+    monkeypatch.setattr(timing.TimeLimit, "left", 3000.0)
+    monkeypatch.setattr(timing.TimeLimit, "stretch", lambda *_: 1.0)
+    monkeypatch.setattr(timing.Pace, "seconds", lambda *_: 9000.0)
+    with caplog.at_level("INFO", "vidgen"):
+        train(quick_config, tmp_path / "run", time_limit_seconds=3600.0, stop_after_seconds=0.0)
+    assert ", 50m 00s left: " in caplog.text
+
+
 def test_a_resumed_run_keeps_its_schedule_and_stops_in_time(quick_config: Path, tmp_path: Path) -> None:
     folder = tmp_path / "run"
     train(quick_config, folder, time_limit_seconds=60.0, stop_after_seconds=0.0)

@@ -35,7 +35,7 @@ from vidgen.training.history import read_history
 from vidgen.training.loop import StepRecord, Trainer
 from vidgen.training.run import Folder
 from vidgen.training.settings import RunSettings
-from vidgen.training.timing import Clock, Pace
+from vidgen.training.timing import Clock, Pace, TimeLimit
 from vidgen.types import Batch
 from vidgen.weights import checkpoints
 from vidgen.weights.files import pack
@@ -80,6 +80,7 @@ class Recorder:
         clips: clips to generate samples from; None for no samples.
         held_out: frames to measure at every checkpoint.
         clock: learns from the steps how long the rest will take.
+        limit: the time that the schedule is kept to, however the speed changes.
         card: description for the weights files; it may be replaced during the run.
         stop_after_seconds: save and end the run after this time; None for no limit.
     """
@@ -95,6 +96,7 @@ class Recorder:
         stop_after_seconds: float | None,
         held_out: HeldOut | None = None,
         clock: Clock | None = None,
+        limit: TimeLimit | None = None,
     ) -> None:
         self._folder = folder
         self._settings = settings.train
@@ -108,7 +110,7 @@ class Recorder:
         self._metrics: durable.Appender | None = None
         self._board: Any = None
         self._bar: Bar | None = None
-        self._clock = clock
+        self._clock, self._limit = clock, limit
         self._last_line = time.monotonic()
         self.out_of_time = False
 
@@ -195,6 +197,8 @@ class Recorder:
         total = sum(value for name, value in record.losses.items() if "discriminator" not in name)
         text = f"{record.stage_name}: generator loss {total:.3g}"
         seconds = 0.0 if self._clock is None else self._clock.pace.seconds(trainer.stages, record.step, record.total_steps)
+        if self._limit is not None:
+            seconds = self._limit.expected(seconds)
         left = f"{duration(seconds)} left" if seconds else ""
         assert self._bar is not None
         self._bar.update(self._task, completed=record.step, total=record.total_steps, description=text, left=left)

@@ -258,6 +258,11 @@ class TimeLimit:
         """Seconds available for measuring."""
         return _MEASURING_SHARE * self.seconds
 
+    def expected(self, needed: float) -> float:
+        """Seconds until the run ends, if its present schedule needs `needed`: a `Pacemaker` fits that to the limit, given time."""
+        left = self.left
+        return left if min(needed, left) > _LOOKING_SHARE * self.seconds else needed
+
     def stretch(self, pace: Pace, stages: Sequence[Stage]) -> float:
         """The factor for the length of every stage that completes the schedule in time; the same on all processes."""
         needed = pace.seconds(stages)

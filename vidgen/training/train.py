@@ -531,6 +531,7 @@ def _run(
         stop_after_seconds=stop_after_seconds,
         held_out=held_out,
         clock=Clock(pace, trainer.runtime),
+        limit=limit if settings.train.max_steps is None else None,  # a number of steps may end the run sooner
     )
     numbers = StepNumbers(trainer)
     batches = in_order(make, numbers, settings.data.workers)

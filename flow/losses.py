@@ -53,12 +53,15 @@ def multilevel_loss(flows: Sequence[Tensor], truth: Tensor, visible: Tensor, *, 
     """Robust endpoint error of all pyramid levels, with larger weights for finer ones; a scalar.
 
     Args:
-        flows: coarse to fine, each [N,2,h,w] in pixels of its own resolution; the last at the resolution of `truth`.
+        flows: coarse to fine, each [N,2,h,w] in pixels of its own resolution; the last at the resolution of `truth`. Padding
+            on their right and below does not count.
         truth: [N,2,H,W].
         visible: bool [N,1,H,W].
         hidden_weight: weight of pixels that are not visible in the second image and can only be guessed.
     """
-    weight = visible.float() + hidden_weight * (~visible).float()
+    padding = (0, flows[-1].shape[-1] - truth.shape[-1], 0, flows[-1].shape[-2] - truth.shape[-2])
+    truth = F.pad(truth, padding, mode="replicate")
+    weight = F.pad(visible.float() + hidden_weight * (~visible).float(), padding)
     total = truth.new_zeros(())
     for index, flow in enumerate(reversed(flows)):
         size = (flow.shape[-2], flow.shape[-1])

@@ -132,3 +132,10 @@ def test_no_gradient_flows_through_the_occlusion_test():
     forward.grad = None
     unsupervised_loss(first, second, forward, backward.detach() + 0.01, smoothness_weight=0)["census"].backward()
     torch.testing.assert_close(forward.grad, alone)
+
+
+def test_the_padding_of_a_pyramid_does_not_stretch_the_truth():
+    truth = torch.randn(1, 2, 48, 48, generator=torch.Generator().manual_seed(0))
+    visible = torch.ones(1, 1, 48, 48, dtype=torch.bool)
+    padded = torch.nn.functional.pad(truth, (0, 16, 0, 16), value=9.0)
+    assert multilevel_loss([padded], truth, visible) == pytest.approx(multilevel_loss([truth], truth, visible))

@@ -1,7 +1,7 @@
 # `make demo` and `make test` set everything up by themselves; `make demo TORCH=cpu` does so without the CUDA libraries.
 # Without make: sh tools/bootstrap && .venv/bin/vidgen demo --overwrite
 .DEFAULT_GOAL := help
-.PHONY: help demo test test-long test-slow test-browser test-pyav fuzz mutants kill lint docs bench export-table clean
+.PHONY: help demo test test-long test-slow test-browser test-gpu test-pyav fuzz mutants kill lint docs bench export-table clean
 export TORCH
 
 help: ## show this list
@@ -25,6 +25,9 @@ test-slow: .venv/.ready ## run the tests that take minutes
 
 test-browser: .venv/.ready ## test the HTML pages in headless Chromium
 	.venv/bin/python -m pytest -m browser
+
+test-gpu: .venv/.ready ## train and run every kind of model on the GPU, or on a simulated one
+	.venv/bin/python -m pytest -n 2 -m gpu
 
 test-pyav: ## run the video tests with the PyAV of Python 3.12 and newer
 	sh tools/test-pyav

@@ -1,41 +1,161 @@
-"""The recipes for clips on devices other than the CPU."""
+"""Every kind of model trains, resumes and draws on a GPU: on a real one if there is one, or else on `simulated_gpu`."""
+
+import json
+from pathlib import Path
 
 import numpy as np
 import pytest
 import torch
+from safetensors.torch import load_file
 
 import vidgen
-from tests import tiny
-from vidgen.networks.compact import CompactGenerator, LabelWindow
+from tests import simulated_gpu, tiny
+from vidgen import cli
+from vidgen.data.street import Street
+from vidgen.media.images import read_picture, write_png
+from vidgen.networks.features import Vgg19Features
+from vidgen.runtime import Runtime, bf16_is_fast
 
-GPU = pytest.param("cuda", marks=pytest.mark.skipif(not torch.cuda.is_available(), reason="there is no GPU"))
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.gpu
+
+SIDE, NUM_FRAMES = 64, 14
+LABELS, PICTURES = ["labels/street"], ["images/street"]
+INSTANCES = [*LABELS, "--instances", "labels/street"]
+CONTINUED = [*INSTANCES, "--first-frame", "images/street/000.png"]  # untrained batch norms magnify the rounding of a blank past
+STYLED = [*PICTURES, "--style", "images/street/000.png"]
+SKETCHES = ["sketches/street", "--class", "street"]
+CROPS = ["data.crop_width=32", "data.crop_height=32"]
+STREET = ["data.condition.labels={table: cityscapes}"]
+PUBLISHED = [
+    "data.condition.instances=labels",
+    "model.generator.base_channels=8",
+    "model.generator.num_blocks=2",
+    "model.discriminators.base_channels=4",
+    "model.discriminators.num_layers=2",
+    "train.pretrained={vgg19: vgg19.pth}",
+]
+SKETCHY = ["data.target=images", "data.exclude=[]", "data.sources={sketches: {sketches: sketches}}"]
+SHORT = "epochs: 1, decay_epochs: 0, clip_frames: 3, max_clip_frames: 3, window_frames: 2, max_window_frames: 2"
+SCALES = ["model.generator.num_scales=2", f"model.schedules=[{{{SHORT}}}, {{{SHORT}, finest_only_epochs: 1}}]"]
+NARROW = ["model.generator.base_channels=4", "model.generator.mid_channels=64", "data.width=256", "data.height=256"]
+RECIPES = {
+    "vid2vid/camvid_lean": ([*STREET, *CROPS, "data.frames=0:12", "data.held_out=12:14"], LABELS),
+    "vid2vid/camvid_full": ([*STREET, *CROPS], LABELS),
+    "vid2vid/street_2k": ([*PUBLISHED, *SCALES, "model.discriminators.num_scales=2"], CONTINUED),
+    "pix2pixhd/street_2048": (PUBLISHED, INSTANCES),
+    "pix2pixhd/cityscapes_small": (["data.condition.instances=labels"], INSTANCES),
+    "pix2pix/camvid_edges_small": ([], PICTURES),
+    "pix2pix/camvid_edges_small_published": (["data.frames=0:12", "data.held_out=12:14"], PICTURES),
+    "cut/unpaired": (
+        ["data.target=images", "data.condition.pictures=[sketches]", "data.crop_width=64", "data.crop_height=64"],
+        PICTURES,
+    ),
+    "sketchygan/photos": (["data.target=images", "data.crop_width=64", "data.crop_height=64"], SKETCHES),
+    "sketchygan/things_small": (["data.target=images"], SKETCHES),
+    "sketchygan/paper": ([*SKETCHY, "model.generator.base_channels=8", "model.discriminator.base_channels=4"], SKETCHES),
+    "style2paints/flat": (["data.target=images"], STYLED),
+    "style2paints/street_small": ([], STYLED),
+    "style2paints/published": ([*NARROW, "model.hint.encoder=color_statistics", "train.pretrained={}"], STYLED),
+}
+"""Included configurations: what fits them to the small street, and the arguments for a translation."""
 
 
-@pytest.mark.parametrize("device", ["meta", GPU])
-@pytest.mark.parametrize("lean", [False, True])
-def test_frames_and_gradients_stay_on_the_device(device, lean):
-    """Like a GPU, the meta device rejects tensors that were left on the CPU."""
-    options = {"anchor_frames": 8, "past_tolerance": 0.2, "past_enlargement": 1.2, "moving_noise": True}
-    network = CompactGenerator(8, num_condition_frames=2, num_past_frames=1, lean=lean, **options).to(device)
-    window = LabelWindow(torch.zeros(1, 2, 512, 1024, dtype=torch.int64, device=device))
-    first = network(window, torch.zeros(1, 3, 512, 1024, device=device))
-    second = network(window, first.frame, anchor=first.anchor, still=window.labels.float())
-    second.frame.mean().backward()
-    assert second.frame.shape == (1, 3, 512, 1024)
-    assert {part.device.type for part in (second.frame, *second.anchor, network.start.weight.grad)} == {device}
+@pytest.fixture(scope="session")
+def device():
+    real = Runtime.choose("auto").device.type
+    return simulated_gpu.install() if real == "cpu" else real
 
 
-@pytest.mark.parametrize("device", ["cpu", GPU])
-def test_a_model_draws_the_same_on_the_cpu_as_where_it_was_trained(device, tmp_path):
-    tiny.write_data(tmp_path / "data", 1)
-    vidgen.train(tmp_path / "data", tmp_path / "run", steps=2, device=device, sets=["data.width=96", "data.height=64"])
-    labels = np.indices((64, 96)).sum(0).astype(np.uint8) // 80
+@pytest.fixture(scope="session")
+def precision(device):
+    return "bf16" if device == simulated_gpu.NAME or bf16_is_fast(torch.device(device)) else "fp32"
+
+
+@pytest.fixture(scope="session")
+def _street(tmp_path_factory):
+    root = tmp_path_factory.mktemp("street")
+    for index, frame in enumerate(Street(0, SIDE, SIDE).frames(NUM_FRAMES)):
+        sketch = np.where(np.diff(frame.labels, append=0)[..., None], 0, np.full(3, 255)).astype(np.uint8)
+        for folder, picture in {"images": frame.image, "labels": frame.labels.astype(np.uint8), "sketches": sketch}.items():
+            write_png(root / folder / "street" / f"{index:03d}.png", picture)
+    torch.manual_seed(0)
+    torch.save(Vgg19Features().state_dict(), root / "vgg19.pth")
+    return root
+
+
+@pytest.fixture(autouse=True)
+def _in_the_street(_street, monkeypatch):
+    monkeypatch.chdir(_street)
+
+
+def _run(*arguments):
+    assert cli.main(["--debug", *map(str, arguments)]) == 0
+
+
+def _pixels(folder, count=None):
+    return np.concatenate([read_picture(path).ravel() for path in sorted(folder.glob("*.png"))[:count]]).astype(float)
+
+
+def _losses(run):
+    return [value for line in (run / "metrics.jsonl").read_text().splitlines() for value in json.loads(line)["losses"].values()]
+
+
+def _assert_same_as_on_the_cpu(device, folder, *arguments):
+    """Run a command that writes a folder of frames on both devices."""
+    for name, where in {"there": device, "here": "cpu"}.items():
+        _run(*arguments, "-o", f"{folder / name}/", "--device", where)
+    expected = _pixels(folder / "here")
+    assert expected.std() > 1
+    assert np.abs(_pixels(folder / "there") - expected).mean() < 1
+
+
+@pytest.mark.parametrize("recipe", RECIPES)
+def test_every_stage_trains_and_the_model_draws_the_same_as_on_the_cpu(device, precision, recipe, tmp_path):
+    sets, inputs = RECIPES[recipe]
+    small = ["data.root=.", f"data.width={SIDE}", f"data.height={SIDE}", "data.frames=null", "train.stretch=1e-6"]
+    small += ["train.batch_size=1", "train.micro_batch_size=1", "train.sample_frames=2", f"train.precision={precision}"]
+    run = tmp_path / "run"
+    vidgen.train(Path(recipe), run, sets=[*small, *sets], device=device, stop_after_seconds=0)
+    assert vidgen.train(None, run, resume=True, device=device)["ended"] == "complete"
+    assert np.isfinite(_losses(run)).all()
+    translate = ["translate", run, *inputs, "--end", "3f", "--backend", "torch"]
+    _assert_same_as_on_the_cpu(device, tmp_path, *translate, "--precision", "fp32")
+    _run(*translate, "-o", f"{tmp_path}/fast/", "--device", device, "--precision", precision)
+    assert np.abs(_pixels(tmp_path / "fast", 1) - _pixels(tmp_path / "here", 1)).mean() < 4  # later frames add up their rounding
+
+
+def test_the_included_street_draws_at_1024x512(device, precision):
+    labels = [frame.labels for frame in Street(0, 512, 1024).frames(2)]
     there, here = (
-        vidgen.load(tmp_path / "run", device=name, precision="fp32").session((64, 96), use_footage=False)
-        for name in (device, "cpu")
+        vidgen.load("street-world", device=name, precision=kind, backend="torch").session((512, 1024), work_size="input")
+        for name, kind in ((device, precision), ("cpu", "fp32"))
     )
-    for _ in range(3):
-        expected = here.step(labels).astype(int)
-        assert expected.std() > 1
-        assert np.abs(there.step(labels) - expected).mean() < 2
+    for frame in labels:
+        expected = here.step(frame).astype(int)
+        assert expected.std() > 10
+        assert np.abs(there.step(frame) - expected).mean() < 2
+
+
+@pytest.mark.parametrize(
+    ("recipe", "method"), [("singan/small", "singan"), ("singan/fast", "fast"), ("consingan/animation", "consingan")]
+)
+def test_one_image_is_learned_sampled_and_animated(device, recipe, method, tmp_path):
+    image, run = "images/street/000.png", tmp_path / "run"
+    sets = ["data.root=.", f"data.target={image}", "model.max_size=40", "train.stretch=1e-6"]
+    assert vidgen.train(Path(recipe), run, sets=sets, device=device)["ended"] == "complete"
+    assert np.isfinite(_losses(run)).all()
+    for command, count in (("sample", "--num-samples"), ("animate", "--num-frames")):
+        _assert_same_as_on_the_cpu(device, tmp_path / command, command, image, "--method", method, "--run", run, count, 3)
+
+
+@pytest.mark.parametrize("data", [["--num-streets", 1], ["--video", "images/street"]], ids=["synthetic", "video"])
+def test_the_flow_network_trains(device, data, tmp_path):
+    sizes = ["--steps", 2, "--height", 48, "--width", 48, "--batch-size", 1]
+    _run("flow", "train", "-o", tmp_path / "run", "--textures", "images/street", *data, *sizes, "--device", device)
+    assert all(values.isfinite().all() for values in load_file(tmp_path / "run/weights.safetensors").values())
+
+
+def test_a_dry_run_does_not_build_a_network_that_is_too_large(device, tmp_path, monkeypatch):
+    monkeypatch.setattr("vidgen.training.train.available_megabytes", lambda: 0)
+    config = tiny.write_config(tmp_path, tiny.write_data(tmp_path / "data"))
+    assert "seconds" not in vidgen.train(config, tmp_path / "run", dry_run=True, device=device)

@@ -6,12 +6,14 @@ Names are imported on first use, so `import vidgen` is fast.
 from __future__ import annotations
 
 import importlib
+import os
 from typing import TYPE_CHECKING, Any
 
 from vidgen import privacy, processors
 
 processors.settle()  # before torch is imported, which reads its settings once
 privacy.opt_out()
+os.environ.setdefault("PYTORCH_ENABLE_MPS_FALLBACK", "1")  # before 2.13, torch has no gradient of a warp on Apple's GPUs
 
 __version__ = "0.2.0.dev0"
 

@@ -7,8 +7,8 @@ from dataclasses import dataclass
 import torch
 from einops import rearrange
 from torch import Tensor
-from torch.nn import functional as F
 
+from vidgen.networks.layers import pooled_to
 from vidgen.types import Condition
 
 
@@ -95,12 +95,12 @@ def tile_averages(encoded: Tensor, size: tuple[int, int], num_labels: int) -> Te
         num_labels: number of classes; 0 if the first channel does not hold ids.
     """
     if not num_labels:
-        return F.adaptive_avg_pool2d(encoded, size)
+        return pooled_to(encoded, size)
     labels, others = encoded[:, 0].long(), encoded[:, 1:]
     if labels.shape[-2] % size[0] or labels.shape[-1] % size[1]:
-        return F.adaptive_avg_pool2d(torch.cat([one_hot(labels, num_labels), others], dim=1), size)
+        return pooled_to(torch.cat([one_hot(labels, num_labels), others], dim=1), size)
     tiles = rearrange(labels, "n (h a) (w b) -> n (a b) h w", h=size[0], w=size[1])
     counts = encoded.new_zeros(len(encoded), num_labels + 1, *size)
     counts.scatter_add_(1, torch.where(tiles < 0, num_labels, tiles), encoded.new_ones(()).expand(tiles.shape))
     shares = counts[:, :num_labels] / tiles.shape[1]
-    return torch.cat([shares, F.adaptive_avg_pool2d(others, size)], dim=1) if others.shape[1] else shares
+    return torch.cat([shares, pooled_to(others, size)], dim=1) if others.shape[1] else shares

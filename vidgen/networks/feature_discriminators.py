@@ -55,7 +55,8 @@ class FeatureStatistics(nn.Module):
         for features in batches:
             count += 1
             for index, values in enumerate(features):
-                moments = torch.stack([values.double().mean((0, 2, 3)), values.double().square().mean((0, 2, 3))])
+                exact = values.cpu().double()  # Apple's GPUs have no float64
+                moments = torch.stack([exact.mean((0, 2, 3)), exact.square().mean((0, 2, 3))])
                 totals[index] = [totals[index][0] + moments] if totals[index] else [moments]
         if not count:
             raise ValueError("no frames to measure feature statistics on")

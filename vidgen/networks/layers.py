@@ -42,6 +42,13 @@ def pooled(x: Tensor, side: int) -> Tensor:
     return x / side**2
 
 
+def pooled_to(x: Tensor, size: tuple[int, int]) -> Tensor:
+    """`F.adaptive_avg_pool2d`, which Apple's GPUs only have for whole factors."""
+    if x.is_cpu or x.is_cuda or x.is_meta or (x.shape[-2] % size[0], x.shape[-1] % size[1]) == (0, 0):
+        return F.adaptive_avg_pool2d(x, size)
+    return F.adaptive_avg_pool2d(x.cpu(), size).to(x.device)
+
+
 def tiles_of(x: Tensor, side: int) -> Tensor:
     """[N,C,H,W] -> [N,H/side,W/side,C*side^2], without a gradient.
 

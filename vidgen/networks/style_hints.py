@@ -14,7 +14,7 @@ from torch.nn import functional as F
 
 from vidgen.networks.choices import HintNormalization
 from vidgen.networks.efficientnet import EfficientNetFeatures
-from vidgen.networks.layers import without_autocast
+from vidgen.networks.layers import pooled_to, without_autocast
 
 HintEncoder = Callable[[Tensor], Tensor]
 """Pictures [N,3,S,S] in -1..1 -> [N,K]."""
@@ -49,7 +49,7 @@ def palette_of(pictures: Tensor) -> Tensor:
     The first two come from 2-means, started from the middle and the border of the picture.
     """
     with without_autocast(pictures):
-        colors = F.adaptive_avg_pool2d(pictures.float(), _PALETTE_SIDE).flatten(2).mT
+        colors = pooled_to(pictures.float(), (_PALETTE_SIDE, _PALETTE_SIDE)).flatten(2).mT
         line = torch.linspace(-1, 1, _PALETTE_SIDE, device=pictures.device).square()
         squared_radius = (line[:, None] + line).flatten()
         middle, center = torch.exp(-2 * squared_radius), torch.softmax(-30 * squared_radius, dim=0)

@@ -62,6 +62,7 @@ class HeldOut:
         distances = []
         translator = trainer.translator
         translator.eval()
+        self._backbone.to(trainer.runtime.device)
         with torch.no_grad(), trainer.averaged():
             for index in range(len(self._clips.sequences)):
                 batch = self._clips.excerpt(index, 0, MAX_FRAMES, 0).map(trainer.runtime.place)

@@ -239,7 +239,7 @@ class Trainer:
             if self.ema is not None and leads:
                 self.ema.update_parameters(self.translator.generator)
         names = sorted(totals)
-        means = torch.stack([torch.stack(totals[name]).double().mean() for name in names]).cpu()
+        means = torch.stack([torch.stack(totals[name]).cpu().double().mean() for name in names])
         values = parallel.mean_over_processes(means).tolist()
         return StepRecord(
             step=self.progress.step + 1,

@@ -479,8 +479,8 @@ def _time_of(
     megabytes: int,
 ) -> dict[str, Any]:
     """How long a run would take, for a dry run; empty if its steps need more memory than is available."""
-    free = available_megabytes()
-    if runtime.device.type == "cpu" and free is not None and free < 2 * megabytes:
+    free = available_megabytes()  # also for a GPU, since the network is built here
+    if free is not None and free < (2 if runtime.device.type == "cpu" else 1) * megabytes:
         log.warning("the training needs about %d MB, but only %d are free, so its duration was not measured", megabytes, free)
         return {}
     translator = run.build(settings, loaded.networks)

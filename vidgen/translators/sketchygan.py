@@ -19,7 +19,7 @@ from torch.nn import functional as F
 
 from vidgen.networks.encoding import encode, fold_time
 from vidgen.networks.feature_adversary import FeatureAdversary
-from vidgen.networks.layers import frame_by_frame
+from vidgen.networks.layers import frame_by_frame, pooled_to
 from vidgen.networks.losses import adversarial, diversity, dragan_penalty, focal_cross_entropy, gradient_penalty, perceptual
 from vidgen.networks.masked_residual import SketchDiscriminator, SketchGenerator, num_downsamplings
 from vidgen.networks.noise import normal_of_video, seed_of
@@ -292,7 +292,7 @@ def _classes(condition: Condition) -> Tensor:
 def _nearest_first(first: Tensor, second: Tensor, real: Tensor) -> tuple[Tensor, Tensor]:
     """The two pictures of every sketch, [N,3,H,W], ordered by the distance of their coarse colors to the real one."""
     with torch.no_grad():
-        places = [F.adaptive_avg_pool2d(pictures.float(), 8) for pictures in (first, second, real)]
+        places = [pooled_to(pictures.float(), (8, 8)) for pictures in (first, second, real)]
         distances = [(side - places[2]).abs().mean((1, 2, 3)) for side in places[:2]]
         swapped = (distances[1] < distances[0])[:, None, None, None]
     return torch.where(swapped, second, first), torch.where(swapped, first, second)

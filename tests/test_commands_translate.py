@@ -10,6 +10,7 @@ import signal
 import subprocess
 import sys
 import time
+from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
 
@@ -23,7 +24,7 @@ from vidgen.commands.train import train
 from vidgen.commands.translate import translate
 from vidgen.errors import CheckpointError, ConfigError, InputError, OutputError, PartialFailure, VidgenError
 from vidgen.inference.model import Model, Options
-from vidgen.media.frames import open_sink, open_source
+from vidgen.media.frames import Frame, open_sink, open_source
 from vidgen.media.images import write_png
 
 
@@ -432,6 +433,22 @@ def test_without_instance_maps_each_connected_area_is_an_object_in_files_arrays_
     assert np.array_equal(session.step(maps[0]), without[0])
     with pytest.raises(InputError, match="expected uint8"):
         model.translate(maps.astype(np.float32))
+
+
+def test_the_colors_of_a_smoothed_outline_are_no_objects(instance_run):
+    model = vidgen.load(str(instance_run))
+    table = replace(model.facts.table, values=None, colors=((0, 0, 0), (200, 0, 0), (0, 200, 0), (0, 0, 200)), nearest=True)
+    colors = np.zeros((32, 48, 3), np.uint8)
+    colors[:, 20:, 0] = [30, 60, 90, 130, 160, *[200] * 23]
+    built = model.session((32, 48), table=table).build({"labels": Frame(colors, 0, "smooth.png")})
+    assert np.array_equal(built["instances"], 1000 * built["labels"])
+    assert built["labels"].sum() == 25 * 32
+
+
+def test_a_photo_is_refused_before_each_of_its_colors_is_searched_for_objects(instance_run, monkeypatch):
+    monkeypatch.delattr("vidgen.inference.session.numbered_areas")
+    with pytest.raises(InputError, match="like a photo"):
+        vidgen.load(str(instance_run)).session((32, 48)).step(np.random.default_rng(0).integers(0, 256, (32, 48, 3), np.uint8))
 
 
 def test_several_inputs_take_the_instance_maps_of_their_names(instance_run: Path, tmp_path: Path) -> None:

@@ -19,9 +19,10 @@ from vidgen.inference.facts import Facts
 from vidgen.inference.styles import StyleAssignment
 from vidgen.inference.texture import Recall, textured
 from vidgen.media import conditions, pixels
-from vidgen.media.edits import Scene
+from vidgen.media.areas import numbered_areas, values_of
 from vidgen.media.footage import Footage
 from vidgen.media.frames import Frame
+from vidgen.media.label_pictures import codes_of
 from vidgen.media.labels import LabelTable
 
 Arrays = Mapping[str, np.ndarray]
@@ -137,8 +138,8 @@ class Session:
         for item in self._builder.settings.file_inputs:
             if not item.per_frame and item.name in frames:
                 self._whole_video.setdefault(item.name, frames[item.name])
-            if item.kind == "instances" and item.name not in frames and "labels" in frames:
-                frames = {**frames, item.name: _connected(frames["labels"])}
+            if item.kind == "instances" and item.name not in frames and "labels" in frames and self._builder.table:
+                frames = {**frames, item.name: _connected(frames["labels"], self._builder.table)}
         arrays = self._builder.build(self.work_size, {**frames, **self._whole_video})
         multiple = self._model.facts.size_multiple
         whole = {name: arrays.pop(name)[None] for name in WHOLE_VIDEO if name in arrays}
@@ -187,12 +188,14 @@ class Session:
         return {self.main_input: frame, **{name: as_frame(value, name) for name, value in further.items()}}
 
 
-def _connected(labels: Frame) -> Frame:
+def _connected(labels: Frame, table: LabelTable) -> Frame:
     """An instance map of the connected areas of a label map."""
-    wide = labels.pixels.astype(np.int64)
-    codes = wide if wide.ndim == 2 else (wide[:, :, 0] << 16) + (wide[:, :, 1] << 8) + wide[:, :, 2]
-    _, classes = np.unique(codes, return_inverse=True)
-    return replace(labels, pixels=Scene.from_labels(classes.reshape(codes.shape)).instances)
+    codes = labels.pixels if labels.pixels.ndim == 2 else codes_of(labels.pixels)
+    found = values_of(codes)
+    if len(found) > table.num_classes + len(table.ignore):  # smoothed outlines, or no label map at all
+        codes = table.read(labels)
+        found = values_of(codes)
+    return replace(labels, pixels=numbered_areas(codes, {int(code): rank for rank, code in enumerate(found)}))
 
 
 def class_number(condition: ConditionSettings, name: str | None) -> int | None:

@@ -15,9 +15,8 @@ import cv2
 import numpy as np
 
 from vidgen.errors import InputError
-
-FIRST_OBJECT = 1000
-"""Lowest id of countable objects, class * 1000 + number in Cityscapes; lower ids are the classes of uncounted areas."""
+from vidgen.media.areas import FIRST_OBJECT as FIRST_OBJECT
+from vidgen.media.areas import numbered_areas, values_of
 
 _MAX_LISTED = 12
 
@@ -57,20 +56,9 @@ class Scene:
 
     @classmethod
     def from_labels(cls, labels: np.ndarray) -> Scene:
-        """A scene without an instance map: every connected area is an object, class * 1000 + number, the largest first.
-
-        From the thousandth area of a class on, all share one number.
-        """
-        instances = np.full(labels.shape, -1, np.int64)
-        for label in np.unique(labels[labels >= 0]):
-            _, areas, statistics, _ = cv2.connectedComponentsWithStats((labels == label).astype(np.uint8), connectivity=8)
-            by_size = np.argsort(-statistics[1:, cv2.CC_STAT_AREA], kind="stable")
-            numbers = np.empty(len(by_size) + 1, np.int64)
-            numbers[0] = 0
-            numbers[by_size + 1] = np.arange(len(by_size))
-            inside = areas > 0
-            instances[inside] = int(label) * FIRST_OBJECT + np.minimum(numbers[areas[inside]], FIRST_OBJECT - 1)
-        return cls(labels.astype(np.int64), instances, first_object=0)
+        """A scene without an instance map: every connected area is an object; see `numbered_areas`."""
+        classes = {int(label): int(label) for label in values_of(labels) if label >= 0}
+        return cls(labels.astype(np.int64), numbered_areas(labels, classes), first_object=0)
 
     @property
     def objects(self) -> dict[int, SceneObject]:

@@ -40,7 +40,10 @@ def quantize(values: Tensor) -> Tensor: ...
 def quantize(values: np.ndarray | Tensor) -> np.ndarray | Tensor:
     """Float -1..1 of any shape to the nearest uint8 0..255, ties to even; values outside the range are clipped."""
     if isinstance(values, np.ndarray):
-        return np.rint((values.astype(np.float32) + 1) * np.float32(_HALF_RANGE)).clip(0, 255).astype(np.uint8)
+        levels = values.astype(np.float32)
+        levels += 1
+        levels *= _HALF_RANGE
+        return np.rint(levels, out=levels).clip(0, 255, out=levels).astype(np.uint8)
     import torch
 
     return ((values.detach().float() + 1) * _HALF_RANGE).round().clamp(0, 255).to(torch.uint8)

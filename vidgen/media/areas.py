@@ -1,0 +1,41 @@
+"""The connected areas of a label map, which stand in for its objects if there is no instance map."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+import cv2
+import numpy as np
+
+FIRST_OBJECT = 1000
+"""Lowest id of countable objects, class * 1000 + number in Cityscapes; lower ids are the classes of uncounted areas."""
+
+
+def values_of(labels: np.ndarray) -> np.ndarray:
+    """`np.unique` of a map [H,W], which is quick if neighbors are mostly equal."""
+    flat = labels.ravel()
+    return np.unique(np.concatenate([flat[:1], flat[1:][flat[1:] != flat[:-1]]]))
+
+
+def numbered_areas(labels: np.ndarray, classes: Mapping[int, int]) -> np.ndarray:
+    """The areas of a map [H,W] as class * 1000 + number, the largest first; int64 [H,W].
+
+    From the thousandth area of a class on, all share one number.
+
+    Args:
+        classes: by their values in the map; other pixels get -1.
+    """
+    areas, starts = np.zeros(labels.shape, np.int32), [1]
+    for value in classes:
+        mask = (labels == value).view(np.uint8)
+        x, y, width, height = cv2.boundingRect(mask)
+        box = np.s_[y - y % 2 : y + height, x - x % 2 : x + width]  # OpenCV orders areas by blocks of 2x2 pixels
+        count, found = cv2.connectedComponents(mask[box], connectivity=8)
+        np.add(found, starts[-1] - 1, out=areas[box], where=mask[box].view(bool))
+        starts.append(starts[-1] + count - 1)
+    places = areas.astype(np.intp)
+    sizes, numbers = np.bincount(places.ravel()), np.full(starts[-1], -1, np.int64)
+    for label, start, stop in zip(classes.values(), starts, starts[1:], strict=False):
+        by_size = start + np.argsort(-sizes[start:stop], kind="stable")
+        numbers[by_size] = label * FIRST_OBJECT + np.arange(stop - start).clip(max=FIRST_OBJECT - 1)
+    return numbers.take(places)

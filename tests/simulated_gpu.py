@@ -55,6 +55,8 @@ class OnGpu(torch.Tensor):
         if operation.has_kernel_for_dispatch_key("CompositeImplicitAutograd"):  # only inference mode passes these on whole
             return operation._op_dk(torch.DispatchKey.CompositeImplicitAutograd, *args, **kwargs)
         _check(operation, args, kwargs)
+        if torch.Tag.nondeterministic_seeded in operation.tags:
+            torch.rand(1)  # a GPU draws other numbers from the same seed
         result = _computed(operation, _mapped(_on_host, args), _mapped(_on_host, kwargs))
         if torch.device(kwargs.get("device") or NAME).type == "cpu":
             return result

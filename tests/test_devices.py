@@ -139,7 +139,8 @@ def test_the_included_street_draws_at_1024x512(device, precision):
 @pytest.mark.parametrize(
     ("recipe", "method"), [("singan/small", "singan"), ("singan/fast", "fast"), ("consingan/animation", "consingan")]
 )
-def test_one_image_is_learned_sampled_and_animated(device, recipe, method, tmp_path):
+def test_one_image_is_learned_sampled_and_animated(device, recipe, method, tmp_path, monkeypatch):
+    monkeypatch.setattr("vidgen.runtime.bf16_is_fast", lambda _: False)  # these commands have no --precision
     image, run = "images/street/000.png", tmp_path / "run"
     sets = ["data.root=.", f"data.target={image}", "model.max_size=40", "train.stretch=1e-6"]
     assert vidgen.train(Path(recipe), run, sets=sets, device=device)["ended"] == "complete"

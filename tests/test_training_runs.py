@@ -25,6 +25,7 @@ from tests.conftest import REPOSITORY
 from vidgen import cli, durable
 from vidgen.commands.train import train
 from vidgen.errors import BusyError, CheckpointError, ConfigError, InputError, OutputError, TrainingError
+from vidgen.runtime import Runtime
 from vidgen.training import run, timing
 from vidgen.training import settings as run_settings
 from vidgen.translators import available
@@ -816,6 +817,16 @@ def test_a_change_of_speed_does_not_change_the_time_left_of_a_limit(quick_config
     with caplog.at_level("INFO", "vidgen"):
         train(quick_config, tmp_path / "run", time_limit_seconds=3600.0, stop_after_seconds=0.0)
     assert ", 50m 00s left: " in caplog.text
+
+
+def test_several_processes_do_not_train_on_an_apple_gpu(quick_config, tmp_path, monkeypatch):
+    monkeypatch.setattr(torch.cuda, "is_available", lambda: False)
+    monkeypatch.setattr(torch.backends.mps, "is_available", lambda: True)
+    with pytest.raises(ConfigError, match="several processes cannot train together"):
+        train(quick_config, tmp_path / "run", sets=["train.batch_size=2"], devices=2, device="mps")
+    assert Runtime.choose().device.type == "mps"
+    monkeypatch.setenv("LOCAL_RANK", "1")
+    assert Runtime.choose().device.type == "cpu"
 
 
 def test_a_resumed_run_keeps_its_schedule_and_stops_in_time(quick_config: Path, tmp_path: Path) -> None:

@@ -54,7 +54,8 @@ class Runtime:
         limit_threads(threads)
         heap.keep_freed_memory()
         if device == "auto":
-            device = "cuda" if torch.cuda.is_available() else "mps" if torch.backends.mps.is_available() else "cpu"
+            has_mps = torch.backends.mps.is_available() and "LOCAL_RANK" not in os.environ  # it cannot share gradients
+            device = "cuda" if torch.cuda.is_available() else "mps" if has_mps else "cpu"
         if device == "cuda" and "LOCAL_RANK" in os.environ:
             device = f"cuda:{os.environ['LOCAL_RANK']}"  # one process per GPU
         try:

@@ -225,6 +225,8 @@ def _check_before_processes(settings: RunSettings, device: str, devices: int, ho
     kind = Runtime.choose(device, settings.train.precision).device.type
     if kind == "cuda" and devices > torch.cuda.device_count():
         raise ConfigError(f"`devices` {devices}: this machine has {torch.cuda.device_count()} GPUs")
+    if kind == "mps" and device != "auto":
+        raise ConfigError(f"`device` {device}: several processes cannot train together on Apple's GPUs", hint="use `device` cpu")
     for fault in problems(settings):
         raise fault
 

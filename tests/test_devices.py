@@ -1,6 +1,7 @@
 """Every kind of model trains, resumes and draws on a GPU: on a real one if there is one, or else on `simulated_gpu`."""
 
 import json
+import shutil
 from pathlib import Path
 
 import numpy as np
@@ -9,6 +10,7 @@ import torch
 from safetensors.torch import load_file
 
 import vidgen
+from flow.files import write_flow
 from tests import simulated_gpu, tiny
 from vidgen import cli
 from vidgen.data.street import Street
@@ -152,7 +154,23 @@ def test_one_image_is_learned_sampled_and_animated(device, recipe, method, tmp_p
 @pytest.mark.parametrize("data", [["--num-streets", 1], ["--video", "images/street"]], ids=["synthetic", "video"])
 def test_the_flow_network_trains(device, data, tmp_path):
     sizes = ["--steps", 2, "--height", 48, "--width", 48, "--batch-size", 1]
-    _run("flow", "train", "-o", tmp_path / "run", "--textures", "images/street", *data, *sizes, "--device", device)
+    known = shutil.copytree("images/street", tmp_path / "known", ignore=lambda _, names: sorted(names)[2:])
+    write_flow(known / "truth.flo", torch.zeros(2, SIDE, SIDE))
+    _run(
+        "flow",
+        "train",
+        "-o",
+        tmp_path / "run",
+        "--textures",
+        "images/street",
+        "--measure",
+        known,
+        *data,
+        *sizes,
+        "--device",
+        device,
+    )
+    assert json.loads((tmp_path / "run/log.jsonl").read_text())["endpoint_error_known"] > 0
     assert all(values.isfinite().all() for values in load_file(tmp_path / "run/weights.safetensors").values())
 
 

@@ -15,6 +15,8 @@ from vidgen.errors import ConfigError, InputError, printable
 from vidgen.tasks import Argument, Backend, Count, Option, Overwrite, Source, Task
 
 if TYPE_CHECKING:
+    from torch import Tensor
+
     from flow.engines import Engine
     from vidgen.media.frames import FrameSink
 
@@ -298,7 +300,10 @@ class Train(Task):
         pairs = {} if self.measure is None else read_pairs(self.measure)
 
         def endpoint_errors(network: Engine) -> dict[str, float]:
-            return {f"endpoint_error_{name}": measure(network, *pair)["endpoint_error"] for name, pair in pairs.items()}
+            def on_device(first: Tensor, second: Tensor) -> Tensor:
+                return network(first.to(self.device), second.to(self.device)).cpu()
+
+            return {f"endpoint_error_{name}": measure(on_device, *pair)["endpoint_error"] for name, pair in pairs.items()}
 
         def follow(steps: range) -> Iterator[int]:
             return progress.follow(steps, f"training flow in {printable(self.out)}", len(steps))

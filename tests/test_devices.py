@@ -15,11 +15,13 @@ from tests import simulated_gpu, tiny
 from vidgen import cli
 from vidgen.data.street import Street
 from vidgen.media.images import read_picture, write_png
+from vidgen.networks.compact import CompactGenerator, LabelWindow
 from vidgen.networks.features import Vgg19Features
 from vidgen.runtime import Runtime, bf16_is_fast
 
 pytestmark = pytest.mark.gpu
 
+CUDA = pytest.param("cuda", marks=pytest.mark.skipif(not torch.cuda.is_available(), reason="there is no GPU"))
 SIDE, NUM_FRAMES = 64, 14
 LABELS, PICTURES = ["labels/street"], ["images/street"]
 INSTANCES = [*LABELS, "--instances", "labels/street"]
@@ -178,3 +180,34 @@ def test_a_dry_run_does_not_build_a_network_that_is_too_large(device, tmp_path, 
     monkeypatch.setattr("vidgen.training.train.available_megabytes", lambda: 0)
     config = tiny.write_config(tmp_path, tiny.write_data(tmp_path / "data"))
     assert "seconds" not in vidgen.train(config, tmp_path / "run", dry_run=True, device=device)
+
+
+@pytest.mark.parametrize("device", ["meta", CUDA])
+@pytest.mark.parametrize("lean", [False, True])
+def test_frames_and_gradients_stay_on_the_device(device, lean):
+    """Like a GPU, the meta device rejects tensors that were left on the CPU."""
+    options = {"anchor_frames": 8, "past_tolerance": 0.2, "past_enlargement": 1.2, "moving_noise": True}
+    network = CompactGenerator(8, num_condition_frames=2, num_past_frames=1, lean=lean, **options).to(device)
+    window = LabelWindow(torch.zeros(1, 2, 512, 1024, dtype=torch.int64, device=device))
+    first = network(window, torch.zeros(1, 3, 512, 1024, device=device))
+    second = network(window, first.frame, anchor=first.anchor, still=window.labels.float())
+    second.frame.mean().backward()
+    assert second.frame.shape == (1, 3, 512, 1024)
+    assert {part.device.type for part in (second.frame, *second.anchor, network.start.weight.grad)} == {device}
+
+
+@pytest.mark.parametrize("on_gpu", [False, True])
+def test_a_model_draws_the_same_on_the_cpu_as_where_it_was_trained(device, on_gpu, tmp_path):
+    """With the recipe that `vidgen train FOLDER` chooses."""
+    device = device if on_gpu else "cpu"
+    tiny.write_data(tmp_path / "data", 1)
+    vidgen.train(tmp_path / "data", tmp_path / "run", steps=2, device=device, sets=["data.width=96", "data.height=64"])
+    labels = np.indices((64, 96)).sum(0).astype(np.uint8) // 80
+    there, here = (
+        vidgen.load(tmp_path / "run", device=name, precision="fp32").session((64, 96), use_footage=False)
+        for name in (device, "cpu")
+    )
+    for _ in range(3):
+        expected = here.step(labels).astype(int)
+        assert expected.std() > 1
+        assert np.abs(there.step(labels) - expected).mean() < 2

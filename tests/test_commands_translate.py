@@ -24,6 +24,7 @@ from vidgen.commands.train import train
 from vidgen.commands.translate import translate
 from vidgen.errors import CheckpointError, ConfigError, InputError, OutputError, PartialFailure, VidgenError
 from vidgen.inference.model import Model, Options
+from vidgen.media.edits import Scene
 from vidgen.media.frames import Frame, open_sink, open_source
 from vidgen.media.images import write_png
 
@@ -435,18 +436,31 @@ def test_without_instance_maps_each_connected_area_is_an_object_in_files_arrays_
         model.translate(maps.astype(np.float32))
 
 
-def test_the_colors_of_a_smoothed_outline_are_no_objects(instance_run):
+@pytest.mark.parametrize("outline", [[30, 60, 90, 130, 160], [0, 0, 0, 130, 200]])
+def test_the_colors_of_a_smoothed_outline_are_no_objects(instance_run, outline):
     model = vidgen.load(str(instance_run))
     table = replace(model.facts.table, values=None, colors=((0, 0, 0), (200, 0, 0), (0, 200, 0), (0, 0, 200)), nearest=True)
     colors = np.zeros((32, 48, 3), np.uint8)
-    colors[:, 20:, 0] = [30, 60, 90, 130, 160, *[200] * 23]
+    colors[:, 20:, 0] = [*outline, *[200] * 23]
     built = model.session((32, 48), table=table).build({"labels": Frame(colors, 0, "smooth.png")})
     assert np.array_equal(built["instances"], 1000 * built["labels"])
     assert built["labels"].sum() == 25 * 32
 
 
+def test_an_area_keeps_the_id_that_edit_labels_lists_when_another_class_appears(instance_run):
+    """Its random style follows from the id."""
+    session = vidgen.load(str(instance_run)).session((32, 48))
+    labels = np.zeros((32, 48), np.uint8)
+    labels[8:20, 4:16] = 3
+    for other in (0, 1):
+        labels[8:20, 30:42] = other
+        instances = session.build({"labels": Frame(labels, 0, "labels.png")})["instances"][0, 0]
+        assert instances[10, 10] == 3000
+        assert np.array_equal(instances, Scene.from_labels(labels).instances)
+
+
 def test_a_photo_is_refused_before_each_of_its_colors_is_searched_for_objects(instance_run, monkeypatch):
-    monkeypatch.delattr("vidgen.inference.session.numbered_areas")
+    monkeypatch.delattr("vidgen.data.conditions.numbered_areas")
     with pytest.raises(InputError, match="like a photo"):
         vidgen.load(str(instance_run)).session((32, 48)).step(np.random.default_rng(0).integers(0, 256, (32, 48, 3), np.uint8))
 

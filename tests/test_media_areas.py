@@ -26,3 +26,4 @@ def test_areas_are_numbered_by_size_and_equal_ones_as_opencv_finds_them(seed, si
     classes = {label: label for label in values_of(labels).tolist() if label >= 0}
     assert np.array_equal(numbered_areas(labels, classes), _plainly(labels))
     assert np.array_equal(numbered_areas(np.asfortranarray(labels), classes), _plainly(labels))
+    assert np.array_equal(numbered_areas(labels), _plainly(labels))

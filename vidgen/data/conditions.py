@@ -14,6 +14,7 @@ import numpy as np
 from vidgen.data.settings import ConditionSettings, FileInput, Size
 from vidgen.errors import InputError
 from vidgen.media import conditions, edge_maps, labels, lines, pixels
+from vidgen.media.areas import numbered_areas
 from vidgen.media.frames import Frame
 from vidgen.media.labels import LabelTable
 
@@ -36,12 +37,16 @@ class ConditionBuilder:
     Args:
         table: label table; None if the model does not read labels.
         is_video: whether all frames are from one video, so that only the first drawing must not be blank.
+        finds_objects: whether instance maps may be missing; each connected area of a class is then an object.
     """
 
-    def __init__(self, settings: ConditionSettings, table: LabelTable | None, *, is_video: bool = False) -> None:
+    def __init__(
+        self, settings: ConditionSettings, table: LabelTable | None, *, is_video: bool = False, finds_objects: bool = False
+    ) -> None:
         self.settings = settings
         self.table = table
         self._is_video = is_video
+        self._finds_objects = finds_objects
         self._knows_drawing = False
 
     def build(self, size: Size, frames: Mapping[str, Frame]) -> dict[str, np.ndarray]:
@@ -66,7 +71,10 @@ class ConditionBuilder:
         Raises:
             InputError: as for `build`.
         """
-        return self._layers(size, [(item, self._frame_of(item, frames)) for item in self.settings.file_inputs])
+        lacks_instances = self.settings.instances is not None and "instances" not in frames
+        with_areas = self._finds_objects and lacks_instances and self.settings.labels is not None
+        items = [item for item in self.settings.file_inputs if not (with_areas and item.kind == "instances")]
+        return self._layers(size, [(item, self._frame_of(item, frames)) for item in items], with_areas=with_areas)
 
     def load_training_layers(self, size: Size, frames: Mapping[str, Frame]) -> dict[str, np.ndarray]:
         """The same for a moment of a data set; inputs without a folder are derived from the "target": that is uint8 [3,H,W] here,
@@ -86,7 +94,7 @@ class ConditionBuilder:
             layers["line_source"] = _planes(target, lines.enlarged(size, self.settings.lines.enlarge, whole))
         return layers
 
-    def _layers(self, size: Size, read: Sequence[tuple[FileInput, Frame]]) -> dict[str, np.ndarray]:
+    def _layers(self, size: Size, read: Sequence[tuple[FileInput, Frame]], *, with_areas: bool = False) -> dict[str, np.ndarray]:
         per_frame = [frame for item, frame in read if item.per_frame]
         for frame in per_frame[1:]:
             first = per_frame[0]
@@ -100,7 +108,10 @@ class ConditionBuilder:
         for item, frame in read:
             if item.kind == "labels":
                 assert self.table is not None
-                layers["labels"] = conditions.resize_labels(self.table.read(frame), size)
+                classes = self.table.read(frame)
+                layers["labels"] = conditions.resize_labels(classes, size)
+                if with_areas:
+                    layers["instances"] = conditions.resize_labels(numbered_areas(classes), size)
             elif item.kind == "instances":
                 layers["instances"] = conditions.resize_labels(labels.instance_ids(frame.pixels, frame.name), size)
             elif item.kind == "edges":

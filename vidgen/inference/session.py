@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import difflib
 from collections.abc import Mapping, Sequence
-from dataclasses import replace
 from typing import Any, Literal, Protocol
 
 import numpy as np
@@ -19,10 +18,8 @@ from vidgen.inference.facts import Facts
 from vidgen.inference.styles import StyleAssignment
 from vidgen.inference.texture import Recall, textured
 from vidgen.media import conditions, pixels
-from vidgen.media.areas import numbered_areas, values_of
 from vidgen.media.footage import Footage
 from vidgen.media.frames import Frame
-from vidgen.media.label_pictures import codes_of
 from vidgen.media.labels import LabelTable
 
 Arrays = Mapping[str, np.ndarray]
@@ -102,7 +99,7 @@ class Session:
         self._model = model
         self._backend = backend
         condition = with_polarity(model.facts.condition, inverted=inverted)
-        self._builder = ConditionBuilder(condition, table or model.facts.table, is_video=True)
+        self._builder = ConditionBuilder(condition, table or model.facts.table, is_video=True, finds_objects=True)
         self._class = class_number(model.facts.condition, class_name)
         self._style = style
         self._seed = seed
@@ -138,8 +135,6 @@ class Session:
         for item in self._builder.settings.file_inputs:
             if not item.per_frame and item.name in frames:
                 self._whole_video.setdefault(item.name, frames[item.name])
-            if item.kind == "instances" and item.name not in frames and "labels" in frames and self._builder.table:
-                frames = {**frames, item.name: _connected(frames["labels"], self._builder.table)}
         arrays = self._builder.build(self.work_size, {**frames, **self._whole_video})
         multiple = self._model.facts.size_multiple
         whole = {name: arrays.pop(name)[None] for name in WHOLE_VIDEO if name in arrays}
@@ -186,16 +181,6 @@ class Session:
             height, width = frame.pixels.shape[:2]
             raise InputError(f"{frame.name}: is {width}x{height}, but this session expects {self.size[1]}x{self.size[0]}")
         return {self.main_input: frame, **{name: as_frame(value, name) for name, value in further.items()}}
-
-
-def _connected(labels: Frame, table: LabelTable) -> Frame:
-    """An instance map of the connected areas of a label map."""
-    codes = labels.pixels if labels.pixels.ndim == 2 else codes_of(labels.pixels)
-    found = values_of(codes)
-    if len(found) > table.num_classes + len(table.ignore):  # smoothed outlines, or no label map at all
-        codes = table.read(labels)
-        found = values_of(codes)
-    return replace(labels, pixels=numbered_areas(codes, {int(code): rank for rank, code in enumerate(found)}))
 
 
 def class_number(condition: ConditionSettings, name: str | None) -> int | None:

@@ -17,14 +17,17 @@ def values_of(labels: np.ndarray) -> np.ndarray:
     return np.unique(np.concatenate([flat[:1], flat[1:][flat[1:] != flat[:-1]]]))
 
 
-def numbered_areas(labels: np.ndarray, classes: Mapping[int, int]) -> np.ndarray:
+def numbered_areas(labels: np.ndarray, classes: Mapping[int, int] | None = None) -> np.ndarray:
     """The areas of a map [H,W] as class * 1000 + number, the largest first; int64 [H,W].
 
     From the thousandth area of a class on, all share one number.
 
     Args:
-        classes: by their values in the map; other pixels get -1.
+        classes: by their values in the map; other pixels get -1. By default, all values from 0 on are classes themselves.
     """
+    if classes is None:
+        labels = labels.astype(np.int32)  # quicker to compare
+        classes = {label: label for label in values_of(labels).tolist() if label >= 0}
     areas, starts = np.zeros(labels.shape, np.int32), [1]
     for value in classes:
         mask = (labels == value).view(np.uint8)

@@ -16,7 +16,7 @@ import numpy as np
 
 from vidgen.errors import InputError
 from vidgen.media.areas import FIRST_OBJECT as FIRST_OBJECT
-from vidgen.media.areas import numbered_areas, values_of
+from vidgen.media.areas import numbered_areas
 
 _MAX_LISTED = 12
 
@@ -57,8 +57,7 @@ class Scene:
     @classmethod
     def from_labels(cls, labels: np.ndarray) -> Scene:
         """A scene without an instance map: every connected area is an object; see `numbered_areas`."""
-        classes = {int(label): int(label) for label in values_of(labels) if label >= 0}
-        return cls(labels.astype(np.int64), numbered_areas(labels, classes), first_object=0)
+        return cls(labels.astype(np.int64), numbered_areas(labels), first_object=0)
 
     @property
     def objects(self) -> dict[int, SceneObject]:

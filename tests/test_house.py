@@ -20,6 +20,7 @@ FLOORS = {
     "errors": 1,
     "durable": 1,
     "threads": 1,
+    "control_groups": 0,
     "processors": 1,
     "spinning": 2,
     "deprecation": 1,

@@ -15,7 +15,8 @@ import torch
 
 from tests.conftest import REPOSITORY
 from tools import bench_busy
-from vidgen import processors, runtime, spinning
+from vidgen import control_groups, processors, runtime, spinning
+from vidgen.training.estimate import available_megabytes
 
 
 def _groups(root: Path, files: dict[str, str]) -> Path:
@@ -42,6 +43,25 @@ def _groups(root: Path, files: dict[str, str]) -> Path:
 )
 def test_the_quota_of_a_container_or_job_is_known(tmp_path: Path, groups: str, files: dict[str, str], expected: float) -> None:
     assert processors.quota(groups, _groups(tmp_path, files)) == expected
+
+
+@pytest.mark.parametrize(
+    ("groups", "files", "expected"),
+    [
+        ("0::/jobs/one\n", {"jobs/memory.max": "4096", "jobs/one/memory.max": "max"}, 4096),
+        ("4:memory:/job\n2:cpu:/\n", {"memory/job/memory.limit_in_bytes": "8192", "cpu/memory.limit_in_bytes": "1"}, 8192),
+        ("", {}, float("inf")),
+    ],
+)
+def test_the_memory_of_a_container_or_job_is_known(tmp_path, groups, files, expected):
+    assert control_groups.memory(groups, _groups(tmp_path, files)) == expected
+
+
+def test_available_memory_is_known_without_proc_and_within_the_limit_of_a_job(monkeypatch):
+    monkeypatch.setattr(control_groups, "text_of", lambda _: "")
+    assert available_megabytes() == os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") >> 20
+    monkeypatch.setattr(control_groups, "memory", lambda _: 300 << 20)
+    assert available_megabytes() == 300
 
 
 def test_several_processes_share_what_may_be_used_unless_the_user_says_otherwise(monkeypatch: pytest.MonkeyPatch) -> None:

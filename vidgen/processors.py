@@ -13,6 +13,9 @@ import math
 import os
 from pathlib import Path
 
+from vidgen import control_groups
+from vidgen.control_groups import quota as quota
+
 _NUM_THREADS = "OMP_NUM_THREADS"
 _OPENCV_THREADS = "OPENCV_FOR_THREADS_NUM"
 """OpenCV has threads of its own, and ignores OMP_NUM_THREADS."""
@@ -51,12 +54,7 @@ def visible() -> int:
 
 def available() -> int:
     """Number of processors available to this process, by its affinity and the limits of its container or job."""
-    seen = visible()
-    try:
-        limit = quota(Path("/proc/self/cgroup").read_text())
-    except OSError:  # not Linux
-        limit = math.inf
-    return max(1, min(seen, math.ceil(min(limit, seen))))
+    return max(1, math.ceil(min(quota(control_groups.own()), visible())))
 
 
 def codec_threads() -> int:
@@ -65,41 +63,10 @@ def codec_threads() -> int:
     return 0 if threads == os.cpu_count() else threads
 
 
-def quota(groups: str, root: Path = Path("/sys/fs/cgroup")) -> float:
-    """Processor time allowed by control groups, in processors; infinite without a limit.
-
-    Args:
-        groups: content of /proc/self/cgroup.
-        root: where the groups are mounted.
-    """
-    limits = [math.inf]
-    for line in groups.splitlines():
-        _, controllers, path = line.split(":", 2)
-        if controllers and "cpu" not in controllers.split(","):
-            continue
-        # Inside a container, the path may be that of the host, and the container's group the root.
-        own = Path(path.lstrip("/"))
-        for folder in (own, *own.parents):
-            if controllers:
-                amounts = [_text(root / controllers / folder / name) for name in ("cpu.cfs_quota_us", "cpu.cfs_period_us")]
-            else:
-                amounts = _text(root / folder / "cpu.max").split()
-            if len(amounts) == 2 and all(amount.isdecimal() and int(amount) for amount in amounts):
-                limits.append(int(amounts[0]) / int(amounts[1]))
-    return min(limits)
-
-
 def facts() -> dict[str, str]:
     """What Linux tells about the first processor; nothing on other systems."""
-    lines = _text(Path("/proc/cpuinfo")).splitlines()
+    lines = control_groups.text_of(Path("/proc/cpuinfo")).splitlines()
     return {name.strip(): value.strip() for name, _, value in (line.partition(":") for line in reversed(lines))}
-
-
-def _text(path: Path) -> str:
-    try:
-        return path.read_text().strip()
-    except OSError:
-        return ""
 
 
 def stated_threads() -> int | None:

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import copy
+import os
 from pathlib import Path
 from typing import Any
 
 import torch
 from torch import Tensor
 
+from vidgen import control_groups
 from vidgen.data.clips import Clips
 from vidgen.runtime import Runtime
 from vidgen.training.settings import RunSettings
@@ -80,10 +82,12 @@ def _activation_bytes(translator: Translator[Any], stage: Stage, batch: Batch, r
 
 
 def available_megabytes() -> int | None:
-    """Memory that is available to a program; None if the system does not say."""
-    try:
-        lines = Path("/proc/meminfo").read_text().splitlines()
-    except OSError:
-        return None
-    found = [int(line.split()[1]) for line in lines if line.startswith("MemAvailable:")]
-    return found[0] // 1024 if found else None
+    """Memory that is available to a program, within the limit of its container or job; None if the system does not say.
+
+    Only Linux says how much is free. Elsewhere, this is all the memory of the machine.
+    """
+    lines = control_groups.text_of(Path("/proc/meminfo")).splitlines()
+    free = next((1024 * int(line.split()[1]) for line in lines if line.startswith("MemAvailable:")), None)
+    if free is None and "SC_PHYS_PAGES" in getattr(os, "sysconf_names", ()):
+        free = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
+    return None if free is None else int(min(free, control_groups.memory(control_groups.own()))) >> 20

@@ -125,3 +125,9 @@ def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
 def _interrupts_are_heard() -> None:
     """A shell starts what runs in its background deaf to Ctrl-C, and our children would inherit that."""
     signal.signal(signal.SIGINT, signal.default_int_handler)
+
+
+@pytest.fixture
+def without_patches(monkeypatch):
+    """Leave what no filmed moment shows to the network, so that it is easy to tell from the rest."""
+    monkeypatch.setattr("vidgen.inference.texture.patched", lambda _, picture, *__: (picture, []))

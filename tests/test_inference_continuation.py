@@ -92,6 +92,7 @@ def test_a_pause_holds_the_picture(wall):
     assert np.array_equal(before, after)
 
 
+@pytest.mark.usefixtures("without_patches")
 def test_a_cut_beyond_the_clip_gets_no_texture_and_the_clip_is_recognized_after_it(wall):
     *_, other, again = rendered(wall, [approach(7)[0], approach(8)[0], (ROWS > 60).astype(np.uint8), approach(3)[0]])
     assert np.array_equal(other, GRAY)
@@ -104,6 +105,7 @@ def test_a_cut_just_before_the_end_is_not_taken_for_motion():
 
 
 @pytest.mark.long
+@pytest.mark.usefixtures("without_patches")
 def test_the_continuation_fades_out_after_48_frames():
     def frame(time):
         return (60 + 20 * np.sin((COLUMNS + time / 2) / 9) > ROWS).astype(np.uint8), painted(COLUMNS + time / 2, ROWS)

@@ -70,19 +70,20 @@ def continuation(content):
     return np.vstack(frames[1:])
 
 
-@pytest.mark.parametrize("revision", [2, 3, 4])
+@pytest.mark.parametrize("revision", [2, 3, 4, 5])
 def test_stored_footage_continues_its_clip_as_it_did(revision):
     frames = continuation((STORED / f"pan-{revision}.safetensors").read_bytes())
     assert cv2.absdiff(frames, read_picture(STORED / "expected" / f"pan-{revision}.png")).mean() < 0.1
 
 
-@pytest.mark.parametrize("revision", [2, 3, 4])
+@pytest.mark.parametrize("revision", [2, 3, 4, 5])
 def test_stored_footage_shows_an_edit_between_its_keyframes_as_it_did(revision):
     footage = Footage((STORED / f"pan-{revision}.safetensors").read_bytes(), "the model")
     frame = cv2.resize(textured(footage, GRAY, labels(6, (48, 8)), None)[0], (128, 96), interpolation=cv2.INTER_AREA)
     assert cv2.absdiff(frame, read_picture(STORED / "expected" / f"pan-{revision}-edited.png")).mean() < 0.1
 
 
+@pytest.mark.usefixtures("without_patches")
 def test_a_moved_object_takes_its_texture_along_and_leaves_none_behind(footage):
     result, _ = textured(footage, GRAY, labels(4, (48, 8)), None)
     assert cv2.absdiff(result[56:88, 168:208], picture(4)[40:72, 72:112]).mean() < 3
@@ -104,6 +105,7 @@ def test_one_of_two_things_of_a_class_moves_with_its_texture():
     assert cv2.absdiff(result, picture(4))[16:48, 208:240].mean() < 3
 
 
+@pytest.mark.usefixtures("without_patches")
 def test_a_map_that_is_only_similar_to_a_kept_one_is_left_to_the_network(footage):
     similar = labels(4)
     for column in range(0, 128, 12):  # ragged borders, as those of another frame are
@@ -117,6 +119,7 @@ def test_labels_win_over_the_footage(footage):
     assert cv2.absdiff(textured(footage, GRAY, painted, None)[0], GRAY)[32:68, 172:228].max() <= 1
 
 
+@pytest.mark.usefixtures("without_patches")
 def test_maps_of_another_scene_get_nothing(footage):
     for other in ((np.indices((96, 128)).sum(0) // 50) % 3, np.zeros((96, 128), int), np.full((96, 128), -1)):
         assert np.array_equal(textured(footage, GRAY, other, None)[0], GRAY)
@@ -212,6 +215,7 @@ def test_the_frame_after_the_clip_is_recognized_even_if_it_looks_most_like_the_l
     assert textured(footage, GRAY, after, None)[1].moment == textured(footage, GRAY, labels(8), None)[1].moment + 1
 
 
+@pytest.mark.usefixtures("without_patches")
 def test_beyond_the_clip_texture_gives_way_where_the_labels_go_elsewhere(footage):
     last = None
     for time in range(8, 12):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 
 import cv2
@@ -11,16 +11,29 @@ import numpy as np
 _IN_PLACE, _MOVED = (0.55, 0.75), (0.7, 0.8)
 """Overlap of a class with its real shape, for it to count at all, and fully."""
 _SAME_SHAPE, _UNCHANGED = 0.88, 0.97
+_LEAST_LEFT = 0.2
+"""Share of the borders that an edit must leave alone, to be recognized by them."""
+_MOST_STRETCHED = 1.4
 _NEIGHBORS = np.ones((3, 3), np.uint8)
 
+IsSurface = Callable[[int], bool]
+"""Whether a class forms wide areas. Any two of those can be made to overlap, so they need a closer fit to count as moved."""
 
-def moved_classes(real: np.ndarray, layout: np.ndarray) -> tuple[list[tuple[list[int], np.ndarray]], np.ndarray]:
+
+def moved_classes(
+    real: np.ndarray, layout: np.ndarray, is_surface: IsSurface = lambda _: False, most_unmoved: int = 256
+) -> tuple[list[tuple[list[int], np.ndarray]], np.ndarray]:
     """The objects that have moved, and how far each class has its real shape, float32 [256].
 
     An object is the classes that moved together, the largest first, with their map [2,3] into the real layout.
+
+    Args:
+        most_unmoved: the search is slow, and ends once more classes than this have not moved.
     """
     objects, trust = list[tuple[list[int], np.ndarray]](), np.zeros(256, np.float32)
-    for label in sorted(np.intersect1d(layout, real).tolist(), key=lambda label: -(layout == label).sum()):
+    for count, label in enumerate(sorted(np.intersect1d(layout, real).tolist(), key=lambda label: -(layout == label).sum())):
+        if count - sum(len(parts) for parts, _ in objects) > most_unmoved:
+            break
         now, then = ((side == label).astype(np.float32) for side in (layout, real))
         staying, within = _overlap(now, then), float((now * then).sum() / min(now.sum(), then.sum()))
         trust[label] = ramp(within, _IN_PLACE)
@@ -31,14 +44,18 @@ def moved_classes(real: np.ndarray, layout: np.ndarray) -> tuple[list[tuple[list
             owner.append(label)
             continue
         overlap, matrix = _affine(now, then)
-        if 1 - overlap < (1 - staying) / 2:
+        is_convincing = overlap > _SAME_SHAPE or (overlap > _MOVED[0] and np.linalg.cond(matrix[:, :2]) < _MOST_STRETCHED)
+        if 1 - overlap < (1 - staying) / 2 and (is_convincing or not is_surface(label)):
             objects.append(([label], matrix))
             trust[label] = ramp(overlap, _MOVED)
     return objects, trust
 
 
 def moved_singles(
-    real: np.ndarray, layout: np.ndarray, objects: Sequence[tuple[list[int], np.ndarray]]
+    real: np.ndarray,
+    layout: np.ndarray,
+    objects: Sequence[tuple[list[int], np.ndarray]],
+    is_surface: IsSurface = lambda _: False,
 ) -> Iterator[tuple[int, np.ndarray, np.ndarray]]:
     """Things that moved while others of their class stayed: the class, where the thing is now, and its map into the real layout."""
     changed = real != layout
@@ -50,19 +67,21 @@ def moved_singles(
             shapes.append((is_new[areas] & (areas > 0)).astype(np.float32))
         if all(shape.any() for shape in shapes):
             overlap, matrix = _affine(*shapes)
-            if overlap > _MOVED[0]:
+            if overlap > _MOVED[0] and (overlap > _SAME_SHAPE or not is_surface(label)):
                 yield label, cv2.dilate(shapes[0], _NEIGHBORS), matrix
 
 
 def is_edit_of(real: np.ndarray, layout: np.ndarray) -> bool:
     """Whether a layout has exactly the real borders, apart from moved objects and repainted areas."""
-    objects = moved_classes(real, layout)[0]
+    borders = cv2.morphologyEx(layout, cv2.MORPH_GRADIENT, _NEIGHBORS) > 0
+    same = cv2.erode((real == layout).astype(np.uint8), _NEIGHBORS) > 0
+    has_real_borders = (borders & same).sum() >= _SAME_SHAPE * _LEAST_LEFT * borders.sum()
+    objects = moved_classes(real, layout, most_unmoved=256 if has_real_borders else 1)[0]  # or only the background may stay
     moved = [label for parts, _ in objects for label in parts]
     repainted: np.ndarray = cv2.morphologyEx((real != layout).astype(np.uint8), cv2.MORPH_OPEN, _NEIGHBORS)
     edited = cv2.dilate((repainted | np.isin(layout, moved) | np.isin(real, moved)).astype(np.uint8), _NEIGHBORS, iterations=2) > 0
-    borders = cv2.morphologyEx(layout, cv2.MORPH_GRADIENT, _NEIGHBORS) > 0
-    if (borders & ~edited).sum() > 0.2 * borders.sum():
-        return bool((cv2.erode((real == layout).astype(np.uint8), _NEIGHBORS) > 0)[borders & ~edited].mean() > _SAME_SHAPE)
+    if (borders & ~edited).sum() > _LEAST_LEFT * borders.sum():
+        return bool(same[borders & ~edited].mean() > _SAME_SHAPE)
     return (
         len(np.setdiff1d(layout, moved)) == 1
         and bool(objects)

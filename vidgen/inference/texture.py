@@ -2,8 +2,8 @@
 
 The borders in a label map say which moment of the clip it resembles. Each class takes its pixels from that moment: in place, or
 moved along if its shape is found elsewhere. Labels win: a real pixel is only used if it had the label that the map asks for,
-or lies right at a border of that label. Other objects get `stand_ins`. The rest stays as the network drew it, with its colors
-matched to the real pixels around it.
+or lies right at a border of that label. Other objects get `stand_ins`, and other textured `surfaces` get patches. The rest stays
+as the network drew it, with its colors matched to the real pixels around it.
 """
 
 from __future__ import annotations
@@ -19,6 +19,7 @@ from vidgen.inference.continuation import Continuation, agreement, continuation_
 from vidgen.inference.moments import RESEMBLANCE, moment_of, resemblances
 from vidgen.inference.moved_objects import moved_classes, moved_singles, ramp
 from vidgen.inference.stand_ins import StandIn, cast, drawn_over, own_objects
+from vidgen.inference.surfaces import Patch, patched
 from vidgen.media.compositing import MARGIN, around, continued
 from vidgen.media.conditions import resize_labels, resize_picture
 from vidgen.media.course import Course
@@ -45,6 +46,7 @@ class Recall:
         trust: how far each class was real, float32 [256].
         continuation: for a moment beyond the clip.
         camera, foreseen: the same for footage without courses; see `affine_continuation`.
+        unpatched: the frame below the patches and the stand-ins.
     """
 
     moment: int | None
@@ -54,14 +56,20 @@ class Recall:
     foreseen: np.ndarray | None = None
     stand_ins: Sequence[StandIn] = ()
     continuation: Continuation | None = None
+    patches: Sequence[Patch] = ()
+    unpatched: np.ndarray | None = None
 
 
 def textured(footage: Footage, drawn: np.ndarray, labels: np.ndarray, last: Recall | None) -> tuple[np.ndarray, Recall]:
     """A generated frame, uint8 [H,W,3] at the size of the result, with real texture; `labels` is its map, int, at any size."""
     labels = resize_labels(labels, footage.size).astype(np.uint8)
     picture, real, recall = _from_moment(footage, drawn, labels, last)
+    recall = replace(recall, unpatched=picture)
     if footage.revision < 2 or real.all():
         return picture, recall
+    if footage.revision > 4:
+        picture, patches = patched(footage, picture, labels, real, last.patches if last else (), last.unpatched if last else None)
+        recall = replace(recall, patches=patches)
     before = last.stand_ins if last else ()
     if recall.continuation is not None and recall.moment is not None and (last is None or last.continuation is None):
         before = own_objects(footage, footage.outermost(recall.moment), resized_flow(recall.continuation.flow, footage.size))
@@ -89,8 +97,12 @@ def _as_filmed(
 ) -> tuple[np.ndarray, np.ndarray, Recall]:
     """`_from_moment` within the clip."""
     layout, expected, (views, known) = layout_of(labels), footage.layouts[moment], footage.views(moment)
-    objects, trust = moved_classes(expected, layout)
-    singles = list(moved_singles(expected, layout, objects))
+
+    def is_surface(label: int) -> bool:
+        return footage.revision > 4 and footage.specimens(label) is None
+
+    objects, trust = moved_classes(expected, layout, is_surface)
+    singles = list(moved_singles(expected, layout, objects, is_surface))
     trust[[label for label, _, _ in singles]] = 1
     trust = _recovering(trust, last)
     moved = [label for parts, _ in objects for label in parts]

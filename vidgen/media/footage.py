@@ -24,6 +24,7 @@ from vidgen.media.kept_stills import Stills, carried
 from vidgen.media.motion import fetch, resized_flow, stays_inside
 from vidgen.media.shapes import Shape, shapes_of
 from vidgen.media.survey import NUM_FRAMES, course_of
+from vidgen.media.swatches import Swatches
 from vidgen.threads import in_order
 
 TILE = 4
@@ -31,13 +32,15 @@ TILE = 4
 MAX_CLASSES = 255
 _MOST_ENCODERS = 4
 """Each holds up to 100 MB of frames."""
-_REVISION = 4
+_REVISION = 5
 _REACH, _FADE = 48, 5
 """Frames by which the clip is continued, and over how many of them it fades."""
 _BEYOND = 16
 """This many continued frames have a layout. Before revision 3, a continuation ends there."""
 _SEPARATE, _MOST_SEARCHED = 0.3, 48
 """A class consists of objects if this share of it lies in separate areas, in up to this many keyframes."""
+_MOST_SAMPLED = 24
+"""Keyframes that swatches are taken from."""
 _LARGEST = 0.05
 """Share of the frame above which an object would look like a rigid cutout."""
 
@@ -107,7 +110,7 @@ class Footage:
         picture, labels: the picture uint8 [H,W,3] and the label map uint8 [h,w] of a kept frame.
         keyframe: like `picture`, but quicker, for keyframes such as the first frame.
         revision: which rules the model was made for, so that it keeps its frames. 2 adds stand-ins and checks continuations, 3
-            adds courses, 4 keeps every frame.
+            adds courses, 4 keeps every frame, 5 adds swatches.
         camera_gain: before revision 3, the share of a measured camera movement that is followed at once beyond the clip.
         specimens: the kept objects of a class; None for surfaces such as the sky, even if a piece is sometimes cut off.
         cutout: the surroundings of a shape in a kept frame: pixels, their corner (x, y), and their number per pixel of a map.
@@ -149,9 +152,18 @@ class Footage:
             ]
         )
 
-    def _specimens(self, label: int) -> Specimens | None:
+    @functools.cached_property
+    def swatches(self) -> Swatches:
+        """Pieces of its textured surfaces."""
+        return Swatches(self._spread(_MOST_SAMPLED), self.labels, self.keyframe)
+
+    def _spread(self, count: int) -> list[int]:
+        """Up to this many keyframes, from all over the clip."""
         keyframes = self._kept.keyframes
-        frames = np.unique(keyframes[np.linspace(0, len(keyframes) - 1, _MOST_SEARCHED).round().astype(int)]).tolist()
+        return sorted(set(keyframes[np.linspace(0, len(keyframes) - 1, count).round().astype(int)].tolist()))
+
+    def _specimens(self, label: int) -> Specimens | None:
+        frames = self._spread(_MOST_SEARCHED)
         areas = {frame: np.count_nonzero(self.labels(frame) == label) for frame in frames}
         found = [(frame, shape) for frame in frames if areas[frame] for shape in shapes_of(self.labels(frame), label)]
         small = [(frame, shape) for frame, shape in found if shape.area < _LARGEST * self.size[0] * self.size[1]]

@@ -1,0 +1,207 @@
+"""Real texture for the surfaces that the clip does not show, such as the facades of another street or a painted hedge.
+
+The network's frame is covered with swatches of the same class from the footage, in the colors that it drew. Each swatch follows
+the motion of the frames as a whole, so its pixels are sampled only once and its lines stay straight. Once it is stretched too far,
+it fades and reveals a new one below.
+
+Source: Yu et al., "Lagrangian Texture Advection: Preserving both Spectrum and Velocity Field", TVCG 2011, with swatches that are
+searched for and stay rigid.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
+
+import cv2
+import numpy as np
+
+from vidgen.media.conditions import resize_picture
+from vidgen.media.footage import MAX_CLASSES, Footage
+from vidgen.media.motion import fine_flow
+from vidgen.media.swatches import RADIUS, SIDE, Source, Swatches
+
+_FADE_IN, _FADE_OUT = 0.34, 0.15
+_WORN = (1.3, 1.9)
+"""Factors by which patches may grow, shrink or change their shape. They differ, so that a surface is not renewed all at once."""
+_SCATTER = (0.7549, 0.5698)
+"""Steps of a sequence that gives nearby cells unlike numbers."""
+_COVERED, _LEAST_GAP = 0.6, 0.15
+"""Opacity at which a cell needs no patch, and the share of bare cells around one that makes it worth a patch."""
+_LEAST_VISIBLE = 2
+"""Cells for which a patch is worth keeping."""
+_RIM = 0.4
+"""Patches fade over this many cells toward the border of their class, which the network draws."""
+_SHADING = 0.25
+"""Colors that vary more slowly than this share of a swatch's radius are the network's."""
+_MOST_GROWTH = 0.2
+"""From one frame to the next; more than that is an error of the flow."""
+
+
+@dataclass(frozen=True)
+class Patch:
+    """A swatch in a generated frame.
+
+    Attributes:
+        pixels, mask: see `Swatches.cut`.
+        center, scale: (x, y) in the label map, and its magnification along both.
+    """
+
+    label: int
+    pixels: np.ndarray
+    mask: np.ndarray
+    center: np.ndarray
+    scale: np.ndarray
+    most_stretch: float
+    opacity: float
+    is_leaving: bool = False
+
+    def placed(self, values: np.ndarray, start: np.ndarray, step: np.ndarray, size: Sequence[int]) -> np.ndarray:
+        """Its pixels or its mask on a grid of (width, height) that begins at `start` in the label map, with this `step`."""
+        flags, border = (cv2.INTER_CUBIC, cv2.BORDER_REPLICATE) if values.ndim == 3 else (cv2.INTER_LINEAR, cv2.BORDER_CONSTANT)
+        sides = np.array(values.shape[1::-1])
+        density = sides / len(self.mask) / self.scale
+        matrix = np.column_stack([np.diag(step * density), (start - self.center) * density + (sides - 1) / 2])
+        return cv2.warpAffine(values, matrix, size, flags=flags | cv2.WARP_INVERSE_MAP, borderMode=border)
+
+
+@dataclass(frozen=True)
+class _Ground:
+    """The frame below the patches.
+
+    Attributes:
+        picture, small: uint8 [H,W,3], and the same at the size of the label map.
+        cells: the class of each cell.
+        bare: how far each cell still needs a patch, float32; lowered by `cover`.
+    """
+
+    swatches: Swatches
+    picture: np.ndarray
+    small: np.ndarray
+    labels: np.ndarray
+    cells: np.ndarray
+    bare: np.ndarray
+
+    def cover(self, one: Patch) -> bool:
+        """Put a patch behind those so far, unless too little of it would be visible."""
+        cell = self.swatches.cell
+        visible = one.placed(one.mask, np.full(2, cell // 2), np.full(2, cell), self.cells.shape[::-1])
+        visible *= self.bare * (self.cells == one.label)
+        if visible.sum() < _LEAST_VISIBLE:
+            return False
+        self.bare[:] -= visible
+        return True
+
+
+def patched(
+    footage: Footage,
+    picture: np.ndarray,
+    labels: np.ndarray,
+    real: np.ndarray,
+    before: Sequence[Patch],
+    picture_before: np.ndarray | None,
+) -> tuple[np.ndarray, list[Patch]]:
+    """A frame, uint8 [H,W,3] at any size, with patches wherever it is not `real` yet; and those patches, from front to back.
+
+    Args:
+        labels, real: its label map [h,w], and how far each pixel has real texture already, float32.
+        before, picture_before: the patches of the previous frame, and that frame without them; None at the start of a video.
+    """
+    swatches = footage.swatches
+    cells = swatches.cells_of(labels)
+    present = np.unique(cells[swatches.cells_of(real) < _COVERED]).tolist()
+    classes = [label for label in present if label < MAX_CLASSES and label in swatches.textured and not footage.specimens(label)]
+    if not classes and not before:
+        return picture, []
+    edges, rim = cv2.morphologyEx(labels, cv2.MORPH_GRADIENT, np.ones((3, 3), np.uint8)), _RIM * swatches.cell
+    inner = cv2.distanceTransform((edges == 0).view(np.uint8), cv2.DIST_L2, 3).clip(max=rim) / rim
+    room = inner * (1 - real)
+    ground = _Ground(swatches, picture, resize_picture(picture, labels.shape), labels, cells, swatches.cells_of(room).copy())
+    patches = list(_carried_on(ground, before, picture_before, inner)) if before and picture_before is not None else []
+    opacity = 1 if picture_before is None else _FADE_IN
+    patches += [one for label in classes for one in _new_patches(ground, label, opacity)]
+    return _drawn_over(picture, patches, labels, room), patches
+
+
+def _carried_on(ground: _Ground, patches: Sequence[Patch], picture_before: np.ndarray, inner: np.ndarray) -> Iterator[Patch]:
+    """The patches one frame later. The flow counts less where `inner` is low, at the borders of the classes."""
+    swatches = ground.swatches
+    flow = swatches.cells_of(fine_flow(ground.small, resize_picture(picture_before, ground.labels.shape)))
+    for earlier in patches:
+        one = _followed(earlier, swatches.cell, flow, (ground.cells == earlier.label) * (0.2 + swatches.cells_of(inner)))
+        is_worn = np.ptp(np.log([*one.scale, 1])) > np.log(one.most_stretch)
+        stays = not (one.is_leaving or is_worn) and ground.cover(one)
+        opacity = min(1, one.opacity + (_FADE_IN if stays else -_FADE_OUT))
+        if opacity > 0:
+            yield replace(one, opacity=opacity, is_leaving=not stays)
+
+
+def _followed(one: Patch, cell: int, flow: np.ndarray, weights: np.ndarray) -> Patch:
+    """A patch one frame later, moved and scaled by the flow of the cells around it, [rows,columns,2] into the previous frame."""
+    offsets = (np.dstack(np.meshgrid(*map(np.arange, flow.shape[1::-1]))) * cell + cell // 2 - one.center).reshape(-1, 2)
+    reach = RADIUS * cell
+    weights = weights.ravel() * np.exp(-np.square(offsets / reach).sum(axis=1) / 0.8)
+    if weights.sum() < 1:
+        return replace(one, is_leaving=True)
+    middle, shift = (weights @ values / weights.sum() for values in (offsets, flow.reshape(-1, 2)))
+    offsets -= middle
+    slopes = weights @ (offsets * flow.reshape(-1, 2)) / (weights @ np.square(offsets) + reach**2)
+    slopes = ((slopes + slopes.mean()) / 2).clip(-_MOST_GROWTH, _MOST_GROWTH)
+    return replace(one, center=one.center + (slopes * middle - shift) / (1 + slopes), scale=one.scale / (1 + slopes))
+
+
+def _new_patches(ground: _Ground, label: int, opacity: float) -> Iterator[Patch]:
+    """Patches for the bare cells of a class, the widest gap first."""
+    own, colors, sources = ground.cells == label, ground.swatches.colors_of(ground.small), list[Source]()
+    untried = own.astype(np.float32)
+    while True:
+        gaps = untried * (ground.bare > 1 - _COVERED)
+        widths = cv2.GaussianBlur(gaps, (0, 0), RADIUS / 3) * gaps
+        place = row, column = divmod(int(widths.argmax()), widths.shape[1])
+        if widths[place] < _LEAST_GAP:
+            return
+        source, tried = ground.swatches.best(label, place, colors, gaps + np.float32(0.1) * own, sources), RADIUS
+        if source is not None and ground.cover(one := _patch_of(ground, label, place, source, opacity)):
+            sources.append(source)
+            tried = 1
+            yield one
+        cv2.circle(untried, (column, row), tried, (0,), cv2.FILLED)
+
+
+def _patch_of(ground: _Ground, label: int, place: tuple[int, int], source: Source, opacity: float) -> Patch:
+    swatches = ground.swatches
+    pixels, mask = swatches.cut(label, place, source, (ground.picture.shape[0], ground.picture.shape[1]))
+    shared = mask * swatches.surroundings((ground.labels == label).view(np.uint8), place, cv2.BORDER_CONSTANT)
+    pixels = _shaded(pixels, swatches.surroundings(ground.picture, place), shared)
+    center = np.add(place[::-1], 0.5) * swatches.cell - 0.5
+    return Patch(label, pixels, mask, center, np.ones(2), float(np.interp(np.dot(place, _SCATTER) % 1, (0, 1), _WORN)), opacity)
+
+
+def _shaded(pixels: np.ndarray, drawn: np.ndarray, weights: np.ndarray) -> np.ndarray:
+    """A swatch with the broad colors of the picture below it, as far as `weights` say that both show its class."""
+    own, wanted, weights = (cv2.resize(each, (SIDE, SIDE), interpolation=cv2.INTER_AREA) for each in (pixels, drawn, weights))
+    apart = np.dstack([wanted.astype(np.float32) - own, np.ones_like(weights)]) * weights[..., None]
+    blurred = cv2.GaussianBlur(apart, (0, 0), _SHADING * RADIUS)
+    return cv2.add(pixels, cv2.resize(blurred[..., :3] / (blurred[..., 3:] + 1e-4), pixels.shape[1::-1]), dtype=cv2.CV_8U)
+
+
+def _drawn_over(picture: np.ndarray, patches: Sequence[Patch], labels: np.ndarray, room: np.ndarray) -> np.ndarray:
+    """The picture with the patches, each only on its class, and only as far as there is `room`, float32 [h,w]."""
+    if not patches:
+        return picture
+    result, size = picture.copy(), picture.shape[1::-1]
+    step = np.divide(labels.shape[::-1], size)
+    for label in sorted({one.label for one in patches}):
+        layer = picture.copy()
+        for one in reversed(patches):
+            half = one.scale * len(one.mask) / 2
+            start, stop = (np.rint((one.center + side * half) / step).astype(int).clip(0, size) for side in (-1, 1))
+            if one.label == label and (stop > start).all():
+                grid = (start + 0.5) * step - 0.5, step, (stop - start).tolist()
+                share = one.placed(one.mask, *grid) * np.float32(one.opacity)
+                share *= share * (3 - 2 * share)  # two textures that are both half visible look dull
+                box = layer[start[1] : stop[1], start[0] : stop[0]]
+                box[:] = cv2.blendLinear(box, one.placed(one.pixels, *grid), 1 - share, share)
+        share = cv2.resize(room * (labels == label), size)
+        result = cv2.blendLinear(result, layer, 1 - share, share)
+    return result

@@ -1,0 +1,145 @@
+"""Round pieces of the textured surfaces in a footage, such as foliage or facades, found by the colors that they should have."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Sequence
+from dataclasses import dataclass
+
+import cv2
+import numpy as np
+
+from vidgen.media.conditions import resize_picture
+
+RADIUS = 9
+"""Of a swatch, in cells."""
+SIDE = 2 * RADIUS + 1
+_CELLS = 44
+"""Along the shorter side of a frame."""
+_SOLID = 0.75
+"""Share of the radius at which a swatch begins to fade."""
+_LEAST_GRAIN = 2.5
+"""Typical fine detail of a textured class, of 255. Smooth ones, such as skin or a wall, would look like a collage."""
+_COLOR, _GRAIN, _COHERENCE = 10.0, 0.3, 0.06
+"""Cost of a squared difference in color, and advantages of the logarithm of detail and of continuing a neighbor. A swatch without
+the class costs 1."""
+_REACH, _DISTANCE = (5, 12), 0.06
+"""How many cells down and across cost this much. Far from its place, a swatch has the wrong scale and perspective."""
+_MOST_GRAIN = 0.5
+"""Detail counts up to this logarithm above what is typical of the class, or the same harsh spot would be taken every time."""
+_MOST_LACKING = 0.75
+_CROSS = cv2.getStructuringElement(cv2.MORPH_CROSS, (3, 3))
+
+
+@dataclass(frozen=True)
+class Source:
+    """Where a swatch is from: the index of a keyframe, and the offset from its new place to its old one, in cells."""
+
+    index: int
+    down: int
+    across: int
+
+
+class Swatches:
+    """Some keyframes on a coarse grid of cells.
+
+    Args:
+        labels_of, picture_of: the label map uint8 [h,w] and the picture uint8 [H,W,3] of one of `frames`.
+
+    Attributes:
+        cell: the side of a cell, in pixels of a label map.
+        textured: the classes that are worth taking swatches of.
+    """
+
+    def __init__(
+        self, frames: Sequence[int], labels_of: Callable[[int], np.ndarray], picture_of: Callable[[int], np.ndarray]
+    ) -> None:
+        self._frames, self._labels_of, self._picture_of = frames, labels_of, picture_of
+        self._size: tuple[int, int] = labels_of(frames[0]).shape
+        self.cell = max(2, round(min(self._size) / _CELLS))
+        pictures = (resize_picture(picture_of(frame), self._size) for frame in frames)
+        cells = np.stack([np.dstack([self.colors_of(picture), self._means(_grain(picture))]) for picture in pictures])
+        labels = np.stack([self.cells_of(labels_of(frame)) for frame in frames])
+        counts = np.bincount(labels.ravel())
+        grains = np.bincount(labels.ravel(), cells[..., 3].ravel()) / counts.clip(min=1)
+        self.textured = frozenset(np.flatnonzero(grains > np.log(_LEAST_GRAIN)).tolist())
+        cells[..., 3] = np.minimum(cells[..., 3], grains[labels] + _MOST_GRAIN)
+        margins = [(0, 0), (RADIUS, RADIUS), (RADIUS, RADIUS)]
+        self._labels = np.pad(labels.astype(np.int16), margins, constant_values=-1)
+        self._cells = np.pad(cells, [*margins, (0, 0)], mode="edge")
+
+    def cells_of(self, values: np.ndarray) -> np.ndarray:
+        """The middle pixel of each cell of a map [h,w]."""
+        return values[self.cell // 2 :: self.cell, self.cell // 2 :: self.cell]
+
+    def colors_of(self, picture: np.ndarray) -> np.ndarray:
+        """The color of each cell of uint8 [h,w,3], float32 in 0..1, with the shadows spread out."""
+        return np.sqrt(self._means(picture) / np.float32(255))
+
+    def best(
+        self, label: int, place: tuple[int, int], colors: np.ndarray, need: np.ndarray, neighbors: Collection[Source]
+    ) -> Source | None:
+        """The swatch of a class for the cell at `place`, (row, column); None if the footage has too little of the class.
+
+        Args:
+            colors, need: `colors_of` the frame, and how much each of its cells matters, float32.
+            neighbors: swatches of the same class that were just placed.
+        """
+        corner = (place[1] - RADIUS, place[0] - RADIUS)
+        weights = piece(need, corner, (SIDE, SIDE)) * _disc(SIDE)
+        weights /= weights.sum()
+        wanted = piece(colors, corner, (SIDE, SIDE))
+        kept, grain, has = self._cells[..., :3], self._cells[..., 3], self._labels == label
+        # The squared difference, multiplied out, so that one correlation gives all costs.
+        alone = np.where(has, -_GRAIN * grain, np.float32(1)) + _COLOR * np.einsum("...c,...c", kept, kept)
+        layers = np.concatenate([kept, alone[..., None]], axis=3)
+        template = np.dstack([-2 * _COLOR * wanted * weights[..., None], weights])
+        tall = cv2.matchTemplate(layers.reshape(-1, *layers.shape[2:]), template, cv2.TM_CCORR)
+        costs = np.pad(tall, [(0, SIDE - 1), (0, 0)]).reshape(len(layers), -1, tall.shape[1])[:, : 1 - SIDE]
+        down, across = ((np.arange(length) - at) / reach for length, at, reach in zip(costs.shape[1:], place, _REACH, strict=True))
+        costs += _DISTANCE * np.log1p(np.square(down[:, None]) + np.square(across))
+        for one in set(neighbors):
+            row, column = place[0] + one.down, place[1] + one.across
+            if 0 <= row < costs.shape[1] and 0 <= column < costs.shape[2]:
+                costs[one.index, row, column] -= _COHERENCE
+        index, row, column = map(int, np.unravel_index(costs.argmin(), costs.shape))
+        usable = cv2.erode(has[index].view(np.uint8), _CROSS)[row : row + SIDE, column : column + SIDE]  # see `cut`
+        if weights[usable == 0].sum() > _MOST_LACKING:
+            return None
+        return Source(index, row - place[0], column - place[1])
+
+    def cut(self, label: int, place: tuple[int, int], source: Source, size: tuple[int, int]) -> tuple[np.ndarray, np.ndarray]:
+        """A swatch for frames of `size`: its pixels uint8, and its opacity float32 at the scale of the label maps.
+
+        It fades toward its rim and toward other classes, since labels are rough.
+        """
+        frame, row, column = self._frames[source.index], place[0] + source.down, place[1] + source.across
+        inside = self.surroundings((self._labels_of(frame) == label).view(np.uint8), (row, column), cv2.BORDER_CONSTANT)
+        mask = (cv2.distanceTransform(inside, cv2.DIST_L2, 3) / self.cell - 0.5).clip(0, 1) * _disc(len(inside))
+        return self.surroundings(resize_picture(self._picture_of(frame), size), (row, column)), mask
+
+    def surroundings(self, values: np.ndarray, place: tuple[int, int], border: int = cv2.BORDER_REPLICATE) -> np.ndarray:
+        """The square around a cell that holds a swatch, from a frame of any size."""
+        density = np.divide(values.shape[:2], self._size)[::-1] * self.cell
+        left, top = np.rint(np.subtract(place[::-1], RADIUS) * density).astype(int).tolist()
+        width, height = np.rint(SIDE * density).clip(min=1).astype(int).tolist()
+        return piece(values, (left, top), (width, height), border)
+
+    def _means(self, values: np.ndarray) -> np.ndarray:
+        return cv2.resize(values, self.cells_of(values).shape[1::-1], interpolation=cv2.INTER_AREA)
+
+
+def piece(values: np.ndarray, corner: tuple[int, int], size: tuple[int, int], border: int = cv2.BORDER_CONSTANT) -> np.ndarray:
+    """A box of a picture, which may reach beyond it; `corner` is (x, y) and `size` is (width, height)."""
+    shift = np.array([[1, 0, -corner[0]], [0, 1, -corner[1]]], np.float64)
+    return cv2.warpAffine(values, shift, size, flags=cv2.INTER_NEAREST, borderMode=border)
+
+
+def _disc(side: int) -> np.ndarray:
+    distances = np.hypot(*(np.mgrid[:side, :side] - (side - 1) / 2)) / (side / 2)
+    return np.interp(distances, (_SOLID, 1), (1, 0)).astype(np.float32)
+
+
+def _grain(picture: np.ndarray) -> np.ndarray:
+    """The logarithm of the fine detail of each pixel. Unlike the detail itself, its mean is not raised much by a few edges."""
+    gray = cv2.cvtColor(picture, cv2.COLOR_RGB2GRAY).astype(np.float32)
+    return np.log(np.abs(gray - cv2.GaussianBlur(gray, (0, 0), 1.5)) + 0.5)

@@ -127,8 +127,9 @@ def _carried_on(ground: _Ground, patches: Sequence[Patch], picture_before: np.nd
     """The patches one frame later. The flow counts less where `inner` is low, at the borders of the classes."""
     swatches = ground.swatches
     flow = swatches.cells_of(fine_flow(ground.small, resize_picture(picture_before, ground.labels.shape)))
+    weights = 0.2 + swatches.cells_of(inner)
     for earlier in patches:
-        one = _followed(earlier, swatches.cell, flow, (ground.cells == earlier.label) * (0.2 + swatches.cells_of(inner)))
+        one = _followed(earlier, swatches.cell, flow, (ground.cells == earlier.label) * weights)
         is_worn = np.ptp(np.log([*one.scale, 1])) > np.log(one.most_stretch)
         stays = not (one.is_leaving or is_worn) and ground.cover(one)
         opacity = min(1, one.opacity + (_FADE_IN if stays else -_FADE_OUT))
@@ -187,16 +188,14 @@ def _shaded(pixels: np.ndarray, drawn: np.ndarray, weights: np.ndarray) -> np.nd
 
 def _drawn_over(picture: np.ndarray, patches: Sequence[Patch], labels: np.ndarray, room: np.ndarray) -> np.ndarray:
     """The picture with the patches, each only on its class, and only as far as there is `room`, float32 [h,w]."""
-    if not patches:
-        return picture
-    result, size = picture.copy(), picture.shape[1::-1]
+    result, size = picture, picture.shape[1::-1]
     step = np.divide(labels.shape[::-1], size)
     for label in sorted({one.label for one in patches}):
         layer = picture.copy()
-        for one in reversed(patches):
+        for one in (each for each in reversed(patches) if each.label == label):
             half = one.scale * len(one.mask) / 2
             start, stop = (np.rint((one.center + side * half) / step).astype(int).clip(0, size) for side in (-1, 1))
-            if one.label == label and (stop > start).all():
+            if (stop > start).all():
                 grid = (start + 0.5) * step - 0.5, step, (stop - start).tolist()
                 share = one.placed(one.mask, *grid) * np.float32(one.opacity)
                 share *= share * (3 - 2 * share)  # two textures that are both half visible look dull

@@ -85,9 +85,9 @@ class Swatches:
             neighbors: swatches of the same class that were just placed.
         """
         corner = (place[1] - RADIUS, place[0] - RADIUS)
-        weights = piece(need, corner, (SIDE, SIDE)) * _disc(SIDE)
+        weights = _piece(need, corner, (SIDE, SIDE)) * _disc(SIDE)
         weights /= weights.sum()
-        wanted = piece(colors, corner, (SIDE, SIDE))
+        wanted = _piece(colors, corner, (SIDE, SIDE))
         kept, grain, has = self._cells[..., :3], self._cells[..., 3], self._labels == label
         # The squared difference, multiplied out, so that one correlation gives all costs.
         alone = np.where(has, -_GRAIN * grain, np.float32(1)) + _COLOR * np.einsum("...c,...c", kept, kept)
@@ -122,13 +122,13 @@ class Swatches:
         density = np.divide(values.shape[:2], self._size)[::-1] * self.cell
         left, top = np.rint(np.subtract(place[::-1], RADIUS) * density).astype(int).tolist()
         width, height = np.rint(SIDE * density).clip(min=1).astype(int).tolist()
-        return piece(values, (left, top), (width, height), border)
+        return _piece(values, (left, top), (width, height), border)
 
     def _means(self, values: np.ndarray) -> np.ndarray:
         return cv2.resize(values, self.cells_of(values).shape[1::-1], interpolation=cv2.INTER_AREA)
 
 
-def piece(values: np.ndarray, corner: tuple[int, int], size: tuple[int, int], border: int = cv2.BORDER_CONSTANT) -> np.ndarray:
+def _piece(values: np.ndarray, corner: tuple[int, int], size: tuple[int, int], border: int = cv2.BORDER_CONSTANT) -> np.ndarray:
     """A box of a picture, which may reach beyond it; `corner` is (x, y) and `size` is (width, height)."""
     shift = np.array([[1, 0, -corner[0]], [0, 1, -corner[1]]], np.float64)
     return cv2.warpAffine(values, shift, size, flags=cv2.INTER_NEAREST, borderMode=border)

@@ -93,6 +93,12 @@ def test_the_threads_of_numpy_sleep_early_unless_the_user_says_otherwise(monkeyp
     assert os.environ["OPENBLAS_THREAD_TIMEOUT"] == expected
 
 
+def test_so_do_those_of_opencv(monkeypatch):
+    monkeypatch.setattr(os, "environ", {"OPENCV_THREAD_POOL_ACTIVE_WAIT_MAIN": "7"})
+    processors.settle()
+    assert [os.environ[f"OPENCV_THREAD_POOL_ACTIVE_WAIT_{thread}"] for thread in ("MAIN", "WORKER")] == ["7", "100"]
+
+
 def test_threads_that_only_sleep_outnumber_the_processors_and_end_with_their_context() -> None:
     before = set(threading.enumerate())
     with spinning.no_spinning():

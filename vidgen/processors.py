@@ -23,8 +23,12 @@ _WAITING = ("OMP_WAIT_POLICY", "GOMP_SPINCOUNT", "KMP_BLOCKTIME")
 _SPINS = "5000"
 """Spin count for at most a fifth of a millisecond, which covers the gaps between parallel parts of a network on an idle machine.
 GNU OpenMP's default is 300,000; `tools/bench_busy.py` measures its cost."""
-_BLAS_SPINS = "16"
-"""NumPy's threads spin for 2^16 cycles; by default, they spin long enough to slow down the next frame."""
+_OTHER_SPINS = {
+    "OPENBLAS_THREAD_TIMEOUT": "16",
+    "OPENCV_THREAD_POOL_ACTIVE_WAIT_WORKER": "100",
+    "OPENCV_THREAD_POOL_ACTIVE_WAIT_MAIN": "100",
+}
+"""NumPy's threads spin for 2^16 cycles, and OpenCV's 100 times. By default, both spin long enough to slow down the next frame."""
 
 _asked: int | None = None
 """The last number given to `limit`."""
@@ -39,7 +43,8 @@ def settle() -> None:
         os.environ.setdefault(_OPENCV_THREADS, str(threads))
     if chooses_waiting():
         os.environ["GOMP_SPINCOUNT"] = _SPINS
-    os.environ.setdefault("OPENBLAS_THREAD_TIMEOUT", _BLAS_SPINS)
+    for name, spins in _OTHER_SPINS.items():
+        os.environ.setdefault(name, spins)
 
 
 def chooses_waiting() -> bool:

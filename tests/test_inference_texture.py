@@ -9,7 +9,7 @@ from safetensors.numpy import load, save
 
 import vidgen
 from tests import tiny
-from vidgen import cli
+from vidgen import cli, processors
 from vidgen.config import dump
 from vidgen.errors import CheckpointError
 from vidgen.inference import model as models
@@ -17,7 +17,7 @@ from vidgen.inference.texture import textured
 from vidgen.media import reel
 from vidgen.media.footage import Footage, pack
 from vidgen.media.frames import open_source
-from vidgen.media.images import encode_jpeg, read_picture
+from vidgen.media.images import encode_jpeg, read_picture, write_png
 from vidgen.training.settings import load_run_config
 
 STORED = Path(__file__).with_name("data") / "stored" / "0.2"
@@ -195,6 +195,20 @@ def test_footage_survives_resuming_and_slimming_and_can_be_left_out(tmp_path):
         errors.append(np.mean([cv2.absdiff(made.pixels, real.pixels) for made, real in pairs]))
     assert errors[0] < errors[1] / 2
     assert np.array_equal(models._footage(slim).picture(3), vidgen.load(slim).footage.picture(3))  # for the other backends
+
+
+@pytest.mark.parametrize("threads", [1, 2])
+def test_a_stream_has_the_frames_of_a_session_however_many_threads_make_them(footage, monkeypatch, tmp_path, threads):
+    model, maps = vidgen.load("street-world", device="cpu"), [labels(time).astype(np.uint8) for time in range(6, 12)]
+    monkeypatch.setattr(model, "footage", footage)
+    monkeypatch.setattr(processors, "allowed", lambda: threads)
+    write_png(tmp_path / "first.png", GRAY)
+    session = model.session(maps[0].shape, work_size="input")
+    expected = [session.prime(maps[0], [GRAY]), *map(session.step, maps[1:])]
+    found = list(model.translate(maps, first_frames=tmp_path / "first.png", options=vidgen.Options(work_size="input")))
+    assert np.array_equal(found, expected)
+    assert (found[0] == 130).all()
+    assert cv2.absdiff(found[1], cv2.resize(picture(7), (128, 96))).mean() < 6
 
 
 @pytest.mark.parametrize(("section", "key"), [("model.generator", "num_footage_frames"), ("data", "crop_on_classes")])

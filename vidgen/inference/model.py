@@ -20,7 +20,7 @@ import numpy as np
 import safetensors
 
 import vidgen
-from vidgen import config, durable
+from vidgen import config, durable, processors
 from vidgen.data.conditions import ConditionBuilder
 from vidgen.data.sequences import check_partners
 from vidgen.data.settings import ConditionSettings, FileInput, Size
@@ -48,7 +48,7 @@ from vidgen.media.frames import (
     sink_like,
 )
 from vidgen.media.labels import LabelTable
-from vidgen.threads import BackgroundWriter, prefetch
+from vidgen.threads import BackgroundWriter, in_order, prefetch
 from vidgen.weights.checkpoints import find_files, find_weights
 from vidgen.weights.files import has_tensor
 
@@ -469,23 +469,28 @@ class Model:
 
             smoother = TemporalSmoother(options.smoothing)
         session = self.session(inputs.main.size, **{name: value for name, value in vars(options).items() if name != "smoothing"})
-        # Decoding, conditions and network run in parallel, each in its own thread; the caller may encode in a fourth.
+
+        def drawn(ahead: Iterator[tuple[Frame, Arrays]]) -> Iterator[tuple[Frame, Arrays, np.ndarray, bool]]:
+            for index, (frame, arrays) in enumerate(ahead):
+                if index < len(inputs.first_frames):
+                    yield frame, arrays, session.prime(arrays, inputs.first_frames[: index + 1]), True
+                else:
+                    yield frame, arrays, session.draw(arrays), False
+
+        def finished(moment: tuple[Frame, Arrays, np.ndarray, bool]) -> Translated:
+            frame, arrays, picture, is_given = moment
+            result = picture if is_given else session.finish(picture, arrays)
+            preview = partial(self.preview, frame, arrays, inputs.main.size, session.work_size)
+            if smoother is not None:
+                result = smoother(result, frame.pixels if self.table is None else preview())
+            return Translated(result, preview, frame.pts, frame.duration)
+
+        # Decoding, conditions, network and footage run in parallel, each in its own thread; the caller may encode in a fifth.
         with (
             closing(prefetch(lambda: together(inputs.sources))) as decoded,
             closing(prefetch(lambda: moments(session, inputs, decoded))) as ahead,
         ):
-            for index, (frame, arrays) in enumerate(ahead):
-                if index < len(inputs.first_frames):
-                    result = session.prime(arrays, inputs.first_frames[: index + 1])
-                else:
-                    result = session.step(arrays)
-
-                def preview(frame: Frame = frame, arrays: Arrays = arrays) -> np.ndarray:
-                    return self.preview(frame, arrays, inputs.main.size, session.work_size)
-
-                if smoother is not None:
-                    result = smoother(result, frame.pixels if self.table is None else preview())
-                yield Translated(result, preview, frame.pts, frame.duration)
+            yield from in_order(finished, drawn(ahead), workers=int(session.uses_footage and processors.allowed() > 1))
 
     def picture(
         self, main: Frame, further: Mapping[str, Frame], *, style: StyleAssignment | None = None, seed: int = 0

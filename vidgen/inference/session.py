@@ -9,6 +9,7 @@ import difflib
 from collections.abc import Mapping, Sequence
 from typing import Any, Literal, Protocol
 
+import cv2
 import numpy as np
 
 from vidgen.data.conditions import WHOLE_VIDEO, ConditionBuilder
@@ -117,6 +118,11 @@ class Session:
         inputs = self._builder.settings.file_inputs
         return inputs[0].name if inputs else "pictures"
 
+    @property
+    def uses_footage(self) -> bool:
+        """Whether its frames get real texture."""
+        return self._footage is not None
+
     def reset(self) -> None:
         """Start another video."""
         self._state = self._recall = None
@@ -156,8 +162,15 @@ class Session:
             InputError: see `build`.
         """
         arrays = main if isinstance(main, Mapping) else self.build(self._frames(main, further))
+        return self.finish(self.draw(arrays), arrays)
+
+    def draw(self, arrays: Arrays) -> np.ndarray:
+        """The first half of `step`: the frame of the network, uint8 [H,W,3]."""
         frame, self._state = self._backend.step(arrays, self._state, self._seed)
-        picture = fit(pixels.quantize(frame).transpose(1, 2, 0), self.work_size, self.size)
+        return fit(pixels.quantize(frame).transpose(1, 2, 0), self.work_size, self.size)
+
+    def finish(self, picture: np.ndarray, arrays: Arrays) -> np.ndarray:
+        """The second half: a drawn frame with the texture of the footage. Another thread may already draw the next ones."""
         if self._footage is not None:
             labels = arrays["labels"][0, 0, : self.work_size[0], : self.work_size[1]]
             picture, self._recall = textured(self._footage, picture, labels, self._recall)
@@ -254,7 +267,9 @@ def working_size(
 
 def fit(picture: np.ndarray, work: Size, size: Size) -> np.ndarray:
     """Remove the padding of uint8 [H,W,3], and resize it to the output's size."""
-    picture = np.ascontiguousarray(picture[: work[0], : work[1]])
+    picture = picture[: work[0], : work[1]]
+    # A network gives planes, which NumPy interleaves ten times as slowly.
+    picture = cv2.merge(list(picture.transpose(2, 0, 1))) if picture.strides[1] == 1 else np.ascontiguousarray(picture)
     if work == size:
         return picture
     enlarges = size[0] > work[0]

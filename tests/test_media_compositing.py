@@ -2,7 +2,7 @@
 
 import numpy as np
 
-from vidgen.media.compositing import composite
+from vidgen.media.compositing import composite, filled_in
 from vidgen.media.label_motion import Background, Key, ObjectMotion, arrange, edit
 
 LABELS = np.zeros((80, 120), np.int64)
@@ -42,3 +42,12 @@ def test_a_bent_object_keeps_its_foot_and_leans_with_the_square_of_the_height():
     after, result = film(ObjectMotion((1,), keys={"bend": [Key((46,))]}))
     assert [int(after[row].argmax()) - 10 for row in (59, 39, 20)] == [0, 5, 20]
     assert result[24, 32:42].min() > 200
+
+
+def test_a_picture_is_filled_in_with_the_full_color_of_its_few_known_pixels():
+    known = np.zeros((80, 120), bool)
+    known[30:34, 20:24] = True
+    picture = np.where(known[..., None], np.uint8([200, 100, 50]), REAL)
+    filled = filled_in(picture, known)
+    assert np.array_equal(filled[known], picture[known])
+    assert np.abs(filled.astype(int) - (200, 100, 50)).max() <= 1

@@ -55,9 +55,11 @@ class Continuation:
             scale: their size, relative to that of the network.
         """
         lost = 1 - np.square(cv2.GaussianBlur(self._scales[0].clip(max=1), (0, 0), 1.5))
-        fine = drawn.astype(np.float32)
-        grain = (fine - cv2.GaussianBlur(fine, (0, 0), scale)).clip(-_GRAIN, _GRAIN)
-        return cv2.add(real, grain * cv2.resize(cv2.merge([lost] * 3), real.shape[1::-1]), dtype=cv2.CV_8U)
+        grain = drawn.astype(np.float32)
+        grain -= cv2.GaussianBlur(grain, (0, 0), scale)
+        grain.clip(-_GRAIN, _GRAIN, out=grain)
+        grain *= cv2.resize(cv2.merge([lost] * 3), real.shape[1::-1])
+        return cv2.add(real, grain, dtype=cv2.CV_8U)
 
     @functools.cached_property
     def _scales(self) -> tuple[np.ndarray, np.ndarray]:

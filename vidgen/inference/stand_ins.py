@@ -6,15 +6,14 @@ as it fits, so that it does not change from frame to frame. It is only visible w
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 
 import cv2
 import numpy as np
 
-from vidgen.media.compositing import around, continued
+from vidgen.media.compositing import around, filled_in
 from vidgen.media.footage import MAX_CLASSES, TILE, Footage, Specimens
-from vidgen.media.motion import values_at
 from vidgen.media.shapes import Shape, border_distances, fitted, overlaps, shapes_of
 
 _LEAST_FIT = 0.7
@@ -63,25 +62,23 @@ def cast(
         before: the stand-ins of the previous frame.
         layout_before: of the previous frame. Stand-ins fade in over objects that were already visible there.
     """
-    result = []
-    wanted = set(np.flatnonzero(np.bincount(labels[real < _COVERED])[:MAX_CLASSES]).tolist())
+    result, is_real = [], real >= _COVERED
+    unreal = np.where(is_real, MAX_CLASSES, labels)
+    wanted = set(np.flatnonzero(np.bincount(unreal.ravel())[:MAX_CLASSES]).tolist())
     if footage.revision > 2:  # a stand-in under real texture is kept for when that gives way
         wanted |= {one.shape.label for one in before}
     for label in sorted(wanted):
         if (specimens := footage.specimens(label)) is None:
             continue
         mask, shapes, covered = labels == label, list(shapes_of(labels, label)), real.copy()
-        if (real[mask] >= _COVERED).any():  # a painted object may touch a filmed one
-            shapes = [*shapes_of(np.where(real < _COVERED, labels, MAX_CLASSES), label), *shapes]
+        if (mask & is_real).any():  # a painted object may touch a filmed one
+            shapes = [*shapes_of(unreal, label), *shapes]
         earlier = [one for one in before if one.shape.label == label]
-        if earlier:
-            distances = border_distances(mask)
-            for one in earlier:
-                followed = _followed(one, shapes, mask, distances)
-                if followed.opacity > 0:
-                    result.append(followed)
-                if not followed.is_leaving:
-                    followed.cover(covered)
+        for one in _followed(earlier, shapes, mask) if earlier else ():
+            if one.opacity > 0:
+                result.append(one)
+            if not one.is_leaving:
+                one.cover(covered)
         for shape in shapes[: _MOST_PER_CLASS - len(earlier)]:
             if shape.mean_of(covered, shape.pose) < _COVERED and (best := _best(shape, specimens, footage.size[1])) is not None:
                 was_visible = layout_before is not None and shape.mean_of(layout_before == label, shape.pose / TILE) > 0.3
@@ -114,18 +111,28 @@ def _best(shape: Shape, specimens: Specimens, width: int) -> int | None:
     return best if fit[best] > _LEAST_FIT else None
 
 
-def _followed(one: StandIn, shapes: Sequence[Shape], mask: np.ndarray, distances: np.ndarray) -> StandIn:
-    """A stand-in one frame later. A fast object is out of reach of its old outline, so the nearest shape is tried too."""
-    expected = one.pose + one.velocity * (1, 1, 0, 0)
-    pose, on_border = fitted(one.shape, expected, distances)
-    nearest = min(shapes, key=lambda shape: np.abs(shape.pose - expected).sum(), default=None)
-    if nearest is not None and (np.abs(nearest.pose - expected) < np.outer((4, 0.2), expected[2:]).ravel()).all():
-        jumped, better = fitted(one.shape, nearest.pose, distances)
-        if better > on_border + 0.2:
-            pose, on_border = jumped, better
-    is_leaving = one.is_leaving or on_border < _ON_BORDER or one.shape.mean_of(mask, pose) < _INSIDE
-    opacity = min(1, one.opacity + (-_FADE if is_leaving else _FADE))
-    return replace(one, pose=pose, velocity=(one.velocity + pose - one.pose) / 2, opacity=opacity, is_leaving=is_leaving)
+def _followed(stand_ins: Sequence[StandIn], shapes: Sequence[Shape], mask: np.ndarray) -> Iterator[StandIn]:
+    """The stand-ins of a class one frame later. A fast object outruns its old outline, so the nearest shape is tried too."""
+    expected = np.stack([one.pose + one.velocity * (1, 1, 0, 0) for one in stand_ins])
+    tries = [*enumerate(expected), *_jumps(expected, shapes)]
+    owners, starts = np.array([index for index, _ in tries]), np.stack([start for _, start in tries])
+    poses, on_border = fitted([stand_ins[index].shape for index in owners], starts, border_distances(mask))
+    for index, one in enumerate(stand_ins):
+        jump = np.flatnonzero(owners == index)[-1]
+        best = jump if on_border[jump] > on_border[index] + 0.2 else index
+        pose = poses[best]
+        is_leaving = bool(one.is_leaving or on_border[best] < _ON_BORDER or one.shape.mean_of(mask, pose) < _INSIDE)
+        opacity = min(1, one.opacity + (-_FADE if is_leaving else _FADE))
+        yield replace(one, pose=pose, velocity=(one.velocity + pose - one.pose) / 2, opacity=opacity, is_leaving=is_leaving)
+
+
+def _jumps(expected: np.ndarray, shapes: Sequence[Shape]) -> Iterator[tuple[int, np.ndarray]]:
+    """The index of each pose [N,4] whose nearest shape is within reach and of about its size, with the pose of that shape."""
+    poses = np.array([shape.pose for shape in shapes])
+    for index, pose in enumerate(expected if shapes else ()):
+        nearest = poses[np.abs(poses - pose).sum(axis=1).argmin()]
+        if (np.abs(nearest - pose) < np.outer((4, 0.2), pose[2:]).ravel()).all():
+            yield index, nearest
 
 
 def drawn_over(
@@ -141,27 +148,35 @@ def drawn_over(
         stop = ((outline.max(axis=0) + 2 * reach + 1) * scale).astype(int).clip(0, size)
         if (stop <= start).any():
             continue
-        # Where each pixel of the box lies in the label map, and in that of the kept frame.
-        here = (np.dstack(np.meshgrid(*map(np.arange, start, stop))) + 0.5) / scale - 0.5
-        there = (here - one.pose[:2]) / one.pose[2:] * one.shape.pose[2:] + one.shape.pose[:2]
-        alone = cv2.fillPoly(
-            np.zeros(here.shape[:2], np.float32), [np.rint((outline + 0.5) * scale - 0.5 - start).astype(np.int32)], (1,)
-        )
-        alone *= values_at(footage.labels(one.frame), there, cv2.INTER_NEAREST) == one.shape.label
-        texture = _texture(footage, one, there, scale)
-        texture[alone == 0] = (continued(texture, alone, 0) / continued(np.ones_like(texture), alone, 0).clip(min=1e-6))[alone == 0]
-        inside = (values_at(labels, here, cv2.INTER_NEAREST) == one.shape.label).astype(np.float32)
-        inside *= cv2.GaussianBlur(inside, (0, 0), 0.6 * scale.mean()) * (1 - values_at(real, here))
-        share = inside * around(alone > 0, reach * scale.mean()) * one.opacity
+        # Where each column and row of the box lies in the label map, and in that of the kept frame.
+        here = [(np.arange(start[axis], stop[axis]) + 0.5) / scale[axis] - 0.5 for axis in (0, 1)]
+        inside = (_at(labels, here, cv2.INTER_NEAREST) == one.shape.label).astype(np.float32)
+        inside *= cv2.GaussianBlur(inside, (0, 0), 0.6 * scale.mean()) * (1 - _at(real, here, cv2.INTER_LINEAR))
+        if not inside.any():
+            continue
+        there = [
+            (here[axis] - one.pose[axis]) / one.pose[2 + axis] * one.shape.pose[2 + axis] + one.shape.pose[axis] for axis in (0, 1)
+        ]
+        corners = np.rint((outline + 0.5) * scale - 0.5 - start).astype(np.int32)
+        alone = cv2.fillPoly(np.zeros(inside.shape, np.uint8), [corners], (1,)).view(bool)
+        alone &= _at(footage.labels(one.frame), there, cv2.INTER_NEAREST) == one.shape.label
+        texture = filled_in(_texture(footage, one, there, scale), alone)
+        share = inside * around(alone, reach * scale.mean()) * one.opacity
         box = result[start[1] : stop[1], start[0] : stop[0]]
         box[:] = cv2.blendLinear(box, texture, 1 - share, share)
     return result
 
 
-def _texture(footage: Footage, one: StandIn, places: np.ndarray, scale: np.ndarray) -> np.ndarray:
-    """The pixels of a stand-in at places of its own label map; blurred first if it shrinks, since it would shimmer."""
+def _texture(footage: Footage, one: StandIn, places: Sequence[np.ndarray], scale: np.ndarray) -> np.ndarray:
+    """The pixels of a stand-in at columns and rows of its own label map; blurred first if it shrinks, since it would shimmer."""
     pixels, corner, density = footage.cutout(one.frame, one.shape)
     shrinking = (density * one.shape.pose[2:] / (scale * one.pose[2:])).mean()
     if shrinking > 1:
         pixels = cv2.GaussianBlur(pixels, (0, 0), 0.01 + 0.4 * np.sqrt(shrinking**2 - 1))
-    return values_at(pixels, (places + 0.5) * density - 0.5 - corner, cv2.INTER_CUBIC)
+    return _at(pixels, [(places[axis] + 0.5) * density[axis] - 0.5 - corner[axis] for axis in (0, 1)], cv2.INTER_CUBIC)
+
+
+def _at(values: np.ndarray, places: Sequence[np.ndarray], interpolation: int) -> np.ndarray:
+    """Values where some columns and rows cross."""
+    x, y = np.meshgrid(*(axis.astype(np.float32) for axis in places))
+    return cv2.remap(values, x, y, interpolation, borderMode=cv2.BORDER_REPLICATE)

@@ -139,16 +139,24 @@ def _carried_on(ground: _Ground, patches: Sequence[Patch], picture_before: np.nd
 
 def _followed(one: Patch, cell: int, flow: np.ndarray, weights: np.ndarray) -> Patch:
     """A patch one frame later, moved and scaled by the flow of the cells around it, [rows,columns,2] into the previous frame."""
-    offsets = (np.dstack(np.meshgrid(*map(np.arange, flow.shape[1::-1]))) * cell + cell // 2 - one.center).reshape(-1, 2)
+    across, down = (np.arange(length) * cell + cell // 2 - at for length, at in zip(flow.shape[1::-1], one.center, strict=True))
     reach = RADIUS * cell
-    weights = weights.ravel() * np.exp(-np.square(offsets / reach).sum(axis=1) / 0.8)
+    weights = weights * np.outer(*(np.exp(-np.square(offsets / reach) / 0.8) for offsets in (down, across)))
     if weights.sum() < 1:
         return replace(one, is_leaving=True)
-    middle, shift = (weights @ values / weights.sum() for values in (offsets, flow.reshape(-1, 2)))
-    offsets -= middle
-    slopes = weights @ (offsets * flow.reshape(-1, 2)) / (weights @ np.square(offsets) + reach**2)
+    lines = [
+        _line(offsets, weights.sum(axis), (weights * flow[..., axis]).sum(axis), reach)
+        for axis, offsets in enumerate((across, down))
+    ]
+    middle, shift, slopes = np.transpose(lines)
     slopes = ((slopes + slopes.mean()) / 2).clip(-_MOST_GROWTH, _MOST_GROWTH)
     return replace(one, center=one.center + (slopes * middle - shift) / (1 + slopes), scale=one.scale / (1 + slopes))
+
+
+def _line(places: np.ndarray, weights: np.ndarray, sums: np.ndarray, stiffness: float) -> tuple[float, float, float]:
+    """The middle of some places, and the value and the slope there of a line through their values; `sums` are those, weighted."""
+    middle = weights @ places / weights.sum()
+    return middle, sums.sum() / weights.sum(), sums @ (places - middle) / (weights @ np.square(places - middle) + stiffness**2)
 
 
 def _new_patches(ground: _Ground, label: int, opacity: float) -> Iterator[Patch]:

@@ -215,7 +215,7 @@ def _matched(drawn: np.ndarray, real: np.ndarray, layout: np.ndarray, share: np.
     change = np.zeros_like(apart)
     for label in np.unique(layout):
         inside = layout == label
-        change[inside] = continued(apart, inside * layout_of(share), 1)[inside]
+        cv2.copyTo(continued(apart, inside * layout_of(share), 1), inside.view(np.uint8), change)
     return cv2.add(drawn, cv2.resize(change, drawn.shape[1::-1]), dtype=cv2.CV_8U)
 
 

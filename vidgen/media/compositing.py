@@ -80,11 +80,22 @@ def around(mask: np.ndarray, margin: float) -> np.ndarray:
 
 def continued(values: np.ndarray, known: np.ndarray, num_halvings: int = 2) -> np.ndarray:
     """Values float32 [H,W,3], blurred by some halvings, and continued smoothly from where it is known into the rest."""
+    return cv2.resize(cv2.cvtColor(_pushed(values, known, num_halvings), cv2.COLOR_RGBA2RGB), values.shape[1::-1])
+
+
+def filled_in(picture: np.ndarray, known: np.ndarray) -> np.ndarray:
+    """A picture, uint8 [H,W,3], whose pixels outside bool [H,W] take the colors of the known ones nearby, without fading out."""
+    sums = _pushed(picture, known, 0)
+    return np.where(known[..., None], picture, (sums[..., :3] / sums[..., 3:].clip(min=1e-6)).astype(np.uint8))
+
+
+def _pushed(values: np.ndarray, known: np.ndarray, num_halvings: int) -> np.ndarray:
+    """`continued` at the size after the halvings, with the total weight of each pixel as a fourth channel."""
     weight = known.astype(np.float32)
-    levels = [cv2.merge([values * weight[..., None], weight])]
+    levels = [cv2.merge([*(channel * weight for channel in cv2.split(values)), weight])]
     while min(levels[-1].shape[:2]) > 2:
         levels.append(cv2.pyrDown(levels[-1]))
-    filled: np.ndarray = np.zeros_like(levels[-1][..., :3])
+    filled: np.ndarray = np.zeros_like(levels[-1])
     for level in reversed(levels[num_halvings:]):
-        filled = level[..., :3] + (1 - level[..., 3:]) * cv2.resize(filled, level.shape[1::-1])
-    return cv2.resize(filled, values.shape[1::-1])
+        filled = level + cv2.merge([1 - level[..., 3]] * 4) * cv2.resize(filled, level.shape[1::-1])
+    return filled

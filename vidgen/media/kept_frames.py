@@ -16,6 +16,8 @@ from vidgen.media.motion import fetch
 
 MOST_SPACING = 16
 """Frames from one keyframe to the next. They are decoded together."""
+_MOST_DECODED = 24
+"""Keyframes that stay in memory; patches and stand-ins come from all over the clip."""
 
 
 @dataclass(frozen=True)
@@ -72,7 +74,7 @@ class Reels:
         self._archive = archive
         self.keyframes = archive.arrays["kept"]
         self.times = np.arange(self.keyframes[-1] + 1)
-        self.keyframe = functools.lru_cache(4)(lambda frame: self._pictures(frame, 1)[0])
+        self.keyframe = functools.lru_cache(_MOST_DECODED)(lambda frame: self._pictures(frame, 1)[0])
         self._piece = functools.lru_cache(1)(self._pictures)
 
     def picture(self, frame: int) -> np.ndarray:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
 import cv2
@@ -13,7 +13,9 @@ from vidgen.media.motion import values_at
 _LEAST_PIXELS, _LEAST_SPREAD, _MOST_PER_CLASS = 60, 2.0, 12
 _SIDE, _REACH = 24, 2.6
 """Silhouettes have this many samples down and across, and reach this many standard deviations from the center."""
+_STEPS = np.linspace(-_REACH, _REACH, _SIDE)
 _NUM_POINTS = 96
+_BESIDE = np.array([(0, 0), (1, 0), (-1, 0), (0, 1), (0, -1)]).T[:, :, None, None]
 _ON_BORDER = 0.15
 """Distance at which a point counts as lying on a border, in units of the object's spread."""
 _STIFFNESS = np.diag([0.01, 0.01, 0.3, 0.3]) + np.outer([0, 0, 1, -1], [0, 0, 1, -1])
@@ -85,31 +87,38 @@ def border_distances(mask: np.ndarray, window: int = 3) -> np.ndarray:
     return distances
 
 
-def fitted(shape: Shape, start: np.ndarray, distances: np.ndarray) -> tuple[np.ndarray, float]:
-    """The pose near `start` at which an outline follows `border_distances`, and the share of its visible part that does.
+def fitted(shapes: Sequence[Shape], starts: np.ndarray, distances: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+    """The poses near `starts` [N,4] at which outlines follow `border_distances`, and the share of each visible part that does.
 
-    The rest of the outline is ignored, so the object may touch another one, be partly hidden, or leave the picture.
+    The rest of an outline is ignored, so the object may touch another one, be partly hidden, or leave the picture.
     """
-    outline = shape.outline[:: max(1, len(shape.outline) // _NUM_POINTS)]
-    pose, near = start, max(1.5, _ON_BORDER * np.sqrt(start[2:].prod()))
-    for tolerance in near * np.array([3, 3, 2, 2, 1, 1]):
-        points = pose[:2] + pose[2:] * outline
-        is_visible = ((points >= 0) & (points < distances.shape[::-1])).all(axis=1)
-        beside = points + np.array([(0, 0), (1, 0), (-1, 0), (0, 1), (0, -1)])[:, None]
-        apart, right, left, below, above = values_at(distances, beside)
-        normals = np.column_stack([right - left, below - above]) / 2
-        slopes = np.hstack([normals, normals * outline * start[2:] / start[2:].mean()])
-        weighted = slopes.T * is_visible / np.square(1 + np.square(apart / tolerance)) / len(outline)
-        units = np.array([1, 1, *start[2:] / start[2:].mean()])
-        pose = pose - units * np.linalg.solve(
-            weighted @ slopes + _STIFFNESS, weighted @ apart + _STIFFNESS @ ((pose - start) / units)
-        )
-        pose[2:] = pose[2:].clip(min=1)
-    return pose, float((np.abs(apart[is_visible]) < near).sum() / max(1, is_visible.sum()))
+    outlines, weights = _stacked([shape.outline[:: max(1, len(shape.outline) // _NUM_POINTS)] for shape in shapes])
+    units = np.hstack([np.ones((len(starts), 2)), starts[:, 2:] / starts[:, 2:].mean(axis=1, keepdims=True)])
+    levers, size = outlines * units.T[2:, :, None], np.reshape(distances.shape[::-1], (2, 1, 1))
+    poses, near = starts, (_ON_BORDER * np.sqrt(starts[:, 2:].prod(axis=1, keepdims=True))).clip(min=1.5)
+    for tolerance in (3, 3, 2, 2, 1, 1):
+        points = poses.T[:2, :, None] + poses.T[2:, :, None] * outlines
+        visible = weights * ((points >= 0) & (points < size)).all(axis=0)
+        beside = (points[:, None] + _BESIDE).reshape(2, -1, points.shape[-1]).transpose(1, 2, 0)
+        apart, right, left, below, above = values_at(distances, beside).reshape(-1, *weights.shape)
+        normals = np.stack([right - left, below - above]) / 2
+        slopes = np.concatenate([normals, normals * levers]).transpose(1, 0, 2)
+        weighted = slopes * (visible / np.square(1 + np.square(apart / (tolerance * near))))[:, None]
+        pull = weighted @ apart[..., None] + _STIFFNESS @ ((poses - starts) / units)[..., None]
+        poses = poses - units * np.linalg.solve(weighted @ slopes.transpose(0, 2, 1) + _STIFFNESS, pull)[..., 0]
+        poses[:, 2:] = poses[:, 2:].clip(min=1)
+    return poses, ((visible > 0) & (np.abs(apart) < near)).sum(axis=1) / (visible > 0).sum(axis=1).clip(min=1)
+
+
+def _stacked(outlines: Sequence[np.ndarray]) -> tuple[np.ndarray, np.ndarray]:
+    """Outlines of any lengths as [2,N,M], and the weight of each point, [N,M], which is 0 for padding."""
+    points = np.zeros((3, len(outlines), max(map(len, outlines))))
+    for index, outline in enumerate(outlines):
+        points[:2, index, : len(outline)], points[2, index, : len(outline)] = outline.T, 1 / len(outline)
+    return points[:2], points[2]
 
 
 def _samples(values: np.ndarray, pose: np.ndarray) -> np.ndarray:
     """Values [h,w] on the grid of a silhouette, flattened; the edge is repeated."""
-    steps = np.linspace(-_REACH, _REACH, _SIDE)
-    x, y = (np.rint(pose[axis] + pose[2 + axis] * steps).astype(int).clip(0, values.shape[1 - axis] - 1) for axis in (0, 1))
-    return values[y[:, None], x].ravel()
+    x, y = np.rint(pose[:2, None] + pose[2:, None] * _STEPS).astype(int)
+    return values.take(y, axis=0, mode="clip").take(x, axis=1, mode="clip").ravel()

@@ -47,6 +47,7 @@ CASES: dict[str, tuple[dict[str, Any], dict[str, Any], tuple[int, int]]] = {
                 "anchor_frames": 4,
                 "past_enlargement": 1.2,
                 "moving_noise": True,
+                "anchor_forgets": True,
             },
         },
         MAPS,

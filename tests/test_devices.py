@@ -186,7 +186,7 @@ def test_a_dry_run_does_not_build_a_network_that_is_too_large(device, tmp_path, 
 @pytest.mark.parametrize("lean", [False, True])
 def test_frames_and_gradients_stay_on_the_device(device, lean):
     """Like a GPU, the meta device rejects tensors that were left on the CPU."""
-    options = {"anchor_frames": 8, "past_tolerance": 0.2, "past_enlargement": 1.2, "moving_noise": True}
+    options = {"anchor_frames": 8, "past_tolerance": 0.2, "past_enlargement": 1.2, "moving_noise": True, "anchor_forgets": True}
     network = CompactGenerator(8, num_condition_frames=2, num_past_frames=1, lean=lean, **options).to(device)
     window = LabelWindow(torch.zeros(1, 2, 512, 1024, dtype=torch.int64, device=device))
     first = network(window, torch.zeros(1, 3, 512, 1024, device=device))

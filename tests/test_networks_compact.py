@@ -171,6 +171,20 @@ def test_a_tolerance_lifts_the_bound_only_where_the_past_has_other_colors() -> N
     assert ((lenient >= bound) & (lenient < 0.3)).all()
 
 
+@pytest.mark.parametrize("forgets", [False, True])
+def test_the_rim_of_a_replaced_object_does_not_come_back_if_the_anchor_forgets(monkeypatch, forgets: bool) -> None:
+    generator = video_generator(max_generated=0.0, anchor_frames=8, past_tolerance=0.2, anchor_forgets=forgets)
+    for layer in (generator.flow_branch.head, generator.tail.head):  # nothing moves, and everything is drawn gray
+        torch.nn.init.zeros_(layer.weight)
+    monkeypatch.setattr("vidgen.networks.compact.correction", lambda flow, *_: torch.zeros_like(flow))
+    labels, frame, anchor = torch.zeros(1, 2, 32, 48, dtype=torch.int64), torch.zeros(1, 3, 32, 48), None
+    labels[:, 0, :, :22], frame[..., :24] = 1, 0.8  # it is two pixels wider than its label
+    for window in (labels, 0 * labels):
+        result = generator(LabelWindow(window, torch.zeros(1, 2, 32, 48)), frame.repeat(1, 2, 1, 1), anchor=anchor)
+        frame, anchor = result.frame, result.anchor
+    assert frame.abs().max() < 0.05 if forgets else frame.abs().max() > 0.15
+
+
 def test_texture_that_is_shown_larger_than_it_was_drawn_is_drawn_anew() -> None:
     ids = LabelWindow(torch.zeros(1, 2, 32, 48, dtype=torch.int64), torch.zeros(1, 2, 32, 48))
     generator = video_generator(max_generated=0.1, past_enlargement=1.2)

@@ -38,6 +38,7 @@ VARIANTS: dict[str, tuple[str, ...]] = {
     "past left out less often": ("model.past.dropout=0.2",),
     "without random shift": ("model.features.max_shift=0",),
     "past trusted regardless of its colors": ("model.generator.past_tolerance=null",),
+    "anchors that forget nothing": ("model.generator.anchor_forgets=false",),
     "past enlarged without limit": ("model.generator.past_enlargement=null",),
     "without limits for generated frames": ("model.generator.max_generated=1",),
     "without real frames to start from": ("model.generator.num_references=0",),

@@ -9,6 +9,7 @@ model:
     width: 0.8
     max_generated: 0.1
     anchor_frames: 8
+    anchor_forgets: true
     past_tolerance: 0.2
     past_enlargement: 1.12
     moving_noise: true

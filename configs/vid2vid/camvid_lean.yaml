@@ -8,6 +8,7 @@ model:
     lean: true
     max_generated: 0.06
     anchor_frames: 8
+    anchor_forgets: true
     past_tolerance: 0.3
     past_enlargement: 1.3
     moving_noise: true

@@ -8,6 +8,7 @@ model:
     width: 0.8
     max_generated: 0.35
     anchor_frames: 8
+    anchor_forgets: true
     past_tolerance: 0.2
     past_enlargement: 1.12
     moving_noise: true

@@ -9,6 +9,7 @@ model:
     lean: true
     max_generated: 0.2
     anchor_frames: 8
+    anchor_forgets: true
     past_tolerance: 0.2
     past_enlargement: 1.2
     moving_noise: true

@@ -49,6 +49,8 @@ LEAN_FLOW_RATE = 0.2
 _INITIAL_DEVIATION = 0.02
 _NOISE_CHANNELS = 2
 _ALL = 0.999
+_FORGOTTEN, _KEPT = 0.4, 0.7
+"""Plausibility at which an anchor forgets a pixel, and at which it keeps it whole; mixing it with the last frame would blur it."""
 NOISE_SIDE = 64
 """Side of the noise tile, in places of each level; it repeats."""
 MAX_SHARPENING = 0.5
@@ -143,6 +145,8 @@ class CompactGenerator(nn.Module):
         past_tolerance: difference (of -1..1) at which trust in the past has fallen to 1/e; None to use only the labels.
         past_enlargement: magnification above 1 at which trust in the past has fallen to 1/e; None for no limit.
         moving_noise: move the noise along the flow since the anchor, so that newly drawn texture travels with its surface.
+        anchor_forgets: what `past_tolerance` rejects once is no longer fetched from the anchor. Otherwise, the rim of a replaced
+            area comes back in the next frame as an outline, which is too thin to be rejected.
         num_drawing_channels: number of the first extras that are a drawing, which an encoder reads instead of a past. Labels
             describe every pixel, but a line describes the surfaces next to it, which takes a wide view.
         lean: run no convolution at full size, and predict the flow from frames of half the size. The past is neither sharpened nor
@@ -171,6 +175,7 @@ class CompactGenerator(nn.Module):
         moving_noise: bool = False,
         num_drawing_channels: int = 0,
         lean: bool = False,
+        anchor_forgets: bool = False,
     ) -> None:
         super().__init__()
         if num_drawing_channels and (num_past_frames or num_drawing_channels > num_extras):
@@ -187,6 +192,7 @@ class CompactGenerator(nn.Module):
         self.past_tolerance = past_tolerance
         self.past_enlargement = past_enlargement
         self.moving_noise = moving_noise
+        self.anchor_forgets = anchor_forgets
         self.lean = lean
         self.use_flow = use_flow and num_past_frames > 0
         self.use_foreground = use_foreground
@@ -280,20 +286,16 @@ class CompactGenerator(nn.Module):
         if past is not None and self.num_past_frames:
             fetched = self._fetch(condition, past, raw_only, anchor, place, still)
         drawn = self._draw(condition, present, fetched, noise_shift, place, with_features)
-        frame, mask = (drawn.raw, None) if fetched is None or fetched.flow is None else self._blend(drawn, fetched, raw_only)
-        raw = drawn.raw
+        frame, raw, mask, after = drawn.raw, drawn.raw, None, None
+        if fetched is not None and fetched.flow is not None:
+            frame, mask, after = self._blend(drawn, fetched, raw_only)
         if self.use_foreground:
             assert foreground_mask is not None
             foreground, _ = self.foreground_tail(drawn.features, drawn.modulations, drawn.pixels, None)
             frame = foreground * foreground_mask + frame * (1 - foreground_mask)
             raw = foreground * foreground_mask + raw * (1 - foreground_mask)
         features = drawn.features.start if with_features else drawn.features.start[:, :0]
-        if fetched is None:
-            return Composition(frame, raw, None, None, features, None, None, None)
-        after = fetched.anchor
-        if after is not None and mask is not None:
-            after = after._replace(enlargement=after.enlargement * (1 - mask.detach()))
-        return Composition(frame, raw, fetched.flow, mask, features, None, None, after)
+        return Composition(frame, raw, None if fetched is None else fetched.flow, mask, features, None, None, after)
 
     def _fetch(
         self,
@@ -384,20 +386,25 @@ class CompactGenerator(nn.Module):
         raw, repair = self.tail(features, modulations, pixels, hints[0] if hints else None)
         return _Drawn(raw, repair, features, modulations, pixels)
 
-    def _blend(self, drawn: _Drawn, fetched: _Fetched, raw_only: Tensor | None) -> tuple[Tensor, Tensor]:
-        """The frame, the past where it can be trusted and what is drawn elsewhere; and the share of what is drawn."""
-        trusted, logit = fetched.trusted, fetched.logit
+    def _blend(self, drawn: _Drawn, fetched: _Fetched, raw_only: Tensor | None) -> tuple[Tensor, Tensor, Anchor | None]:
+        """The frame: the past where it can be trusted, and what is drawn elsewhere. Then the drawn share, and the next anchor."""
+        trusted, logit, anchor = fetched.trusted, fetched.logit, fetched.anchor
         assert trusted is not None
         assert logit is not None
         if self.past_tolerance is not None:
-            trusted = trusted * self.plausibility(fetched.frame, drawn.raw)
+            plausible = self.plausibility(fetched.frame, drawn.raw)
+            trusted = trusted * plausible
+            if anchor is not None and self.anchor_forgets:
+                anchor = anchor._replace(known=anchor.known * ((plausible - _FORGOTTEN) / (_KEPT - _FORGOTTEN)).clamp(0, 1))
         if fetched.crisp is not None:
             trusted = trusted * fetched.crisp
         mask = self._mask(logit, trusted)
         if raw_only is not None:
             mask = torch.where(raw_only, torch.ones_like(mask), mask)
         past = fetched.frame if drawn.repair is None else (fetched.frame + drawn.repair).clamp(-1, 1)
-        return drawn.raw * mask + past * (1 - mask), mask
+        if anchor is not None:
+            anchor = anchor._replace(enlargement=anchor.enlargement * (1 - mask.detach()))
+        return drawn.raw * mask + past * (1 - mask), mask, anchor
 
     def _noise(self, like: Tensor, level: int, shift: tuple[int, int], traveled: Tensor | None = None) -> Tensor:
         """The level's noise, repeated to the size of `like` [N,...,h,w], and fetched along the flow `traveled`."""

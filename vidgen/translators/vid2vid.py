@@ -532,6 +532,7 @@ def _compact(config: Config) -> CompactGenerator:
         past_tolerance=shape.past_tolerance,
         past_enlargement=shape.past_enlargement,
         moving_noise=shape.moving_noise,
+        anchor_forgets=shape.anchor_forgets,
     )
 
 

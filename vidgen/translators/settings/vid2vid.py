@@ -19,7 +19,8 @@ class Generator(Settings):
     kind: Literal["published", "compact"] = "published"
     """published: the paper's networks. compact: wide layers at a quarter of the size and below, modulated by the labels; it draws
     more detail in the same time on a CPU. Of the settings below, it only uses flow, foreground_labels, num_references,
-    num_footage_frames, num_levels, width, lean, max_generated, anchor_frames, past_tolerance, past_enlargement and moving_noise."""
+    num_footage_frames, num_levels, width, lean, max_generated, anchor_frames, anchor_forgets, past_tolerance, past_enlargement and
+    moving_noise."""
     num_levels: Annotated[int, Field(ge=3, le=6)] = 4
     """Compact generator: number of times the size is halved; 4 up to 512x256, and one more for each doubling."""
     width: Annotated[float, Field(ge=0.25, le=4)] = 1.0
@@ -33,6 +34,9 @@ class Generator(Settings):
     """Compact generator: number of frames whose known surfaces are fetched from one earlier frame, along composed flows. 1 fetches
     every frame from the previous one, which is best if the labels describe every detail. 8 keeps the texture of photographs from
     stretching into streaks along the motion."""
+    anchor_forgets: bool = False
+    """Compact generator with anchor_frames above 1: what past_tolerance has replaced is not fetched from the earlier frame again,
+    so that its outline does not come back."""
     past_tolerance: Annotated[float, Field(gt=0, le=2)] | None = None
     """Compact generator: difference in color, of -1..1, between the fetched and the generated frame above which max_generated no
     longer applies. It repairs smears in long clips. By default, only the labels decide."""

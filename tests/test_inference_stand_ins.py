@@ -7,6 +7,7 @@ import numpy as np
 import pytest
 from safetensors.numpy import load, save
 
+from vidgen.inference.stand_ins import cast, drawn_over
 from vidgen.inference.texture import textured
 from vidgen.media.footage import Footage, pack
 from vidgen.media.images import read_picture
@@ -52,6 +53,44 @@ def test_painted_areas_get_the_object_with_their_shape(content, others, horizon)
 def test_a_painted_object_may_touch_a_filmed_one(content):
     (result,) = film(content, [scene(*FILMED, ((108, 50), WIDE))])
     assert np.abs(result[50, [100, 113, 131]] - [RED, YELLOW, BLUE]).max() < 10
+
+
+QUEUE = [scene(((6 + 4 * time, 95), WIDE), ((70, 95), WIDE), ((98 - time, 96), WIDE), horizon=70) for time in range(-1, 3)]
+"""An object comes in at the left side, and two others overlap."""
+
+
+def test_each_of_several_objects_in_one_area_gets_its_own(content):
+    for result in film(content, QUEUE):
+        assert np.abs(result[95, [62, 76, 91, 105]] - [RED, YELLOW, RED, YELLOW]).max() < 10
+
+
+def test_an_object_gets_one_before_it_is_completely_inside_the_picture(content):
+    for time, result in enumerate(film(content, QUEUE)):
+        assert np.abs(result[95, [4 * time, 10 + 4 * time]] - [RED, YELLOW]).max() < 10, time
+
+
+def test_sharp_objects_are_preferred_to_a_tiny_group_with_the_same_outline():
+    tiny = scene(((30, 50), WIDE), ((100, 50), (7, 4)), ((113, 50), (7, 4)))
+    picture = np.where(np.arange(320)[:, None] < 160, RED, BLUE).astype(np.uint8) * np.ones((240, 1, 1), np.uint8)
+    content, large = pack([(tiny, picture, True)] * 3), scene(((50, 95), (24, 14)), ((94, 95), (24, 14)), horizon=70)
+    older = save({**load(content), "revision": np.array([5])})
+    for footage, color in ((content, RED), (older, BLUE)):
+        assert np.abs(next(film(footage, [large]))[95, [50, 94]] - color).max() < 10
+
+
+def test_a_shred_of_a_filmed_object_does_not_show_through_a_stand_in(content):
+    footage, ids = Footage(content, "the model"), scene(((80, 95), WIDE), horizon=70)
+    real = np.zeros(ids.shape, np.float32)
+    real[:, :72] = 1
+    stand_ins = cast(footage, ids, real, [], None)
+    assert np.abs(drawn_over(GRAY, stand_ins, footage, ids, real)[190, 138].astype(int) - RED).max() < 10
+    real[:, :92] = 1
+    assert (drawn_over(GRAY, stand_ins, footage, ids, real)[190, 138] == 130).all()
+
+
+def test_stored_footage_shows_a_group_as_it_did():
+    frames = np.vstack(list(film((STORED / "footage-6.safetensors").read_bytes(), QUEUE)))
+    assert np.abs(frames - read_picture(STORED / "expected" / "footage-6.png")).mean() < 0.05
 
 
 def test_stored_footage_gives_the_frames_that_it_gave():

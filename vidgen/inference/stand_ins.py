@@ -6,23 +6,23 @@ as it fits, so that it does not change from frame to frame. It is only visible w
 
 from __future__ import annotations
 
+import itertools
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 
 import cv2
 import numpy as np
 
+from vidgen.inference.casting import COVERED, roles
+from vidgen.inference.moved_objects import ramp
 from vidgen.media.compositing import around, filled_in
-from vidgen.media.footage import MAX_CLASSES, TILE, Footage, Specimens
-from vidgen.media.shapes import Shape, border_distances, fitted, overlaps, shapes_of
+from vidgen.media.footage import MAX_CLASSES, TILE, Footage
+from vidgen.media.shapes import Shape, border_distances, fitted, shapes_of
 
-_LEAST_FIT = 0.7
-_STRETCH, _ENLARGEMENT, _DISTANCE = 0.3, 0.08, 0.1
-"""Overlap that is subtracted for the logarithms of stretch and magnification, and for a distance of one frame width."""
 _ON_BORDER, _INSIDE = 0.4, 0.7
 """A stand-in stays while this share of its outline lies on borders of its class, and this share of its area inside."""
-_COVERED = 0.6
-"""Share of real pixels at which an area needs no stand-in."""
+_MOSTLY_REAL = (0.5, 0.8)
+"""Since revision 6, real pixels only show in front of a stand-in if they are this share of it; shreds may be of another object."""
 _MOST_PER_CLASS = 48
 """Bounds the work for a frame, however long the clip is."""
 _FADE = 0.25
@@ -62,7 +62,7 @@ def cast(
         before: the stand-ins of the previous frame.
         layout_before: of the previous frame. Stand-ins fade in over objects that were already visible there.
     """
-    result, is_real = [], real >= _COVERED
+    result, is_real = [], real >= COVERED
     unreal = np.where(is_real, MAX_CLASSES, labels)
     wanted = set(np.flatnonzero(np.bincount(unreal.ravel())[:MAX_CLASSES]).tolist())
     if footage.revision > 2:  # a stand-in under real texture is kept for when that gives way
@@ -74,18 +74,20 @@ def cast(
         if (mask & is_real).any():  # a painted object may touch a filmed one
             shapes = [*shapes_of(unreal, label), *shapes]
         earlier = [one for one in before if one.shape.label == label]
-        for one in _followed(earlier, shapes, mask) if earlier else ():
-            if one.opacity > 0:
-                result.append(one)
+        own = [one for one in _followed(earlier, shapes, mask) if one.opacity > 0] if earlier else []
+        for one in own:
             if not one.is_leaving:
                 one.cover(covered)
-        for shape in shapes[: _MOST_PER_CLASS - len(earlier)]:
-            if shape.mean_of(covered, shape.pose) < _COVERED and (best := _best(shape, specimens, footage.size[1])) is not None:
-                was_visible = layout_before is not None and shape.mean_of(layout_before == label, shape.pose / TILE) > 0.3
-                result.append(
-                    StandIn(specimens.frames[best], specimens.shapes[best], shape.pose, np.zeros(4), _FADE if was_visible else 1)
-                )
-                result[-1].cover(covered)
+        visible_before = None if layout_before is None else layout_before == label
+        room = _MOST_PER_CLASS - len(earlier)
+        for role in itertools.islice(roles(specimens, shapes[:room], mask, covered, footage.revision), room):
+            was_visible = visible_before is not None and role.area.mean_of(visible_before, role.pose / TILE) > 0.3
+            one = StandIn(
+                specimens.frames[role.number], specimens.shapes[role.number], role.pose, np.zeros(4), _FADE if was_visible else 1
+            )
+            one.cover(covered)
+            own.insert(0 if role.is_behind else len(own), one)
+        result += own
     return result
 
 
@@ -99,16 +101,6 @@ def own_objects(footage: Footage, frame: int, flow: np.ndarray) -> list[StandIn]
         StandIn(frame, shape, shape.pose, -np.array([*(shape.mean_of(flow[..., axis], shape.pose) for axis in (0, 1)), 0, 0]), 1)
         for shape in found
     ]
-
-
-def _best(shape: Shape, specimens: Specimens, width: int) -> int | None:
-    """The specimen that fits a shape best, if any fits."""
-    growth = np.log(shape.pose[2:] / specimens.poses[:, 2:])
-    fit = (
-        overlaps(shape, specimens.silhouettes) - _STRETCH * np.ptp(growth, axis=1) - _ENLARGEMENT * growth.mean(axis=1).clip(min=0)
-    )
-    best = int((fit - _DISTANCE * np.linalg.norm(specimens.poses[:, :2] - shape.pose[:2], axis=1) / width).argmax())
-    return best if fit[best] > _LEAST_FIT else None
 
 
 def _followed(stand_ins: Sequence[StandIn], shapes: Sequence[Shape], mask: np.ndarray) -> Iterator[StandIn]:
@@ -151,7 +143,8 @@ def drawn_over(
         # Where each column and row of the box lies in the label map, and in that of the kept frame.
         here = [(np.arange(start[axis], stop[axis]) + 0.5) / scale[axis] - 0.5 for axis in (0, 1)]
         inside = (_at(labels, here, cv2.INTER_NEAREST) == one.shape.label).astype(np.float32)
-        inside *= cv2.GaussianBlur(inside, (0, 0), 0.6 * scale.mean()) * (1 - _at(real, here, cv2.INTER_LINEAR))
+        yields = ramp(one.shape.mean_of(real, one.pose), _MOSTLY_REAL) if footage.revision > 5 else 1
+        inside *= cv2.GaussianBlur(inside, (0, 0), 0.6 * scale.mean()) * (1 - yields * _at(real, here, cv2.INTER_LINEAR))
         if not inside.any():
             continue
         there = [

@@ -22,7 +22,7 @@ from vidgen.media.course import Course
 from vidgen.media.kept_frames import MOST_SPACING, Archive, Reels, View, reading
 from vidgen.media.kept_stills import Stills, carried
 from vidgen.media.motion import fetch, resized_flow, stays_inside
-from vidgen.media.shapes import Shape, shapes_of
+from vidgen.media.shapes import Shape, Specimens, shapes_of
 from vidgen.media.survey import NUM_FRAMES, course_of
 from vidgen.media.swatches import Swatches
 from vidgen.threads import in_order
@@ -32,7 +32,7 @@ TILE = 4
 MAX_CLASSES = 255
 _MOST_ENCODERS = 4
 """Each holds up to 100 MB of frames."""
-_REVISION = 5
+_REVISION = 6
 _REACH, _FADE = 48, 5
 """Frames by which the clip is continued, and over how many of them it fades."""
 _BEYOND = 16
@@ -46,15 +46,6 @@ _LARGEST = 0.05
 
 _Frame = tuple[np.ndarray, np.ndarray]
 """A label map and its picture, as they are stored."""
-
-
-class Specimens:
-    """The objects of one class in the kept frames, with their poses [N,4] and silhouettes [N,M] stacked for comparisons."""
-
-    def __init__(self, found: Sequence[tuple[int, Shape]]) -> None:
-        self.frames, self.shapes = [frame for frame, _ in found], [shape for _, shape in found]
-        self.poses = np.stack([shape.pose for shape in self.shapes])
-        self.silhouettes = np.stack([shape.silhouette for shape in self.shapes])
 
 
 def layout_of(labels: np.ndarray) -> np.ndarray:
@@ -110,7 +101,7 @@ class Footage:
         picture, labels: the picture uint8 [H,W,3] and the label map uint8 [h,w] of a kept frame.
         keyframe: like `picture`, but quicker, for keyframes such as the first frame.
         revision: which rules the model was made for, so that it keeps its frames. 2 adds stand-ins and checks continuations, 3
-            adds courses, 4 keeps every frame, 5 adds swatches.
+            adds courses, 4 keeps every frame, 5 adds swatches, 6 adds stand-ins for objects that are partly hidden.
         camera_gain: before revision 3, the share of a measured camera movement that is followed at once beyond the clip.
         specimens: the kept objects of a class; None for surfaces such as the sky, even if a piece is sometimes cut off.
         cutout: the surroundings of a shape in a kept frame: pixels, their corner (x, y), and their number per pixel of a map.

@@ -10,7 +10,7 @@ import numpy as np
 
 from vidgen.media.motion import values_at
 
-_LEAST_PIXELS, _LEAST_SPREAD, _MOST_PER_CLASS = 60, 2.0, 12
+LEAST_PIXELS, _LEAST_SPREAD, MOST_PER_CLASS = 60, 2.0, 12
 _SIDE, _REACH = 24, 2.6
 """Silhouettes have this many samples down and across, and reach this many standard deviations from the center."""
 _STEPS = np.linspace(-_REACH, _REACH, _SIDE)
@@ -47,6 +47,21 @@ class Shape:
         return float(_samples(values, pose)[self.silhouette].mean())
 
 
+class Specimens:
+    """The objects of one class in the kept frames, stacked for comparisons.
+
+    Attributes:
+        poses, silhouettes: [N,4] and [N,M].
+        extents: [2,N,2], the corners of their outlines: top left, then bottom right.
+    """
+
+    def __init__(self, found: Sequence[tuple[int, Shape]]) -> None:
+        self.frames, self.shapes = [frame for frame, _ in found], [shape for _, shape in found]
+        self.poses = np.stack([shape.pose for shape in self.shapes])
+        self.silhouettes = np.stack([shape.silhouette for shape in self.shapes])
+        self.extents = np.stack([(shape.outline.min(axis=0), shape.outline.max(axis=0)) for shape in self.shapes], axis=1)
+
+
 def shapes_of(labels: np.ndarray, label: int) -> Iterator[Shape]:
     """The largest areas of a class that are neither tiny, nor thin, nor cut by the edge of the map."""
     inside = (labels == label).view(np.uint8)
@@ -56,9 +71,9 @@ def shapes_of(labels: np.ndarray, label: int) -> Iterator[Shape]:
     # Only the part with the class is searched. It starts at even places, so that areas are numbered as in the whole map.
     x0, y0 = (max(0, start - 1) // 2 * 2 for start in (x, y))
     _, areas, stats, _ = cv2.connectedComponentsWithStats(inside[y0 : y + down + 1, x0 : x + across + 1])
-    for index in 1 + np.argsort(-stats[1:, cv2.CC_STAT_AREA], kind="stable")[:_MOST_PER_CLASS]:
+    for index in 1 + np.argsort(-stats[1:, cv2.CC_STAT_AREA], kind="stable")[:MOST_PER_CLASS]:
         left, top, width, height, area = (stats[index] + (x0, y0, 0, 0, 0)).tolist()
-        if area < _LEAST_PIXELS or 0 in (left, top, labels.shape[1] - left - width, labels.shape[0] - top - height):
+        if area < LEAST_PIXELS or 0 in (left, top, labels.shape[1] - left - width, labels.shape[0] - top - height):
             continue
         mask = (areas[top - y0 - 1 :, left - x0 - 1 :][: height + 2, : width + 2] == index).astype(np.uint8)
         points = np.argwhere(mask)[:, ::-1]
@@ -118,7 +133,13 @@ def _stacked(outlines: Sequence[np.ndarray]) -> tuple[np.ndarray, np.ndarray]:
     return points[:2], points[2]
 
 
+def grids_of(poses: np.ndarray) -> tuple[np.ndarray, np.ndarray, np.ndarray]:
+    """The columns and the rows at which silhouettes have their samples for poses [...,4], and the pixels per sample."""
+    x, y = (np.rint(poses[..., axis, None] + poses[..., 2 + axis, None] * _STEPS).astype(int) for axis in (0, 1))
+    return x, y, poses[..., 2] * poses[..., 3] * (_STEPS[1] - _STEPS[0]) ** 2
+
+
 def _samples(values: np.ndarray, pose: np.ndarray) -> np.ndarray:
     """Values [h,w] on the grid of a silhouette, flattened; the edge is repeated."""
-    x, y = np.rint(pose[:2, None] + pose[2:, None] * _STEPS).astype(int)
+    x, y, _ = grids_of(pose)
     return values.take(y, axis=0, mode="clip").take(x, axis=1, mode="clip").ravel()

@@ -1,0 +1,81 @@
+"""Chooses the kept objects whose outlines fit the areas of a class in a label map."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
+
+import numpy as np
+
+from vidgen.media.groups import Member, members_of
+from vidgen.media.shapes import Shape, Specimens, overlaps
+
+COVERED = 0.6
+"""Share of real pixels at which an area needs no stand-in."""
+_LEAST_FIT, _LEAST_PARTIAL_FIT = 0.7, 0.76
+_STRETCH, _ENLARGEMENT, _DISTANCE = 0.3, 0.08, 0.1
+"""Overlap that is subtracted for the logarithms of stretch and magnification, and for a distance of one frame width."""
+_SHARP, _BLUR = 1.6, 0.35
+"""The same for the logarithm of a magnification above `_SHARP`, as long as there may be a sharper choice."""
+
+
+class Role(NamedTuple):
+    """A specimen for an area.
+
+    Attributes:
+        area: a shape that covers the area at `pose`.
+        is_behind: whether the other stand-ins of its class hide it.
+    """
+
+    number: int
+    pose: np.ndarray
+    area: Shape
+    is_behind: bool
+
+
+def roles(specimens: Specimens, shapes: Sequence[Shape], mask: np.ndarray, covered: np.ndarray, revision: int) -> Iterator[Role]:
+    """The specimens for a class: sharp ones for whole areas, then for the members of groups, then blurred ones for what is left.
+
+    Args:
+        shapes, mask: the areas of the class, and where the map has it, bool [h,w].
+        covered: float32 [h,w], how far each pixel has real texture; the caller adds each role before it takes the next.
+        revision: of the footage. Before 6, there is only the last step.
+    """
+
+    def for_shapes(blur: float, is_behind: bool) -> Iterator[Role]:
+        for shape in (each for each in shapes if each.mean_of(covered, each.pose) < COVERED):
+            fits = overlaps(shape, specimens.silhouettes)
+            if (number := _best(fits, shape.pose, specimens.poses, mask.shape[1], blur, _LEAST_FIT)) is not None:
+                yield Role(number, shape.pose, shape, is_behind)
+
+    if revision > 5:
+        yield from for_shapes(_BLUR, is_behind=False)
+        for member in members_of(mask):
+            if covered[member.box][member.mask].mean() < COVERED and (role := _for_member(member, mask, specimens)):
+                yield role
+    yield from for_shapes(0, is_behind=revision > 5)
+
+
+def _for_member(member: Member, mask: np.ndarray, specimens: Specimens) -> Role | None:
+    poses = member.poses(specimens)
+    best = _best(
+        member.overlaps(mask, specimens.silhouettes, poses), poses, specimens.poses, mask.shape[1], _BLUR, _LEAST_PARTIAL_FIT
+    )
+    if best is None:
+        return None
+    side, number = divmod(best, len(specimens.shapes))
+    return Role(number, poses[side, number], specimens.shapes[number], is_behind=True)
+
+
+def _best(fits: np.ndarray, poses: np.ndarray, originals: np.ndarray, width: int, blur: float, least: float) -> int | None:
+    """The flat index of the best overlap in [...,N], for specimens that go from `originals` [N,4] to `poses`; None if none fits."""
+    growth = np.log(poses[..., 2:] / originals[:, 2:])
+    enlarged = growth.mean(axis=-1)
+    fits = (
+        fits
+        - _STRETCH * np.ptp(growth, axis=-1)
+        - _ENLARGEMENT * enlarged.clip(min=0)
+        - blur * (enlarged - np.log(_SHARP)).clip(min=0)
+    )
+    best = int((fits - _DISTANCE * np.linalg.norm(originals[:, :2] - poses[..., :2], axis=-1) / width).argmax())
+    return best if fits.flat[best] > least else None

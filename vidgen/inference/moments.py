@@ -60,7 +60,8 @@ def _by_layout(footage: Footage, layout: np.ndarray, before: int | None, layout_
         return best if footage.was_filmed(best - 2) or footage.was_filmed(best + 2) else None
     # A subject in front of a single background class takes all borders along when it moves, but keeps its area.
     guesses = (best, footage.by_areas(layout)) if before is None else (before + 1, best)
-    edited = next((guess for guess in guesses if footage.was_filmed(guess) and is_edit_of(footage.layouts[guess], layout)), None)
+    filmed = filter(footage.was_filmed, guesses)
+    edited = next((each for each in filmed if is_edit_of(footage.layouts[each], layout, by_outline=footage.revision > 5)), None)
     if edited is None and before is not None and footage.revision > 2 and not footage.was_filmed(before + 1):
         return before + 1  # the course shows whether the map follows the clip
     is_at_end = footage.was_filmed(best) and not footage.was_filmed(best + 1) and found[best] > RESEMBLANCE[1]

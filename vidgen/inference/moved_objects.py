@@ -8,12 +8,15 @@ from contextlib import suppress
 import cv2
 import numpy as np
 
+from vidgen.media.shapes import outline_of
+
 _IN_PLACE, _MOVED = (0.55, 0.75), (0.7, 0.8)
 """Overlap of a class with its real shape, for it to count at all, and fully."""
 _SAME_SHAPE, _UNCHANGED = 0.88, 0.97
 _LEAST_LEFT = 0.2
 """Share of the borders that an edit must leave alone, to be recognized by them."""
 _MOST_STRETCHED = 1.4
+_SAME_OUTLINE = 0.85
 _NEIGHBORS = np.ones((3, 3), np.uint8)
 
 IsSurface = Callable[[int], bool]
@@ -21,7 +24,12 @@ IsSurface = Callable[[int], bool]
 
 
 def moved_classes(
-    real: np.ndarray, layout: np.ndarray, is_surface: IsSurface = lambda _: False, most_unmoved: int = 256
+    real: np.ndarray,
+    layout: np.ndarray,
+    is_surface: IsSurface = lambda _: False,
+    most_unmoved: int = 256,
+    *,
+    by_outline: bool = False,
 ) -> tuple[list[tuple[list[int], np.ndarray]], np.ndarray]:
     """The objects that have moved, and how far each class has its real shape, float32 [256].
 
@@ -29,6 +37,7 @@ def moved_classes(
 
     Args:
         most_unmoved: the search is slow, and ends once more classes than this have not moved.
+        by_outline: whether a move must also explain the outline; a class and its copy overlap well with the stretched class.
     """
     objects, trust = list[tuple[list[int], np.ndarray]](), np.zeros(256, np.float32)
     for count, label in enumerate(sorted(np.intersect1d(layout, real).tolist(), key=lambda label: -(layout == label).sum())):
@@ -45,7 +54,8 @@ def moved_classes(
             continue
         overlap, matrix = _affine(now, then)
         is_convincing = overlap > _SAME_SHAPE or (overlap > _MOVED[0] and np.linalg.cond(matrix[:, :2]) < _MOST_STRETCHED)
-        if 1 - overlap < (1 - staying) / 2 and (is_convincing or not is_surface(label)):
+        is_better = 1 - overlap < (1 - staying) / 2 and (not by_outline or _explains_outline(now, then, matrix))
+        if is_better and (is_convincing or not is_surface(label)):
             objects.append(([label], matrix))
             trust[label] = ramp(overlap, _MOVED)
     return objects, trust
@@ -56,6 +66,8 @@ def moved_singles(
     layout: np.ndarray,
     objects: Sequence[tuple[list[int], np.ndarray]],
     is_surface: IsSurface = lambda _: False,
+    *,
+    by_outline: bool = False,
 ) -> Iterator[tuple[int, np.ndarray, np.ndarray]]:
     """Things that moved while others of their class stayed: the class, where the thing is now, and its map into the real layout."""
     changed = real != layout
@@ -67,16 +79,18 @@ def moved_singles(
             shapes.append((is_new[areas] & (areas > 0)).astype(np.float32))
         if all(shape.any() for shape in shapes):
             overlap, matrix = _affine(*shapes)
-            if overlap > _MOVED[0] and (overlap > _SAME_SHAPE or not is_surface(label)):
+            is_alike = overlap > _MOVED[0] and (overlap > _SAME_SHAPE or not is_surface(label))
+            if is_alike and (not by_outline or _explains_outline(shapes[0], (real == label).astype(np.float32), matrix)):
                 yield label, cv2.dilate(shapes[0], _NEIGHBORS), matrix
 
 
-def is_edit_of(real: np.ndarray, layout: np.ndarray) -> bool:
+def is_edit_of(real: np.ndarray, layout: np.ndarray, *, by_outline: bool = False) -> bool:
     """Whether a layout has exactly the real borders, apart from moved objects and repainted areas."""
     borders = cv2.morphologyEx(layout, cv2.MORPH_GRADIENT, _NEIGHBORS) > 0
     same = cv2.erode((real == layout).astype(np.uint8), _NEIGHBORS) > 0
     has_real_borders = (borders & same).sum() >= _SAME_SHAPE * _LEAST_LEFT * borders.sum()
-    objects = moved_classes(real, layout, most_unmoved=256 if has_real_borders else 1)[0]  # or only the background may stay
+    most_unmoved = 256 if has_real_borders else 1  # or only the background may stay
+    objects = moved_classes(real, layout, most_unmoved=most_unmoved, by_outline=by_outline)[0]
     moved = [label for parts, _ in objects for label in parts]
     repainted: np.ndarray = cv2.morphologyEx((real != layout).astype(np.uint8), cv2.MORPH_OPEN, _NEIGHBORS)
     edited = cv2.dilate((repainted | np.isin(layout, moved) | np.isin(real, moved)).astype(np.uint8), _NEIGHBORS, iterations=2) > 0
@@ -94,6 +108,15 @@ def _moves_with(now: np.ndarray, then: np.ndarray, matrix: np.ndarray) -> bool:
     moved = _fetched(then, matrix)
     is_near = all((one * cv2.dilate(other, _NEIGHBORS)).sum() > 0.85 * one.sum() for one, other in ((now, moved), (moved, now)))
     return is_near and _overlap(now, moved) >= _overlap(now, then)
+
+
+def _explains_outline(now: np.ndarray, then: np.ndarray, matrix: np.ndarray) -> bool:
+    """Whether a map puts most of a shape's outline within a tile of another's, or twice as much of it as is there anyway."""
+    outline = outline_of(now > 0)
+    moved, staying = (
+        cv2.dilate(outline_of(shape > 0).view(np.uint8), _NEIGHBORS)[outline].sum() for shape in (_fetched(then, matrix), then)
+    )
+    return bool(moved > min(_SAME_OUTLINE * outline.sum(), 2 * staying))
 
 
 def _fetched(shape: np.ndarray, matrix: np.ndarray) -> np.ndarray:

@@ -16,6 +16,7 @@ import numpy as np
 
 from vidgen.inference.affine_continuation import affine_camera, foreseen_share
 from vidgen.inference.continuation import Continuation, agreement, continuation_of
+from vidgen.inference.copies import copies_in
 from vidgen.inference.moments import RESEMBLANCE, moment_of, resemblances
 from vidgen.inference.moved_objects import moved_classes, moved_singles, ramp
 from vidgen.inference.stand_ins import StandIn, cast, drawn_over, own_objects
@@ -35,6 +36,9 @@ _OPAQUE = 1 - 0.25 / 255
 """From this share on, what lies below a real pixel cannot change it."""
 _RECOVERY = 0.25
 """Wherever it was not used, real texture fades in by this much per frame."""
+
+_Thing = tuple[list[int], np.ndarray | None, np.ndarray]
+"""What was moved or copied: its classes, a mask of its place if others of its class stayed, and its map into the real layout."""
 
 
 @dataclass(frozen=True)
@@ -101,23 +105,25 @@ def _as_filmed(
     def is_surface(label: int) -> bool:
         return footage.revision > 4 and footage.specimens(label) is None
 
-    objects, trust = moved_classes(expected, layout, is_surface)
-    singles = list(moved_singles(expected, layout, objects, is_surface))
+    real, maps = footage.picture_of(views, (drawn.shape[0], drawn.shape[1])), [footage.labels_in(view) for view in views]
+    copies = list(copies_in(labels, maps[0])) if footage.revision > 5 else []
+    uncopied = layout.copy()
+    for copy in copies:
+        np.copyto(uncopied, expected, where=layout_of(copy.place))
+    objects, trust = moved_classes(expected, uncopied, is_surface, by_outline=footage.revision > 5)
+    singles = list(moved_singles(expected, uncopied, objects, is_surface, by_outline=footage.revision > 5))
     trust[[label for label, _, _ in singles]] = 1
     trust = _recovering(trust, last)
     moved = [label for parts, _ in objects for label in parts]
-    real, maps = footage.picture_of(views, (drawn.shape[0], drawn.shape[1])), [footage.labels_in(view) for view in views]
+    things: list[_Thing] = [(parts, None, matrix) for parts, matrix in objects]
+    things += [([label], place, matrix) for label, place, matrix in singles]
+    things += [(copy.classes, copy.place, np.column_stack([np.eye(2), copy.shift / TILE])) for copy in copies]
     agrees = np.any([shown == labels for shown in maps], axis=0)
     agrees |= resize_labels(cv2.erode((expected == layout).astype(np.uint8), _NEIGHBORS), footage.size) > 0
     share = known * trust[labels] * ~np.isin(labels, moved)
-    share *= 1 - _vacated(expected, layout, moved, footage.size)
+    share *= 1 - _vacated(expected, uncopied, moved, footage.size)
     share *= _soft(agrees)
-    result = _mixed(drawn, real, layout, share)
-    things = [
-        *((parts, None, matrix) for parts, matrix in objects),
-        *(([label], place, matrix) for label, place, matrix in singles),
-    ]
-    result, filmed = _with_moved(result, real, known, maps, labels, things, trust)
+    result, filmed = _with_moved(_mixed(drawn, real, layout, share), real, known, maps, labels, things, trust)
     filmed[resize_labels((expected == layout) & ~np.isin(layout, moved), footage.size)] = 1
     return result, filmed, Recall(moment, layout, trust)
 
@@ -177,14 +183,13 @@ def _with_moved(
     known: np.ndarray,
     maps: Sequence[np.ndarray],
     labels: np.ndarray,
-    things: Sequence[tuple[list[int], np.ndarray | None, np.ndarray]],
+    things: Sequence[_Thing],
     trust: np.ndarray,
 ) -> tuple[np.ndarray, np.ndarray]:
     """The picture with the real pixels of what has moved, and their share, float32 [h,w].
 
     Args:
         known, maps: where `real` has pixels, and the labels that they had.
-        things: the classes of each, its place in the layout if others of its class stayed, and its map into the real layout.
     """
     size = (labels.shape[0], labels.shape[1])
     filmed = np.zeros(size, np.float32)

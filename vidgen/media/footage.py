@@ -101,7 +101,7 @@ class Footage:
         picture, labels: the picture uint8 [H,W,3] and the label map uint8 [h,w] of a kept frame.
         keyframe: like `picture`, but quicker, for keyframes such as the first frame.
         revision: which rules the model was made for, so that it keeps its frames. 2 adds stand-ins and checks continuations, 3
-            adds courses, 4 keeps every frame, 5 adds swatches, 6 adds stand-ins for objects that are partly hidden.
+            adds courses, 4 keeps every frame, 5 adds swatches, 6 adds copies and groups.
         camera_gain: before revision 3, the share of a measured camera movement that is followed at once beyond the clip.
         specimens: the kept objects of a class; None for surfaces such as the sky, even if a piece is sometimes cut off.
         cutout: the surroundings of a shape in a kept frame: pixels, their corner (x, y), and their number per pixel of a map.

@@ -89,6 +89,11 @@ def overlaps(shape: Shape, silhouettes: np.ndarray) -> np.ndarray:
     return (silhouettes & shape.silhouette).sum(axis=1) / (silhouettes | shape.silhouette).sum(axis=1)
 
 
+def outline_of(mask: np.ndarray) -> np.ndarray:
+    """The outermost pixels of a mask, bool [h,w]; the edge of the map is no border."""
+    return mask & ~cv2.erode(mask.view(np.uint8), np.ones((3, 3), np.uint8)).view(bool)
+
+
 def border_distances(mask: np.ndarray, window: int = 3) -> np.ndarray:
     """The distance to the outermost pixels of a mask, bool [h,w], negative inside; float32. A `window` of 5 is more accurate."""
 

@@ -8,6 +8,8 @@ from contextlib import suppress
 import cv2
 import numpy as np
 
+from vidgen.media.compositing import MARGIN, around
+from vidgen.media.conditions import resize_labels
 from vidgen.media.shapes import outline_of
 
 _IN_PLACE, _MOVED = (0.55, 0.75), (0.7, 0.8)
@@ -101,6 +103,13 @@ def is_edit_of(real: np.ndarray, layout: np.ndarray, *, by_outline: bool = False
         and bool(objects)
         and all(_overlap(np.isin(_fetched(real, matrix), parts), np.isin(layout, parts)) > _SAME_SHAPE for parts, matrix in objects)
     )
+
+
+def vacated(real: np.ndarray, layout: np.ndarray, moved: Sequence[int], size: tuple[int, int]) -> np.ndarray:
+    """The surroundings of what an edit took away, float32 at `size`: labels are rough, and its rim would stay behind."""
+    changed = (real != layout) & ~np.isin(layout, moved)
+    gone = (cv2.morphologyEx(changed.astype(np.uint8), cv2.MORPH_OPEN, _NEIGHBORS) > 0) | (changed & np.isin(real, moved))
+    return around(resize_labels(gone, size), MARGIN * min(size))
 
 
 def _moves_with(now: np.ndarray, then: np.ndarray, matrix: np.ndarray) -> bool:

@@ -15,7 +15,7 @@ import numpy as np
 
 from vidgen.inference.casting import COVERED, roles
 from vidgen.inference.moved_objects import ramp
-from vidgen.media.compositing import around, filled_in
+from vidgen.media.compositing import around, blended, filled_in
 from vidgen.media.footage import MAX_CLASSES, TILE, Footage
 from vidgen.media.shapes import Shape, border_distances, fitted, shapes_of
 
@@ -156,7 +156,7 @@ def drawn_over(
         texture = filled_in(_texture(footage, one, there, scale), alone)
         share = inside * around(alone, reach * scale.mean()) * one.opacity
         box = result[start[1] : stop[1], start[0] : stop[0]]
-        box[:] = cv2.blendLinear(box, texture, 1 - share, share)
+        box[:] = blended(box, texture, share)
     return result
 
 

@@ -16,6 +16,7 @@ from dataclasses import dataclass, replace
 import cv2
 import numpy as np
 
+from vidgen.media.compositing import blended
 from vidgen.media.conditions import resize_picture
 from vidgen.media.footage import MAX_CLASSES, Footage
 from vidgen.media.motion import fine_flow
@@ -208,7 +209,6 @@ def _drawn_over(picture: np.ndarray, patches: Sequence[Patch], labels: np.ndarra
                 share = one.placed(one.mask, *grid) * np.float32(one.opacity)
                 share *= share * (3 - 2 * share)  # two textures that are both half visible look dull
                 box = layer[start[1] : stop[1], start[0] : stop[0]]
-                box[:] = cv2.blendLinear(box, one.placed(one.pixels, *grid), 1 - share, share)
-        share = cv2.resize(room * (labels == label), size)
-        result = cv2.blendLinear(result, layer, 1 - share, share)
+                box[:] = blended(box, one.placed(one.pixels, *grid), share)
+        result = blended(result, layer, room * (labels == label))
     return result

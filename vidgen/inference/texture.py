@@ -2,8 +2,9 @@
 
 The borders in a label map say which moment of the clip it resembles. Each class takes its pixels from that moment: in place, or
 moved along if its shape is found elsewhere. Labels win: a real pixel is only used if it had the label that the map asks for,
-or lies right at a border of that label. Other objects get `stand_ins`, and other textured `surfaces` get patches. The rest stays
-as the network drew it, with its colors matched to the real pixels around it.
+or lies right at a border of that label. Where the camera stays in one place, the empty scene lies below, see
+`backdrops`. Other objects get `stand_ins`, and other textured `surfaces` get patches. The rest stays as the network drew it, with
+its colors matched to the real pixels around it.
 """
 
 from __future__ import annotations
@@ -15,13 +16,14 @@ import cv2
 import numpy as np
 
 from vidgen.inference.affine_continuation import affine_camera, foreseen_share
+from vidgen.inference.backdrops import Backdrop, backdrop
 from vidgen.inference.continuation import Continuation, agreement, continuation_of
 from vidgen.inference.copies import copies_in
 from vidgen.inference.moments import RESEMBLANCE, moment_of, resemblances
-from vidgen.inference.moved_objects import moved_classes, moved_singles, ramp
+from vidgen.inference.moved_objects import moved_classes, moved_singles, ramp, vacated
 from vidgen.inference.stand_ins import StandIn, cast, drawn_over, own_objects
 from vidgen.inference.surfaces import Patch, patched
-from vidgen.media.compositing import MARGIN, around, continued
+from vidgen.media.compositing import blended, continued, softened
 from vidgen.media.conditions import resize_labels, resize_picture
 from vidgen.media.course import Course
 from vidgen.media.footage import TILE, Footage, layout_of
@@ -67,7 +69,10 @@ class Recall:
 def textured(footage: Footage, drawn: np.ndarray, labels: np.ndarray, last: Recall | None) -> tuple[np.ndarray, Recall]:
     """A generated frame, uint8 [H,W,3] at the size of the result, with real texture; `labels` is its map, int, at any size."""
     labels = resize_labels(labels, footage.size).astype(np.uint8)
-    picture, real, recall = _from_moment(footage, drawn, labels, last)
+    moment = moment_of(footage, labels, last.moment if last else None, last.layout if last else None)
+    ground = backdrop(footage, moment, drawn, labels)
+    picture, real, recall = _from_moment(footage, moment, ground, labels, last)
+    real = np.maximum(real, ground.share)
     recall = replace(recall, unpatched=picture)
     if footage.revision < 2 or real.all():
         return picture, recall
@@ -82,22 +87,20 @@ def textured(footage: Footage, drawn: np.ndarray, labels: np.ndarray, last: Reca
 
 
 def _from_moment(
-    footage: Footage, drawn: np.ndarray, labels: np.ndarray, last: Recall | None
+    footage: Footage, moment: int | None, ground: Backdrop, labels: np.ndarray, last: Recall | None
 ) -> tuple[np.ndarray, np.ndarray, Recall]:
     """The frame with the texture of the moment that it shows, and where that was filmed, float32 [h,w]."""
-    layout = layout_of(labels)
-    moment = moment_of(footage, labels, last.moment if last else None, last.layout if last else None)
     if moment is None:
-        return drawn, np.zeros(footage.size, np.float32), Recall(None, layout, np.zeros(256, np.float32))
+        return ground.picture, np.zeros(footage.size, np.float32), Recall(None, layout_of(labels), np.zeros(256, np.float32))
     if footage.was_filmed(moment):
-        return _as_filmed(footage, moment, drawn, labels, last)
+        return _as_filmed(footage, moment, ground, labels, last)
     if course := footage.course(moment):
-        return _on_course(footage, course, moment, drawn, labels, last)
-    return _by_camera(footage, moment, drawn, labels, last)
+        return _on_course(footage, course, moment, ground, labels, last)
+    return _by_camera(footage, moment, ground.picture, labels, last)
 
 
 def _as_filmed(
-    footage: Footage, moment: int, drawn: np.ndarray, labels: np.ndarray, last: Recall | None
+    footage: Footage, moment: int, ground: Backdrop, labels: np.ndarray, last: Recall | None
 ) -> tuple[np.ndarray, np.ndarray, Recall]:
     """`_from_moment` within the clip."""
     layout, expected, (views, known) = layout_of(labels), footage.layouts[moment], footage.views(moment)
@@ -105,7 +108,7 @@ def _as_filmed(
     def is_surface(label: int) -> bool:
         return footage.revision > 4 and footage.specimens(label) is None
 
-    real, maps = footage.picture_of(views, (drawn.shape[0], drawn.shape[1])), [footage.labels_in(view) for view in views]
+    real, maps = footage.picture_of(views, ground.size), [footage.labels_in(view) for view in views]
     copies = list(copies_in(labels, maps[0])) if footage.revision > 5 else []
     uncopied = layout.copy()
     for copy in copies:
@@ -121,9 +124,11 @@ def _as_filmed(
     agrees = np.any([shown == labels for shown in maps], axis=0)
     agrees |= resize_labels(cv2.erode((expected == layout).astype(np.uint8), _NEIGHBORS), footage.size) > 0
     share = known * trust[labels] * ~np.isin(labels, moved)
-    share *= 1 - _vacated(expected, uncopied, moved, footage.size)
-    share *= _soft(agrees)
-    result, filmed = _with_moved(_mixed(drawn, real, layout, share), real, known, maps, labels, things, trust)
+    share *= 1 - vacated(expected, uncopied, moved, footage.size)
+    share *= softened(agrees)
+    if ground.plate:
+        share *= 1 - ground.share * ground.plate.traces(real, maps[0], labels)
+    result, filmed = _with_moved(_mixed(ground.picture, real, layout, share), real, known, maps, labels, things, trust)
     filmed[resize_labels((expected == layout) & ~np.isin(layout, moved), footage.size)] = 1
     return result, filmed, Recall(moment, layout, trust)
 
@@ -146,31 +151,31 @@ def _by_camera(
     if footage.revision > 1:
         foreseen = np.minimum(foreseen_share(expected, layout), 1 if last is None or last.foreseen is None else last.foreseen)
         share *= cv2.resize(foreseen, footage.size[::-1])
-    share *= _soft(shown == labels)
+    share *= softened(shown == labels)
     result = _mixed(drawn, real, layout, share)
     result, filmed = _with_moved(result, real, known, [shown], labels, [(parts, None, matrix) for parts, matrix in objects], trust)
     return result, filmed, Recall(moment, layout, trust, camera, foreseen)
 
 
 def _on_course(
-    footage: Footage, course: Course, moment: int, drawn: np.ndarray, labels: np.ndarray, last: Recall | None
+    footage: Footage, course: Course, moment: int, ground: Backdrop, labels: np.ndarray, last: Recall | None
 ) -> tuple[np.ndarray, np.ndarray, Recall]:
-    """`_from_moment` beyond the clip."""
+    """`_from_moment` beyond the clip. The plate stands still, so that passers-by cannot drag it along."""
     before, num_frames = None, footage.distance(moment)
     if last is not None and last.moment is not None and last.continuation is not None:
         before, num_frames = last.continuation, abs(moment - last.moment)
     continuation = continuation_of(course, labels, before, num_frames)
     views, known = footage.continued(moment, resized_flow(continuation.flow, footage.size))
     layout, shown = layout_of(labels), footage.labels_in(views[0])
-    share = known * _soft(agreement(shown, labels)) * cv2.resize(continuation.fitting(), footage.size[::-1])
+    share = known * softened(agreement(shown, labels)) * cv2.resize(continuation.fitting(), footage.size[::-1])
     trust = ramp(float(resemblances(layout_of(shown)[None], layout)[0]), RESEMBLANCE)
     trust *= ramp(float(share.sum()) / max(1.0, float(known.sum())), _REMAINING)
     if before is not None and last is not None:
         trust = max(0.0, min(trust, float(last.trust[0]) - _FADING * num_frames * bool(last.trust[0] < 1)))
     share *= trust * cv2.resize(continuation.crisp(), footage.size[::-1])
-    real = continuation.with_grain(footage.picture_of(views, (drawn.shape[0], drawn.shape[1])), drawn, len(drawn) / len(labels))
+    real = continuation.with_grain(footage.picture_of(views, ground.size), ground.picture, ground.size[0] / len(labels))
     recall = Recall(moment if trust else None, layout, np.full(256, trust, np.float32), continuation=continuation)
-    return _mixed(drawn, real, layout, share), share, recall
+    return _mixed(ground.picture, real, layout, share, ground.share), share, recall
 
 
 def _recovering(trust: np.ndarray, last: Recall | None) -> np.ndarray:
@@ -197,21 +202,15 @@ def _with_moved(
         was_there = _warped(known * np.isin(maps, parts).any(axis=0), matrix, size)
         if place is not None:
             was_there = was_there * resize_labels(place, size)
-        share = trust[parts[0]] * _soft(was_there * np.isin(labels, parts))
-        picture, filmed = _blend(picture, _warped(real, matrix, size), share), np.maximum(filmed, share)
+        share = trust[parts[0]] * softened(was_there * np.isin(labels, parts))
+        picture, filmed = blended(picture, _warped(real, matrix, size), share), np.maximum(filmed, share)
     return picture, filmed
 
 
-def _vacated(real: np.ndarray, layout: np.ndarray, moved: Sequence[int], size: tuple[int, int]) -> np.ndarray:
-    """The surroundings of what an edit took away, float32 at `size`: labels are rough, and its rim would stay behind."""
-    changed = (real != layout) & ~np.isin(layout, moved)
-    gone = (cv2.morphologyEx(changed.astype(np.uint8), cv2.MORPH_OPEN, _NEIGHBORS) > 0) | (changed & np.isin(real, moved))
-    return around(resize_labels(gone, size), MARGIN * min(size))
-
-
-def _mixed(drawn: np.ndarray, real: np.ndarray, layout: np.ndarray, share: np.ndarray) -> np.ndarray:
-    """The real frame over the generated one, by its share, float32 [h,w]."""
-    return real if share.min() > _OPAQUE else _blend(_matched(drawn, real, layout, share), real, share)
+def _mixed(drawn: np.ndarray, real: np.ndarray, layout: np.ndarray, share: np.ndarray, kept: np.ndarray | int = 0) -> np.ndarray:
+    """The real frame over the generated one, by its share, float32 [h,w]. Where that is `kept`, only its colors change."""
+    shown = share * (1 - kept)
+    return real if shown.min() > _OPAQUE else blended(_matched(drawn, real, layout, share), real, shown)
 
 
 def _matched(drawn: np.ndarray, real: np.ndarray, layout: np.ndarray, share: np.ndarray) -> np.ndarray:
@@ -233,13 +232,3 @@ def _warped(values: np.ndarray, matrix: np.ndarray, size: tuple[int, int]) -> np
     return cv2.warpAffine(
         values, scaled[:2], values.shape[1::-1], flags=cv2.INTER_CUBIC | cv2.WARP_INVERSE_MAP, borderMode=cv2.BORDER_REPLICATE
     )
-
-
-def _soft(mask: np.ndarray) -> np.ndarray:
-    """A mask [h,w] that fades out inside its border."""
-    return (2 * cv2.GaussianBlur(mask.astype(np.float32), (0, 0), 1) - 1).clip(0, 1)
-
-
-def _blend(under: np.ndarray, over: np.ndarray, share: np.ndarray) -> np.ndarray:
-    share = cv2.resize(share, under.shape[1::-1])
-    return cv2.blendLinear(under, over, 1 - share, share)

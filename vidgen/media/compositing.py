@@ -71,6 +71,17 @@ def _mixed(under: np.ndarray, over: np.ndarray, share: np.ndarray) -> np.ndarray
     return under + share[..., None] * (over - under)
 
 
+def blended(under: np.ndarray, over: np.ndarray, share: np.ndarray) -> np.ndarray:
+    """One picture over another, uint8 [H,W,3] both, by a share of any size, float32."""
+    share = cv2.resize(share, under.shape[1::-1])
+    return cv2.blendLinear(under, over, 1 - share, share)
+
+
+def softened(mask: np.ndarray) -> np.ndarray:
+    """A mask [h,w] that fades out inside its border."""
+    return (2 * cv2.GaussianBlur(mask.astype(np.float32), (0, 0), 1) - 1).clip(0, 1)
+
+
 def around(mask: np.ndarray, margin: float) -> np.ndarray:
     """float32 [H,W]: 1 up to `margin` pixels from bool [H,W], falling to 0 at twice that."""
     if not mask.any():

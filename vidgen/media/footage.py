@@ -22,6 +22,7 @@ from vidgen.media.course import Course
 from vidgen.media.kept_frames import MOST_SPACING, Archive, Reels, View, reading
 from vidgen.media.kept_stills import Stills, carried
 from vidgen.media.motion import fetch, resized_flow, stays_inside
+from vidgen.media.plates import Plate, fixed_plate, handheld_plate
 from vidgen.media.shapes import Shape, Specimens, shapes_of
 from vidgen.media.survey import NUM_FRAMES, course_of
 from vidgen.media.swatches import Swatches
@@ -40,7 +41,7 @@ _BEYOND = 16
 _SEPARATE, _MOST_SEARCHED = 0.3, 48
 """A class consists of objects if this share of it lies in separate areas, in up to this many keyframes."""
 _MOST_SAMPLED = 24
-"""Keyframes that swatches are taken from."""
+"""Keyframes that swatches and the plate are taken from."""
 _LARGEST = 0.05
 """Share of the frame above which an object would look like a rigid cutout."""
 
@@ -101,7 +102,7 @@ class Footage:
         picture, labels: the picture uint8 [H,W,3] and the label map uint8 [h,w] of a kept frame.
         keyframe: like `picture`, but quicker, for keyframes such as the first frame.
         revision: which rules the model was made for, so that it keeps its frames. 2 adds stand-ins and checks continuations, 3
-            adds courses, 4 keeps every frame, 5 adds swatches, 6 adds copies and groups.
+            adds courses, 4 keeps every frame, 5 adds swatches, 6 adds copies, groups and the plate.
         camera_gain: before revision 3, the share of a measured camera movement that is followed at once beyond the clip.
         specimens: the kept objects of a class; None for surfaces such as the sky, even if a piece is sometimes cut off.
         cutout: the surroundings of a shape in a kept frame: pixels, their corner (x, y), and their number per pixel of a map.
@@ -147,6 +148,16 @@ class Footage:
     def swatches(self) -> Swatches:
         """Pieces of its textured surfaces."""
         return Swatches(self._spread(_MOST_SAMPLED), self.labels, self.keyframe)
+
+    @functools.cached_property
+    def fixed_plate(self) -> Plate | None:
+        """Its empty scene, if the camera stands still."""
+        return fixed_plate(self._spread(_MOST_SAMPLED), self.labels, self.keyframe)
+
+    @functools.cached_property
+    def handheld_plate(self) -> Plate | None:
+        """The same, if the camera only stays in one place."""
+        return handheld_plate(self._spread(_MOST_SAMPLED), self.labels, self.keyframe)
 
     def _spread(self, count: int) -> list[int]:
         """Up to this many keyframes, from all over the clip."""

@@ -1,0 +1,150 @@
+"""The empty scene of a clip whose camera stays in one place: its still classes, without whatever passes in front of them."""
+
+from __future__ import annotations
+
+import itertools
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import dataclass, replace
+
+import cv2
+import numpy as np
+
+from vidgen.media.compositing import MARGIN, around
+from vidgen.media.conditions import resize_picture
+from vidgen.media.landmarks import Landmarks, Warp, panorama
+
+UNSEEN = 255
+_CONTRAST, _FLAT = 6.0, 0.01
+"""Detail, of 255, at which motion would show; and how much a pixel with less of it counts."""
+_STILL = 0.7
+"""Share of a class that must keep its detail from one keyframe to the next."""
+_LEAST_DETAIL = 0.15
+"""Share of all detail that the still classes must have. A clear sky looks still even if the camera moves."""
+_USUAL = 10.0
+"""A keyframe counts little where it is this far from the median, of 255: something is there that has no label."""
+_REACH = 4
+"""Traces of an object count fully up to this many margins from its label."""
+_NEIGHBORS, _SLACK = np.ones((3, 3), np.uint8), np.ones((7, 7), np.uint8)
+
+_Reader = Callable[[int], np.ndarray]
+
+
+@dataclass(frozen=True)
+class Plate:
+    """A clean plate.
+
+    Attributes:
+        labels: uint8 [h,w]; `UNSEEN` where something that moves was always in front.
+        picture: uint8 [H,W,3].
+        classes: those that stand still.
+        landmarks: of the picture; None for a fixed camera.
+    """
+
+    labels: np.ndarray
+    picture: np.ndarray
+    classes: np.ndarray
+    landmarks: Landmarks | None = None
+
+    def aligned_to(self, real: np.ndarray, filmed: np.ndarray) -> Plate | None:
+        """The plate of a handheld camera as it is seen in a real frame with its label map; None if that shows another view."""
+        assert self.landmarks is not None
+        if (matrix := Landmarks(_gray(real, filmed.shape), np.isin(filmed, self.classes)).homography(self.landmarks)) is None:
+            return None
+        warp = Warp(matrix, filmed.shape, self.labels.shape)
+        return Plate(warp.labels(self.labels, UNSEEN), warp.picture(self.picture), self.classes)
+
+    def fit(self, labels: np.ndarray) -> float:
+        """The share of its visible borders that a map [h,w] has nearby; 1 if there are none."""
+        is_visible = cv2.erode((np.isin(labels, self.classes) & (self.labels != UNSEEN)).view(np.uint8), _SLACK) > 0
+        own = (cv2.morphologyEx(self.labels, cv2.MORPH_GRADIENT, _NEIGHBORS) > 0) & is_visible
+        return float(np.mean(cv2.morphologyEx(labels, cv2.MORPH_GRADIENT, _SLACK)[own] > 0)) if own.any() else 1
+
+    def traces(self, real: np.ndarray, filmed: np.ndarray, labels: np.ndarray) -> np.ndarray:
+        """Where a real frame shows what an edit took away, with the shadows and unlabeled parts that touch it; float32 [h,w].
+
+        Args:
+            real, filmed: the frame, uint8 [H,W,3] at any size, and its label map [h,w].
+            labels: the edited map.
+        """
+        is_empty = np.isin(labels, self.classes)
+        gone, margin = is_empty & ~np.isin(filmed, self.classes), MARGIN * min(labels.shape)
+        if not gone.any():
+            return np.zeros(labels.shape, np.float32)
+        now, empty = (resize_picture(each, labels.shape).astype(np.float32) for each in (real, self.picture))
+        gain = _gain(empty[::8, ::8], now[::8, ::8], np.isin(filmed[::8, ::8], self.classes))
+        apart = np.abs(cv2.blur(now - gain * empty, (3, 3))).sum(axis=2)
+        count, areas = cv2.connectedComponents((gone | (is_empty & (apart > 3 * _USUAL))).view(np.uint8))
+        touches = np.bincount(areas[gone], minlength=count) > 0
+        return around(touches[areas], margin / 2) * around(gone, _REACH * margin)
+
+
+def fixed_plate(frames: Sequence[int], labels_of: _Reader, picture_of: _Reader) -> Plate | None:
+    """The plate of some keyframes; None if the camera moves at all.
+
+    Args:
+        labels_of, picture_of: the label map uint8 [h,w] and the picture uint8 [H,W,3] of one of `frames`.
+    """
+    maps = np.stack([labels_of(frame) for frame in frames])
+    return _merged(maps, np.stack([_gray(picture_of(frame), maps.shape[1:]) for frame in frames]), map(picture_of, frames))
+
+
+def handheld_plate(frames: Sequence[int], labels_of: _Reader, picture_of: _Reader) -> Plate | None:
+    """The same for a camera that shakes, turns or zooms; None if it travels."""
+    size = labels_of(frames[0]).shape
+    grays = [_gray(picture_of(frame), size) for frame in frames]
+    middle = Landmarks(grays[len(frames) // 2])
+    turns = {index: turn for index, gray in enumerate(grays) if (turn := middle.homography(Landmarks(gray))) is not None}
+    if 2 * len(turns) <= len(frames):
+        return None
+    warps = list(zip(turns, panorama(list(turns.values()), size), strict=True))
+    plate = _merged(
+        np.stack([warp.labels(labels_of(frames[index]), UNSEEN) for index, warp in warps]),
+        np.stack([warp.picture(grays[index]) for index, warp in warps]),
+        (warp.picture(picture_of(frames[index])) for index, warp in warps),
+    )
+    return plate and replace(plate, landmarks=Landmarks(_gray(plate.picture, plate.labels.shape), plate.labels != UNSEEN))
+
+
+def _merged(maps: np.ndarray, grays: np.ndarray, pictures: Iterable[np.ndarray]) -> Plate | None:
+    """The plate of aligned keyframes, from their label maps and gray pictures [N,h,w]; None if nothing stands still."""
+    still = _still_classes(maps, grays)
+    if not len(still):
+        return None
+    is_clear = np.stack([around(~np.isin(labels, still), MARGIN * min(labels.shape) / 2) == 0 for labels in maps])
+    counts = is_clear.sum(axis=0)
+    gains = [
+        _gain(gray, grays[len(grays) // 2], clear & is_clear[len(grays) // 2]) for gray, clear in zip(grays, is_clear, strict=True)
+    ]
+    grays = np.stack([cv2.convertScaleAbs(gray, alpha=gain) for gray, gain in zip(grays, gains, strict=True)])
+    median = np.take_along_axis(np.sort(np.where(is_clear, grays, 255), axis=0), counts[None] // 2, axis=0)[0]
+    sums = np.zeros((1, 1, 4), np.float32)
+    for picture, gray, clear, gain in zip(pictures, grays, is_clear, gains, strict=True):
+        unusual = cv2.blur(cv2.dilate(cv2.absdiff(gray, median), _SLACK) / np.float32(_USUAL), (3, 3))
+        share = cv2.resize(clear / (1 + unusual**6), picture.shape[1::-1])
+        sums = sums + cv2.merge([*(channel * (gain * share) for channel in cv2.split(picture)), share])
+    usual = np.argmax([((maps == label) & is_clear).sum(axis=0) for label in still], axis=0)
+    picture = np.rint(sums[..., :3] / sums[..., 3:].clip(min=1e-12)).clip(0, 255).astype(np.uint8)
+    return Plate(np.where(counts > 0, still[usual], UNSEEN).astype(np.uint8), picture, still)
+
+
+def _gain(gray: np.ndarray, other: np.ndarray, shared: np.ndarray) -> float:
+    """The factor that gives a picture the exposure of another."""
+    return float(np.median((other[shared] + 1.0) / (gray[shared] + 1.0))) if shared.any() else 1
+
+
+def _gray(picture: np.ndarray, size: tuple[int, ...]) -> np.ndarray:
+    return cv2.cvtColor(resize_picture(picture, (size[0], size[1])), cv2.COLOR_RGB2GRAY)
+
+
+def _still_classes(maps: np.ndarray, grays: np.ndarray) -> np.ndarray:
+    """The classes whose detail stays in place, whatever the light does, in label maps and gray pictures [N,h,w]."""
+    details = (np.subtract(*(cv2.GaussianBlur(gray.astype(np.float32), (0, 0), sigma) for sigma in (1, 3))) for gray in grays)
+    counts = np.zeros((256, 2, 2), int)
+    for (labels, detail), (next_labels, next_detail) in itertools.pairwise(zip(maps, details, strict=True)):
+        contrast = np.maximum(np.abs(detail), np.abs(next_detail))
+        stays = np.abs(detail - next_detail) < contrast.clip(min=_CONTRAST) / 2
+        kinds = np.ravel_multi_index((labels, contrast > _CONTRAST, stays), counts.shape)
+        counts += np.bincount(kinds[labels == next_labels], minlength=counts.size).reshape(counts.shape)
+    moving, staying = (_FLAT * counts[:, 0] + counts[:, 1]).T
+    still = np.flatnonzero((staying > _STILL * (moving + staying))[:UNSEEN])
+    return still if counts[still, 1].sum() > _LEAST_DETAIL * counts[:UNSEEN, 1].sum() else still[:0]

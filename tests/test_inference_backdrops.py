@@ -109,6 +109,13 @@ def test_the_exposure_may_change_and_an_object_may_lack_its_label():
     assert worst(plate.picture[40:], filmed(0, walker=False)[1][40:]) < 4
 
 
+def test_a_camera_that_drifts_slowly_is_not_fixed():
+    pictures = [cv2.warpAffine(SCENE, np.array([[1, 0, -0.2 * time], [0, 1, 0]]), (160, 120)) for time in range(24)]
+    fixed, handheld = plates([(np.zeros((120, 160), np.uint8), picture) for picture in pictures])
+    assert fixed is None
+    assert worst(handheld.aligned_to(pictures[3], np.zeros((120, 160), np.uint8)).picture, pictures[3]) < 5
+
+
 def test_unrelated_frames_under_a_clear_sky_have_no_plate():
     labels = (np.arange(120)[:, None] > np.full(160, 60)).astype(np.uint8)
     noises = (np.random.default_rng(seed).integers(0, 256, (30, 40, 3), np.uint8).repeat(4, 0).repeat(4, 1) for seed in range(5))

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import itertools
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
 
@@ -17,7 +16,7 @@ UNSEEN = 255
 _CONTRAST, _FLAT = 6.0, 0.01
 """Detail, of 255, at which motion would show; and how much a pixel with less of it counts."""
 _STILL = 0.7
-"""Share of a class that must keep its detail from one keyframe to the next."""
+"""Share of a class that must keep its detail over half of the clip; from one keyframe to the next, a slow drift would pass."""
 _LEAST_DETAIL = 0.15
 """Share of all detail that the still classes must have. A clear sky looks still even if the camera moves."""
 _USUAL = 10.0
@@ -132,19 +131,23 @@ def _gain(gray: np.ndarray, other: np.ndarray, shared: np.ndarray) -> float:
     return float(np.median((other[shared] + 1.0) / (gray[shared] + 1.0))) if shared.any() else 1
 
 
+def _detail(gray: np.ndarray) -> np.ndarray:
+    return np.subtract(*(cv2.GaussianBlur(gray.astype(np.float32), (0, 0), sigma) for sigma in (1, 3)))
+
+
 def _gray(picture: np.ndarray, size: tuple[int, ...]) -> np.ndarray:
     return cv2.cvtColor(resize_picture(picture, (size[0], size[1])), cv2.COLOR_RGB2GRAY)
 
 
 def _still_classes(maps: np.ndarray, grays: np.ndarray) -> np.ndarray:
     """The classes whose detail stays in place, whatever the light does, in label maps and gray pictures [N,h,w]."""
-    details = (np.subtract(*(cv2.GaussianBlur(gray.astype(np.float32), (0, 0), sigma) for sigma in (1, 3))) for gray in grays)
-    counts = np.zeros((256, 2, 2), int)
-    for (labels, detail), (next_labels, next_detail) in itertools.pairwise(zip(maps, details, strict=True)):
-        contrast = np.maximum(np.abs(detail), np.abs(next_detail))
-        stays = np.abs(detail - next_detail) < contrast.clip(min=_CONTRAST) / 2
-        kinds = np.ravel_multi_index((labels, contrast > _CONTRAST, stays), counts.shape)
-        counts += np.bincount(kinds[labels == next_labels], minlength=counts.size).reshape(counts.shape)
+    counts, half = np.zeros((256, 2, 2), int), len(maps) // 2
+    for first, second in zip(range(half), range(len(maps) - half, len(maps)), strict=True):
+        detail, later = _detail(grays[first]), _detail(grays[second])
+        contrast = np.maximum(np.abs(detail), np.abs(later))
+        stays = np.abs(detail - later) < contrast.clip(min=_CONTRAST) / 2
+        kinds = np.ravel_multi_index((maps[first], contrast > _CONTRAST, stays), counts.shape)
+        counts += np.bincount(kinds[maps[first] == maps[second]], minlength=counts.size).reshape(counts.shape)
     moving, staying = (_FLAT * counts[:, 0] + counts[:, 1]).T
     still = np.flatnonzero((staying > _STILL * (moving + staying))[:UNSEEN])
     return still if counts[still, 1].sum() > _LEAST_DETAIL * counts[:UNSEEN, 1].sum() else still[:0]

@@ -50,6 +50,24 @@ def test_the_background_stays_real_right_up_to_a_copy(content):
     assert cv2.absdiff(result[190:230, 44:54], PICTURE[190:230, 44:54]).mean() < 4
 
 
+def test_a_copy_may_cover_a_part_of_its_original():
+    filmed = scene()
+    filmed[60:110, 140:160] = 3
+    shifted = np.roll(filmed, 22, axis=1)
+    (copy,) = copies(np.where(shifted > 1, shifted, filmed), filmed)
+    assert copy.shift == pytest.approx((-22, 0), abs=0.1)
+
+
+def test_the_first_frame_is_recognized_among_many_thin_copies():
+    maps = [scene() for _ in range(3)]
+    for time, ids in enumerate(maps):
+        ids[30:90, 10 + 8 * time : 14 + 8 * time] = 4
+    footage, crowded = Footage(pack((ids, PICTURE, True) for ids in maps), "the model"), maps[1].copy()
+    for left in range(42, 120, 12):
+        crowded[30:90, left : left + 4] = 4
+    assert textured(footage, GRAY, crowded, None)[1].moment == textured(footage, GRAY, maps[1], None)[1].moment
+
+
 def test_each_copy_is_found_with_its_own_shift():
     found = copies(scene(-60, -120), scene())
     assert sorted(round(copy.shift[0]) for copy in found) == [60, 120]

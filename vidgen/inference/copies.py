@@ -20,6 +20,7 @@ _LEAST_VOTES = 20
 _SAME_AREA, _SAME_OUTLINE = 0.8, 0.8
 """Shares of a shifted object that must have its labels, and of its new outline that must lie on a border."""
 _STANDING = 0.9
+"""Share of the original that must still be there."""
 _NEIGHBORS = np.ones((3, 3), np.uint8)
 
 
@@ -46,7 +47,7 @@ def copies_in(labels: np.ndarray, filmed: np.ndarray) -> Iterator[Copy]:
         shifted = _shifted(filmed, shift)
         counts = np.bincount(labels[new & (shifted == labels)], minlength=1)
         classes = np.argsort(-counts, kind="stable")[: np.count_nonzero(counts)].tolist()
-        place = _matching(np.isin(shifted, classes), shifted == labels, outline_of(np.isin(labels, classes)), new)
+        place = _matching(np.isin(shifted, classes), shifted == labels, np.any(_sides(labels), axis=0), new)
         if not place.any():
             return
         if np.isin(_shifted(labels, shift)[place], classes).mean() > _STANDING:

@@ -46,7 +46,8 @@ def _by_layout(footage: Footage, layout: np.ndarray, before: int | None, layout_
     if before is not None:
         scores = scores + _INERTIA * (np.arange(len(found)) == before + 1)
     best = int(scores.argmax())
-    if footage.was_filmed(best) and found[best] > _EXACT:
+    kept = resemblances(layout[None], footage.layouts[best])[0] if footage.revision > 5 else 0  # if an edit only added objects
+    if footage.was_filmed(best) and max(found[best], kept) > _EXACT:
         return best
     if layout_before is not None and before is not None:
         if np.array_equal(layout, layout_before):  # a pause, unless the clip's own layout stands still here too

@@ -19,6 +19,7 @@ _LEAST_LEFT = 0.2
 """Share of the borders that an edit must leave alone, to be recognized by them."""
 _MOST_STRETCHED = 1.4
 _SAME_OUTLINE = 0.85
+"""A moved object keeps nearly all of its outline; a chance fit rarely has more than two thirds."""
 _NEIGHBORS = np.ones((3, 3), np.uint8)
 
 IsSurface = Callable[[int], bool]

@@ -11,7 +11,7 @@ from vidgen.inference.moved_objects import ramp
 from vidgen.media.compositing import blended, softened
 from vidgen.media.conditions import resize_picture
 from vidgen.media.footage import Footage
-from vidgen.media.plates import UNSEEN, Plate
+from vidgen.media.plates import Plate
 
 _SAME_VIEW = (0.4, 0.6)
 """Share of the plate's borders that a map must have, for it to count at all, and fully."""
@@ -41,7 +41,7 @@ def backdrop(footage: Footage, moment: int | None, drawn: np.ndarray, labels: np
     bare = Backdrop(drawn, np.zeros(labels.shape, np.float32))
     if footage.revision < 6 or (plate := _plate_at(footage, moment, labels)) is None:
         return bare
-    is_empty = (plate.labels != UNSEEN) & np.isin(labels, plate.classes)
+    is_empty = plate.is_uncovered(labels)
     wanted = np.where(is_empty, labels, plate.labels)
     share = softened(is_empty & agreement(plate.labels, wanted)) * ramp(plate.fit(labels), _SAME_VIEW)
     return Backdrop(blended(drawn, resize_picture(plate.picture, bare.size), share), share, plate)

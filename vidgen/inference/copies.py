@@ -1,4 +1,4 @@
-"""Finds the objects that an edit has copied from a filmed label map to another place, at any size and with all their parts.
+"""Finds the objects that an edit has copied from a filmed label map to another place, without scaling or rotating them.
 
 Each new border votes for the shifts that would put a filmed border of the same class and direction on it.
 """

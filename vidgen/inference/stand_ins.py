@@ -17,6 +17,7 @@ from vidgen.inference.casting import COVERED, roles
 from vidgen.inference.moved_objects import ramp
 from vidgen.media.compositing import around, blended, filled_in
 from vidgen.media.footage import MAX_CLASSES, TILE, Footage
+from vidgen.media.motion import values_at
 from vidgen.media.shapes import Shape, border_distances, fitted, shapes_of
 
 _ON_BORDER, _INSIDE = 0.4, 0.7
@@ -171,5 +172,4 @@ def _texture(footage: Footage, one: StandIn, places: Sequence[np.ndarray], scale
 
 def _at(values: np.ndarray, places: Sequence[np.ndarray], interpolation: int) -> np.ndarray:
     """Values where some columns and rows cross."""
-    x, y = np.meshgrid(*(axis.astype(np.float32) for axis in places))
-    return cv2.remap(values, x, y, interpolation, borderMode=cv2.BORDER_REPLICATE)
+    return values_at(values, np.dstack(np.meshgrid(*(axis.astype(np.float32) for axis in places))), interpolation)

@@ -52,9 +52,13 @@ class Plate:
         warp = Warp(matrix, filmed.shape, self.labels.shape)
         return Plate(warp.labels(self.labels, UNSEEN), warp.picture(self.picture), self.classes)
 
+    def is_uncovered(self, labels: np.ndarray) -> np.ndarray:
+        """Where it is known, and a map [h,w] has nothing that moves in front of it; bool."""
+        return np.isin(labels, self.classes) & (self.labels != UNSEEN)
+
     def fit(self, labels: np.ndarray) -> float:
         """The share of its visible borders that a map [h,w] has nearby; 1 if there are none."""
-        is_visible = cv2.erode((np.isin(labels, self.classes) & (self.labels != UNSEEN)).view(np.uint8), _SLACK) > 0
+        is_visible = cv2.erode(self.is_uncovered(labels).view(np.uint8), _SLACK) > 0
         own = (cv2.morphologyEx(self.labels, cv2.MORPH_GRADIENT, _NEIGHBORS) > 0) & is_visible
         return float(np.mean(cv2.morphologyEx(labels, cv2.MORPH_GRADIENT, _SLACK)[own] > 0)) if own.any() else 1
 

@@ -441,6 +441,18 @@ def test_preparing_ahead_keeps_the_order_and_passes_errors_on(workers: int) -> N
         next(items)
 
 
+@pytest.mark.parametrize("workers", [0, 1, 3])
+def test_all_items_before_a_broken_key_arrive(workers):
+    def keys():
+        yield from range(5)
+        raise InputError("frame 5 is broken")
+
+    items = in_order(lambda key: key, keys(), workers)
+    assert [next(items) for _ in range(5)] == [0, 1, 2, 3, 4]
+    with pytest.raises(InputError, match="frame 5"):
+        next(items)
+
+
 def test_data_check_counts_and_writes_a_table_that_training_takes(root: Path, tmp_path: Path) -> None:
     table_file = tmp_path / "labels.json"
     report = check(root, write_labels=table_file)

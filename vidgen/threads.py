@@ -181,8 +181,8 @@ def in_order(prepare: Callable[[Key], Item], keys: Iterator[Key], workers: int) 
     with ThreadPoolExecutor(workers, thread_name_prefix="vidgen-data") as pool:
         waiting: list[Future[Item]] = []
         try:
-            for key in keys:
-                waiting.append(pool.submit(prepare, key))
+            for future in _submitted(pool, prepare, keys):
+                waiting.append(future)
                 if len(waiting) > workers:
                     yield waiting.pop(0).result()
             while waiting:
@@ -190,3 +190,14 @@ def in_order(prepare: Callable[[Key], Item], keys: Iterator[Key], workers: int) 
         finally:
             for future in waiting:
                 future.cancel()
+
+
+def _submitted(pool: ThreadPoolExecutor, prepare: Callable[[Key], Item], keys: Iterator[Key]) -> Iterator[Future[Item]]:
+    """An error of the keys becomes the last future, so that it is raised after the items before it."""
+    try:
+        for key in keys:
+            yield pool.submit(prepare, key)
+    except Exception as error:
+        failed: Future[Item] = Future()
+        failed.set_exception(error)
+        yield failed

@@ -161,7 +161,7 @@ def test_a_surface_that_has_its_real_shape_elsewhere_has_moved():
 
 def test_a_layout_of_another_scene_is_told_apart_without_fitting_every_class(monkeypatch):
     real, other = (np.random.default_rng(seed).integers(0, 12, (6, 8), np.uint8).repeat(10, 0).repeat(10, 1) for seed in (0, 1))
-    fits, affine = [], moved_objects._affine
-    monkeypatch.setattr(moved_objects, "_affine", lambda *shapes: fits.append(shapes) or affine(*shapes))
+    fits, affine = [], moved_objects.affine
+    monkeypatch.setattr(moved_objects, "affine", lambda *shapes: fits.append(shapes) or affine(*shapes))
     assert not moved_objects.is_edit_of(real, other)
     assert len(fits) < 5

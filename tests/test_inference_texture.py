@@ -121,7 +121,7 @@ def test_labels_win_over_the_footage(footage):
 
 @pytest.mark.usefixtures("without_patches")
 def test_maps_of_another_scene_get_nothing(footage):
-    for other in ((np.indices((96, 128)).sum(0) // 50) % 3, np.zeros((96, 128), int), np.full((96, 128), -1)):
+    for other in ((np.indices((96, 128)).sum(0) // 50) % 3, np.full((96, 128), 2), np.full((96, 128), -1)):
         assert np.array_equal(textured(footage, GRAY, other, None)[0], GRAY)
 
 

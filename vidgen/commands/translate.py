@@ -91,6 +91,8 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
     """Temporal smoothing for image models: blend weight of the warped previous output.  [default: 0 (off)]"""
     no_footage: bool = False
     """Show only what the network draws, without texture from the real frames that the model keeps at full size."""
+    unedited: Annotated[Source | None, Option("INPUT", several="each")] = None
+    """The label maps that the input was edited from; they tell which real frame belongs to each edited map."""
     invert: bool = False
     """Invert drawings that are light on dark."""
     sheet: Annotated[Path | None, Option(several="all", decides=False)] = None
@@ -255,6 +257,7 @@ class Translator:
             end=task.end,
             frame_rate=folder_rate(task.fps),
             inverted=task.invert and not reads_sketches,
+            unedited=None if task.unedited is None else _of_clip(task, "unedited", task.unedited),
         )
         if opened.main.name != self._last_main:
             self._last_main = opened.main.name

@@ -20,7 +20,7 @@ from vidgen.editing.pictures import Edit, parse_paint
 from vidgen.errors import ConfigError, InputError
 from vidgen.media import labels as tables
 from vidgen.media import paths
-from vidgen.media.compositing import laid_over
+from vidgen.media.compositing import Moment, laid_over
 from vidgen.media.edits import Scene
 from vidgen.media.frames import (
     FrameSource,
@@ -32,7 +32,7 @@ from vidgen.media.frames import (
     sink_like,
     write_like,
 )
-from vidgen.media.label_motion import Background, ObjectMotion, edit
+from vidgen.media.label_motion import Background, ObjectMotion, Uncover, edit
 from vidgen.media.labels import LabelTable
 from vidgen.media.places import LABELS_MARK, table_path
 
@@ -79,13 +79,15 @@ def edit_clip(orders: Orders, labels: str, model: Path | None) -> dict[str, Any]
     source = open_source(labels, kind="labels")
     objects = None if orders.instances is None else open_source(orders.instances, kind="labels")
     footage = None if orders.over is None else _footage(orders.over, source)
-    loaded = None
+    loaded = originals = None
     if model is not None:
         from vidgen.inference.model import Model, Options
+        from vidgen.inference.originals import Originals
 
         loaded = Model.load(model, device=orders.device, precision=orders.precision or "auto", threads=orders.threads)
         if loaded.table is None:
             raise ConfigError(f"{model}: this model does not read label maps")
+        originals = Originals.of(loaded.footage, source.size)
     table = loaded.table if loaded is not None and loaded.table is not None else _table(labels, source)
     motions = parse_motions(
         table,
@@ -98,6 +100,7 @@ def edit_clip(orders: Orders, labels: str, model: Path | None) -> dict[str, Any]
             f"object {wanted[0]}: is given by number, but there are no instance maps",
             hint=f"name a class instead: {', '.join(map(shlex.quote, table.names))}; or give the maps with `instances`",
         )
+    uncover = None if originals is None else originals.behind
     exchanged = dict(parse_exchange(text, table) for text in orders.set_class)
     painted = [parse_paint(text, table) for text in orders.paint]
     if not motions and not exchanged and not painted:
@@ -112,7 +115,7 @@ def edit_clip(orders: Orders, labels: str, model: Path | None) -> dict[str, Any]
         with ExitStack() as stack:
             written = stack.enter_context(sink_like(source, maps, kind="labels", claim=claim))
             numbered = None if further is None else stack.enter_context(sink_like(source, further, kind="labels", claim=claim))
-            for frame, edited, numbers in _edited(source, objects, table, copy.deepcopy(motions), exchanged, painted):
+            for frame, edited, numbers in _edited(source, objects, table, copy.deepcopy(motions), exchanged, painted, uncover):
                 written.write(edited, frame.pts, frame.duration)
                 if numbered is not None and numbers is not None:
                     numbered.write(numbers.astype(np.uint16), frame.pts, frame.duration)
@@ -122,23 +125,27 @@ def edit_clip(orders: Orders, labels: str, model: Path | None) -> dict[str, Any]
         if loaded is None:
             return {"output": str(maps), **result}
         reads_objects = any(item.name == "instances" for item in loaded.inputs)
-        inputs = loaded.open(maps, instances=further if reads_objects else None)
+        inputs = loaded.open(maps, instances=further if reads_objects else None, unedited=labels)
         translation = loaded.translate(inputs, options=Options(orders.seed))
+        moments = _moments(source, open_source(maps, kind="labels"), objects, table)
         if footage is None:
+            if originals is not None and motions:
+                from vidgen.editing.carrying import CarryingTranslation
+
+                translation = CarryingTranslation(translation, originals, moments, motions)
             with progress.task(f"translating {film.name}", inputs.main.num_frames) as report:
                 translation.save(film, report=report, claim=claim)
         else:
-            moments = (
-                (table.read(frame), table.read(edited), None if ids is None else ids.pixels, float(frame.pts * source.time_base))
-                for frame, edited, ids in zip(
-                    source, open_source(maps, kind="labels"), objects or itertools.repeat(None), strict=False
-                )
-            )
             frames = progress.follow(laid_over(footage, translation, moments, motions), f"translating {film.name}", source.count())
             write_like(footage, frames, film, claim=claim)
             made = {"model": str(loaded.path), "model_sha256": loaded.sha256, "input": str(maps), "over": footage.name}
             durable.write_json(sidecar_path(film), {"vidgen": vidgen.__version__, **made})
     return {"output": str(film), **result}
+
+
+def _moments(source: FrameSource, edited: FrameSource, objects: FrameSource | None, table: LabelTable) -> Iterator[Moment]:
+    for frame, after, ids in zip(source, edited, objects or itertools.repeat(None), strict=False):
+        yield table.read(frame), table.read(after), None if ids is None else ids.pixels, float(frame.pts * source.time_base)
 
 
 def _footage(where: str, maps: FrameSource) -> FrameSource:
@@ -191,6 +198,7 @@ def _edited(
     motions: Sequence[ObjectMotion],
     exchanged: dict[int, int],
     painted: Sequence[Edit],
+    uncover: Uncover | None,
 ) -> Iterator[tuple[Any, np.ndarray, np.ndarray | None]]:
     """Each frame, its edited label map in the format of the file, and its instance map."""
     stored = np.array([*(table.values or range(table.num_classes)), 0])
@@ -212,7 +220,7 @@ def _edited(
     background = Background(seen() if motions else (), table.num_classes)
     for index, frame in enumerate(progress.follow(source, f"editing {source.name}", source.num_frames)):
         classes = table.read(frame)
-        result, ids = edit(classes, numbers(index), motions, float(frame.pts * source.time_base), background)
+        result, ids = edit(classes, numbers(index), motions, float(frame.pts * source.time_base), background, uncover)
         for old, new in exchanged.items():
             result = np.where(result == old, new, result)
         if painted:

@@ -7,14 +7,19 @@ from dataclasses import dataclass
 import numpy as np
 
 from vidgen.inference.continuation import agreement
+from vidgen.inference.mixing import mixed
 from vidgen.inference.moved_objects import ramp
 from vidgen.media.compositing import blended, softened
 from vidgen.media.conditions import resize_picture
-from vidgen.media.footage import Footage
-from vidgen.media.plates import Plate
+from vidgen.media.footage import Footage, layout_of
+from vidgen.media.glimpses import Front
+from vidgen.media.passing_plates import PassingPlate
+from vidgen.media.plates import UNSEEN, Plate
 
 _SAME_VIEW = (0.4, 0.6)
 """Share of the plate's borders that a map must have, for it to count at all, and fully."""
+_MOST_UNSEEN = 0.02
+"""Share of a hidden area that the frames nearby may lack, without a look at the rest of the clip."""
 
 
 @dataclass(frozen=True)
@@ -23,35 +28,55 @@ class Backdrop:
 
     Attributes:
         picture: uint8 [H,W,3].
-        share: float32 [h,w], how far each pixel is from the plate, and not from the network.
+        share: float32 [h,w], how far each pixel is from a plate, and not from the network.
+        plates: each with its own share.
     """
 
     picture: np.ndarray
     share: np.ndarray
-    plate: Plate | None = None
+    plates: tuple[tuple[Plate, np.ndarray], ...] = ()
 
     @property
     def size(self) -> tuple[int, int]:
         """(height, width) of the picture."""
         return self.picture.shape[0], self.picture.shape[1]
 
+    def under(self, plate: Plate, labels: np.ndarray) -> Backdrop:
+        """The same with a plate on top, wherever a label map, uint8 [h,w], shows that."""
+        is_empty, picture = plate.is_uncovered(labels), resize_picture(plate.picture, self.size)
+        share = softened(is_empty & agreement(plate.labels, np.where(is_empty, labels, plate.labels)))
+        if plate.trust is None:
+            share *= ramp(plate.fit(labels), _SAME_VIEW)
+            picture = blended(self.picture, picture, share)
+        else:
+            share *= plate.trust
+            picture = mixed(self.picture, picture, layout_of(labels), share)
+        return Backdrop(picture, np.maximum(self.share, share), (*self.plates, (plate, share)))
 
-def backdrop(footage: Footage, moment: int | None, drawn: np.ndarray, labels: np.ndarray) -> Backdrop:
-    """A generated frame with the plate wherever its label map, uint8 [h,w], shows that."""
+
+def backdrop(footage: Footage, drawn: np.ndarray, labels: np.ndarray) -> Backdrop:
+    """A generated frame beyond the clip, with the plate of a fixed camera. Only a real frame tells where another one points."""
     bare = Backdrop(drawn, np.zeros(labels.shape, np.float32))
-    if footage.revision < 6 or (plate := _plate_at(footage, moment, labels)) is None:
-        return bare
-    is_empty = plate.is_uncovered(labels)
-    wanted = np.where(is_empty, labels, plate.labels)
-    share = softened(is_empty & agreement(plate.labels, wanted)) * ramp(plate.fit(labels), _SAME_VIEW)
-    return Backdrop(blended(drawn, resize_picture(plate.picture, bare.size), share), share, plate)
+    return bare.under(footage.fixed_plate, labels) if footage.revision > 5 and footage.fixed_plate else bare
 
 
-def _plate_at(footage: Footage, moment: int | None, labels: np.ndarray) -> Plate | None:
-    """The plate in the view of a moment, if that needs one. Only a real frame can tell where a handheld camera points."""
-    frame = footage.views(moment)[0][0].frame if moment is not None and footage.was_filmed(moment) else None
-    if frame is not None and np.array_equal(labels, footage.labels(frame)):
-        return None
-    if footage.fixed_plate or frame is None:
-        return footage.fixed_plate
-    return footage.handheld_plate and footage.handheld_plate.aligned_to(footage.picture(frame), footage.labels(frame))
+def uncovered(footage: Footage, frame: int, front: Front, drawn: np.ndarray, labels: np.ndarray) -> Backdrop:
+    """The same for an edited frame of the clip, in which some classes have left their place."""
+    ground, filmed = Backdrop(drawn, np.zeros(labels.shape, np.float32)), footage.labels(frame)
+    if footage.revision > 5 and not np.array_equal(labels, filmed):
+        hole = np.isin(filmed, front) & ~np.isin(labels, front)
+        for plate in plates_behind(footage, frame, front, hole):
+            whole = plate if isinstance(plate, Plate) else plate.over(footage.picture(frame), hole, footage.keyframe)
+            ground = ground.under(whole, labels)
+    return ground
+
+
+def plates_behind(footage: Footage, frame: int, front: Front, hole: np.ndarray) -> list[Plate | PassingPlate]:
+    """The plates in the view of a frame, for a hole, bool [h,w], that some classes have left; the best comes last."""
+    if footage.fixed_plate:
+        return [footage.fixed_plate]
+    passing = footage.passing_plate(frame, front) if footage.revision > 6 and hole.any() else None
+    if passing and np.mean(passing.labels[hole] == UNSEEN) < _MOST_UNSEEN:
+        return [passing]
+    handheld = footage.handheld_plate and footage.handheld_plate.aligned_to(footage.picture(frame), footage.labels(frame))
+    return [plate for plate in (handheld, passing) if plate]

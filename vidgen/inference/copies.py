@@ -21,6 +21,8 @@ _SAME_AREA, _SAME_OUTLINE = 0.8, 0.8
 """Shares of a shifted object that must have its labels, and of its new outline that must lie on a border."""
 _STANDING = 0.9
 """Share of the original that must still be there."""
+_LEAST_GAIN, _MINOR = 0.4, 0.1
+"""Share of its new pixels by which a class must have grown, unless it has less than the second share of all new ones."""
 _NEIGHBORS = np.ones((3, 3), np.uint8)
 
 
@@ -41,6 +43,7 @@ class Copy(NamedTuple):
 def copies_in(labels: np.ndarray, filmed: np.ndarray) -> Iterator[Copy]:
     """The copies in a label map, uint8 [h,w]. An object whose original is gone has moved, and is none of them."""
     new = labels != filmed
+    gains = np.bincount(labels[new], minlength=256) - np.bincount(filmed[new], minlength=256)
     for _ in range(_MOST_COPIES):
         if new.sum() < LEAST_PIXELS or (shift := _likeliest_shift(labels, filmed, new)) is None:
             return
@@ -50,7 +53,11 @@ def copies_in(labels: np.ndarray, filmed: np.ndarray) -> Iterator[Copy]:
         place = _matching(np.isin(shifted, classes), shifted == labels, np.any(_sides(labels), axis=0), new)
         if not place.any():
             return
-        if np.isin(_shifted(labels, shift)[place], classes).mean() > _STANDING:
+        # The background around a moved object fits the shift too, and has taken the place of the original.
+        has_grown = (gains[: len(counts)] > _LEAST_GAIN * counts)[counts > _MINOR * counts.sum()].all()
+        if not has_grown:
+            place &= shifted == labels
+        elif np.isin(_shifted(labels, shift)[place], classes).mean() > _STANDING:
             yield Copy(classes, place, shift)
         new &= ~_widened(place)
 

@@ -32,7 +32,7 @@ from vidgen.inference.backends.preparation import WORTH_PREPARING as WORTH_PREPA
 from vidgen.inference.backends.preparation import engine_for, open_exported, try_graph, why_torch_is_faster
 from vidgen.inference.facts import Facts
 from vidgen.inference.inputs import only_frame, open_input, together
-from vidgen.inference.session import Arrays, Backend, Session, WorkSize, fit, picture_array, regions, working_size
+from vidgen.inference.session import UNEDITED, Arrays, Backend, Session, WorkSize, fit, picture_array, regions, working_size
 from vidgen.inference.styles import ObjectFeatures, StyleAssignment, object_features
 from vidgen.media import conditions, pixels
 from vidgen.media.footage import Footage
@@ -345,6 +345,7 @@ class Model:
         end: str | None = None,
         frame_rate: Fraction | None = None,
         inverted: bool = False,
+        unedited: str | Path | np.ndarray | Sequence[np.ndarray] | None = None,
     ) -> Inputs:
         """Open the inputs of a video.
 
@@ -356,6 +357,8 @@ class Model:
             inverted: invert the main input, a picture whose lines are light on dark.
             first_frames: a picture or video to continue, or an image model that makes the first frame.
             frame_rate: for folders of frames, which have none; 25 by default.
+            unedited: the label maps that the input was edited from. A model that keeps its clip tells from them which moment each
+                map shows, however much was changed.
 
         Raises:
             InputError: something is missing, unreadable, or of another length.
@@ -374,6 +377,10 @@ class Model:
             for item in others
             if item.per_frame and item.name in named
         }
+        if unedited is not None:
+            if first.kind != "labels":
+                raise InputError(f"`unedited`: is for label maps, but this model reads {first.description}")
+            opened[UNEDITED] = open_input(unedited, first, start=start, end=end, frame_rate=rate)
         check_partners([main, *opened.values()])
         whole = {item.name: only_frame(named[item.name]) for item in others if not item.per_frame}
         inputs = Inputs(main, opened, whole_video=whole)
@@ -698,7 +705,10 @@ class Translation:
 
     def __iter__(self) -> Iterator[np.ndarray]:
         """uint8 [H,W,3] RGB."""
-        return (frame.pixels for frame in self.model.stream(self.inputs, self.options))
+        return (frame.pixels for frame in self._frames())
+
+    def _frames(self) -> Generator[Translated, None, None]:
+        return self.model.stream(self.inputs, self.options)
 
     def save(
         self,
@@ -735,7 +745,7 @@ class Translation:
                 picture = np.concatenate([frame.preview(), frame.pixels], axis=1) if side_by_side else frame.pixels
                 sink.write(picture, frame.pts, frame.duration)
 
-            with BackgroundWriter(write) as writer, closing(self.model.stream(self.inputs, self.options)) as frames:
+            with BackgroundWriter(write) as writer, closing(self._frames()) as frames:
                 for count, frame in enumerate(frames, 1):
                     writer.put(frame)
                     if report is not None:

@@ -15,6 +15,8 @@ _EXACT = 0.95
 """The share from which a map is that of the moment itself, and not just a similar one."""
 _INERTIA, _AS_WELL = 0.02, 0.8
 """Advantage of the moment that follows the last one, and how well it must fit an edited map, relative to the best."""
+_BACKGROUND = 0.5
+"""Share of a moment that a class must fill, for a map of nothing else to begin there."""
 _LATEST_ENTRY = 4
 """A video may begin this many frames beyond the clip."""
 
@@ -25,7 +27,10 @@ def moment_of(footage: Footage, labels: np.ndarray, before: int | None, layout_b
     Args:
         before, layout_before: the moment and the layout of the previous map; the first map has neither.
     """
-    moment = _by_layout(footage, layout_of(labels), before, layout_before)
+    layout = layout_of(labels)
+    if footage.revision > 6 and layout.min() == layout.max() and (before is None or footage.was_filmed(before + 1)):
+        return _without_borders(footage, int(layout.min()), before)
+    moment = _by_layout(footage, layout, before, layout_before)
     if layout_before is None and footage.revision > 2 and (moment is None or not footage.was_filmed(moment)):
         return _entry(footage, labels) or moment
     return moment
@@ -37,6 +42,14 @@ def resemblances(layouts: np.ndarray, layout: np.ndarray) -> np.ndarray:
     across, down = places[:, :-1][layout[:, :-1] != layout[:, 1:]], places[:-1][layout[:-1] != layout[1:]]
     sides = np.stack([np.concatenate([across, down]), np.concatenate([across + 1, down + layout.shape[1]])])
     return (layouts.reshape(-1, layout.size)[:, sides] == layout.ravel()[sides]).all(axis=1).sum(axis=1) / max(1, sides.shape[1])
+
+
+def _without_borders(footage: Footage, label: int, before: int | None) -> int | None:
+    """The moment for a map of a single class, since its subject has left or was removed: the clip goes on, or begins."""
+    if before is not None and (footage.layouts[before + 1] == label).any():
+        return before + 1
+    moments = np.flatnonzero((footage.layouts == label).mean(axis=(1, 2)) > _BACKGROUND).tolist()
+    return min(filter(footage.was_filmed, moments), key=lambda moment: (moment <= (before or 0), moment), default=None)
 
 
 def _by_layout(footage: Footage, layout: np.ndarray, before: int | None, layout_before: np.ndarray | None) -> int | None:

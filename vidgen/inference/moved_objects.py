@@ -14,7 +14,7 @@ from vidgen.media.shapes import outline_of
 
 _IN_PLACE, _MOVED = (0.55, 0.75), (0.7, 0.8)
 """Overlap of a class with its real shape, for it to count at all, and fully."""
-_SAME_SHAPE, _UNCHANGED = 0.88, 0.97
+SAME_SHAPE, _UNCHANGED = 0.88, 0.97
 _LEAST_LEFT = 0.2
 """Share of the borders that an edit must leave alone, to be recognized by them."""
 _MOST_STRETCHED = 1.4
@@ -55,8 +55,8 @@ def moved_classes(
         if owner is not None:
             owner.append(label)
             continue
-        overlap, matrix = _affine(now, then)
-        is_convincing = overlap > _SAME_SHAPE or (overlap > _MOVED[0] and np.linalg.cond(matrix[:, :2]) < _MOST_STRETCHED)
+        overlap, matrix = affine(now, then)
+        is_convincing = overlap > SAME_SHAPE or (overlap > _MOVED[0] and np.linalg.cond(matrix[:, :2]) < _MOST_STRETCHED)
         is_better = 1 - overlap < (1 - staying) / 2 and (not by_outline or _explains_outline(now, then, matrix))
         if is_better and (is_convincing or not is_surface(label)):
             objects.append(([label], matrix))
@@ -81,8 +81,8 @@ def moved_singles(
             is_new = np.bincount(areas.ravel(), changed.ravel()) > 0.3 * np.bincount(areas.ravel())
             shapes.append((is_new[areas] & (areas > 0)).astype(np.float32))
         if all(shape.any() for shape in shapes):
-            overlap, matrix = _affine(*shapes)
-            is_alike = overlap > _MOVED[0] and (overlap > _SAME_SHAPE or not is_surface(label))
+            overlap, matrix = affine(*shapes)
+            is_alike = overlap > _MOVED[0] and (overlap > SAME_SHAPE or not is_surface(label))
             if is_alike and (not by_outline or _explains_outline(shapes[0], (real == label).astype(np.float32), matrix)):
                 yield label, cv2.dilate(shapes[0], _NEIGHBORS), matrix
 
@@ -91,18 +91,18 @@ def is_edit_of(real: np.ndarray, layout: np.ndarray, *, by_outline: bool = False
     """Whether a layout has exactly the real borders, apart from moved objects and repainted areas."""
     borders = cv2.morphologyEx(layout, cv2.MORPH_GRADIENT, _NEIGHBORS) > 0
     same = cv2.erode((real == layout).astype(np.uint8), _NEIGHBORS) > 0
-    has_real_borders = (borders & same).sum() >= _SAME_SHAPE * _LEAST_LEFT * borders.sum()
+    has_real_borders = (borders & same).sum() >= SAME_SHAPE * _LEAST_LEFT * borders.sum()
     most_unmoved = 256 if has_real_borders else 1  # or only the background may stay
     objects = moved_classes(real, layout, most_unmoved=most_unmoved, by_outline=by_outline)[0]
     moved = [label for parts, _ in objects for label in parts]
     repainted: np.ndarray = cv2.morphologyEx((real != layout).astype(np.uint8), cv2.MORPH_OPEN, _NEIGHBORS)
     edited = cv2.dilate((repainted | np.isin(layout, moved) | np.isin(real, moved)).astype(np.uint8), _NEIGHBORS, iterations=2) > 0
     if (borders & ~edited).sum() > _LEAST_LEFT * borders.sum():
-        return bool(same[borders & ~edited].mean() > _SAME_SHAPE)
+        return bool(same[borders & ~edited].mean() > SAME_SHAPE)
     return (
         len(np.setdiff1d(layout, moved)) == 1
         and bool(objects)
-        and all(_overlap(np.isin(_fetched(real, matrix), parts), np.isin(layout, parts)) > _SAME_SHAPE for parts, matrix in objects)
+        and all(_overlap(np.isin(fetched(real, matrix), parts), np.isin(layout, parts)) > SAME_SHAPE for parts, matrix in objects)
     )
 
 
@@ -115,7 +115,7 @@ def vacated(real: np.ndarray, layout: np.ndarray, moved: Sequence[int], size: tu
 
 def _moves_with(now: np.ndarray, then: np.ndarray, matrix: np.ndarray) -> bool:
     """Whether a map takes one shape to another, give or take a tile, and better than none."""
-    moved = _fetched(then, matrix)
+    moved = fetched(then, matrix)
     is_near = all((one * cv2.dilate(other, _NEIGHBORS)).sum() > 0.85 * one.sum() for one, other in ((now, moved), (moved, now)))
     return is_near and _overlap(now, moved) >= _overlap(now, then)
 
@@ -124,24 +124,25 @@ def _explains_outline(now: np.ndarray, then: np.ndarray, matrix: np.ndarray) -> 
     """Whether a map puts most of a shape's outline within a tile of another's, or twice as much of it as is there anyway."""
     outline = outline_of(now > 0)
     moved, staying = (
-        cv2.dilate(outline_of(shape > 0).view(np.uint8), _NEIGHBORS)[outline].sum() for shape in (_fetched(then, matrix), then)
+        cv2.dilate(outline_of(shape > 0).view(np.uint8), _NEIGHBORS)[outline].sum() for shape in (fetched(then, matrix), then)
     )
     return bool(moved > min(_SAME_OUTLINE * outline.sum(), 2 * staying))
 
 
-def _fetched(shape: np.ndarray, matrix: np.ndarray) -> np.ndarray:
+def fetched(shape: np.ndarray, matrix: np.ndarray) -> np.ndarray:
+    """A mask [h,w], seen through a map [2,3] into it."""
     return cv2.warpAffine(shape, matrix, shape.shape[::-1], flags=cv2.INTER_NEAREST | cv2.WARP_INVERSE_MAP)
 
 
-def _affine(now: np.ndarray, then: np.ndarray) -> tuple[float, np.ndarray]:
+def affine(now: np.ndarray, then: np.ndarray, guess: np.ndarray | None = None) -> tuple[float, np.ndarray]:
     """The overlap of two shapes, float32 [h,w], under the best map [2,3] from the first into the second."""
     scale = float(np.sqrt(then.sum() / now.sum()))
     here, there = (np.argwhere(shape).mean(axis=0)[::-1] for shape in (now, then))
-    matrices: list[np.ndarray] = [np.column_stack([scale * np.eye(2), there - scale * here]).astype(np.float32)]
+    matrices = [np.column_stack([scale * np.eye(2), there - scale * here]).astype(np.float32) if guess is None else guess]
     with suppress(cv2.error):  # for shapes that have nothing in common
         until = (cv2.TERM_CRITERIA_COUNT | cv2.TERM_CRITERIA_EPS, 15, 1e-4)
         matrices.append(cv2.findTransformECC(now, then, matrices[0].copy(), cv2.MOTION_AFFINE, until)[1])
-    return max(((_overlap(now, _fetched(then, matrix)), matrix) for matrix in matrices), key=lambda found: found[0])
+    return max(((_overlap(now, fetched(then, matrix)), matrix) for matrix in matrices), key=lambda found: found[0])
 
 
 def _overlap(one: np.ndarray, other: np.ndarray) -> float:

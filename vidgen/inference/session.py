@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import difflib
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from typing import Any, Literal, Protocol
 
 import cv2
@@ -28,6 +29,9 @@ Arrays = Mapping[str, np.ndarray]
 the whole video."""
 
 WorkSize = Literal["auto", "input"]
+
+UNEDITED = "unedited"
+"""A further input of any model of label maps: the map that was edited, which tells the moment of the footage."""
 
 _SIZE_TOLERANCE = 1.25
 """Inputs whose height differs from that of the training by up to this factor are translated at their own size."""
@@ -100,7 +104,8 @@ class Session:
         self._model = model
         self._backend = backend
         condition = with_polarity(model.facts.condition, inverted=inverted)
-        self._builder = ConditionBuilder(condition, table or model.facts.table, is_video=True, finds_objects=True)
+        self._table = table or model.facts.table
+        self._builder = ConditionBuilder(condition, self._table, is_video=True, finds_objects=True)
         self._class = class_number(model.facts.condition, class_name)
         self._style = style
         self._seed = seed
@@ -149,6 +154,10 @@ class Session:
             padded["styles"] = self._style.features(*regions(padded, self._model.facts))
         if self._class is not None:
             whole["class_id"] = np.array([self._class])
+        if self._footage is not None and self._table is not None and (unedited := frames.get(UNEDITED)):
+            padded[UNEDITED] = self._table.read(
+                replace(unedited, pixels=conditions.resize_labels(unedited.pixels, self._footage.size))
+            )
         return {**{name: np.ascontiguousarray(array)[None, None] for name, array in padded.items()}, **whole}
 
     def step(self, main: np.ndarray | Frame | Arrays, /, **further: np.ndarray | Frame) -> np.ndarray:
@@ -156,7 +165,7 @@ class Session:
 
         Args:
             main: label map [H,W] or picture [H,W,3], uint8 or uint16, as in files; or the result of `build`.
-            further: the same for the model's other inputs, by name, such as `instances`.
+            further: the same for the model's other inputs, by name, such as `instances`; and `unedited`, see `Model.open`.
 
         Raises:
             InputError: see `build`.
@@ -166,14 +175,15 @@ class Session:
 
     def draw(self, arrays: Arrays) -> np.ndarray:
         """The first half of `step`: the frame of the network, uint8 [H,W,3]."""
-        frame, self._state = self._backend.step(arrays, self._state, self._seed)
+        frame, self._state = self._backend.step(_condition(arrays), self._state, self._seed)
         return fit(pixels.quantize(frame).transpose(1, 2, 0), self.work_size, self.size)
 
     def finish(self, picture: np.ndarray, arrays: Arrays) -> np.ndarray:
         """The second half: a drawn frame with the texture of the footage. Another thread may already draw the next ones."""
         if self._footage is not None:
             labels = arrays["labels"][0, 0, : self.work_size[0], : self.work_size[1]]
-            picture, self._recall = textured(self._footage, picture, labels, self._recall)
+            unedited = arrays[UNEDITED][0, 0] if UNEDITED in arrays else None
+            picture, self._recall = textured(self._footage, picture, labels, self._recall, unedited)
         return picture
 
     def prime(self, main: np.ndarray | Frame | Arrays, known: Sequence[np.ndarray], /, **further: np.ndarray | Frame) -> np.ndarray:
@@ -181,12 +191,12 @@ class Session:
         arrays = main if isinstance(main, Mapping) else self.build(self._frames(main, further))
         multiple = self._model.facts.size_multiple
         frames = np.stack([picture_array(picture, self.work_size, multiple) for picture in known])
-        self._state = self._backend.prime(arrays, frames)
+        self._state = self._backend.prime(_condition(arrays), frames)
         return conditions.resize_picture(known[-1], self.size)
 
     def _frames(self, main: np.ndarray | Frame, further: Mapping[str, np.ndarray | Frame]) -> dict[str, Frame]:
         names = [item.name for item in self._builder.settings.file_inputs]
-        unknown = sorted(further.keys() - {*names[1:]})
+        unknown = sorted(further.keys() - {*names[1:], UNEDITED})
         if unknown:
             raise InputError(f"{unknown[0]}: this model has no such further input; it reads {', '.join(names)}")
         frame = as_frame(main, "the input")
@@ -194,6 +204,10 @@ class Session:
             height, width = frame.pixels.shape[:2]
             raise InputError(f"{frame.name}: is {width}x{height}, but this session expects {self.size[1]}x{self.size[0]}")
         return {self.main_input: frame, **{name: as_frame(value, name) for name, value in further.items()}}
+
+
+def _condition(arrays: Arrays) -> Arrays:
+    return {name: array for name, array in arrays.items() if name != UNEDITED}
 
 
 def class_number(condition: ConditionSettings, name: str | None) -> int | None:

@@ -16,17 +16,19 @@ import cv2
 import numpy as np
 
 from vidgen.inference.affine_continuation import affine_camera, foreseen_share
-from vidgen.inference.backdrops import Backdrop, backdrop
+from vidgen.inference.backdrops import Backdrop, backdrop, uncovered
+from vidgen.inference.changes import Thing, changes_in
 from vidgen.inference.continuation import Continuation, agreement, continuation_of
-from vidgen.inference.copies import copies_in
+from vidgen.inference.mixing import mixed, without_ghosts
 from vidgen.inference.moments import RESEMBLANCE, moment_of, resemblances
-from vidgen.inference.moved_objects import moved_classes, moved_singles, ramp, vacated
+from vidgen.inference.moved_objects import moved_classes, ramp
 from vidgen.inference.stand_ins import StandIn, cast, drawn_over, own_objects
 from vidgen.inference.surfaces import Patch, patched
-from vidgen.media.compositing import blended, continued, softened
-from vidgen.media.conditions import resize_labels, resize_picture
+from vidgen.media.compositing import blended, softened
+from vidgen.media.conditions import resize_labels
 from vidgen.media.course import Course
 from vidgen.media.footage import TILE, Footage, layout_of
+from vidgen.media.glimpses import Front
 from vidgen.media.motion import resized_flow
 
 _NEIGHBORS = np.ones((3, 3), np.uint8)
@@ -34,13 +36,8 @@ _REMAINING = (0.45, 0.65)
 """Share of a continued frame that still fits, for it to count at all, and fully; the last shreds are distorted."""
 _FADING = 0.1
 """Once a continued frame has begun to fade, it loses at least this much per frame."""
-_OPAQUE = 1 - 0.25 / 255
-"""From this share on, what lies below a real pixel cannot change it."""
 _RECOVERY = 0.25
 """Wherever it was not used, real texture fades in by this much per frame."""
-
-_Thing = tuple[list[int], np.ndarray | None, np.ndarray]
-"""What was moved or copied: its classes, a mask of its place if others of its class stayed, and its map into the real layout."""
 
 
 @dataclass(frozen=True)
@@ -53,6 +50,8 @@ class Recall:
         continuation: for a moment beyond the clip.
         camera, foreseen: the same for footage without courses; see `affine_continuation`.
         unpatched: the frame below the patches and the stand-ins.
+        front: see `Changes`.
+        original: the layout from which the moment was told.
     """
 
     moment: int | None
@@ -64,16 +63,23 @@ class Recall:
     continuation: Continuation | None = None
     patches: Sequence[Patch] = ()
     unpatched: np.ndarray | None = None
+    front: Front = ()
+    original: np.ndarray | None = None
 
 
-def textured(footage: Footage, drawn: np.ndarray, labels: np.ndarray, last: Recall | None) -> tuple[np.ndarray, Recall]:
-    """A generated frame, uint8 [H,W,3] at the size of the result, with real texture; `labels` is its map, int, at any size."""
+def textured(
+    footage: Footage, drawn: np.ndarray, labels: np.ndarray, last: Recall | None, unedited: np.ndarray | None = None
+) -> tuple[np.ndarray, Recall]:
+    """A generated frame, uint8 [H,W,3] at the size of the result, with real texture.
+
+    Args:
+        labels, unedited: its map, int, at any size; and the map that was edited into it, if that is known.
+    """
     labels = resize_labels(labels, footage.size).astype(np.uint8)
-    moment = moment_of(footage, labels, last.moment if last else None, last.layout if last else None)
-    ground = backdrop(footage, moment, drawn, labels)
-    picture, real, recall = _from_moment(footage, moment, ground, labels, last)
-    real = np.maximum(real, ground.share)
-    recall = replace(recall, unpatched=picture)
+    original = labels if unedited is None else resize_labels(unedited, footage.size).astype(np.uint8)
+    moment = moment_of(footage, original, last.moment if last else None, last.original if last else None)
+    picture, real, recall = _from_moment(footage, moment, drawn, labels, last)
+    recall = replace(recall, unpatched=picture, original=layout_of(original))
     if footage.revision < 2 or real.all():
         return picture, recall
     if footage.revision > 4:
@@ -87,50 +93,41 @@ def textured(footage: Footage, drawn: np.ndarray, labels: np.ndarray, last: Reca
 
 
 def _from_moment(
-    footage: Footage, moment: int | None, ground: Backdrop, labels: np.ndarray, last: Recall | None
+    footage: Footage, moment: int | None, drawn: np.ndarray, labels: np.ndarray, last: Recall | None
 ) -> tuple[np.ndarray, np.ndarray, Recall]:
     """The frame with the texture of the moment that it shows, and where that was filmed, float32 [h,w]."""
+    if moment is not None and footage.was_filmed(moment):
+        return _as_filmed(footage, moment, drawn, labels, last)
+    ground = backdrop(footage, drawn, labels)
     if moment is None:
-        return ground.picture, np.zeros(footage.size, np.float32), Recall(None, layout_of(labels), np.zeros(256, np.float32))
-    if footage.was_filmed(moment):
-        return _as_filmed(footage, moment, ground, labels, last)
+        return ground.picture, ground.share, Recall(None, layout_of(labels), np.zeros(256, np.float32))
     if course := footage.course(moment):
         return _on_course(footage, course, moment, ground, labels, last)
-    return _by_camera(footage, moment, ground.picture, labels, last)
+    return _by_camera(footage, moment, drawn, labels, last)
 
 
 def _as_filmed(
-    footage: Footage, moment: int, ground: Backdrop, labels: np.ndarray, last: Recall | None
+    footage: Footage, moment: int, drawn: np.ndarray, labels: np.ndarray, last: Recall | None
 ) -> tuple[np.ndarray, np.ndarray, Recall]:
     """`_from_moment` within the clip."""
     layout, expected, (views, known) = layout_of(labels), footage.layouts[moment], footage.views(moment)
-
-    def is_surface(label: int) -> bool:
-        return footage.revision > 4 and footage.specimens(label) is None
-
-    real, maps = footage.picture_of(views, ground.size), [footage.labels_in(view) for view in views]
-    copies = list(copies_in(labels, maps[0])) if footage.revision > 5 else []
-    uncopied = layout.copy()
-    for copy in copies:
-        np.copyto(uncopied, expected, where=layout_of(copy.place))
-    objects, trust = moved_classes(expected, uncopied, is_surface, by_outline=footage.revision > 5)
-    singles = list(moved_singles(expected, uncopied, objects, is_surface, by_outline=footage.revision > 5))
-    trust[[label for label, _, _ in singles]] = 1
-    trust = _recovering(trust, last)
-    moved = [label for parts, _ in objects for label in parts]
-    things: list[_Thing] = [(parts, None, matrix) for parts, matrix in objects]
-    things += [([label], place, matrix) for label, place, matrix in singles]
-    things += [(copy.classes, copy.place, np.column_stack([np.eye(2), copy.shift / TILE])) for copy in copies]
+    real, maps = footage.picture_of(views, (drawn.shape[0], drawn.shape[1])), [footage.labels_in(view) for view in views]
+    if footage.revision > 6:
+        drawn = without_ghosts(drawn, maps[0], labels)
+    changes = changes_in(footage, labels, maps[0], expected, last.front if last else ())
+    ground, trust = uncovered(footage, views[0].frame, changes.front, drawn, labels), _recovering(footage, changes.trust, last)
     agrees = np.any([shown == labels for shown in maps], axis=0)
     agrees |= resize_labels(cv2.erode((expected == layout).astype(np.uint8), _NEIGHBORS), footage.size) > 0
-    share = known * trust[labels] * ~np.isin(labels, moved)
-    share *= 1 - vacated(expected, uncopied, moved, footage.size)
+    share = known * trust[labels] * ~np.isin(labels, changes.moved)
+    share *= 1 - changes.vacated
     share *= softened(agrees)
-    if ground.plate:
-        share *= 1 - ground.share * ground.plate.traces(real, maps[0], labels)
-    result, filmed = _with_moved(_mixed(ground.picture, real, layout, share), real, known, maps, labels, things, trust)
-    filmed[resize_labels((expected == layout) & ~np.isin(layout, moved), footage.size)] = 1
-    return result, filmed, Recall(moment, layout, trust)
+    for plate, shown in ground.plates:
+        share *= 1 - shown * plate.traces(real, maps[0], labels)
+    # The colors of a plate need less correction than those of the network.
+    areas = layout + 256 * (layout_of(ground.share) > 0.5) if footage.revision > 6 else layout
+    result, filmed = _with_moved(mixed(ground.picture, real, areas, share), real, known, maps, labels, changes.things, trust)
+    filmed[resize_labels((expected == layout) & ~np.isin(layout, changes.moved), footage.size)] = 1
+    return result, np.maximum(filmed, ground.share), Recall(moment, layout, trust, front=changes.front)
 
 
 def _by_camera(
@@ -146,14 +143,16 @@ def _by_camera(
     real, shown = footage.picture_of([view], (drawn.shape[0], drawn.shape[1])), footage.labels_in(view)
     expected, foreseen = layout_of(shown), None
     objects, trust = moved_classes(expected, layout)
-    trust = _recovering(trust * ramp(float(resemblances(expected[None], layout)[0]), RESEMBLANCE), last)
+    trust = _recovering(footage, trust * ramp(float(resemblances(expected[None], layout)[0]), RESEMBLANCE), last)
     share = known * trust[labels] * ~np.isin(labels, [label for parts, _ in objects for label in parts])
     if footage.revision > 1:
         foreseen = np.minimum(foreseen_share(expected, layout), 1 if last is None or last.foreseen is None else last.foreseen)
         share *= cv2.resize(foreseen, footage.size[::-1])
     share *= softened(shown == labels)
-    result = _mixed(drawn, real, layout, share)
-    result, filmed = _with_moved(result, real, known, [shown], labels, [(parts, None, matrix) for parts, matrix in objects], trust)
+    result = mixed(drawn, real, layout, share)
+    result, filmed = _with_moved(
+        result, real, known, [shown], labels, [Thing(parts, None, matrix) for parts, matrix in objects], trust
+    )
     return result, filmed, Recall(moment, layout, trust, camera, foreseen)
 
 
@@ -175,11 +174,15 @@ def _on_course(
     share *= trust * cv2.resize(continuation.crisp(), footage.size[::-1])
     real = continuation.with_grain(footage.picture_of(views, ground.size), ground.picture, ground.size[0] / len(labels))
     recall = Recall(moment if trust else None, layout, np.full(256, trust, np.float32), continuation=continuation)
-    return _mixed(ground.picture, real, layout, share, ground.share), share, recall
+    return mixed(ground.picture, real, layout, share, ground.share), np.maximum(share, ground.share), recall
 
 
-def _recovering(trust: np.ndarray, last: Recall | None) -> np.ndarray:
-    return trust if last is None else np.minimum(trust, _RECOVERY + last.trust)
+def _recovering(footage: Footage, trust: np.ndarray, last: Recall | None) -> np.ndarray:
+    """Since revision 7, a class that has just appeared, as after a cut, is real at once."""
+    if last is None:
+        return trust
+    is_new = (np.bincount(last.layout.ravel(), minlength=256) == 0) & (footage.revision > 6)
+    return np.minimum(trust, _RECOVERY + last.trust + is_new)
 
 
 def _with_moved(
@@ -188,7 +191,7 @@ def _with_moved(
     known: np.ndarray,
     maps: Sequence[np.ndarray],
     labels: np.ndarray,
-    things: Sequence[_Thing],
+    things: Sequence[Thing],
     trust: np.ndarray,
 ) -> tuple[np.ndarray, np.ndarray]:
     """The picture with the real pixels of what has moved, and their share, float32 [h,w].
@@ -205,22 +208,6 @@ def _with_moved(
         share = trust[parts[0]] * softened(was_there * np.isin(labels, parts))
         picture, filmed = blended(picture, _warped(real, matrix, size), share), np.maximum(filmed, share)
     return picture, filmed
-
-
-def _mixed(drawn: np.ndarray, real: np.ndarray, layout: np.ndarray, share: np.ndarray, kept: np.ndarray | int = 0) -> np.ndarray:
-    """The real frame over the generated one, by its share, float32 [h,w]. Where that is `kept`, only its colors change."""
-    shown = share * (1 - kept)
-    return real if shown.min() > _OPAQUE else blended(_matched(drawn, real, layout, share), real, shown)
-
-
-def _matched(drawn: np.ndarray, real: np.ndarray, layout: np.ndarray, share: np.ndarray) -> np.ndarray:
-    """The generated frame with the colors of each class shifted to those of its real pixels nearby."""
-    apart = resize_picture(real, layout.shape).astype(np.float32) - resize_picture(drawn, layout.shape)
-    change = np.zeros_like(apart)
-    for label in np.unique(layout):
-        inside = layout == label
-        cv2.copyTo(continued(apart, inside * layout_of(share), 1), inside.view(np.uint8), change)
-    return cv2.add(drawn, cv2.resize(change, drawn.shape[1::-1]), dtype=cv2.CV_8U)
 
 
 def _warped(values: np.ndarray, matrix: np.ndarray, size: tuple[int, int]) -> np.ndarray:

@@ -19,19 +19,25 @@ from vidgen.media.label_motion import Arrangement, ObjectMotion, arrange
 
 MARGIN = 1 / 40
 """How far an object may reach beyond its label, as a fraction of the shorter side; fur and blur would stay behind as an outline."""
+TRACES = 4
+"""The shadow of an object, and parts that lack its label, count fully up to this many margins from it."""
 _FEATHER = 1 / 400
+_VISIBLE = 10
+"""Difference between a real and a generated frame, of 255, that is more than their compression."""
+
+Moment = tuple[np.ndarray, np.ndarray, np.ndarray | None, float]
+"""The label map of a frame, the edited one, its instance map, and its time for the keys."""
 
 
 def laid_over(
     footage: Iterable[Frame],
     generated: Iterable[np.ndarray],
-    moments: Iterable[tuple[np.ndarray, np.ndarray, np.ndarray | None, float]],
+    moments: Iterable[Moment],
     motions: Sequence[ObjectMotion],
 ) -> Iterator[Frame]:
     """`composite` for a whole clip.
 
     Args:
-        moments: for each frame, its label map, the edited one, its instance map, and its time for the keys.
         motions: as they were before they edited the first frame.
     """
     for frame, picture, (before, after, instances, time) in zip(footage, generated, moments, strict=True):
@@ -57,14 +63,45 @@ def composite(real: np.ndarray, generated: np.ndarray, before: np.ndarray, after
         return real
     vacated = around(moved.hole, margin)
     alike = (vacated == 0) & (around(repainted | taken, 2 * feather) == 0)
+    if moved.hole.any():
+        vacated = np.maximum(vacated, _shadows(real, generated, moved.hole, alike))
+        alike &= vacated == 0
     matched = generated + continued(real.astype(np.float32) - generated, alike)
     result = _mixed(real, matched, vacated)
     for placement, place in zip(moved.placements, places, strict=True):
-        share = cv2.GaussianBlur(place.astype(np.float32), (0, 0), feather)
-        result = _mixed(result, placement.of(real, cv2.INTER_CUBIC), (2 * share - 1).clip(0, 1))
+        result = _mixed(result, placement.of(real, cv2.INTER_CUBIC), softened(place, feather))
     if repainted.any():
         result = _mixed(result, matched, around(repainted, feather))
     return np.rint(result).clip(0, 255).astype(np.uint8)
+
+
+def carried(real: np.ndarray, generated: np.ndarray, before: np.ndarray, after: np.ndarray, moved: Arrangement) -> np.ndarray:
+    """Like `composite`, but only the objects that changed their place get real pixels."""
+    for placement in moved.placements:
+        place = (placement.of(placement.mask) > 0) & (placement.of(before) == after)
+        pixels = np.rint(placement.of(real, cv2.INTER_CUBIC)).clip(0, 255).astype(np.uint8)
+        generated = blended(generated, pixels, softened(place, max(0.7, _FEATHER * min(before.shape))))
+    return generated
+
+
+def traces(differs: np.ndarray, gone: np.ndarray) -> np.ndarray:
+    """What is gone, with the shadows and unlabeled parts that touch it; float32 [h,w].
+
+    Args:
+        differs, gone: bool [h,w]; where a real frame differs from the empty scene, and where it has the label of the object.
+    """
+    margin = MARGIN * min(gone.shape)
+    count, areas = cv2.connectedComponents((gone | differs).view(np.uint8))
+    touches = np.bincount(areas[gone], minlength=count) > 0
+    return around(touches[areas], margin / 2) * around(gone, TRACES * margin)
+
+
+def _shadows(real: np.ndarray, generated: np.ndarray, hole: np.ndarray, alike: np.ndarray) -> np.ndarray:
+    """The `traces` around a hole that a model has already taken out; none unless its frame is the real one where it is `alike`."""
+    apart = cv2.blur(cv2.absdiff(cv2.blur(real, (3, 3)), cv2.blur(generated, (3, 3))), (3, 3)).max(axis=2)
+    elsewhere = apart[::4, ::4][alike[::4, ::4]]
+    is_same_clip = elsewhere.size and np.percentile(elsewhere, 90) < _VISIBLE / 2
+    return traces(apart > _VISIBLE, hole) if is_same_clip else np.zeros(hole.shape, np.float32)
 
 
 def _mixed(under: np.ndarray, over: np.ndarray, share: np.ndarray) -> np.ndarray:
@@ -77,9 +114,9 @@ def blended(under: np.ndarray, over: np.ndarray, share: np.ndarray) -> np.ndarra
     return cv2.blendLinear(under, over, 1 - share, share)
 
 
-def softened(mask: np.ndarray) -> np.ndarray:
+def softened(mask: np.ndarray, width: float = 1) -> np.ndarray:
     """A mask [h,w] that fades out inside its border."""
-    return (2 * cv2.GaussianBlur(mask.astype(np.float32), (0, 0), 1) - 1).clip(0, 1)
+    return (2 * cv2.GaussianBlur(mask.astype(np.float32), (0, 0), width) - 1).clip(0, 1)
 
 
 def around(mask: np.ndarray, margin: float) -> np.ndarray:

@@ -19,9 +19,11 @@ from vidgen.errors import CheckpointError
 from vidgen.media import images, reel
 from vidgen.media.conditions import resize_picture
 from vidgen.media.course import Course
+from vidgen.media.glimpses import Front, Glimpses
 from vidgen.media.kept_frames import MOST_SPACING, Archive, Reels, View, reading
 from vidgen.media.kept_stills import Stills, carried
 from vidgen.media.motion import fetch, resized_flow, stays_inside
+from vidgen.media.passing_plates import PassingPlate
 from vidgen.media.plates import Plate, fixed_plate, handheld_plate
 from vidgen.media.shapes import Shape, Specimens, shapes_of
 from vidgen.media.survey import NUM_FRAMES, course_of
@@ -33,7 +35,7 @@ TILE = 4
 MAX_CLASSES = 255
 _MOST_ENCODERS = 4
 """Each holds up to 100 MB of frames."""
-_REVISION = 6
+_REVISION = 7
 _REACH, _FADE = 48, 5
 """Frames by which the clip is continued, and over how many of them it fades."""
 _BEYOND = 16
@@ -102,9 +104,10 @@ class Footage:
         picture, labels: the picture uint8 [H,W,3] and the label map uint8 [h,w] of a kept frame.
         keyframe: like `picture`, but quicker, for keyframes such as the first frame.
         revision: which rules the model was made for, so that it keeps its frames. 2 adds stand-ins and checks continuations, 3
-            adds courses, 4 keeps every frame, 5 adds swatches, 6 adds copies, groups and the plate.
+            adds courses, 4 keeps every frame, 5 adds swatches, 6 adds copies, groups and the plate, 7 adds passing plates.
         camera_gain: before revision 3, the share of a measured camera movement that is followed at once beyond the clip.
         specimens: the kept objects of a class; None for surfaces such as the sky, even if a piece is sometimes cut off.
+        passing_plate: the empty scene behind some classes in a kept frame; None if no other frame shows any of it.
         cutout: the surroundings of a shape in a kept frame: pixels, their corner (x, y), and their number per pixel of a map.
 
     Raises:
@@ -132,6 +135,7 @@ class Footage:
         self.picture, self.keyframe = functools.lru_cache(4)(self._kept.picture), self._kept.keyframe
         self.specimens = functools.cache(self._specimens)
         self.cutout = functools.lru_cache(64)(self._cutout)
+        self.passing_plate = functools.lru_cache(2)(self._passing_plate)
         self._moments = range(-_BEYOND, len(self._layouts) + _BEYOND)
 
     @functools.cached_property
@@ -159,6 +163,15 @@ class Footage:
         """The same, if the camera only stays in one place."""
         return handheld_plate(self._spread(_MOST_SAMPLED), self.labels, self.keyframe)
 
+    @functools.cached_property
+    def _glimpses(self) -> Glimpses:
+        assert isinstance(self._kept, Reels)
+        return Glimpses(self._kept, self.labels)
+
+    def _passing_plate(self, frame: int, front: Front) -> PassingPlate | None:
+        glimpses = self._glimpses.around(frame, front)
+        return PassingPlate(glimpses, front, self.size) if glimpses else None
+
     def _spread(self, count: int) -> list[int]:
         """Up to this many keyframes, from all over the clip."""
         keyframes = self._kept.keyframes
@@ -180,6 +193,12 @@ class Footage:
     @functools.cached_property
     def _areas(self) -> np.ndarray:
         return np.stack([np.bincount(layout.ravel(), minlength=256) for layout in self._layouts])
+
+    @functools.cached_property
+    def scenery(self) -> np.ndarray:
+        """The classes that touch both sides of the frame for most of the time in which they are seen."""
+        left, right = (np.stack([np.bincount(side, minlength=256) for side in self._layouts[:, :, x]]) > 0 for x in (0, -1))
+        return np.flatnonzero(2 * (left & right).sum(axis=0) > (self._areas > 0).sum(axis=0))
 
     def by_areas(self, layout: np.ndarray) -> int:
         """The filmed moment whose classes are most nearly as large as those of a layout, wherever they are."""

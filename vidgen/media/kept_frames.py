@@ -75,14 +75,22 @@ class Reels:
         self.keyframes = archive.arrays["kept"]
         self.times = np.arange(self.keyframes[-1] + 1)
         self.keyframe = functools.lru_cache(_MOST_DECODED)(lambda frame: self._pictures(frame, 1)[0])
-        self._piece = functools.lru_cache(1)(self._pictures)
+        self._piece = functools.lru_cache(1)(self.piece)
 
     def picture(self, frame: int) -> np.ndarray:
         """A kept frame, uint8 [H,W,3]."""
+        first = self.keyframe_before(frame)
         with reading(self._archive.where):
-            index = int(np.searchsorted(self.keyframes, frame, "right"))
-            first, stop = np.append(self.keyframes, len(self.times))[index - 1 : index + 1].tolist()
-            return self._piece(first, min(stop - first, MOST_SPACING))[frame - first]
+            return self._piece(first)[frame - first]
+
+    def keyframe_before(self, frame: int) -> int:
+        """The keyframe of the piece that a frame is in."""
+        return int(self.keyframes[np.searchsorted(self.keyframes, frame, "right") - 1])
+
+    def piece(self, keyframe: int) -> list[np.ndarray]:
+        """The pictures from a keyframe up to the next."""
+        stop = self.keyframes[self.keyframes > keyframe].min(initial=len(self.times))
+        return self._pictures(keyframe, min(int(stop) - keyframe, MOST_SPACING))
 
     def _pictures(self, keyframe: int, count: int) -> list[np.ndarray]:
         with reading(self._archive.where):

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import itertools
 import math
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Literal
@@ -20,6 +20,8 @@ from vidgen.media.conditions import resize_labels
 from vidgen.media.edits import nearest_around
 
 Change = Literal["move", "scale", "rotate", "bend"]
+Uncover = Callable[[np.ndarray, np.ndarray], np.ndarray | None]
+"""For a label map and a hole in it, the classes that are really there, -1 where they are unknown; or None."""
 _NEUTRAL: dict[Change, tuple[float, ...]] = {"move": (0.0, 0.0), "scale": (1.0,), "rotate": (0.0,), "bend": (0.0,)}
 MAX_BEND = 75
 """Degrees by which the top of an object can lean."""
@@ -190,25 +192,31 @@ class Background:
         shares = np.stack([cv2.blur(votes.astype(np.float32), (_VOTERS, _VOTERS)) for votes in self._votes])
         return np.where(self._votes.any(0), shares.argmax(0), -1)
 
-    def behind(self, labels: np.ndarray, hole: np.ndarray) -> np.ndarray:
+    def behind(self, labels: np.ndarray, hole: np.ndarray, uncover: Uncover | None = None) -> np.ndarray:
         """The label map with the hole filled: from other times if the rest of the picture looks the same then, and otherwise from
-        its surroundings.
+        its surroundings. What `uncover` knows comes first.
 
         Raises:
             InputError: there is nothing around the hole.
         """
         filled = labels.copy()
-        if self._votes is not None:
-            known = resize_labels(self._known, (labels.shape[0], labels.shape[1]))
-            outside = ~hole & (known >= 0) & (labels >= 0)
-            if outside.any() and (known == labels)[outside].mean() > _SAME_BACKGROUND:
-                seen = hole & (known >= 0)
-                filled[seen] = known[seen]
-                hole = hole & ~seen
+        known = None if uncover is None else uncover(labels, hole)
+        known = self._in_view(labels, hole) if known is None else known
+        if known is not None:
+            seen = hole & (known >= 0)
+            filled[seen] = known[seen]
+            hole = hole & ~seen
         if hole.any():
             rows, columns = nearest_around(hole, ~hole & (filled >= 0))
             filled[hole] = filled[rows, columns]
         return filled
+
+    def _in_view(self, labels: np.ndarray, hole: np.ndarray) -> np.ndarray | None:
+        if self._votes is None:
+            return None
+        known = resize_labels(self._known, (labels.shape[0], labels.shape[1]))
+        outside = ~hole & (known >= 0) & (labels >= 0)
+        return known if outside.any() and (known == labels)[outside].mean() > _SAME_BACKGROUND else None
 
 
 def arrange(labels: np.ndarray, instances: np.ndarray | None, motions: Sequence[ObjectMotion], seconds: float) -> Arrangement:
@@ -238,6 +246,7 @@ def edit(
     motions: Sequence[ObjectMotion],
     seconds: float,
     background: Background,
+    uncover: Uncover | None = None,
 ) -> tuple[np.ndarray, np.ndarray | None]:
     """The label map int64 [H,W], and the instance map, of a moment, with its objects placed by the keys.
 
@@ -247,7 +256,7 @@ def edit(
     moved = arrange(labels, instances, motions, seconds)
     if not moved.hole.any() and not moved.placements:
         return labels, instances
-    result = background.behind(labels, moved.hole) if moved.hole.any() else labels.copy()
+    result = background.behind(labels, moved.hole, uncover) if moved.hole.any() else labels.copy()
     numbers = None if instances is None else _numbers_behind(instances, moved.hole)
     for placement in moved.placements:
         place = placement.of(placement.mask) > 0

@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 import cv2
 import numpy as np
 
-from vidgen.media.compositing import MARGIN, around
+from vidgen.media.compositing import MARGIN, around, traces
 from vidgen.media.conditions import resize_picture
 from vidgen.media.landmarks import Landmarks, Warp, panorama
 
@@ -19,10 +19,8 @@ _STILL = 0.7
 """Share of a class that must keep its detail over half of the clip; from one keyframe to the next, a slow drift would pass."""
 _LEAST_DETAIL = 0.15
 """Share of all detail that the still classes must have. A clear sky looks still even if the camera moves."""
-_USUAL = 10.0
+USUAL = 10.0
 """A keyframe counts little where it is this far from the median, of 255: something is there that has no label."""
-_REACH = 4
-"""Traces of an object count fully up to this many margins from its label."""
 _NEIGHBORS, _SLACK = np.ones((3, 3), np.uint8), np.ones((7, 7), np.uint8)
 
 _Reader = Callable[[int], np.ndarray]
@@ -36,18 +34,22 @@ class Plate:
         labels: uint8 [h,w]; `UNSEEN` where something that moves was always in front.
         picture: uint8 [H,W,3].
         classes: those that stand still.
-        landmarks: of the picture; None for a fixed camera.
+        landmarks: of the picture, for a handheld camera.
+        trust: for a camera that travels, how much each pixel counts, float32 [h,w].
+        tolerance: how far a real frame may differ from it, of 255, without showing a trace of an object.
     """
 
     labels: np.ndarray
     picture: np.ndarray
     classes: np.ndarray
     landmarks: Landmarks | None = None
+    trust: np.ndarray | None = None
+    tolerance: np.ndarray | float = USUAL
 
     def aligned_to(self, real: np.ndarray, filmed: np.ndarray) -> Plate | None:
         """The plate of a handheld camera as it is seen in a real frame with its label map; None if that shows another view."""
         assert self.landmarks is not None
-        if (matrix := Landmarks(_gray(real, filmed.shape), np.isin(filmed, self.classes)).homography(self.landmarks)) is None:
+        if (matrix := Landmarks(gray_of(real, filmed.shape), np.isin(filmed, self.classes)).homography(self.landmarks)) is None:
             return None
         warp = Warp(matrix, filmed.shape, self.labels.shape)
         return Plate(warp.labels(self.labels, UNSEEN), warp.picture(self.picture), self.classes)
@@ -70,15 +72,13 @@ class Plate:
             labels: the edited map.
         """
         is_empty = np.isin(labels, self.classes)
-        gone, margin = is_empty & ~np.isin(filmed, self.classes), MARGIN * min(labels.shape)
+        gone = is_empty & ~np.isin(filmed, self.classes)
         if not gone.any():
             return np.zeros(labels.shape, np.float32)
         now, empty = (resize_picture(each, labels.shape).astype(np.float32) for each in (real, self.picture))
         gain = _gain(empty[::8, ::8], now[::8, ::8], np.isin(filmed[::8, ::8], self.classes))
         apart = np.abs(cv2.blur(now - gain * empty, (3, 3))).sum(axis=2)
-        count, areas = cv2.connectedComponents((gone | (is_empty & (apart > 3 * _USUAL))).view(np.uint8))
-        touches = np.bincount(areas[gone], minlength=count) > 0
-        return around(touches[areas], margin / 2) * around(gone, _REACH * margin)
+        return traces(is_empty & (apart > 3 * self.tolerance), gone)
 
 
 def fixed_plate(frames: Sequence[int], labels_of: _Reader, picture_of: _Reader) -> Plate | None:
@@ -88,13 +88,13 @@ def fixed_plate(frames: Sequence[int], labels_of: _Reader, picture_of: _Reader) 
         labels_of, picture_of: the label map uint8 [h,w] and the picture uint8 [H,W,3] of one of `frames`.
     """
     maps = np.stack([labels_of(frame) for frame in frames])
-    return _merged(maps, np.stack([_gray(picture_of(frame), maps.shape[1:]) for frame in frames]), map(picture_of, frames))
+    return _merged(maps, np.stack([gray_of(picture_of(frame), maps.shape[1:]) for frame in frames]), map(picture_of, frames))
 
 
 def handheld_plate(frames: Sequence[int], labels_of: _Reader, picture_of: _Reader) -> Plate | None:
     """The same for a camera that shakes, turns or zooms; None if it travels."""
     size = labels_of(frames[0]).shape
-    grays = [_gray(picture_of(frame), size) for frame in frames]
+    grays = [gray_of(picture_of(frame), size) for frame in frames]
     middle = Landmarks(grays[len(frames) // 2])
     turns = {index: turn for index, gray in enumerate(grays) if (turn := middle.homography(Landmarks(gray))) is not None}
     if 2 * len(turns) <= len(frames):
@@ -105,7 +105,7 @@ def handheld_plate(frames: Sequence[int], labels_of: _Reader, picture_of: _Reade
         np.stack([warp.picture(grays[index]) for index, warp in warps]),
         (warp.picture(picture_of(frames[index])) for index, warp in warps),
     )
-    return plate and replace(plate, landmarks=Landmarks(_gray(plate.picture, plate.labels.shape), plate.labels != UNSEEN))
+    return plate and replace(plate, landmarks=Landmarks(gray_of(plate.picture, plate.labels.shape), plate.labels != UNSEEN))
 
 
 def _merged(maps: np.ndarray, grays: np.ndarray, pictures: Iterable[np.ndarray]) -> Plate | None:
@@ -122,7 +122,7 @@ def _merged(maps: np.ndarray, grays: np.ndarray, pictures: Iterable[np.ndarray])
     median = np.take_along_axis(np.sort(np.where(is_clear, grays, 255), axis=0), counts[None] // 2, axis=0)[0]
     sums = np.zeros((1, 1, 4), np.float32)
     for picture, gray, clear, gain in zip(pictures, grays, is_clear, gains, strict=True):
-        unusual = cv2.blur(cv2.dilate(cv2.absdiff(gray, median), _SLACK) / np.float32(_USUAL), (3, 3))
+        unusual = cv2.blur(cv2.dilate(cv2.absdiff(gray, median), _SLACK) / np.float32(USUAL), (3, 3))
         share = cv2.resize(clear / (1 + unusual**6), picture.shape[1::-1])
         sums = sums + cv2.merge([*(channel * (gain * share) for channel in cv2.split(picture)), share])
     usual = np.argmax([((maps == label) & is_clear).sum(axis=0) for label in still], axis=0)
@@ -139,7 +139,8 @@ def _detail(gray: np.ndarray) -> np.ndarray:
     return np.subtract(*(cv2.GaussianBlur(gray.astype(np.float32), (0, 0), sigma) for sigma in (1, 3)))
 
 
-def _gray(picture: np.ndarray, size: tuple[int, ...]) -> np.ndarray:
+def gray_of(picture: np.ndarray, size: tuple[int, ...]) -> np.ndarray:
+    """A picture, uint8 [H,W,3], in gray at `size`."""
     return cv2.cvtColor(resize_picture(picture, (size[0], size[1])), cv2.COLOR_RGB2GRAY)
 
 

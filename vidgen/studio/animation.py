@@ -20,7 +20,7 @@ from vidgen.errors import InputError
 from vidgen.media.compositing import laid_over
 from vidgen.media.conditions import resize_labels
 from vidgen.media.frames import Frame, open_source, sink_like
-from vidgen.media.label_motion import MAX_BEND, Background, Change, Key, ObjectMotion, edit
+from vidgen.media.label_motion import MAX_BEND, Background, Change, Key, ObjectMotion, Uncover, edit
 from vidgen.studio.projects import MAX_CLASSES, UNKNOWN, Clip, Project, canvas_size, read_map
 
 MAX_OBJECTS = 50
@@ -184,7 +184,14 @@ class Stage:
                 return MovedObject(instances=[number])
         return MovedObject(classes=[label])
 
-    def write(self, out: Path, edits: Edits, layer: Callable[[int], np.ndarray | None], report: Callable[[int], None]) -> None:
+    def write(
+        self,
+        out: Path,
+        edits: Edits,
+        layer: Callable[[int], np.ndarray | None],
+        report: Callable[[int], None],
+        uncover: Uncover | None = None,
+    ) -> None:
         """Write all frames at the size of the clip.
 
         Args:
@@ -198,7 +205,7 @@ class Stage:
         with sink_like(source, out, kind="labels", overwrite=True) as sink:
             for index, frame in enumerate(source):
                 instances = None if objects is None else next(objects).pixels.astype(np.int64)
-                edited, _ = edit(self._classes(frame.pixels), instances, motions, index, background)
+                edited, _ = edit(self._classes(frame.pixels), instances, motions, index, background, uncover)
                 ids, painted = _ids(edited), layer(index)
                 sink.write(ids if painted is None else covered(ids, painted), frame.pts, frame.duration)
                 report(index + 1)

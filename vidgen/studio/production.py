@@ -13,6 +13,7 @@ from pydantic import BaseModel, ConfigDict, Field
 
 from vidgen import durable
 from vidgen.errors import InputError
+from vidgen.inference.originals import Originals
 from vidgen.media.frames import Frame, open_source, sidecar_path, write_like
 from vidgen.studio import archives
 from vidgen.studio.animation import Edits, read_layer
@@ -86,9 +87,11 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
             return read_layer(project, index, size)
 
         def write_maps(job: Job) -> None:
-            stage.write(maps, edits, layer, lambda done: job.report("editing the label maps", done, count))
+            originals = Originals.of(studio.renderer(project).model.footage, size)
+            uncover = None if originals is None else originals.behind
+            stage.write(maps, edits, layer, lambda done: job.report("editing the label maps", done, count), uncover)
 
-        arguments = ["translate", str(project.run), str(maps), "-o"]
+        arguments = ["translate", str(project.run), str(maps), "--unedited", str(project.labels), "-o"]
         if not over:
             return studio.jobs.start(project.id, "film", [*arguments, str(out)], write_maps).describe()
         clip, generated = studio.clip_of(project).path, project.films / "generated.mkv"

@@ -1,0 +1,57 @@
+"""What a model's footage knows about the label maps of its own clip, for the programs that edit them."""
+
+from __future__ import annotations
+
+import numpy as np
+
+from vidgen.inference.backdrops import plates_behind
+from vidgen.inference.moments import moment_of
+from vidgen.media.conditions import is_same_shape, resize_labels, resize_picture
+from vidgen.media.footage import Footage, layout_of
+from vidgen.media.plates import UNSEEN
+
+
+class Originals:
+    """Follows the unedited label maps of one video, int [H,W] in order, through a footage. Make one with `of`."""
+
+    def __init__(self, footage: Footage) -> None:
+        self._footage = footage
+        self._moment: int | None = None
+        self._layout: np.ndarray | None = None
+        self._front = set[int]()
+
+    @classmethod
+    def of(cls, footage: Footage | None, size: tuple[int, int]) -> Originals | None:
+        """For maps of `size` (height, width); None if the footage is not used for them."""
+        is_used = footage is not None and footage.revision > 6 and is_same_shape(size, footage.keyframe(0).shape)
+        return cls(footage) if footage and is_used else None
+
+    def picture(self, labels: np.ndarray) -> np.ndarray | None:
+        """The real frame of the next map, uint8 [H,W,3]; None if it was not kept."""
+        frame = self._frame_of(labels)
+        return None if frame is None else resize_picture(self._footage.picture(frame), labels.shape)
+
+    def behind(self, labels: np.ndarray, hole: np.ndarray) -> np.ndarray | None:
+        """The classes that are really behind a hole in the next map, so that an edit asks for them; -1 where they are unknown.
+
+        Returns:
+            None if there are none, or if the camera is fixed: the label maps themselves tell as much then.
+        """
+        footage, frame = self._footage, self._frame_of(labels)
+        if frame is None or footage.fixed_plate:
+            return None
+        hole = resize_labels(hole, footage.size)
+        self._front.update(np.unique(footage.labels(frame)[hole]).tolist())
+        known = np.full(footage.size, -1)
+        for plate in plates_behind(footage, frame, tuple(sorted(self._front)), hole):
+            np.copyto(known, plate.labels, where=plate.labels != UNSEEN)
+        return resize_labels(known, labels.shape) if (known[hole] >= 0).any() else None
+
+    def _frame_of(self, labels: np.ndarray) -> int | None:
+        footage = self._footage
+        small = resize_labels(labels, footage.size).astype(np.uint8)
+        self._moment, self._layout = moment_of(footage, small, self._moment, self._layout), layout_of(small)
+        if self._moment is None or not footage.was_filmed(self._moment):
+            return None
+        frame = footage.views(self._moment)[0][0].frame
+        return frame if np.array_equal(small, footage.labels(frame)) else None

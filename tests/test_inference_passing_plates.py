@@ -94,6 +94,15 @@ def test_the_clip_goes_on_while_its_subject_is_out_of_sight():
         assert worst(result, frames[time][1]) < 10, time
 
 
+def test_a_subject_that_is_drawn_anew_gets_the_real_background_without_jumps():
+    maps = [
+        cv2.ellipse(np.zeros(SIZE, np.uint8), (110 - 5 * time, 60), (13, 30), 0, 0, 360, RUNNER, cv2.FILLED) for time in range(9)
+    ]
+    for time, result in enumerate(film(content(), maps)):
+        beside = cv2.dilate(maps[time], np.ones((15, 15), np.uint8)) == 0
+        assert cv2.absdiff(result, filmed(time, runner=False)[1])[beside].mean() < 3, time
+
+
 def test_nothing_is_taken_from_beyond_a_cut():
     frames = [filmed(0, runner=False), filmed(1, runner=False), filmed(2)]
     assert Footage(packed(frames), "the model").passing_plate(2, (RUNNER,)) is not None

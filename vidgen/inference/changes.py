@@ -11,6 +11,7 @@ import numpy as np
 
 from vidgen.inference.bystanders import Bystanders
 from vidgen.inference.copies import copies_in
+from vidgen.inference.moments import RESEMBLANCE, resemblances
 from vidgen.inference.moved_objects import moved_classes, moved_singles, vacated
 from vidgen.media.footage import TILE, Footage, layout_of
 from vidgen.media.glimpses import Front
@@ -77,6 +78,8 @@ def changes_in(footage: Footage, labels: np.ndarray, filmed: np.ndarray, expecte
         if not is_sifted or bystanders.has_moved(label, matrix, place):
             things.append(Thing([label], place, matrix))
             trust[label] = 1
+    if is_sifted and resemblances(expected[None], layout)[0] < RESEMBLANCE[1]:  # a subject in another pose only overlaps by chance
+        trust *= np.isin(np.arange(256), [*footage.scenery, *(label for thing in things for label in thing.classes)])
     shifted = {label for thing in things for label in thing.classes}
     front = shifted | _taken_away(expected, layout, shifted, footage.scenery)
     front |= {label for label in front_before if label not in expected}

@@ -28,11 +28,18 @@ def moment_of(footage: Footage, labels: np.ndarray, before: int | None, layout_b
         before, layout_before: the moment and the layout of the previous map; the first map has neither.
     """
     layout = layout_of(labels)
-    if footage.revision > 6 and layout.min() == layout.max() and (before is None or footage.was_filmed(before + 1)):
-        return _without_borders(footage, int(layout.min()), before)
+    classes = np.flatnonzero(np.bincount(layout.ravel()))
+    may_go_on = footage.revision > 6 and (before is None or footage.was_filmed(before + 1))
+    if may_go_on and len(classes) == 1:
+        return _showing(footage, int(classes[0]), before)
     moment = _by_layout(footage, layout, before, layout_before)
     if layout_before is None and footage.revision > 2 and (moment is None or not footage.was_filmed(moment)):
-        return _entry(footage, labels) or moment
+        moment = _entry(footage, labels) or moment
+    if may_go_on and len(classes) == 2 and len(scenery := np.intersect1d(classes, footage.scenery)) == 1:
+        # The outline of a subject resembles many moments, and the background must not jump among them.
+        is_sure = moment is not None and (before in (None, moment - 1) or resemblances(footage.layouts[moment], layout)[0] > _EXACT)
+        if not is_sure and not footage.fixed_plate:
+            return _showing(footage, int(scenery[0]), before)
     return moment
 
 
@@ -44,8 +51,8 @@ def resemblances(layouts: np.ndarray, layout: np.ndarray) -> np.ndarray:
     return (layouts.reshape(-1, layout.size)[:, sides] == layout.ravel()[sides]).all(axis=1).sum(axis=1) / max(1, sides.shape[1])
 
 
-def _without_borders(footage: Footage, label: int, before: int | None) -> int | None:
-    """The moment for a map of a single class, since its subject has left or was removed: the clip goes on, or begins."""
+def _showing(footage: Footage, label: int, before: int | None) -> int | None:
+    """The moment for a background of a single class, which fits any: the clip goes on, or begins."""
     if before is not None and (footage.layouts[before + 1] == label).any():
         return before + 1
     moments = np.flatnonzero((footage.layouts == label).mean(axis=(1, 2)) > _BACKGROUND).tolist()

@@ -1,6 +1,7 @@
 """A camera that follows a subject: what an edit uncovers is taken from the frames before and after."""
 
 import functools
+from contextlib import closing
 from pathlib import Path
 
 import cv2
@@ -190,3 +191,11 @@ def test_translate_takes_the_unedited_maps_and_checks_them(clip, capsys):
     Path("labels/2.png").unlink()
     assert cli.main(["translate", "street-world", "empty", "--unedited", "labels", "-o", "short.mkv"]) == 2
     assert "labels" in capsys.readouterr().err
+
+
+def test_the_studio_shows_an_edit_at_its_own_frame(clip):
+    from vidgen.studio.drawing import Renderer
+
+    with closing(Renderer(clip, unedited=lambda frame: filmed(frame)[0])) as renderer:
+        picture, _ = renderer.render(np.zeros(SIZE, np.uint8), frame=15)
+    assert worst(picture, filmed(15, runner=False)[1]) < 16

@@ -21,7 +21,7 @@ Front = tuple[int, ...]
 
 _REACH = 96
 """Frames up to which keyframes are consulted."""
-_MOST_PIECES = 48
+_MOST_PIECES = 32
 _ENOUGH = 1.5
 """Clear views of a place after which no further keyframes are needed on that side."""
 _MISFIT = (0.4, 0.7)

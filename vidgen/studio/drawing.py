@@ -6,14 +6,14 @@ import asyncio
 import copy
 import threading
 from collections import OrderedDict
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
 import numpy as np
 
 from vidgen.errors import InputError
 from vidgen.inference.model import Model
-from vidgen.inference.session import Session
+from vidgen.inference.session import UNEDITED, Session
 from vidgen.inference.style_choice import style_of, styles_beside
 from vidgen.inference.styles import StyleAssignment, Styles
 from vidgen.media.images import encode_jpeg
@@ -73,6 +73,7 @@ class Renderer:
 
     Args:
         classes: names of the ids that the maps hold; None for the model's own classes in their order.
+        unedited: the map of a frame of the clip before any edit, uint8 at any size; None if there is none.
 
     Attributes:
         references: style pictures by their id, uint8 [H,W,3].
@@ -81,11 +82,13 @@ class Renderer:
         InputError: the model reads something else, or shares no class with `classes`.
     """
 
-    def __init__(self, model: Model, classes: Sequence[str] | None = None) -> None:
+    def __init__(
+        self, model: Model, classes: Sequence[str] | None = None, unedited: Callable[[int], np.ndarray | None] = lambda _: None
+    ) -> None:
         per_frame = [item for item in model.inputs if item.per_frame and item.kind != "instances"]
         if len(per_frame) != 1:
             raise InputError(f"{model.path.name}: reads more than a drawing or a label map")
-        self.model = model
+        self.model, self._unedited = model, unedited
         self.table: LabelTable = model.table or DRAWING
         self.references: OrderedDict[str, np.ndarray] = OrderedDict()
         sketch = model.condition.sketch
@@ -149,11 +152,14 @@ class Renderer:
             _answer(request.answer, None)
         self._thread.join(10)
 
-    def render(self, ids: np.ndarray, manner: Manner | None = None, past: Session | None = None) -> tuple[np.ndarray, Session]:
+    def render(
+        self, ids: np.ndarray, manner: Manner | None = None, past: Session | None = None, frame: int | None = None
+    ) -> tuple[np.ndarray, Session]:
         """The picture of a map, uint8 [H,W,3], and the session that continues after it.
 
         Args:
             past: the session of the frame before; it stays as it is.
+            frame: its number in the clip.
 
         Raises:
             InputError: the map is smaller than the model can draw, or a style picture is missing.
@@ -189,6 +195,8 @@ class Renderer:
         classes = self._lookup[ids]
         if self._has_instances:
             further["instances"] = classes.astype(np.uint16)
+        if frame is not None and session.uses_footage and (unedited := self._unedited(frame)) is not None:
+            further[UNEDITED] = self._lookup[unedited]
         return session.step(classes, **further), session
 
     def _work(self) -> None:
@@ -211,7 +219,7 @@ class Renderer:
         before = None
         if past is not None and (past.size, past.manner) == (request.ids.shape, request.manner):
             before = {past.frame: past.before, past.frame + 1: past.after}.get(request.frame)
-        pixels, after = self.render(request.ids, request.manner, before)
+        pixels, after = self.render(request.ids, request.manner, before, request.frame)
         self._pasts[page] = _Past(request.frame, request.ids.shape, request.manner, before, after)
         return pixels
 

@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Mapping
+from functools import partial
 from pathlib import Path
 
+import numpy as np
 from fastapi import Request
 
 from vidgen.errors import InputError
@@ -104,13 +106,19 @@ class Studio:
             found = self._renderers.get(key)
             if found is not None and found[0] == version:
                 return found[1]
-            renderer = Renderer(Model.load(where, threads=self._threads), classes)
+            renderer = Renderer(Model.load(where, threads=self._threads), classes, partial(self._unedited, project))
             if found is not None:
                 found[1].close()
             while len(self._renderers) >= _MAX_RENDERERS:
                 self._renderers.pop(next(iter(self._renderers)))[1].close()
             self._renderers[key] = (version, renderer)
             return renderer
+
+    def _unedited(self, project: Project | str | None, frame: int) -> np.ndarray | None:
+        if not isinstance(project, Project) or not project.labels.is_file():
+            return None
+        labels = self.clip(project.labels, "labels")
+        return labels.frame(frame) if frame < labels.num_frames else None
 
     def close(self) -> None:
         """Stop all jobs."""

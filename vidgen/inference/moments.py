@@ -37,7 +37,11 @@ def moment_of(footage: Footage, labels: np.ndarray, before: int | None, layout_b
         moment = _entry(footage, labels) or moment
     if may_go_on and len(classes) == 2 and len(scenery := np.intersect1d(classes, footage.scenery)) == 1:
         # The outline of a subject resembles many moments, and the background must not jump among them.
-        is_sure = moment is not None and (before in (None, moment - 1) or resemblances(footage.layouts[moment], layout)[0] > _EXACT)
+        is_sure = moment is not None and (
+            before in (None, moment - 1)
+            or not footage.was_filmed(moment)
+            or resemblances(footage.layouts[moment], layout)[0] > _EXACT
+        )
         if not is_sure and not footage.fixed_plate:
             return _showing(footage, int(scenery[0]), before)
     return moment

@@ -26,7 +26,7 @@ from vidgen.tasks import ENCODINGS, Argument, Clips, ClipTask, Cut, Open, Option
 class Label(Cut, ClipTask):
     """Label a whole clip from one or a few painted frames.
 
-    Paint label maps of some frames (PNG with ids or flat colors; 255 for unknown pixels), and name them by frame number. Without
+    Paint over some frames in flat colors (or ids, with 255 for unknown pixels), and save them as PNG by frame number. Without
     PAINTED, the first frame to paint is written next to the clip. With --apply, CLIP may be many clips: a folder, a quoted glob, or
     @list.txt.
     """

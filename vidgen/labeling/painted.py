@@ -14,6 +14,7 @@ import cv2
 import numpy as np
 
 from vidgen.errors import InputError
+from vidgen.labeling.overpainting import background_color, overpaintings, with_background
 from vidgen.media import images, paths
 from vidgen.media.frames import Frame, FrameSource, open_source
 from vidgen.media.labels import IGNORED, Color, LabelTable, discover
@@ -47,11 +48,13 @@ class PaintedFrame:
         index: its number in the clip, from 0.
         classes: int64 [H,W], -1 where nothing was painted.
         name: its name in messages.
+        is_verified: whether that frame shows in the painting.
     """
 
     index: int
     classes: np.ndarray
     name: str
+    is_verified: bool = False
 
 
 def read_painted(
@@ -61,7 +64,7 @@ def read_painted(
 
     Names place them: that of a picture of the clip, or the last number in a name. Frames of videos count from 0, or from 1 as in
     ffmpeg, depending on which frame the outlines fit. Names without a number, and those with a date or time, are placed where the
-    outlines fit the picture best.
+    outlines fit the picture best. The frame itself may show where nothing was painted; see `vidgen.labeling.overpainting`.
 
     Args:
         table: meaning of the values; None for a table of the ids or colors that occur.
@@ -75,16 +78,25 @@ def read_painted(
     maps = [read_map(file) for file in found]
     for item in maps:
         _check_size(item, source)
-    table = table or find_table(maps)
-    decoded = [table.read(item) for item in maps]
+    on_frames = overpaintings(maps, source)
+    background, unsaid = background_color(list(on_frames.values()), table), {}
+    for number, one in on_frames.items():
+        maps[number], unsaid[number] = one.flattened(background)
+    table = table or with_background(find_table(maps), background if on_frames else None)
+    decoded = [np.where(unsaid.get(number, False), IGNORED, table.read(item)) for number, item in enumerate(maps)]
     for item, classes in zip(maps, decoded, strict=True):
         if not (classes >= 0).any():
             raise InputError(f"{item.name}: nothing is painted; every pixel is ignored")
-    indices = stated_indices(found, [functools.partial(alignment, classes) for classes in decoded], source, at)
+    fits = [
+        on_frames[number].fit if number in on_frames else functools.partial(alignment, each) for number, each in enumerate(decoded)
+    ]
+    indices = stated_indices(found, fits, source, at)
     placed: dict[int, PaintedFrame] = {}
-    for index, item, classes in zip(indices, maps, decoded, strict=True):
-        if index is not None:
-            _place(placed, PaintedFrame(index, classes, item.name))
+    for number, (item, classes) in enumerate(zip(maps, decoded, strict=True)):
+        if number in on_frames:
+            indices[number] = on_frames[number].placed(indices[number], source)
+        if (index := indices[number]) is not None:
+            _place(placed, PaintedFrame(index, classes, item.name, is_verified=number in on_frames))
     for index, item, classes in zip(indices, maps, decoded, strict=True):
         if index is None:
             best = index_by_content(classes, source, item.name)
@@ -417,7 +429,7 @@ def index_by_content(classes: np.ndarray, source: FrameSource, name: str) -> int
 
 def warn_of_misfits(painted: Sequence[PaintedFrame], source: FrameSource) -> None:
     """Warn about painted frames that hardly match their picture: they may belong to another clip."""
-    for item in painted:
+    for item in (each for each in painted if not each.is_verified):
         pixels = source.read(item.index, item.index + 1)[0].pixels
         fit = alignment(item.classes, pixels)
         if fit < _MIN_ALIGNMENT and len(np.unique(item.classes)) > 1:

@@ -1,0 +1,109 @@
+"""People paint on the frame itself, and seldom cover all of it."""
+
+import cv2
+import numpy as np
+import pytest
+
+import vidgen
+from tests.test_labeling import scene, write_scene
+from vidgen.errors import InputError
+from vidgen.labeling.painted import read_painted, warn_of_misfits
+from vidgen.media.frames import open_source
+from vidgen.media.images import write_png
+from vidgen.media.labels import LabelTable
+
+RED, GREEN, BLUE, WHITE = (255, 0, 0), (0, 255, 0), (0, 0, 255), (255, 255, 255)
+
+
+@pytest.fixture(scope="module")
+def clip(tmp_path_factory):
+    return write_scene(tmp_path_factory.mktemp("scene")) / "images"
+
+
+def filled(time, color=RED):
+    return cv2.circle(scene(time)[0], (20 + 3 * time, 34), 14, color, cv2.FILLED, cv2.LINE_AA)
+
+
+def read(clip, folder, pictures, table=None):
+    for name, picture in pictures.items():
+        write_png(folder / name, picture)
+    return read_painted([folder / name for name in pictures], open_source(clip), table)
+
+
+def names(painted, table, *places):
+    return [table.names[value] if (value := painted.classes[place]) >= 0 else None for place in places]
+
+
+def test_a_filled_subject_labels_the_clip(clip, tmp_path):
+    write_png(tmp_path / "mine.png", filled(3))
+    labeling = vidgen.label(clip, [tmp_path / "mine.png"])
+    assert (labeling.table.names, list(labeling.painted)) == (("background", "color 255,0,0"), [3])
+    for frame in labeling:
+        assert np.mean((frame.classes == 1) == (scene(frame.index)[1] == 2)) > 0.95
+
+
+def test_a_painting_with_the_wrong_number_goes_to_the_frame_that_it_shows(clip, tmp_path, caplog):
+    (painted,), _ = read(clip, tmp_path, {"1.png": filled(6)})
+    assert painted.index == 6
+    assert "shows frame 6" in caplog.text
+
+
+def test_strokes_say_nothing_about_the_rest(clip, tmp_path, caplog):
+    picture = scene(0)[0]
+    for color, start, stop in ((BLUE, (5, 8), (90, 8)), (GREEN, (5, 57), (90, 57)), (RED, (12, 34), (28, 34))):
+        cv2.line(picture, start, stop, color, 4)
+    (painted,), table = read(clip, tmp_path, {"f000.png": picture})
+    assert names(painted, table, (8, 50), (57, 50), (34, 20), (25, 70)) == ["color 0,0,255", "color 0,255,0", "color 255,0,0", None]
+    warn_of_misfits([painted], open_source(clip))
+    assert "loosely" not in caplog.text
+
+
+def test_a_gap_in_a_painting_does_not_count_as_the_nearest_color(clip, tmp_path):
+    picture, classes = scene(0)
+    painting = np.array([BLUE, GREEN, RED], np.uint8)[classes]
+    painting[10:50, 60:85] = picture[10:50, 60:85]
+    (painted,), table = read(clip, tmp_path, {"f000.png": painting})
+    assert table.num_classes == 3
+    assert (painted.classes[10:50, 60:85] == -1).all()
+    assert (painted.classes[:, :60] >= 0).all()
+
+
+def test_a_flat_area_of_the_frame_is_no_paint_even_in_the_same_color(tmp_path):
+    picture = scene(0)[0]
+    picture[:12] = WHITE
+    write_png(tmp_path / "clip" / "0.png", picture)
+    (painted,), table = read(tmp_path / "clip", tmp_path, {"0.png": cv2.circle(picture, (20, 34), 14, WHITE, cv2.FILLED)})
+    assert names(painted, table, (5, 50), (34, 20)) == ["background", "color 255,255,255"]
+
+
+def test_the_background_avoids_a_painted_gray_and_keeps_its_class_in_a_corrected_map(clip, tmp_path):
+    (first,), table = read(clip, tmp_path, {"f000.png": filled(0, (120, 130, 128))})
+    corrected = table.colorize(first.classes.clip(min=0))
+    (_, second), both = read(clip, tmp_path, {"f000.png": filled(0, (120, 130, 128)), "f001.png": corrected})
+    assert both == table
+    assert names(second, both, (5, 70), (34, 20)) == ["background", "color 120,130,128"]
+
+
+def test_a_given_table_gets_no_background_that_it_lacks(clip, tmp_path):
+    (painted,), table = read(clip, tmp_path, {"f000.png": filled(0)}, LabelTable(("sky", "ball"), ((128, 128, 128), RED), None))
+    assert names(painted, table, (5, 70), (34, 20)) == [None, "ball"]
+
+
+def test_a_frame_that_another_program_exported_is_recognized(clip, tmp_path):
+    exported = cv2.circle(cv2.convertScaleAbs(scene(5)[0], alpha=1.02, beta=2), (35, 34), 14, RED, cv2.FILLED)
+    (painted,), table = read(clip, tmp_path, {"mine.png": exported})
+    assert (painted.index, table.num_classes) == (5, 2)
+
+
+@pytest.mark.parametrize(
+    ("picture", "message"),
+    [
+        (scene(0)[0], "with no flat colors"),
+        (scene(0)[0] // 2 + filled(0) // 2, "with no flat colors"),
+        (filled(0)[::-1], "photograph"),
+    ],
+    ids=["unpainted", "translucent", "another picture"],
+)
+def test_what_cannot_be_read_is_refused(clip, tmp_path, picture, message):
+    with pytest.raises(InputError, match=message):
+        read(clip, tmp_path, {"f000.png": np.ascontiguousarray(picture)})

@@ -125,6 +125,12 @@ def test_maps_of_another_scene_get_nothing(footage):
         assert np.array_equal(textured(footage, GRAY, other, None)[0], GRAY)
 
 
+@pytest.mark.usefixtures("without_patches")
+def test_before_revision_7_a_map_of_the_background_alone_is_another_scene(footage, monkeypatch):
+    monkeypatch.setattr(footage, "revision", 6)
+    assert np.array_equal(textured(footage, GRAY, np.zeros((96, 128), int), None)[0], GRAY)
+
+
 def test_older_kept_frames_are_not_used_for_a_moment_that_looked_different():
     arrays = load((STORED / "pan-3.safetensors").read_bytes())
     changed = {"picture 0": np.zeros_like(GRAY), "picture 1": np.full_like(GRAY, 200), "thumbnail 2": GRAY[::4, ::4] - 30}

@@ -125,7 +125,7 @@ def edit_clip(orders: Orders, labels: str, model: Path | None) -> dict[str, Any]
         if loaded is None:
             return {"output": str(maps), **result}
         reads_objects = any(item.name == "instances" for item in loaded.inputs)
-        inputs = loaded.open(maps, instances=further if reads_objects else None, unedited=labels)
+        inputs = loaded.open(maps, instances=further if reads_objects else None, unedited=labels if loaded.footage else None)
         translation = loaded.translate(inputs, options=Options(orders.seed))
         moments = _moments(source, open_source(maps, kind="labels"), objects, table)
         if footage is None:

@@ -6,6 +6,7 @@ import numpy as np
 
 from vidgen.inference.continuation import continuation_of
 from vidgen.inference.moved_objects import is_edit_of
+from vidgen.media.areas import values_of
 from vidgen.media.footage import Footage, layout_of
 from vidgen.media.motion import resized_flow
 
@@ -28,7 +29,7 @@ def moment_of(footage: Footage, labels: np.ndarray, before: int | None, layout_b
         before, layout_before: the moment and the layout of the previous map; the first map has neither.
     """
     layout = layout_of(labels)
-    classes = np.flatnonzero(np.bincount(layout.ravel()))
+    classes = values_of(layout)
     may_go_on = footage.revision > 6 and (before is None or footage.was_filmed(before + 1))
     if may_go_on and len(classes) == 1:
         return _showing(footage, int(classes[0]), before)

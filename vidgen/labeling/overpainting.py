@@ -12,6 +12,7 @@ import numpy as np
 
 from vidgen import progress
 from vidgen.errors import InputError
+from vidgen.media.areas import connected_to
 from vidgen.media.frames import Frame, FrameSource
 from vidgen.media.label_pictures import MAX_CLASSES, SAME_COLOR_DISTANCE, channels, codes_of
 from vidgen.media.labels import Color, LabelTable
@@ -135,11 +136,8 @@ def _paint(item: Frame, real: np.ndarray) -> dict[Color, np.ndarray]:
             f"{item.name}: is a frame of the clip with {len(found) or 'no'} flat colors on it; a photograph is not a label map",
             hint="paint each class in one color with an opaque brush, and save as PNG",
         )
-    areas = {}
-    for code, (red, green, blue) in zip(found, channels(found).tolist(), strict=True):
-        count, parts = cv2.connectedComponents((codes == code).view(np.uint8))
-        areas[red, green, blue] = (np.bincount(parts[is_new & (parts > 0)], minlength=count) > 0)[parts]
-    return areas
+    colors = channels(found).tolist()
+    return {(red, green, blue): connected_to(is_new, codes == code) for code, (red, green, blue) in zip(found, colors, strict=True)}
 
 
 def _is_stroke(area: np.ndarray) -> bool:

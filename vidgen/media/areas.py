@@ -17,6 +17,12 @@ def values_of(labels: np.ndarray) -> np.ndarray:
     return np.unique(np.concatenate([flat[:1], flat[1:][flat[1:] != flat[:-1]]]))
 
 
+def connected_to(seeds: np.ndarray, mask: np.ndarray) -> np.ndarray:
+    """The areas of a mask that contain a seed; all are bool [H,W]."""
+    count, areas = cv2.connectedComponents(mask.view(np.uint8))
+    return (np.bincount(areas[seeds & mask], minlength=count) > 0)[areas]
+
+
 def numbered_areas(labels: np.ndarray, classes: Mapping[int, int] | None = None) -> np.ndarray:
     """The areas of a map [H,W] as class * 1000 + number, the largest first; int64 [H,W].
 

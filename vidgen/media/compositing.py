@@ -14,6 +14,7 @@ from dataclasses import replace
 import cv2
 import numpy as np
 
+from vidgen.media.areas import connected_to
 from vidgen.media.frames import Frame
 from vidgen.media.label_motion import Arrangement, ObjectMotion, arrange
 
@@ -51,8 +52,7 @@ def composite(real: np.ndarray, generated: np.ndarray, before: np.ndarray, after
         before, after: the label maps of the real frame and of the generated one, int [H,W].
         moved: the objects that changed their place in between.
     """
-    side = min(before.shape)
-    feather, margin = max(0.7, _FEATHER * side), max(2.0, MARGIN * side)
+    feather, margin = _feather(before), max(2.0, MARGIN * min(before.shape))
     expected, taken = before.copy(), np.zeros(before.shape, bool)
     places = [placement.of(placement.mask) > 0 for placement in moved.placements]
     for placement, place in zip(moved.placements, places, strict=True):
@@ -80,7 +80,7 @@ def carried(real: np.ndarray, generated: np.ndarray, before: np.ndarray, after: 
     for placement in moved.placements:
         place = (placement.of(placement.mask) > 0) & (placement.of(before) == after)
         pixels = np.rint(placement.of(real, cv2.INTER_CUBIC)).clip(0, 255).astype(np.uint8)
-        generated = blended(generated, pixels, softened(place, max(0.7, _FEATHER * min(before.shape))))
+        generated = blended(generated, pixels, softened(place, _feather(before)))
     return generated
 
 
@@ -91,9 +91,7 @@ def traces(differs: np.ndarray, gone: np.ndarray) -> np.ndarray:
         differs, gone: bool [h,w]; where a real frame differs from the empty scene, and where it has the label of the object.
     """
     margin = MARGIN * min(gone.shape)
-    count, areas = cv2.connectedComponents((gone | differs).view(np.uint8))
-    touches = np.bincount(areas[gone], minlength=count) > 0
-    return around(touches[areas], margin / 2) * around(gone, TRACES * margin)
+    return around(connected_to(gone, gone | differs), margin / 2) * around(gone, TRACES * margin)
 
 
 def _shadows(real: np.ndarray, generated: np.ndarray, hole: np.ndarray, alike: np.ndarray) -> np.ndarray:
@@ -102,6 +100,10 @@ def _shadows(real: np.ndarray, generated: np.ndarray, hole: np.ndarray, alike: n
     elsewhere = apart[::4, ::4][alike[::4, ::4]]
     is_same_clip = elsewhere.size and np.percentile(elsewhere, 90) < _VISIBLE / 2
     return traces(apart > _VISIBLE, hole) if is_same_clip else np.zeros(hole.shape, np.float32)
+
+
+def _feather(labels: np.ndarray) -> float:
+    return max(0.7, _FEATHER * min(labels.shape))
 
 
 def _mixed(under: np.ndarray, over: np.ndarray, share: np.ndarray) -> np.ndarray:

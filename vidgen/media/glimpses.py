@@ -13,7 +13,7 @@ from vidgen.media.compositing import MARGIN, TRACES, continued
 from vidgen.media.conditions import resize_picture
 from vidgen.media.kept_frames import Reels
 from vidgen.media.motion import fetch, resized_flow, stays_inside
-from vidgen.media.plates import gray_of
+from vidgen.media.plates import gain_of, gray_of
 from vidgen.media.scenery import Sight, inverse, scenery_flow
 
 Front = tuple[int, ...]
@@ -114,7 +114,7 @@ class Glimpses:
         if not shared.any() or not (clear * missing)[~sight.is_clear].any():
             return None
         gray = fetch(resize_picture(self._gray(keyframe), self._half), fine)
-        gain = float(np.median((sight.gray[shared] + 1.0) / (gray[shared] + 1.0)))
+        gain = gain_of(gray, sight.gray, shared)
         gray = gray * np.float32(gain)
         misfit = _misfit(sight.gray.astype(np.float32), gray, shared)
         trust = share * clear * np.interp(misfit, _MISFIT, (1, 0)).astype(np.float32)

@@ -76,7 +76,7 @@ class Plate:
         if not gone.any():
             return np.zeros(labels.shape, np.float32)
         now, empty = (resize_picture(each, labels.shape).astype(np.float32) for each in (real, self.picture))
-        gain = _gain(empty[::8, ::8], now[::8, ::8], np.isin(filmed[::8, ::8], self.classes))
+        gain = gain_of(empty[::8, ::8], now[::8, ::8], np.isin(filmed[::8, ::8], self.classes))
         apart = np.abs(cv2.blur(now - gain * empty, (3, 3))).sum(axis=2)
         return traces(is_empty & (apart > 3 * self.tolerance), gone)
 
@@ -116,7 +116,8 @@ def _merged(maps: np.ndarray, grays: np.ndarray, pictures: Iterable[np.ndarray])
     is_clear = np.stack([around(~np.isin(labels, still), MARGIN * min(labels.shape) / 2) == 0 for labels in maps])
     counts = is_clear.sum(axis=0)
     gains = [
-        _gain(gray, grays[len(grays) // 2], clear & is_clear[len(grays) // 2]) for gray, clear in zip(grays, is_clear, strict=True)
+        gain_of(gray, grays[len(grays) // 2], clear & is_clear[len(grays) // 2])
+        for gray, clear in zip(grays, is_clear, strict=True)
     ]
     grays = np.stack([cv2.convertScaleAbs(gray, alpha=gain) for gray, gain in zip(grays, gains, strict=True)])
     median = np.take_along_axis(np.sort(np.where(is_clear, grays, 255), axis=0), counts[None] // 2, axis=0)[0]
@@ -130,7 +131,7 @@ def _merged(maps: np.ndarray, grays: np.ndarray, pictures: Iterable[np.ndarray])
     return Plate(np.where(counts > 0, still[usual], UNSEEN).astype(np.uint8), picture, still)
 
 
-def _gain(gray: np.ndarray, other: np.ndarray, shared: np.ndarray) -> float:
+def gain_of(gray: np.ndarray, other: np.ndarray, shared: np.ndarray) -> float:
     """The factor that gives a picture the exposure of another."""
     return float(np.median((other[shared] + 1.0) / (gray[shared] + 1.0))) if shared.any() else 1
 

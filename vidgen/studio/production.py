@@ -13,6 +13,7 @@ from pydantic import BaseModel, ConfigDict, Field
 
 from vidgen import durable
 from vidgen.errors import InputError
+from vidgen.inference.model import Model
 from vidgen.inference.originals import Originals
 from vidgen.media.frames import Frame, open_source, sidecar_path, write_like
 from vidgen.studio import archives
@@ -87,7 +88,7 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
             return read_layer(project, index, size)
 
         def write_maps(job: Job) -> None:
-            originals = Originals.of(studio.renderer(project).model.footage, size)
+            originals = Originals.of(Model.load(project.run).footage, size)
             uncover = None if originals is None else originals.behind
             stage.write(maps, edits, layer, lambda done: job.report("editing the label maps", done, count), uncover)
 

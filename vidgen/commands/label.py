@@ -70,6 +70,8 @@ class Label(Cut, ClipTask):
     """Classes with separate objects in the instance maps. [default: all]"""
     weights: Path | None = None
     """File of EfficientNet-Lite0.  [default: the installed package's]"""
+    teacher: Annotated[Path | None, Option("DINOV2")] = None
+    """Folder or file of DINOv2, for labels that hold when things turn or come closer. Takes a minute or two; --apply needs none."""
     fps: PictureRate = None
     threads: Threads = None
     seed: Seed = 0
@@ -128,7 +130,7 @@ class Label(Cut, ClipTask):
         limit_threads(self.threads)
         if self.apply is None:
             assert table is not None
-            labeling = clips.learn(source, found, table, weights=self.weights, seed=self.seed)
+            labeling = clips.learn(source, found, table, weights=self.weights, seed=self.seed, teacher=self.teacher)
         else:
             options: dict[str, Any] = {"head": self.apply, "table": table, "weights": self.weights, "at": self.at}
             labeling = clips.label(self.clip, self.painted, **options, **cut)

@@ -35,6 +35,7 @@ from vidgen.labeling.painted import (
 from vidgen.labeling.parts import find_parts
 from vidgen.labeling.places import output_places
 from vidgen.labeling.refine import refine
+from vidgen.labeling.teacher import Teacher
 from vidgen.labeling.writing import LabeledFrame, overlay
 from vidgen.media.frames import FOLDER_FRAME_RATE, Frame, FrameSource, open_source
 from vidgen.media.labels import LabelTable
@@ -64,6 +65,7 @@ class Labeling:
         head: the one that learned from all painted frames.
         table: meaning of the classes, and their ids in files.
         painted_table: meaning of the painted ids or colors.
+        teacher: the weights that the heads have learned from, besides the painted frames.
     """
 
     source: FrameSource
@@ -75,6 +77,7 @@ class Labeling:
     features: FrameFeatures
     _confidences: list[float] = field(default_factory=list)
     painted_table: LabelTable | None = None
+    teacher: Path | None = None
 
     def __iter__(self) -> Iterator[LabeledFrame]:
         """Label the clip, frame by frame.
@@ -153,6 +156,7 @@ class Labeling:
             "classes": [self.table.names[value] for value in self.head.classes],
             "cuts": [self.frame_label(part.start) for part in self.parts[1:]],
             "confidence": float(np.mean(self._confidences)) if self._confidences else None,
+            **({"teacher": str(self.teacher)} if self.teacher else {}),
         }
 
 
@@ -168,6 +172,7 @@ def label(
     frame_rate: Fraction = FOLDER_FRAME_RATE,
     seed: int = 0,
     at: Sequence[str] = (),
+    teacher: Path | str | None = None,
 ) -> Labeling:
     """Learn to label a clip from painted frames, or use a saved head; then iterate over the result.
 
@@ -180,11 +185,12 @@ def label(
         weights: file of EfficientNet-Lite0; None for the one of its package.
         start, end: as for `vidgen.media.frames.open_source`.
         at: the moment of each painted frame, such as 12.4s; by default taken from its name.
+        teacher: folder or file of DINOv2, for labels that hold when things turn or come closer. A saved head needs none.
 
     Raises:
         InputError: the clip or a painted frame cannot be used.
         ConfigError: EfficientNet-Lite0 is not installed.
-        CheckpointError: the file of the head is something else.
+        CheckpointError: the file of the head or of the teacher is something else.
 
     Example:
         >>> labeling = vidgen.label("drive.mp4", ["12.png"])  # doctest: +SKIP
@@ -195,7 +201,7 @@ def label(
         raise InputError(f"{clip}: no painted frame and no head to label it with", hint="paint at least one frame")
     source = open_source(clip, start=start, end=end, frame_rate=frame_rate)
     if head is None:
-        return learn(source, *read_painted(painted, source, table, at=at), weights=weights, seed=seed)
+        return learn(source, *read_painted(painted, source, table, at=at), weights=weights, seed=seed, teacher=teacher)
     features = FrameFeatures.load(weights)
     loaded = TrainedHead.load(Path(head), features)
     found, known = read_painted(painted, source, table or loaded.table, at=at) if painted else ([], table or loaded.table)
@@ -211,6 +217,7 @@ def learn(
     features: FrameFeatures | None = None,
     weights: Path | None = None,
     seed: int = 0,
+    teacher: Path | str | None = None,
 ) -> Labeling:
     """Like `label`, from painted frames that have already been read.
 
@@ -218,6 +225,7 @@ def learn(
         InputError, ConfigError, CheckpointError: like `label`.
     """
     features, loaded = features or FrameFeatures.load(weights), head
+    consulted = Teacher(features, Path(teacher)) if teacher is not None and loaded is None else None
     warn_of_misfits(found, source)
     parts = find_parts(source)
     if len(parts) > 1:
@@ -229,8 +237,8 @@ def learn(
         heads = [loaded] * len(parts)
         return Labeling(source, parts, by_index, heads, loaded, output_table(known), features, painted_table=known)
     painted_table, known = known, output_table(known)
-    teach = _Teacher(source, known, features, seed)
-    everything = teach(found)
+    teach = _Trainer(source, known, features, seed, consulted)
+    everything = teach(found, range(parts[-1].stop))
     heads = []
     for part in parts:
         own = [item for item in found if item.index in part]
@@ -241,8 +249,9 @@ def learn(
                 frame_label(source, part.start),
                 frame_label(source, part.stop - 1),
             )
-        heads.append(everything if not own or len(own) == len(found) else teach(own))
-    return Labeling(source, parts, by_index, heads, everything, known, features, painted_table=painted_table)
+        heads.append(everything if not own or len(own) == len(found) else teach(own, part))
+    file = consulted.file if consulted else None
+    return Labeling(source, parts, by_index, heads, everything, known, features, painted_table=painted_table, teacher=file)
 
 
 def _check_head_knows(head: TrainedHead, painted: Sequence[PaintedFrame]) -> None:
@@ -255,17 +264,19 @@ def _check_head_knows(head: TrainedHead, painted: Sequence[PaintedFrame]) -> Non
 
 
 @dataclass(frozen=True)
-class _Teacher:
+class _Trainer:
     """Trains heads on painted frames of a clip."""
 
     source: FrameSource
     table: LabelTable
     features: FrameFeatures
     seed: int
+    teacher: Teacher | None
 
-    def __call__(self, painted: Sequence[PaintedFrame]) -> TrainedHead:
-        frames = [(self.source.read(item.index, item.index + 1)[0].pixels, item.classes) for item in painted]
-        return train_head(frames, self.table, self.features, seed=self.seed)
+    def __call__(self, painted: Sequence[PaintedFrame], scene: range) -> TrainedHead:
+        frames = {item.index: (self.source.read(item.index, item.index + 1)[0].pixels, item.classes) for item in painted}
+        lessons = self.teacher.lessons(frames, self.source, scene, self.table, self.seed) if self.teacher else ()
+        return train_head(list(frames.values()), self.table, self.features, seed=self.seed, lessons=lessons)
 
 
 class _PartLabeler:

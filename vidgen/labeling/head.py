@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import json
 import math
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -50,7 +50,11 @@ _WINDOW, _LEAST_MEAN = 9, 1e-3
 _LEAST_SHARE = 1e-3
 _RATE, _WEIGHT_DECAY, _WARM_UP = 4e-3, 1e-3, 10
 _LEAST_STEPS, _FRAME_STEPS, _MOST_STEPS = 700, 20, 1000
+_LESSON_STEPS = 40
 _IGNORED = -1
+
+Lesson = tuple[np.ndarray, np.ndarray]
+"""A picture uint8 [H,W,3] and its classes int [H,W], -1 where they are unknown."""
 
 
 def work_size(size: tuple[int, int]) -> tuple[int, int]:
@@ -95,10 +99,11 @@ class FrameFeatures:
 def to_work_size(pixels: np.ndarray) -> Tensor:
     """A frame uint8 [H,W,3] as float [1,3,h,w] in -1..1 at the work size."""
     image = torch.from_numpy(normalize(np.ascontiguousarray(pixels.transpose(2, 0, 1))))[None]
-    return _resized(image, work_size(pixels.shape[:2]))
+    return resized(image, work_size(pixels.shape[:2]))
 
 
-def _resized(image: Tensor, size: tuple[int, int]) -> Tensor:
+def resized(image: Tensor, size: tuple[int, int]) -> Tensor:
+    """A picture [N,C,H,W] at (height, width)."""
     if image.shape[-2:] == size:
         return image
     shrinks = size[0] < image.shape[-2] or size[1] < image.shape[-1]
@@ -168,11 +173,13 @@ class TrainedHead:
         network: the head.
         classes: the class of `table` for each of its scores.
         table: meaning of the classes.
+        at_one_size: whether it knows things at all the sizes that they have in the clip, so that smaller frames would only blur.
     """
 
     network: Head
     classes: tuple[int, ...]
     table: LabelTable
+    at_one_size: bool = False
 
     @torch.inference_mode()
     def probabilities(self, image: Tensor, features: FrameFeatures) -> Tensor:
@@ -182,6 +189,8 @@ class TrainedHead:
         larger sizes say where things are. All sizes say how much of each class there is around a position: the smallest one has no
         outlines.
         """
+        if self.at_one_size:
+            return self._answer(image, features, 1)
         large, half, small = (self._answer(image, features, divisor) for divisor in (1, 2, 4))
         # Arithmetic means, so that a certain answer outvotes an uncertain one.
         fine, total = (2 * large + half) / 3, (large + half + small) / 3
@@ -192,7 +201,7 @@ class TrainedHead:
     def _answer(self, image: Tensor, features: FrameFeatures, divisor: int) -> Tensor:
         """The scores for the frame at a smaller size, on the grid of the full size."""
         height, width = (max(_SIZE_MULTIPLE, round(side / divisor / _SIZE_MULTIPLE) * _SIZE_MULTIPLE) for side in image.shape[-2:])
-        shares = torch.softmax(self.network(features(_resized(image, (height, width)))), dim=1)
+        shares = torch.softmax(self.network(features(resized(image, (height, width)))), dim=1)
         grid = image.shape[-2] // 4, image.shape[-1] // 4
         return F.interpolate(shares, size=grid, mode="bilinear", align_corners=False)
 
@@ -208,6 +217,7 @@ class TrainedHead:
             "backbone": BACKBONE,
             "classes": json.dumps(self.classes),
             "labels": json.dumps(self.table.to_dict()),
+            **({"sizes": "one"} if self.at_one_size else {}),
         }
 
     @staticmethod
@@ -235,7 +245,7 @@ class TrainedHead:
             raise CheckpointError(f"{path}: its classes are not those of its label table")
         network = Head(len(classes), features.channels)
         load_into(network, weights.tensors, str(path))
-        return TrainedHead(network.eval().requires_grad_(False), classes, table)
+        return TrainedHead(network.eval().requires_grad_(False), classes, table, text.get("sizes") == "one")
 
 
 # --- training -------------------------------------------------------------------------------------------------------------
@@ -249,8 +259,8 @@ class _View:
     targets: Tensor
 
     def part(self, sides: tuple[int, int], generator: np.random.Generator) -> _View:
-        """A random part of it, measured in cells of the deepest features: four parts teach more than one view."""
-        whole = self.taps[-1].shape[-2:]
+        """A random part of it, measured in cells of 32 pixels: four parts teach more than one view."""
+        whole = [4 * side // _SIZE_MULTIPLE for side in self.targets.shape[-2:]]
         height, width = (min(pair) for pair in zip(sides, whole, strict=True))
         top, left = (int(generator.integers(side - kept + 1)) for side, kept in zip(whole, (height, width), strict=True))
 
@@ -262,11 +272,12 @@ class _View:
 
 
 def train_head(
-    frames: Sequence[tuple[np.ndarray, np.ndarray]],
+    frames: Sequence[Lesson],
     table: LabelTable,
     features: FrameFeatures,
     *,
     seed: int = 0,
+    lessons: Iterable[Lesson] = (),
 ) -> TrainedHead:
     """Train a head on painted frames. It sees them at several sizes, mirrored, and in other light, so that it recognizes things
     that come closer. Enlarged views are taken equally often around each class, since small things would hardly appear in them
@@ -275,19 +286,23 @@ def train_head(
     The loss is cross-entropy, with each class weighted by one over the square root of its share; unpainted pixels are ignored.
 
     Args:
-        frames: pictures uint8 [H,W,3] and classes int [H,W], -1 where unpainted.
         table: meaning of the classes.
         seed: the same seed gives the same head.
+        lessons: further frames of the clip, labeled by a teacher; each is seen as it is.
     """
     classes = tuple(sorted({int(value) for _, painted in frames for value in np.unique(painted) if value >= 0}))
     generator = np.random.default_rng(seed)
-    views = _views(frames, classes, features, generator)
+    numbers = np.full(max(classes) + 2, _IGNORED, np.int64)
+    numbers[list(classes)] = np.arange(len(classes))
+    views = _views(frames, numbers, features, generator)
+    taught = [_view(to_work_size(pixels), torch.from_numpy(numbers[ids]), 1, False, features, generator) for pixels, ids in lessons]
+    views += taught
     with torch.random.fork_rng(devices=[]):
         torch.manual_seed(seed)
         network = Head(len(classes), features.channels)
     network.standardize([view.taps for view in views])
     weights = _class_weights(views, len(classes))
-    num_steps = min(_MOST_STEPS, _LEAST_STEPS + _FRAME_STEPS * (len(frames) - 1))
+    num_steps = min(_MOST_STEPS, _LEAST_STEPS + _FRAME_STEPS * (len(frames) - 1)) + _LESSON_STEPS * len(taught)
     frame_cells = (side // _SIZE_MULTIPLE for side in work_size(frames[0][0].shape[:2]))
     height, width = (max(_LEAST_CELLS, (side + 1) // 2) for side in frame_cells)
     optimizer = uncompiled(torch.optim.AdamW)(network.parameters(), _RATE, weight_decay=_WEIGHT_DECAY)
@@ -303,18 +318,11 @@ def train_head(
         optimizer.zero_grad()
         loss.backward()
         optimizer.step()
-    return TrainedHead(network.eval().requires_grad_(False), classes, table)
+    return TrainedHead(network.eval().requires_grad_(False), classes, table, bool(taught))
 
 
-def _views(
-    frames: Sequence[tuple[np.ndarray, np.ndarray]],
-    classes: Sequence[int],
-    features: FrameFeatures,
-    generator: np.random.Generator,
-) -> list[_View]:
+def _views(frames: Sequence[Lesson], numbers: np.ndarray, features: FrameFeatures, generator: np.random.Generator) -> list[_View]:
     """Features of the painted frames, scaled, cropped, mirrored and with changed light; small enough to keep all of them."""
-    numbers = np.full(max(classes) + 2, _IGNORED, np.int64)
-    numbers[list(classes)] = np.arange(len(classes))
     per_frame = max(1, min(2 * len(_SCALES), round(_NUM_VIEWS / len(frames))))
     views: list[_View] = []
     for pixels, painted in frames:
@@ -331,7 +339,7 @@ def _view(
 ) -> _View:
     height, width = image.shape[-2:]
     tall, wide = (max(_SIZE_MULTIPLE, round(side * scale / _SIZE_MULTIPLE) * _SIZE_MULTIPLE) for side in (height, width))
-    scaled = _resized(image, (tall, wide))
+    scaled = resized(image, (tall, wide))
     classes = F.interpolate(known[None, None].float(), size=(tall, wide), mode="nearest-exact")
     if scale > 1:
         top, left = _place(known, (tall, wide), (height, width), generator)

@@ -7,20 +7,16 @@ Widths and depths follow from the tensors where the layout allows it. Nothing he
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from functools import partial
-from typing import TypeVar
 
 import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
 from vidgen.errors import CheckpointError
+from vidgen.networks.frozen import IMAGENET_DEVIATION, IMAGENET_MEAN, Tensors, empty, encoder_blocks, fill, normalized, patches
 
-Tensors = Mapping[str, Tensor]
-Module = TypeVar("Module", bound=nn.Module)
-
-IMAGENET_MEAN, IMAGENET_DEVIATION = (0.485, 0.456, 0.406), (0.229, 0.224, 0.225)
 INCEPTION_SIDE = 299
 I3D_SIDE = 224
 VIT_SIDE = 224
@@ -31,39 +27,6 @@ _LPIPS_TAPS = {
     "alexnet": (1, 4, 7, 9, 11),
     "vgg16": (3, 8, 15, 22, 29),
 }
-
-
-def fill(module: Module, tensors: Tensors, what: str, *, prefix: str = "") -> Module:
-    """`module` with the tensors whose names begin with `prefix`, frozen. Others are ignored, but none of its own may be missing.
-
-    Raises:
-        CheckpointError: tensors are missing or have another shape.
-    """
-    own = module.state_dict()
-    matching = {name: tensors[prefix + name] for name in own if prefix + name in tensors}
-    # Files older than PyTorch 0.4.1 do not count batches; nothing here reads that count.
-    missing = [prefix + name for name in own if name not in matching and not name.endswith("num_batches_tracked")]
-    wrong = [
-        f"{prefix}{name} is {list(value.shape)}, not {list(own[name].shape)}"
-        for name, value in matching.items()
-        if value.shape != own[name].shape
-    ]
-    if missing or wrong:
-        fault = f"{len(missing)} tensors are missing, such as {missing[0]}" if missing else wrong[0]
-        raise CheckpointError(f"these are not the weights of {what}: {fault}")
-    module.load_state_dict(matching, strict=False)
-    return module.eval().requires_grad_(False)
-
-
-def empty(build: Callable[[], Module]) -> Module:
-    """The module that `build` makes, with uninitialized tensors: drawing random values would take seconds."""
-    with torch.device("meta"):
-        module = build()
-    return module.to_empty(device="cpu")
-
-
-def _normalized(frames: Tensor, mean: tuple[float, ...], deviation: tuple[float, ...]) -> Tensor:
-    return (frames - frames.new_tensor(mean)[:, None, None]) / frames.new_tensor(deviation)[:, None, None]
 
 
 # --- paired: LPIPS, DISTS -------------------------------------------------------------------------------------------------
@@ -111,7 +74,7 @@ class Lpips(nn.Module):
     @torch.no_grad()
     def features(self, frames: Tensor) -> list[Tensor]:
         """[N,3,H,W] in 0..1 -> the feature maps to compare, with unit length at every position."""
-        values = _normalized(frames * 2 - 1, _LPIPS_MEAN, _LPIPS_DEVIATION)
+        values = normalized(frames * 2 - 1, _LPIPS_MEAN, _LPIPS_DEVIATION)
         taps = []
         for index, layer in enumerate(self._layers.children()):
             values = layer(values)
@@ -167,7 +130,7 @@ class Dists(nn.Module):
         return 1 - similarity
 
     def _features(self, frames: Tensor) -> list[Tensor]:
-        values, taps = _normalized(frames, IMAGENET_MEAN, IMAGENET_DEVIATION), [frames]
+        values, taps = normalized(frames, IMAGENET_MEAN, IMAGENET_DEVIATION), [frames]
         for index, layer in enumerate(self._layers.children()):
             values = _root_mean_square_pool(values) if index in self._POOLS else layer(values)
             if index in self._TAPS:
@@ -404,18 +367,18 @@ class DinoTransformer(nn.Module):
             "mlp.fc2": "mlp.3",
         }
         try:
-            self._patches = _patches(tensors, "patch_embed.proj.weight", tensors["patch_embed.proj.bias"])
+            self._patches = patches(tensors, "patch_embed.proj.weight", tensors["patch_embed.proj.bias"])
             self._token, self._positions = tensors["cls_token"].view(1, 1, -1), tensors["pos_embed"].squeeze(0)
         except KeyError as error:
             raise CheckpointError(f"these are not the weights of DINO: {error.args[0]} is missing") from error
-        self._blocks = _encoder_blocks(tensors, "blocks.", names, "DINO", eps=1e-6)
+        self._blocks = encoder_blocks(tensors, "blocks.", names, "DINO", eps=1e-6)
         self._norm = fill(nn.LayerNorm(self._token.shape[-1], eps=1e-6), tensors, "DINO", prefix="norm.")
 
     @torch.no_grad()
     def forward(self, frame: Tensor) -> Tensor:
         """[1,3,H,W] in 0..1 -> [1,D]."""
         frame = _shorter_side(frame, VIT_SIDE, "bilinear")
-        patches = self._patches(_normalized(frame, IMAGENET_MEAN, IMAGENET_DEVIATION))
+        patches = self._patches(normalized(frame, IMAGENET_MEAN, IMAGENET_DEVIATION))
         values = torch.cat([self._token, patches.flatten(2).transpose(1, 2)], dim=1) + self._positions_for(patches.shape[-2:])
         return self._norm(self._blocks(values))[:, 0]
 
@@ -454,7 +417,7 @@ class ClipTransformer(nn.Module):
             "mlp.c_proj": "mlp.3",
         }
         try:
-            self._patches = _patches(tensors, "conv1.weight", None)
+            self._patches = patches(tensors, "conv1.weight", None)
             self._token, self._positions = tensors["class_embedding"].view(1, 1, -1), tensors["positional_embedding"]
             self._projection = tensors["proj"]
         except KeyError as error:
@@ -464,7 +427,7 @@ class ClipTransformer(nn.Module):
             fill(nn.LayerNorm(width), tensors, "CLIP", prefix=f"{name}.") for name in ("ln_pre", "ln_post")
         )
         visual = {name: value for name, value in tensors.items() if name.startswith("transformer.resblocks.")}
-        self._blocks = _encoder_blocks(visual, "transformer.resblocks.", names, "CLIP", eps=1e-5)
+        self._blocks = encoder_blocks(visual, "transformer.resblocks.", names, "CLIP", eps=1e-5)
         for block in self._blocks:
             block.get_submodule("mlp").add_module("1", _QuickGelu())
 
@@ -474,7 +437,7 @@ class ClipTransformer(nn.Module):
         frame = _shorter_side(frame, VIT_SIDE, "bicubic")
         top, left = (round((side - VIT_SIDE) / 2) for side in frame.shape[-2:])
         frame = frame[..., top : top + VIT_SIDE, left : left + VIT_SIDE]
-        patches = self._patches(_normalized(frame, _CLIP_MEAN, _CLIP_DEVIATION)).flatten(2).transpose(1, 2)
+        patches = self._patches(normalized(frame, _CLIP_MEAN, _CLIP_DEVIATION)).flatten(2).transpose(1, 2)
         values = torch.cat([self._token, patches], dim=1) + self._positions
         return self._after(self._blocks(self._before(values))[:, 0]) @ self._projection
 
@@ -489,32 +452,3 @@ def _shorter_side(frame: Tensor, side: int, mode: str) -> Tensor:
     height, width = frame.shape[-2:]
     size = (side, int(side * width / height)) if height <= width else (int(side * height / width), side)
     return F.interpolate(frame, size=size, mode=mode, align_corners=False).clamp(0, 1)
-
-
-def _patches(tensors: Tensors, name: str, bias: Tensor | None) -> nn.Conv2d:
-    weight = tensors[name]
-    layer = nn.Conv2d(3, weight.shape[0], weight.shape[-1], stride=weight.shape[-1], bias=bias is not None)
-    own = {"weight": weight} if bias is None else {"weight": weight, "bias": bias}
-    fill(layer, own, "a vision transformer")
-    return layer
-
-
-def _encoder_blocks(tensors: Tensors, prefix: str, names: Mapping[str, str], what: str, *, eps: float) -> nn.Sequential:
-    """torchvision's transformer blocks, filled with the tensors named `prefix` + number + one of `names`."""
-    from torchvision.models.vision_transformer import EncoderBlock
-
-    renamed = {}
-    for name, value in tensors.items():
-        if name.startswith(prefix):
-            number, _, rest = name.removeprefix(prefix).partition(".")
-            old = next((old for old in names if rest.startswith(old)), rest)
-            renamed[f"{number}.{names.get(old, old)}{rest.removeprefix(old)}"] = value
-    count = 1 + max((int(name.partition(".")[0]) for name in renamed), default=-1)
-    blocks = []
-    for index in range(count):
-        hidden = renamed.get(f"{index}.mlp.0.weight")
-        if hidden is None:
-            raise CheckpointError(f"these are not the weights of {what}: block {index} is incomplete")
-        block = EncoderBlock(hidden.shape[1] // 64, hidden.shape[1], hidden.shape[0], 0.0, 0.0, partial(nn.LayerNorm, eps=eps))
-        blocks.append(fill(block, renamed, what, prefix=f"{index}."))
-    return nn.Sequential(*blocks)

@@ -13,10 +13,10 @@ from torch import Tensor
 from torch.nn import functional as F
 
 from vidgen.errors import InputError
-from vidgen.metrics.backbones import IMAGENET_DEVIATION, IMAGENET_MEAN
 from vidgen.metrics.programs import Program
 from vidgen.metrics.score import Score
 from vidgen.metrics.temporal import Columns, Frames, Meter
+from vidgen.networks.frozen import IMAGENET_DEVIATION, IMAGENET_MEAN
 
 NO_LABELS = "every pixel is ignored in the label maps"
 InputRange = Literal["unit", "signed", "imagenet"]

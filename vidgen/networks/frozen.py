@@ -1,0 +1,81 @@
+"""Parts for building a frozen network from the tensors of a published file."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from functools import partial
+from typing import TypeVar
+
+import torch
+from torch import Tensor, nn
+
+from vidgen.errors import CheckpointError
+
+Tensors = Mapping[str, Tensor]
+Module = TypeVar("Module", bound=nn.Module)
+
+IMAGENET_MEAN, IMAGENET_DEVIATION = (0.485, 0.456, 0.406), (0.229, 0.224, 0.225)
+
+
+def fill(module: Module, tensors: Tensors, what: str, *, prefix: str = "") -> Module:
+    """`module` with the tensors whose names begin with `prefix`, frozen. Others are ignored, but none of its own may be missing.
+
+    Raises:
+        CheckpointError: tensors are missing or have another shape.
+    """
+    own = module.state_dict()
+    matching = {name: tensors[prefix + name] for name in own if prefix + name in tensors}
+    # Files older than PyTorch 0.4.1 do not count batches; nothing here reads that count.
+    missing = [prefix + name for name in own if name not in matching and not name.endswith("num_batches_tracked")]
+    wrong = [
+        f"{prefix}{name} is {list(value.shape)}, not {list(own[name].shape)}"
+        for name, value in matching.items()
+        if value.shape != own[name].shape
+    ]
+    if missing or wrong:
+        fault = f"{len(missing)} tensors are missing, such as {missing[0]}" if missing else wrong[0]
+        raise CheckpointError(f"these are not the weights of {what}: {fault}")
+    module.load_state_dict(matching, strict=False)
+    return module.eval().requires_grad_(False)
+
+
+def empty(build: Callable[[], Module]) -> Module:
+    """The module that `build` makes, with uninitialized tensors: drawing random values would take seconds."""
+    with torch.device("meta"):
+        module = build()
+    return module.to_empty(device="cpu")
+
+
+def normalized(frames: Tensor, mean: tuple[float, ...], deviation: tuple[float, ...]) -> Tensor:
+    """Frames [N,3,H,W] in 0..1, standardized by channel."""
+    return (frames - frames.new_tensor(mean)[:, None, None]) / frames.new_tensor(deviation)[:, None, None]
+
+
+def patches(tensors: Tensors, name: str, bias: Tensor | None) -> nn.Conv2d:
+    """The first layer of a vision transformer, from the weight with this name."""
+    weight = tensors[name]
+    layer = nn.Conv2d(3, weight.shape[0], weight.shape[-1], stride=weight.shape[-1], bias=bias is not None)
+    own = {"weight": weight} if bias is None else {"weight": weight, "bias": bias}
+    fill(layer, own, "a vision transformer")
+    return layer
+
+
+def encoder_blocks(tensors: Tensors, prefix: str, names: Mapping[str, str], what: str, *, eps: float) -> nn.Sequential:
+    """torchvision's transformer blocks, filled with the tensors named `prefix` + number + one of `names`."""
+    from torchvision.models.vision_transformer import EncoderBlock
+
+    renamed = {}
+    for name, value in tensors.items():
+        if name.startswith(prefix):
+            number, _, rest = name.removeprefix(prefix).partition(".")
+            old = next((old for old in names if rest.startswith(old)), rest)
+            renamed[f"{number}.{names.get(old, old)}{rest.removeprefix(old)}"] = value
+    count = 1 + max((int(name.partition(".")[0]) for name in renamed), default=-1)
+    blocks = []
+    for index in range(count):
+        hidden = renamed.get(f"{index}.mlp.0.weight")
+        if hidden is None:
+            raise CheckpointError(f"these are not the weights of {what}: block {index} is incomplete")
+        block = EncoderBlock(hidden.shape[1] // 64, hidden.shape[1], hidden.shape[0], 0.0, 0.0, partial(nn.LayerNorm, eps=eps))
+        blocks.append(fill(block, renamed, what, prefix=f"{index}."))
+    return nn.Sequential(*blocks)

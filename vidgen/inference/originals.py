@@ -12,10 +12,14 @@ from vidgen.media.plates import UNSEEN
 
 
 class Originals:
-    """Follows the unedited label maps of one video, int [H,W] in order, through a footage. Make one with `of`."""
+    """Follows the unedited label maps of one video, int [H,W] in order, through a footage. Make one with `of`.
+
+    Attributes:
+        has_mattes: whether the model cuts moved objects out along their true outline.
+    """
 
     def __init__(self, footage: Footage) -> None:
-        self._footage = footage
+        self._footage, self.has_mattes = footage, footage.revision > 7
         self._moment: int | None = None
         self._layout: np.ndarray | None = None
         self._front = set[int]()
@@ -42,6 +46,8 @@ class Originals:
             return None
         hole = resize_labels(hole, footage.size)
         self._front.update(np.unique(footage.labels(frame)[hole]).tolist())
+        if len(others := np.setdiff1d(footage.classes, list(self._front))) == 1:
+            return np.full(labels.shape, others[0])
         known = np.full(footage.size, -1)
         for plate in plates_behind(footage, frame, tuple(sorted(self._front)), hole):
             np.copyto(known, plate.labels, where=plate.labels != UNSEEN)

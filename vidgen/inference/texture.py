@@ -19,12 +19,14 @@ from vidgen.inference.affine_continuation import affine_camera, foreseen_share
 from vidgen.inference.backdrops import Backdrop, backdrop, uncovered
 from vidgen.inference.changes import Thing, changes_in
 from vidgen.inference.continuation import Continuation, agreement, continuation_of
+from vidgen.inference.cutouts import cutouts_of, underneath, with_cutouts
+from vidgen.inference.gaps import closed
 from vidgen.inference.mixing import mixed, without_ghosts
 from vidgen.inference.moments import RESEMBLANCE, moment_of, resemblances
 from vidgen.inference.moved_objects import moved_classes, ramp
 from vidgen.inference.stand_ins import StandIn, cast, drawn_over, own_objects
 from vidgen.inference.surfaces import Patch, patched
-from vidgen.media.compositing import blended, softened
+from vidgen.media.compositing import softened
 from vidgen.media.conditions import resize_labels
 from vidgen.media.course import Course
 from vidgen.media.footage import TILE, Footage, layout_of
@@ -115,7 +117,10 @@ def _as_filmed(
     if footage.revision > 6:
         drawn = without_ghosts(drawn, maps[0], labels)
     changes = changes_in(footage, labels, maps[0], expected, last.front if last else ())
-    ground, trust = uncovered(footage, views[0].frame, changes.front, drawn, labels), _recovering(footage, changes.trust, last)
+    trust = _recovering(footage, changes.trust, last)
+    cutouts = list(cutouts_of(changes.things, known, maps, labels, trust, mattes=footage.revision > 7))
+    labels = underneath(labels, cutouts)
+    ground = uncovered(footage, views[0].frame, changes.front, drawn, labels)
     agrees = np.any([shown == labels for shown in maps], axis=0)
     agrees |= resize_labels(cv2.erode((expected == layout).astype(np.uint8), _NEIGHBORS), footage.size) > 0
     share = known * trust[labels] * ~np.isin(labels, changes.moved)
@@ -125,8 +130,13 @@ def _as_filmed(
         share *= 1 - shown * plate.traces(real, maps[0], labels)
     # The colors of a plate need less correction than those of the network.
     areas = layout + 256 * (layout_of(ground.share) > 0.5) if footage.revision > 6 else layout
-    result, filmed = _with_moved(mixed(ground.picture, real, areas, share), real, known, maps, labels, changes.things, trust)
-    filmed[resize_labels((expected == layout) & ~np.isin(layout, changes.moved), footage.size)] = 1
+    result = mixed(ground.picture, real, areas, share)
+    is_kept = resize_labels((expected == layout) & ~np.isin(layout, changes.moved), footage.size)
+    if footage.revision > 7 and changes.front:
+        result, gap = closed(result, 1 - (1 - share) * (1 - ground.share), labels, maps[0], changes.front)
+        is_kept &= ~gap
+    result, filmed = with_cutouts(result, real, cutouts, footage.size)
+    filmed[is_kept] = 1
     return result, np.maximum(filmed, ground.share), Recall(moment, layout, trust, front=changes.front)
 
 
@@ -149,10 +159,8 @@ def _by_camera(
         foreseen = np.minimum(foreseen_share(expected, layout), 1 if last is None or last.foreseen is None else last.foreseen)
         share *= cv2.resize(foreseen, footage.size[::-1])
     share *= softened(shown == labels)
-    result = mixed(drawn, real, layout, share)
-    result, filmed = _with_moved(
-        result, real, known, [shown], labels, [Thing(parts, None, matrix) for parts, matrix in objects], trust
-    )
+    cutouts = cutouts_of([Thing(parts, None, matrix) for parts, matrix in objects], known, [shown], labels, trust, mattes=False)
+    result, filmed = with_cutouts(mixed(drawn, real, layout, share), real, list(cutouts), footage.size)
     return result, filmed, Recall(moment, layout, trust, camera, foreseen)
 
 
@@ -183,39 +191,3 @@ def _recovering(footage: Footage, trust: np.ndarray, last: Recall | None) -> np.
         return trust
     is_new = (np.bincount(last.layout.ravel(), minlength=256) == 0) & (footage.revision > 6)
     return np.minimum(trust, _RECOVERY + last.trust + is_new)
-
-
-def _with_moved(
-    picture: np.ndarray,
-    real: np.ndarray,
-    known: np.ndarray,
-    maps: Sequence[np.ndarray],
-    labels: np.ndarray,
-    things: Sequence[Thing],
-    trust: np.ndarray,
-) -> tuple[np.ndarray, np.ndarray]:
-    """The picture with the real pixels of what has moved, and their share, float32 [h,w].
-
-    Args:
-        known, maps: where `real` has pixels, and the labels that they had.
-    """
-    size = (labels.shape[0], labels.shape[1])
-    filmed = np.zeros(size, np.float32)
-    for parts, place, matrix in things:
-        was_there = _warped(known * np.isin(maps, parts).any(axis=0), matrix, size)
-        if place is not None:
-            was_there = was_there * resize_labels(place, size)
-        share = trust[parts[0]] * softened(was_there * np.isin(labels, parts))
-        picture, filmed = blended(picture, _warped(real, matrix, size), share), np.maximum(filmed, share)
-    return picture, filmed
-
-
-def _warped(values: np.ndarray, matrix: np.ndarray, size: tuple[int, int]) -> np.ndarray:
-    """Values of any size, fetched through a map between the layouts of label maps of `size`."""
-    down, across = (side / small for side, small in zip(values.shape, size, strict=False))
-    first = TILE // 2 + 0.5
-    to_pixels = np.array([[TILE * across, 0, first * across - 0.5], [0, TILE * down, first * down - 0.5], [0, 0, 1]])
-    scaled = to_pixels @ np.vstack([matrix, (0, 0, 1)]) @ np.linalg.inv(to_pixels)
-    return cv2.warpAffine(
-        values, scaled[:2], values.shape[1::-1], flags=cv2.INTER_CUBIC | cv2.WARP_INVERSE_MAP, borderMode=cv2.BORDER_REPLICATE
-    )

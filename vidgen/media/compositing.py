@@ -17,6 +17,7 @@ import numpy as np
 from vidgen.media.areas import connected_to
 from vidgen.media.frames import Frame
 from vidgen.media.label_motion import Arrangement, ObjectMotion, arrange
+from vidgen.media.mattes import matte
 
 MARGIN = 1 / 40
 """How far an object may reach beyond its label, as a fraction of the shorter side; fur and blur would stay behind as an outline."""
@@ -69,18 +70,21 @@ def composite(real: np.ndarray, generated: np.ndarray, before: np.ndarray, after
     matched = generated + continued(real.astype(np.float32) - generated, alike)
     result = _mixed(real, matched, vacated)
     for placement, place in zip(moved.placements, places, strict=True):
-        result = _mixed(result, placement.of(real, cv2.INTER_CUBIC), softened(place, feather))
+        pixels = placement.of(real, cv2.INTER_CUBIC)
+        result = _mixed(result, pixels, matte(pixels, place))
     if repainted.any():
         result = _mixed(result, matched, around(repainted, feather))
     return np.rint(result).clip(0, 255).astype(np.uint8)
 
 
-def carried(real: np.ndarray, generated: np.ndarray, before: np.ndarray, after: np.ndarray, moved: Arrangement) -> np.ndarray:
-    """Like `composite`, but only the objects that changed their place get real pixels."""
+def carried(
+    real: np.ndarray, generated: np.ndarray, before: np.ndarray, after: np.ndarray, moved: Arrangement, *, mattes: bool = False
+) -> np.ndarray:
+    """Like `composite`, but only the objects that changed their place get real pixels; without `mattes`, up to their labels."""
     for placement in moved.placements:
         place = (placement.of(placement.mask) > 0) & (placement.of(before) == after)
         pixels = np.rint(placement.of(real, cv2.INTER_CUBIC)).clip(0, 255).astype(np.uint8)
-        generated = blended(generated, pixels, softened(place, _feather(before)))
+        generated = blended(generated, pixels, matte(pixels, place) if mattes else softened(place, _feather(before)))
     return generated
 
 

@@ -35,7 +35,7 @@ TILE = 4
 MAX_CLASSES = 255
 _MOST_ENCODERS = 4
 """Each holds up to 100 MB of frames."""
-_REVISION = 7
+_REVISION = 8
 _REACH, _FADE = 48, 5
 """Frames by which the clip is continued, and over how many of them it fades."""
 _BEYOND = 16
@@ -104,7 +104,8 @@ class Footage:
         picture, labels: the picture uint8 [H,W,3] and the label map uint8 [h,w] of a kept frame.
         keyframe: like `picture`, but quicker, for keyframes such as the first frame.
         revision: which rules the model was made for, so that it keeps its frames. 2 adds stand-ins and checks continuations, 3
-            adds courses, 4 keeps every frame, 5 adds swatches, 6 adds copies, groups and the plate, 7 adds passing plates.
+            adds courses, 4 keeps every frame, 5 adds swatches, 6 adds copies, groups and the plate, 7 adds passing plates,
+            8 closes gaps.
         camera_gain: before revision 3, the share of a measured camera movement that is followed at once beyond the clip.
         specimens: the kept objects of a class; None for surfaces such as the sky, even if a piece is sometimes cut off.
         passing_plate: the empty scene behind some classes in a kept frame; None if no other frame shows any of it.
@@ -193,6 +194,11 @@ class Footage:
     @functools.cached_property
     def _areas(self) -> np.ndarray:
         return np.stack([np.bincount(layout.ravel(), minlength=256) for layout in self._layouts])
+
+    @functools.cached_property
+    def classes(self) -> np.ndarray:
+        """The classes that the clip shows."""
+        return np.flatnonzero(self._areas.any(axis=0))
 
     @functools.cached_property
     def scenery(self) -> np.ndarray:

@@ -57,7 +57,7 @@ class PassingPlate:
                 share = cv2.resize(small, size[::-1])
                 x, y, width, height = cv2.boundingRect((share > 0).view(np.uint8))
                 box = np.s_[y : y + height, x : x + width]
-                flow = resized_flow(glimpse.flow, size)[box] + np.array([x, y], np.float32)
+                flow = cv2.transform(resized_flow(glimpse.flow, size)[box], np.array([[1, 0, x], [0, 1, y]], np.float32))
                 pixels = cv2.convertScaleAbs(fetch(picture_of(glimpse.keyframe), flow, cv2.INTER_CUBIC), alpha=glimpse.gain)
                 total[box] += share[box]
                 picture[box] = blended(picture[box], pixels, share[box] / total[box].clip(min=1e-9))

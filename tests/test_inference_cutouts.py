@@ -1,0 +1,88 @@
+"""A subject that never leaves its place in the clip is moved: its outline, and the gap that it leaves."""
+
+import functools
+
+import cv2
+import numpy as np
+import pytest
+from safetensors.numpy import load, save
+
+from tests.test_inference_passing_plates import STORED, packed, texture
+from vidgen.inference.gaps import closed
+from vidgen.inference.originals import Originals
+from vidgen.inference.texture import textured
+from vidgen.media.footage import Footage
+from vidgen.media.images import read_picture
+from vidgen.media.mattes import matte
+
+SIZE, SHIFT = (240, 320), 160
+DRAWN = np.full((*SIZE, 3), (0, 255, 0), np.uint8)
+
+
+def figure(shift=0, grown=0):
+    return cv2.ellipse(np.zeros(SIZE, np.uint8), (76 + shift, 130), (18 + grown, 40 + grown), 10, 0, 360, 1, cv2.FILLED)
+
+
+def scene(shift=None):
+    """A light wall with a dark doorway, and a red figure that stands in the doorway unless it is shifted."""
+    picture = texture(0, 240, 324)[:, :320] // 8 + 170
+    picture[50:210, 20:132] = 20
+    if shift is not None:
+        picture[figure(shift) > 0] = (220, 60, 60)
+    return picture
+
+
+@functools.cache
+def content():
+    return packed([(figure(grown=2), scene(0))] * 3)
+
+
+def moved(content, revision=None):
+    content = save({**load(content), "revision": np.array([revision])}) if revision else content
+    return textured(Footage(content, "the model"), DRAWN, figure(SHIFT, 2), None, figure(grown=2))[0]
+
+
+def test_the_gap_has_the_colors_around_it():
+    hidden = figure(grown=6) > 0
+    assert moved(content())[hidden].max() < 30
+    assert moved(content(), 7)[hidden].max() > 60
+
+
+def test_the_subject_takes_neither_its_old_background_nor_the_network_along():
+    rim = figure(SHIFT, 6) > figure(SHIFT, 1)
+    new, old = (cv2.absdiff(moved(content(), revision), scene(SHIFT)).max(axis=2) for revision in (None, 7))
+    assert new[rim].mean() < 8 < 30 < old[rim].mean()
+    assert new[figure(SHIFT, -3) > 0].mean() < 8
+
+
+def test_stored_footage_shows_a_move_as_it_did():
+    frame = moved((STORED / "doorway-8.safetensors").read_bytes())
+    assert cv2.absdiff(frame, read_picture(STORED / "expected" / "doorway-8.png")).mean() < 0.1
+
+
+def test_a_gap_among_several_classes_is_left_to_the_network():
+    labels, hidden = np.zeros(SIZE, np.uint8), figure() > 0
+    labels[150:] = 2
+    picture, gap = closed(DRAWN, (~hidden).astype(np.float32), labels, np.where(hidden, 1, labels), (1,))
+    assert picture is DRAWN
+    assert not gap.any()
+
+
+def test_behind_a_subject_is_the_only_other_class(monkeypatch):
+    footage, labels = Footage(content(), "the model"), figure(grown=2)
+    monkeypatch.setattr(footage, "fixed_plate", None)
+    assert not Originals.of(footage, SIZE).behind(labels, labels > 0).any()
+
+
+def test_a_matte_keeps_thin_parts_and_what_looks_like_the_background():
+    mask = figure()
+    mask[10:100, 78] = 1
+    opacity = matte(np.full((*SIZE, 3), 90, np.uint8), mask > 0)
+    assert opacity[10:80, 78].min() == opacity[figure(grown=-3) > 0].min() == 1
+    assert not opacity[cv2.dilate(mask, np.ones((3, 3), np.uint8)) == 0].any()
+
+
+@pytest.mark.parametrize("size", [(1, 1), (3, 200), SIZE])
+@pytest.mark.parametrize("value", [False, True])
+def test_a_matte_of_everything_or_nothing_is_its_mask(size, value):
+    assert (matte(np.full((*size, 3), 200, np.uint8), np.full(size, value)) == value).all()

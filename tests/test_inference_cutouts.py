@@ -55,6 +55,13 @@ def test_the_subject_takes_neither_its_old_background_nor_the_network_along():
     assert new[figure(SHIFT, -3) > 0].mean() < 8
 
 
+def test_a_subject_that_fills_most_of_the_frame_keeps_its_real_background():
+    bust = [cv2.ellipse(np.zeros(SIZE, np.uint8), (x, 240), (160, 235), 0, 0, 360, 1, cv2.FILLED) for x in (160, 250)]
+    picture = np.where(bust[0][..., None], np.uint8([220, 60, 60]), texture(0, 240, 324)[:, :320])
+    result, _ = textured(Footage(packed([(bust[0], picture)] * 3), "the model"), DRAWN, bust[1], None, bust[0])
+    assert cv2.absdiff(result, picture)[:40, :40].mean() < 3
+
+
 def test_stored_footage_shows_a_move_as_it_did():
     frame = moved((STORED / "doorway-8.safetensors").read_bytes())
     assert cv2.absdiff(frame, read_picture(STORED / "expected" / "doorway-8.png")).mean() < 0.1

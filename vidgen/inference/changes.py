@@ -12,7 +12,7 @@ import numpy as np
 from vidgen.inference.bystanders import Bystanders
 from vidgen.inference.copies import copies_in
 from vidgen.inference.moments import RESEMBLANCE, resemblances
-from vidgen.inference.moved_objects import moved_classes, moved_singles, vacated
+from vidgen.inference.moved_objects import SAME_SHAPE, moved_classes, moved_singles, vacated
 from vidgen.media.footage import TILE, Footage, layout_of
 from vidgen.media.glimpses import Front
 
@@ -74,6 +74,8 @@ def changes_in(footage: Footage, labels: np.ndarray, filmed: np.ndarray, expecte
     moved = [label for parts, _ in objects for label in parts]
     things = [Thing(parts, None, matrix) for parts, matrix in objects]
     trust[list({label for parts, _ in found for label in parts} ^ {*moved})] = 1
+    if footage.revision > 7:  # a large subject covers much of its background when it moves, which says nothing against that
+        trust[np.setdiff1d(_in_place(expected, rest), moved)] = 1
     for label, place, matrix in moved_singles(expected, rest, objects, is_surface, by_outline=footage.revision > 5):
         if not is_sifted or bystanders.has_moved(label, matrix, place):
             things.append(Thing([label], place, matrix))
@@ -85,6 +87,12 @@ def changes_in(footage: Footage, labels: np.ndarray, filmed: np.ndarray, expecte
     front |= {label for label in front_before if label not in expected}
     things += [Thing(copy.classes, copy.place, np.column_stack([np.eye(2), copy.shift / TILE])) for copy in copies]
     return Changes(things, moved, trust, vacated(expected, layout, moved, footage.size), tuple(sorted(front)))
+
+
+def _in_place(real: np.ndarray, layout: np.ndarray) -> np.ndarray:
+    """The classes of a layout that lie almost entirely where the real one has them."""
+    same, areas = (np.bincount(values, minlength=256) for values in (layout[layout == real], layout.ravel()))
+    return np.flatnonzero(same > SAME_SHAPE * areas)
 
 
 def _taken_away(real: np.ndarray, layout: np.ndarray, moved: set[int], scenery: np.ndarray) -> set[int]:

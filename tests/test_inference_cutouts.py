@@ -67,10 +67,19 @@ def test_stored_footage_shows_a_move_as_it_did():
     assert cv2.absdiff(frame, read_picture(STORED / "expected" / "doorway-8.png")).mean() < 0.1
 
 
+def test_a_wide_gap_continues_the_sky_and_the_ground_of_both_sides():
+    real, filmed, labels = np.full((*SIZE, 3), 40, np.uint8), np.zeros(SIZE, np.uint8), np.zeros(SIZE, np.uint8)
+    real[:120], filmed[40:, 80:200], labels[40:, 200:] = 220, 1, 1  # the subject now hides the right side
+    share = ((cv2.dilate(filmed, np.ones((9, 9), np.uint8)) | labels) == 0).astype(np.float32)
+    picture, gap = closed(np.where(share[..., None], real, DRAWN), real, share, labels, filmed, (1,))
+    assert gap[40:, 80:200].all()
+    assert cv2.absdiff(picture, real)[[*range(40, 90), *range(150, 240)], 80:200].max() < 12
+
+
 def test_a_gap_among_several_classes_is_left_to_the_network():
     labels, hidden = np.zeros(SIZE, np.uint8), figure() > 0
     labels[150:] = 2
-    picture, gap = closed(DRAWN, (~hidden).astype(np.float32), labels, np.where(hidden, 1, labels), (1,))
+    picture, gap = closed(DRAWN, DRAWN, (~hidden).astype(np.float32), labels, np.where(hidden, 1, labels), (1,))
     assert picture is DRAWN
     assert not gap.any()
 

@@ -103,7 +103,7 @@ def test_the_texture_stays_fine_under_an_approaching_camera_without_jumps_or_eve
 def test_a_class_that_was_only_filmed_in_strips_is_not_searched_for_at_every_cell(monkeypatch):
     ids = np.where(np.arange(96)[:, None] % 8 < 4, HEDGE, SKY).repeat(128, axis=1)
     strips, searches, best = Footage(pack([(ids, noise(0, 1.5, 30), True)] * 2), "the model"), [], Swatches.best
-    monkeypatch.setattr(Swatches, "best", lambda *arguments: searches.append(arguments) or best(*arguments))
+    monkeypatch.setattr(Swatches, "best", lambda *arguments, **how: searches.append(arguments) or best(*arguments, **how))
     list(film(strips, [drawn()]))
     assert 0 < len(searches) < 60
 

@@ -16,26 +16,38 @@ from vidgen.media.glimpses import Front
 _BACKGROUND = 0.8
 """Share of the scenery that one class must have. Otherwise the labels say more than the surroundings do."""
 _REAL, _RIM = 0.95, 1.5
+_LEVEL = 4
+"""Colors reach this much farther across than down, since scenes have layers: sky, wall and floor."""
 _SWEEPS, _COARSEST = 12, 4
 
 
 def closed(
-    picture: np.ndarray, real: np.ndarray, labels: np.ndarray, filmed: np.ndarray, front: Front
+    picture: np.ndarray, real: np.ndarray, share: np.ndarray, labels: np.ndarray, filmed: np.ndarray, front: Front
 ) -> tuple[np.ndarray, np.ndarray]:
     """A frame, uint8 [H,W,3], with its gaps filled in smoothly; and where they are, bool [h,w].
 
     Args:
-        real: how far each pixel is from the footage, float32 [h,w].
-        labels, filmed: its map, uint8 [h,w], and the one of the real frame.
+        real: the frame of the clip. It also tells what the edit has covered.
+        share: how far each pixel of `picture` is from the footage, float32 [h,w].
+        labels, filmed: the maps of both, uint8 [h,w].
     """
-    areas = np.bincount(labels[~np.isin(labels, front)], minlength=1)
-    own, is_real = labels == areas.argmax(), real > _REAL
-    gap = own & ~is_real & (around(own & np.isin(filmed, front), TRACES * MARGIN * min(labels.shape)) > 0)
-    if areas.max() <= _BACKGROUND * areas.sum() or not gap.any() or not (own & is_real).any():
+    areas, margin = np.bincount(labels[~np.isin(labels, front)], minlength=1), MARGIN * min(labels.shape)
+    own, was_own = labels == areas.argmax(), filmed == areas.argmax()
+    gap = own & (share <= _REAL) & (around(own & np.isin(filmed, front), TRACES * margin) > 0)
+    is_covered = ~own & (around(~was_own, margin) == 0)
+    known = (own & (share > _REAL)) | is_covered
+    if areas.max() <= _BACKGROUND * areas.sum() or not gap.any() or not known.any():
         return picture, np.zeros_like(gap)
-    colors = _membrane(resize_picture(picture, labels.shape).astype(np.float32), (own & is_real).astype(np.float32))
-    filled = resize_picture(cv2.convertScaleAbs(colors), (picture.shape[0], picture.shape[1]))
-    return blended(picture, filled, around(gap, _RIM) * own), gap
+    colors = np.where(is_covered[..., None], *(resize_picture(each, labels.shape) for each in (real, picture)))
+    narrow = -(-labels.shape[1] // _LEVEL), labels.shape[0]
+    colors = _membrane(*_reduced(colors.astype(np.float32), known.astype(np.float32), narrow))
+    return blended(picture, cv2.resize(cv2.convertScaleAbs(colors), picture.shape[1::-1]), around(gap, _RIM) * own), gap
+
+
+def _reduced(values: np.ndarray, known: np.ndarray, size: tuple[int, int]) -> tuple[np.ndarray, np.ndarray]:
+    """The mean of the known values on a grid of (width, height), and how far each cell is known."""
+    sums, share = (cv2.resize(each, size, interpolation=cv2.INTER_AREA) for each in (values * known[..., None], known))
+    return sums / share.clip(min=1e-6)[..., None], share
 
 
 def _membrane(values: np.ndarray, known: np.ndarray) -> np.ndarray:
@@ -49,8 +61,7 @@ def _membrane(values: np.ndarray, known: np.ndarray) -> np.ndarray:
         guess = np.full_like(values, sums.sum(axis=(0, 1)) / known.sum())
     else:
         size = (known.shape[1] + 1) // 2, (known.shape[0] + 1) // 2
-        halved, share = (cv2.resize(each, size, interpolation=cv2.INTER_AREA) for each in (sums, known))
-        guess = cv2.resize(_membrane(halved / share.clip(min=1e-6)[..., None], share), known.shape[::-1])
+        guess = cv2.resize(_membrane(*_reduced(values, known, size)), known.shape[::-1])
     free = 1 - weight
     for _ in range(_SWEEPS):
         guess = sums + free * cv2.blur(guess, (3, 3))

@@ -74,6 +74,7 @@ class _Ground:
         picture, small: uint8 [H,W,3], and the same at the size of the label map.
         cells: the class of each cell.
         bare: how far each cell still needs a patch, float32; lowered by `cover`.
+        gap: the cells whose colors come from the real pixels around them, bool.
     """
 
     swatches: Swatches
@@ -82,6 +83,7 @@ class _Ground:
     labels: np.ndarray
     cells: np.ndarray
     bare: np.ndarray
+    gap: np.ndarray
 
     def cover(self, one: Patch) -> bool:
         """Put a patch behind those so far, unless too little of it would be visible."""
@@ -101,12 +103,14 @@ def patched(
     real: np.ndarray,
     before: Sequence[Patch],
     picture_before: np.ndarray | None,
+    gap: np.ndarray | None = None,
 ) -> tuple[np.ndarray, list[Patch]]:
     """A frame, uint8 [H,W,3] at any size, with patches wherever it is not `real` yet; and those patches, from front to back.
 
     Args:
         labels, real: its label map [h,w], and how far each pixel has real texture already, float32.
         before, picture_before: the patches of the previous frame, and that frame without them; None at the start of a video.
+        gap: bool [h,w]; see `gaps`.
     """
     swatches = footage.swatches
     cells = swatches.cells_of(labels)
@@ -117,7 +121,8 @@ def patched(
     edges, rim = cv2.morphologyEx(labels, cv2.MORPH_GRADIENT, np.ones((3, 3), np.uint8)), _RIM * swatches.cell
     inner = cv2.distanceTransform((edges == 0).view(np.uint8), cv2.DIST_L2, 3).clip(max=rim) / rim
     room = inner * (1 - real)
-    ground = _Ground(swatches, picture, resize_picture(picture, labels.shape), labels, cells, swatches.cells_of(room).copy())
+    bare, in_gap = swatches.cells_of(room).copy(), np.zeros(cells.shape, bool) if gap is None else swatches.cells_of(gap)
+    ground = _Ground(swatches, picture, resize_picture(picture, labels.shape), labels, cells, bare, in_gap)
     patches = list(_carried_on(ground, before, picture_before, inner)) if before and picture_before is not None else []
     opacity = 1 if picture_before is None else _FADE_IN
     patches += [one for label in classes for one in _new_patches(ground, label, opacity)]
@@ -170,7 +175,8 @@ def _new_patches(ground: _Ground, label: int, opacity: float) -> Iterator[Patch]
         place = row, column = divmod(int(widths.argmax()), widths.shape[1])
         if widths[place] < _LEAST_GAP:
             return
-        source, tried = ground.swatches.best(label, place, colors, gaps + np.float32(0.1) * own, sources), RADIUS
+        need = gaps + np.float32(0.1) * own
+        source, tried = ground.swatches.best(label, place, colors, need, sources, is_plain=ground.gap[place]), RADIUS
         if source is not None and ground.cover(one := _patch_of(ground, label, place, source, opacity)):
             sources.append(source)
             tried = 1

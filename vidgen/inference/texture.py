@@ -54,6 +54,7 @@ class Recall:
         unpatched: the frame below the patches and the stand-ins.
         front: see `Changes`.
         original: the layout from which the moment was told.
+        gap: where no frame shows the background, bool [h,w]; see `gaps`.
     """
 
     moment: int | None
@@ -67,6 +68,7 @@ class Recall:
     unpatched: np.ndarray | None = None
     front: Front = ()
     original: np.ndarray | None = None
+    gap: np.ndarray | None = None
 
 
 def textured(
@@ -85,7 +87,8 @@ def textured(
     if footage.revision < 2 or real.all():
         return picture, recall
     if footage.revision > 4:
-        picture, patches = patched(footage, picture, labels, real, last.patches if last else (), last.unpatched if last else None)
+        earlier = (last.patches, last.unpatched) if last else ((), None)
+        picture, patches = patched(footage, picture, labels, real, *earlier, recall.gap)
         recall = replace(recall, patches=patches)
     before = last.stand_ins if last else ()
     if recall.continuation is not None and recall.moment is not None and (last is None or last.continuation is None):
@@ -132,12 +135,13 @@ def _as_filmed(
     areas = layout + 256 * (layout_of(ground.share) > 0.5) if footage.revision > 6 else layout
     result = mixed(ground.picture, real, areas, share)
     is_kept = resize_labels((expected == layout) & ~np.isin(layout, changes.moved), footage.size)
+    gap = None
     if footage.revision > 7 and changes.front:
-        result, gap = closed(result, 1 - (1 - share) * (1 - ground.share), labels, maps[0], changes.front)
+        result, gap = closed(result, real, 1 - (1 - share) * (1 - ground.share), labels, maps[0], changes.front)
         is_kept &= ~gap
     result, filmed = with_cutouts(result, real, cutouts, footage.size)
     filmed[is_kept] = 1
-    return result, np.maximum(filmed, ground.share), Recall(moment, layout, trust, front=changes.front)
+    return result, np.maximum(filmed, ground.share), Recall(moment, layout, trust, front=changes.front, gap=gap)
 
 
 def _by_camera(

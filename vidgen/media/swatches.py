@@ -76,13 +76,21 @@ class Swatches:
         return np.sqrt(self._means(picture) / np.float32(255))
 
     def best(
-        self, label: int, place: tuple[int, int], colors: np.ndarray, need: np.ndarray, neighbors: Collection[Source]
+        self,
+        label: int,
+        place: tuple[int, int],
+        colors: np.ndarray,
+        need: np.ndarray,
+        neighbors: Collection[Source],
+        *,
+        is_plain: bool = False,
     ) -> Source | None:
         """The swatch of a class for the cell at `place`, (row, column); None if the footage has too little of the class.
 
         Args:
             colors, need: `colors_of` the frame, and how much each of its cells matters, float32.
             neighbors: swatches of the same class that were just placed.
+            is_plain: whether only the colors count. Otherwise, swatches with much detail are preferred.
         """
         corner = (place[1] - RADIUS, place[0] - RADIUS)
         weights = _piece(need, corner, (SIDE, SIDE)) * _disc(SIDE)
@@ -90,7 +98,7 @@ class Swatches:
         wanted = _piece(colors, corner, (SIDE, SIDE))
         kept, grain, has = self._cells[..., :3], self._cells[..., 3], self._labels == label
         # The squared difference, multiplied out, so that one correlation gives all costs.
-        alone = np.where(has, -_GRAIN * grain, np.float32(1)) + _COLOR * np.einsum("...c,...c", kept, kept)
+        alone = np.where(has, (0 if is_plain else -_GRAIN) * grain, np.float32(1)) + _COLOR * np.einsum("...c,...c", kept, kept)
         layers = np.concatenate([kept, alone[..., None]], axis=3)
         template = np.dstack([-2 * _COLOR * wanted * weights[..., None], weights])
         tall = cv2.matchTemplate(layers.reshape(-1, *layers.shape[2:]), template, cv2.TM_CCORR)

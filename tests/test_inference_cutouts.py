@@ -8,10 +8,12 @@ import pytest
 from safetensors.numpy import load, save
 
 from tests.test_inference_passing_plates import STORED, packed, texture
+from vidgen.inference.changes import Thing
+from vidgen.inference.cutouts import Cutout, underneath
 from vidgen.inference.gaps import closed
 from vidgen.inference.originals import Originals
 from vidgen.inference.texture import textured
-from vidgen.media.footage import Footage
+from vidgen.media.footage import Footage, layout_of
 from vidgen.media.images import read_picture
 from vidgen.media.mattes import matte
 
@@ -62,6 +64,14 @@ def test_a_subject_that_fills_most_of_the_frame_keeps_its_real_background():
     assert cv2.absdiff(result, picture)[:40, :40].mean() < 3
 
 
+def test_an_object_that_stays_is_not_erased_by_a_copy_that_touches_it():
+    filmed, copy = figure(), figure(30)
+    cutout = Cutout(Thing([1], layout_of(copy) > 0, np.eye(2, 3)), copy.astype(np.float32), 1, is_matted=True)
+    below = underneath(filmed | copy, filmed, [cutout])
+    assert below[filmed > 0].all()
+    assert not below[(copy > figure(30, -3)) & (figure(grown=8) == 0)].any()
+
+
 def test_stored_footage_shows_a_move_as_it_did():
     frame = moved((STORED / "doorway-8.safetensors").read_bytes())
     assert cv2.absdiff(frame, read_picture(STORED / "expected" / "doorway-8.png")).mean() < 0.1
@@ -96,6 +106,13 @@ def test_a_matte_keeps_thin_parts_and_what_looks_like_the_background():
     opacity = matte(np.full((*SIZE, 3), 90, np.uint8), mask > 0)
     assert opacity[10:80, 78].min() == opacity[figure(grown=-3) > 0].min() == 1
     assert not opacity[cv2.dilate(mask, np.ones((3, 3), np.uint8)) == 0].any()
+
+
+def test_a_matte_keeps_light_legs_below_a_dark_coat():
+    picture, mask = np.full((720, 720, 3), 200, np.uint8), np.zeros((720, 720), bool)
+    picture[100:140, 100:126], picture[140:170, 108:118] = 10, (120, 140, 180)
+    mask[100:140, 100:126] = mask[140:170, 108:118] = True
+    assert matte(picture, mask)[130:166, 110:116].min() > 0.95
 
 
 @pytest.mark.parametrize("size", [(1, 1), (3, 200), SIZE])

@@ -53,13 +53,20 @@ def cutouts_of(
         yield Cutout(thing, was_there * np.isin(labels, thing.classes), own, mattes and own == 1)
 
 
-def underneath(labels: np.ndarray, cutouts: Sequence[Cutout]) -> np.ndarray:
-    """The label map of what lies below them: the background goes on under the rim of a matte, where it may show."""
-    classes = [label for one in cutouts if one.is_matted for label in one.thing.classes]
-    is_object = np.isin(labels, classes)
-    if not classes or is_object.all():
+def underneath(labels: np.ndarray, filmed: np.ndarray, cutouts: Sequence[Cutout]) -> np.ndarray:
+    """The label map of what lies below them: the background goes on under the rim of a matte, where it may show.
+
+    Args:
+        filmed: the map of the real frame. Objects that have stayed keep their labels, even below a copy.
+    """
+    matted = [one for one in cutouts if one.is_matted]
+    is_object = np.isin(labels, [label for one in matted for label in one.thing.classes])
+    if not matted or is_object.all():
         return labels
-    is_near = around(np.any([one.cover > 0.5 for one in cutouts if one.is_matted], axis=0), _SLACK) > 0
+    is_near = around(np.any([one.cover > 0.5 for one in matted], axis=0), _SLACK) > 0
+    is_near &= (labels != filmed) | np.isin(
+        labels, [label for one in matted if one.thing.place is None for label in one.thing.classes]
+    )
     depth = cv2.distanceTransform(is_object.view(np.uint8), cv2.DIST_L2, 3)
     rim, below = is_object & is_near & (depth < BAND * min(labels.shape) + 2 * _SLACK), labels.copy()
     below[rim] = labels[nearest_around(rim, ~is_object)]

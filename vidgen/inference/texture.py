@@ -122,7 +122,7 @@ def _as_filmed(
     changes = changes_in(footage, labels, maps[0], expected, last.front if last else ())
     trust = _recovering(footage, changes.trust, last)
     cutouts = list(cutouts_of(changes.things, known, maps, labels, trust, mattes=footage.revision > 7))
-    labels = underneath(labels, cutouts)
+    labels = underneath(labels, maps[0], cutouts)
     ground = uncovered(footage, views[0].frame, changes.front, drawn, labels)
     agrees = np.any([shown == labels for shown in maps], axis=0)
     agrees |= resize_labels(cv2.erode((expected == layout).astype(np.uint8), _NEIGHBORS), footage.size) > 0

@@ -11,6 +11,10 @@ _CONTRAST = (15, 40)
 """Distance between the colors of an object and its background, of 255, from which the outline follows them at all, and fully."""
 _OPAQUE = (0.35, 0.75)
 """Distance of a pixel from the background, relative to that of the object, from which it shows at all, and fully."""
+_MOST_CONTRAST = 100
+"""Beyond this, light trousers would count as background, just because they are nearer to it than the dark coat above them."""
+_MOST_TRIMMED = 0.25
+"""Share of the depth of a small object."""
 _EDGE = (0.35, 0.85)
 
 
@@ -26,19 +30,20 @@ def matte(picture: np.ndarray, mask: np.ndarray) -> np.ndarray:
     room = round(2 * band)
     box = np.s_[max(0, y - room) : y + height + room, max(0, x - room) : x + width + room]
     colors, depth = picture[box].astype(np.float32), _depth(mask[box])
+    band = float(np.clip(_MOST_TRIMMED * depth.max(), 2, band))
     is_core = depth > band
     inner, outer = (_mean_nearby(colors, where, band) for where in (is_core, ~mask[box]))
     contrast, apart = _length(inner - outer), _length(cv2.GaussianBlur(colors, (3, 3), 0) - outer)
-    doubt = (1 - _ramp(apart / contrast.clip(min=1), _OPAQUE)) * _ramp(contrast, _CONTRAST)
+    doubt = (1 - _ramp(apart / contrast.clip(1, _MOST_CONTRAST), _OPAQUE)) * _ramp(contrast, _CONTRAST)
     doubt *= _ramp(band - depth, (0, band / 4)) * (1 - _ramp(_depth(~is_core), (1.5 * band, 2 * band)))
-    opacity[box] = _smoothed((1 - doubt) * mask[box], max(1.2, band / 5))
+    opacity[box] = _smoothed(mask[box], doubt, max(1.2, band / 5))
     return opacity
 
 
-def _smoothed(opacity: np.ndarray, sigma: float) -> np.ndarray:
-    """A ragged edge would give the cut away. Lines that are too thin to survive the blur stay as they are."""
-    smooth = _ramp(cv2.GaussianBlur(opacity, (0, 0), sigma), _EDGE)
-    return np.maximum(smooth, opacity * _ramp(_depth(smooth < 1), (3 * sigma, 4 * sigma)))
+def _smoothed(mask: np.ndarray, doubt: np.ndarray, sigma: float) -> np.ndarray:
+    """A ragged edge would give the cut away. Lines of the mask that are too thin to survive the blur stay as they are."""
+    whole, trimmed = (_ramp(cv2.GaussianBlur(mask * share, (0, 0), sigma), _EDGE) for share in (np.float32(1), 1 - doubt))
+    return np.maximum(trimmed, mask * _ramp(_depth(whole == 0), (2 * sigma, 3 * sigma)))
 
 
 def _depth(mask: np.ndarray) -> np.ndarray:

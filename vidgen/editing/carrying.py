@@ -30,9 +30,8 @@ class CarryingTranslation(Translation):
             for frame, (before, after, instances, time) in zip(frames, self._moments, strict=True):
                 moved = arrange(before, instances, self._motions, time)
                 real = self._originals.picture(before) if moved.placements else None
-                mattes = self._originals.has_mattes
-                yield (
-                    frame
-                    if real is None
-                    else replace(frame, pixels=carried(real, frame.pixels, before, after, moved, mattes=mattes))
-                )
+                if real is None:
+                    yield frame
+                else:
+                    pixels = carried(real, frame.pixels, before, after, moved, mattes=self._originals.has_mattes)
+                    yield replace(frame, pixels=pixels)

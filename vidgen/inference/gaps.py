@@ -32,11 +32,13 @@ def closed(
         labels, filmed: the maps of both, uint8 [h,w].
     """
     areas, margin = np.bincount(labels[~np.isin(labels, front)], minlength=1), MARGIN * min(labels.shape)
+    if areas.max() <= _BACKGROUND * areas.sum():
+        return picture, np.zeros(labels.shape, bool)
     own, was_own = labels == areas.argmax(), filmed == areas.argmax()
     gap = own & (share <= _REAL) & (around(own & np.isin(filmed, front), TRACES * margin) > 0)
     is_covered = ~own & (around(~was_own, margin) == 0)
     known = (own & (share > _REAL)) | is_covered
-    if areas.max() <= _BACKGROUND * areas.sum() or not gap.any() or not known.any():
+    if not gap.any() or not known.any():
         return picture, np.zeros_like(gap)
     colors = np.where(is_covered[..., None], *(resize_picture(each, labels.shape) for each in (real, picture)))
     narrow = -(-labels.shape[1] // _LEVEL), labels.shape[0]

@@ -15,7 +15,7 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 
 from vidgen.errors import CheckpointError
-from vidgen.networks.frozen import IMAGENET_DEVIATION, IMAGENET_MEAN, Tensors, empty, encoder_blocks, fill, normalized, patches
+from vidgen.networks.frozen import IMAGENET_DEVIATION, IMAGENET_MEAN, Tensors, empty, encoder_blocks, fill, normalized, patch_layer
 
 INCEPTION_SIDE = 299
 I3D_SIDE = 224
@@ -367,7 +367,7 @@ class DinoTransformer(nn.Module):
             "mlp.fc2": "mlp.3",
         }
         try:
-            self._patches = patches(tensors, "patch_embed.proj.weight", tensors["patch_embed.proj.bias"])
+            self._patches = patch_layer(tensors, "patch_embed.proj.weight", tensors["patch_embed.proj.bias"])
             self._token, self._positions = tensors["cls_token"].view(1, 1, -1), tensors["pos_embed"].squeeze(0)
         except KeyError as error:
             raise CheckpointError(f"these are not the weights of DINO: {error.args[0]} is missing") from error
@@ -417,7 +417,7 @@ class ClipTransformer(nn.Module):
             "mlp.c_proj": "mlp.3",
         }
         try:
-            self._patches = patches(tensors, "conv1.weight", None)
+            self._patches = patch_layer(tensors, "conv1.weight", None)
             self._token, self._positions = tensors["class_embedding"].view(1, 1, -1), tensors["positional_embedding"]
             self._projection = tensors["proj"]
         except KeyError as error:

@@ -12,7 +12,7 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 
 from vidgen.errors import CheckpointError
-from vidgen.networks.frozen import IMAGENET_DEVIATION, IMAGENET_MEAN, Tensors, encoder_blocks, fill, normalized, patches
+from vidgen.networks.frozen import IMAGENET_DEVIATION, IMAGENET_MEAN, Tensors, encoder_blocks, fill, normalized, patch_layer
 
 _NAME = "DINOv2"
 _LAYERS, _PATCHES = "encoder.layer.", "embeddings.patch_embeddings.projection"
@@ -43,7 +43,7 @@ class Dinov2Features(nn.Module):
         if "embeddings.register_tokens" in tensors:
             raise CheckpointError(f"these are the weights of {_NAME} with registers, which is not supported")
         try:
-            self._patches = patches(tensors, f"{_PATCHES}.weight", tensors[f"{_PATCHES}.bias"])
+            self._patches = patch_layer(tensors, f"{_PATCHES}.weight", tensors[f"{_PATCHES}.bias"])
             self._token, self._positions = (
                 tensors["embeddings.cls_token"].float(),
                 tensors["embeddings.position_embeddings"].float(),

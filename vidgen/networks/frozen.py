@@ -51,7 +51,7 @@ def normalized(frames: Tensor, mean: tuple[float, ...], deviation: tuple[float, 
     return (frames - frames.new_tensor(mean)[:, None, None]) / frames.new_tensor(deviation)[:, None, None]
 
 
-def patches(tensors: Tensors, name: str, bias: Tensor | None) -> nn.Conv2d:
+def patch_layer(tensors: Tensors, name: str, bias: Tensor | None) -> nn.Conv2d:
     """The first layer of a vision transformer, from the weight with this name."""
     weight = tensors[name]
     layer = nn.Conv2d(3, weight.shape[0], weight.shape[-1], stride=weight.shape[-1], bias=bias is not None)

@@ -14,13 +14,14 @@ import torch
 from torch.nn import functional as F
 
 import vidgen
+from tests import test_labeling_stillness as park
 from tests.media_clips import write_clip
 from vidgen import cli
 from vidgen.commands import evaluate as evaluate_command
 from vidgen.commands import label as command
 from vidgen.errors import CheckpointError, ConfigError, InputError
 from vidgen.labeling import head as head_module
-from vidgen.labeling.clips import Labeling
+from vidgen.labeling.clips import Labeling, learn
 from vidgen.labeling.head import FrameFeatures, TrainedHead
 from vidgen.labeling.instances import InstanceTracker
 from vidgen.labeling.motion import Evidence
@@ -91,6 +92,16 @@ def test_a_painted_frame_stays_as_it_was_painted(clip: Path, labeled: dict[str, 
     last = list(labeled["f007.png"])[7]
     assert (last.classes == right).all()
     assert last.confidence.min() == 1
+
+
+def test_what_a_fixed_camera_still_sees_keeps_its_paint(labeled: dict[str, Labeling], tmp_path: Path) -> None:
+    (tmp_path / "park").mkdir()
+    for number, walker in enumerate((30, 190, 260)):
+        images.write_png(tmp_path / "park" / f"{number}.png", park.frame(walker))
+    images.write_png(tmp_path / "0.png", park.painting().clip(min=0).astype(np.uint8))
+    source, other = open_source(tmp_path / "park"), labeled["f000.png"]  # its head has never seen a post
+    *_, last = learn(source, *read_painted([tmp_path / "0.png"], source, other.table), features=other.features, head=other.head)
+    assert (last.classes == park.painting())[10:, 100:240].all()
 
 
 @pytest.mark.long

@@ -7,6 +7,7 @@ edges of the picture. Frames are read one after the other, so that memory does n
 
 from __future__ import annotations
 
+import functools
 import logging
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -35,6 +36,7 @@ from vidgen.labeling.painted import (
 from vidgen.labeling.parts import find_parts
 from vidgen.labeling.places import output_places
 from vidgen.labeling.refine import refine
+from vidgen.labeling.stillness import PaintedView
 from vidgen.labeling.teacher import Teacher
 from vidgen.labeling.writing import LabeledFrame, overlay
 from vidgen.media.frames import FOLDER_FRAME_RATE, Frame, FrameSource, open_source
@@ -296,6 +298,7 @@ class _PartLabeler:
         self._from_behind: dict[int, tuple[np.ndarray, np.ndarray]] = {}
         self._steps: dict[int, Step] = {}
         self._painted = [index for index in sorted(labeling.painted) if index in part]
+        self._view = functools.lru_cache(1)(self._painted_view)
 
     @torch.inference_mode()
     def label(self, index: int, frame: Frame) -> LabeledFrame:
@@ -323,13 +326,23 @@ class _PartLabeler:
         behind = self._from_behind.pop(index, None)
         if behind is not None:
             known = known.plus(Evidence.unpacked(behind, len(self._head.classes)))
-        numbers, confidence = refine(known.shares[0].numpy(), frame.pixels)
-        classes = np.array(self._head.classes, np.int64)[numbers]
-        if painted is not None:
-            is_painted = painted.classes >= 0
-            classes = np.where(is_painted, painted.classes, classes)
-            confidence = np.where(is_painted, np.float32(1), confidence)
+        classes, confidence = self._decided(index, frame.pixels, known.shares[0].numpy())
         return LabeledFrame(index, frame.pixels, classes, confidence, frame.pts, frame.duration, motion)
+
+    def _decided(self, index: int, pixels: np.ndarray, shares: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+        """The class of each pixel, and the confidence in it. What was painted holds, for as long as it looks the same."""
+        nearest = min(self._painted, key=lambda painted: abs(painted - index), default=None)
+        stillness = None if nearest is None or nearest == index else self._view(nearest).compared(pixels)
+        numbers, confidence = refine(stillness.weighed(shares, self._head.classes) if stillness else shares, pixels)
+        classes = np.array(self._head.classes, np.int64)[numbers]
+        if not stillness and nearest != index:
+            return classes, confidence
+        given = stillness.known(classes) if stillness else self._labeling.painted[index].classes
+        return np.where(given >= 0, given, classes), np.where(given >= 0, np.float32(1), confidence)
+
+    def _painted_view(self, index: int) -> PaintedView:
+        source = self._labeling.source
+        return PaintedView(source.read(index, index + 1)[0].pixels, self._labeling.painted[index].classes, work_size(source.size))
 
     @staticmethod
     def _both(step: Step) -> tuple[Tensor, Tensor]:

@@ -84,10 +84,16 @@ def test_stored_footage_shows_an_edit_between_its_keyframes_as_it_did(revision):
 
 
 @pytest.mark.usefixtures("without_patches")
-def test_a_moved_object_takes_its_texture_along_and_leaves_none_behind(footage):
+@pytest.mark.parametrize("revision", [8, 9])
+def test_a_moved_object_takes_its_texture_along_and_leaves_none_behind(footage, revision, monkeypatch):
+    monkeypatch.setattr(footage, "revision", revision)
     result, _ = textured(footage, GRAY, labels(4, (48, 8)), None)
-    assert cv2.absdiff(result[56:88, 168:208], picture(4)[40:72, 72:112]).mean() < 3
-    assert result[40:72, 72:112].std((0, 1)).max() < 5
+    own, left = picture(4)[40:72, 72:112], result[40:72, 72:112]
+    assert cv2.absdiff(result[56:88, 168:208], own).mean() < 3
+    if revision == 8:
+        assert left.std((0, 1)).max() < 5
+    else:
+        assert abs(np.corrcoef(left.ravel(), own.ravel())[0, 1]) < 0.3 < left.std() / own.std()
 
 
 def test_a_subject_that_has_all_the_borders_is_recognized_elsewhere():

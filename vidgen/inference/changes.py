@@ -13,10 +13,12 @@ from vidgen.inference.bystanders import Bystanders
 from vidgen.inference.copies import copies_in
 from vidgen.inference.moments import RESEMBLANCE, resemblances
 from vidgen.inference.moved_objects import SAME_SHAPE, moved_classes, moved_singles, vacated
+from vidgen.media.compositing import around
 from vidgen.media.footage import TILE, Footage, layout_of
 from vidgen.media.glimpses import Front
 
 _MOST_SEAMS = 0.7
+_RIM = 1.5
 _SHIFTED, _GONE = 0.1, 0.6
 """Share of an area that must be gone, for an object to have left its place; the second for an area of the scenery."""
 
@@ -86,7 +88,10 @@ def changes_in(footage: Footage, labels: np.ndarray, filmed: np.ndarray, expecte
     front = shifted | _taken_away(expected, layout, shifted, footage.scenery)
     front |= {label for label in front_before if label not in expected}
     things += [Thing(copy.classes, copy.place, np.column_stack([np.eye(2), copy.shift / TILE])) for copy in copies]
-    return Changes(things, moved, trust, vacated(expected, layout, moved, footage.size), tuple(sorted(front)))
+    left = vacated(expected, layout, moved, footage.size)
+    if footage.revision > 8 and front:  # a rim on a passer-by shows less than a piece that the network has drawn
+        left *= np.maximum(around(labels != filmed, _RIM), around(np.isin(labels, footage.surfaces), 1))
+    return Changes(things, moved, trust, left, tuple(sorted(front)))
 
 
 def _in_place(real: np.ndarray, layout: np.ndarray) -> np.ndarray:

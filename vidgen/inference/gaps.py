@@ -12,13 +12,11 @@ import numpy as np
 from vidgen.media.compositing import MARGIN, TRACES, around, blended
 from vidgen.media.conditions import resize_picture
 from vidgen.media.glimpses import Front
+from vidgen.media.membranes import membrane
 
 _BACKGROUND = 0.8
 """Share of the scenery that one class must have. Otherwise the labels say more than the surroundings do."""
 _REAL, _RIM = 0.95, 1.5
-_LEVEL = 4
-"""Colors reach this much farther across than down, since scenes have layers: sky, wall and floor."""
-_SWEEPS, _COARSEST = 12, 4
 
 
 def closed(
@@ -41,30 +39,5 @@ def closed(
     if not gap.any() or not known.any():
         return picture, np.zeros_like(gap)
     colors = np.where(is_covered[..., None], *(resize_picture(each, labels.shape) for each in (real, picture)))
-    narrow = -(-labels.shape[1] // _LEVEL), labels.shape[0]
-    colors = _membrane(*_reduced(colors.astype(np.float32), known.astype(np.float32), narrow))
+    colors = membrane(colors.astype(np.float32), known.astype(np.float32))
     return blended(picture, cv2.resize(cv2.convertScaleAbs(colors), picture.shape[1::-1]), around(gap, _RIM) * own), gap
-
-
-def _reduced(values: np.ndarray, known: np.ndarray, size: tuple[int, int]) -> tuple[np.ndarray, np.ndarray]:
-    """The mean of the known values on a grid of (width, height), and how far each cell is known."""
-    sums, share = (cv2.resize(each, size, interpolation=cv2.INTER_AREA) for each in (values * known[..., None], known))
-    return sums / share.clip(min=1e-6)[..., None], share
-
-
-def _membrane(values: np.ndarray, known: np.ndarray) -> np.ndarray:
-    """Values float32 [h,w,3], continued as smoothly as possible from the rim of what is `known`, float32 [h,w].
-
-    Unlike `continued`, it does not look past that rim, so a dark frame encloses a dark area.
-    """
-    weight = cv2.merge([known] * 3)
-    sums = values * weight
-    if min(known.shape) <= _COARSEST:
-        guess = np.full_like(values, sums.sum(axis=(0, 1)) / known.sum())
-    else:
-        size = (known.shape[1] + 1) // 2, (known.shape[0] + 1) // 2
-        guess = cv2.resize(_membrane(*_reduced(values, known, size)), known.shape[::-1])
-    free = 1 - weight
-    for _ in range(_SWEEPS):
-        guess = sums + free * cv2.blur(guess, (3, 3))
-    return guess

@@ -8,6 +8,7 @@ from vidgen.inference.backdrops import plates_behind
 from vidgen.inference.moments import moment_of
 from vidgen.media.conditions import is_same_shape, resize_labels, resize_picture
 from vidgen.media.footage import Footage, layout_of
+from vidgen.media.membranes import continued_labels
 from vidgen.media.plates import UNSEEN
 
 
@@ -39,10 +40,11 @@ class Originals:
         """The classes that are really behind a hole in the next map, so that an edit asks for them; -1 where they are unknown.
 
         Returns:
-            None if there are none, or if the camera is fixed: the label maps themselves tell as much then.
+            None if there are none. Since revision 9, the classes around go on where no frame shows any; before, the result is also
+            None if the camera is fixed, since the label maps themselves tell as much then.
         """
         footage, frame = self._footage, self._frame_of(labels)
-        if frame is None or footage.fixed_plate:
+        if frame is None or (footage.revision < 9 and footage.fixed_plate):
             return None
         hole = resize_labels(hole, footage.size)
         self._front.update(np.unique(footage.labels(frame)[hole]).tolist())
@@ -51,6 +53,10 @@ class Originals:
         known = np.full(footage.size, -1)
         for plate in plates_behind(footage, frame, tuple(sorted(self._front)), hole):
             np.copyto(known, plate.labels, where=plate.labels != UNSEEN)
+        if footage.revision > 8:
+            np.copyto(known, footage.labels(frame), where=~hole)
+            known[np.isin(known, list(self._front))] = -1  # what stands still is part of a plate
+            known = continued_labels(known, known >= 0, footage.surfaces)
         return resize_labels(known, labels.shape) if (known[hole] >= 0).any() else None
 
     def _frame_of(self, labels: np.ndarray) -> int | None:

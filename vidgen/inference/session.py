@@ -17,6 +17,7 @@ from vidgen.data.conditions import WHOLE_VIDEO, ConditionBuilder
 from vidgen.data.settings import ConditionSettings, Size
 from vidgen.errors import InputError
 from vidgen.inference.facts import Facts
+from vidgen.inference.infills import Infill
 from vidgen.inference.styles import StyleAssignment
 from vidgen.inference.texture import Recall, textured
 from vidgen.media import conditions, pixels
@@ -114,6 +115,7 @@ class Session:
         fits = footage is not None and conditions.is_same_shape(size, footage.keyframe(0).shape)
         self._footage = footage if fits else None
         self._recall: Recall | None = None
+        self._infill: Infill | None = None
         self.size = size
         self.work_size = model.working_size(size, work_size)
 
@@ -130,8 +132,12 @@ class Session:
 
     def reset(self) -> None:
         """Start another video."""
-        self._state = self._recall = None
+        self._state = self._recall = self._infill = None
         self._whole_video.clear()
+
+    def keep_scenery_of(self, other: Session) -> None:
+        """Reuse the background that another session of the same model and size has invented, when a frame is drawn again."""
+        self._infill = other._recall.infill if other._recall else None
 
     def build(self, frames: Mapping[str, Frame]) -> Arrays:
         """Compute the condition of a moment, padded to the model's multiple; safe to call ahead of `step`.
@@ -183,7 +189,8 @@ class Session:
         if self._footage is not None:
             labels = arrays["labels"][0, 0, : self.work_size[0], : self.work_size[1]]
             unedited = arrays[UNEDITED][0, 0] if UNEDITED in arrays else None
-            picture, self._recall = textured(self._footage, picture, labels, self._recall, unedited)
+            picture, self._recall = textured(self._footage, picture, labels, self._recall, unedited, self._infill)
+            self._infill = None
         return picture
 
     def prime(self, main: np.ndarray | Frame | Arrays, known: Sequence[np.ndarray], /, **further: np.ndarray | Frame) -> np.ndarray:

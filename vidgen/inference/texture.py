@@ -3,8 +3,8 @@
 The borders in a label map say which moment of the clip it resembles. Each class takes its pixels from that moment: in place, or
 moved along if its shape is found elsewhere. Labels win: a real pixel is only used if it had the label that the map asks for,
 or lies right at a border of that label. Where the camera stays in one place, the empty scene lies below, see
-`backdrops`. Other objects get `stand_ins`, and other textured `surfaces` get patches. The rest stays as the network drew it, with
-its colors matched to the real pixels around it.
+`backdrops`, and what no frame shows of it gets `infills`. Other objects get `stand_ins`, and other textured `surfaces` get patches.
+The rest stays as the network drew it, with its colors matched to the real pixels around it.
 """
 
 from __future__ import annotations
@@ -21,6 +21,7 @@ from vidgen.inference.changes import Thing, changes_in
 from vidgen.inference.continuation import Continuation, agreement, continuation_of
 from vidgen.inference.cutouts import cutouts_of, underneath, with_cutouts
 from vidgen.inference.gaps import closed
+from vidgen.inference.infills import Infill, infilled, scenery_of
 from vidgen.inference.mixing import mixed, without_ghosts
 from vidgen.inference.moments import RESEMBLANCE, moment_of, resemblances
 from vidgen.inference.moved_objects import moved_classes, ramp
@@ -55,6 +56,7 @@ class Recall:
         front: see `Changes`.
         original: the layout from which the moment was told.
         gap: where no frame shows the background, bool [h,w]; see `gaps`.
+        infill: what was invented for such places; see `infills`.
     """
 
     moment: int | None
@@ -69,20 +71,30 @@ class Recall:
     front: Front = ()
     original: np.ndarray | None = None
     gap: np.ndarray | None = None
+    infill: Infill | None = None
 
 
 def textured(
-    footage: Footage, drawn: np.ndarray, labels: np.ndarray, last: Recall | None, unedited: np.ndarray | None = None
+    footage: Footage,
+    drawn: np.ndarray,
+    labels: np.ndarray,
+    last: Recall | None,
+    unedited: np.ndarray | None = None,
+    infill: Infill | None = None,
 ) -> tuple[np.ndarray, Recall]:
     """A generated frame, uint8 [H,W,3] at the size of the result, with real texture.
 
     Args:
         labels, unedited: its map, int, at any size; and the map that was edited into it, if that is known.
+        infill: one to go on with, instead of that of the last frame.
     """
     labels = resize_labels(labels, footage.size).astype(np.uint8)
     original = labels if unedited is None else resize_labels(unedited, footage.size).astype(np.uint8)
     moment = moment_of(footage, original, last.moment if last else None, last.original if last else None)
-    picture, real, recall = _from_moment(footage, moment, drawn, labels, last)
+    if moment is not None and footage.was_filmed(moment):
+        picture, real, recall = _as_filmed(footage, moment, drawn, labels, last, infill or (last.infill if last else None))
+    else:
+        picture, real, recall = _not_filmed(footage, moment, drawn, labels, last)
     recall = replace(recall, unpatched=picture, original=layout_of(original))
     if footage.revision < 2 or real.all():
         return picture, recall
@@ -97,12 +109,10 @@ def textured(
     return drawn_over(picture, stand_ins, footage, labels, real), replace(recall, stand_ins=stand_ins)
 
 
-def _from_moment(
+def _not_filmed(
     footage: Footage, moment: int | None, drawn: np.ndarray, labels: np.ndarray, last: Recall | None
 ) -> tuple[np.ndarray, np.ndarray, Recall]:
-    """The frame with the texture of the moment that it shows, and where that was filmed, float32 [h,w]."""
-    if moment is not None and footage.was_filmed(moment):
-        return _as_filmed(footage, moment, drawn, labels, last)
+    """`_as_filmed` for a map beyond the clip, or one that was not recognized."""
     ground = backdrop(footage, drawn, labels)
     if moment is None:
         return ground.picture, ground.share, Recall(None, layout_of(labels), np.zeros(256, np.float32))
@@ -112,9 +122,9 @@ def _from_moment(
 
 
 def _as_filmed(
-    footage: Footage, moment: int, drawn: np.ndarray, labels: np.ndarray, last: Recall | None
+    footage: Footage, moment: int, drawn: np.ndarray, labels: np.ndarray, last: Recall | None, infill: Infill | None
 ) -> tuple[np.ndarray, np.ndarray, Recall]:
-    """`_from_moment` within the clip."""
+    """The frame with the texture of the moment that it shows, and where that was filmed, float32 [h,w]."""
     layout, expected, (views, known) = layout_of(labels), footage.layouts[moment], footage.views(moment)
     real, maps = footage.picture_of(views, (drawn.shape[0], drawn.shape[1])), [footage.labels_in(view) for view in views]
     if footage.revision > 6:
@@ -135,19 +145,24 @@ def _as_filmed(
     areas = layout + 256 * (layout_of(ground.share) > 0.5) if footage.revision > 6 else layout
     result = mixed(ground.picture, real, areas, share)
     is_kept = resize_labels((expected == layout) & ~np.isin(layout, changes.moved), footage.size)
-    gap = None
+    gap, covered = None, ground.share
     if footage.revision > 7 and changes.front:
-        result, gap = closed(result, real, 1 - (1 - share) * (1 - ground.share), labels, maps[0], changes.front)
+        share = 1 - (1 - share) * (1 - ground.share)
+        if footage.revision > 8:
+            scenery = scenery_of(footage, views[0].frame, changes.front, result, real, labels, share)
+            result, filled, infill = infilled(footage, views[0].frame, changes.front, result, scenery, infill)
+            share, covered = np.maximum(share, filled), np.maximum(covered, filled)
+        result, gap = closed(result, real, share, labels, maps[0], changes.front)
         is_kept &= ~gap
     result, filmed = with_cutouts(result, real, cutouts, footage.size)
     filmed[is_kept] = 1
-    return result, np.maximum(filmed, ground.share), Recall(moment, layout, trust, front=changes.front, gap=gap)
+    return result, np.maximum(filmed, covered), Recall(moment, layout, trust, front=changes.front, gap=gap, infill=infill)
 
 
 def _by_camera(
     footage: Footage, moment: int, drawn: np.ndarray, labels: np.ndarray, last: Recall | None
 ) -> tuple[np.ndarray, np.ndarray, Recall]:
-    """`_from_moment` beyond the clip, for footage without courses."""
+    """`_not_filmed` beyond the clip, for footage without courses."""
     layout, ((view,), known) = layout_of(labels), footage.views(moment)
     before = None if last is None else last.camera
     camera = footage.camera_gain * affine_camera(footage.labels_in(view), labels, before)
@@ -171,7 +186,7 @@ def _by_camera(
 def _on_course(
     footage: Footage, course: Course, moment: int, ground: Backdrop, labels: np.ndarray, last: Recall | None
 ) -> tuple[np.ndarray, np.ndarray, Recall]:
-    """`_from_moment` beyond the clip. The plate stands still, so that passers-by cannot drag it along."""
+    """`_not_filmed` beyond the clip. The plate stands still, so that passers-by cannot drag it along."""
     before, num_frames = None, footage.distance(moment)
     if last is not None and last.moment is not None and last.continuation is not None:
         before, num_frames = last.continuation, abs(moment - last.moment)

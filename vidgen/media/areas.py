@@ -17,6 +17,12 @@ def values_of(labels: np.ndarray) -> np.ndarray:
     return np.unique(np.concatenate([flat[:1], flat[1:][flat[1:] != flat[:-1]]]))
 
 
+def box_of(mask: np.ndarray) -> tuple[slice, slice] | None:
+    """The rows and columns around a mask, bool [H,W]; None if it is empty."""
+    x, y, width, height = cv2.boundingRect(mask.view(np.uint8))
+    return (slice(y, y + height), slice(x, x + width)) if width else None
+
+
 def connected_to(seeds: np.ndarray, mask: np.ndarray) -> np.ndarray:
     """The areas of a mask that contain a seed; all are bool [H,W]."""
     count, areas = cv2.connectedComponents(mask.view(np.uint8))

@@ -35,7 +35,7 @@ TILE = 4
 MAX_CLASSES = 255
 _MOST_ENCODERS = 4
 """Each holds up to 100 MB of frames."""
-_REVISION = 8
+_REVISION = 9
 _REACH, _FADE = 48, 5
 """Frames by which the clip is continued, and over how many of them it fades."""
 _BEYOND = 16
@@ -105,7 +105,7 @@ class Footage:
         keyframe: like `picture`, but quicker, for keyframes such as the first frame.
         revision: which rules the model was made for, so that it keeps its frames. 2 adds stand-ins and checks continuations, 3
             adds courses, 4 keeps every frame, 5 adds swatches, 6 adds copies, groups and the plate, 7 adds passing plates,
-            8 adds mattes and closes gaps.
+            8 adds mattes and closes gaps, 9 adds infills.
         camera_gain: before revision 3, the share of a measured camera movement that is followed at once beyond the clip.
         specimens: the kept objects of a class; None for surfaces such as the sky, even if a piece is sometimes cut off.
         passing_plate: the empty scene behind some classes in a kept frame; None if no other frame shows any of it.
@@ -157,7 +157,8 @@ class Footage:
     @functools.cached_property
     def fixed_plate(self) -> Plate | None:
         """Its empty scene, if the camera stands still."""
-        return fixed_plate(self._spread(_MOST_SAMPLED), self.labels, self.keyframe)
+        plate = fixed_plate(self._spread(_MOST_SAMPLED), self.labels, self.keyframe)
+        return plate.whole() if plate and self.revision > 8 else plate
 
     @functools.cached_property
     def handheld_plate(self) -> Plate | None:
@@ -165,12 +166,13 @@ class Footage:
         return handheld_plate(self._spread(_MOST_SAMPLED), self.labels, self.keyframe)
 
     @functools.cached_property
-    def _glimpses(self) -> Glimpses:
+    def glimpses(self) -> Glimpses:
+        """Follows its scenery; since revision 4."""
         assert isinstance(self._kept, Reels)
-        return Glimpses(self._kept, self.labels)
+        return Glimpses(self._kept, self.labels, np.setdiff1d(self.classes, self.scenery).tolist() if self.revision > 8 else ())
 
     def _passing_plate(self, frame: int, front: Front) -> PassingPlate | None:
-        glimpses = self._glimpses.around(frame, front)
+        glimpses = self.glimpses.around(frame, front)
         return PassingPlate(glimpses, front, self.size) if glimpses else None
 
     def _spread(self, count: int) -> list[int]:
@@ -205,6 +207,13 @@ class Footage:
         """The classes that touch both sides of the frame for most of the time in which they are seen."""
         left, right = (np.stack([np.bincount(side, minlength=256) for side in self._layouts[:, :, x]]) > 0 for x in (0, -1))
         return np.flatnonzero(2 * (left & right).sum(axis=0) > (self._areas > 0).sum(axis=0))
+
+    @functools.cached_property
+    def surfaces(self) -> list[int]:
+        """The classes that are neither separate objects, nor move while the rest stands still."""
+        plate = self.fixed_plate or self.handheld_plate
+        still = self.classes if plate is None else np.union1d(plate.classes, self.scenery)
+        return [label for label in still.tolist() if label < MAX_CLASSES and not self.specimens(label)]
 
     def by_areas(self, layout: np.ndarray) -> int:
         """The filmed moment whose classes are most nearly as large as those of a layout, wherever they are."""

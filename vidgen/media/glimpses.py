@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 import functools
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 
 import cv2
 import numpy as np
 
 from vidgen.media.compositing import MARGIN, TRACES, continued
-from vidgen.media.conditions import resize_picture
+from vidgen.media.conditions import resize_labels, resize_picture
 from vidgen.media.kept_frames import Reels
 from vidgen.media.motion import fetch, resized_flow, stays_inside
 from vidgen.media.plates import gain_of, gray_of
@@ -28,6 +28,8 @@ _MISFIT = (0.4, 0.7)
 """Difference of the detail around a hidden place, relative to its contrast, up to which a keyframe counts fully, and at all."""
 _NOISE, _FLAT = 4.0, 0.02
 """Detail, of 255, below which a comparison says little; and how much it counts then."""
+_PASSED, _DOUBT = 0.4, 10
+"""An object has moved if this share of its visible part is gone, and this many more pixels."""
 
 
 @dataclass(frozen=True)
@@ -59,9 +61,11 @@ class Glimpses:
 
     Args:
         labels_of: the label map of a frame, uint8 [h,w].
+        mobile: the classes that may have moved from one frame to another, even if they are not in front.
     """
 
-    def __init__(self, reels: Reels, labels_of: Callable[[int], np.ndarray]) -> None:
+    def __init__(self, reels: Reels, labels_of: Callable[[int], np.ndarray], mobile: Sequence[int] = ()) -> None:
+        self._mobile = mobile
         self._reels, self._labels_of, self._size = reels, labels_of, labels_of(0).shape
         self._half = (self._size[0] + 1) // 2, (self._size[1] + 1) // 2
         down, across = (np.minimum(steps := np.arange(side, dtype=np.float32), steps[::-1]) for side in self._half)
@@ -78,11 +82,24 @@ class Glimpses:
         for side in (-1, 1):
             missing = np.full(self._half, _ENOUGH, np.float32)
             for keyframe, flow, share in self._keyframes(frame, side, front):
-                if glimpse := self._glimpse(sight, keyframe, flow, front, share, abs(keyframe - frame), missing):
+                if glimpse := self._glimpse(sight, frame, keyframe, flow, front, share, missing):
                     found.append(glimpse)
                 if not missing[room < 2].any():
                     break
         return found
+
+    def flow(self, frame: int, other: int, front: Front, so_far: np.ndarray | None = None) -> np.ndarray | None:
+        """The flow of the scenery from a frame into another, on a coarse grid; None if it cannot be followed.
+
+        Args:
+            so_far: a flow into `frame`, which this one continues.
+        """
+        side = 1 if other > frame else -1
+        for time in range(frame, other, side):
+            if (steps := self._steps(min(time, time + side), front)) is None:
+                return None
+            so_far = steps[side < 0] if so_far is None else so_far + fetch(steps[side < 0], so_far)
+        return so_far
 
     def _keyframes(self, frame: int, side: int, front: Front) -> Iterator[tuple[int, np.ndarray, float]]:
         """Keyframes on one side of a frame, the nearest first, with the flow into them and how much they count.
@@ -95,20 +112,21 @@ class Glimpses:
         used_up = np.maximum(np.abs(ranks - np.interp(frame, keyframes, ranks)) / spans, np.abs(keyframes - frame) / _REACH)
         flow, reached = None, frame
         for rank in np.flatnonzero((used_up < 1) & (side * (keyframes - frame) > 0))[::side]:
-            for time in range(reached, reached := int(keyframes[rank]), side):
-                if (steps := self._steps(min(time, time + side), front)) is None:
-                    return
-                flow = steps[side < 0] if flow is None else flow + fetch(steps[side < 0], flow)
-            if flow is None or not stays_inside(flow).any():  # the camera has turned away
+            flow = self.flow(reached, reached := int(keyframes[rank]), front, flow)
+            if flow is None or not stays_inside(flow).any():  # a cut, or the camera has turned away
                 return
             yield reached, flow, min(1.0, 3 * (1 - float(used_up[rank])))
 
     def _glimpse(
-        self, sight: Sight, keyframe: int, flow: np.ndarray, front: Front, share: float, distance: int, missing: np.ndarray
+        self, sight: Sight, frame: int, keyframe: int, flow: np.ndarray, front: Front, share: float, missing: np.ndarray
     ) -> Glimpse | None:
         """None if the keyframe shows nothing that is hidden. Lowers `missing`, the number of views that each place still needs."""
         fine = resized_flow(flow, self._half)
         room = fetch(resize_picture(self._room(keyframe, front), self._half), fine)
+        labels = fetch(self._labels_of(keyframe), resized_flow(flow, self._size), cv2.INTER_NEAREST)
+        if mobile := [label for label in self._mobile if label not in front]:
+            then, now = (resize_labels(each, self._half) for each in (labels, self._labels_of(frame)))
+            room = np.minimum(room, _room_around(_passers_by(then, now, ~np.isin(now, front) & stays_inside(fine), mobile)))
         clear, inside = (2 * room - 1).clip(0, 1) * stays_inside(fine), fetch(self._inside, fine)
         shared = sight.is_clear & (clear * inside == 1)
         if not shared.any() or not (clear * missing)[~sight.is_clear].any():
@@ -120,8 +138,7 @@ class Glimpses:
         trust = share * clear * np.interp(misfit, _MISFIT, (1, 0)).astype(np.float32)
         views = np.minimum(missing, trust * np.square(inside * (room / TRACES).clip(max=1)))
         missing -= views
-        labels = fetch(self._labels_of(keyframe), resized_flow(flow, self._size), cv2.INTER_NEAREST)
-        return Glimpse(keyframe, flow, gain, gray, labels, misfit, trust, views / np.square(0.05 + misfit) / distance)
+        return Glimpse(keyframe, flow, gain, gray, labels, misfit, trust, views / np.square(0.05 + misfit) / abs(keyframe - frame))
 
     def _steps_after(self, frame: int, front: Front) -> tuple[np.ndarray, np.ndarray] | None:
         """The flow from a frame into the next, and back."""
@@ -133,9 +150,24 @@ class Glimpses:
         return self._grays(first)[frame - first]
 
     def _room_in(self, frame: int, front: Front) -> np.ndarray:
-        """The distance to the nearest object in front, in margins; float32 [h,w]."""
-        distances = cv2.distanceTransform((~np.isin(self._labels_of(frame), front)).view(np.uint8), cv2.DIST_L2, 3)
-        return distances.clip(max=sum(self._size)) / np.float32(MARGIN * min(self._size))
+        return _room_around(np.isin(self._labels_of(frame), front))
+
+
+def _room_around(objects: np.ndarray) -> np.ndarray:
+    """The distance to the nearest pixel of a mask, in margins; float32 [h,w]."""
+    distances = cv2.distanceTransform((~objects).view(np.uint8), cv2.DIST_L2, 3)
+    return distances.clip(max=sum(objects.shape)) / np.float32(MARGIN * min(objects.shape))
+
+
+def _passers_by(then: np.ndarray, now: np.ndarray, is_visible: np.ndarray, classes: Sequence[int]) -> np.ndarray:
+    """The objects in one label map that are not in the same place in another, bool [h,w]."""
+    found = np.zeros(then.shape, bool)
+    for label in np.intersect1d(classes, np.flatnonzero(np.bincount(then.ravel()))).tolist():
+        count, areas = cv2.connectedComponents((then == label).view(np.uint8))
+        is_near = cv2.dilate((now == label).view(np.uint8), np.ones((5, 5), np.uint8)) > 0
+        seen, gone = (np.bincount(areas[where], minlength=count)[1:] for where in (is_visible, is_visible & ~is_near))
+        found |= np.append(False, gone > _PASSED * seen + _DOUBT)[areas]
+    return cv2.dilate(found.view(np.uint8), np.ones((3, 3), np.uint8)) > 0
 
 
 def _misfit(gray: np.ndarray, other: np.ndarray, shared: np.ndarray) -> np.ndarray:

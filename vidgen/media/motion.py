@@ -46,11 +46,18 @@ def structure(pixels: np.ndarray) -> np.ndarray:
     return (128 + _CONTRAST * fine / (contrast + _NOISE)).clip(0, 255).astype(np.uint8)
 
 
-def fetch(picture: np.ndarray, flow: np.ndarray, interpolation: int = cv2.INTER_LINEAR) -> np.ndarray:
-    """result(p) = picture(p + flow(p)), with the border repeated."""
+def fetch(
+    picture: np.ndarray, flow: np.ndarray, interpolation: int = cv2.INTER_LINEAR, border: int = cv2.BORDER_REPLICATE
+) -> np.ndarray:
+    """result(p) = picture(p + flow(p)); by default with the border repeated."""
     x = np.arange(flow.shape[1], dtype=np.float32) + flow[..., 0]
     y = np.arange(flow.shape[0], dtype=np.float32)[:, None] + flow[..., 1]
-    return cv2.remap(picture, x, y, interpolation, borderMode=cv2.BORDER_REPLICATE)
+    return cv2.remap(picture, x, y, interpolation, borderMode=border)
+
+
+def flow_within(flow: np.ndarray, box: tuple[slice, slice]) -> np.ndarray:
+    """The flow with which `fetch` gives only some rows and columns of its result."""
+    return cv2.transform(flow[box], np.array([[1, 0, box[1].start], [0, 1, box[0].start]], np.float32))
 
 
 def values_at(values: np.ndarray, places: np.ndarray, interpolation: int = cv2.INTER_LINEAR) -> np.ndarray:
@@ -59,11 +66,11 @@ def values_at(values: np.ndarray, places: np.ndarray, interpolation: int = cv2.I
     return cv2.remap(values, x, y, interpolation, borderMode=cv2.BORDER_REPLICATE)
 
 
-def stays_inside(flow: np.ndarray) -> np.ndarray:
-    """Mask of the pixels whose flow [H,W,2] leads into the picture, or at most two pixels beyond it; bool [H,W]."""
+def stays_inside(flow: np.ndarray, slack: float = 2) -> np.ndarray:
+    """Mask of the pixels whose flow [H,W,2] leads into the picture, or at most `slack` pixels beyond it; bool [H,W]."""
     height, width = flow.shape[:2]
     x, y = flow[..., 0] + np.arange(width), flow[..., 1] + np.arange(height)[:, None]
-    return (x >= -2) & (x <= width + 1) & (y >= -2) & (y <= height + 1)
+    return (x >= -slack) & (x <= width - 1 + slack) & (y >= -slack) & (y <= height - 1 + slack)
 
 
 def fine_flow(here: np.ndarray, there: np.ndarray) -> np.ndarray:

@@ -7,9 +7,10 @@ from collections.abc import Callable, Sequence
 import cv2
 import numpy as np
 
+from vidgen.media.areas import box_of
 from vidgen.media.compositing import MARGIN, TRACES, around, blended
 from vidgen.media.glimpses import Front, Glimpse
-from vidgen.media.motion import fetch, resized_flow
+from vidgen.media.motion import fetch, flow_within, resized_flow
 from vidgen.media.plates import UNSEEN, USUAL, Plate
 
 _LEAST_TRUST, _LEAST_SHARE = (0.2, 0.6), 0.04
@@ -53,11 +54,8 @@ class PassingPlate:
         needs = cv2.resize(cv2.dilate((trust > 0).view(np.uint8), np.ones((5, 5), np.uint8)), self._shares.shape[:0:-1])
         total = np.zeros(size, np.float32)
         for glimpse, small in zip(self._glimpses, (self._shares - _LEAST_SHARE).clip(min=0) * needs, strict=True):
-            if small.any():
-                share = cv2.resize(small, size[::-1])
-                x, y, width, height = cv2.boundingRect((share > 0).view(np.uint8))
-                box = np.s_[y : y + height, x : x + width]
-                flow = cv2.transform(resized_flow(glimpse.flow, size)[box], np.array([[1, 0, x], [0, 1, y]], np.float32))
+            if small.any() and (box := box_of((share := cv2.resize(small, size[::-1])) > 0)):
+                flow = flow_within(resized_flow(glimpse.flow, size), box)
                 pixels = cv2.convertScaleAbs(fetch(picture_of(glimpse.keyframe), flow, cv2.INTER_CUBIC), alpha=glimpse.gain)
                 total[box] += share[box]
                 picture[box] = blended(picture[box], pixels, share[box] / total[box].clip(min=1e-9))

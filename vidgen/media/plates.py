@@ -8,9 +8,11 @@ from dataclasses import dataclass, replace
 import cv2
 import numpy as np
 
+from vidgen.media.completion import completed
 from vidgen.media.compositing import MARGIN, around, traces
 from vidgen.media.conditions import resize_picture
 from vidgen.media.landmarks import Landmarks, Warp, panorama
+from vidgen.media.membranes import continued_labels
 
 UNSEEN = 255
 _CONTRAST, _FLAT = 6.0, 0.01
@@ -53,6 +55,13 @@ class Plate:
             return None
         warp = Warp(matrix, filmed.shape, self.labels.shape)
         return Plate(warp.labels(self.labels, UNSEEN), warp.picture(self.picture), self.classes)
+
+    def whole(self) -> Plate:
+        """The same with an invented background wherever something was always in front, if it can be invented."""
+        hole = around(self.labels == UNSEEN, MARGIN * min(self.labels.shape) / 2) > 0
+        labels = continued_labels(self.labels, ~hole, self.classes.tolist())
+        found = completed(self.picture, labels, hole)
+        return self if found is None else replace(self, picture=found[0], labels=labels)
 
     def is_uncovered(self, labels: np.ndarray) -> np.ndarray:
         """Where it is known, and a map [h,w] has nothing that moves in front of it; bool."""

@@ -153,13 +153,19 @@ class Renderer:
         self._thread.join(10)
 
     def render(
-        self, ids: np.ndarray, manner: Manner | None = None, past: Session | None = None, frame: int | None = None
+        self,
+        ids: np.ndarray,
+        manner: Manner | None = None,
+        past: Session | None = None,
+        frame: int | None = None,
+        latest: Session | None = None,
     ) -> tuple[np.ndarray, Session]:
         """The picture of a map, uint8 [H,W,3], and the session that continues after it.
 
         Args:
             past: the session of the frame before; it stays as it is.
             frame: its number in the clip.
+            latest: the session of the latest picture of that clip, whose invented background is kept.
 
         Raises:
             InputError: the map is smaller than the model can draw, or a style picture is missing.
@@ -177,6 +183,8 @@ class Renderer:
             )
         else:
             session = copy.copy(past)
+        if latest is not None:
+            session.keep_scenery_of(latest)
         further: dict[str, np.ndarray] = {}
         if self._style_input is not None:
             if manner.reference is None or manner.reference not in self.references:
@@ -216,10 +224,10 @@ class Renderer:
     def _next(self, page: str, past: _Past | None, request: _Request) -> np.ndarray:
         if request.frame is None:
             return self.render(request.ids, request.manner)[0]
-        before = None
+        before = latest = None
         if past is not None and (past.size, past.manner) == (request.ids.shape, request.manner):
-            before = {past.frame: past.before, past.frame + 1: past.after}.get(request.frame)
-        pixels, after = self.render(request.ids, request.manner, before, request.frame)
+            before, latest = {past.frame: past.before, past.frame + 1: past.after}.get(request.frame), past.after
+        pixels, after = self.render(request.ids, request.manner, before, request.frame, latest)
         self._pasts[page] = _Past(request.frame, request.ids.shape, request.manner, before, after)
         return pixels
 

@@ -1,0 +1,202 @@
+"""Invents the scenery that an edit uncovers and no frame shows, from the real pixels around it.
+
+It is invented once, and then moves with the scenery, so that it neither flickers nor slides. Only the parts that no longer fit are
+invented again: those that enter the frame, get another label, or are stretched by the camera.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+
+import cv2
+import numpy as np
+
+from vidgen.media.areas import box_of
+from vidgen.media.completion import completed
+from vidgen.media.compositing import MARGIN, around, blended, continued, softened
+from vidgen.media.conditions import resize_picture
+from vidgen.media.edits import nearest_around
+from vidgen.media.footage import Footage
+from vidgen.media.glimpses import Front
+from vidgen.media.motion import fetch, flow_within, resized_flow, stays_inside
+
+_REAL, _RIM = 0.8, 1.5
+_SLIVER = 1 / 50
+"""Share of the shorter side below which a stripe is not worth inventing anything."""
+_WORN = (1.35, 1.6)
+"""Factor by which a part must be stretched to be renewed along with others, and on its own."""
+_FADE = 0.2
+_SAME = 12
+"""Difference, of 255, up to which a place has only changed its light."""
+_MIRRORED = 0.06
+"""Share of the shorter side by which a camera may shake, before anything is invented beyond the edge of the frame."""
+_MOST_SKIPPED = 24
+
+
+@dataclass(frozen=True)
+class Scenery:
+    """A frame without the objects that have left.
+
+    Attributes:
+        picture, labels: uint8 [H,W,3], and [h,w].
+        is_known: where the picture is real, bool [h,w].
+    """
+
+    picture: np.ndarray
+    labels: np.ndarray
+    is_known: np.ndarray
+
+
+@dataclass(frozen=True)
+class Infill:
+    """A completed `Scenery`, on its way through the clip.
+
+    Attributes:
+        picture, labels: as they were invented, so that resampling does not blur them from frame to frame.
+        fits: uint8 [h,w], 1 where pixels of those labels were found.
+        wear: float32 [h,w], the factor by which each part had been stretched by then.
+        frame, flow: the latest frame, and the flow from it into the picture, on a coarse grid; None while nothing has moved.
+        before, fading: the picture that this one replaces, and how much of that still shows.
+    """
+
+    picture: np.ndarray
+    labels: np.ndarray
+    fits: np.ndarray
+    wear: np.ndarray
+    frame: int
+    flow: np.ndarray | None = None
+    before: np.ndarray | None = None
+    fading: float = 0
+
+    def seen(self, values: np.ndarray, interpolation: int = cv2.INTER_NEAREST) -> np.ndarray:
+        """One of its arrays in the view of the latest frame."""
+        if self.flow is None:
+            return values
+        return fetch(values, resized_flow(self.flow, values.shape[:2]), interpolation, cv2.BORDER_REFLECT)
+
+    def over(self, picture: np.ndarray, share: np.ndarray, light: np.ndarray | None) -> np.ndarray:
+        """Its pixels in that view over a picture, uint8 [H,W,3], by a share float32 [h,w]; see `_light`."""
+        size, pixels, result = picture.shape[:2], self.picture, picture.copy()
+        share = cv2.resize(share, size[::-1])
+        if (box := box_of(share > 0)) is None:
+            return picture
+        if self.before is not None and self.fading > 0:
+            pixels = cv2.addWeighted(self.before, self.fading, pixels, 1 - self.fading, 0)
+        if self.flow is None:
+            pixels = pixels[box]
+        else:
+            pixels = fetch(pixels, flow_within(resized_flow(self.flow, size), box), cv2.INTER_LANCZOS4, cv2.BORDER_REFLECT)
+        if light is not None:
+            pixels = cv2.add(pixels, cv2.resize(light, size[::-1])[box], dtype=cv2.CV_8U)
+        result[box] = blended(picture[box], pixels, share[box])
+        return result
+
+    def has(self, labels: np.ndarray) -> np.ndarray:
+        """Where it was invented for a label map of that view, bool [h,w]."""
+        same = self.seen(self.labels) == labels
+        if self.flow is None:
+            return same
+        return same & stays_inside(resized_flow(self.flow, labels.shape), _MIRRORED * min(labels.shape))
+
+    def stretch(self) -> np.ndarray:
+        """The factor by which the camera has stretched or squeezed it, float32 [h,w]."""
+        if self.flow is None or min(self.flow.shape[:2]) < 2:
+            return self.wear
+        scales = np.linalg.svd(np.stack(np.gradient(self.flow, axis=(1, 0)), axis=3) + np.eye(2), compute_uv=False)
+        most = np.maximum(scales[..., 0], 1 / scales[..., 1].clip(min=0.1)).astype(np.float32)
+        return self.seen(self.wear) * cv2.resize(most, self.wear.shape[::-1])
+
+
+def scenery_of(
+    footage: Footage, frame: int, front: Front, picture: np.ndarray, real: np.ndarray, labels: np.ndarray, share: np.ndarray
+) -> Scenery:
+    """The scenery of an edited frame. The real frame also tells what the edit has covered.
+
+    Args:
+        picture, labels: the edited frame uint8 [H,W,3], like `real`; and its map uint8 [h,w].
+        share: how far each of its pixels is from the footage, float32 [h,w].
+    """
+    filmed = footage.labels(frame)
+    is_covered = (share <= _REAL) & (around(np.isin(filmed, front), MARGIN * min(labels.shape)) == 0)
+    picture = blended(picture, real, is_covered.astype(np.float32))
+    return Scenery(picture, np.where(is_covered, filmed, labels), is_covered | (share > _REAL))
+
+
+def infilled(
+    footage: Footage, frame: int, front: Front, picture: np.ndarray, scenery: Scenery, last: Infill | None
+) -> tuple[np.ndarray, np.ndarray, Infill | None]:
+    """A frame, uint8 [H,W,3], with what its scenery lacks; how far each pixel was filled, float32 [h,w]; and the next state."""
+    nothing = np.zeros(scenery.labels.shape, np.float32)
+    if not _wide(~scenery.is_known).any():
+        return picture, nothing, last
+    is_surface = np.isin(scenery.labels, np.setdiff1d(footage.surfaces, front))
+    if not _wide(gap := is_surface & ~scenery.is_known).any():
+        return picture, nothing, last
+    scenery = _without_objects(scenery, is_surface)
+    infill = _followed(last, footage, frame, front) if last else None
+    light = _light(infill, scenery) if infill else None
+    if infill is None or light is None:
+        infill, light = _invented(scenery, frame), None
+    elif _wide(gap & ~(infill.has(scenery.labels) & (infill.stretch() < _WORN[1]))).any():
+        infill, light = _renewed(infill, light, scenery), None
+    if infill is None:
+        return picture, nothing, None
+    share = around(gap & ~_wide(infill.seen(infill.fits) == 0), _RIM) * softened(is_surface)
+    return infill.over(picture, share, light), share, infill
+
+
+def _without_objects(scenery: Scenery, is_surface: np.ndarray) -> Scenery:
+    """The same without the objects in and around its gaps, so that none leaves a trace when it moves on."""
+    margin, labels = MARGIN * min(is_surface.shape), scenery.labels.copy()
+    objects = ~is_surface & (around(~scenery.is_known, margin) > 0)
+    labels[objects] = labels[nearest_around(objects, is_surface)]
+    return Scenery(scenery.picture, labels, scenery.is_known & ~objects & (around(_wide(objects), margin / 2) == 0))
+
+
+def _wide(mask: np.ndarray) -> np.ndarray:
+    side = round(_SLIVER * min(mask.shape)) | 1
+    return cv2.morphologyEx(mask.view(np.uint8), cv2.MORPH_OPEN, np.ones((side, side), np.uint8), borderValue=(0,)) > 0
+
+
+def _followed(last: Infill, footage: Footage, frame: int, front: Front) -> Infill | None:
+    """An infill in another frame. Where nothing can be tracked, as before a plain wall, it stays in place."""
+    flow = last.flow
+    if frame != last.frame and not footage.fixed_plate:
+        if abs(frame - last.frame) > _MOST_SKIPPED:
+            return None
+        if (step := footage.glimpses.flow(frame, last.frame, front)) is not None:
+            flow = step if flow is None else step + fetch(flow, step)
+    return replace(last, frame=frame, flow=flow, fading=last.fading - _FADE)
+
+
+def _light(infill: Infill, scenery: Scenery) -> np.ndarray | None:
+    """How the colors have changed since an infill was made, float32 [h,w,3]; None if it shows something else."""
+    now, then = (resize_picture(each, scenery.labels.shape).astype(np.float32) for each in (scenery.picture, infill.picture))
+    apart = now - infill.seen(then, cv2.INTER_LINEAR)
+    usual = np.median(apart[::4, ::4][scenery.is_known[::4, ::4]], axis=0)
+    is_same = scenery.is_known & (cv2.blur(np.abs(apart - usual).mean(axis=2), (5, 5)) < _SAME)
+    return continued(apart - usual, is_same, 3) + usual if 3 * is_same.sum() > scenery.is_known.sum() else None
+
+
+def _invented(scenery: Scenery, frame: int) -> Infill | None:
+    if (found := completed(scenery.picture, scenery.labels, ~scenery.is_known)) is None:
+        return None
+    fits = (found[1] == scenery.labels).view(np.uint8)
+    return Infill(found[0], scenery.labels, fits, np.ones(fits.shape, np.float32), frame)
+
+
+def _renewed(infill: Infill, light: np.ndarray, scenery: Scenery) -> Infill | None:
+    """A new infill that keeps what still fits of an earlier one, and fades in over what is merely worn."""
+    has, wear, is_invented = infill.has(scenery.labels), infill.stretch(), ~scenery.is_known
+    is_stale = around(_wide(is_invented & ~(has & (wear < _WORN[0]))), _RIM) > 0
+    kept, is_kept = infill.over(scenery.picture, is_invented.astype(np.float32), light), is_invented & ~is_stale
+    if (new := _invented(Scenery(kept, scenery.labels, scenery.is_known | is_kept), infill.frame)) is None:
+        return None
+    return replace(
+        new,
+        labels=np.where(is_kept, infill.seen(infill.labels), new.labels),
+        fits=np.where(is_kept, infill.seen(infill.fits), new.fits),
+        wear=np.where(is_kept, wear, new.wear),
+        before=blended(new.picture, kept, (is_stale & has).astype(np.float32)),
+        fading=1 - _FADE,
+    )

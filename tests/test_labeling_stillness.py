@@ -50,6 +50,12 @@ def test_the_ground_does_not_swallow_a_post_in_a_shadow():
     assert (stillness.known(np.full(SIZE, WALKER))[54:66, 201:203] == -1).all()
 
 
+def test_a_walker_behind_a_post_does_not_change_its_middle():
+    picture = frame(120)
+    picture[90:110, 186:218] = np.where(np.isin(np.arange(186, 218), range(199, 205))[:, None], picture[90:110, 186:218], 10)
+    assert (view().compared(picture).known(np.full(SIZE, WALKER))[90:110, 201:203] == POST).all()
+
+
 def test_a_change_speaks_for_the_classes_that_move():
     shares = np.float32([0.8, 0.05, 0.15])[:, None, None] * np.ones((96, 162), np.float32)
     best = view().compared(frame(120)).weighed(shares, (GROUND, POST, WALKER)).argmax(axis=0)

@@ -1,12 +1,13 @@
 """Invents the scenery that an edit uncovers and no frame shows, from the real pixels around it.
 
 It is invented once, and then moves with the scenery, so that it neither flickers nor slides. Only the parts that no longer fit are
-invented again: those that enter the frame, get another label, or are stretched by the camera.
+invented again: those that enter the frame, get another label, are stretched by the camera, or have lost their surroundings.
 """
 
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
+from typing import NamedTuple
 
 import cv2
 import numpy as np
@@ -24,10 +25,10 @@ _REAL, _RIM = 0.8, 1.5
 _SLIVER = 1 / 50
 """Share of the shorter side below which a stripe is not worth inventing anything."""
 _WORN = (1.35, 1.6)
-"""Factor by which a part must be stretched to be renewed along with others, and on its own."""
+"""Wear at which a part is renewed along with others, and on its own."""
 _FADE = 0.2
-_SAME = 12
-"""Difference, of 255, up to which a place has only changed its light."""
+_SAME, _ANOTHER = 12, 30
+"""Difference, of 255, up to which a place has only changed its light, and from which it shows something else."""
 _MIRRORED = 0.06
 """Share of the shorter side by which a camera may shake, before anything is invented beyond the edge of the frame."""
 _MOST_SKIPPED = 24
@@ -54,7 +55,7 @@ class Infill:
     Attributes:
         picture, labels: as they were invented, so that resampling does not blur them from frame to frame.
         fits: uint8 [h,w], 1 where pixels of those labels were found.
-        wear: float32 [h,w], the factor by which each part had been stretched by then.
+        wear: float32 [h,w], how worn each part was by then; see `_Change`.
         frame, flow: the latest frame, and the flow from it into the picture, on a coarse grid; None while nothing has moved.
         before, fading: the picture that this one replaces, and how much of that still shows.
     """
@@ -75,7 +76,7 @@ class Infill:
         return fetch(values, resized_flow(self.flow, values.shape[:2]), interpolation, cv2.BORDER_REFLECT)
 
     def over(self, picture: np.ndarray, share: np.ndarray, light: np.ndarray | None) -> np.ndarray:
-        """Its pixels in that view over a picture, uint8 [H,W,3], by a share float32 [h,w]; see `_light`."""
+        """Its pixels in that view over a picture, uint8 [H,W,3], by a share float32 [h,w]; see `_Change`."""
         size, pixels, result = picture.shape[:2], self.picture, picture.copy()
         share = cv2.resize(share, size[::-1])
         if (box := box_of(share > 0)) is None:
@@ -107,6 +108,18 @@ class Infill:
         return self.seen(self.wear) * cv2.resize(most, self.wear.shape[::-1])
 
 
+class _Change(NamedTuple):
+    """What has happened to an infill since it was made.
+
+    Attributes:
+        light: float32 [h,w,3], to be added to it.
+        wear: float32 [h,w], its stretch; up to twice that where the real pixels around it no longer fit.
+    """
+
+    light: np.ndarray
+    wear: np.ndarray
+
+
 def scenery_of(
     footage: Footage, frame: int, front: Front, picture: np.ndarray, real: np.ndarray, labels: np.ndarray, share: np.ndarray
 ) -> Scenery:
@@ -133,12 +146,14 @@ def infilled(
     if not _wide(gap := is_surface & ~scenery.is_known).any():
         return picture, nothing, last
     scenery = _without_objects(scenery, is_surface)
-    infill = _followed(last, footage, frame, front) if last else None
-    light = _light(infill, scenery) if infill else None
-    if infill is None or light is None:
-        infill, light = _invented(scenery, frame), None
-    elif _wide(gap & ~(infill.has(scenery.labels) & (infill.stretch() < _WORN[1]))).any():
-        infill, light = _renewed(infill, light, scenery), None
+    infill, light = _followed(last, footage, frame, front) if last else None, None
+    change = _change(infill, scenery) if infill else None
+    if infill is None or change is None:
+        infill = _invented(scenery, frame)
+    elif _wide(gap & ~(infill.has(scenery.labels) & (change.wear < _WORN[1]))).any():
+        infill = _renewed(infill, change, scenery)
+    else:
+        light = change.light
     if infill is None:
         return picture, nothing, None
     share = around(gap & ~_wide(infill.seen(infill.fits) == 0), _RIM) * softened(is_surface)
@@ -169,13 +184,18 @@ def _followed(last: Infill, footage: Footage, frame: int, front: Front) -> Infil
     return replace(last, frame=frame, flow=flow, fading=last.fading - _FADE)
 
 
-def _light(infill: Infill, scenery: Scenery) -> np.ndarray | None:
-    """How the colors have changed since an infill was made, float32 [h,w,3]; None if it shows something else."""
+def _change(infill: Infill, scenery: Scenery) -> _Change | None:
+    """None if an infill shows something else altogether."""
     now, then = (resize_picture(each, scenery.labels.shape).astype(np.float32) for each in (scenery.picture, infill.picture))
-    apart = now - infill.seen(then, cv2.INTER_LINEAR)
-    usual = np.median(apart[::4, ::4][scenery.is_known[::4, ::4]], axis=0)
-    is_same = scenery.is_known & (cv2.blur(np.abs(apart - usual).mean(axis=2), (5, 5)) < _SAME)
-    return continued(apart - usual, is_same, 3) + usual if 3 * is_same.sum() > scenery.is_known.sum() else None
+    apart, known = now - infill.seen(then, cv2.INTER_LINEAR), scenery.is_known
+    usual = np.median(apart[::4, ::4][known[::4, ::4]], axis=0)
+    distance = cv2.blur(cv2.transform(np.abs(apart - usual), np.full((1, 3), 1 / 3)), (5, 5))
+    is_same = known & (distance < _SAME)
+    if 3 * is_same.sum() <= known.sum():
+        return None
+    is_another = (distance > _ANOTHER) & (infill.seen(infill.labels) == scenery.labels)  # a passer-by changes nothing
+    misfit = continued(cv2.merge([is_another.astype(np.float32)] * 3), known, 4)[..., 0]
+    return _Change(continued(apart - usual, is_same, 3) + usual, infill.stretch() * (1 + misfit))
 
 
 def _invented(scenery: Scenery, frame: int) -> Infill | None:
@@ -185,11 +205,11 @@ def _invented(scenery: Scenery, frame: int) -> Infill | None:
     return Infill(found[0], scenery.labels, fits, np.ones(fits.shape, np.float32), frame)
 
 
-def _renewed(infill: Infill, light: np.ndarray, scenery: Scenery) -> Infill | None:
+def _renewed(infill: Infill, change: _Change, scenery: Scenery) -> Infill | None:
     """A new infill that keeps what still fits of an earlier one, and fades in over what is merely worn."""
-    has, wear, is_invented = infill.has(scenery.labels), infill.stretch(), ~scenery.is_known
+    has, wear, is_invented = infill.has(scenery.labels), change.wear, ~scenery.is_known
     is_stale = around(_wide(is_invented & ~(has & (wear < _WORN[0]))), _RIM) > 0
-    kept, is_kept = infill.over(scenery.picture, is_invented.astype(np.float32), light), is_invented & ~is_stale
+    kept, is_kept = infill.over(scenery.picture, is_invented.astype(np.float32), change.light), is_invented & ~is_stale
     if (new := _invented(Scenery(kept, scenery.labels, scenery.is_known | is_kept), infill.frame)) is None:
         return None
     return replace(

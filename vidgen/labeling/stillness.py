@@ -86,8 +86,8 @@ class PaintedView:
         picture, some = _smoothed(pixels, self._size), np.s_[::8, ::8]
         gain = gain_of(picture[some], self._picture[some], np.ones(picture[some].shape, bool))
         apart = gain * picture - self._picture
-        apart -= cv2.blur(apart, (9, 9)).clip(-_SHADE * self._picture, _SHADE * self._picture)
-        apart = _largest(np.abs(apart)) - self._tolerance
+        shade = cv2.blur(apart, (9, 9)).clip(-_SHADE * self._picture, _SHADE * self._picture)
+        apart = np.minimum(_largest(np.abs(apart)), _largest(np.abs(apart - shade))) - self._tolerance
         is_same = apart < _SAME
         is_still = self._stay(self._areas, is_same)[self._areas] & (self._labels >= 0)
         stayed = is_same[is_still & self._has_detail]

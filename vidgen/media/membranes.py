@@ -10,7 +10,8 @@ import numpy as np
 _LEVEL = 4
 """Values reach this much farther across than down, since scenes have layers: sky, wall and floor."""
 _SWEEPS, _COARSEST = 12, 4
-_OBJECTS = 0.4
+_OBJECTS, _THINNEST = 0.4, 1 / 24
+"""How much the claim of an object counts, and the share of the height below which it would be a spike."""
 _CHANNELS = 4
 """OpenCV reduces no more at once."""
 
@@ -29,11 +30,12 @@ def continued_labels(labels: np.ndarray, known: np.ndarray, surfaces: Collection
     Other classes than the `surfaces` bridge a gap that they touch on both sides, but hardly grow into it from one.
     """
     result, most, weight = labels.copy(), np.zeros(labels.shape, np.float32), known.astype(np.float32)
+    upright = np.ones((round(_THINNEST * len(labels)) | 1, 1), np.uint8)
     classes = np.unique(labels[known & (cv2.erode(known.view(np.uint8), np.ones((3, 3), np.uint8)) == 0)])
     for some in np.split(classes, range(_CHANNELS, len(classes), _CHANNELS)) if len(classes) else ():
         masks = (labels[..., None] == np.resize(some, _CHANNELS)).astype(np.float32)
         for label, share in zip(some, cv2.split(cv2.resize(membrane(masks, weight), labels.shape[::-1])), strict=False):
-            claim = share if label in surfaces else _OBJECTS * share
+            claim = share if label in surfaces else _OBJECTS * cv2.erode(share, upright)
             result[~known & (claim > most)] = label
             np.maximum(most, claim, out=most)
     return result

@@ -69,6 +69,15 @@ def test_only_a_part_that_gets_another_label_is_invented_again(holes):
     assert worst(after[:40], before[:40]) < 5
 
 
+@pytest.mark.usefixtures("without_patches")
+def test_a_surface_that_is_painted_beside_it_shows_nothing_of_what_it_covers():
+    real, painted = filmed(0, 0)[0], filmed(0, 0, statue=False)[0]
+    painted[12:, 118:156] = GROUND
+    (result,) = film(content(0), [painted], [real])
+    assert (result[16:56, 122:152, 0] > 60).all()
+    assert result[34:56, 102:112, 0].mean() < 45
+
+
 def test_nothing_is_carried_across_a_cut():
     frames = [filmed(time, 0, seed=time // 6) for time in range(NUM_FRAMES)]
     frames[6:] = [(np.roll(labels, 8, axis=1), np.roll(255 - picture, 8, axis=1)) for labels, picture in frames[6:]]

@@ -12,7 +12,7 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
-from vidgen.media.areas import box_of
+from vidgen.media.areas import box_of, connected_to
 from vidgen.media.completion import completed
 from vidgen.media.compositing import MARGIN, around, blended, continued, softened
 from vidgen.media.conditions import resize_picture
@@ -41,11 +41,13 @@ class Scenery:
     Attributes:
         picture, labels: uint8 [H,W,3], and [h,w].
         is_known: where the picture is real, bool [h,w].
+        is_hidden: where the edit has put something in front of it, such as a painted hedge; bool [h,w].
     """
 
     picture: np.ndarray
     labels: np.ndarray
     is_known: np.ndarray
+    is_hidden: np.ndarray
 
 
 @dataclass(frozen=True)
@@ -132,7 +134,10 @@ def scenery_of(
     filmed = footage.labels(frame)
     is_covered = (share <= _REAL) & (around(np.isin(filmed, front), MARGIN * min(labels.shape)) == 0)
     picture = blended(picture, real, is_covered.astype(np.float32))
-    return Scenery(picture, np.where(is_covered, filmed, labels), is_covered | (share > _REAL))
+    is_hidden = is_covered & (labels != filmed)
+    seeds = _wide(is_hidden)
+    is_hidden |= connected_to(seeds, (labels != filmed) & np.isin(labels, labels[seeds]))
+    return Scenery(picture, np.where(is_covered, filmed, labels), is_covered | (share > _REAL), is_hidden)
 
 
 def infilled(
@@ -143,7 +148,8 @@ def infilled(
     if not _wide(~scenery.is_known).any():
         return picture, nothing, last
     is_surface = np.isin(scenery.labels, np.setdiff1d(footage.surfaces, front))
-    if not _wide(gap := is_surface & ~scenery.is_known).any():
+    is_shown = is_surface & ~scenery.is_hidden
+    if not _wide(gap := is_shown & ~scenery.is_known).any():
         return picture, nothing, last
     scenery = _without_objects(scenery, is_surface)
     infill, light = _followed(last, footage, frame, front) if last else None, None
@@ -156,7 +162,7 @@ def infilled(
         light = change.light
     if infill is None:
         return picture, nothing, None
-    share = around(gap & ~_wide(infill.seen(infill.fits) == 0), _RIM) * softened(is_surface)
+    share = around(gap & ~_wide(infill.seen(infill.fits) == 0), _RIM) * softened(is_shown)
     return infill.over(picture, share, light), share, infill
 
 
@@ -165,7 +171,7 @@ def _without_objects(scenery: Scenery, is_surface: np.ndarray) -> Scenery:
     margin, labels = MARGIN * min(is_surface.shape), scenery.labels.copy()
     objects = ~is_surface & (around(~scenery.is_known, margin) > 0)
     labels[objects] = labels[nearest_around(objects, is_surface)]
-    return Scenery(scenery.picture, labels, scenery.is_known & ~objects & (around(_wide(objects), margin / 2) == 0))
+    return replace(scenery, labels=labels, is_known=scenery.is_known & ~objects & (around(_wide(objects), margin / 2) == 0))
 
 
 def _wide(mask: np.ndarray) -> np.ndarray:
@@ -210,7 +216,7 @@ def _renewed(infill: Infill, change: _Change, scenery: Scenery) -> Infill | None
     has, wear, is_invented = infill.has(scenery.labels), change.wear, ~scenery.is_known
     is_stale = around(_wide(is_invented & ~(has & (wear < _WORN[0]))), _RIM) > 0
     kept, is_kept = infill.over(scenery.picture, is_invented.astype(np.float32), change.light), is_invented & ~is_stale
-    if (new := _invented(Scenery(kept, scenery.labels, scenery.is_known | is_kept), infill.frame)) is None:
+    if (new := _invented(replace(scenery, picture=kept, is_known=scenery.is_known | is_kept), infill.frame)) is None:
         return None
     return replace(
         new,

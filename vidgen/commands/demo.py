@@ -32,6 +32,7 @@ _MOUNTAINS = "hills:polygon:60,88,95,66,112,58,134,40,150,36,163,47,181,60,196,6
 _CAR = "car:polygon:146,128,145,116,151,107,169,107,175,116,174,128"
 _TREES = "tree:polygon:0,92,0,30,9,22,20,24,28,34,36,36,43,48,48,62,57,70,62,90"
 FILMS: dict[str, tuple[str, dict[str, Any]]] = {
+    "empty.mp4": ("without its cars", {"remove": ["car"]}),
     "car.mp4": ("a painted car, and bushes on the bank", {"paints": [_CAR], "set_class": ["grass:tree"]}),
     "mountains.mp4": ("mountains, and taller trees", {"paints": [_MOUNTAINS, _TREES]}),
 }
@@ -51,7 +52,7 @@ WRITTEN = _OTHERS | _OF_LABELS | _OF_FILMS
 class Demo(Task):
     """Label a real clip from one painted frame, train on it, and re-render it.
 
-    DEMO/index.html shows the clip, its re-rendering from label maps, and two edited versions.
+    DEMO/index.html shows the clip, its re-rendering from label maps, and three edited versions.
     """
 
     examples = "vidgen demo -o demo"

@@ -87,11 +87,15 @@ def test_nothing_is_carried_across_a_cut():
     assert result[7][34:56, 110:122, 0].mean() > 210
 
 
-def test_it_fades_to_a_new_one_when_its_surroundings_change():
+@pytest.mark.parametrize("is_interrupted", [False, True])
+def test_it_fades_to_a_new_one_when_its_surroundings_change(is_interrupted):
     frames = [filmed(0, 0) for _ in range(NUM_FRAMES)]
     for _, picture in frames[3:]:
         picture[:60, 70:156, 0] = 230  # a red light falls on the wall
-    result = film(packed(frames), [filmed(0, 0, statue=False)[0]] * 10, [labels for labels, _ in frames])
+    maps = [filmed(0, 0, statue=False)[0] for _ in range(10)]
+    for labels in maps[4:] if is_interrupted else ():
+        labels[66:78, 104:120] = WALL
+    result = film(packed(frames), maps, [labels for labels, _ in frames])
     reds = [frame[34:50, 106:118, 0].mean() for frame in result]
     assert reds[2] < 45 < reds[5] < 200 < reds[9]
 

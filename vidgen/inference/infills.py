@@ -194,7 +194,7 @@ def _change(infill: Infill, scenery: Scenery) -> _Change | None:
     """None if an infill shows something else altogether."""
     now, then = (resize_picture(each, scenery.labels.shape).astype(np.float32) for each in (scenery.picture, infill.picture))
     apart, known = now - infill.seen(then, cv2.INTER_LINEAR), scenery.is_known
-    usual = np.median(apart[::4, ::4][known[::4, ::4]], axis=0)
+    usual = np.median(apart[known][::16], axis=0) if known.any() else 0
     distance = cv2.blur(cv2.transform(np.abs(apart - usual), np.full((1, 3), 1 / 3)), (5, 5))
     is_same = known & (distance < _SAME)
     if 3 * is_same.sum() <= known.sum():
@@ -213,16 +213,18 @@ def _invented(scenery: Scenery, frame: int) -> Infill | None:
 
 def _renewed(infill: Infill, change: _Change, scenery: Scenery) -> Infill | None:
     """A new infill that keeps what still fits of an earlier one, and fades in over what is merely worn."""
-    has, wear, is_invented = infill.has(scenery.labels), change.wear, ~scenery.is_known
-    is_stale = around(_wide(is_invented & ~(has & (wear < _WORN[0]))), _RIM) > 0
-    kept, is_kept = infill.over(scenery.picture, is_invented.astype(np.float32), change.light), is_invented & ~is_stale
+    has, is_invented = infill.has(scenery.labels), ~scenery.is_known
+    is_stale = around(_wide(is_invented & ~(has & (change.wear < _WORN[0]))), _RIM) > 0
+    share, is_kept = is_invented.astype(np.float32), is_invented & ~is_stale
+    kept = replace(infill, fading=0).over(scenery.picture, share, change.light)
+    shown = infill.over(scenery.picture, share, change.light) if infill.fading > 0 else kept
     if (new := _invented(replace(scenery, picture=kept, is_known=scenery.is_known | is_kept), infill.frame)) is None:
         return None
     return replace(
         new,
         labels=np.where(is_kept, infill.seen(infill.labels), new.labels),
         fits=np.where(is_kept, infill.seen(infill.fits), new.fits),
-        wear=np.where(is_kept, wear, new.wear),
-        before=blended(new.picture, kept, (is_stale & has).astype(np.float32)),
+        wear=np.where(is_kept, change.wear, new.wear),
+        before=blended(new.picture, shown, share * (has | is_kept)),
         fading=1 - _FADE,
     )

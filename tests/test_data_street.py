@@ -38,6 +38,7 @@ def decibels(difference: np.ndarray) -> float:
     return float(10 * np.log10(255**2 / np.square(difference).mean()))
 
 
+@pytest.mark.long
 def test_the_same_seed_gives_the_same_frames_and_another_seed_another_street():
     first, again, other = (list(Street(seed, 48, 96).frames(3)) for seed in (4, 4, 5))
     for one, two in zip(first, again, strict=True):

@@ -91,6 +91,7 @@ def test_the_texture_travels_with_the_picture(footage):
     assert cv2.absdiff(np.roll(first, 16, axis=1), last)[MIDDLE].mean() < cv2.absdiff(first, last)[MIDDLE].mean() / 4
 
 
+@pytest.mark.long
 def test_the_texture_stays_fine_under_an_approaching_camera_without_jumps_or_ever_more_patches(footage):
     results, patches = zip(*film(footage, [drawn(zoom=1.04**time) for time in range(30)]), strict=True)
     assert min(map(detail, results)) > 0.5 * detail(results[0])

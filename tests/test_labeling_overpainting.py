@@ -34,6 +34,7 @@ def names(painted, table, *places):
     return [table.names[value] if (value := painted.classes[place]) >= 0 else None for place in places]
 
 
+@pytest.mark.long
 def test_a_filled_subject_labels_the_clip(clip, tmp_path):
     write_png(tmp_path / "mine.png", filled(3))
     labeling = vidgen.label(clip, [tmp_path / "mine.png"])

@@ -67,6 +67,7 @@ def test_the_features_are_those_of_transformers():
     np.testing.assert_allclose(Dinov2Features(small_dinov2())(probe())[0, 5].numpy(), expected, atol=2e-4)
 
 
+@pytest.mark.long
 def test_a_lesson_teaches_a_look_that_was_not_painted():
     features, (picture, classes) = FrameFeatures.load(), scene(12)
     picture[classes == 2] = picture[classes == 2][:, ::-1] // 2 + (50, 110, 20)  # nearly the green of the grass
@@ -95,6 +96,7 @@ def test_paint_overrules_the_teacher_where_nothing_has_changed(folder, monkeypat
     assert np.mean(classes[:, 70:] == scene(7)[1][:, 70:]) > 0.8
 
 
+@pytest.mark.long
 def test_a_taught_head_labels_clips_without_its_teacher(folder, tmp_path):
     clip, out, head = str(folder / "images"), str(tmp_path / "out.mkv"), tmp_path / "out.mkv.head.safetensors"
     assert cli.main(["label", clip, str(folder / "labels" / "f000.png"), "--teacher", str(folder / "dinov2"), "-o", out]) == 0

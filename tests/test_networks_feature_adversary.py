@@ -57,6 +57,7 @@ def play(game: FeatureAdversary, fake: Tensor) -> tuple[Tensor, Tensor]:
 
 
 @pytest.mark.parametrize("judge", ["features", "pixels", "segmentation"])
+@pytest.mark.long
 def test_every_discriminator_learns_to_tell_and_shows_the_way(judge: Judge) -> None:
     game = adversary(judge)
     learned = [parameter for module in game.heads for parameter in module.parameters()]

@@ -139,6 +139,7 @@ def test_super_resolution_gives_any_factor_and_agrees_with_the_picture(learned: 
     assert errors[0] < 0.3 * errors[1]
 
 
+@pytest.mark.long
 def test_the_published_schedule_repeats_three_updates_of_each_network(picture: torch.Tensor) -> None:
     config = singan.Config(image_size=(48, 64), base_channels=4, steps_per_scale=5)
     model, records = _learn(config, picture)

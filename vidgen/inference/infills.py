@@ -122,30 +122,24 @@ class _Change(NamedTuple):
     wear: np.ndarray
 
 
-def scenery_of(
-    footage: Footage, frame: int, front: Front, picture: np.ndarray, real: np.ndarray, labels: np.ndarray, share: np.ndarray
-) -> Scenery:
-    """The scenery of an edited frame. The real frame also tells what the edit has covered.
+def infilled(
+    footage: Footage,
+    frame: int,
+    front: Front,
+    picture: np.ndarray,
+    real: np.ndarray,
+    labels: np.ndarray,
+    share: np.ndarray,
+    last: Infill | None,
+) -> tuple[np.ndarray, np.ndarray, Infill | None]:
+    """An edited frame with what its scenery lacks; how far each pixel was filled, float32 [h,w]; and the next state.
 
     Args:
         picture, labels: the edited frame uint8 [H,W,3], like `real`; and its map uint8 [h,w].
         share: how far each of its pixels is from the footage, float32 [h,w].
     """
-    filmed = footage.labels(frame)
-    is_covered = (share <= _REAL) & (around(np.isin(filmed, front), MARGIN * min(labels.shape)) == 0)
-    picture = blended(picture, real, is_covered.astype(np.float32))
-    is_hidden = is_covered & (labels != filmed)
-    seeds = _wide(is_hidden)
-    is_hidden |= connected_to(seeds, (labels != filmed) & np.isin(labels, labels[seeds]))
-    return Scenery(picture, np.where(is_covered, filmed, labels), is_covered | (share > _REAL), is_hidden)
-
-
-def infilled(
-    footage: Footage, frame: int, front: Front, picture: np.ndarray, scenery: Scenery, last: Infill | None
-) -> tuple[np.ndarray, np.ndarray, Infill | None]:
-    """A frame, uint8 [H,W,3], with what its scenery lacks; how far each pixel was filled, float32 [h,w]; and the next state."""
-    nothing = np.zeros(scenery.labels.shape, np.float32)
-    if not _wide(~scenery.is_known).any():
+    nothing = np.zeros(labels.shape, np.float32)
+    if (scenery := _scenery_of(picture, real, labels, footage.labels(frame), front, share)) is None:
         return picture, nothing, last
     is_surface = np.isin(scenery.labels, np.setdiff1d(footage.surfaces, front))
     is_shown = is_surface & ~scenery.is_hidden
@@ -162,8 +156,22 @@ def infilled(
         light = change.light
     if infill is None:
         return picture, nothing, None
-    share = around(gap & ~_wide(infill.seen(infill.fits) == 0), _RIM) * softened(is_shown)
-    return infill.over(picture, share, light), share, infill
+    filled = around(gap & ~_wide(infill.seen(infill.fits) == 0), _RIM) * softened(is_shown)
+    return infill.over(picture, filled, light), filled, infill
+
+
+def _scenery_of(
+    picture: np.ndarray, real: np.ndarray, labels: np.ndarray, filmed: np.ndarray, front: Front, share: np.ndarray
+) -> Scenery | None:
+    """None if it lacks nothing. The real frame also tells what the edit has covered."""
+    is_covered = (share <= _REAL) & (around(np.isin(filmed, front), MARGIN * min(labels.shape)) == 0)
+    is_known = is_covered | (share > _REAL)
+    if not _wide(~is_known).any():
+        return None
+    is_hidden = is_covered & (labels != filmed)
+    seeds = _wide(is_hidden)
+    is_hidden |= connected_to(seeds, (labels != filmed) & np.isin(labels, labels[seeds]))
+    return Scenery(blended(picture, real, is_covered.astype(np.float32)), np.where(is_covered, filmed, labels), is_known, is_hidden)
 
 
 def _without_objects(scenery: Scenery, is_surface: np.ndarray) -> Scenery:

@@ -21,7 +21,7 @@ from vidgen.inference.changes import Thing, changes_in
 from vidgen.inference.continuation import Continuation, agreement, continuation_of
 from vidgen.inference.cutouts import cutouts_of, underneath, with_cutouts
 from vidgen.inference.gaps import closed
-from vidgen.inference.infills import Infill, infilled, scenery_of
+from vidgen.inference.infills import Infill, infilled
 from vidgen.inference.mixing import mixed, without_ghosts
 from vidgen.inference.moments import RESEMBLANCE, moment_of, resemblances
 from vidgen.inference.moved_objects import moved_classes, ramp
@@ -149,8 +149,7 @@ def _as_filmed(
     if footage.revision > 7 and changes.front:
         share = 1 - (1 - share) * (1 - ground.share)
         if footage.revision > 8:
-            scenery = scenery_of(footage, views[0].frame, changes.front, result, real, labels, share)
-            result, filled, infill = infilled(footage, views[0].frame, changes.front, result, scenery, infill)
+            result, filled, infill = infilled(footage, views[0].frame, changes.front, result, real, labels, share, infill)
             share, covered = np.maximum(share, filled), np.maximum(covered, filled)
         result, gap = closed(result, real, share, labels, maps[0], changes.front)
         is_kept &= ~gap

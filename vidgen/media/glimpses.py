@@ -9,6 +9,7 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
+from vidgen.media.areas import values_of
 from vidgen.media.compositing import MARGIN, TRACES, continued
 from vidgen.media.conditions import resize_labels, resize_picture
 from vidgen.media.kept_frames import Reels
@@ -162,7 +163,7 @@ def _room_around(objects: np.ndarray) -> np.ndarray:
 def _passers_by(then: np.ndarray, now: np.ndarray, is_visible: np.ndarray, classes: Sequence[int]) -> np.ndarray:
     """The objects in one label map that are not in the same place in another, bool [h,w]."""
     found = np.zeros(then.shape, bool)
-    for label in np.intersect1d(classes, np.flatnonzero(np.bincount(then.ravel()))).tolist():
+    for label in np.intersect1d(classes, values_of(then)).tolist():
         count, areas = cv2.connectedComponents((then == label).view(np.uint8))
         is_near = cv2.dilate((now == label).view(np.uint8), np.ones((5, 5), np.uint8)) > 0
         seen, gone = (np.bincount(areas[where], minlength=count)[1:] for where in (is_visible, is_visible & ~is_near))

@@ -8,6 +8,7 @@ texture features of Newson et al., "Video Inpainting of Complex Scenes", SIIMS 2
 
 from __future__ import annotations
 
+import functools
 from dataclasses import dataclass
 
 import cv2
@@ -113,7 +114,7 @@ def _features(picture: np.ndarray, labels: np.ndarray, hole: np.ndarray) -> list
 def _rarity(colors: np.ndarray, known: np.ndarray) -> np.ndarray:
     """How rare the color of each known pixel is, float32 [h,w]; 0 for a common one."""
     bins = cv2.transform(cv2.blur(colors, (3, 3)), _TO_BINS).astype(int) @ (1, 32, 32 * 32)
-    shares = np.bincount(bins[known], minlength=32**3) / known.sum().clip(min=1)
+    shares = np.bincount(bins[known], minlength=32**3) / known.sum()
     return (np.log(_RARE / shares.clip(1e-6, _RARE))[bins] * known).astype(np.float32)
 
 
@@ -134,6 +135,7 @@ class _Level:
         self._patches = sliding_window_view(self._padded, (_SIDE, _SIDE, features.shape[2]))[:, :, 0]
         rarity = cv2.resize(rarity, hole.shape[::-1], interpolation=cv2.INTER_AREA)
         self._prices = np.rint(_RARITY * cv2.boxFilter(rarity, -1, _PATCH.shape, normalize=False))
+        self._tolls = np.rint(_DISTANCE * _SIDE**2 / min(hole.shape))
         self._is_used = cv2.dilate(hole.view(np.uint8), _PATCH)[:: self._step, :: self._step] > 0
         self._cells = np.argwhere(self._is_used)
         self._places = self._cells * self._step
@@ -168,17 +170,19 @@ class _Level:
     def _rows(self, places: np.ndarray) -> np.ndarray:
         return self._patches[places[:, 0], places[:, 1]].reshape(len(places), -1)
 
-    def _tolls(self, down: np.ndarray, across: np.ndarray) -> np.ndarray:
-        per_pixel = np.rint(_DISTANCE * _SIDE**2 / min(self._hole.shape))
-        return per_pixel[0] * np.abs(down, dtype=np.float32) + per_pixel[1] * np.abs(across, dtype=np.float32)
+    @functools.cached_property
+    def _all_sources(self) -> tuple[np.ndarray, np.ndarray, np.ndarray]:
+        """Their places, their patches, and the part of their cost that is the same for every patch of the hole."""
+        sources = np.argwhere(self._is_source)
+        theirs = self._rows(sources) - np.float32(128)
+        return sources, theirs, np.einsum("ij,ij->i", theirs, theirs) + self._prices[self._is_source]
 
     def _best_of_all(self) -> np.ndarray:
-        sources = np.argwhere(self._is_source)
-        theirs, own = (self._rows(places) - np.float32(128) for places in (sources, self._places))
-        costs = np.einsum("ij,ij->i", theirs, theirs) + self._prices[self._is_source] - 2 * own @ theirs.T
-        down, across = (sources[:, axis] - np.arange(length)[:, None] for axis, length in enumerate(self._hole.shape))
-        costs += self._tolls(down, 0 * down)[self._places[:, 0]]
-        costs += self._tolls(0 * across, across)[self._places[:, 1]]
+        sources, theirs, alone = self._all_sources
+        costs = alone - 2 * (self._rows(self._places) - np.float32(128)) @ theirs.T
+        for axis, length in enumerate(self._hole.shape):
+            tolls = self._tolls[axis] * np.abs(sources[:, axis] - np.arange(length)[:, None], dtype=np.float32)
+            costs += tolls[self._places[:, axis]]
         return sources[costs.argmin(axis=1)]
 
     def _improved(
@@ -194,7 +198,7 @@ class _Level:
             if len(new := np.flatnonzero((choice != sources).any(axis=1) | (number == 0))):
                 apart = cv2.absdiff(self._rows(choice[new]), own[new]).astype(np.float32)
                 costs[number, new] = np.einsum("ij,ij->i", apart, apart)
-        costs += self._tolls(*np.moveaxis(choices - self._places, 2, 0)) + looked_up(self._prices, choices)
+        costs += np.abs(choices - self._places, dtype=np.float32) @ self._tolls + looked_up(self._prices, choices)
         num_continued = sum((choices == one).all(axis=2) for one in continued[: len(_ADJACENT)])
         best = (costs * _COHERENCE**num_continued).argmin(axis=0), np.arange(len(sources))
         return choices[best], costs[best]

@@ -23,8 +23,9 @@ from torch.nn import functional as F
 from vidgen import durable
 from vidgen.errors import InputError
 from vidgen.labeling import writing
+from vidgen.labeling.colors import by_colors
 from vidgen.labeling.head import FrameFeatures, TrainedHead, to_work_size, train_head, work_size
-from vidgen.labeling.motion import Evidence, MotionEstimator, Step, trust
+from vidgen.labeling.motion import Evidence, MotionEstimator, Step, sameness, trust
 from vidgen.labeling.painted import (
     PaintedFrame,
     frame_label,
@@ -49,6 +50,8 @@ log = logging.getLogger(__name__)
 
 _PAINT_WEIGHT, _PAINT_FADING = 20.0, 0.95
 _ANSWER_FADING = 0.8
+_SAME = 0.12
+"""Difference of colors, in -1..1, at which a tracked pixel is taken for something else, such as what a subject has uncovered."""
 _REACH = 100
 """Number of frames over which a painted frame is followed backward: by then it counts at most a fifth of the head's answer."""
 
@@ -308,7 +311,7 @@ class _PartLabeler:
         if self._previous is not None:
             step = self._steps.pop(index - 1, None)
             flow, back = self._both(step or self._motion.between(self._previous, small))
-            visible = trust(back, flow)
+            visible = trust(back, flow) * sameness(small, self._previous, back, _SAME)
             self._paint = self._paint.moved(back, visible, _PAINT_FADING)
             self._answers = self._answers.moved(back, visible, _ANSWER_FADING)
             motion: np.ndarray | None = back[0].numpy()
@@ -326,7 +329,7 @@ class _PartLabeler:
         behind = self._from_behind.pop(index, None)
         if behind is not None:
             known = known.plus(Evidence.unpacked(behind, len(self._head.classes)))
-        classes, confidence = self._decided(index, frame.pixels, known.shares[0].numpy())
+        classes, confidence = self._decided(index, frame.pixels, by_colors(known.shares[0].numpy(), frame.pixels))
         return LabeledFrame(index, frame.pixels, classes, confidence, frame.pts, frame.duration, motion)
 
     def _decided(self, index: int, pixels: np.ndarray, shares: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
@@ -366,7 +369,8 @@ class _PartLabeler:
                 if following is not None:
                     step = self._motion.between(small, following)
                     self._steps[place] = step.packed()
-                    evidence = evidence.moved(step.forward, trust(step.forward, step.backward), _PAINT_FADING)
+                    visible = trust(step.forward, step.backward) * sameness(small, following, step.forward, _SAME)
+                    evidence = evidence.moved(step.forward, visible, _PAINT_FADING)
                     if place not in self._labeling.painted:
                         self._from_behind[place] = evidence.packed()
                 following = small

@@ -61,6 +61,12 @@ def trust(flow: Tensor, back: Tensor) -> Tensor:
     return torch.exp(-error / tolerated) * in_frame(flow)
 
 
+def sameness(now: Tensor, then: Tensor, flow: Tensor, tolerance: float) -> Tensor:
+    """How far a picture [1,3,h,w] looks like another one along a flow: 1, falling to 1/e at a difference of `tolerance`."""
+    apart = F.avg_pool2d((warp(then, flow) - now).abs().mean(1, keepdim=True), 3, 1, 1)
+    return torch.exp(-(apart / tolerance).square())
+
+
 @dataclass
 class Evidence:
     """Evidence about the classes of a frame.

@@ -11,6 +11,7 @@ from torch import Tensor
 from torch.nn import functional as F
 
 from vidgen.errors import ConfigError, InputError
+from vidgen.labeling.colors import by_colors
 from vidgen.labeling.conditions import OF_PICTURES, ConditionSettings, draw_picture, draw_points, find_people
 from vidgen.labeling.estimators import FETCH
 from vidgen.labeling.head import FrameFeatures, TrainedHead, to_work_size, work_size
@@ -101,7 +102,8 @@ class StreamLabeler:
             step = self._motion.between(previous, small)
             known = known.plus(earlier.moved(step.backward, trust(step.backward, step.forward), _FADING))
         self._before = small, known
-        numbers, _ = refine(known.shares[0].numpy(), resize_picture(pixels, self._size((pixels.shape[0], pixels.shape[1]))))
+        pixels = resize_picture(pixels, self._size((pixels.shape[0], pixels.shape[1])))
+        numbers, _ = refine(by_colors(known.shares[0].numpy(), pixels), pixels)
         ids: np.ndarray = self._values[numbers]
         return ids
 

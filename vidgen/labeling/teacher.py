@@ -13,13 +13,11 @@ from pathlib import Path
 import numpy as np
 import torch
 from torch import Tensor
-from torch.nn import functional as F
 
-from flow.warp import warp
 from vidgen import progress
 from vidgen.errors import CheckpointError
 from vidgen.labeling.head import FrameFeatures, Lesson, resized, to_work_size, train_head
-from vidgen.labeling.motion import Evidence, MotionEstimator, trust
+from vidgen.labeling.motion import Evidence, MotionEstimator, sameness, trust
 from vidgen.labeling.refine import refine
 from vidgen.media.frames import FrameSource
 from vidgen.media.labels import LabelTable
@@ -93,7 +91,6 @@ def _found_again(painted: Lesson, image: Tensor, classes: Sequence[int]) -> Evid
     motion = MotionEstimator((image.shape[-2] // 4, image.shape[-1] // 4))
     now, then = motion.reduced(image), motion.reduced(to_work_size(painted[0]))
     step = motion.between(now, then)
-    apart = F.avg_pool2d((warp(then, step.forward) - now).abs().mean(1, keepdim=True), 3, 1, 1)
-    visible = trust(step.forward, step.backward) * torch.exp(-(apart / _SAME).square())
+    visible = trust(step.forward, step.backward) * sameness(now, then, step.forward, _SAME)
     numbers = np.where(painted[1] < 0, -1, np.searchsorted(classes, painted[1]))
     return Evidence.painted(numbers, len(classes), motion.size, _PAINT_WEIGHT).moved(step.forward, visible, 1)

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-import copy
+import functools
 import itertools
 import os
 import shlex
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack
+from dataclasses import replace
 from pathlib import Path
 from typing import Any, Literal, Protocol
 
@@ -32,7 +33,7 @@ from vidgen.media.frames import (
     sink_like,
     write_like,
 )
-from vidgen.media.label_motion import Background, ObjectMotion, Uncover, edit
+from vidgen.media.label_motion import Background, ObjectMotion, edit
 from vidgen.media.labels import LabelTable
 from vidgen.media.places import LABELS_MARK, table_path
 
@@ -112,10 +113,13 @@ def edit_clip(orders: Orders, labels: str, model: Path | None) -> dict[str, Any]
     places += [] if loaded is None else [output_place(film), sidecar_place(film)]
     read = [file for where in (labels, orders.instances, orders.over) if where is not None for file in files_read(where)]
     with durable.claim(places, inputs=read, overwrite=orders.overwrite) as claim:
+        background = Background(_seen(source, objects, table, motions), table.num_classes)
+        motions = [replace(motion, depths=background.depths) for motion in motions]
+        change = functools.partial(edit, motions=[replace(motion) for motion in motions], background=background, uncover=uncover)
         with ExitStack() as stack:
             written = stack.enter_context(sink_like(source, maps, kind="labels", claim=claim))
             numbered = None if further is None else stack.enter_context(sink_like(source, further, kind="labels", claim=claim))
-            for frame, edited, numbers in _edited(source, objects, table, copy.deepcopy(motions), exchanged, painted, uncover):
+            for frame, edited, numbers in _edited(source, objects, table, change, exchanged, painted):
                 written.write(edited, frame.pts, frame.duration)
                 if numbered is not None and numbers is not None:
                     numbered.write(numbers.astype(np.uint16), frame.pts, frame.duration)
@@ -191,36 +195,37 @@ def _listed(source: FrameSource, table: LabelTable) -> dict[str, str]:
     return {name: f"{100 * (classes == index).mean():.1f} %" for index, name in enumerate(table.names)}
 
 
+def _numbers(objects: FrameSource | None, index: int) -> np.ndarray | None:
+    return None if objects is None else objects.read(index, index + 1)[0].pixels.astype(np.int64)
+
+
+def _seen(
+    source: FrameSource, objects: FrameSource | None, table: LabelTable, motions: Sequence[ObjectMotion]
+) -> Iterator[tuple[np.ndarray, np.ndarray]]:
+    """The frames for a `Background`; none if nothing moves."""
+    step = max(1, source.count() // _MOST_FRAMES_SEEN)
+    for index, frame in enumerate(progress.follow(source, "finding the background", source.num_frames) if motions else ()):
+        if index % step == 0:
+            classes, numbers = table.read(frame), _numbers(objects, index)
+            yield classes, np.any([motion.mask(classes, numbers) for motion in motions], axis=0)
+
+
 def _edited(
     source: FrameSource,
     objects: FrameSource | None,
     table: LabelTable,
-    motions: Sequence[ObjectMotion],
+    change: Callable[..., tuple[np.ndarray, np.ndarray | None]],
     exchanged: dict[int, int],
     painted: Sequence[Edit],
-    uncover: Uncover | None,
 ) -> Iterator[tuple[Any, np.ndarray, np.ndarray | None]]:
     """Each frame, its edited label map in the format of the file, and its instance map."""
     stored = np.array([*(table.values or range(table.num_classes)), 0])
     dtype = np.uint16 if stored.max() > 255 else np.uint8
     classes_of = np.full(int(stored.max()) + 1, -1)
     classes_of[stored[:-1]] = np.arange(table.num_classes)
-
-    def numbers(index: int) -> np.ndarray | None:
-        return None if objects is None else objects.read(index, index + 1)[0].pixels.astype(np.int64)
-
-    def seen() -> Iterator[tuple[np.ndarray, np.ndarray]]:
-        step = max(1, source.count() // _MOST_FRAMES_SEEN)
-        for index, frame in enumerate(progress.follow(source, "finding the background", source.num_frames)):
-            if index % step == 0:
-                classes = table.read(frame)
-                masks = [motion.mask(classes, numbers(index)) for motion in motions]
-                yield classes, np.any(masks, axis=0)
-
-    background = Background(seen() if motions else (), table.num_classes)
     for index, frame in enumerate(progress.follow(source, f"editing {source.name}", source.num_frames)):
         classes = table.read(frame)
-        result, ids = edit(classes, numbers(index), motions, float(frame.pts * source.time_base), background, uncover)
+        result, ids = change(classes, _numbers(objects, index), seconds=float(frame.pts * source.time_base))
         for old, new in exchanged.items():
             result = np.where(result == old, new, result)
         if painted:

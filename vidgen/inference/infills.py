@@ -145,7 +145,7 @@ def infilled(
     is_shown = is_surface & ~scenery.is_hidden
     if not _wide(gap := is_shown & ~scenery.is_known).any():
         return picture, nothing, last
-    scenery = _without_objects(scenery, is_surface)
+    scenery = _without_objects(scenery, is_surface, footage.movers)
     infill, light = _followed(last, footage, frame, front) if last else None, None
     change = _change(infill, scenery) if infill else None
     if infill is None or change is None:
@@ -174,10 +174,10 @@ def _scenery_of(
     return Scenery(blended(picture, real, is_covered.astype(np.float32)), np.where(is_covered, filmed, labels), is_known, is_hidden)
 
 
-def _without_objects(scenery: Scenery, is_surface: np.ndarray) -> Scenery:
-    """The same without the objects in and around its gaps, so that none leaves a trace when it moves on."""
+def _without_objects(scenery: Scenery, is_surface: np.ndarray, movers: Front) -> Scenery:
+    """The same without the `movers` and the objects in and around its gaps, so that none leaves a trace when it moves on."""
     margin, labels = MARGIN * min(is_surface.shape), scenery.labels.copy()
-    objects = ~is_surface & (around(~scenery.is_known, margin) > 0)
+    objects = ~is_surface & ((around(~scenery.is_known, margin) > 0) | np.isin(labels, movers))
     labels[objects] = labels[nearest_around(objects, is_surface)]
     return replace(scenery, labels=labels, is_known=scenery.is_known & ~objects & (around(_wide(objects), margin / 2) == 0))
 

@@ -48,7 +48,7 @@ class Originals:
             return None
         hole = resize_labels(hole, footage.size)
         self._front.update(np.unique(footage.labels(frame)[hole]).tolist())
-        if len(others := np.setdiff1d(footage.classes, list(self._front))) == 1:
+        if len(others := np.setdiff1d(footage.classes, [*self._front, *footage.movers])) == 1:
             return np.full(labels.shape, others[0])
         known = np.full(footage.size, -1)
         for plate in plates_behind(footage, frame, tuple(sorted(self._front)), hole):

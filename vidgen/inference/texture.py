@@ -25,6 +25,7 @@ from vidgen.inference.infills import Infill, infilled
 from vidgen.inference.mixing import mixed, without_ghosts
 from vidgen.inference.moments import RESEMBLANCE, moment_of, resemblances
 from vidgen.inference.moved_objects import moved_classes, ramp
+from vidgen.inference.notches import without_notches
 from vidgen.inference.stand_ins import StandIn, cast, drawn_over, own_objects
 from vidgen.inference.surfaces import Patch, patched
 from vidgen.media.compositing import softened
@@ -132,7 +133,7 @@ def _as_filmed(
     changes = changes_in(footage, labels, maps[0], expected, last.front if last else ())
     trust = _recovering(footage, changes.trust, last)
     cutouts = list(cutouts_of(changes.things, known, maps, labels, trust, mattes=footage.revision > 7))
-    labels = underneath(labels, maps[0], cutouts)
+    asked, labels = labels, underneath(labels, maps[0], cutouts)
     ground = uncovered(footage, views[0].frame, changes.front, drawn, labels)
     agrees = np.any([shown == labels for shown in maps], axis=0)
     agrees |= resize_labels(cv2.erode((expected == layout).astype(np.uint8), _NEIGHBORS), footage.size) > 0
@@ -155,6 +156,11 @@ def _as_filmed(
         is_kept &= ~gap
     result, filmed = with_cutouts(result, real, cutouts, footage.size)
     filmed[is_kept] = 1
+    if footage.revision > 9 and (changes.front or cutouts):
+        is_real = np.any([(maps[0] == asked) & ~np.isin(asked, changes.moved), *(one.cover > 0.5 for one in cutouts)], axis=0)
+        objects = {*np.setdiff1d(footage.classes, footage.surfaces).tolist(), *changes.moved}
+        result, notches = without_notches(result, asked, is_real, [label for label in objects if trust[label] == 1])
+        filmed[notches] = 1
     return result, np.maximum(filmed, covered), Recall(moment, layout, trust, front=changes.front, gap=gap, infill=infill)
 
 

@@ -15,8 +15,9 @@ import cv2
 import numpy as np
 
 from vidgen.media.areas import connected_to
+from vidgen.media.bridges import bridged
 from vidgen.media.frames import Frame
-from vidgen.media.label_motion import Arrangement, ObjectMotion, arrange
+from vidgen.media.label_motion import Arrangement, ObjectMotion, Placement, arrange
 from vidgen.media.mattes import matte
 
 MARGIN = 1 / 40
@@ -55,10 +56,9 @@ def composite(real: np.ndarray, generated: np.ndarray, before: np.ndarray, after
     """
     feather, margin = _feather(before), max(2.0, MARGIN * min(before.shape))
     expected, taken = before.copy(), np.zeros(before.shape, bool)
-    places = [placement.of(placement.mask) > 0 for placement in moved.placements]
-    for placement, place in zip(moved.placements, places, strict=True):
-        expected[place] = placement.of(before)[place]
-        taken |= place
+    for placement in moved.placements:
+        np.copyto(expected, placement.ids(before), where=placement.shown)
+        taken |= placement.shown
     repainted = (expected != after) & (taken | ~moved.hole)
     if not (repainted.any() or moved.hole.any() or taken.any()):
         return real
@@ -69,9 +69,9 @@ def composite(real: np.ndarray, generated: np.ndarray, before: np.ndarray, after
         alike &= vacated == 0
     matched = generated + continued(real.astype(np.float32) - generated, alike)
     result = _mixed(real, matched, vacated)
-    for placement, place in zip(moved.placements, places, strict=True):
-        pixels = placement.of(real, cv2.INTER_CUBIC)
-        result = _mixed(result, pixels, matte(pixels, place))
+    for placement in moved.placements:
+        pixels = _pixels(placement, real)
+        result = _mixed(result, pixels.astype(np.float32), matte(pixels, placement.place) * _uncovered(placement))
     if repainted.any():
         result = _mixed(result, matched, around(repainted, feather))
     return np.rint(result).clip(0, 255).astype(np.uint8)
@@ -82,10 +82,23 @@ def carried(
 ) -> np.ndarray:
     """Like `composite`, but only the objects that changed their place get real pixels; without `mattes`, up to their labels."""
     for placement in moved.placements:
-        place = (placement.of(placement.mask) > 0) & (placement.of(before) == after)
-        pixels = np.rint(placement.of(real, cv2.INTER_CUBIC)).clip(0, 255).astype(np.uint8)
-        generated = blended(generated, pixels, matte(pixels, place) if mattes else softened(place, _feather(before)))
+        place, pixels = placement.place & ((placement.ids(before) == after) | ~placement.shown), _pixels(placement, real)
+        opacity = matte(pixels, place) if mattes else softened(place, _feather(before))
+        generated = blended(generated, pixels, opacity * _uncovered(placement))
     return generated
+
+
+def _pixels(placement: Placement, real: np.ndarray) -> np.ndarray:
+    """A real frame, uint8 [H,W,3], with an object made whole and moved."""
+    if placement.hidden is not None:
+        real = bridged(real, placement.mask, placement.hidden)
+    return np.rint(placement.of(real, cv2.INTER_CUBIC)).clip(0, 255).astype(np.uint8)
+
+
+def _uncovered(placement: Placement) -> np.ndarray | int:
+    if placement.covers is None:
+        return 1
+    return 1 - softened(placement.covers, _feather(placement.covers))
 
 
 def traces(differs: np.ndarray, gone: np.ndarray) -> np.ndarray:

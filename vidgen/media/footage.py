@@ -19,6 +19,7 @@ from vidgen.errors import CheckpointError
 from vidgen.media import images, reel
 from vidgen.media.conditions import resize_picture
 from vidgen.media.course import Course
+from vidgen.media.depths import NUM_MAPS, Depths, scenery_in
 from vidgen.media.glimpses import Front, Glimpses
 from vidgen.media.kept_frames import MOST_SPACING, Archive, Reels, View, reading
 from vidgen.media.kept_stills import Stills, carried
@@ -35,7 +36,7 @@ TILE = 4
 MAX_CLASSES = 255
 _MOST_ENCODERS = 4
 """Each holds up to 100 MB of frames."""
-_REVISION = 9
+_REVISION = 10
 _REACH, _FADE = 48, 5
 """Frames by which the clip is continued, and over how many of them it fades."""
 _BEYOND = 16
@@ -105,7 +106,7 @@ class Footage:
         keyframe: like `picture`, but quicker, for keyframes such as the first frame.
         revision: which rules the model was made for, so that it keeps its frames. 2 adds stand-ins and checks continuations, 3
             adds courses, 4 keeps every frame, 5 adds swatches, 6 adds copies, groups and the plate, 7 adds passing plates,
-            8 adds mattes and closes gaps, 9 adds infills.
+            8 adds mattes and closes gaps, 9 adds infills, 10 makes partly hidden subjects whole.
         camera_gain: before revision 3, the share of a measured camera movement that is followed at once beyond the clip.
         specimens: the kept objects of a class; None for surfaces such as the sky, even if a piece is sometimes cut off.
         passing_plate: the empty scene behind some classes in a kept frame; None if no other frame shows any of it.
@@ -169,11 +170,12 @@ class Footage:
     def glimpses(self) -> Glimpses:
         """Follows its scenery; since revision 4."""
         assert isinstance(self._kept, Reels)
-        return Glimpses(self._kept, self.labels, np.setdiff1d(self.classes, self.scenery).tolist() if self.revision > 8 else ())
+        mobile = np.setdiff1d(self.classes, self.scenery).tolist() if self.revision > 8 else ()
+        return Glimpses(self._kept, self.labels, mobile, self.movers)
 
     def _passing_plate(self, frame: int, front: Front) -> PassingPlate | None:
         glimpses = self.glimpses.around(frame, front)
-        return PassingPlate(glimpses, front, self.size) if glimpses else None
+        return PassingPlate(glimpses, front + self.movers, self.size) if glimpses else None
 
     def _spread(self, count: int) -> list[int]:
         """Up to this many keyframes, from all over the clip."""
@@ -205,14 +207,21 @@ class Footage:
     @functools.cached_property
     def scenery(self) -> np.ndarray:
         """The classes that touch both sides of the frame for most of the time in which they are seen."""
-        left, right = (np.stack([np.bincount(side, minlength=256) for side in self._layouts[:, :, x]]) > 0 for x in (0, -1))
-        return np.flatnonzero(2 * (left & right).sum(axis=0) > (self._areas > 0).sum(axis=0))
+        return scenery_in(self._layouts)
+
+    @functools.cached_property
+    def movers(self) -> Front:
+        """Since revision 10, the subjects before a backdrop that has no plate, such as a plain wall. They say nothing about it."""
+        if self.revision < 10 or self.fixed_plate or self.handheld_plate:
+            return ()
+        depths = Depths(self.labels(frame) for frame in self._spread(NUM_MAPS))
+        return tuple(depths.subjects) if depths.has_backdrop else ()
 
     @functools.cached_property
     def surfaces(self) -> list[int]:
         """The classes that are neither separate objects, nor move while the rest stands still."""
         plate = self.fixed_plate or self.handheld_plate
-        still = self.classes if plate is None else np.union1d(plate.classes, self.scenery)
+        still = np.setdiff1d(self.classes, self.movers) if plate is None else np.union1d(plate.classes, self.scenery)
         return [label for label in still.tolist() if label < MAX_CLASSES and not self.specimens(label)]
 
     def by_areas(self, layout: np.ndarray) -> int:

@@ -63,10 +63,13 @@ class Glimpses:
     Args:
         labels_of: the label map of a frame, uint8 [h,w].
         mobile: the classes that may have moved from one frame to another, even if they are not in front.
+        movers: those that always count as being in front.
     """
 
-    def __init__(self, reels: Reels, labels_of: Callable[[int], np.ndarray], mobile: Sequence[int] = ()) -> None:
-        self._mobile = mobile
+    def __init__(
+        self, reels: Reels, labels_of: Callable[[int], np.ndarray], mobile: Sequence[int] = (), movers: Front = ()
+    ) -> None:
+        self._mobile, self._movers = np.setdiff1d(mobile, movers).tolist(), movers
         self._reels, self._labels_of, self._size = reels, labels_of, labels_of(0).shape
         self._half = (self._size[0] + 1) // 2, (self._size[1] + 1) // 2
         down, across = (np.minimum(steps := np.arange(side, dtype=np.float32), steps[::-1]) for side in self._half)
@@ -151,7 +154,7 @@ class Glimpses:
         return self._grays(first)[frame - first]
 
     def _room_in(self, frame: int, front: Front) -> np.ndarray:
-        return _room_around(np.isin(self._labels_of(frame), front))
+        return _room_around(np.isin(self._labels_of(frame), front + self._movers))
 
 
 def _room_around(objects: np.ndarray) -> np.ndarray:

@@ -8,7 +8,7 @@ from __future__ import annotations
 import itertools
 import math
 from collections.abc import Callable, Iterable, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import Literal
 
@@ -17,7 +17,9 @@ import numpy as np
 
 from vidgen.errors import InputError
 from vidgen.media.conditions import resize_labels
+from vidgen.media.depths import NUM_MAPS, Depths, reduced
 from vidgen.media.edits import nearest_around
+from vidgen.media.occlusions import whole_of
 
 Change = Literal["move", "scale", "rotate", "bend"]
 Uncover = Callable[[np.ndarray, np.ndarray], np.ndarray | None]
@@ -28,6 +30,8 @@ MAX_BEND = 75
 _FOOT, _STEADINESS = 98, 0.8
 _MOST_PLATE_PIXELS = 1 << 20
 _SAME_BACKGROUND = 0.9
+_STANDING = 0.8
+"""A subject stands still if its places have it for this share of the time."""
 _VOTERS = 9
 _RIM = 0.04
 """Labels this close to an object, as a fraction of the shorter side, are often mislabeled parts of it, and do not vote."""
@@ -54,11 +58,31 @@ class Placement:
         mask: where the clip shows it, bool [H,W].
         matrix: the affine map of its pixels, [2,3].
         sway: how far each row is moved to the right before that, float32 [H]; None for an object that is not bent.
+        covers, hidden: what stays in front of it; and where it went on behind something in the clip. Like `mask`, or None.
     """
 
     mask: np.ndarray
     matrix: np.ndarray
     sway: np.ndarray | None = None
+    covers: np.ndarray | None = None
+    hidden: np.ndarray | None = None
+
+    @cached_property
+    def place(self) -> np.ndarray:
+        """Where the whole object goes, bool [H,W]."""
+        return self.of(self.mask if self.hidden is None else self.mask | self.hidden) > 0
+
+    @cached_property
+    def shown(self) -> np.ndarray:
+        """The part of its `place` that nothing covers."""
+        return self.place if self.covers is None else self.place & ~self.covers
+
+    def ids(self, values: np.ndarray) -> np.ndarray:
+        """A label or instance map [H,W], moved like the whole object."""
+        if self.hidden is not None:
+            values = values.copy()
+            values[self.hidden] = values[nearest_around(self.hidden, self.mask)]
+        return self.of(values).astype(values.dtype)
 
     def of(self, pixels: np.ndarray, interpolation: int = cv2.INTER_NEAREST) -> np.ndarray:
         """Pixels [H,W] or [H,W,3] moved like the object, float32, 0 where there are none; the lowest row continues downwards."""
@@ -89,6 +113,7 @@ class ObjectMotion:
         keys: by the kind of change; smooth between two keys, constant before the first and after the last.
         copied: whether the original object stays as well.
         gone: (start, end) in seconds during which it is absent.
+        depths: of its clip, so that it moves as a whole, even if a part of it is hidden.
     """
 
     classes: tuple[int, ...] = ()
@@ -98,6 +123,7 @@ class ObjectMotion:
     gone: list[tuple[float, float]] = field(default_factory=list)
     _foot: np.ndarray | None = field(default=None, repr=False)
     _height: float | None = field(default=None, repr=False)
+    depths: Depths | None = field(default=None, repr=False)
 
     def at(self, change: Change, seconds: float) -> tuple[float, ...]:
         """The values at a moment."""
@@ -170,11 +196,15 @@ class Background:
 
     Args:
         frames: label maps int [H,W] of the clip, and where the objects are, bool [H,W].
+
+    Attributes:
+        depths: of the clip; None without frames.
     """
 
     def __init__(self, frames: Iterable[tuple[np.ndarray, np.ndarray]], num_classes: int) -> None:
         self._votes: np.ndarray | None = None
-        for labels, objects in frames:
+        samples, spacing = list[np.ndarray](), 1
+        for index, (labels, objects) in enumerate(frames):
             scale = min(1.0, math.sqrt(_MOST_PLATE_PIXELS / labels.size))
             size = max(1, round(labels.shape[0] * scale)), max(1, round(labels.shape[1] * scale))
             small, hidden = resize_labels(labels, size), resize_labels(objects, size)
@@ -184,17 +214,30 @@ class Background:
                 self._votes = np.zeros((num_classes, *size), np.uint16)
             for label in np.unique(small[(small >= 0) & ~hidden]).tolist():
                 self._votes[label] += (small == label) & ~hidden
+            if index % spacing == 0:
+                samples.append(reduced(labels))
+            if len(samples) > NUM_MAPS:
+                samples, spacing = samples[::2], 2 * spacing
+        self.depths = Depths(samples) if samples else None
 
     @cached_property
     def _known(self) -> np.ndarray:
         """The class of each place, -1 where an object always is. Neighbors vote too: errors of few frames leave no specks."""
         assert self._votes is not None
+        total = self._votes.sum(axis=0).clip(min=1)
+        for label in self._subjects:  # one that moves is not behind a place just because it is often there
+            votes = self._votes[label]
+            votes *= np.sum(votes / total * votes) > _STANDING * votes.sum()
         shares = np.stack([cv2.blur(votes.astype(np.float32), (_VOTERS, _VOTERS)) for votes in self._votes])
         return np.where(self._votes.any(0), shares.argmax(0), -1)
 
+    @property
+    def _subjects(self) -> list[int]:
+        return self.depths.subjects if self.depths else []
+
     def behind(self, labels: np.ndarray, hole: np.ndarray, uncover: Uncover | None = None) -> np.ndarray:
         """The label map with the hole filled: from other times if the rest of the picture looks the same then, and otherwise from
-        its surroundings. What `uncover` knows comes first.
+        its surroundings. What `uncover` knows comes first, and a subject that was partly hidden gets its outline back.
 
         Raises:
             InputError: there is nothing around the hole.
@@ -202,20 +245,24 @@ class Background:
         filled = labels.copy()
         known = None if uncover is None else uncover(labels, hole)
         known = self._in_view(labels, hole) if known is None else known
+        is_open = hole.copy()
         if known is not None:
-            seen = hole & (known >= 0)
-            filled[seen] = known[seen]
-            hole = hole & ~seen
-        if hole.any():
-            rows, columns = nearest_around(hole, ~hole & (filled >= 0))
-            filled[hole] = filled[rows, columns]
+            is_open &= known < 0
+            np.copyto(filled, known, where=hole & ~is_open)
+        for label, whole in self.depths.behind(labels, hole) if self.depths else ():
+            is_open = (is_open | ((labels == label) & ~hole)) & ~whole
+            filled[whole] = label
+        if is_open.any():
+            usable = ~is_open & (filled >= 0)
+            scenery = usable & ~np.isin(filled, self._subjects)
+            filled[is_open] = filled[nearest_around(is_open, scenery if scenery.any() else usable)]
         return filled
 
     def _in_view(self, labels: np.ndarray, hole: np.ndarray) -> np.ndarray | None:
         if self._votes is None:
             return None
         known = resize_labels(self._known, (labels.shape[0], labels.shape[1]))
-        outside = ~hole & (known >= 0) & (labels >= 0)
+        outside = ~hole & (known >= 0) & (labels >= 0) & ~np.isin(labels, self._subjects)
         return known if outside.any() and (known == labels)[outside].mean() > _SAME_BACKGROUND else None
 
 
@@ -236,8 +283,19 @@ def arrange(labels: np.ndarray, instances: np.ndarray | None, motions: Sequence[
             hole |= mask & (not motion.copied)
         elif placement is not None:
             hole |= mask & (not motion.copied)
-            placements.append(placement)
-    return Arrangement(hole, tuple(placements))
+            placements.append((placement, motion.depths))
+    return Arrangement(hole, tuple(_in_depth(placement, depths, labels, hole) for placement, depths in placements))
+
+
+def _in_depth(placement: Placement, depths: Depths | None, labels: np.ndarray, hole: np.ndarray) -> Placement:
+    """The placement of a whole object, behind whatever held it and whatever is nearer in its new place."""
+    if depths is None:
+        return placement
+    if (covers := depths.covers(placement.mask, labels)).any():
+        whole = whole_of(placement.mask, covers)
+        placement = replace(placement, mask=placement.mask & whole, hidden=whole & ~placement.mask)
+    covers = (covers & ~hole) | depths.nearer(placement.place, labels, hole)
+    return replace(placement, covers=covers) if (covers & placement.place).any() else placement
 
 
 def edit(
@@ -259,10 +317,9 @@ def edit(
     result = background.behind(labels, moved.hole, uncover) if moved.hole.any() else labels.copy()
     numbers = None if instances is None else _numbers_behind(instances, moved.hole)
     for placement in moved.placements:
-        place = placement.of(placement.mask) > 0
         for source, target in ((labels, result), (instances, numbers)):
             if source is not None and target is not None:
-                target[place] = placement.of(source)[place].astype(target.dtype)
+                target[placement.shown] = placement.ids(source)[placement.shown]
     return result, numbers
 
 

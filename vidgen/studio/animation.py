@@ -8,7 +8,7 @@ from __future__ import annotations
 import itertools
 import threading
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any, Self
 
@@ -223,7 +223,9 @@ class Stage:
     def _motions(self, edits: Edits, pixel: float) -> list[ObjectMotion]:
         if self._instances is None and any(item.instances for item in edits.objects):
             raise InputError("the objects of this clip are no longer known; spread the labels again, or delete the edits")
-        return [item.motion(pixel) for item in edits.objects]
+        motions = [item.motion(pixel) for item in edits.objects]
+        depths = self._background(motions).depths
+        return [replace(motion, depths=depths) for motion in motions]
 
     def _frame(self, index: int) -> tuple[np.ndarray, np.ndarray | None]:
         """Classes and instances at the size of the canvas, int64 [H,W]."""

@@ -101,6 +101,10 @@ def test_a_moved_cup_is_whole_and_stays_under_the_thumb(left):
         assert cv2.absdiff(result, picture)[44:52, 60 - left : 92 - left].mean() < 15
 
 
+def test_a_moved_hand_stays_in_front_although_the_cup_stands_lower():
+    assert (edited(moved(HAND, 0, -20))[0][22:34, 70:96] == HAND).all()
+
+
 @pytest.mark.parametrize(("down", "width", "is_in_front"), [(0, 10, False), (30, 10, True), (0, 55, True)])
 def test_a_moved_object_passes_behind_what_stands_nearer_but_not_under_a_pond(down, width, is_in_front):
     labels = np.zeros((96, 160), np.int64)

@@ -55,10 +55,12 @@ class Depths:
         front = [label for label in near if label not in classes and self._is_behind(classes, (label,), _CLEAR)]
         return connected_to(touches, np.isin(labels, front)) if front else np.zeros_like(own)
 
-    def nearer(self, place: np.ndarray, labels: np.ndarray, hole: np.ndarray) -> np.ndarray:
-        """The subjects outside a hole that overlap the place of an object and stand lower, so nearer; all are bool [H,W]."""
+    def nearer(self, own: np.ndarray, place: np.ndarray, labels: np.ndarray, hole: np.ndarray) -> np.ndarray:
+        """The subjects outside a hole that overlap the new place of an object and stand lower, so nearer; all are bool [H,W]."""
         found, (_, top, width, height) = np.zeros_like(place), cv2.boundingRect(place.view(np.uint8))
         for label in np.intersect1d(labels[place & ~hole], self.subjects).tolist():
+            if self._is_behind((label,), tuple(values_of(labels[own]).tolist()), _CLEAR):
+                continue
             _, areas, stats, _ = cv2.connectedComponentsWithStats(((labels == label) & ~hole).view(np.uint8))
             _, tops, widths, heights, sizes = stats[1:].T
             is_upright = (tops < top + height / 2) & (widths <= _WIDEST * width) & (sizes > _SOLID * widths * heights)

@@ -294,7 +294,7 @@ def _in_depth(placement: Placement, depths: Depths | None, labels: np.ndarray, h
     if (covers := depths.covers(placement.mask, labels)).any():
         whole = whole_of(placement.mask, covers)
         placement = replace(placement, mask=placement.mask & whole, hidden=whole & ~placement.mask)
-    covers = (covers & ~hole) | depths.nearer(placement.place, labels, hole)
+    covers = (covers & ~hole) | depths.nearer(placement.mask, placement.place, labels, hole)
     return replace(placement, covers=covers) if (covers & placement.place).any() else placement
 
 

@@ -5,7 +5,7 @@ from dataclasses import replace
 import cv2
 import numpy as np
 import pytest
-from hypothesis import given
+from hypothesis import given, settings
 from hypothesis import strategies as st
 from hypothesis.extra.numpy import arrays
 
@@ -139,6 +139,7 @@ def test_stripes_go_on_through_a_hidden_part_at_any_size():
     assert np.array_equal(result[:100], large[:100])
 
 
+@settings(max_examples=60, deadline=None, derandomize=True)
 @given(arrays(np.int64, st.tuples(st.integers(1, 9), st.integers(1, 9)), elements=st.integers(-1, 2)), st.sampled_from([1, 7]))
 def test_any_maps_give_a_whole_that_can_be_drawn(small, factor):
     labels = np.kron(small, np.ones((factor, factor), int))

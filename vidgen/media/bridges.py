@@ -49,11 +49,12 @@ def _across(picture: np.ndarray, known: np.ndarray) -> np.ndarray:
     size = np.ceil(np.multiply(picture.shape[1::-1], min(1, _SIDE / max(picture.shape[:2])))).astype(int)
     colors, share = (cv2.resize(each.astype(np.float32), size.tolist(), interpolation=cv2.INTER_AREA) for each in (picture, known))
     side, total = int(np.hypot(*size)) + 2, np.zeros((*size[::-1], 4), np.float32)
-    layers = cv2.merge([*cv2.split(colors), share / share.max()])
+    share /= share.max()
     for degrees in np.linspace(0, 180, _NUM_DIRECTIONS, endpoint=False):
         turn = cv2.getRotationMatrix2D(((size - 1) / 2).tolist(), degrees, 1)
         turn[:, 2] = turn[:, 2] + (side - size) / 2
-        rows = _along_rows(cv2.warpAffine(layers, turn, (side, side)))
+        turned = cv2.warpAffine(colors, turn, (side, side), borderMode=cv2.BORDER_REPLICATE)
+        rows = _along_rows(turned, cv2.warpAffine(share, turn, (side, side)) > 0.95)
         total += cv2.warpAffine(rows, turn, size.tolist(), flags=cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP)
     mixed = np.divide(total[..., :3], total[..., 3:], out=colors, where=total[..., 3:] > 0)
     deep = (cv2.distanceTransform((share == 0).view(np.uint8), cv2.DIST_L2, 3) / _DEEP).clip(max=1)
@@ -61,19 +62,19 @@ def _across(picture: np.ndarray, known: np.ndarray) -> np.ndarray:
     return cv2.convertScaleAbs(cv2.resize(mixed, picture.shape[1::-1]))
 
 
-def _along_rows(layers: np.ndarray) -> np.ndarray:
-    """Turns colors and how far they are known, float32 [h,w,4], into weighted colors between the known ones, and their weight."""
-    known, width = layers[..., 3] > 0.95, layers.shape[1]
+def _along_rows(colors: np.ndarray, known: np.ndarray) -> np.ndarray:
+    """Colors float32 [h,w,3] between the known ones of each row, times their weight; and that weight as a fourth channel."""
+    width = known.shape[1]
     columns, rows = np.arange(width, dtype=np.float32), np.indices(known.shape, np.float32)[0]
     before = np.maximum.accumulate(np.where(known, columns, -width), axis=1)
     after = np.minimum.accumulate(np.where(known, columns, 2 * width)[:, ::-1], axis=1)[:, ::-1]
-    left, right = (cv2.remap(layers, np.ascontiguousarray(each), rows, cv2.INTER_NEAREST) for each in (before, after))
+    left, right = (cv2.remap(colors, np.ascontiguousarray(each), rows, cv2.INTER_NEAREST) for each in (before, after))
     has_left, has_right = before >= 0, after < width
     pull_left, pull_right = has_left / (columns - before + 0.1), has_right / (after - columns + 0.1)
-    colors = cv2.blendLinear(left, right, pull_left, pull_right)
+    between = cv2.blendLinear(left, right, pull_left, pull_right)
     is_bridge = (has_left & has_right & ~known).astype(np.float32)
-    unlike = cv2.transform(cv2.absdiff(left, right), np.array([[1 / 3, 1 / 3, 1 / 3, 0]]))
+    unlike = cv2.transform(cv2.absdiff(left, right), np.full((1, 3), 1 / 3))
     unlike = cv2.blur(unlike * is_bridge, (3, 7)) / cv2.blur(is_bridge, (3, 7)).clip(min=1e-3)  # one row may match by chance
     weight = is_bridge / (1 + unlike / _ALIKE) ** _CHOOSINESS / np.square(after - before + 1)
     weight += _ONE_SIDED * np.square(pull_left + pull_right)
-    return cv2.merge([*(channel * weight for channel in cv2.split(colors)[:3]), weight])
+    return cv2.merge([*(channel * weight for channel in cv2.split(between)), weight])

@@ -73,9 +73,11 @@ def test_two_pieces_are_one_object_unless_they_are_far_apart(width, is_joined):
 def test_a_finger_with_the_label_of_the_cup_does_not_stick_out():
     labels = cv2.resize(filmed()[0], None, fx=4, fy=4, interpolation=cv2.INTER_NEAREST)
     labels[230:240, 384:400] = CUP
+    labels[100:136, 500:508] = CUP  # a small one, far away
     whole = whole_of(labels == CUP, labels == HAND)
+    assert whole[100:136, 500:508].all()
     assert whole[168:216, 280:380].all()
-    assert not whole[:, 388:].any()
+    assert not whole[140:, 388:].any()
 
 
 @pytest.mark.parametrize("time", [0, NUM_FRAMES - 1])

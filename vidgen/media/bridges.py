@@ -28,9 +28,8 @@ def bridged(picture: np.ndarray, own: np.ndarray, hidden: np.ndarray) -> np.ndar
         return picture
     apart, depth = (cv2.distanceTransform(each.view(np.uint8), cv2.DIST_L2, 3) for each in (~hidden, own))
     rim, result = rim_of(depth), picture.copy()
-    share = (3 - 2 * apart / np.float32(rim)).clip(0, 1) * (
-        3 * cv2.GaussianBlur(np.float32(1) * (own | hidden), (0, 0), 1.2) - 0.5
-    ).clip(0, 1)
+    inside = (3 * cv2.GaussianBlur((own | hidden).astype(np.float32), (0, 0), 1.2) - 0.5).clip(0, 1)
+    share = inside * (3 - 2 * apart / np.float32(rim)).clip(0, 1)
     known = (apart > rim) & (depth > min(2 + rim / 4, depth.max() / 2))
     stats = cv2.connectedComponentsWithStats((share > 0).view(np.uint8))[2][1:]
     scale = np.divide(picture.shape[:2], own.shape)

@@ -32,10 +32,8 @@ def hidden_part(own: np.ndarray, cover: np.ndarray) -> np.ndarray:
     slack, (notches, joints) = max(1, round(_SLACK * min(own.shape))), np.zeros((2, *own.shape), np.uint8)
     if not (seam := _widened(own, slack) & _widened(cover, slack)).any():
         return seam
-    cover, touched = (
-        (cover | seam) & ~own,
-        cv2.dilate(cv2.connectedComponents(own.view(np.uint8))[1].astype(np.float32), _NEIGHBORS),
-    )
+    cover = (cover | seam) & ~own
+    touched = cv2.dilate(cv2.connectedComponents(own.view(np.uint8))[1].astype(np.float32), _NEIGHBORS)
     for contour in cv2.findContours(cover.view(np.uint8), cv2.RETR_EXTERNAL, cv2.CHAIN_APPROX_NONE)[0]:
         points = contour[:, 0]
         contacts = list(_contacts(points, touched[points[:, 1], points[:, 0]] > 0, 2 * slack))
@@ -58,7 +56,9 @@ def whole_of(own: np.ndarray, cover: np.ndarray) -> np.ndarray:
         return own | hidden_part(own, cover)
     body = own & (_depth(depth < radius) <= radius + 1)
     doubted = (_depth(~cover) <= rim_of(depth)) & ~body
-    return (own & ~doubted) | hidden_part(own & ~doubted, doubted)
+    sure = own & ~doubted
+    sure |= connected_to(sure, own & ~connected_to(body, own))  # smaller objects of the same class
+    return sure | hidden_part(sure, doubted & ~sure)
 
 
 def rim_of(depth: np.ndarray) -> float:

@@ -70,6 +70,13 @@ def test_two_pieces_are_one_object_unless_they_are_far_apart(width, is_joined):
     assert hidden_part(own & ~post, post)[34:56, 50 : 50 + width].mean() == is_joined
 
 
+def test_an_outline_that_does_not_come_out_again_goes_straight_to_the_edge():
+    man, lamp = np.zeros((2, 96, 160), bool)
+    man[20:, 70:130], lamp[66:, 56:84] = True, True
+    assert np.count_nonzero(whole_of(man & ~lamp, lamp) != man) < 40
+    assert behindness(man & ~lamp, lamp) > 0.005 > behindness(lamp, man & ~lamp)
+
+
 def test_a_finger_with_the_label_of_the_cup_does_not_stick_out():
     labels = cv2.resize(filmed()[0], None, fx=4, fy=4, interpolation=cv2.INTER_NEAREST)
     labels[230:240, 384:400] = CUP

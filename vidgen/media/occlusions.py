@@ -38,7 +38,7 @@ def hidden_part(own: np.ndarray, cover: np.ndarray) -> np.ndarray:
         points = contour[:, 0]
         contacts = list(_contacts(points, touched[points[:, 1], points[:, 0]] > 0, 2 * slack))
         for contact in contacts:
-            cv2.fillPoly(notches, [contact], (1,))
+            cv2.fillPoly(notches, [_to_edge(contact, own.shape)], (1,))
         for one, other in filter(_are_joined, itertools.combinations(contacts, 2)):
             are_apart = touched[one[0, 1], one[0, 0]] != touched[other[0, 1], other[0, 0]]
             cv2.fillPoly(joints if are_apart else notches, [np.concatenate([one, other])], (1,))
@@ -107,6 +107,17 @@ def _contacts(points: np.ndarray, touches: np.ndarray, least: int) -> Iterator[n
     for index in np.sort(np.argsort(-lengths, kind="stable")[:_MOST_CONTACTS]):
         if lengths[index] > least:
             yield points.take(np.arange(lengths[index]) + starts[index], axis=0, mode="wrap")
+
+
+def _to_edge(contact: np.ndarray, size: tuple[int, ...]) -> np.ndarray:
+    """If only one end of a contact is at the edge of the frame, the outline from the other end goes straight to that edge."""
+    ends = contact[[0, -1]]
+    at_edge = (ends == 0) | (ends == np.subtract(size[::-1], 1))
+    if at_edge.sum() != 1:
+        return contact
+    (end, axis), foot = np.argwhere(at_edge)[0], ends[~at_edge.any(axis=1)]
+    foot[0, axis] = ends[end, axis]
+    return np.concatenate([contact, foot])
 
 
 def _are_joined(contacts: tuple[np.ndarray, np.ndarray]) -> bool:

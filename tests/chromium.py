@@ -9,7 +9,7 @@ import shutil
 import subprocess
 import sys
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
@@ -25,6 +25,14 @@ for place, end in enumerate(ends, start=3):
     os.dup2(end, place)
 os.execv(sys.argv[3], sys.argv[3:])
 """
+
+
+def until(condition: Callable[[], object], name: str = "the condition") -> None:
+    """Wait until a condition holds, and fail if it never does."""
+    deadline = time.monotonic() + TIMEOUT_SECONDS
+    while not condition():
+        assert time.monotonic() < deadline, f"never holds: {name}"
+        time.sleep(0.05)
 
 
 class Browser:
@@ -142,10 +150,7 @@ class Browser:
 
     def wait(self, script: str) -> None:
         """Until an expression holds."""
-        deadline = time.monotonic() + TIMEOUT_SECONDS
-        while not self.ask(script):
-            assert time.monotonic() < deadline, f"never holds: {script}"
-            time.sleep(0.05)
+        until(lambda: self.ask(script), script)
 
     def press(self, key: str) -> None:
         """One key, at whatever has the focus."""

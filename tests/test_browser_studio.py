@@ -14,7 +14,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from tests.chromium import Browser, browser
+from tests.chromium import Browser, browser, until
 from tests.media_clips import smooth_frames, write_clip
 from tests.test_studio import ask, serving, upload
 from tests.test_training_recipes import write_maps
@@ -189,8 +189,7 @@ def test_a_server_that_is_killed_loses_no_stroke(chromium: Browser, tmp_path: Pa
         chromium.open(f"{address}/#clip")
         chromium.wait("document.getElementById('number').textContent.startsWith('0 of 2')")
         draw(chromium, (0.1, 0.2), (0.3, 0.2))
-        while not (folder / "painted" / "00000.png").exists():
-            time.sleep(0.05)
+        until((folder / "painted" / "00000.png").exists)
         process.kill()
         process.wait()
         before = saved(folder, 0)
@@ -198,12 +197,38 @@ def test_a_server_that_is_killed_loses_no_stroke(chromium: Browser, tmp_path: Pa
         draw(chromium, (0.1, 0.8), (0.3, 0.8))
         chromium.wait("document.getElementById('status').classList.contains('bad')")
         process = start()
-        while (saved(folder, 0) == before).all():
-            time.sleep(0.1)
+        until(lambda: (saved(folder, 0) != before).any())
         assert (saved(folder, 0)[[19, 76], 16:48] == 0).all()
     finally:
         process.kill()
         process.wait()
+
+
+LOSE_AN_ANSWER = """
+{
+  const real = window.fetch;
+  window.fetch = async (path, options) => {
+    const answer = await real(path, options);
+    if (options?.method !== 'PUT') return answer;
+    window.fetch = real;
+    throw new TypeError('Failed to fetch');
+  };
+}
+"""
+
+
+def test_a_save_whose_answer_is_lost_does_not_block_later_strokes(chromium: Browser, tmp_path: Path) -> None:
+    clip = write_clip(tmp_path / "clip.mkv", smooth_frames(3, 96, 160))
+    with serving(tmp_path / "projects") as address:
+        folder = tmp_path / "projects" / upload(address, clip, "clip.mkv")
+        chromium.open(f"{address}/#clip")
+        chromium.wait("document.getElementById('number').textContent.startsWith('0 of 2')")
+        chromium.ask(LOSE_AN_ANSWER)
+        draw(chromium, (0.1, 0.2), (0.3, 0.2))
+        chromium.wait("document.getElementById('status').classList.contains('bad')")
+        draw(chromium, (0.1, 0.8), (0.3, 0.8))
+        until(lambda: (saved(folder, 0)[[19, 76], 16:48] == 0).all())
+        chromium.wait("!document.getElementById('status').classList.contains('bad')")
 
 
 STROKES = """

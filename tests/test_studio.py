@@ -112,9 +112,20 @@ def test_a_frame_that_another_tab_painted_is_not_overwritten(studio: str, clip: 
     path = f"api/projects/{upload(studio, clip)}/maps/0?version="
     ids = np.zeros(48 * 64, np.uint8).tobytes()
     assert ask(studio, path + "0", data=ids, method="PUT")[0] == 200
-    status, _, content = ask(studio, path + "0", data=ids, method="PUT")
+    status, _, content = ask(studio, path + "0", data=b"\1" + ids[1:], method="PUT")
     assert status == 400
     assert b"another tab" in content
+    assert ask(studio, path)[2] == ids
+
+
+@pytest.mark.parametrize("kind", ["maps", "layers"])
+def test_a_save_can_be_repeated_by_a_page_that_missed_the_answer(studio: str, clip: Path, kind: str) -> None:
+    path, version = f"api/projects/{upload(studio, clip)}/{kind}/0?version=", "0"
+    for value in (0, 1, 255):  # the last one removes the file
+        first, second = (ask(studio, path + version, data=bytes([value]) * 48 * 64, method="PUT") for _ in range(2))
+        assert (second[0], second[2]) == (200, first[2])
+        version = json.loads(second[2])["version"]
+    assert version == "0"
 
 
 @pytest.mark.parametrize(

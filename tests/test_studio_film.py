@@ -137,7 +137,8 @@ def test_edits_are_kept_unless_they_make_no_sense_or_another_tab_was_faster(clie
     version = client.send("PUT", "/clip/edits?version=0", edits).json["version"]
     found = client.get("/clip").json
     assert (found["edits"][0]["scale"][0]["values"], found["versions"]["edits"]) == ([1.5], version)
-    assert "another tab" in client.send("PUT", "/clip/edits?version=0", edits).json["error"]
+    assert "another tab" in client.send("PUT", "/clip/edits?version=0", {"objects": []}).json["error"]
+    assert client.send("PUT", "/clip/edits?version=0", edits).json["version"] == version  # the first answer may get lost
     for wrong, reason in (
         ({"classes": []}, "needs a class"),
         ({"classes": [1], "scale": [key(0, 0)]}, "between 0.05 and 20"),

@@ -44,10 +44,11 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
 
     @app.put("/api/projects/{name}/edits")
     def save(name: str, body: Edits, version: str) -> dict[str, str]:
-        """Save the objects and their keys. `version` is the version that was edited."""
+        """Save the objects and their keys. `version` is the version that was edited. A request may be repeated."""
         project = studio.projects.get(name)
         with studio.saving:
-            if version != version_of(project.edits):
+            if version == version_of(project.edits):
+                body.write(project)
+            elif body.model_dump() != Edits.read(project).model_dump():
                 raise InputError("the objects were changed in another tab; reload the page to see the changes")
-            body.write(project)
             return {"version": version_of(project.edits)}

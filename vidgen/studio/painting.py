@@ -12,7 +12,7 @@ from fastapi.responses import Response
 from vidgen.errors import InputError
 from vidgen.media import conditions
 from vidgen.media.images import encode_jpeg
-from vidgen.studio.projects import UNKNOWN, MapKind, canvas_size, read_map, save_painted
+from vidgen.studio.projects import UNKNOWN, MapKind, canvas_size, is_saved, read_map, save_painted
 from vidgen.studio.state import Studio, read_body
 
 _THUMBNAIL_HEIGHT = 72
@@ -60,7 +60,10 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
 
     @app.put("/api/projects/{name}/{kind}/{index}")
     async def write(request: Request, name: str, kind: Literal["maps", "layers"], index: int, version: str) -> dict[str, Any]:
-        """Save a painted frame (`maps`) or layer (`layers`); an empty one is removed. `version` is the version that was edited."""
+        """Save a painted frame (`maps`) or layer (`layers`); an empty one is removed.
+
+        `version` is the version that was edited. A request may be repeated, in case its answer was lost.
+        """
         project = studio.projects.get(name)
         clip = studio.clip_of(project)
         stored: MapKind = "layers" if kind == "layers" else "painted"
@@ -73,8 +76,10 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
         known = len(project.details().classes)
         if ((ids >= known) & (ids != UNKNOWN)).any():
             raise InputError(f"the map has a class that is not in the palette; reload the page ({known} classes)")
+        painting = (project, index, ids.reshape(height, width), clip.size, stored)
         async with saving:
-            if version != project.version(index, stored):
+            if version == project.version(index, stored):
+                await asyncio.to_thread(save_painted, *painting)
+            elif not await asyncio.to_thread(is_saved, *painting):
                 raise InputError(f"frame {index} was changed in another tab; reopen the frame to see the changes")
-            await asyncio.to_thread(save_painted, project, index, ids.reshape(height, width), clip.size, stored)
         return {"painted": sorted(project.painted(stored)), "version": project.version(index, stored)}

@@ -311,8 +311,17 @@ def save_painted(project: Project, frame: int, ids: np.ndarray, size: tuple[int,
         path.unlink(missing_ok=True)
         return
     path.parent.mkdir(exist_ok=True)
-    full = ids if ids.shape == size else conditions.resize_labels(ids.astype(np.int64), size).astype(np.uint8)
-    durable.write_bytes(path, images.encode_png(np.ascontiguousarray(full), fast=True))
+    durable.write_bytes(path, images.encode_png(np.ascontiguousarray(_resized(ids, size)), fast=True))
+
+
+def is_saved(project: Project, frame: int, ids: np.ndarray, size: tuple[int, int], kind: MapKind = "painted") -> bool:
+    """Whether the project already has this very painting."""
+    path = project.painted_path(frame, kind)
+    return np.array_equal(read_map(path, size), _resized(ids, size)) if path.is_file() else bool((ids == UNKNOWN).all())
+
+
+def _resized(ids: np.ndarray, size: tuple[int, int]) -> np.ndarray:
+    return (ids if ids.shape == size else conditions.resize_labels(ids.astype(np.int64), size)).astype(np.uint8)
 
 
 def version_of(path: Path) -> str:
@@ -328,8 +337,7 @@ def read_map(path: Path, size: tuple[int, int]) -> np.ndarray:
     ids = images.read_labels(path)
     if ids.ndim != 2:
         raise InputError(f"{path.name}: is not a map of ids")
-    ids = np.where(ids > MAX_CLASSES, UNKNOWN, ids)
-    return ids.astype(np.uint8) if ids.shape == size else conditions.resize_labels(ids.astype(np.int64), size).astype(np.uint8)
+    return _resized(np.where(ids > MAX_CLASSES, UNKNOWN, ids), size)
 
 
 def describe_failure(error: Exception) -> str:

@@ -44,12 +44,13 @@ export class Saver {
   constructor() {
     this.versions = new Map();
     this.waiting = new Map();
+    this.unanswered = new Map();
     this.timer = null;
     this.last = Promise.resolve();
   }
 
   get isIdle() {
-    return !this.waiting.size;
+    return !this.waiting.size && !this.unanswered.size;
   }
 
   // `content()` gives the options of the request, `saved(answer)` gets the answer.
@@ -77,16 +78,26 @@ export class Saver {
     if (!document) return;
     this.waiting.delete(path);
     try {
-      const query = new URLSearchParams({ version: this.versions.get(path) ?? "0" });
-      const answer = await (await ask(`${path}?${query}`, { method: "PUT", ...document.content() })).json();
-      this.versions.set(path, answer.version);
-      document.saved(answer);
+      const earlier = this.unanswered.get(path);
+      if (earlier) await this.put(path, earlier); // it may have been saved; only its answer tells the version to replace
+      document.saved(await this.put(path, structuredClone(document.content())));
+      if (earlier) say("Saved.");
     } catch (error) {
-      if (!(error instanceof Refusal)) {
+      if (error instanceof Refusal) this.unanswered.delete(path);
+      else {
         if (!this.waiting.has(path)) this.waiting.set(path, document);
         this.timer ??= setTimeout(guarded(() => this.flush()), 5 * SAVE_AFTER_MS);
       }
       throw error;
     }
+  }
+
+  async put(path, options) {
+    this.unanswered.set(path, options);
+    const query = new URLSearchParams({ version: this.versions.get(path) ?? "0" });
+    const answer = await (await ask(`${path}?${query}`, { method: "PUT", ...options })).json();
+    this.versions.set(path, answer.version);
+    this.unanswered.delete(path);
+    return answer;
   }
 }

@@ -34,6 +34,8 @@ LONGEST = (
     "test_translators",
 )
 """Beginnings of the names of files that train and start programs."""
+TIMEOUT_SECONDS, SLOW_TIMEOUT_SECONDS = 600, 7200
+"""A test that takes longer counts as hanging, and fails."""
 _STARTED = time.monotonic()
 
 
@@ -103,7 +105,9 @@ def _reset_log() -> None:
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Run the longest files first, so that several processes end at about the same time."""
+    """Run the longest files first, so that several processes end at about the same time, and give each test a deadline."""
+    for item in items:
+        item.add_marker(pytest.mark.timeout(SLOW_TIMEOUT_SECONDS if item.get_closest_marker("slow") else TIMEOUT_SECONDS))
     order = {name: place for place, name in enumerate(LONGEST)}
     items.sort(key=lambda item: next((order[name] for name in LONGEST if item.path.name.startswith(name)), len(LONGEST)))
 

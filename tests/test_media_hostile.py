@@ -33,6 +33,7 @@ def in_child(task: Callable[[], str], seconds: int = 20) -> str:
     reading, writing = os.pipe()
     child = os.fork()
     if child == 0:
+        signal.signal(signal.SIGALRM, signal.SIG_DFL)  # a handler in Python would not end a hang inside a codec
         signal.alarm(seconds)
         try:
             os.write(writing, task().encode())

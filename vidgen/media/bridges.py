@@ -48,7 +48,7 @@ def _across(picture: np.ndarray, known: np.ndarray) -> np.ndarray:
     size = np.ceil(np.multiply(picture.shape[1::-1], min(1, _SIDE / max(picture.shape[:2])))).astype(int)
     colors, share = (cv2.resize(each.astype(np.float32), size.tolist(), interpolation=cv2.INTER_AREA) for each in (picture, known))
     side, total = int(np.hypot(*size)) + 2, np.zeros((*size[::-1], 4), np.float32)
-    share /= share.max()
+    share = share / share.max()
     for degrees in np.linspace(0, 180, _NUM_DIRECTIONS, endpoint=False):
         turn = cv2.getRotationMatrix2D(((size - 1) / 2).tolist(), degrees, 1)
         turn[:, 2] = turn[:, 2] + (side - size) / 2

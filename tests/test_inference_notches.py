@@ -8,9 +8,10 @@ from safetensors.numpy import load, save
 
 from tests.test_inference_passing_plates import STORED, film, packed
 from tests.test_media_occlusions import CUP, HAND, NUM_FRAMES, WALL, filmed
+from vidgen.inference.changes import changes_in
 from vidgen.inference.notches import without_notches
 from vidgen.inference.originals import Originals
-from vidgen.media.footage import Footage
+from vidgen.media.footage import TILE, Footage, layout_of
 from vidgen.media.images import read_picture
 
 
@@ -46,7 +47,23 @@ def test_what_is_painted_onto_an_object_is_no_notch():
     labels[34:66, 96:130] = CUP
     _, notches = without_notches(picture, labels, real == labels, [CUP])
     assert notches[44:52, 72:94].all()
-    assert not notches[:, 100:].any()
+    assert not notches[:, 101:].any()
+
+
+def test_a_speck_of_wall_that_the_cup_closes_does_not_pass_for_the_removed_object():
+    real, labels = filmed()[0], filmed(hand=False)[0]
+    real[56:60, 76:80] = WALL
+    assert changes_in(Footage(content(), "the model"), labels, real, layout_of(real), ()).front == (HAND,)
+
+
+def test_a_cup_that_was_moved_as_a_whole_is_not_sheared_and_the_hand_stays_real():
+    real, labels = filmed()[0], filmed(hand=False, left=48)[0]
+    labels[real == HAND] = HAND
+    changes = changes_in(Footage(content(), "the model"), labels, real, layout_of(real), ())
+    (cup,) = changes.things
+    assert np.allclose(cup.matrix[:, :2], np.eye(2), atol=0.025)
+    assert np.allclose(cup.matrix[:, 2], (48 / TILE, 0), atol=0.3)
+    assert changes.trust[HAND] == 1
 
 
 def test_stored_footage_shows_a_removal_as_it_did():

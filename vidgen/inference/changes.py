@@ -12,13 +12,14 @@ import numpy as np
 from vidgen.inference.bystanders import Bystanders
 from vidgen.inference.copies import copies_in
 from vidgen.inference.moments import RESEMBLANCE, resemblances
-from vidgen.inference.moved_objects import SAME_SHAPE, moved_classes, moved_singles, vacated
+from vidgen.inference.moved_objects import SAME_SHAPE, moved_classes, moved_singles, refitted, vacated
 from vidgen.media.compositing import around
 from vidgen.media.footage import TILE, Footage, layout_of
 from vidgen.media.glimpses import Front
 
 _MOST_SEAMS = 0.7
 _RIM = 1.5
+_SPECK = 0.005
 _SHIFTED, _GONE = 0.1, 0.6
 """Share of an area that must be gone, for an object to have left its place; the second for an area of the scenery."""
 
@@ -73,6 +74,8 @@ def changes_in(footage: Footage, labels: np.ndarray, filmed: np.ndarray, expecte
         np.copyto(layout, expected, where=layout_of(copy.place))
     found, trust = moved_classes(expected, layout, is_surface, by_outline=footage.revision > 5)
     objects, rest = bystanders.sifted(found) if is_sifted else (found, layout)
+    if footage.revision > 9:
+        objects = [(parts, refitted(expected, layout, parts, matrix, footage.scenery)) for parts, matrix in objects]
     moved = [label for parts, _ in objects for label in parts]
     things = [Thing(parts, None, matrix) for parts, matrix in objects]
     trust[list({label for parts, _ in found for label in parts} ^ {*moved})] = 1
@@ -83,9 +86,10 @@ def changes_in(footage: Footage, labels: np.ndarray, filmed: np.ndarray, expecte
             things.append(Thing([label], place, matrix))
             trust[label] = 1
     if is_sifted and resemblances(expected[None], layout)[0] < RESEMBLANCE[1]:  # a subject in another pose only overlaps by chance
-        trust *= np.isin(np.arange(256), [*footage.scenery, *(label for thing in things for label in thing.classes)])
+        still = _unchanged(expected, layout) if footage.revision > 9 else ()
+        trust *= np.isin(np.arange(256), [*footage.scenery, *still, *(label for thing in things for label in thing.classes)])
     shifted = {label for thing in things for label in thing.classes}
-    front = shifted | _taken_away(expected, layout, shifted, footage.scenery)
+    front = shifted | _taken_away(expected, layout, shifted, footage.scenery, _SPECK * (footage.revision > 9))
     front |= {label for label in front_before if label not in expected}
     things += [Thing(copy.classes, copy.place, np.column_stack([np.eye(2), copy.shift / TILE])) for copy in copies]
     left = vacated(expected, layout, moved, footage.size)
@@ -100,12 +104,22 @@ def _in_place(real: np.ndarray, layout: np.ndarray) -> np.ndarray:
     return np.flatnonzero(same > SAME_SHAPE * areas)
 
 
-def _taken_away(real: np.ndarray, layout: np.ndarray, moved: set[int], scenery: np.ndarray) -> set[int]:
-    """The classes of objects that were removed or reshaped. Those that other objects have merely covered are not among them."""
+def _unchanged(real: np.ndarray, layout: np.ndarray) -> np.ndarray:
+    """The classes that have the same place and shape in both layouts."""
+    return np.intersect1d(_in_place(real, layout), _in_place(layout, real))
+
+
+def _taken_away(real: np.ndarray, layout: np.ndarray, moved: set[int], scenery: np.ndarray, speck: float) -> set[int]:
+    """The classes of objects that were removed or reshaped. Those that other objects have merely covered are not among them.
+
+    Args:
+        speck: areas of the scenery below this share of the frame do not count.
+    """
     changed, heirs = _seamless(real != layout, layout) & ~np.isin(layout, list(moved)), {}
     for label in np.unique(real[changed]).tolist():
         count, areas = cv2.connectedComponents((real == label).view(np.uint8))
-        lost = np.bincount(areas[changed], minlength=count)[1:] / np.bincount(areas.ravel())[1:]
+        sizes = np.bincount(areas.ravel())[1:]
+        lost = np.bincount(areas[changed], minlength=count)[1:] / sizes * (sizes > speck * real.size * (label in scenery))
         if lost.max() > (_GONE if label in scenery else _SHIFTED):
             heirs[label] = int(np.bincount(layout[changed & (areas == 1 + lost.argmax())]).argmax())
     return {label for label, heir in heirs.items() if heir not in heirs}

@@ -10,6 +10,7 @@ import numpy as np
 
 from vidgen.media.compositing import MARGIN, around
 from vidgen.media.conditions import resize_labels
+from vidgen.media.occlusions import hidden_part
 from vidgen.media.shapes import outline_of
 
 _IN_PLACE, _MOVED = (0.55, 0.75), (0.7, 0.8)
@@ -62,6 +63,17 @@ def moved_classes(
             objects.append(([label], matrix))
             trust[label] = ramp(overlap, _MOVED)
     return objects, trust
+
+
+def refitted(real: np.ndarray, layout: np.ndarray, parts: Sequence[int], matrix: np.ndarray, scenery: np.ndarray) -> np.ndarray:
+    """The map of a moved object, without the shear that a part gives it which is hidden in only one of the two layouts."""
+    seen = [np.isin(side, parts) for side in (layout, real)]
+    hidden = [hidden_part(own, ~own & ~np.isin(side, scenery)) for own, side in zip(seen, (layout, real), strict=True)]
+    if not np.any(hidden):
+        return matrix
+    now, then = np.float32(1) * np.array(seen)
+    overlap, whole = affine(now + hidden[0], then + hidden[1])
+    return whole if overlap > _overlap(now, fetched(then, matrix)) else matrix
 
 
 def moved_singles(

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
+import cv2
 import numpy as np
 
 from vidgen.media.areas import values_of
@@ -11,8 +12,10 @@ from vidgen.media.bridges import bridged
 from vidgen.media.compositing import around
 from vidgen.media.occlusions import hidden_part
 
-_SLACK = 2
+_SLACK = 3
 """Pixels by which the outline that an edit asks for may differ from the one that is guessed here."""
+_SLIVER = np.ones((5, 5), np.uint8)
+"""A moved object misses its outline by less than this all around."""
 
 
 def without_notches(
@@ -28,6 +31,7 @@ def without_notches(
     filled = np.zeros(labels.shape, bool)
     for label in {*values_of(labels[~is_real]).tolist()} & {*classes}:
         own, asked = (labels == label) & is_real, (labels == label) & ~is_real
-        notch = asked & (around(hidden_part(own, asked), _SLACK) == 1)
+        wide = cv2.morphologyEx(asked.view(np.uint8), cv2.MORPH_OPEN, _SLIVER).view(bool)
+        notch = asked & (around(hidden_part(own, wide), _SLACK) == 1)
         picture, filled = bridged(picture, own, notch), filled | notch
     return picture, filled

@@ -106,19 +106,24 @@ def write() -> None:
     write_added()
     run("data pack data -o packed")
     run("data check data --write-labels table.json")
-    run("label data/images/clip data/labels/clip/000.png -o labeled")
-    _round_off(Path("labeled.head.safetensors"))
-    run("label data/images/other --apply labeled.head.safetensors -o expected/labeled")
-    Path("expected/labeled.head.safetensors").unlink()
+    write_head("labeled")
     run("translate models/pix2pix.safetensors data/labels/* -o batch --precision fp32 --threads 1")
     Path("scores.json").write_text(run("evaluate expected/pix2pix --target data/images/clip --strides 1 --json"))
     run("flow data/images/clip/000.png data/images/clip/001.png -o flow.flo")
     run("study expected/pix2pix expected/vid2vid --real data/images/clip -o study.html --num-checks 1")
     Path("answers.json").write_text(json.dumps(answers_to(study_in(Path("study.html")), "anna", confused(0.4, 0), seed=0)))
     Path("study.html").unlink()
-    for path in (Path("models/compact.safetensors"), Path("labeled.head.safetensors")):
-        path.with_name(f"{path.name}.gz").write_bytes(gzip.compress(path.read_bytes(), mtime=0))
-        path.unlink()
+    _compress(Path("models/compact.safetensors"))
+
+
+def write_head(name: str) -> None:
+    """A head and the label maps that it gives, in a working folder that has the inputs."""
+    head = Path(f"{name}.head.safetensors")
+    run(f"label data/images/clip data/labels/clip/000.png -o {name}")
+    _round_off(head)
+    run(f"label data/images/other --apply {head} -o expected/{name}")
+    Path("expected", head).unlink()
+    _compress(head)
 
 
 def write_added() -> None:
@@ -130,6 +135,11 @@ def write_added() -> None:
         translate(use, f"models/{name}.safetensors", f"expected/{name}")
     Path("added.yaml").unlink()
     shutil.rmtree("runs")
+
+
+def _compress(path: Path) -> None:
+    path.with_name(f"{path.name}.gz").write_bytes(gzip.compress(path.read_bytes(), mtime=0))
+    path.unlink()
 
 
 def _thin_out(path: Path) -> None:

@@ -263,6 +263,7 @@ def test_a_saved_head_answers_as_before(labeled: dict[str, Labeling], tmp_path: 
     image = torch.linspace(-1, 1, 3 * 64 * 96).reshape(1, 3, 64, 96)
     assert torch.equal(labeling.head.probabilities(image, labeling.features), loaded.probabilities(image, labeling.features))
     assert loaded.table == labeling.table
+    assert loaded.checks_colors
 
 
 def test_answers_add_up_to_1_at_a_quarter_of_the_size(labeled: dict[str, Labeling]) -> None:

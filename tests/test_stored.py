@@ -72,14 +72,18 @@ def test_the_configuration_of_any_run_of_the_first_release_is_read(path: Path) -
     assert config.from_data(settings.model_dump(mode="json"), run_settings.run_schema(), "again") == settings
 
 
-def test_stored_heads_tables_styles_and_flow_are_used(kept: Path) -> None:
-    assert labels.find("table.json").num_classes == 3
-    stored.run("label data/images/other --apply labeled.head.safetensors -o found")
+@pytest.mark.parametrize("name", ["labeled", "with-colors"])
+def test_a_stored_head_gives_the_labels_that_it_gave(kept: Path, name: str) -> None:
+    stored.run(f"label data/images/other --apply {name}.head.safetensors -o found")
     changed = [
-        np.mean(read_picture(path) != read_picture(Path("found", path.name))) for path in Path("expected/labeled").glob("*.png")
+        np.mean(read_picture(path) != read_picture(Path("found", path.name))) for path in Path("expected", name).glob("*.png")
     ]
     assert len(changed) == 4
     assert max(changed) < 0.01
+
+
+def test_stored_tables_styles_and_flow_are_used(kept: Path) -> None:
+    assert labels.find("table.json").num_classes == 3
     line = "translate models/pix2pixhd.safetensors data/labels/clip --instances data/labels/clip --threads 1"
     stored.run(f"{line} -o styled --styles styles.safetensors --style 'class 1=1'")
     Path("pairs/one").mkdir(parents=True)

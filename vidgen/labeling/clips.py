@@ -23,7 +23,6 @@ from torch.nn import functional as F
 from vidgen import durable
 from vidgen.errors import InputError
 from vidgen.labeling import writing
-from vidgen.labeling.colors import by_colors
 from vidgen.labeling.head import FrameFeatures, TrainedHead, to_work_size, train_head, work_size
 from vidgen.labeling.motion import Evidence, MotionEstimator, Step, sameness, trust
 from vidgen.labeling.painted import (
@@ -311,7 +310,7 @@ class _PartLabeler:
         if self._previous is not None:
             step = self._steps.pop(index - 1, None)
             flow, back = self._both(step or self._motion.between(self._previous, small))
-            visible = trust(back, flow) * sameness(small, self._previous, back, _SAME)
+            visible = self._visible(small, self._previous, back, flow)
             self._paint = self._paint.moved(back, visible, _PAINT_FADING)
             self._answers = self._answers.moved(back, visible, _ANSWER_FADING)
             motion: np.ndarray | None = back[0].numpy()
@@ -329,7 +328,7 @@ class _PartLabeler:
         behind = self._from_behind.pop(index, None)
         if behind is not None:
             known = known.plus(Evidence.unpacked(behind, len(self._head.classes)))
-        classes, confidence = self._decided(index, frame.pixels, by_colors(known.shares[0].numpy(), frame.pixels))
+        classes, confidence = self._decided(index, frame.pixels, self._head.settled(known.shares[0].numpy(), frame.pixels))
         return LabeledFrame(index, frame.pixels, classes, confidence, frame.pts, frame.duration, motion)
 
     def _decided(self, index: int, pixels: np.ndarray, shares: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
@@ -351,6 +350,11 @@ class _PartLabeler:
     def _both(step: Step) -> tuple[Tensor, Tensor]:
         return step.forward.float(), step.backward.float()
 
+    def _visible(self, now: Tensor, then: Tensor, flow: Tensor, back: Tensor) -> Tensor:
+        """How far each pixel of `now` is found in `then` along `flow`, from 0 to 1."""
+        trusted = trust(flow, back)
+        return trusted * sameness(now, then, flow, _SAME) if self._head.checks_colors else trusted
+
     def _evidence(self, painted: PaintedFrame) -> Evidence:
         return Evidence.painted(self._numbers[painted.classes], len(self._head.classes), self._size, _PAINT_WEIGHT)
 
@@ -369,7 +373,7 @@ class _PartLabeler:
                 if following is not None:
                     step = self._motion.between(small, following)
                     self._steps[place] = step.packed()
-                    visible = trust(step.forward, step.backward) * sameness(small, following, step.forward, _SAME)
+                    visible = self._visible(small, following, step.forward, step.backward)
                     evidence = evidence.moved(step.forward, visible, _PAINT_FADING)
                     if place not in self._labeling.painted:
                         self._from_behind[place] = evidence.packed()

@@ -21,6 +21,7 @@ from torch.nn import functional as F
 
 from vidgen import durable, progress
 from vidgen.errors import CheckpointError
+from vidgen.labeling.colors import by_colors
 from vidgen.media.labels import LabelTable
 from vidgen.media.pixels import normalize
 from vidgen.networks.efficientnet import EfficientNetFeatures
@@ -174,12 +175,14 @@ class TrainedHead:
         classes: the class of `table` for each of its scores.
         table: meaning of the classes.
         at_one_size: whether it knows things at all the sizes that they have in the clip, so that smaller frames would only blur.
+        checks_colors: whether the colors of a frame correct its answers. Heads saved without this keep giving the same labels.
     """
 
     network: Head
     classes: tuple[int, ...]
     table: LabelTable
     at_one_size: bool = False
+    checks_colors: bool = False
 
     @torch.inference_mode()
     def probabilities(self, image: Tensor, features: FrameFeatures) -> Tensor:
@@ -205,6 +208,10 @@ class TrainedHead:
         grid = image.shape[-2] // 4, image.shape[-1] // 4
         return F.interpolate(shares, size=grid, mode="bilinear", align_corners=False)
 
+    def settled(self, shares: np.ndarray, pixels: np.ndarray) -> np.ndarray:
+        """Class shares, float32 [C,h,w], corrected by the colors of the frame, uint8 [H,W,3], if this head checks them."""
+        return by_colors(shares, pixels) if self.checks_colors else shares
+
     def save(self, path: Path) -> None:
         """Write the head as safetensors, with its classes and label table as metadata."""
         durable.write_bytes(path, pack(self.network.state_dict(), self.metadata()))
@@ -218,6 +225,7 @@ class TrainedHead:
             "classes": json.dumps(self.classes),
             "labels": json.dumps(self.table.to_dict()),
             **({"sizes": "one"} if self.at_one_size else {}),
+            **({"colors": "checked"} if self.checks_colors else {}),
         }
 
     @staticmethod
@@ -245,7 +253,8 @@ class TrainedHead:
             raise CheckpointError(f"{path}: its classes are not those of its label table")
         network = Head(len(classes), features.channels)
         load_into(network, weights.tensors, str(path))
-        return TrainedHead(network.eval().requires_grad_(False), classes, table, text.get("sizes") == "one")
+        network.eval().requires_grad_(False)
+        return TrainedHead(network, classes, table, text.get("sizes") == "one", text.get("colors") == "checked")
 
 
 # --- training -------------------------------------------------------------------------------------------------------------
@@ -318,7 +327,7 @@ def train_head(
         optimizer.zero_grad()
         loss.backward()
         optimizer.step()
-    return TrainedHead(network.eval().requires_grad_(False), classes, table, bool(taught))
+    return TrainedHead(network.eval().requires_grad_(False), classes, table, bool(taught), checks_colors=True)
 
 
 def _views(frames: Sequence[Lesson], numbers: np.ndarray, features: FrameFeatures, generator: np.random.Generator) -> list[_View]:

@@ -11,7 +11,6 @@ from torch import Tensor
 from torch.nn import functional as F
 
 from vidgen.errors import ConfigError, InputError
-from vidgen.labeling.colors import by_colors
 from vidgen.labeling.conditions import OF_PICTURES, ConditionSettings, draw_picture, draw_points, find_people
 from vidgen.labeling.estimators import FETCH
 from vidgen.labeling.head import FrameFeatures, TrainedHead, to_work_size, work_size
@@ -103,7 +102,7 @@ class StreamLabeler:
             known = known.plus(earlier.moved(step.backward, trust(step.backward, step.forward), _FADING))
         self._before = small, known
         pixels = resize_picture(pixels, self._size((pixels.shape[0], pixels.shape[1])))
-        numbers, _ = refine(by_colors(known.shares[0].numpy(), pixels), pixels)
+        numbers, _ = refine(self._head.settled(known.shares[0].numpy(), pixels), pixels)
         ids: np.ndarray = self._values[numbers]
         return ids
 

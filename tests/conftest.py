@@ -98,10 +98,12 @@ def _reset_log() -> None:
         ("py.warnings", logging.NOTSET),
     ):
         logger = logging.getLogger(name)
-        logger.setLevel(level)
+        if logger.level != level:  # setting it visits every logger of every library
+            logger.setLevel(level)
         logger.handlers[:] = [handler for handler in logger.handlers if not isinstance(handler, cli.Log)]
     logging.captureWarnings(False)
-    logging.disable(logging.NOTSET)
+    if logging.root.manager.disable:
+        logging.disable(logging.NOTSET)
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:

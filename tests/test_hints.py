@@ -133,10 +133,12 @@ def configuration_keys() -> set[str]:
     return found
 
 
+EXTRAS = tomllib.loads((REPOSITORY / "pyproject.toml").read_text(encoding="utf-8"))["project"]["optional-dependencies"]
+
+
 def faults(text: str) -> Iterator[str]:
     """What a hint names and is not there."""
-    extras = tomllib.loads((REPOSITORY / "pyproject.toml").read_text(encoding="utf-8"))["project"]["optional-dependencies"]
-    yield from (f"no extra {extra}" for extra in re.findall(r"vidgen-toolkit\[(\w+)\]", text) if extra not in extras)
+    yield from (f"no extra {extra}" for extra in re.findall(r"vidgen-toolkit\[(\w+)\]", text) if extra not in EXTRAS)
     text = re.sub(r"\b(pip|ray|git) [a-z].*", "", text)  # programs of others
     everywhere = {option for command in commands().values() for option in options_of(command)} | options_of(cli.cli)
     for line in re.findall(r"(?:^|['`:] ?)vidgen ([a-z][^'`]*)", text):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+import functools
 import math
 import sys
 from typing import Any
@@ -17,6 +18,11 @@ JPEG_QUALITY = 88
 
 def render(template: str, **values: Any) -> str:
     """Fill a template of this folder; all text is escaped."""
+    return _environment().get_template(template).render(**values)
+
+
+@functools.cache
+def _environment() -> jinja2.Environment:
     environment = jinja2.Environment(
         loader=jinja2.PackageLoader("vidgen", "pages"),
         autoescape=True,
@@ -26,7 +32,7 @@ def render(template: str, **values: Any) -> str:
     )
     environment.filters["number"] = number
     environment.filters["megabytes"] = megabytes
-    return environment.get_template(template).render(**values)
+    return environment
 
 
 def finite(value: Any) -> float | None:

@@ -68,6 +68,16 @@ def test_a_program_written_for_the_first_release_runs(tmp_path: Path) -> None:
     assert len(list(model.translate(str(data / "labels" / "clip0"), work_size="input"))) == 1
 
 
+def test_no_random_weights_are_drawn_for_a_model_that_is_loaded(tmp_path: Path) -> None:
+    trained = _card().build()
+    weights = Weights(trained.state_dict(), _card().metadata())
+    before = torch.get_rng_state()
+    loaded = _card().build_for(weights, tmp_path)
+    assert torch.equal(torch.get_rng_state(), before)
+    model_file.fill(loaded, weights, tmp_path)
+    torch.testing.assert_close(loaded.state_dict(), trained.state_dict(), rtol=0, atol=0)
+
+
 def test_a_card_of_a_network_that_the_file_does_not_hold_takes_no_memory(tmp_path: Path) -> None:
     shape = vid2vid.Generator(base_channels=2048, num_downsamplings=3, num_blocks=9)  # hundreds of gigabytes
     card = replace(_card(), model=vid2vid.Config(num_labels=3, generator=shape))

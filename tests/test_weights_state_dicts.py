@@ -215,3 +215,14 @@ def test_tensors_that_are_no_weights_are_refused(tmp_path: Path, fault: str) -> 
         path.write_bytes(bytes(data))
     with pytest.raises(CheckpointError, match=r"w\.pth"):
         read_state_dict(path)
+
+
+def test_each_user_of_a_packaged_network_gets_its_own_copy():
+    def stem():
+        return pretrained.load([Pretrained("efficientnet_lite0", "the test")], {}).networks["efficientnet_lite0"].stem.weight
+
+    first = stem()
+    published = first.clone()
+    first.zero_()
+    assert published.any()
+    assert torch.equal(stem(), published)

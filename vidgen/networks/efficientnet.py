@@ -70,6 +70,9 @@ LITE2 = EfficientNetShape(1.1, 1.2)
 class _SameConv(nn.Conv2d):
     """A convolution with TensorFlow's SAME padding."""
 
+    def reset_parameters(self) -> None:
+        """Draw nothing: `_fold` fills in the weights."""
+
     def forward(self, x: Tensor) -> Tensor:
         kernel, stride = self.kernel_size[0], self.stride[0]
         if stride == 1:

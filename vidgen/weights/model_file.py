@@ -30,6 +30,7 @@ from vidgen.weights.pictures import packed
 _MORE_ELEMENTS, _SPARE_ELEMENTS = 4, 1 << 22
 """Limit on allocations while building a network, relative to the elements of its weights; initialization needs some extra."""
 _ALLOCATE = {getattr(torch, name) for name in ("empty", "zeros", "ones", "full", "rand", "randn", "arange", "eye", "linspace")}
+_DRAW = {torch.nn.init.kaiming_uniform_, torch.nn.init.normal_, torch.nn.init.uniform_, torch.Tensor.normal_}
 _SIZE = pydantic.TypeAdapter(tuple[Annotated[int, Field(gt=0, le=1 << 16)], Annotated[int, Field(gt=0, le=1 << 16)]])
 
 FORMAT = 1
@@ -158,13 +159,13 @@ class ModelCard:
         return declared
 
     def build_for(self, weights: Weights, where: Path, networks: Networks | None = None) -> Translator[Any]:
-        """Build the untrained translator for given tensors, without allocating memory if the card describes another size.
+        """Build a blank translator to `fill` with given tensors, without allocating memory if the card describes another size.
 
         Raises:
             CheckpointError: the card describes a larger network than the file.
         """
         num_elements = sum(tensor.numel() for tensor in weights.tensors.values())
-        with _Allocations(_MORE_ELEMENTS * num_elements + _SPARE_ELEMENTS, where):
+        with _Allocations(_MORE_ELEMENTS * num_elements + _SPARE_ELEMENTS, where), _BlankParameters():
             return self.build(networks)
 
 
@@ -195,6 +196,18 @@ class _Allocations(TorchFunctionMode):
             self._left -= _num_elements(*arguments, *([options["size"]] if "size" in options else []))
             if self._left < 0:
                 raise CheckpointError(f"{printable(self._where)}: its model card describes a larger network than the file contains")
+        return function(*arguments, **options)
+
+
+class _BlankParameters(TorchFunctionMode):
+    """Gives parameters zeros instead of random values, which take longer to draw than the weights take to read."""
+
+    def __torch_function__(
+        self, function: Any, types: Any, arguments: tuple[Any, ...] = (), options: Mapping[str, Any] | None = None
+    ) -> Any:
+        options = options or {}
+        if function in _DRAW and isinstance(tensor := arguments[0] if arguments else options["tensor"], torch.nn.Parameter):
+            return torch.nn.init.zeros_(tensor)
         return function(*arguments, **options)
 
 

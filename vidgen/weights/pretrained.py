@@ -5,6 +5,8 @@ Translators declare their networks (`pretrained(config)`). Nothing is downloaded
 
 from __future__ import annotations
 
+import copy
+import functools
 import re
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
@@ -130,12 +132,18 @@ def load(declared: Iterable[Pretrained], files: Mapping[str, Path]) -> Loaded:
             path, expected = _packaged(item, entry), entry.sha256
         if not path.is_file():
             raise CheckpointError(f"train.pretrained.{item.name}: {path}: no such file; expected {entry.about}")
-        networks[item.name] = entry.load(path, expected)
+        networks[item.name] = copy.deepcopy(_verified(entry, path)) if expected else entry.load(path, None)
         hashes[item.name] = expected or durable.fingerprint(path).sha256
     unknown = files.keys() - CATALOG.keys()
     if unknown:
         raise ConfigError(f"train.pretrained: {sorted(unknown)[0]!r} is not a pretrained network; known are {', '.join(CATALOG)}")
     return Loaded(networks, hashes)
+
+
+@functools.cache
+def _verified(entry: Entry, path: Path) -> nn.Module:
+    """A network from its package. Hashing and unpickling take half a second, so labeling, training and measuring share one read."""
+    return entry.load(path, entry.sha256)
 
 
 def _packaged(item: Pretrained, entry: Entry) -> Path:

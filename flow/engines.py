@@ -414,7 +414,9 @@ def _by_opencv(
 
 def _luma(images: Tensor, min_size: int = _OPENCV_MIN_SIZE) -> list[np.ndarray]:
     """uint8 [H,W] for each image, with at least OpenCV's minimum size."""
-    images = pad_images(images.detach().float().cpu(), 1, min_size)
+    images = images.detach().float().cpu()
+    if min(images.shape[-2:]) < min_size:
+        images = pad_images(images, 1, min_size)
     return [cv2.cvtColor(cv2.merge(list(planes)), cv2.COLOR_RGB2GRAY) for planes in quantize(images).numpy()]
 
 

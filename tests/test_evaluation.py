@@ -133,6 +133,14 @@ def test_a_damaged_cache_is_measured_again_and_another_engine_has_its_own(tmp_pa
     assert len(list(cache.iterdir())) == 2 * len(files)
 
 
+@pytest.mark.parametrize("metric", ["kernel_distance", "pair_kernel_distance"])
+def test_a_kernel_distance_does_not_depend_on_the_other_chosen_metrics(output: Path, truth: Path, metric: str):
+    alone = measure(output, target=truth, metrics=metric).metrics
+    together = measure(output, target=truth, metrics="kernel_distance,pair_kernel_distance").metrics
+    assert alone
+    assert alone == {key: score for key, score in together.items() if key.startswith(metric)}
+
+
 def test_a_cache_is_kept_below_its_limit(tmp_path: Path, output: Path, truth: Path, monkeypatch):
     cache = tmp_path / "cache"
     monkeypatch.setattr(motion, "CACHE_BYTES", 60_000)

@@ -451,7 +451,7 @@ class _Evaluator:
                 flow_of=flow_of,
             ),
             FidelityMeter(self.chosen),
-            FeatureMeter(backbone, self.chosen | (KERNEL_METRICS if self.needs_motion else set()), features_of),
+            FeatureMeter(backbone, self.chosen | ({"kernel_distance"} if self.needs_motion else set()), features_of),
             NetworkMeter(self.networks, self.chosen),
             SegmentationMeter(None if self.segmenting is None else self.segmenting.network, self.chosen),
             AlignmentMeter(),

@@ -134,14 +134,15 @@ class FeatureSample:
             self.pairs.add(pair, key)
         self._before = now
 
-    def scores(self, reference: FeatureSample) -> dict[str, Score]:
-        """Distances from `reference`."""
-        scores = {
-            f"kernel_distance/{stride}": sample.distance(reference.places[stride], TOO_SMALL)
-            for stride, sample in self.places.items()
-        }
-        still = "needs two consecutive frames in both sets"
-        return scores | {"pair_kernel_distance": self.pairs.distance(reference.pairs, still)}
+    def scores(self, reference: FeatureSample, chosen: Set[str] = KERNEL_METRICS) -> dict[str, Score]:
+        """The chosen distances from `reference`."""
+        scores = {}
+        if "kernel_distance" in chosen:
+            for stride, sample in self.places.items():
+                scores[f"kernel_distance/{stride}"] = sample.distance(reference.places[stride], TOO_SMALL)
+        if "pair_kernel_distance" in chosen:
+            scores["pair_kernel_distance"] = self.pairs.distance(reference.pairs, "needs two consecutive frames in both sets")
+        return scores
 
 
 @dataclass
@@ -185,7 +186,7 @@ class FeatureMeter(Meter):
 
     def scores(self) -> dict[str, Score]:
         """The kernel distances, if there is a target."""
-        return self.output.scores(self.target) if self._is_fed and self.chosen & KERNEL_METRICS else {}
+        return self.output.scores(self.target, self.chosen) if self._is_fed else {}
 
 
 def feature_scores(columns: Columns) -> dict[str, Score]:

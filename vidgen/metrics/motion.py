@@ -12,6 +12,7 @@ from pathlib import Path
 import numpy as np
 import torch
 from torch import Tensor
+from torch.utils.weak import WeakIdKeyDictionary
 
 from flow.engines import Dis, create_engine, describe
 from vidgen import durable
@@ -54,11 +55,15 @@ def _rounded(estimate: temporal.FlowEstimator) -> temporal.FlowEstimator:
 
 
 class MotionCache:
-    """Motion of reference frames, in files named after what it depends on: both frames, the engine and the format."""
+    """Motion of reference frames, in files named after what it depends on: both frames, the engine and the format.
+
+    A tensor must not be changed after it was passed as a frame.
+    """
 
     def __init__(self, engine: Engine, folder: Path | None) -> None:
         self._engine, self._folder = engine, folder.expanduser() if folder is not None else None
         self._num_bytes = _folder_bytes(self._folder) if self._folder else 0
+        self._digests = WeakIdKeyDictionary()  # a frame belongs to two pairs for each stride
 
     def __call__(self, first: Tensor, second: Tensor) -> temporal.Motion:
         path = self._path(first, second)
@@ -74,7 +79,9 @@ class MotionCache:
             return None
         digest = hashlib.sha256(f"motion 2, {self._engine.name}, {tuple(first.shape)}".encode())
         for frame in (first, second):
-            digest.update(frame.contiguous().numpy().data)
+            if frame not in self._digests:
+                self._digests[frame] = hashlib.sha256(frame.contiguous().numpy().data).digest()
+            digest.update(self._digests[frame])
         return self._folder / f"{digest.hexdigest()[:32]}.npz"
 
     def _write(self, path: Path, motion: temporal.Motion) -> None:

@@ -158,24 +158,25 @@ def stroke(
     if points is None:
         return
     columns, rows = points
-    for down in range(-brush, brush):
-        for right in range(-brush, brush):
-            _paint(canvas, rows + down, columns + right, color)
+    down, right = np.mgrid[-brush:brush, -brush:brush].reshape(2, -1, 1)
+    _paint(canvas, rows + down, columns + right, color)
     if ends:
-        for down in range(-2 * brush, 2 * brush):
-            for right in range(-2 * brush, 2 * brush):
-                if down**2 + right**2 < 4 * brush**2:
-                    _paint(canvas, rows[[0, -1]] + down, columns[[0, -1]] + right, color)
+        square = np.mgrid[-2 * brush : 2 * brush, -2 * brush : 2 * brush]
+        down, right = square[:, np.square(square).sum(axis=0) < 4 * brush**2, None]
+        _paint(canvas, rows[[0, -1]] + down, columns[[0, -1]] + right, color)
 
 
 def _paint(canvas: np.ndarray, rows: np.ndarray, columns: np.ndarray, color: Color) -> None:
+    """Draw the shifts of a curve, [shifts,pixels], one after the other."""
     height, width = canvas.shape[:2]
     rows, columns = rows.clip(0, height - 1), columns.clip(0, width - 1)
     if canvas.ndim == 2:
         canvas[rows, columns] = color[0]
         return
-    there = canvas[rows, columns]
-    canvas[rows, columns] = color if not there.any() else ((there.astype(np.float64) + color) / 2).astype(np.uint8)
+    ink = np.array(color, np.uint16)
+    for shift in zip(rows, columns, strict=True):
+        there = canvas[shift]
+        canvas[shift] = (there + ink) >> 1 if np.count_nonzero(there) else ink
 
 
 # --- poses ----------------------------------------------------------------------------------------------------------------

@@ -264,8 +264,9 @@ class World:
         spacing = _CHUNK_LENGTH / _PARKING_PER_SIDE
         for number in range(_PARKING_PER_SIDE):
             z = number * spacing + rng.uniform(3, 5)
-            car = self._car(int(rng.integers(len(things.CAR_SHAPES))), int(rng.integers(len(things.CAR_COLORS))), side > 0)
+            shape, color = int(rng.integers(len(things.CAR_SHAPES))), int(rng.integers(len(things.CAR_COLORS)))
             if rng.random() < 0.6:
+                car = self._car(shape, color, side > 0)
                 place = 2 * (index * _PARKING_PER_SIDE + number) + (side > 0)
                 mesh = car.mesh.marked(instance=1000 * CAR + place % _NUM_PARKING_INSTANCES)
                 yield car._replace(mesh=mesh), side * (self._kerb_x - 1.05), 0.0, z

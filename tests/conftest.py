@@ -54,6 +54,14 @@ def _temporary_files_lie_with_those_of_the_tests(tmp_path_factory: pytest.TempPa
 
 
 @pytest.fixture(autouse=True, scope="session")
+def _files_need_not_reach_the_disk() -> Iterator[None]:
+    """No test loses power. Programs that tests start do wait for the disk."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(os, "fsync", os.fstat)  # refuses the same bad descriptors
+        yield
+
+
+@pytest.fixture(autouse=True, scope="session")
 def _one_thread_from_the_start() -> None:
     torch.set_num_threads(1)
 

@@ -198,6 +198,7 @@ def test_inputs_that_make_no_pair_are_refused(clip, tmp_path):
         command.estimate(clip, output=tmp_path / "flow", engine="magic")
 
 
+@pytest.mark.long
 def test_engines_are_measured_on_middlebury(data_root):
     result = command.evaluate(data_root / "middlebury", engine="dis-fast")
     assert sorted(result["pairs"]) == ["Grove2", "RubberWhale", "Urban2", "Venus"]

@@ -196,6 +196,7 @@ def model(things: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
     return folder / "run"
 
 
+@pytest.mark.long
 def test_a_run_that_stopped_in_the_middle_of_the_curriculum_gives_the_same_weights(model: Path, tmp_path: Path) -> None:
     config = model.parent / "things.yaml"
     train(config, tmp_path / "run", steps=4)

@@ -44,6 +44,7 @@ def folders(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return root
 
 
+@pytest.mark.long
 def test_pictures_are_recognized_by_a_classifier_of_real_ones(folders: Path) -> None:
     right = evaluate.classes(folders / "right", real=folders / "real")
     wrong = evaluate.classes(folders / "wrong", real=folders / "real")

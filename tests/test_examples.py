@@ -328,6 +328,7 @@ def _shrink_demo(monkeypatch: pytest.MonkeyPatch) -> None:
 # --- pages, in the order in which a reader types them ---------------------------------------------------------------------
 
 
+@pytest.mark.long
 def test_the_readme_can_be_typed_from_top_to_bottom(
     workshop: Path, tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:

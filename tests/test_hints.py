@@ -83,9 +83,6 @@ def texts(value: ast.expr, constants: Mapping[str, ast.expr]) -> Iterator[str]:
         yield f"pip install 'vidgen-toolkit[{extra}]'"
 
 
-HINTS = list(hints())
-
-
 @cache
 def commands() -> dict[tuple[str, ...], click.Command]:
     found: dict[tuple[str, ...], click.Command] = {}
@@ -159,10 +156,8 @@ def faults(text: str) -> Iterator[str]:
     yield from (f"no key {key}" for key in keys if key not in configuration_keys() and not key.endswith((".yaml", ".json")))
 
 
-def test_there_are_hints_to_check():
-    assert len(HINTS) > 150
-
-
 def test_every_hint_names_what_is_there():
-    found = [f"{hint.place}: {hint.text!r}: {fault}" for hint in HINTS for fault in faults(hint.text)]
+    given = list(hints())
+    assert len(given) > 150
+    found = [f"{hint.place}: {hint.text!r}: {fault}" for hint in given for fault in faults(hint.text)]
     assert not found, "\n".join(found)

@@ -152,14 +152,18 @@ def room_of(module: str) -> str:
     return parts[0] if parts[0] == "flow" or len(parts) == 1 else parts[1]
 
 
-def read(path: Path) -> Source:
+def module_name(path: Path) -> str:
     parts = path.relative_to(REPOSITORY).with_suffix("").parts
-    name = ".".join(parts[:-1] if parts[-1] == "__init__" else parts)
-    return Source(name, ast.parse(path.read_text(encoding="utf-8")))
+    return ".".join(parts[:-1] if parts[-1] == "__init__" else parts)
 
 
-SOURCES = [read(path) for package in ("vidgen", "flow") for path in sorted((REPOSITORY / package).rglob("*.py"))]
-KNOWN = {source.name for source in SOURCES}
+FILES = {module_name(path): path for package in ("vidgen", "flow") for path in sorted((REPOSITORY / package).rglob("*.py"))}
+KNOWN = set(FILES)
+
+
+@pytest.fixture(scope="module")
+def sources() -> list[Source]:
+    return [Source(name, ast.parse(path.read_text(encoding="utf-8"))) for name, path in FILES.items()]
 
 
 def dotted(node: ast.AST) -> str:
@@ -258,26 +262,26 @@ def form_faults(source: Source) -> Iterator[str]:
             yield f"{source.name}: {part} says nothing about what is in it"
 
 
-def test_every_room_has_a_floor() -> None:
-    assert {source.room for source in SOURCES} - {FRONT_DOOR} <= set(FLOORS)
+def test_every_room_has_a_floor(sources: list[Source]) -> None:
+    assert {source.room for source in sources} - {FRONT_DOOR} <= set(FLOORS)
 
 
-def test_rooms_import_only_from_below_and_libraries_have_one_owner() -> None:
-    assert [fault for source in SOURCES for fault in import_faults(source)] == []
+def test_rooms_import_only_from_below_and_libraries_have_one_owner(sources: list[Source]) -> None:
+    assert [fault for source in sources for fault in import_faults(source)] == []
 
 
-def test_nothing_runs_foreign_code_or_writes_past_durable() -> None:
-    assert [fault for source in SOURCES for fault in call_faults(source)] == []
+def test_nothing_runs_foreign_code_or_writes_past_durable(sources: list[Source]) -> None:
+    assert [fault for source in sources for fault in call_faults(source)] == []
 
 
-def test_imports_are_absolute_and_names_say_something() -> None:
-    assert [fault for source in SOURCES for fault in form_faults(source)] == []
+def test_imports_are_absolute_and_names_say_something(sources: list[Source]) -> None:
+    assert [fault for source in sources for fault in form_faults(source)] == []
 
 
-def test_imports_run_in_no_circle() -> None:
+def test_imports_run_in_no_circle(sources: list[Source]) -> None:
     graph = {
         source.name: {item.target for item in source.imports(KNOWN) if item.target in KNOWN} - {source.name, FRONT_DOOR}
-        for source in SOURCES
+        for source in sources
         if source.name != FRONT_DOOR
     }
     try:
@@ -286,8 +290,8 @@ def test_imports_run_in_no_circle() -> None:
         pytest.fail(" <- ".join(error.args[1]))
 
 
-def test_the_training_loop_names_no_translator_and_no_file_format() -> None:
-    loop = next((source for source in SOURCES if source.name == "vidgen.training.loop"), None)
+def test_the_training_loop_names_no_translator_and_no_file_format(sources: list[Source]) -> None:
+    loop = next((source for source in sources if source.name == "vidgen.training.loop"), None)
     assert loop is not None
     translators = {name.split(".")[-1] for name in KNOWN if name.startswith("vidgen.translators.")} - SHARED
     texts = {node.value for node in ast.walk(loop.tree) if isinstance(node, ast.Constant) and isinstance(node.value, str)}

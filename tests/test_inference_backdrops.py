@@ -73,6 +73,7 @@ def test_stored_footage_shows_a_removal_as_it_did():
     assert cv2.absdiff(frames, read_picture(STORED / "expected" / "walk-6.png")).mean() < 0.1
 
 
+@pytest.mark.long
 def test_a_fixed_scene_stays_real_long_after_the_clip():
     maps = [
         filmed(8)[0],

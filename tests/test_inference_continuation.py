@@ -81,6 +81,7 @@ def test_a_border_that_jittered_in_the_clip_does_not_shake_the_picture():
     assert max(errors(kept(map(frame, range(8))), [frame(time) for time in range(7, 14)], np.s_[20:-10, 10:-10])) < 6
 
 
+@pytest.mark.long
 def test_a_subject_that_turns_back_takes_its_texture_along_and_leaves_the_wall_in_place():
     footage, frames = kept(map(swing, range(10))), [swing(time) for time in range(9, 14)]
     assert max(errors(footage, frames, np.s_[50:70, 48:62])) < 15

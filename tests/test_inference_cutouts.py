@@ -44,6 +44,7 @@ def moved(content, revision=None):
     return textured(Footage(content, "the model"), DRAWN, figure(SHIFT, 2), None, figure(grown=2))[0]
 
 
+@pytest.mark.long
 def test_the_gap_has_the_colors_around_it():
     hidden = figure(grown=6) > 0
     assert moved(content())[hidden].max() < 30
@@ -57,6 +58,7 @@ def test_the_subject_takes_neither_its_old_background_nor_the_network_along():
     assert new[figure(SHIFT, -3) > 0].mean() < 8
 
 
+@pytest.mark.long
 def test_a_subject_that_fills_most_of_the_frame_keeps_its_real_background():
     bust = [cv2.ellipse(np.zeros(SIZE, np.uint8), (x, 240), (160, 235), 0, 0, 360, 1, cv2.FILLED) for x in (160, 250)]
     picture = np.where(bust[0][..., None], np.uint8([220, 60, 60]), texture(0, 240, 324)[:, :320])

@@ -78,6 +78,7 @@ def test_a_surface_that_is_painted_beside_it_shows_nothing_of_what_it_covers():
     assert result[34:56, 102:112, 0].mean() < 45
 
 
+@pytest.mark.long
 def test_nothing_is_carried_across_a_cut():
     frames = [filmed(time, 0, seed=time // 6) for time in range(NUM_FRAMES)]
     frames[6:] = [(np.roll(labels, 8, axis=1), np.roll(255 - picture, 8, axis=1)) for labels, picture in frames[6:]]

@@ -74,6 +74,7 @@ def worst(result, expected):
     return cv2.blur(cv2.absdiff(result, expected), (7, 7)).max()
 
 
+@pytest.mark.long
 def test_a_subject_that_is_removed_from_a_single_background_leaves_the_scene_without_its_shadow():
     for time, result in enumerate(removal(content())):
         assert worst(result, filmed(time, runner=False)[1]) < 14, time
@@ -118,6 +119,7 @@ def test_the_unedited_maps_tell_the_moment():
     assert max(worst(result[40:], picture[40:]) for result, (_, picture) in zip(results, frames, strict=True)) < 14
 
 
+@pytest.mark.long
 def test_an_edit_asks_for_the_classes_that_are_really_behind_an_object():
     originals, gone = Originals.of(Footage(content(posts=True), "the model"), SIZE), ObjectMotion((RUNNER,), gone=[(0, 1)])
     wrong = []

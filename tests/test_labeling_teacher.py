@@ -79,6 +79,7 @@ def test_a_lesson_teaches_a_look_that_was_not_painted():
     assert found([(picture, classes)] * 4) > 0.9 > 0.6 > found([])
 
 
+@pytest.mark.long
 def test_lessons_cover_the_scene_and_do_not_grow_with_it(folder, monkeypatch):
     monkeypatch.setattr(teachers, "_MOST_LESSONS", 2)
     teacher, source = teachers.Teacher(FrameFeatures.load(), folder / "dinov2"), open_source(folder / "images")
@@ -88,6 +89,7 @@ def test_lessons_cover_the_scene_and_do_not_grow_with_it(folder, monkeypatch):
         assert np.mean(classes == scene(time)[1]) > 0.9
 
 
+@pytest.mark.long
 def test_paint_overrules_the_teacher_where_nothing_has_changed(folder, monkeypatch):
     everywhere_a_disk = torch.tensor([0.0, 0, 1]).view(1, 3, 1, 1).expand(1, 3, 32, 48)
     monkeypatch.setattr(TrainedHead, "probabilities", lambda *_: everywhere_a_disk)

@@ -142,6 +142,7 @@ def test_an_interrupted_training_goes_on_to_the_same_bits_and_keeps_its_plan(
     assert [name for name, value in whole.tensors.items() if not torch.equal(value, parts.tensors[name])] == []
 
 
+@pytest.mark.long
 def test_a_plan_is_changed_while_the_training_runs(balloons: Picture, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(budget, "MOST_STEPS", 6)
     monkeypatch.setattr(budget, "FEWEST_STEPS", 1)

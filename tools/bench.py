@@ -32,7 +32,7 @@ import click
 import numpy as np
 import torch
 from rich.console import Console
-from rich.table import Table
+from rich.table import Column, Table
 from torch.utils.flop_counter import FlopCounterMode
 
 from vidgen.networks import label_convolution
@@ -498,11 +498,11 @@ def main(what: str, repeats: int, only: str, as_json: bool) -> None:
     if as_json:
         print(json.dumps(report, indent=2))
         return
-    screen = Console()
+    screen = Console(width=None if sys.stdout.isatty() else 132)
     screen.print(report["runtime"])
     for name in jobs:
         if name in report:
-            table = Table(*report[name][0], title=name)
+            table = Table(*(Column(key.replace("_", " "), overflow="fold") for key in report[name][0]), title=name)
             for row in report[name]:
                 table.add_row(*(str(value) for value in row.values()))
             screen.print(table)

@@ -133,7 +133,7 @@ class Builder:
         origin = points[0] if pivot is None else np.asarray(pivot, dtype=np.float64)
         frame = np.array([right, cross(right, front), origin]).T.copy()
         light = self._sun.on(front) if light is None else np.asarray(light)
-        tint = np.minimum(np.maximum(np.multiply(color, light), 0), 255)
+        tint = np.clip(np.asarray(color) * light, 0, 255)
         texture = (1 / repeat[0], 1 / repeat[1], *offset)
         self._surfaces.append((frame, texture, textures.NAMES.index(tile), tint, haze, label, 0, 0, layer, 0.0, 0.0, swing))
         self._corners.append((points - origin) @ frame[:, :2])

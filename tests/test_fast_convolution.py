@@ -7,8 +7,8 @@ import torch
 from torch import nn
 
 from flow.warp import warp
+from vidgen.kernels import compiler, winograd
 from vidgen.networks import fast_convolution as fast
-from vidgen.networks import products
 from vidgen.networks.anchor import Anchor
 from vidgen.networks.compact import CompactGenerator, LabelWindow
 from vidgen.networks.compact_layers import Sum
@@ -16,17 +16,18 @@ from vidgen.networks.composite import CompositeGenerator
 from vidgen.networks.encoding import IdWindow, instance_edges, one_hot
 from vidgen.networks.layers import halve, pooled, tiles_of
 
-pytestmark = pytest.mark.skipif(not torch.backends.mkl.is_available(), reason="they are only used on x86")
+pytestmark = pytest.mark.skipif(not compiler.is_supported(), reason="kernels need Linux and AVX2")
 
 
-@pytest.fixture(params=["MKL", "oneDNN"])
-def either_library(request, monkeypatch):
-    monkeypatch.setattr(products, "prefers_mkl", lambda: request.param == "MKL")
+@pytest.fixture(params=["apart", "together"])
+def either_schedule(request, monkeypatch, checked_kernels):
+    monkeypatch.setattr(winograd, "_HEAVY_BYTES", 0 if request.param == "together" else 1 << 30)
 
 
 @pytest.fixture(autouse=True)
 def _narrow_layers_use_winograd_on_any_processor(monkeypatch):
-    monkeypatch.setattr(fast, "_WIDE", 19)
+    monkeypatch.setattr(fast, "_WIDE", 8)
+    monkeypatch.setattr(compiler, "LEAST_VALUES", 0)
 
 
 def _pair(inputs, outputs, side, **options):
@@ -60,13 +61,13 @@ SIZES = [(16, 16), (61, 47), (4, 131), (150, 90)]
         ((8, 5, 3), {"stride": 2, "bias": False}, fast.Packed),
     ],
 )
-def test_any_size_and_padding_gives_the_same_result(layer, options, kind, size, either_library):
+def test_any_size_and_padding_gives_the_same_result(layer, options, kind, size, either_schedule):
     plain, quick = _pair(*layer, **options)
     assert type(quick) is kind
     _assert_same(plain, quick, torch.randn(2, layer[0], *size))
 
 
-def test_a_transposed_convolution_gives_the_same_result_as_sizes_change(either_library):
+def test_a_transposed_convolution_gives_the_same_result_as_sizes_change(either_schedule):
     plain = nn.ConvTranspose2d(168, 160, 3, 2, 1, 1)
     quick = copy.deepcopy(plain)
     fast.accelerate(quick)
@@ -184,15 +185,6 @@ def test_the_lean_generator_continues_a_video_as_in_training(num_extras, widths,
         torch.testing.assert_close(bare.frame, expected.frame, atol=2e-3, rtol=0)
         assert bare.image_features.numel() == 0 < found.image_features.numel()
         past, anchor = expected.frame, expected.anchor
-
-
-@pytest.mark.parametrize("layout", [torch.contiguous_format, torch.channels_last])
-def test_a_layer_adds_its_last_channels_for_an_input_in_parts(layout):
-    plain, quick = _pair(7, 10, 3)
-    x, total = torch.randn(2, 7, 12, 16), torch.randn(2, 4, 12, 16).to(memory_format=layout)
-    with torch.inference_mode():
-        torch.testing.assert_close(quick.first_outputs(x, 6), plain(x)[:, :6])
-        torch.testing.assert_close(quick.add_to(total.clone(), x[:, :5], x[:, 5:]), total + plain(x)[:, 6:])
 
 
 @pytest.mark.parametrize("size", [(12, 16), (150, 190)])

@@ -26,6 +26,7 @@ FLOORS = {
     "deprecation": 1,
     "privacy": 1,
     "heap": 1,
+    "kernels": 1,
     "progress": 1,
     "kinds": 1,
     "types": 1,
@@ -68,6 +69,7 @@ SHARED = {"base", "settings", "losses", "cascade"}  # files of the translators' 
 ONLY_IN = {
     "av": {"vidgen.media.decoding", "vidgen.media.encoding", "vidgen.media.cameras"},
     "PIL": {"vidgen.media.images"},
+    "llvmlite": {"vidgen.kernels.compiler"},
     "click": {"vidgen.cli"},
     "yaml": {"vidgen.config"},
     **{

@@ -9,7 +9,6 @@ import torch
 from torch import Tensor
 from torch.nn import functional as F
 
-from vidgen.networks import efficientnet_inference
 from vidgen.networks.efficientnet import LITE0, LITE2, EfficientNetFeatures, EfficientNetShape
 
 PLAN = [
@@ -138,16 +137,18 @@ def test_the_published_weights_fit_and_fold() -> None:
 
 
 @pytest.mark.parametrize("size", [(32, 32), (64, 45), (97, 40), (150, 35), (139, 33)])
-@pytest.mark.parametrize("least_rows", [3, 1000])
-def test_strips_of_any_size_give_the_features_of_the_whole_frame(size, least_rows, monkeypatch):
-    monkeypatch.setattr(efficientnet_inference, "_STRIP_BYTES", 0)
-    monkeypatch.setattr(efficientnet_inference, "_LEAST_ROWS", least_rows)
+@pytest.mark.parametrize("num_threads", [1, 3])
+def test_inference_gives_the_same_features_at_any_size(size, num_threads, checked_kernels):
+    torch.set_num_threads(num_threads)
     features = EfficientNetFeatures(random_weights(LITE0))
     images = 8 * torch.randn(2, 3, *size, generator=torch.Generator().manual_seed(0))  # large enough to be clipped
-    torch.testing.assert_close(efficientnet_inference.for_inference(features)(images), features(images), atol=1e-4, rtol=1e-4)
+    torch.testing.assert_close(torch.inference_mode()(features.forward)(images), features(images), atol=1e-4, rtol=1e-4)
 
 
-def test_the_features_for_inference_still_have_a_gradient():
+def test_the_features_still_have_a_gradient_after_inference(checked_kernels):
     images = torch.rand(1, 3, 32, 32, requires_grad=True)
-    efficientnet_inference.for_inference(EfficientNetFeatures(random_weights(LITE0)))(images)[2].sum().backward()
+    features = EfficientNetFeatures(random_weights(LITE0))
+    with torch.inference_mode():
+        features(images)
+    features(images)[2].sum().backward()
     assert images.grad.abs().sum() > 0

@@ -29,7 +29,6 @@ from vidgen.metrics.backbones import (
 from vidgen.metrics.learned import MetricNetworks
 from vidgen.metrics.programs import is_torchscript, load_torchscript
 from vidgen.networks.efficientnet import EfficientNetFeatures
-from vidgen.networks.efficientnet_inference import for_inference
 from vidgen.types import Pretrained
 from vidgen.weights.pretrained import CATALOG
 from vidgen.weights.pretrained import load as load_pretrained
@@ -193,7 +192,7 @@ class _Loader:
         loaded = load_pretrained([Pretrained(_PACKAGED, "`metrics`")], files)
         features = loaded.networks[_PACKAGED]
         assert isinstance(features, EfficientNetFeatures)
-        self.networks.features = for_inference(features)
+        self.networks.features = features
         if not files:
             self.used[_PACKAGED] = WeightsUsed(path=f"package {_PACKAGED}", sha256=loaded.sha256[_PACKAGED], published=True)
 

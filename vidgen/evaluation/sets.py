@@ -76,7 +76,7 @@ class SetSample:
         if self.features is not None and reference.features is not None:
             scores |= self.features.scores(reference.features, self.chosen)
         if self.places is not None and reference.places is not None:
-            scores |= self.places.scores(reference.places)
+            scores |= self.places.scores(reference.places, self.chosen)
         return scores
 
 

@@ -10,11 +10,11 @@ from dataclasses import dataclass, field
 import numpy as np
 import torch
 from torch import Tensor
-from torch.nn import functional as F
 
 from vidgen.metrics import quality
 from vidgen.metrics.score import Score
 from vidgen.metrics.temporal import Columns, Frames, Meter, mean_decibels, mean_score
+from vidgen.networks.layers import pooled
 
 FRAME_SCORES = ("psnr", "ssim", "ssim_luma", "ms_ssim")
 CHANGE_SCORES = ("tpsnr", "tssim")
@@ -36,6 +36,7 @@ class FidelityMeter(Meter):
     chosen: Set[str]
     _before: Frames | None = None
 
+    @torch.inference_mode()
     def add(self, frames: Frames) -> dict[str, float]:
         """Measure a frame; returns a row of `Columns`."""
         before, self._before = self._before, frames
@@ -94,6 +95,7 @@ class AlignmentMeter(Meter):
     _errors: list[tuple[float, ...]] = field(default_factory=list)
     _brightest: tuple[np.ndarray, np.ndarray] | None = None
 
+    @torch.inference_mode()
     def add(self, frames: Frames) -> dict[str, float]:
         """Look at a frame; it adds no column."""
         if frames.target is None:
@@ -148,4 +150,4 @@ class AlignmentMeter(Meter):
 
 def _small_luma(frame: Tensor) -> Tensor:
     gray = quality.luma(frame)
-    return F.avg_pool2d(gray, 2) if min(gray.shape[-2:]) >= 64 else gray
+    return pooled(gray, 2) if min(gray.shape[-2:]) >= 64 else gray

@@ -13,6 +13,9 @@ import torch
 from torch import Tensor
 from torch.nn import functional as F
 
+from vidgen.kernels import compiler, windows
+from vidgen.kernels.language import LANES
+
 MAX_DECIBELS = 100.0
 SSIM_SIGMA = 1.5
 SSIM_WINDOW = 11
@@ -111,17 +114,16 @@ def ssim_terms(first: Tensor, second: Tensor) -> SsimTerms | None:
 def _ssim_terms(first: Tensor, second: Tensor) -> tuple[Tensor, Tensor]:
     """The luminance term and the contrast-structure term of every window inside the frame."""
     constant_1, constant_2 = 0.01**2, 0.03**2
-    mean_1, mean_2 = _gaussian_window(first), _gaussian_window(second)
+    offsets = torch.arange(SSIM_WINDOW, dtype=first.dtype, device=first.device) - SSIM_WINDOW // 2
+    window = torch.exp(-offsets.square() / (2 * SSIM_SIGMA**2))
+    window = window / window.sum()
+    if compiler.suit(first, second) and first.shape == second.shape and first.shape[-1] >= SSIM_WINDOW + LANES:
+        return windows.similarity(first, second, window, (constant_1, constant_2))
+    mean_1, mean_2 = _filtered(first, window), _filtered(second, window)
     product, squares = mean_1 * mean_2, mean_1.square() + mean_2.square()
-    variances = _gaussian_window(first.square() + second.square()) - squares
-    covariance = _gaussian_window(first * second) - product
+    variances = _filtered(first.square() + second.square(), window) - squares
+    covariance = _filtered(first * second, window) - product
     return (2 * product + constant_1) / (squares + constant_1), (2 * covariance + constant_2) / (variances + constant_2)
-
-
-def _gaussian_window(values: Tensor) -> Tensor:
-    offsets = torch.arange(SSIM_WINDOW, dtype=values.dtype, device=values.device) - SSIM_WINDOW // 2
-    kernel = torch.exp(-offsets.square() / (2 * SSIM_SIGMA**2))
-    return _filtered(values, kernel / kernel.sum())
 
 
 def _filtered(values: Tensor, kernel: Tensor) -> Tensor:
@@ -137,6 +139,8 @@ def _filtered(values: Tensor, kernel: Tensor) -> Tensor:
 
 def local_variance(frames: Tensor, window: int = 7) -> Tensor:
     """Variance inside the window around each pixel (clipped at the border), mean over channels; [N,1,H,W]."""
+    if compiler.suit(frames):
+        return windows.variance(frames, window)
 
     def smooth(values: Tensor) -> Tensor:
         return _window_mean(_window_mean(values, window, dim=-1), window, dim=-2)

@@ -6,8 +6,9 @@ import torch
 from torch import Tensor
 from torch.nn import functional as F
 
-from flow.warp import warp
-from vidgen.networks.layers import is_plain_inference, pooled, without_autocast
+from vidgen.kernels import compiler, planes
+from vidgen.networks.anchor import warp_bilinear
+from vidgen.networks.layers import pooled, without_autocast
 
 _NUM_STEPS = 2
 _NUM_WINDOWS = 8
@@ -56,14 +57,7 @@ def _correction(flow: Tensor, before: Tensor, now: Tensor, stride: int, counted:
     start = pooled(flow, stride) / stride
     total = torch.zeros_like(start)
     for _ in range(_NUM_STEPS):
-        moved = warp(before, start + total)
-        difference = moved - now
-        weight = 1 / (_lengths(difference) + _ROBUSTNESS)
-        weight = weight if counted is None else weight * counted
-        dx, dy = _slopes(moved)
-        products = [
-            (a * b).sum(1, keepdim=True) * weight for a, b in ((dx, dx), (dx, dy), (dy, dy), (dx, difference), (dy, difference))
-        ]
+        products = _normal_equations(warp_bilinear(before, start + total), now, counted)
         sums = down @ torch.cat([*products, total], dim=1) @ across.t()
         xx, xy, yy, x, y, so_far_x, so_far_y = sums.split(1, dim=1)
         xx, yy, x, y = xx + _CAUTION, yy + _CAUTION, x + _CAUTION * so_far_x, y + _CAUTION * so_far_y
@@ -72,11 +66,16 @@ def _correction(flow: Tensor, before: Tensor, now: Tensor, stride: int, counted:
     return F.interpolate(stride * total, scale_factor=float(stride), mode="bilinear", align_corners=False)
 
 
-def _lengths(vectors: Tensor) -> Tensor:
-    """The norm over the channels; torch's own is ten times slower."""
-    if is_plain_inference():
-        return vectors.square().sum(1, keepdim=True).sqrt()
-    return vectors.norm(dim=1, keepdim=True)
+def _normal_equations(moved: Tensor, now: Tensor, counted: Tensor | None) -> list[Tensor]:
+    """The weighted products of slopes and differences at each place: five channels in all."""
+    if compiler.suit(moved, now):
+        products = planes.normal_equations(moved, now, _ROBUSTNESS)
+        return [products if counted is None else products * counted]
+    difference = moved - now
+    weight = 1 / (difference.norm(dim=1, keepdim=True) + _ROBUSTNESS)
+    weight = weight if counted is None else weight * counted
+    dx, dy = _slopes(moved)
+    return [(a * b).sum(1, keepdim=True) * weight for a, b in ((dx, dx), (dx, dy), (dy, dy), (dx, difference), (dy, difference))]
 
 
 def _windows(length: int, like: Tensor) -> Tensor:

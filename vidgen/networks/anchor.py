@@ -8,7 +8,8 @@ import torch
 from torch import Tensor
 from torch.nn import functional as F
 
-from flow.warp import MOST_BANDS, sample, sampling_grid, warp
+from flow.warp import sample, sampling_grid, warp
+from vidgen.kernels import compiler, sampling
 from vidgen.networks.layers import is_plain_inference, pooled
 
 
@@ -50,14 +51,12 @@ class Anchor(NamedTuple):
 
     def fetch(self, previous: Tensor, flow: Tensor) -> Tensor:
         """Its pixels where they are known, and elsewhere those of `previous` [N,3,H,W] along `flow` [N,2,H,W]."""
-        if not is_plain_inference() or not previous.is_cpu or len(previous) > 1:
-            fetched = warp_bicubic(self.frame, self.flow)
-            return torch.lerp(warp_bicubic(previous, flow), fetched, self.known)
-        if self.frame is previous and self.flow is flow:
-            return warp_bicubic(previous, flow)
-        if self.known.mean() < 0.5:
-            return _mixed_in(warp_bicubic(previous, flow), self.frame, self.flow, self.known)
-        return _mixed_in(warp_bicubic(self.frame, self.flow), previous, flow, 1 - self.known)
+        if _suit_kernel(previous, flow, self.frame, self.flow, self.known):
+            if self.frame is previous and self.flow is flow:
+                return warp_bicubic(previous, flow)
+            return sampling.bicubic((self.frame, self.flow, self.known), (previous, flow, 1 - self.known))
+        fetched = warp_bicubic(self.frame, self.flow)
+        return torch.lerp(warp_bicubic(previous, flow), fetched, self.known)
 
     def moved(self, previous: Tensor, flow: Tensor, known: Tensor, max_age: int) -> Anchor:
         """The anchor of the next frame.
@@ -69,7 +68,7 @@ class Anchor(NamedTuple):
             max_age: number of frames after which `previous` replaces an anchor.
         """
         renewed = (self.age == 0) | (self.age >= max_age)
-        further, enlarged = warp(torch.cat([self.flow, self.enlargement], dim=1), flow).split([2, 1], dim=1)
+        further, enlarged = warp_bilinear(torch.cat([self.flow, self.enlargement], dim=1), flow).split([2, 1], dim=1)
         return Anchor(
             _chosen(renewed, previous, self.frame),
             _chosen(renewed, flow, flow + further),
@@ -77,18 +76,6 @@ class Anchor(NamedTuple):
             torch.where(renewed, torch.ones_like(self.age), self.age + 1),
             enlarged.detach() + enlargement(flow.detach()),
         )
-
-
-def _mixed_in(base: Tensor, image: Tensor, flow: Tensor, share: Tensor) -> Tensor:
-    """`base` [1,3,H,W] blended in place with `warp_bicubic(image, flow)`. Sampling is slow, and is left out where `share` is 0."""
-    (places,) = share.flatten().nonzero().unbind(1)
-    if len(places):
-        places = torch.cat([places, places[:1].expand(-len(places) % MOST_BANDS)])  # threads share rows of equal length
-        grid = sampling_grid(flow).permute(0, 3, 1, 2).flatten(2).gather(2, places.expand(1, 2, -1))
-        others = _bicubic(image, grid.unflatten(2, (MOST_BANDS, -1)).permute(0, 2, 3, 1)).flatten(2)
-        pixels, index = base.view(1, 3, -1), places.expand_as(others)
-        pixels.scatter_(2, index, torch.lerp(pixels.gather(2, index), others, share.take(places)))
-    return base
 
 
 def _chosen(which: Tensor, one: Tensor, other: Tensor) -> Tensor:
@@ -124,13 +111,20 @@ def warp_bicubic(image: Tensor, flow: Tensor) -> Tensor:
 
     Source: Keys, "Cubic Convolution Interpolation for Digital Image Processing", 1981, with a = -0.75.
     """
-    return _bicubic(image, sampling_grid(flow))
+    if _suit_kernel(image, flow):
+        return sampling.bicubic((image, flow, flow.new_ones(flow.shape[-1]).expand_as(flow[:, :1])))
+    return sample(image.float(), sampling_grid(flow), "bicubic").clamp(-1, 1)
 
 
-def _bicubic(image: Tensor, grid: Tensor) -> Tensor:
-    return sample(image.float(), grid, "bicubic").clamp(-1, 1)
+def warp_bilinear(image: Tensor, flow: Tensor) -> Tensor:
+    """`flow.warp.warp`, by a kernel if possible."""
+    return sampling.bilinear(image, flow) if _suit_kernel(image, flow) else warp(image, flow)
 
 
 def warp_nearest(image: Tensor, flow: Tensor) -> Tensor:
     """Sample `image` [N,C,H,W] along `flow` with nearest-neighbor interpolation."""
-    return sample(image.float(), sampling_grid(flow), "nearest")
+    return sampling.nearest(image, flow) if _suit_kernel(image, flow) else sample(image.float(), sampling_grid(flow), "nearest")
+
+
+def _suit_kernel(image: Tensor, flow: Tensor, *others: Tensor) -> bool:
+    return compiler.suit(image, flow, *others) and image.shape[2:] == flow.shape[2:]

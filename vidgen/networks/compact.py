@@ -19,6 +19,7 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 
 from flow.warp import bounded, in_frame, sample, warp
+from vidgen.kernels import compiler, sampling
 from vidgen.networks.alignment import correction
 from vidgen.networks.anchor import Anchor, color_likeness, warp_bicubic, warp_nearest
 from vidgen.networks.compact_embedding import Embedding
@@ -38,6 +39,7 @@ from vidgen.networks.compact_layers import (
 )
 from vidgen.networks.compact_layers import space_to_depth as space_to_depth
 from vidgen.networks.composite import Composition
+from vidgen.networks.fast_convolution import convolved
 from vidgen.networks.layers import beside, is_plain_inference, pooled
 
 ADAM_BETAS = (0.5, 0.99)
@@ -412,7 +414,10 @@ class CompactGenerator(nn.Module):
         tile = self.noise[level].roll(shift, dims=(1, 2))
         rows, columns = (torch.arange(length, device=tile.device) % NOISE_SIDE for length in (height, width))
         if traveled is not None:
-            across, down = (pooled(traveled, 2**level) / 2**level if level else traveled).unbind(1)
+            traveled = pooled(traveled, 2**level) / 2**level if level else traveled
+            if compiler.suit(traveled, tile):
+                return sampling.noise(tile, traveled).to(like.dtype)
+            across, down = traveled.unbind(1)
             return _noise_at(tile, torch.stack([columns + across, rows[:, None] + down], dim=1)).to(like.dtype)
         tiled = tile.index_select(1, rows).index_select(2, columns).unsqueeze(0)
         return tiled.to(like.dtype).expand(len(like), -1, -1, -1)
@@ -429,7 +434,7 @@ class CompactGenerator(nn.Module):
                 result.append(coarse)
                 continue
             extra = coordinates(coarse, place) if self._has_positions(level) else self._noise(coarse, level, noise_shift, traveled)
-            result.append(F.relu(layer(beside(coarse, extra)), inplace=True))
+            result.append(convolved(layer, beside(coarse, extra), slope=0))
         return result
 
     def _mask(self, logit: Tensor, trusted: Tensor) -> Tensor:

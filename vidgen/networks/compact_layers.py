@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import itertools
 from collections.abc import Sequence
 from typing import NamedTuple
@@ -11,8 +12,12 @@ from einops import rearrange
 from torch import Tensor, nn
 from torch.nn import functional as F
 
+from vidgen.kernels import vectors
+from vidgen.kernels.language import LANES
+from vidgen.kernels.modulation import Modulation
+from vidgen.kernels.subpixels import Reader
 from vidgen.networks.composite import FLOW_SCALE
-from vidgen.networks.fast_convolution import Divisible, Packed
+from vidgen.networks.fast_convolution import Divisible, Packed, convolved
 from vidgen.networks.layers import InstanceNorm, beside, is_plain_inference, planar, pooled, tiles_of
 
 SLOPE = 0.2
@@ -36,15 +41,15 @@ class Sum(NamedTuple):
         """The sum itself."""
         total = self.start
         for layer, x in self.terms:
-            total = total + layer(x)
+            total = convolved(layer, x, plus=total)
         return total
 
     def narrowed(self, narrow: nn.Module) -> Tensor:
         """A 1x1 layer on the sum. Both are linear, so a layer that can takes it into its weights and computes fewer channels."""
         fast = [(layer, x) for layer, x in self.terms if isinstance(layer, Divisible) and layer.applies(x)]
-        if len(fast) < len(self.terms):
-            return narrow(self.total())
         assert isinstance(narrow, nn.Conv2d)
+        if len(fast) < len(self.terms) or narrow.out_channels < LANES:
+            return narrow(self.total())
         total = narrow(self.start)
         for layer, x in fast:
             total = layer.add_through(total, x, narrow.weight)
@@ -63,10 +68,8 @@ class _Modulated(nn.Module):
         self.conv = nn.Conv2d(channels, channels, 3, padding=1)
 
     def forward(self, x: Tensor, modulation: Tensor) -> Tensor:
-        if isinstance(self.modulation, Packed) and self.modulation.applies(x):
-            x = self.norm(x)
-            x.addcmul_(x, self.modulation.first_outputs(modulation, x.shape[1]))
-            return F.leaky_relu_(self.modulation.add_to(x, modulation), SLOPE)
+        if isinstance(self.modulation, Packed) and self.modulation.applies(x) and vectors.suit(x):
+            return self.modulation.fused(functools.partial(Modulation, eps=self.norm.eps, slope=SLOPE), x, modulation)
         gain, offset = F.conv2d(modulation, self.modulation.weight, self._bias()).chunk(2, dim=1)
         return F.leaky_relu(torch.addcmul(offset, self.norm(x), gain), SLOPE, inplace=True)
 
@@ -134,7 +137,7 @@ class Tail(nn.Module):
             features = self.decoder(Sum(_doubled(features.narrowed(self.narrow))), modulations)
         x = features.total() if hint is None else features.total() + hint
         x = _doubled(self.last(F.leaky_relu(x, SLOPE)))
-        x = F.leaky_relu(self.full(beside(x, *pixels)), SLOPE, inplace=True)
+        x = convolved(self.full, beside(x, *pixels), slope=SLOPE)
         raw, repair = torch.tanh(self.head(x).float()).chunk(2, dim=1)
         return raw, _detail(MAX_REPAIR * repair)
 
@@ -161,11 +164,12 @@ class LeanTail(nn.Module):
     ) -> tuple[Tensor, None]:
         """See `Tail`; the past is only read from `pixels`, and is not repaired."""
         decoded = self.decoder(features, modulations).total()
-        if isinstance(self.read, Packed) and self.read.applies(decoded) and decoded is not features.start:  # others read it too
-            x = self.read.add_to(decoded, pixels[0], torch.cat(list(pixels[1:]), dim=1))
+        if isinstance(self.read, Packed) and self.read.applies(decoded) and vectors.suit(decoded, pixels[0]):
+            reader = functools.partial(Reader, num_channels=pixels[0].shape[1], slope=SLOPE)
+            x = self.read.fused(reader, decoded, pixels[0], torch.cat(list(pixels[1:]), dim=1))
         else:
-            x = decoded + self.read(beside(*pixels))
-        x = F.leaky_relu(self.mix(F.leaky_relu(x, SLOPE, inplace=True)), SLOPE, inplace=True)
+            x = convolved(self.read, beside(*pixels), plus=decoded, slope=SLOPE)
+        x = convolved(self.mix, x, slope=SLOPE)
         return _pixels_of(self.head(x).float()), None
 
 
@@ -181,9 +185,9 @@ class Hint(nn.Module):
         self.downs = nn.ModuleList(nn.Conv2d(a, b, 3, 2, 1) for a, b in itertools.pairwise(self.channels))
 
     def forward(self, picture: Tensor) -> list[Tensor]:
-        levels = [F.relu(self.first(space_to_depth(picture, self.stride)), inplace=True)]
+        levels = [convolved(self.first, space_to_depth(picture, self.stride), slope=0)]
         for layer in self.downs:
-            levels.append(F.relu(layer(levels[-1]), inplace=True))
+            levels.append(convolved(layer, levels[-1], slope=0))
         return [picture if self.fine is None else self.fine(space_to_depth(picture, 2)), *levels]
 
 

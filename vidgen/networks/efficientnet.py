@@ -7,6 +7,7 @@ the odd pixel on the right and at the bottom, and the input is images in -1..1.
 
 from __future__ import annotations
 
+import functools
 import math
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -15,7 +16,10 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
+from vidgen.kernels import compiler
+from vidgen.kernels.bottleneck import Bottleneck
 from vidgen.networks.layers import without_autocast
+from vidgen.networks.onednn import stacked
 
 _BATCH_NORM_EPS = 1e-3
 _STEM_CHANNELS = 32
@@ -102,6 +106,14 @@ class Block(nn.Module):
         result = self.project(F.relu6(self.depthwise(wide), inplace=True))
         return result + x if self.has_skip else result
 
+    def fused(self, x: Tensor) -> Tensor:
+        """The same by a kernel. The weights must not change after its first use."""
+        return stacked([self._kernel(pixels) for pixels in x.permute(0, 2, 3, 1)])
+
+    @functools.cached_property
+    def _kernel(self) -> Bottleneck:
+        return Bottleneck(self.expand, self.depthwise, self.project, has_skip=self.has_skip)
+
 
 class EfficientNetFeatures(nn.Module):
     """Six feature maps of an image, shallow to deep, always in float32; frozen, with gradient to the image.
@@ -158,12 +170,13 @@ class EfficientNetFeatures(nn.Module):
             num_taps: number of maps, shallowest first; deeper layers are not computed.
         """
         with without_autocast(images):
-            x = F.relu6(self.stem(images.float().contiguous(memory_format=torch.channels_last)))
-            taps = [x]
+            x = F.relu6(self.stem(images.float().contiguous(memory_format=torch.channels_last)), inplace=True)
+            taps, is_fused = [x], compiler.suit(images)
             for index, block in enumerate(self.blocks):
                 if len(taps) == num_taps:
                     break
-                x = block(x)
+                assert isinstance(block, Block)
+                x = block.fused(x) if is_fused else block(x)
                 if index in self.tapped_blocks:
                     taps.append(x)
         return taps

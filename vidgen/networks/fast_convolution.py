@@ -21,15 +21,17 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 from torch.nn.modules.conv import _ConvNd
 
-from vidgen.networks import onednn, winograd
+from vidgen.kernels import compiler, winograd
+from vidgen.kernels.language import LANES
+from vidgen.networks import onednn
 from vidgen.networks.encoding import IdWindow
 from vidgen.networks.layers import is_plain_inference
 
 _Convolve = Callable[..., Tensor]
 """[H,W,in_channels] -> [H,W,out_channels]."""
 
-_WIDE, _WIDE_RESAMPLING = 40 if torch.backends.cpu.get_cpu_capability() == "AVX512" else 19, 80
-"""Winograd's algorithm pays from this many pairs of channels per channel that it transforms; 19 is 48 by 32, 80 is 128 by 256.
+_WIDE, _WIDE_RESAMPLING = (19, 80) if torch.backends.cpu.get_cpu_capability() == "AVX512" else (8, 20)
+"""Winograd's algorithm pays from this many pairs of channels per channel that it transforms; 8 is 16 by 16, 80 is 128 by 256.
 Wider registers speed up the multiplications that it saves, but not its sums."""
 _SMALL_BYTES = 1 << 20
 _FEW_PIXELS = 128
@@ -60,11 +62,21 @@ def convolve_window(conv: nn.Module, window: IdWindow) -> Tensor:
     return _each(functools.partial(conv.prepared_for(window.planes), expand=window.expanded), window.planes)
 
 
+def convolved(conv: nn.Module, x: Tensor, *, plus: Tensor | None = None, slope: float = 1.0) -> Tensor:
+    """`leaky_relu(conv(x) + plus, slope)`, in one pass if the layer allows it."""
+    if isinstance(conv, Winograd) and conv.applies(x):
+        return _each(functools.partial(conv.prepared_for(x), slope=slope), x, *([] if plus is None else [plus]))
+    result = conv(x) if plus is None else plus + conv(x)
+    return result if slope == 1 else F.leaky_relu(result, slope, inplace=True) if slope else F.relu(result, inplace=True)
+
+
 def _shortcut_for(conv: _ConvNd) -> type[_Shortcut] | None:
     if (conv.dilation, conv.groups) != ((1, 1), 1) or isinstance(conv.padding, str):
         return None
     shape = (conv.kernel_size, conv.stride, conv.padding)
     width = conv.in_channels * conv.out_channels / (conv.in_channels + conv.out_channels)
+    if not compiler.is_supported() or min(conv.in_channels, conv.out_channels) < LANES:
+        width = 0
     is_wide_resampling = shape == ((3, 3), (2, 2), (1, 1)) and width >= _WIDE_RESAMPLING
     if type(conv) is nn.ConvTranspose2d:
         return TransposedWinograd if is_wide_resampling and conv.output_padding == (1, 1) else None
@@ -79,15 +91,8 @@ def _shortcut_for(conv: _ConvNd) -> type[_Shortcut] | None:
     return Packed if conv.padding_mode == "zeros" and conv.weight.nbytes <= _SMALL_BYTES else None
 
 
-def _each(convolve: _Convolve, x: Tensor) -> Tensor:
-    return onednn.stacked([convolve(sample) for sample in x.permute(0, 2, 3, 1)])
-
-
-def _added(convolve: _Convolve, x: Tensor, total: Tensor) -> Tensor:
-    total = total.contiguous(memory_format=torch.channels_last)
-    for sample, sums in zip(x.permute(0, 2, 3, 1), total.permute(0, 2, 3, 1), strict=True):
-        convolve(sample, sums)
-    return total
+def _each(convolve: _Convolve, *inputs: Tensor) -> Tensor:
+    return onednn.stacked([convolve(*samples) for samples in zip(*(x.permute(0, 2, 3, 1) for x in inputs), strict=True)])
 
 
 class _Shortcut(_ConvNd):
@@ -95,13 +100,15 @@ class _Shortcut(_ConvNd):
 
     weight_copies = 1
     """Size of the prepared weights, relative to the originals."""
+    is_kernel = False
     _prepared: tuple[tuple[int, ...], dict[tuple[int, ...], _Convolve]] | None = None
 
     def applies(self, x: Tensor) -> bool:
         """Whether the second algorithm is used for this input."""
         if not is_plain_inference() or torch.is_autocast_enabled("cpu"):
             return False
-        return x.is_cpu and x.dtype == torch.float32 and x.shape[-2:].numel() >= _FEW_PIXELS and not self.weight.is_inference()
+        fits = x.is_cpu and x.dtype == torch.float32 and x.shape[-2:].numel() >= _FEW_PIXELS and not self.weight.is_inference()
+        return fits and (not self.is_kernel or compiler.is_available())
 
     def forward(self, *inputs: Any, **options: Any) -> Tensor:
         if len(inputs) != 1 or options or not self.applies(x := inputs[0]):
@@ -143,7 +150,7 @@ class Divisible(_Shortcut, nn.Conv2d):
         return self.prepare_with(self.weight, self.bias, height, width)
 
     def prepare_with(self, weight: Tensor, bias: Tensor | None, height: int, width: int) -> _Convolve:
-        """The same with other weights. With a second argument, the convolution adds its result to that in place."""
+        """The same with other weights. With a second argument, the convolution adds its result to that, which it may overwrite."""
         raise NotImplementedError
 
     def add_through(self, total: Tensor, x: Tensor, mixing: Tensor) -> Tensor:
@@ -154,7 +161,7 @@ class Divisible(_Shortcut, nn.Conv2d):
             bias = None if self.bias is None else matrix @ self.bias
             return self.prepare_with(torch.tensordot(matrix, self.weight, 1), bias, height, width)
 
-        return _added(self._kept(x, (len(mixing),), prepare, mixing), x, total)
+        return _each(self._kept(x, (len(mixing),), prepare, mixing), x, total.contiguous(memory_format=torch.channels_last))
 
 
 class Packed(Divisible):
@@ -167,33 +174,16 @@ class Packed(Divisible):
         assert not isinstance(self.padding, str)
         return onednn.packed(weight, bias, (height, width), padding=self.padding, stride=self.stride)
 
-    def first_outputs(self, x: Tensor, count: int) -> Tensor:
-        """The first channels of the result."""
-        return _each(self._part(x, 0, count, 0), x)
-
-    def add_to(self, total: Tensor, *inputs: Tensor) -> Tensor:
-        """Add the last channels of the result to `total`, which this may overwrite; the input comes in groups of channels.
-
-        That spares the memory traffic of a concatenation and a sum, which is most of the cost of a narrow layer.
-        """
-        first = 0
-        for x in inputs:
-            total = _added(self._part(x, self.out_channels - total.shape[1], self.out_channels, first), x, total)
-            first += x.shape[1]
-        return total
-
-    def _part(self, x: Tensor, first: int, last: int, first_input: int) -> _Convolve:
-        def prepare(height: int, width: int) -> _Convolve:
-            bias = None if self.bias is None or first_input else self.bias[first:last]
-            return self.prepare_with(self.weight[first:last].narrow(1, first_input, x.shape[1]), bias, height, width)
-
-        return self._kept(x, (first, last, first_input, x.shape[1]), prepare)
+    def fused(self, kernel: Callable[..., _Convolve], *inputs: Tensor) -> Tensor:
+        """Run a kernel that contains this layer. It is made from the weight and the bias, and must always be the same one."""
+        return _each(self._kept(inputs[0], (0,), lambda *_: kernel(self.weight, self.bias)), *inputs)
 
 
 class Winograd(Divisible):
     """A 3x3 convolution with a quarter of the multiplications."""
 
     weight_copies = 4
+    is_kernel = True
     scheme = staticmethod(winograd.plain)
 
     def prepare_with(self, weight: Tensor, bias: Tensor | None, height: int, width: int) -> _Convolve:
@@ -213,6 +203,7 @@ class TransposedWinograd(_Shortcut, nn.ConvTranspose2d):
     """The same for doubling the size."""
 
     weight_copies = 9
+    is_kernel = True
 
     def prepare(self, height: int, width: int) -> _Convolve:
         weight = self.weight.transpose(0, 1)

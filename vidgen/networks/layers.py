@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import functools
 from collections.abc import Callable
 from contextlib import AbstractContextManager, nullcontext
 from typing import Literal
@@ -13,6 +12,8 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 
 from flow.warp import is_plain_inference as is_plain_inference
+from vidgen.kernels import compiler, planes
+from vidgen.kernels.language import LANES
 from vidgen.networks.choices import NormKind, Upsampling
 from vidgen.networks.noise import uniform_of_video
 
@@ -34,12 +35,10 @@ def planar(x: Tensor) -> Tensor:
 
 
 def pooled(x: Tensor, side: int) -> Tensor:
-    """`F.avg_pool2d(x, side)`. For planes on a processor, sums of slices take a fraction of its time."""
-    if not is_plain_inference() or not x.is_cpu or x.dtype != torch.float32 or x.stride(-1) != 1:
-        return F.avg_pool2d(x, side)
-    for axis in (-2, -1):
-        x = functools.reduce(torch.add, x.unfold(axis, side, side).unbind(-1))
-    return x / side**2
+    """`F.avg_pool2d(x, side)`, which is slow for planes on a processor."""
+    if compiler.suit(x) and x.stride(-1) == 1 and x.shape[-1] >= side * LANES:
+        return planes.pooled(x, side)
+    return F.avg_pool2d(x, side)
 
 
 def pooled_to(x: Tensor, size: tuple[int, int]) -> Tensor:

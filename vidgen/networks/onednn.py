@@ -25,19 +25,15 @@ def packed(
     *,
     padding: Sequence[int] = (0, 0),
     stride: Sequence[int] = (1, 1),
-    groups: int = 1,
-    most: float | None = None,
 ) -> Callable[..., Tensor]:
     """A convolution [H,W,in_channels] -> [h,w,out_channels] for inputs of one size, (H, W).
 
-    If it gets a second argument, a contiguous [h,w,out_channels], it adds its result to that in place. Otherwise, with `most`, it
-    clips the result to 0..most.
+    If it gets a second argument, a contiguous [h,w,out_channels], it adds its result to that in place.
 
     oneDNN chooses the layout of the weights by that size and the number of threads. With others, every call converts them again.
     """
-    shape = (padding, stride, (1, 1), groups)
-    activation = ("none", []) if most is None else ("hardtanh", [0.0, most])
-    weight = torch.ops.mkldnn._reorder_convolution_weight(weight.contiguous(), *shape, [1, groups * weight.shape[1], *size])
+    shape = (padding, stride, (1, 1), 1)
+    weight = torch.ops.mkldnn._reorder_convolution_weight(weight.contiguous(), *shape, [1, weight.shape[1], *size])
 
     def convolve(pixels: Tensor, total: Tensor | None = None) -> Tensor:
         sample = pixels.contiguous()[None].permute(0, 3, 1, 2)
@@ -45,6 +41,6 @@ def packed(
             add = torch.ops.mkldnn._convolution_pointwise_.binary
             add(total[None].permute(0, 3, 1, 2), sample, weight, bias, *shape, "add", None, None, [], None)
             return total
-        return torch.ops.mkldnn._convolution_pointwise(sample, weight, bias, *shape, *activation, None)[0].permute(1, 2, 0)
+        return torch.ops.mkldnn._convolution_pointwise(sample, weight, bias, *shape, "none", [], None)[0].permute(1, 2, 0)
 
     return convolve

@@ -13,6 +13,7 @@ from torch.nn import functional as F
 from flow.warp import in_frame
 from vidgen.networks.alignment import correction
 from vidgen.networks.anchor import color_likeness, warp_bicubic, warp_nearest
+from vidgen.networks.layers import pooled
 
 PackedFrame = tuple[Tensor, Tensor, Tensor]
 """A picture, its ids + 1, and the other channels of its condition, [C,H,W] each, as integers."""
@@ -125,7 +126,7 @@ class ReferenceFrames(_Filled):
         frame = frame.float()
         flow = torch.zeros_like(frame[:, :2])
         for tile in _TILES:
-            flow = flow + correction(flow, F.avg_pool2d(picture, tile), F.avg_pool2d(frame, tile), tile)
+            flow = flow + correction(flow, pooled(picture, tile), pooled(frame, tile), tile)
         moved = warp_bicubic(picture, flow)
         share = color_likeness(moved, frame, _TOLERANCE) * in_frame(flow)
         if self.num_labels:

@@ -1,0 +1,197 @@
+"""Every kernel gives the result of the torch code that it replaces, within its arrays and on any number of threads."""
+
+import subprocess
+import sys
+from concurrent.futures import ThreadPoolExecutor
+
+import numpy as np
+import pytest
+import torch
+from torch import nn
+
+from vidgen.kernels import compiler, language, sampling, vectors, windows, winograd
+from vidgen.metrics import features, quality
+from vidgen.networks import alignment, compact_layers, fast_convolution
+from vidgen.networks.anchor import Anchor, warp_bicubic, warp_bilinear, warp_nearest
+from vidgen.networks.compact import CompactGenerator
+from vidgen.networks.layers import pooled
+
+pytestmark = [
+    pytest.mark.skipif(not compiler.is_supported(), reason="kernels need Linux and AVX2"),
+    pytest.mark.usefixtures("checked_kernels"),
+]
+any_size = pytest.mark.parametrize("size", [(8, 16), (21, 43)])
+WARPS = [warp_nearest, warp_bilinear, warp_bicubic]
+
+
+@pytest.fixture
+def compare(monkeypatch):
+    launch, launches = compiler._launcher(), []
+    monkeypatch.setattr(compiler, "_launcher", lambda: lambda *words: launches.append(launch(*words)))
+    torch.manual_seed(0)
+
+    def check(function, *arguments, atol=5e-5, same_bits=True):
+        launches.clear()
+        with torch.no_grad():
+            expected = function(*arguments)
+        assert not launches
+        with torch.inference_mode():
+            found = function(*arguments)
+            torch.set_num_threads(3)
+            torch.testing.assert_close(function(*arguments), found, atol=0 if same_bits else atol, rtol=0, equal_nan=True)
+            torch.set_num_threads(1)
+        assert launches
+        torch.testing.assert_close(found, expected, atol=atol, rtol=0, equal_nan=True)
+
+    return check
+
+
+@any_size
+@pytest.mark.parametrize("warp", WARPS)
+def test_pictures_are_warped_within_the_frame_and_beyond(compare, warp, size):
+    image, flow = torch.rand(2, 4, *size) * 2 - 1, (24 * torch.randn(2, 2, *size)).round() / 4 + 0.1
+    compare(warp, image[:, 1:], flow)
+    compare(warp, image[:, 1:].to(memory_format=torch.channels_last), flow.to(memory_format=torch.channels_last))
+
+
+@pytest.mark.parametrize("wrong", [torch.nan, torch.inf, -torch.inf, 1e30, -3e9])
+def test_a_flow_that_has_diverged_reads_nothing_outside_the_picture(compare, wrong):
+    flow = torch.where(torch.rand(1, 2, 9, 11) < 0.3, wrong, 0.25)
+    for warp in WARPS:
+        compare(warp, torch.rand(1, 3, 9, 11), flow)
+    assert sampling.noise(torch.ones(2, 64, 64), flow).eq(1).all()
+
+
+def test_an_anchor_blends_its_pixels_with_the_previous_frame(compare):
+    previous, flow = torch.rand(2, 3, 9, 11), torch.randn(2, 2, 9, 11)
+    anchor = Anchor.none(previous.flip(1))._replace(flow=flow.flip(2), known=torch.randn(2, 1, 9, 11).clamp(0, 1))
+    compare(anchor.fetch, previous, flow)
+
+
+def test_noise_repeats_and_travels(compare):
+    network, flow = CompactGenerator(1, widths=(8, 8, 8), num_blocks=(0, 0, 0)), 50 * torch.randn(2, 2, 70, 75)
+    compare(network._noise, flow, 0, (3, 5), flow, atol=1e-3)
+
+
+@pytest.mark.parametrize("side", [1, 2, 4])
+def test_planes_are_pooled(compare, side):
+    compare(pooled, torch.randn(2, 3, 13, 39), side)
+
+
+@any_size
+@pytest.mark.parametrize("counts_all", [True, False])
+def test_conditions_are_aligned(compare, size, counts_all):
+    counted = None if counts_all else torch.rand(2, 1, *size)
+    compare(lambda *pair: torch.cat(alignment._normal_equations(*pair, counted), 1), *torch.randn(2, 2, 5, *size))
+
+
+@any_size
+@pytest.mark.parametrize("is_heavy", [False, True])
+@pytest.mark.parametrize("slope", [0, 0.2, 1])
+def test_a_convolution_adds_and_activates(compare, monkeypatch, size, is_heavy, slope):
+    monkeypatch.setattr(winograd, "_HEAVY_BYTES", 0 if is_heavy else 1 << 30)
+    monkeypatch.setattr(winograd, "_SHARED_TILES", 24)
+    fast_convolution.accelerate(conv := nn.Conv2d(43, 51, 3, padding=1))
+    plus = torch.randn(2, 51, *size)
+    compare(lambda x: fast_convolution.convolved(conv, x, plus=plus, slope=slope), torch.randn(2, 43, *size), same_bits=False)
+    convolve, x = conv.prepare(*size), torch.randn(*size, 43)
+    alone = convolve(x)
+    torch.set_num_threads(3)
+    assert torch.equal(convolve(x), alone)
+
+
+@any_size
+def test_features_are_normalized_and_modulated(compare, size):
+    fast_convolution.accelerate(layer := compact_layers._Modulated(24, 5))
+    compare(layer, 3 * torch.randn(2, 24, *size) + torch.randn(2, 24, size[0], 1), torch.randn(2, 5, *size))
+    compare(layer, 1000 + torch.randn(1, 24, *size), torch.randn(1, 5, *size), atol=5e-3)
+
+
+@any_size
+def test_a_lean_tail_reads_its_pixels(compare, size):
+    fast_convolution.accelerate(tail := compact_layers.LeanTail((8, 24), (0, 0), 1, 8, 22))
+    pixels = torch.randn(2, 22, 2 * size[0], 2 * size[1]).split([16, 2, 4], dim=1)
+    compare(tail, compact_layers.Sum(torch.randn(2, 24, *size)), [], pixels, None, same_bits=False)
+
+
+@pytest.mark.parametrize("size", [(11, 19), (21, 43)])
+def test_windows_give_the_same_similarity_and_variance(compare, size):
+    first, second = torch.rand(2, 2, 3, *size)
+    compare(quality.ssim_terms, first, second)
+    compare(quality.local_variance, first, atol=1e-6)
+    with torch.inference_mode():
+        assert quality.ssim(first, first).tolist() == [1, 1]
+        assert quality.local_variance(torch.full_like(first, 0.7)).max() < 1e-12
+
+
+@any_size
+def test_features_get_unit_length_and_the_same_distance(compare, size):
+    first, second = torch.randn(2, 2, 24, *size)
+    compare(features._unit, first * (torch.rand(size) < 0.9), atol=1e-6)
+    compare(features._distance, first, second)
+
+
+def test_tensors_that_do_not_fit_are_refused_even_without_checks_of_indices(monkeypatch):
+    monkeypatch.setattr(compiler, "CHECKS_BOUNDS", False)
+    frame = torch.zeros(1, 8, 20, 20)
+    for call in (
+        lambda: sampling.nearest(frame, frame[:, :2, 1:]),
+        lambda: sampling.nearest(frame[..., :7], frame[:, :2, :, :7]),
+        lambda: vectors.squared_distances(frame, frame[..., 1:]),
+        lambda: windows.similarity(frame, frame[:, 1:], torch.ones(11), (1.0, 1.0)),
+    ):
+        with pytest.raises(IndexError, match="do not fit together"):
+            call()
+    with pytest.raises(TypeError, match="float32"):
+        sampling.nearest(frame.half(), frame[:, :2])
+
+
+@pytest.mark.parametrize("start", [-1, 3])
+def test_an_index_outside_its_array_is_noticed(start):
+    @compiler.Kernel
+    def fill(row, start):
+        for _ in language.shared(1):
+            row[language.Span(start)] = 1
+
+    fill(row := torch.zeros(10), 2)
+    with pytest.raises(IndexError, match="fill"):
+        fill(row, start)
+    assert row.tolist() == [0] * 2 + [1] * 8
+
+
+def test_python_cannot_branch_on_a_value():
+    with pytest.raises(TypeError, match="use when"):
+        compiler.Kernel(lambda row: row[0] > 0 or None)(torch.zeros(1))
+
+
+def test_several_threads_can_use_one_layer():
+    fast_convolution.accelerate(conv := nn.Conv2d(48, 48, 3, padding=1))
+    inputs, run = torch.randn(12, 1, 48, 40, 40), torch.inference_mode()(conv.forward)
+    with ThreadPoolExecutor(4) as pool:
+        torch.testing.assert_close(list(pool.map(run, inputs)), [conv(x) for x in inputs], atol=5e-5, rtol=0)
+
+
+def test_kernels_can_be_turned_off(monkeypatch):
+    monkeypatch.setenv("VIDGEN_KERNELS", "0")
+    fast_convolution.accelerate(conv := nn.Conv2d(48, 48, 3, padding=1))
+    with torch.inference_mode():
+        assert not compiler.suit(torch.zeros(1, 3, 200, 200))
+    assert type(conv) is fast_convolution.Packed
+
+
+@pytest.mark.long
+def test_without_llvm_a_model_draws_the_same_frames_after_one_warning(tmp_path):
+    script = """
+import sys, numpy, vidgen
+if sys.argv[2:]:
+    sys.modules["llvmlite"] = None
+session = vidgen.load("street-world", device="cpu", precision="fp32", backend="torch").session((128, 256))
+labels = numpy.random.RandomState(0).randint(6, size=(4, 8), dtype="uint8").repeat(32, 0).repeat(32, 1)
+numpy.save(sys.argv[1], [session.step(numpy.roll(labels, shift, 1)) for shift in range(3)])
+"""
+    said = [
+        subprocess.run([sys.executable, "-c", script, tmp_path / name, *more], capture_output=True, text=True, check=True).stderr
+        for name, *more in (["with.npy"], ["without.npy", "without"])
+    ]
+    assert [text.count("kernels are not available") for text in said] == [0, 1]
+    assert np.abs(np.load(tmp_path / "with.npy").astype(int) - np.load(tmp_path / "without.npy")).mean() < 0.02

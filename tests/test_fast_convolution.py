@@ -26,7 +26,7 @@ def either_schedule(request, monkeypatch, checked_kernels):
 
 @pytest.fixture(autouse=True)
 def _narrow_layers_use_winograd_on_any_processor(monkeypatch):
-    monkeypatch.setattr(fast, "_WIDE", 8)
+    monkeypatch.setattr(winograd, "_WIDE", 8)
     monkeypatch.setattr(compiler, "LEAST_VALUES", 0)
 
 

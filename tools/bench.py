@@ -27,6 +27,7 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
+from unittest.mock import patch
 
 import click
 import numpy as np
@@ -196,11 +197,11 @@ def bench_efficiency(repeats: int) -> list[dict[str, Any]]:
 
 
 def _rates(works: dict[str, Callable[[], object]], repeats: int) -> dict[str, dict[str, float]]:
-    """GFLOP, processor seconds, and TFLOP per second of each call."""
+    """GFLOP, processor seconds, and TFLOP per second of each call. Convolutions count as direct ones, whichever algorithm runs."""
     gflop = {}
     for name, work in works.items():
         work()
-        with FlopCounterMode(display=False) as counter:
+        with patch.dict(os.environ, VIDGEN_KERNELS="0"), FlopCounterMode(display=False) as counter:
             work()
         gflop[name] = counter.get_total_flops() / 1e9
     medians = _in_turns(works, repeats)

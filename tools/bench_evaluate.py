@@ -14,6 +14,7 @@ otherwise.
 from __future__ import annotations
 
 import json
+import os
 import resource
 import shutil
 import signal
@@ -28,6 +29,7 @@ from fractions import Fraction
 from itertools import pairwise
 from multiprocessing import get_context
 from pathlib import Path
+from unittest.mock import patch
 
 import click
 import numpy as np
@@ -127,6 +129,7 @@ def write_clip(folder: Path, width: int, height: int, num_frames: int) -> None:
                 sink.write(frame, index)
 
 
+@patch.dict(os.environ, VIDGEN_KERNELS="0")
 def plain(folder: Path) -> list[float]:
     """Measure one metric after the other, with every frame and pair from files."""
     engine = create_engine("dis")

@@ -44,9 +44,14 @@ def is_available() -> bool:
 
 
 def suit(first: Tensor, *others: Tensor) -> bool:
-    """Whether to use a kernel on these tensors: float32 on a processor, in inference. The first must be large, and not thin."""
+    """Whether to use a kernel without a gradient: in inference, on tensors that `fit`."""
+    return is_plain_inference() and fit(first, *others)
+
+
+def fit(first: Tensor, *others: Tensor) -> bool:
+    """Whether kernels can take these tensors: float32 on a processor. The first must be large, and not thin."""
     return (
-        is_plain_inference()
+        not torch.compiler.is_compiling()
         and first.numel() >= LEAST_VALUES
         and min(first.shape[-2:]) >= LANES
         and all(each.is_cpu and each.dtype == torch.float32 for each in (first, *others))
@@ -88,6 +93,8 @@ class Kernel:
         self._engines: dict[Hashable, tuple[Any, int]] = {}
 
     def __call__(self, *arguments: Tensor | PerThread | float, **constants: Hashable) -> None:
+        launch = _launcher()
+        assert launch is not None
         words = array.array("q", [0] * len(_HEADER))
         parameters = tuple(_pack(argument, words) for argument in arguments)
         key = (parameters, CHECKS_BOUNDS, *constants.items())
@@ -96,8 +103,6 @@ class Kernel:
                 if key not in self._engines:
                     self._engines[key] = _compile(_source(functools.partial(self._body, **constants), parameters))
         num_threads = min([torch.get_num_threads(), *(len(each.entries) for each in arguments if isinstance(each, PerThread))])
-        launch = _launcher()
-        assert launch is not None
         launch(self._engines[key][1], words.buffer_info()[0], num_threads, 0)
         if words[_FAILED]:
             shapes = [tuple(each.shape) for each in arguments if isinstance(each, Tensor)]
@@ -168,6 +173,7 @@ def _compile(source: str) -> tuple[Any, int]:
     target = llvm.Target.from_triple(llvm.get_process_triple())
     machine = target.create_target_machine(llvm.get_host_cpu_name(), llvm.get_host_cpu_features().flatten(), opt=1, jit=True)
     module = llvm.parse_assembly(source)
+    module.triple, module.data_layout = machine.triple, str(machine.target_data)
     module.verify()
     passes = llvm.create_new_module_pass_manager()  # kernels are already unrolled and vectorized, so a few passes do
     passes.add_sroa_pass()

@@ -86,6 +86,7 @@ class Value:
     __truediv__ = _operator("fdiv", None)
     __rtruediv__ = _operator("fdiv", None, swapped=True)
     __floordiv__ = _operator(None, "udiv")
+    __rfloordiv__ = _operator(None, "udiv", swapped=True)
     __mod__ = _operator(None, "urem")
     __and__ = _operator(None, "and")
     __lt__ = _operator("fcmp olt", "icmp slt")
@@ -255,11 +256,11 @@ class Array:
         """This row if the condition holds, otherwise another one of the same length."""
         return Array(where(condition, self.pointer, other.pointer), self.kind, self.shape, self.strides)
 
-    def prefetch(self, distance: int) -> None:
+    def prefetch(self, distance: Value) -> None:
         """Ask for the memory this many numbers past its start, which need not exist."""
-        ahead = emit(f"getelementptr {self.kind}, {self.pointer}, i64 {distance}", "ptr")
+        ahead = emit(f"getelementptr {self.kind}, {self.pointer}, {distance}", "ptr")
         recording.get().declarations.add("declare void @llvm.prefetch.p0(ptr, i32, i32, i32)")
-        _write(f"call void @llvm.prefetch.p0({ahead}, i32 0, i32 3, i32 1)")
+        _write(f"call void @llvm.prefetch.p0({ahead}, i32 0, i32 2, i32 1)")
 
     def __getitem__(self, key: Number | Span | tuple[Number | Span, ...]) -> Value:
         indices = self._complete(key)

@@ -9,22 +9,32 @@ Source: Lavin and Gray, "Fast Algorithms for Convolutional Neural Networks", CVP
 from __future__ import annotations
 
 import functools
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
 import torch
 from torch import Tensor
 
-from vidgen.kernels.compiler import Kernel, PerThread, dense, scratch
-from vidgen.kernels.language import Array, Value, loop, maximum, minimum, require_shape, shared, spans, total, when
-from vidgen.kernels.products import PANEL, ROWS, leaky, multiply, panels, rounded_up
+from vidgen.kernels.compiler import Kernel, PerThread, dense, is_supported, scratch
+from vidgen.kernels.language import LANES, Array, Value, loop, maximum, minimum, require_shape, shared, spans, total, when
+from vidgen.kernels.products import PANEL, ROWS, leaky, mixed, multiply, panels, rounded_up
 
 _CACHE_BYTES = 256 << 10
 _LEAST_TILES = 4 * ROWS
 """A thread takes as many tiles at a time as fit its cache, but enough to be worth reading all weights for."""
 _HEAVY_BYTES, _SHARED_TILES = 4 << 20, 16 * ROWS
 """With more weights than this, the threads work on the same tiles instead, and each reads a part of the weights."""
+_GRADIENT_TILES = 192
+_WIDE, _WIDE_RESAMPLING = (19, 80) if torch.backends.cpu.get_cpu_capability() == "AVX512" else (8, 20)
+"""The algorithm pays from this many pairs of channels per channel that it transforms; 8 is 16 by 16, 80 is 128 by 256.
+Wider registers speed up the multiplications that it saves, but not its sums."""
 _ZERO = 1e-9
+
+
+def pays(inputs: int, outputs: int, *, resamples: bool = False) -> bool:
+    """Whether a layer with these channels is faster than by the direct algorithm on this machine."""
+    is_wide = inputs * outputs >= (inputs + outputs) * (_WIDE_RESAMPLING if resamples else _WIDE)
+    return is_wide and min(inputs, outputs) >= LANES and is_supported()
 
 
 @dataclass(frozen=True, eq=False)
@@ -40,6 +50,11 @@ class Scheme:
     def num_factors(self) -> int:
         """Factors per tile, along both sides."""
         return len(self.kernel) ** 2
+
+    @functools.cached_property
+    def reverse(self) -> Scheme:
+        """The way of a gradient, from a tile of the result back to its patch."""
+        return Scheme(self.back.t(), self.kernel, self.into.t(), len(self.back))
 
 
 @functools.cache
@@ -98,15 +113,11 @@ class Convolution:
         count, (outputs, inputs) = scheme.num_factors, weight.shape[:2]
         down, across = (-(-length // len(scheme.back)) for length in size)
 
-        def padded(places: Sequence[int], num_tiles: int) -> Tensor:
-            length = (num_tiles - 1) * scheme.step + scheme.into.shape[1]
-            return torch.tensor([*places, *[-1] * length][:length])
-
         taps = panels(weight.permute(2, 3, 0, 1).flatten(0, 1))
-        self._matrices = (_both_sides(scheme.kernel) @ taps.flatten(1)).view(count, *taps.shape[1:])
+        self._matrices = mixed(_both_sides(scheme.kernel), taps.flatten(1)).view(count, *taps.shape[1:])
         self._bias = weight.new_zeros(outputs) if bias is None else bias
         self._zeros = weight.new_zeros(max(inputs, outputs))
-        self._scheme, self._places = scheme, (padded(rows, down), padded(columns, across))
+        self._scheme, self._places = scheme, (_padded(scheme, rows, down), _padded(scheme, columns, across))
         self._shapes = (max(rows) + 1, max(columns) + 1, inputs), (*size, outputs)
         self._channels = rounded_up(max(inputs, outputs), PANEL) | PANEL  # powers of two compete for the same cache lines
         self._is_heavy = self._matrices.nbytes > _HEAVY_BYTES
@@ -133,6 +144,33 @@ class Convolution:
         for tasks in self._steps:
             _convolve(tasks, *arguments, scheme=scheme)
         return result
+
+
+def weight_gradient(scheme: Scheme, x: Tensor, gradient: Tensor, rows: Sequence[int], columns: Sequence[int]) -> Tensor:
+    """The gradient of the weight of a `Convolution`, from its input and the gradient of its result, [N,C,H,W] each."""
+    count, inputs, outputs = scheme.num_factors, x.shape[1], gradient.shape[1]
+    down, across = (-(-length // len(scheme.back)) for length in gradient.shape[2:])
+    zeros = x.new_zeros(max(inputs, outputs))
+    halfway = scratch(len(scheme.kernel), len(scheme.kernel), len(zeros))
+
+    def factors(way: Scheme, images: Tensor, rows: Sequence[int], columns: Sequence[int]) -> Iterator[Tensor]:
+        places = _padded(way, rows, down), _padded(way, columns, across)
+        for pixels in dense(images.permute(0, 2, 3, 1)):
+            for block in _blocks(down * across, _GRADIENT_TILES, 1):
+                found = x.new_empty(count, len(block), pixels.shape[2])
+                _factorize(pixels, *places, zeros, block.start, across, found, halfway, scheme=way)
+                yield found
+
+    sums = x.new_empty(count, outputs, inputs)
+    pairs = zip(factors(scheme.reverse, gradient, *map(range, gradient.shape[2:])), factors(scheme, x, rows, columns), strict=True)
+    for index, (of_gradient, of_input) in enumerate(pairs):
+        sums.baddbmm_(of_gradient.transpose(1, 2), of_input, beta=min(index, 1))
+    return mixed(_both_sides(scheme.kernel).t(), sums.flatten(1)).view(3, 3, outputs, inputs).permute(2, 3, 0, 1)
+
+
+def _padded(scheme: Scheme, places: Sequence[int], num_tiles: int) -> Tensor:
+    length = (num_tiles - 1) * scheme.step + scheme.into.shape[1]
+    return torch.tensor([*places, *[-1] * length][:length])
 
 
 def _task(block: range, *, read: range = range(0), multiply: range = range(0), write: range = range(0)) -> list[tuple[int, int]]:
@@ -176,6 +214,48 @@ def _transform(matrix: Tensor, sources: Sequence[Array], targets: Sequence[Array
             target[channels] = found
 
 
+def _read(
+    scheme: Scheme,
+    source: tuple[Array, Array, Array, Array],
+    tile: Value,
+    across: Value,
+    halfway: Array,
+    factors: Array,
+    slot: Value,
+) -> None:
+    """Turn the patch of a tile into `factors[:, slot]`."""
+    (pixels, rows, columns, zeros), (count, patch) = source, scheme.into.shape
+    top, left = tile // across * scheme.step, tile % across * scheme.step
+
+    def pixel(y: Value, x: Value) -> Array:
+        return pixels.part(maximum(y, 0), maximum(x, 0)).or_else((y >= 0) & (x >= 0), zeros)
+
+    for x in loop(patch):
+        column = [pixel(rows[top + y], columns[left + x]) for y in range(patch)]
+        _transform(scheme.into, column, [halfway.part(y, x) for y in range(count)], pixels.shape[2])
+    for y in loop(count):
+        row = [halfway.part(y, x) for x in range(patch)]
+        _transform(scheme.into, row, [factors.part(y * count + x, slot) for x in range(count)], pixels.shape[2])
+
+
+@Kernel
+def _factorize(
+    pixels: Array,
+    rows: Array,
+    columns: Array,
+    zeros: Array,
+    first: Value,
+    across: Value,
+    factors: Array,
+    halfway: Array,
+    *,
+    scheme: Scheme,
+) -> None:
+    for group in shared((factors.shape[1] + ROWS - 1) // ROWS):
+        for slot in loop(minimum(factors.shape[1], (group + 1) * ROWS), start=group * ROWS):
+            _read(scheme, (pixels, rows, columns, zeros), first + slot, across, halfway, factors, slot)
+
+
 @Kernel
 def _convolve(
     tasks: Array,
@@ -195,21 +275,8 @@ def _convolve(
     scheme: Scheme,
 ) -> None:
     require_shape(plus, *result.shape)
-    (count, patch), side = scheme.into.shape, len(scheme.back)
-    (height, width, outputs), inputs = result.shape, pixels.shape[2]
+    (side, count), (height, width, outputs) = scheme.back.shape, result.shape
     across = (width + side - 1) // side
-
-    def pixel(y: Value, x: Value) -> Array:
-        return pixels.part(maximum(y, 0), maximum(x, 0)).or_else((y >= 0) & (x >= 0), zeros)
-
-    def read(tile: Value, slot: Value) -> None:
-        top, left = tile // across * scheme.step, tile % across * scheme.step
-        for x in loop(patch):
-            column = [pixel(rows[top + y], columns[left + x]) for y in range(patch)]
-            _transform(scheme.into, column, [halfway.part(y, x) for y in range(count)], inputs)
-        for y in loop(count):
-            row = [halfway.part(y, x) for x in range(patch)]
-            _transform(scheme.into, row, [factors.part(y * count + x, slot) for x in range(count)], inputs)
 
     def write(tile: Value, slot: Value) -> None:
         top, left = tile // across * side, tile % across * side
@@ -226,7 +293,7 @@ def _convolve(
     for task in shared(tasks.shape[0]):
         (first, end), reading, multiplying, writing = ((tasks[task, part, 0], tasks[task, part, 1]) for part in range(4))
         for tile in loop(reading[1], start=reading[0]):
-            read(tile, tile - first)
+            _read(scheme, (pixels, rows, columns, zeros), tile, across, halfway, factors, tile - first)
         for factor in loop(multiplying[1], start=multiplying[0]):
             multiply(factors.part(factor), end - first, matrices.part(factor), products.part(factor))
         for tile in loop(writing[1], start=writing[0]):

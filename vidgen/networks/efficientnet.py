@@ -11,6 +11,7 @@ import functools
 import math
 from collections.abc import Mapping
 from dataclasses import dataclass
+from typing import Any
 
 import torch
 from torch import Tensor, nn
@@ -108,11 +109,31 @@ class Block(nn.Module):
 
     def fused(self, x: Tensor) -> Tensor:
         """The same by a kernel. The weights must not change after its first use."""
+        if x.requires_grad and torch.is_grad_enabled():
+            return _Fused.apply(x, self)
         return stacked([self._kernel(pixels) for pixels in x.permute(0, 2, 3, 1)])
 
     @functools.cached_property
     def _kernel(self) -> Bottleneck:
         return Bottleneck(self.expand, self.depthwise, self.project, has_skip=self.has_skip)
+
+
+class _Fused(torch.autograd.Function):
+    @staticmethod
+    def forward(ctx: Any, x: Tensor, block: Block) -> Tensor:
+        results, gates = zip(*map(block._kernel.with_gates, x.permute(0, 2, 3, 1)), strict=True)
+        ctx.block = block
+        ctx.save_for_backward(x, *(each for pair in gates for each in pair))
+        return stacked(results).detach()  # a view could not be changed in place
+
+    @staticmethod
+    def backward(ctx: Any, gradient: Tensor) -> tuple[Tensor, None]:
+        x, *gates = ctx.saved_tensors
+        if torch.is_grad_enabled():  # a gradient penalty differentiates this again
+            with without_autocast(x):
+                return torch.autograd.grad(ctx.block(x), x, gradient, create_graph=True)[0], None
+        pairs = zip(gates[::2], gates[1::2], strict=True)
+        return stacked(list(map(ctx.block._kernel.gradient, gradient.permute(0, 2, 3, 1), pairs))), None
 
 
 class EfficientNetFeatures(nn.Module):
@@ -171,7 +192,7 @@ class EfficientNetFeatures(nn.Module):
         """
         with without_autocast(images):
             x = F.relu6(self.stem(images.float().contiguous(memory_format=torch.channels_last)), inplace=True)
-            taps, is_fused = [x], compiler.suit(images)
+            taps, is_fused = [x], compiler.fit(images, self.stem.weight) and not self.stem.weight.requires_grad
             for index, block in enumerate(self.blocks):
                 if len(taps) == num_taps:
                     break

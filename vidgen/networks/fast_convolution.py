@@ -4,7 +4,7 @@ torch computes every convolution directly, near the peak rate of the processor. 
 
 * wide 3x3 layers take as few as a quarter of them with Winograd's algorithm;
 * a 7x7 layer on label maps only has to look at their borders;
-* a 7x7 layer with three outputs fills the vector registers if the rows of its window become channels;
+* a 7x7 layer with three outputs fills the vector registers with the rows of its window;
 * a layer that a narrowing 1x1 layer follows only has to compute the channels of that one.
 
 A layer prepares its weights for one size of input, and again when that changes, which takes about as long as a frame.
@@ -22,20 +22,18 @@ from torch.nn import functional as F
 from torch.nn.modules.conv import _ConvNd
 
 from vidgen.kernels import compiler, winograd
+from vidgen.kernels.heads import Head
 from vidgen.kernels.language import LANES
 from vidgen.networks import onednn
 from vidgen.networks.encoding import IdWindow
 from vidgen.networks.layers import is_plain_inference
+from vidgen.networks.trainable_convolution import TrainableWinograd
 
 _Convolve = Callable[..., Tensor]
 """[H,W,in_channels] -> [H,W,out_channels]."""
 
-_WIDE, _WIDE_RESAMPLING = (19, 80) if torch.backends.cpu.get_cpu_capability() == "AVX512" else (8, 20)
-"""Winograd's algorithm pays from this many pairs of channels per channel that it transforms; 8 is 16 by 16, 80 is 128 by 256.
-Wider registers speed up the multiplications that it saves, but not its sums."""
 _SMALL_BYTES = 1 << 20
 _FEW_PIXELS = 128
-_REGISTER = 8
 _EXTRA_BYTES = 1 << 30
 """Memory for the prepared weights of one model."""
 _MANY_CLASSES, _MOST_BORDERS = 24, 0.3
@@ -74,20 +72,19 @@ def _shortcut_for(conv: _ConvNd) -> type[_Shortcut] | None:
     if (conv.dilation, conv.groups) != ((1, 1), 1) or isinstance(conv.padding, str):
         return None
     shape = (conv.kernel_size, conv.stride, conv.padding)
-    width = conv.in_channels * conv.out_channels / (conv.in_channels + conv.out_channels)
-    if not compiler.is_supported() or min(conv.in_channels, conv.out_channels) < LANES:
-        width = 0
-    is_wide_resampling = shape == ((3, 3), (2, 2), (1, 1)) and width >= _WIDE_RESAMPLING
+    is_wide_resampling = shape == ((3, 3), (2, 2), (1, 1)) and winograd.pays(conv.in_channels, conv.out_channels, resamples=True)
     if type(conv) is nn.ConvTranspose2d:
         return TransposedWinograd if is_wide_resampling and conv.output_padding == (1, 1) else None
-    if type(conv) is not nn.Conv2d:
+    if type(conv) not in (nn.Conv2d, TrainableWinograd):
         return None
     if is_wide_resampling:
         return StridedWinograd
-    if shape == ((3, 3), (1, 1), (1, 1)) and width >= _WIDE:
+    if shape == ((3, 3), (1, 1), (1, 1)) and winograd.pays(conv.in_channels, conv.out_channels):
         return Winograd
     if shape == ((7, 7), (1, 1), (3, 3)) and conv.padding_mode == "reflect":
-        return ByRows if conv.out_channels <= 3 else ByBorders if conv.in_channels >= _MANY_CLASSES else None
+        if conv.out_channels <= 3 and conv.in_channels % LANES == 0:
+            return ByRows
+        return ByBorders if conv.in_channels >= _MANY_CLASSES else None
     return Packed if conv.padding_mode == "zeros" and conv.weight.nbytes <= _SMALL_BYTES else None
 
 
@@ -256,23 +253,9 @@ class ByBorders(_Shortcut, nn.Conv2d):
 
 
 class ByRows(_Shortcut, nn.Conv2d):
-    """Convolves with each row of the window as a channel of its own, and adds these up shifted."""
+    """Multiplies each row of the window as one long vector."""
+
+    is_kernel = True
 
     def prepare(self, height: int, width: int) -> _Convolve:
-        side, margin = self.kernel_size[0], self.kernel_size[0] // 2
-        weight = self.weight.permute(2, 0, 1, 3).flatten(0, 1)[:, :, None]
-        weight = F.pad(weight, (0, 0, 0, 0, 0, 0, 0, -len(weight) % _REGISTER)).contiguous(memory_format=torch.channels_last)
-        rows, columns = self.sources(height), self.sources(width)
-        ends = torch.cat([columns[: 3 * margin], columns[-3 * margin :]])
-        bias = torch.zeros(()) if self.bias is None else self.bias[:, None, None]
-
-        def convolve(pixels: Tensor) -> Tensor:
-            # Padding with zeros takes no copy, so only the ends of the rows are reflected.
-            planes = F.conv2d(pixels[None].permute(0, 3, 1, 2), weight, padding=(0, margin)).contiguous()[0]
-            reflected = F.conv2d(pixels[None, :, ends].permute(0, 3, 1, 2), weight)[0]
-            planes[..., :margin], planes[..., -margin:] = reflected[..., :margin], reflected[..., -margin:]
-            parts = planes[: side * self.out_channels].index_select(1, rows).split(self.out_channels)
-            shifted = (part[:, shift : shift + height] for shift, part in enumerate(parts))
-            return functools.reduce(torch.add, shifted, bias).permute(1, 2, 0).contiguous()
-
-        return convolve
+        return Head(self.weight, self.bias, self.sources(height), self.sources(width))

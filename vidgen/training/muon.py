@@ -37,7 +37,7 @@ def orthogonalized(matrix: Tensor) -> Tensor:
     factor = change = torch.eye(len(products), device=wide.device, dtype=wide.dtype)
     for iteration in range(_NUM_ITERATIONS):
         products = change @ products @ change if iteration else products
-        change = cubic * products + quintic * (products @ products)
+        change = torch.addmm(products, products, products, beta=cubic, alpha=quintic)
         change.diagonal().add_(linear)
         factor = change @ factor if iteration else change
     wide = factor @ wide
@@ -85,9 +85,9 @@ class Muon(torch.optim.Optimizer):
         if not state:
             state["exp_avg"] = torch.zeros_like(kernel)
         average = state["exp_avg"].lerp_(gradient, 1 - MOMENTUM)
-        ahead = gradient.lerp(average, MOMENTUM).contiguous().flatten(1)
-        step = orthogonalized(ahead) * (STEP_SIZE * max(ahead.shape) ** 0.5)
-        kernel.sub_(step.reshape(kernel.shape), alpha=rate)
+        ahead = gradient.lerp(average, MOMENTUM).permute(0, 2, 3, 1)  # the order of columns is free, and this one needs no copy
+        step = orthogonalized(ahead.flatten(1).contiguous())
+        kernel.permute(0, 2, 3, 1).sub_(step.reshape(ahead.shape), alpha=rate * STEP_SIZE * max(step.shape) ** 0.5)
 
     def _adam_step(self, parameter: Tensor, rate: float, betas: tuple[float, float]) -> None:
         state, gradient = self.state[parameter], parameter.grad

@@ -69,6 +69,14 @@ def test_autocast_and_reflection_keep_the_ordinary_convolution():
     assert type(layers(padding_mode="reflect")[0]) is nn.Conv2d
 
 
+@pytest.mark.filterwarnings("ignore:.*torch.jit.trace")
+def test_a_traced_convolution_works_on_other_inputs():
+    (quick, plain), (example, x) = layers(), torch.randn(2, 1, 43, 16, 16)
+    traced = torch.jit.trace(quick, example)
+    assert "aten::_convolution" in str(traced.graph)
+    torch.testing.assert_close(traced(x), plain(x))
+
+
 def test_a_trained_convolution_can_be_prepared_for_use():
     conv, _ = layers()
     assert type(conv) is TrainableWinograd

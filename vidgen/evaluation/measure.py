@@ -425,7 +425,7 @@ class _Evaluator:
         motion_of = Ahead(MotionCache(self.engine, self.options.cache), pool)
         flow_of = Ahead(partial(temporal.flow_between, estimate=self.engine.estimate), pool)
         backbone = self.networks.features
-        features_of = None if backbone is None else Ahead(partial(unit_features, backbone), pool)
+        features_of = None if backbone is None else Ahead(partial(torch.inference_mode()(unit_features), backbone), pool)
         flow_from = self.flow_from if self.needs_motion else None
         past: deque[temporal.Frames] = deque(maxlen=max(self.strides))
 

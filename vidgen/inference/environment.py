@@ -20,12 +20,13 @@ from vidgen import kinds
 from vidgen.errors import DISTRIBUTION, VidgenError, install_hint
 from vidgen.inference.backends import choice
 from vidgen.inference.backends.graphs import ENGINES, engine_version
+from vidgen.kernels import compiler
 from vidgen.media.frames import open_sink, open_source
 from vidgen.runtime import bf16_is_fast
 
 PACKAGES = (
     *(DISTRIBUTION, "torch", "torchvision", "kornia", "av", "opencv-python-headless", "numpy", "pillow", "safetensors"),
-    *("pydantic", "pyyaml", "click", "rich", "jinja2", "einops"),
+    *("pydantic", "pyyaml", "click", "rich", "jinja2", "einops", "llvmlite"),
 )
 FORMATS = kinds.WRITTEN
 _CPU_FEATURES = ("avx2", "avx512_f", "avx512_bf16", "amx_bf16", "sve", "neon")
@@ -60,6 +61,7 @@ def _processor() -> dict[str, Any]:
         "threads_of_torch": torch.get_num_threads(),
         "features": [name for name in _CPU_FEATURES if known.get(name)],
         "fast_bf16": bf16_is_fast(torch.device("cpu")),
+        "compiled_kernels": compiler.is_available(),
     }
 
 

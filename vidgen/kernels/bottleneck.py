@@ -42,12 +42,8 @@ class Bottleneck:
     """
 
     def __init__(self, expand: nn.Conv2d | None, depthwise: nn.Conv2d, project: nn.Conv2d, *, has_skip: bool) -> None:
-        wide = depthwise.in_channels
-        widening = (
-            (torch.empty(0, wide, PANEL), torch.zeros(wide))
-            if expand is None
-            else (panels(expand.weight.flatten(1)), _bias(expand))
-        )
+        wide, zeros = depthwise.in_channels, depthwise.weight.new_zeros
+        widening = (zeros(0, wide, PANEL), zeros(wide)) if expand is None else (panels(expand.weight.flatten(1)), _bias(expand))
         taps = depthwise.weight[:, 0].permute(1, 2, 0).contiguous()
         self._weights = (*widening, taps, _bias(depthwise), panels(project.weight.flatten(1)), _bias(project))
         self._side, self._stride, self._has_skip = depthwise.kernel_size[0], depthwise.stride[0], has_skip
@@ -71,8 +67,8 @@ class Bottleneck:
 
     @functools.cached_property
     def _transposed(self) -> tuple[Tensor, ...]:
-        (expand, project), zeros = self._layers, torch.zeros(self._wide)
-        last = torch.eye(self._wide) if expand is None else expand.weight.flatten(1).t()
+        (expand, project), zeros = self._layers, torch.zeros_like(self._weights[1])
+        last = torch.diag(zeros + 1) if expand is None else expand.weight.flatten(1).t()
         return panels(project.weight.flatten(1).t()), zeros, self._weights[2].flip(0, 1), zeros, panels(last), zeros[: len(last)]
 
     def _run(self, mode: _Mode, pixels: Tensor, gates: Gates) -> Tensor:

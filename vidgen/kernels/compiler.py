@@ -15,7 +15,7 @@ from collections.abc import Callable, Hashable, Sequence
 from typing import Any, NamedTuple
 
 import torch
-from torch import Tensor
+from torch import Tensor, nn
 
 from flow.warp import is_plain_inference
 from vidgen.kernels.language import FLOAT, INDEX, LANES, Array, Program, Value, emit, recording, value
@@ -52,9 +52,10 @@ def fit(first: Tensor, *others: Tensor) -> bool:
     """Whether kernels can take these tensors: float32 on a processor. The first must be large, and not thin."""
     return (
         not torch.compiler.is_compiling()
+        and not torch.jit.is_tracing()  # which would not see what a kernel does
         and first.numel() >= LEAST_VALUES
         and min(first.shape[-2:]) >= LANES
-        and all(each.is_cpu and each.dtype == torch.float32 for each in (first, *others))
+        and all(type(each) in (Tensor, nn.Parameter) and each.is_cpu and each.dtype == torch.float32 for each in (first, *others))
         and is_available()
     )
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import torch
 from torch import Tensor
 
 from vidgen.kernels.compiler import Kernel, dense, scratch
@@ -20,7 +19,7 @@ class Head:
 
     def __init__(self, weight: Tensor, bias: Tensor | None, rows: Tensor, columns: Tensor) -> None:
         self._weight = weight.permute(2, 0, 3, 1).flatten(2).contiguous()
-        self._bias = torch.zeros(len(weight)) if bias is None else bias
+        self._bias = weight.new_zeros(len(weight)) if bias is None else bias
         self._rows, self._columns = rows, columns
 
     def __call__(self, pixels: Tensor) -> Tensor:

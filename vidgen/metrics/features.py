@@ -42,7 +42,7 @@ TOO_SMALL = f"needs frames of at least {MIN_SIDE} pixels on the shorter side"
 
 def unit_features(backbone: Backbone, frames: Tensor) -> list[Tensor]:
     """Features of [N,3,H,W] in 0..1, with unit length at every position."""
-    with torch.inference_mode():
+    with torch.no_grad():
         return [_unit(values) for values in backbone(frames * 2 - 1)]
 
 

@@ -52,7 +52,7 @@ def fit(first: Tensor, *others: Tensor) -> bool:
     """Whether kernels can take these tensors: float32 on a processor. The first must be large, and not thin."""
     return (
         not torch.compiler.is_compiling()
-        and not torch.jit.is_tracing()  # which would not see what a kernel does
+        and not torch.jit.is_tracing()  # type: ignore[attr-defined]  # which would not see what a kernel does
         and first.numel() >= LEAST_VALUES
         and min(first.shape[-2:]) >= LANES
         and all(type(each) in (Tensor, nn.Parameter) and each.is_cpu and each.dtype == torch.float32 for each in (first, *others))

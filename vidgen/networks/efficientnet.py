@@ -20,7 +20,7 @@ from torch.nn import functional as F
 from vidgen.kernels import compiler
 from vidgen.kernels.bottleneck import Bottleneck
 from vidgen.networks.layers import without_autocast
-from vidgen.networks.onednn import stacked
+from vidgen.networks.onednn import per_sample, stacked
 
 _BATCH_NORM_EPS = 1e-3
 _STEM_CHANNELS = 32
@@ -111,7 +111,7 @@ class Block(nn.Module):
         """The same by a kernel. The weights must not change after its first use."""
         if x.requires_grad and torch.is_grad_enabled():
             return _Fused.apply(x, self)
-        return stacked([self._kernel(pixels) for pixels in x.permute(0, 2, 3, 1)])
+        return per_sample(self._kernel, x)
 
     @functools.cached_property
     def _kernel(self) -> Bottleneck:

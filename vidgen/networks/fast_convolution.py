@@ -27,6 +27,7 @@ from vidgen.kernels.language import LANES
 from vidgen.networks import onednn
 from vidgen.networks.encoding import IdWindow
 from vidgen.networks.layers import is_plain_inference
+from vidgen.networks.onednn import per_sample
 from vidgen.networks.trainable_convolution import TrainableWinograd
 
 _Convolve = Callable[..., Tensor]
@@ -57,13 +58,13 @@ def convolve_window(conv: nn.Module, window: IdWindow) -> Tensor:
     """A layer's result for the one-hot channels of a window, which are only made at borders if the layer allows it."""
     if not isinstance(conv, ByBorders) or not conv.applies(window.planes):
         return conv(window.expanded())
-    return _each(functools.partial(conv.prepared_for(window.planes), expand=window.expanded), window.planes)
+    return per_sample(functools.partial(conv.prepared_for(window.planes), expand=window.expanded), window.planes)
 
 
 def convolved(conv: nn.Module, x: Tensor, *, plus: Tensor | None = None, slope: float = 1.0) -> Tensor:
     """`leaky_relu(conv(x) + plus, slope)`, in one pass if the layer allows it."""
     if isinstance(conv, Winograd) and conv.applies(x):
-        return _each(functools.partial(conv.prepared_for(x), slope=slope), x, *([] if plus is None else [plus]))
+        return per_sample(functools.partial(conv.prepared_for(x), slope=slope), x, *([] if plus is None else [plus]))
     result = conv(x) if plus is None else plus + conv(x)
     return result if slope == 1 else F.leaky_relu(result, slope, inplace=True) if slope else F.relu(result, inplace=True)
 
@@ -88,10 +89,6 @@ def _shortcut_for(conv: _ConvNd) -> type[_Shortcut] | None:
     return Packed if conv.padding_mode == "zeros" and conv.weight.nbytes <= _SMALL_BYTES else None
 
 
-def _each(convolve: _Convolve, *inputs: Tensor) -> Tensor:
-    return onednn.stacked([convolve(*samples) for samples in zip(*(x.permute(0, 2, 3, 1) for x in inputs), strict=True)])
-
-
 class _Shortcut(_ConvNd):
     """A convolution with a second algorithm. Training, autocast, compilers and exporters get the ordinary one."""
 
@@ -110,7 +107,7 @@ class _Shortcut(_ConvNd):
     def forward(self, *inputs: Any, **options: Any) -> Tensor:
         if len(inputs) != 1 or options or not self.applies(x := inputs[0]):
             return super().forward(*inputs, **options)
-        return _each(self.prepared_for(x), x)
+        return per_sample(self.prepared_for(x), x)
 
     def prepared_for(self, x: Tensor) -> _Convolve:
         """The result of `prepare` for this input and the present weights."""
@@ -158,7 +155,7 @@ class Divisible(_Shortcut, nn.Conv2d):
             bias = None if self.bias is None else matrix @ self.bias
             return self.prepare_with(torch.tensordot(matrix, self.weight, 1), bias, height, width)
 
-        return _each(self._kept(x, (len(mixing),), prepare, mixing), x, total.contiguous(memory_format=torch.channels_last))
+        return per_sample(self._kept(x, (len(mixing),), prepare, mixing), x, total.contiguous(memory_format=torch.channels_last))
 
 
 class Packed(Divisible):
@@ -173,7 +170,7 @@ class Packed(Divisible):
 
     def fused(self, kernel: Callable[..., _Convolve], *inputs: Tensor) -> Tensor:
         """Run a kernel that contains this layer. It is made from the weight and the bias, and must always be the same one."""
-        return _each(self._kept(inputs[0], (0,), lambda *_: kernel(self.weight, self.bias)), *inputs)
+        return per_sample(self._kept(inputs[0], (0,), lambda *_: kernel(self.weight, self.bias)), *inputs)
 
 
 class Winograd(Divisible):

@@ -18,6 +18,11 @@ def stacked(pictures: Sequence[Tensor]) -> Tensor:
     return (pictures[0][None] if len(pictures) == 1 else torch.stack(list(pictures))).permute(0, 3, 1, 2)
 
 
+def per_sample(convolve: Callable[..., Tensor], *inputs: Tensor) -> Tensor:
+    """Apply a function of pictures [H,W,C] to batches [N,C,H,W]."""
+    return stacked([convolve(*samples) for samples in zip(*(x.permute(0, 2, 3, 1) for x in inputs), strict=True)])
+
+
 def packed(
     weight: Tensor,
     bias: Tensor | None,

@@ -8,7 +8,7 @@ import torch
 from torch import Tensor, nn
 
 from vidgen.kernels import compiler, winograd
-from vidgen.networks.onednn import stacked
+from vidgen.networks.onednn import per_sample
 
 _PIXELS_PER_CHANNEL, _LEAST_PRODUCTS = 4, 70_000_000
 """The weights are transformed in every step, which only pays if they meet enough pixels."""
@@ -45,7 +45,7 @@ def _padded(x: Tensor) -> tuple[list[int], list[int]]:
 
 def _convolved(x: Tensor, weight: Tensor, bias: Tensor | None) -> Tensor:
     convolve = winograd.Convolution(winograd.plain(), weight, bias, *_padded(x), x.shape[2:])
-    return stacked([convolve(pixels) for pixels in x.permute(0, 2, 3, 1)])
+    return per_sample(convolve, x)
 
 
 class _Convolve(torch.autograd.Function):

@@ -9,12 +9,15 @@ import pytest
 import torch
 from torch import nn
 
-from vidgen.kernels import compiler, language, sampling, vectors, windows, winograd
+from vidgen.kernels import compiler, language, lookups, sampling, vectors, windows, winograd
 from vidgen.metrics import features, quality
 from vidgen.networks import alignment, compact_layers, fast_convolution
-from vidgen.networks.anchor import Anchor, warp_bicubic, warp_bilinear, warp_nearest
-from vidgen.networks.compact import CompactGenerator
-from vidgen.networks.layers import pooled
+from vidgen.networks.anchor import Anchor
+from vidgen.networks.compact import CompactGenerator, LabelWindow
+from vidgen.networks.compact_embedding import Embedding
+from vidgen.networks.encoding import IdWindow
+from vidgen.networks.layers import ConvBlock, pooled
+from vidgen.networks.warps import warp_bicubic, warp_bilinear, warp_nearest
 
 pytestmark = [
     pytest.mark.skipif(not compiler.is_supported(), reason="kernels need Linux and AVX2"),
@@ -51,6 +54,7 @@ def compare(monkeypatch):
 def test_pictures_are_warped_within_the_frame_and_beyond(compare, warp, size):
     image, flow = torch.rand(2, 4, *size) * 2 - 1, (24 * torch.randn(2, 2, *size)).round() / 4 + 0.1
     compare(warp, image[:, 1:], flow)
+    compare(warp, image, flow / 8)
     compare(warp, image[:, 1:].to(memory_format=torch.channels_last), flow.to(memory_format=torch.channels_last))
 
 
@@ -107,11 +111,52 @@ def test_features_are_normalized_and_modulated(compare, size):
     compare(layer, 1000 + torch.randn(1, 24, *size), torch.randn(1, 5, *size), atol=5e-3)
 
 
-@any_size
-def test_a_lean_tail_reads_its_pixels(compare, size):
-    fast_convolution.accelerate(tail := compact_layers.LeanTail((8, 24), (0, 0), 1, 8, 22))
-    pixels = torch.randn(2, 22, 2 * size[0], 2 * size[1]).split([16, 2, 4], dim=1)
-    compare(tail, compact_layers.Sum(torch.randn(2, 24, *size)), [], pixels, None, same_bits=False)
+@pytest.mark.parametrize(("num_labels", "num_extras", "width", "num_blocks"), [(5, 0, 24, 0), (5, 2, 11, 1), (0, 3, 4, 0)])
+def test_a_lean_generator_embeds_its_condition_while_reading_it(compare, num_labels, num_extras, width, num_blocks):
+    network = CompactGenerator(num_labels, num_extras, widths=(8, width, 8, 8, 8), num_blocks=(0, num_blocks, 1, 0, 0), lean=True)
+    for layer in (network.embedding, network.tail.read):
+        nn.init.normal_(layer.bias)
+    extras = torch.randn(2, num_extras, 32, 48) if num_extras else None
+    window = LabelWindow(torch.randint(-1, num_labels, (2, 1, 32, 48)), extras) if num_labels else extras
+    compare(lambda: network(window).frame, same_bits=False)
+
+
+@pytest.mark.parametrize("side", [2, 4])
+def test_labels_are_embedded_and_pooled(compare, side):
+    compare(Embedding(5, 0, 12, 3).pooled, LabelWindow(torch.randint(-1, 5, (2, 3, 12, 20))), side)
+
+
+def test_an_id_beyond_its_table_is_refused_even_without_checks_of_indices(monkeypatch):
+    monkeypatch.setattr(compiler, "CHECKS_BOUNDS", False)
+    with pytest.raises(IndexError):
+        lookups.pooled(torch.full((1, 1, 2, 2), 3), torch.ones(3, 8), 2)
+
+
+@pytest.mark.parametrize(("norm", "num_channels"), [("batch", 40), ("instance", 16)])
+@pytest.mark.parametrize("activation", [None, nn.ReLU(), nn.Tanh()])
+def test_a_block_normalizes_and_activates(compare, norm, num_channels, activation):
+    block = ConvBlock(1, num_channels, 1, norm=norm, activation=activation).eval()
+    for parameter in block.norm.parameters():
+        nn.init.normal_(parameter)
+    x = (5 + torch.randn(1, 9, 11, num_channels)).permute(0, 3, 1, 2)
+    compare(block.after, x, same_bits=False)
+
+
+@pytest.mark.parametrize(
+    ("count", "deviation", "statistics"), [(1, 0, "batch"), (2, 1, "batch"), (1, 1, "running")], ids=["flat", "several", "stored"]
+)
+def test_other_statistics_are_left_to_torch(count, deviation, statistics):
+    block, x = ConvBlock(1, 8, 1, norm="batch").eval(), (0.7 + deviation * torch.randn(count, 9, 11, 8)).permute(0, 3, 1, 2)
+    block.norm.statistics_in_use = statistics
+    with torch.inference_mode():
+        assert torch.equal(block.after(x), block.norm(x))
+
+
+@pytest.mark.parametrize("size", [(8, 16), (21, 131)])
+def test_ids_and_other_planes_are_convolved_at_their_borders(compare, size):
+    fast_convolution.accelerate(conv := nn.Conv2d(2 * 41, 12, 7, padding=3, padding_mode="reflect"))
+    planes = torch.cat([torch.randint(-1, 42, (2, 2, 1, *size)), torch.randn(2, 2, 1, *size).relu()], dim=2)
+    compare(fast_convolution.convolve_window, conv, IdWindow(planes.flatten(1, 2), 2, 40))
 
 
 @pytest.mark.parametrize("size", [(11, 19), (21, 43)])

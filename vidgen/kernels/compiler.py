@@ -51,13 +51,17 @@ def suit(first: Tensor, *others: Tensor) -> bool:
 def fit(first: Tensor, *others: Tensor) -> bool:
     """Whether kernels can take these tensors: float32 on a processor. The first must be large, and not thin."""
     return (
-        not torch.compiler.is_compiling()
-        and not torch.jit.is_tracing()  # type: ignore[attr-defined]  # which would not see what a kernel does
+        not is_traced()
         and first.numel() >= LEAST_VALUES
         and min(first.shape[-2:]) >= LANES
         and all(type(each) in (Tensor, nn.Parameter) and each.is_cpu and each.dtype == torch.float32 for each in (first, *others))
         and is_available()
     )
+
+
+def is_traced() -> bool:
+    """Whether torch is recording operations, and would not see what a kernel does."""
+    return bool(torch.compiler.is_compiling() or torch.jit.is_tracing())  # type: ignore[attr-defined]
 
 
 def dense(x: Tensor) -> Tensor:

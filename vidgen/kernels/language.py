@@ -143,6 +143,10 @@ class Value:
         """The sum of the lanes."""
         return self if self.lanes == 1 else total(self.halves()).sum()
 
+    def all(self) -> Value:
+        """Whether a condition holds in every lane."""
+        return emit(f"bitcast {self} to i{self.lanes}", f"i{self.lanes}").equals(-1)
+
     def _intrinsic(self, name: str) -> Value:
         function = f"{self.type} @llvm.{name}.{f'v{self.lanes}' * (self.lanes > 1)}f32"
         recording.get().declarations.add(f"declare {function}({self.type})")
@@ -194,6 +198,11 @@ def maximum(one: Number, other: Number) -> Value:
 def total(terms: Iterable[Value]) -> Value:
     """The sum of at least one term, from left to right."""
     return functools.reduce(operator.add, terms)
+
+
+def joined(a: Value, b: Value) -> Value:
+    """The lanes of two equally long vectors."""
+    return emit(f"shufflevector {a}, {b}, {_integers(range(2 * a.lanes))}", a.kind, 2 * a.lanes)
 
 
 def lerp(start: Value, end: Value, share: Number) -> Value:
@@ -337,6 +346,12 @@ def spans(length: Value) -> Iterator[Span]:
     require(length >= LANES)
     for start in loop(length, step=LANES):
         yield Span(minimum(start, length - LANES))
+
+
+def unrolled(length: int) -> list[Span]:
+    """The `spans` of a length that is known. LLVM would take a single `Variable` of, say, 48 lanes apart into numbers."""
+    lanes = min(length, LANES)
+    return [Span(min(start, length - lanes), lanes) for start in range(0, length, lanes)]
 
 
 def shared(stop: Number) -> Iterator[Value]:

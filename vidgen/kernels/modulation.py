@@ -7,7 +7,8 @@ from einops import rearrange
 from torch import Tensor
 
 from vidgen.kernels.compiler import Kernel, dense
-from vidgen.kernels.language import LANES, Array, Span, Value, loop, require_shape, shared, spans, zeros
+from vidgen.kernels.language import LANES, Array, Span, Value, loop, require_shape, shared
+from vidgen.kernels.normalization import statistics
 from vidgen.kernels.products import WHOLE_PANEL, groups, leaky, product
 
 
@@ -26,26 +27,10 @@ class Modulation:
     def __call__(self, x: Tensor, condition: Tensor) -> Tensor:
         """[H,W,C], and the input of the layer [H,W,in_channels] -> [H,W,C]."""
         x = dense(x)
-        means, variances = x.new_empty(2, len(x), x.shape[2])
-        _row_statistics(x, means, variances)
-        mean = means.mean(0)
-        scale = torch.rsqrt((variances + (means - mean).square()).mean(0) + self._eps)
+        mean, variance = statistics(x)
+        scale = torch.rsqrt(variance + self._eps)
         _modulate(x, dense(condition), mean, scale, self._matrix, self._bias, self._slope, result := x.new_empty(x.shape))
         return result
-
-
-@Kernel
-def _row_statistics(x: Array, means: Array, variances: Array) -> None:
-    height, width, num_channels = x.shape
-    for y in shared(height):
-        for channels in spans(num_channels):
-            first, sums, squares = x[y, 0, channels], zeros(), zeros()
-            for column in loop(width):
-                apart = x[y, column, channels] - first  # plain squares would lose a small variance next to a large mean
-                sums.value += apart
-                squares.value += apart * apart
-            mean = sums.value / width
-            means[y, channels], variances[y, channels] = first + mean, squares.value / width - mean * mean
 
 
 @Kernel

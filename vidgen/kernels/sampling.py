@@ -2,22 +2,23 @@
 
 from __future__ import annotations
 
+import operator
 from collections.abc import Callable
 
 from torch import Tensor
 
-from vidgen.kernels.compiler import Kernel, dense, scratch
+from vidgen.kernels.compiler import Kernel, dense
 from vidgen.kernels.language import (
     INDEX,
     INT,
     Array,
     Span,
     Value,
+    joined,
     lerp,
     loop,
     maximum,
     minimum,
-    require,
     require_shape,
     rows_of,
     spans,
@@ -29,6 +30,7 @@ from vidgen.kernels.language import (
 
 _KEYS = -0.75
 _TAPS = 4
+_INTERLEAVED = (0, 8, 1, 9, 4, 12, 5, 13), (2, 10, 3, 11, 6, 14, 7, 15)
 
 
 def bilinear(image: Tensor, flow: Tensor) -> Tensor:
@@ -38,16 +40,18 @@ def bilinear(image: Tensor, flow: Tensor) -> Tensor:
 
 
 def nearest(image: Tensor, flow: Tensor) -> Tensor:
-    """See `vidgen.networks.anchor.warp_nearest`."""
+    """See `vidgen.networks.warps.warp_nearest`."""
     _sample(dense(image.flatten(2)), dense(flow), result := image.new_empty(image.shape), interpolates=False)
     return result
 
 
 def bicubic(*layers: tuple[Tensor, Tensor, Tensor]) -> Tensor:
-    """The sum of `share * warp_bicubic(image, flow)` over layers (image, flow, share); nothing is sampled where a share is 0."""
-    result = layers[0][0].new_zeros(layers[0][0].shape)
-    for layer in layers:
-        _add_bicubic(*map(dense, layer), result, scratch(2, 1 + _TAPS, result.shape[-1]), num_channels=result.shape[1])
+    """The sum of `share * warp_bicubic(image, flow)` over layers (image, flow, share); areas with a share of 0 are skipped."""
+    first = layers[0][0]
+    result = first.new_zeros(first.shape[-1]).expand_as(first)
+    for image, flow, share in layers:
+        so_far, result = result, first.new_empty(image.shape)
+        _add_bicubic(so_far, *map(dense, (image.flatten(2), flow, share)), result)
     return result
 
 
@@ -96,40 +100,65 @@ def _sample(planes: Array, flow: Array, result: Array, *, interpolates: bool) ->
                     result[n, channel, row, span] = planes.part(n, channel)[places]
 
 
-def _cubic(distance: Value) -> Value:
-    near = (distance * (_KEYS + 2) - (_KEYS + 3)) * distance * distance + 1
-    far = ((distance * _KEYS - 5 * _KEYS) * distance + 8 * _KEYS) * distance - 4 * _KEYS
-    return where(distance <= 1, near, far)
+def _cubic(place: Value) -> tuple[Value, list[Value]]:
+    """Where the window around a coordinate begins, and its weights."""
+
+    def near(distance: Value) -> Value:
+        return (distance * (_KEYS + 2) - (_KEYS + 3)) * distance * distance + 1
+
+    def far(distance: Value) -> Value:
+        return ((distance * _KEYS - 5 * _KEYS) * distance + 8 * _KEYS) * distance - 4 * _KEYS
+
+    beyond = place - place.floor()
+    return place.floor().to(INT) - 1, [far(beyond + 1), near(beyond), near(1 - beyond), far(2 - beyond)]
+
+
+def _transposed(rows: list[Value]) -> list[Value]:
+    """Eight vectors of four -> four of eight, in steps that are one instruction each."""
+    vectors = [joined(*rows[x::_TAPS]) for x in range(_TAPS)]
+    for _ in range(2):
+        vectors = [joined(*vectors[x::2]).pick(*lanes) for x in range(2) for lanes in _INTERLEAVED]
+    return vectors
 
 
 @Kernel
-def _add_bicubic(image: Array, flow: Array, share: Array, result: Array, taps: Array, *, num_channels: int) -> None:
-    """`taps` [2,1+_TAPS,W] holds, for both axes, where the window of each pixel of a row begins, and its weights."""
-    count, _, height, width = result.shape
-    for array, channels in ((image, num_channels), (flow, 2), (share, 1)):
+def _add_bicubic(so_far: Array, planes: Array, flow: Array, share: Array, result: Array) -> None:
+    count, num_channels, height, width = result.shape
+    for array, channels in ((so_far, num_channels), (flow, 2), (share, 1)):
         require_shape(array, count, channels, height, width)
-    require(height >= _TAPS)
+
+    def add(n: Value, row: Value, span: Span) -> None:
+        left, across = _cubic(_place(span.places() + flow[n, 0, row, span], width, 2))
+        top, down = _cubic(_place(row + flow[n, 1, row, span], height, 2))
+
+        def add_window(read: Callable[[Array, Value], list[Value]]) -> None:
+            for channel in loop(num_channels):
+                plane, sums = planes.part(n, channel), zeros()
+                for y in loop(_TAPS):
+                    weight = where(y < 2, where(y < 1, *down[:2]), where(y < 3, *down[2:]))
+                    sums.value += total(map(operator.mul, read(plane, y), across)) * weight
+                result[n, channel, row, span] += sums.value.clamp(-1, 1) * share[n, 0, row, span]
+
+        def inside(plane: Array, y: Value) -> list[Value]:
+            """The row of a window is one load."""
+            return _transposed([plane[Span(corner + y * width, _TAPS)] for corner in corners])
+
+        def at_edge(plane: Array, y: Value) -> list[Value]:
+            return [plane[(top + y).clamp(0, height - 1) * width + (left + x).clamp(0, width - 1)] for x in range(_TAPS)]
+
+        corners = [(top * width + left).pick(lane).to(INDEX) for lane in range(span.lanes)]
+        is_inside = ((left >= 0) & (left + _TAPS <= width) & (top >= 0) & (top + _TAPS <= height)).all()
+        with when(is_inside):
+            add_window(inside)
+        with when(~is_inside):
+            add_window(at_edge)
+
     for n, row in rows_of(result):
-        for axis in loop(2):
-            length = where(axis.equals(0), width, height)
-            for span in spans(width):
-                place = _place(where(axis.equals(0), span.places(), row) + flow[n, axis, row, span], length, 2)
-                start = taps[axis, 0, span] = (place.floor() - 1).clamp(0, length - _TAPS)
-                weights = [zeros() for _ in range(_TAPS)]
-                for tap in loop(_TAPS):  # the window stays inside, and the border gets the weight of what lies beyond it
-                    wanted = place.floor() + (tap - 1)
-                    weight, slot = _cubic(maximum(wanted - place, place - wanted)), wanted.clamp(0, length - 1) - start
-                    for index, so_far in enumerate(weights):
-                        so_far.value += where(slot.equals(index), weight, 0.0)
-                for index, so_far in enumerate(weights):
-                    taps[axis, 1 + index, span] = so_far.value
-        for x in loop(width):
-            with when(~share[n, 0, row, x].equals(0)):
-                window, top = Span(taps[0, 0, x].to(INDEX), _TAPS), taps[1, 0, x].to(INDEX)
-                across, down = taps[0, Span(1, _TAPS).places(), x], [taps[1, 1 + tap, x] for tap in range(_TAPS)]
-                for channel in range(num_channels):
-                    columns = total(image[n, channel, top + tap, window] * weight for tap, weight in enumerate(down))
-                    result[n, channel, row, x] += (columns * across).sum().clamp(-1, 1) * share[n, 0, row, x]
+        for span in spans(width):
+            for channel in loop(num_channels):
+                result[n, channel, row, span] = so_far[n, channel, row, span]
+            with when(~share[n, 0, row, span].equals(0).all()):
+                add(n, row, span)
 
 
 @Kernel

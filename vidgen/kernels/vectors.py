@@ -11,7 +11,7 @@ from vidgen.kernels.language import LANES, Array, Span, Value, loop, require, re
 
 def suit(*features: Tensor) -> bool:
     """Whether to use a kernel that takes the channels of these in whole vectors."""
-    return all(x.shape[1] % LANES == 0 for x in features) and compiler.suit(*features)
+    return compiler.suit(*features) and all(x.shape[1] % LANES == 0 for x in features)
 
 
 def unit(features: Tensor, eps: float) -> Tensor:

@@ -23,7 +23,7 @@ from flow.warp import forward_backward_occlusion
 from vidgen.errors import InputError
 from vidgen.metrics.quality import MAX_DECIBELS, decibels, detail, frame_mean, grid_share, local_variance, luma
 from vidgen.metrics.score import METRICS, Score
-from vidgen.networks.anchor import warp_bilinear
+from vidgen.networks.warps import warp_bilinear
 
 Columns = dict[str, np.ndarray]
 """Name -> one float64 per frame. The value of a pair is that of the later frame; NaN for no value."""

@@ -7,8 +7,8 @@ from torch import Tensor
 from torch.nn import functional as F
 
 from vidgen.kernels import compiler, planes
-from vidgen.networks.anchor import warp_bilinear
 from vidgen.networks.layers import pooled, without_autocast
+from vidgen.networks.warps import warp_bilinear
 
 _NUM_STEPS = 2
 _NUM_WINDOWS = 8

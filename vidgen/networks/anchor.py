@@ -8,9 +8,9 @@ import torch
 from torch import Tensor
 from torch.nn import functional as F
 
-from flow.warp import sample, sampling_grid, warp
-from vidgen.kernels import compiler, sampling
 from vidgen.networks.layers import is_plain_inference, pooled
+from vidgen.networks.warps import blend_bicubic, warp_bilinear, warp_nearest
+from vidgen.networks.warps import warp_bicubic as warp_bicubic
 
 
 class Anchor(NamedTuple):
@@ -51,12 +51,7 @@ class Anchor(NamedTuple):
 
     def fetch(self, previous: Tensor, flow: Tensor) -> Tensor:
         """Its pixels where they are known, and elsewhere those of `previous` [N,3,H,W] along `flow` [N,2,H,W]."""
-        if _suit_kernel(previous, flow, self.frame, self.flow, self.known):
-            if self.frame is previous and self.flow is flow:
-                return warp_bicubic(previous, flow)
-            return sampling.bicubic((self.frame, self.flow, self.known), (previous, flow, 1 - self.known))
-        fetched = warp_bicubic(self.frame, self.flow)
-        return torch.lerp(warp_bicubic(previous, flow), fetched, self.known)
+        return blend_bicubic((previous, flow), (self.frame, self.flow), self.known)
 
     def moved(self, previous: Tensor, flow: Tensor, known: Tensor, max_age: int) -> Anchor:
         """The anchor of the next frame.
@@ -103,28 +98,3 @@ def color_likeness(one: Tensor, other: Tensor, tolerance: float) -> Tensor:
     """How alike two frames [N,3,H,W] are in their colors over about twelve pixels; float [N,1,H,W], 1/e at `tolerance` apart."""
     apart = F.avg_pool2d(pooled((one - other).float(), 4), 3, 1, 1, count_include_pad=False).abs().mean(1, keepdim=True)
     return F.interpolate(torch.exp(-(apart / tolerance).square()), size=one.shape[-2:], mode="bilinear", align_corners=False)
-
-
-def warp_bicubic(image: Tensor, flow: Tensor) -> Tensor:
-    """Sample `image` [N,C,H,W] along `flow` like `flow.warp.warp`, but with bicubic interpolation, clipped to -1..1; far less
-    blurry.
-
-    Source: Keys, "Cubic Convolution Interpolation for Digital Image Processing", 1981, with a = -0.75.
-    """
-    if _suit_kernel(image, flow):
-        return sampling.bicubic((image, flow, flow.new_ones(flow.shape[-1]).expand_as(flow[:, :1])))
-    return sample(image.float(), sampling_grid(flow), "bicubic").clamp(-1, 1)
-
-
-def warp_bilinear(image: Tensor, flow: Tensor) -> Tensor:
-    """`flow.warp.warp`, by a kernel if possible."""
-    return sampling.bilinear(image, flow) if _suit_kernel(image, flow) else warp(image, flow)
-
-
-def warp_nearest(image: Tensor, flow: Tensor) -> Tensor:
-    """Sample `image` [N,C,H,W] along `flow` with nearest-neighbor interpolation."""
-    return sampling.nearest(image, flow) if _suit_kernel(image, flow) else sample(image.float(), sampling_grid(flow), "nearest")
-
-
-def _suit_kernel(image: Tensor, flow: Tensor, *others: Tensor) -> bool:
-    return compiler.suit(image, flow, *others) and image.shape[2:] == flow.shape[2:]

@@ -21,8 +21,8 @@ from torch.nn import functional as F
 from flow.warp import bounded, in_frame, sample, warp
 from vidgen.kernels import compiler, sampling
 from vidgen.networks.alignment import correction
-from vidgen.networks.anchor import Anchor, color_likeness, warp_bicubic, warp_nearest
-from vidgen.networks.compact_embedding import Embedding
+from vidgen.networks.anchor import Anchor, color_likeness
+from vidgen.networks.compact_embedding import Embedding, Unembedded
 from vidgen.networks.compact_embedding import LabelWindow as LabelWindow
 from vidgen.networks.compact_layers import MAX_REPAIR as MAX_REPAIR
 from vidgen.networks.compact_layers import (
@@ -31,6 +31,7 @@ from vidgen.networks.compact_layers import (
     FlowBranch,
     Hint,
     LeanTail,
+    Pixels,
     Sum,
     Tail,
     averaged,
@@ -41,6 +42,7 @@ from vidgen.networks.compact_layers import space_to_depth as space_to_depth
 from vidgen.networks.composite import Composition
 from vidgen.networks.fast_convolution import convolved
 from vidgen.networks.layers import beside, is_plain_inference, pooled
+from vidgen.networks.warps import warp_bicubic, warp_nearest
 
 ADAM_BETAS = (0.5, 0.99)
 """Adam's betas for this generator; the published networks use 0.999."""
@@ -86,7 +88,7 @@ class _Drawn(NamedTuple):
     repair: Tensor | None
     features: Sum
     modulations: list[Tensor]
-    pixels: list[Tensor]
+    pixels: Pixels
 
 
 def default_widths(num_levels: int, width: float = 1.0) -> tuple[int, ...]:
@@ -283,7 +285,7 @@ class CompactGenerator(nn.Module):
             still: [N,2,H,W], 1 where the last two conditions show what only moves with the camera.
             with_features: return the features that the tail reads. Without, they have no channels, and inference is faster.
         """
-        present = self.embedding.present(condition)
+        present = self.embedding.present_for_kernels(condition) if self.lean else self.embedding.present(condition)
         fetched = None
         if past is not None and self.num_past_frames:
             fetched = self._fetch(condition, past, raw_only, anchor, place, still)
@@ -360,7 +362,7 @@ class CompactGenerator(nn.Module):
     def _draw(
         self,
         condition: Tensor | LabelWindow,
-        present: Tensor,
+        present: Tensor | Unembedded,
         fetched: _Fetched | None,
         noise_shift: tuple[int, int],
         place: Tensor | None,
@@ -384,7 +386,8 @@ class CompactGenerator(nn.Module):
             features = features.plus(self.hint_to_trunk, hints[1])
         if with_features or self.use_foreground:
             features = Sum(features.total())
-        pixels = [present, self._noise(present, 0, noise_shift, traveled), *([] if fetched is None else [fetched.hint])]
+        noise = self._noise(present.extras if isinstance(present, Unembedded) else present, 0, noise_shift, traveled)
+        pixels = (present, noise) if fetched is None else (present, noise, fetched.hint)
         raw, repair = self.tail(features, modulations, pixels, hints[0] if hints else None)
         return _Drawn(raw, repair, features, modulations, pixels)
 
@@ -423,13 +426,13 @@ class CompactGenerator(nn.Module):
         return tiled.to(like.dtype).expand(len(like), -1, -1, -1)
 
     def _modulations(
-        self, present: Tensor, noise_shift: tuple[int, int], place: Tensor | None, traveled: Tensor | None
+        self, present: Tensor | Unembedded, noise_shift: tuple[int, int], place: Tensor | None, traveled: Tensor | None
     ) -> list[Tensor]:
         """Features of the condition at 1/2, 1/4, ..., [N,modulation_channels,h,w] each."""
         result = []
         coarse = present
         for level, layer in enumerate(self.condition_layers, start=1):
-            coarse = F.avg_pool2d(coarse, 2)
+            coarse = coarse.halved() if isinstance(coarse, Unembedded) else F.avg_pool2d(coarse, 2)
             if isinstance(layer, nn.Identity):  # a level without blocks
                 result.append(coarse)
                 continue

@@ -15,7 +15,7 @@ from torch.nn import functional as F
 from vidgen.kernels import vectors
 from vidgen.kernels.language import LANES
 from vidgen.kernels.modulation import Modulation
-from vidgen.kernels.subpixels import Reader
+from vidgen.networks.compact_embedding import Unembedded
 from vidgen.networks.composite import FLOW_SCALE
 from vidgen.networks.fast_convolution import Divisible, Packed, convolved
 from vidgen.networks.layers import InstanceNorm, beside, is_plain_inference, planar, pooled, tiles_of
@@ -25,6 +25,9 @@ _HEAD_GAIN = 0.25
 """Factor on the output of the lean tail, which keeps its steps small at the learning rates that Muon needs."""
 MAX_REPAIR = 0.2
 """Largest detail that is added to the warped past, in units of the -1..1 range."""
+
+Pixels = tuple[Tensor | Unembedded, *tuple[Tensor, ...]]
+"""What a tail sees at full size: the condition, then further planes."""
 
 
 class Sum(NamedTuple):
@@ -102,12 +105,14 @@ class Decoder(nn.Module):
         )
         self.narrow = nn.ModuleList(nn.Conv2d(widths[a], widths[b], 1) for a, b in itertools.pairwise(self.levels))
 
-    def forward(self, x: Sum, modulations: list[Tensor]) -> Sum:
+    def forward(self, x: Sum, modulations: list[Tensor], *, doubles_last: bool = True) -> Sum:
+        """Unless it `doubles_last`, a doubling that no block follows is left to the caller."""
         for place, level in enumerate(self.levels):
-            if place:
-                x = Sum(_doubled(x.narrowed(self.narrow[place - 1])))
             blocks = self.blocks[place]
             assert isinstance(blocks, nn.ModuleList)
+            if place:
+                narrow = x.narrowed(self.narrow[place - 1])
+                x = Sum(_doubled(narrow) if doubles_last or blocks or level != self.levels[-1] else narrow)
             for block in blocks:
                 x = block(x.total(), modulations[level - 1])
         return x
@@ -159,16 +164,14 @@ class LeanTail(nn.Module):
         self.mix = nn.Conv2d(widths[1], widths[0] + 8, 3, padding=1)
         self.head = nn.Conv2d(widths[0] + 8, 4 * 3, 3, padding=1)
 
-    def forward(
-        self, features: Sum, modulations: list[Tensor], pixels: Sequence[Tensor], hint: Tensor | None
-    ) -> tuple[Tensor, None]:
+    def forward(self, features: Sum, modulations: list[Tensor], pixels: Pixels, hint: Tensor | None) -> tuple[Tensor, None]:
         """See `Tail`; the past is only read from `pixels`, and is not repaired."""
-        decoded = self.decoder(features, modulations).total()
-        if isinstance(self.read, Packed) and self.read.applies(decoded) and vectors.suit(decoded, pixels[0]):
-            reader = functools.partial(Reader, num_channels=pixels[0].shape[1], slope=SLOPE)
-            x = self.read.fused(reader, decoded, pixels[0], torch.cat(list(pixels[1:]), dim=1))
+        present, *further = pixels
+        if isinstance(present, Unembedded):
+            x = present.read_by(self.read, further, self.decoder(features, modulations, doubles_last=False).total(), SLOPE)
         else:
-            x = convolved(self.read, beside(*pixels), plus=decoded, slope=SLOPE)
+            decoded = self.decoder(features, modulations).total()
+            x = convolved(self.read, beside(present, *further), plus=decoded, slope=SLOPE)
         x = convolved(self.mix, x, slope=SLOPE)
         return _pixels_of(self.head(x).float()), None
 
@@ -208,13 +211,13 @@ class FlowBranch(nn.Module):
         if self.reduction > 1:
             window, past = pooled(window, self.reduction), pooled(past, self.reduction)
         seen = beside(window, space_to_depth(past, self.stride), coordinates(window, place))
-        fine = F.leaky_relu(self.stem(seen), SLOPE, inplace=True)
-        middle = F.leaky_relu(self.down[0](fine), SLOPE, inplace=True)
-        x = F.leaky_relu(self.down[1](middle), SLOPE, inplace=True)
+        fine = convolved(self.stem, seen, slope=SLOPE)
+        middle = convolved(self.down[0], fine, slope=SLOPE)
+        x = convolved(self.down[1], middle, slope=SLOPE)
         for block in self.blocks:
             x = x + block(x)
         for layer, skip in zip(self.up, (middle, fine), strict=True):
-            x = F.leaky_relu(layer(F.interpolate(x, size=skip.shape[-2:], mode="nearest")) + skip, SLOPE, inplace=True)
+            x = convolved(layer, F.interpolate(x, size=skip.shape[-2:], mode="nearest"), plus=skip, slope=SLOPE)
         result = F.interpolate(
             planar(self.head(x).float()), scale_factor=float(self.stride * self.reduction), mode="bilinear", align_corners=False
         )

@@ -78,6 +78,11 @@ class IdWindow:
     num_frames: int
     num_labels: int
 
+    @property
+    def classes_of_planes(self) -> list[int]:
+        """For each plane, the number of its classes; 0 if it has no ids."""
+        return [self.num_labels, *[0] * (self.planes.shape[1] // self.num_frames - 1)] * self.num_frames
+
     def expanded(self, planes: Tensor | None = None) -> Tensor:
         """The window with one-hot channels, or some of its pixels [N,T*C,h,w]."""
         frames = (self.planes if planes is None else planes).unflatten(1, (self.num_frames, -1))

@@ -22,6 +22,7 @@ from torch.nn import functional as F
 from torch.nn.modules.conv import _ConvNd
 
 from vidgen.kernels import compiler, winograd
+from vidgen.kernels.borders import Stem
 from vidgen.kernels.heads import Head
 from vidgen.kernels.language import LANES
 from vidgen.networks import onednn
@@ -37,7 +38,7 @@ _SMALL_BYTES = 1 << 20
 _FEW_PIXELS = 128
 _EXTRA_BYTES = 1 << 30
 """Memory for the prepared weights of one model."""
-_MANY_CLASSES, _MOST_BORDERS = 24, 0.3
+_MANY_CLASSES, _MOST_CHANGES = 24, 0.08
 
 
 def accelerate(network: nn.Module) -> None:
@@ -55,10 +56,10 @@ def accelerate(network: nn.Module) -> None:
 
 
 def convolve_window(conv: nn.Module, window: IdWindow) -> Tensor:
-    """A layer's result for the one-hot channels of a window, which are only made at borders if the layer allows it."""
+    """A layer's result for the one-hot channels of a window, which are never made if the layer allows it."""
     if not isinstance(conv, ByBorders) or not conv.applies(window.planes):
         return conv(window.expanded())
-    return per_sample(functools.partial(conv.prepared_for(window.planes), expand=window.expanded), window.planes)
+    return per_sample(functools.partial(conv.prepared_for(window.planes), window=window), window.planes)
 
 
 def convolved(conv: nn.Module, x: Tensor, *, plus: Tensor | None = None, slope: float = 1.0) -> Tensor:
@@ -207,46 +208,19 @@ class TransposedWinograd(_Shortcut, nn.ConvTranspose2d):
 class ByBorders(_Shortcut, nn.Conv2d):
     """Convolves the differences from row to row, which are sparse for label maps, and sums the rows up again."""
 
-    def prepare(self, height: int, width: int) -> _Convolve:
-        weights = self.weight.flip(2, 3).permute(2, 1, 3, 0).flatten(2).contiguous()
-        return functools.partial(self._convolve, weights=weights, down_from=self.sources(height), across_from=self.sources(width))
+    is_kernel = True
 
-    def _convolve(
-        self,
-        pixels: Tensor,
-        weights: Tensor,
-        down_from: Tensor,
-        across_from: Tensor,
-        expand: Callable[[Tensor], Tensor] = lambda planes: planes,
-    ) -> Tensor:
-        planes = pixels.permute(2, 0, 1)
-        height, width, side = len(down_from), len(across_from), len(weights)
-        differs = planes.new_zeros(planes.shape[1] - 1, planes.shape[2])
-        for some in planes.split(8):
-            differs += some.diff(dim=1).abs_().sum(0)
-        rows, columns = F.pad(differs[:, across_from], (0, 0, side // 2 + 1, side // 2), value=1.0).nonzero().unbind(1)
-        if len(rows) > _MOST_BORDERS * height * width or not differs.any():  # normalization amplifies the rounding of flat maps
-            return self._conv_forward(expand(planes[None]), self.weight, self.bias)[0].permute(1, 2, 0)
-        values = planes.flatten(1)
-        both = down_from[torch.stack([rows, rows - 1])] * planes.shape[2] + across_from[columns]
-        now, above = expand(values.gather(1, both.view(1, -1).expand(len(values), -1)).view(1, len(values), 2, -1))[0].unbind(1)
-        changes = (now - above * (rows > 0)).t()
-        changed, channels = changes.nonzero().t().contiguous()
-        amounts, starts = changes[changed, channels], torch.searchsorted(changed, torch.arange(len(rows)))
-        sums = planes.new_zeros((height + side) * width, self.out_channels)
-        reached = (rows * width + columns)[:, None] + torch.arange(side)  # past the end of a row is the padding of the next
-        reached, order = reached.flatten().sort()
-        places, counts = reached.unique_consecutive(return_counts=True)
-        firsts = counts.cumsum(0) - counts
-        for down, table in enumerate(weights):
-            taps = F.embedding_bag(channels, table, starts, mode="sum", per_sample_weights=amounts).view(len(order), -1)
-            sums[down * width :].index_add_(0, places, F.embedding_bag(order, taps, firsts, mode="sum"))
-        lines = sums.view(-1, width, self.out_channels)[:height, side - 1 :]
-        result = planes.new_empty(*pixels.shape[:2], self.out_channels)
-        total = lines[: side - 1].sum(0) + (0 if self.bias is None else self.bias)
-        for line, row in zip(lines[side - 1 :], result, strict=True):
-            total = torch.add(total, line, out=row)
-        return result
+    def prepare(self, height: int, width: int) -> _Convolve:
+        return functools.partial(self._convolve, Stem(self.weight, self.bias, self.sources(height), self.sources(width)))
+
+    def _convolve(self, stem: Stem, pixels: Tensor, window: IdWindow | None = None) -> Tensor:
+        """With a window, the pixels are those of one of its samples."""
+        planes = pixels.permute(2, 0, 1)[None]
+        num_changes = torch.count_nonzero(planes[:, :, 1:] != planes[:, :, :-1])
+        # Flat maps are left to torch too, since normalization amplifies their rounding.
+        if 0 < num_changes <= _MOST_CHANGES * pixels.shape[:2].numel() * self.in_channels:
+            return stem(pixels, [0] * self.in_channels if window is None else window.classes_of_planes)
+        return self._conv_forward(planes if window is None else window.expanded(planes), self.weight, self.bias)[0].permute(1, 2, 0)
 
 
 class ByRows(_Shortcut, nn.Conv2d):

@@ -12,8 +12,9 @@ from torch.nn import functional as F
 
 from flow.warp import in_frame
 from vidgen.networks.alignment import correction
-from vidgen.networks.anchor import color_likeness, warp_bicubic, warp_nearest
+from vidgen.networks.anchor import color_likeness
 from vidgen.networks.layers import pooled
+from vidgen.networks.warps import warp_bicubic, warp_nearest
 
 PackedFrame = tuple[Tensor, Tensor, Tensor]
 """A picture, its ids + 1, and the other channels of its condition, [C,H,W] each, as integers."""

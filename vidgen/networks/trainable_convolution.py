@@ -30,7 +30,8 @@ class TrainableWinograd(nn.Conv2d):
     """A 3x3 convolution that pads with zeros. Small inputs, autocast and compilers get the ordinary algorithm."""
 
     def forward(self, x: Tensor) -> Tensor:
-        if not torch.is_autocast_enabled("cpu") and compiler.fit(x, self.weight) and self._pays(x):
+        is_plain = not torch.is_autocast_enabled("cpu") and not compiler.is_traced()
+        if is_plain and self._pays(x) and compiler.fit(x, self.weight):
             return _Convolve.apply(x, self.weight, self.bias)
         return super().forward(x)
 

@@ -3,14 +3,17 @@
 from __future__ import annotations
 
 import functools
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import cv2
 import numpy as np
 
 from vidgen.inference.steering import Bearing, steered
+from vidgen.media.compositing import around, blended, softened
+from vidgen.media.conditions import resize_picture
 from vidgen.media.course import CELL, Course
-from vidgen.media.motion import fetch
+from vidgen.media.motion import fetch, resized_flow, stays_inside
+from vidgen.media.rear import Rear
 
 _SLACK = np.ones((5, 5), np.uint8)
 """A border may be two pixels from where the label map has it; following its jitter would make it flicker."""
@@ -22,6 +25,8 @@ _GRAIN = 3
 """Largest added detail, of 255; generated edges must not show through."""
 _LOOSE, _RIGID_DOUBT = (0.1, 0.6), 0.3
 """Looseness from which strayed borders count more, and fully; and how much they count next to a rigid surface."""
+_FRINGE = 2.5
+"""Pixels beside its label that go with an object."""
 
 
 @dataclass(frozen=True)
@@ -73,6 +78,26 @@ def continuation_of(course: Course, labels: np.ndarray, last: Continuation | Non
     """The continuation for a label map, uint8 [h,w], `num_frames` after the last one, or after the clip if there is none."""
     bearing = steered(course, labels, last.bearing if last else None, num_frames)
     return Continuation(bearing, course.flow(bearing.parameters), np.minimum(_intact(course, bearing), last.intact if last else 1))
+
+
+def with_rear(
+    rear: Rear, front: Continuation, real: np.ndarray, share: np.ndarray, drawn: np.ndarray, labels: np.ndarray, trust: float
+) -> tuple[np.ndarray, np.ndarray]:
+    """A continued frame and its share, float32 [h,w], with the rear layer wherever the label map has no object.
+
+    Args:
+        real, drawn: uint8 [H,W,3], the continued frame and the generated one.
+        trust: the largest share of the layer.
+    """
+    moved, size = replace(front, flow=rear.course.flow(front.bearing.parameters)), real.shape[:2]
+    flow, is_object = resized_flow(moved.flow, labels.shape), np.isin(labels, rear.objects)
+    shown = fetch(rear.labels, flow, cv2.INTER_NEAREST)
+    fits = softened(agreement(shown, np.where(is_object, shown, labels)) & stays_inside(flow)) * fetch(rear.seen, flow)
+    in_front = np.maximum(cv2.GaussianBlur(is_object.astype(np.float32), (0, 0), 0.7), around(is_object, _FRINGE) * share)
+    behind = trust * fits * (1 - in_front) * cv2.resize(moved.fitting() * moved.crisp(), labels.shape[::-1])
+    pixels = fetch(resize_picture(rear.picture, size), resized_flow(moved.flow, size), cv2.INTER_CUBIC)
+    total = share * in_front + behind
+    return blended(real, moved.with_grain(pixels, drawn, size[0] / len(labels)), behind / total.clip(min=1e-6)), total
 
 
 def agreement(shown: np.ndarray, labels: np.ndarray) -> np.ndarray:

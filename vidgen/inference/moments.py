@@ -16,6 +16,8 @@ _EXACT = 0.95
 """The share from which a map is that of the moment itself, and not just a similar one."""
 _INERTIA, _AS_WELL = 0.02, 0.8
 """Advantage of the moment that follows the last one, and how well it must fit an edited map, relative to the best."""
+_REVERSED = 1.1
+"""How much better than the clip a map must fit what came before it, for a video to leave the clip in reverse."""
 _BACKGROUND = 0.5
 """Share of a moment that a class must fill, for a map of nothing else to begin there."""
 _LATEST_ENTRY = 4
@@ -80,6 +82,9 @@ def _by_layout(footage: Footage, layout: np.ndarray, before: int | None, layout_
         if not footage.was_filmed(before):  # beyond the clip, borders are too vague to tell the time
             following = before + (1 if 2 * before > len(found) else -1)
             return following if footage.presence(following) else None
+        may_reverse = footage.revision > 10 and not footage.was_filmed(before - 1)
+        if may_reverse and found[before - 1] > max(RESEMBLANCE[1], _REVERSED * found[before:].max()):
+            return before - 1
         if found[before + 1] > max(RESEMBLANCE[1], _AS_WELL * found[best]):
             return before + 1
     if layout_before is None and found[best] > RESEMBLANCE[1] and not footage.was_filmed(best):

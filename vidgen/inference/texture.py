@@ -18,7 +18,7 @@ import numpy as np
 from vidgen.inference.affine_continuation import affine_camera, foreseen_share
 from vidgen.inference.backdrops import Backdrop, backdrop, uncovered
 from vidgen.inference.changes import Thing, changes_in
-from vidgen.inference.continuation import Continuation, agreement, continuation_of
+from vidgen.inference.continuation import Continuation, agreement, continuation_of, with_rear
 from vidgen.inference.cutouts import cutouts_of, underneath, with_cutouts
 from vidgen.inference.gaps import closed
 from vidgen.inference.infills import Infill, infilled
@@ -97,13 +97,15 @@ def textured(
     else:
         picture, real, recall = _not_filmed(footage, moment, drawn, labels, last)
     recall = replace(recall, unpatched=picture, original=layout_of(original))
-    if footage.revision < 2 or real.all():
+    follows_objects = footage.revision > 10 and recall.continuation is not None
+    if footage.revision < 2 or (real.all() and not follows_objects):
         return picture, recall
     if footage.revision > 4:
         earlier = (last.patches, last.unpatched) if last else ((), None)
         picture, patches = patched(footage, picture, labels, real, *earlier, recall.gap)
         recall = replace(recall, patches=patches)
-    before = last.stand_ins if last else ()
+    is_cut = follows_objects and recall.moment is None and last is not None and last.trust[0] == 1
+    before = last.stand_ins if last and not is_cut else ()
     if recall.continuation is not None and recall.moment is not None and (last is None or last.continuation is None):
         before = own_objects(footage, footage.outermost(recall.moment), resized_flow(recall.continuation.flow, footage.size))
     stand_ins = cast(footage, labels, real, before, last.layout if last else None)
@@ -205,6 +207,8 @@ def _on_course(
         trust = max(0.0, min(trust, float(last.trust[0]) - _FADING * num_frames * bool(last.trust[0] < 1)))
     share *= trust * cv2.resize(continuation.crisp(), footage.size[::-1])
     real = continuation.with_grain(footage.picture_of(views, ground.size), ground.picture, ground.size[0] / len(labels))
+    if trust and (rear := footage.rear(moment)):
+        real, share = with_rear(rear, continuation, real, share, ground.picture, labels, trust * footage.presence(moment))
     recall = Recall(moment if trust else None, layout, np.full(256, trust, np.float32), continuation=continuation)
     return mixed(ground.picture, real, layout, share, ground.share), np.maximum(share, ground.share), recall
 

@@ -26,8 +26,9 @@ from vidgen.media.kept_stills import Stills, carried
 from vidgen.media.motion import fetch, resized_flow, stays_inside
 from vidgen.media.passing_plates import PassingPlate
 from vidgen.media.plates import Plate, fixed_plate, handheld_plate
+from vidgen.media.rear import Rear, RearCourse, rear_of
 from vidgen.media.shapes import Shape, Specimens, shapes_of
-from vidgen.media.survey import NUM_FRAMES, course_of
+from vidgen.media.survey import NUM_FRAMES, course_of, rear_course_of, tracks_of
 from vidgen.media.swatches import Swatches
 from vidgen.threads import in_order
 
@@ -36,7 +37,7 @@ TILE = 4
 MAX_CLASSES = 255
 _MOST_ENCODERS = 4
 """Each holds up to 100 MB of frames."""
-_REVISION = 10
+_REVISION = 11
 _REACH, _FADE = 48, 5
 """Frames by which the clip is continued, and over how many of them it fades."""
 _BEYOND = 16
@@ -47,6 +48,7 @@ _MOST_SAMPLED = 24
 """Keyframes that swatches and the plate are taken from."""
 _LARGEST = 0.05
 """Share of the frame above which an object would look like a rigid cutout."""
+_ENDS = ("before", "after")
 
 _Frame = tuple[np.ndarray, np.ndarray]
 """A label map and its picture, as they are stored."""
@@ -65,9 +67,9 @@ def pack(frames: Iterable[tuple[np.ndarray, np.ndarray, bool]]) -> bytes:
             keyframe. The first and the last frame of each clip must be keyframes.
     """
     maps, reels, layouts = list[bytes](), dict[int, bytes](), list[np.ndarray]()
-    first, last = list[_Frame](), deque[_Frame](maxlen=NUM_FRAMES)
+    of_keyframes, first, last = dict[int, np.ndarray](), list[_Frame](), deque[_Frame](maxlen=NUM_FRAMES)
     for piece, content in in_order(_encoded, _pieces(frames), min(processors.allowed(), _MOST_ENCODERS)):
-        reels[len(maps)] = content
+        reels[len(maps)], of_keyframes[len(maps)] = content, piece[0][0]
         maps += [images.encode_png(labels) for labels, _ in piece]
         layouts += [layout_of(labels).copy() for labels, _ in piece]
         first += piece[: NUM_FRAMES - len(first)]
@@ -76,9 +78,14 @@ def pack(frames: Iterable[tuple[np.ndarray, np.ndarray, bool]]) -> bytes:
     files |= {f"pictures {time}": content for time, content in reels.items()}
     files["layouts"] = images.encode_png(np.concatenate(layouts))
     arrays = {name: np.frombuffer(content, np.uint8) for name, content in files.items()}
-    for end, outermost in (("before", first), ("after", last)):
-        course = course_of([(labels, resize_picture(picture, labels.shape)) for labels, picture in outermost])
-        arrays |= {f"{end} {name}": np.ascontiguousarray(part) for name, part in asdict(course).items()}
+    searched = {frame: of_keyframes[frame] for frame in _spread(np.array(list(reels)), _MOST_SEARCHED)}
+    objects = [label for label in np.union1d(first[0][0], last[0][0]).tolist() if label < MAX_CLASSES and _objects(searched, label)]
+    for end, outermost in zip(_ENDS, (first, last), strict=True):
+        tracks = tracks_of([(labels, resize_picture(picture, labels.shape)) for labels, picture in outermost])
+        parts = asdict(course := course_of(tracks))
+        if behind := rear_course_of(tracks, course, objects):
+            parts |= {f"rear {name}": part for name, part in asdict(behind).items()}
+        arrays |= {f"{end} {name}": np.ascontiguousarray(part) for name, part in parts.items()}
     return save({**arrays, "kept": np.array(list(reels), np.int64), "revision": np.array([_REVISION])})
 
 
@@ -97,6 +104,19 @@ def _encoded(piece: list[_Frame]) -> tuple[list[_Frame], bytes]:
     return piece, reel.encode([picture for _, picture in piece])
 
 
+def _spread(frames: np.ndarray, count: int) -> list[int]:
+    """Up to this many of the frames, from all over the clip."""
+    return sorted(set(frames[np.linspace(0, len(frames) - 1, count).round().astype(int)].tolist()))
+
+
+def _objects(maps: dict[int, np.ndarray], label: int) -> list[tuple[int, Shape]]:
+    """The objects of a class in the maps of some frames; none if it does not consist of objects."""
+    areas = {frame: np.count_nonzero(labels == label) for frame, labels in maps.items()}
+    found = [(frame, shape) for frame, labels in maps.items() if areas[frame] for shape in shapes_of(labels, label)]
+    small = [(frame, shape) for frame, shape in found if shape.area < _LARGEST * maps[frame].size]
+    return small if sum(shape.area for _, shape in small) > _SEPARATE * sum(areas.values()) else []
+
+
 class Footage:
     """The result of `pack`, ready for use. Moments are the frames of the clip and those that continue it at both ends.
 
@@ -106,7 +126,7 @@ class Footage:
         keyframe: like `picture`, but quicker, for keyframes such as the first frame.
         revision: which rules the model was made for, so that it keeps its frames. 2 adds stand-ins and checks continuations, 3
             adds courses, 4 keeps every frame, 5 adds swatches, 6 adds copies, groups and the plate, 7 adds passing plates,
-            8 adds mattes and closes gaps, 9 adds infills, 10 makes partly hidden subjects whole.
+            8 adds mattes and closes gaps, 9 adds infills, 10 makes partly hidden subjects whole, 11 adds the rear layer.
         camera_gain: before revision 3, the share of a measured camera movement that is followed at once beyond the clip.
         specimens: the kept objects of a class; None for surfaces such as the sky, even if a piece is sometimes cut off.
         passing_plate: the empty scene behind some classes in a kept frame; None if no other frame shows any of it.
@@ -130,10 +150,9 @@ class Footage:
             self._layouts = archive.image("layouts").reshape(self._kept.times[-1] + 1, *layout_of(self.labels(0)).shape)
             self.camera_gain = float(arrays.get("camera_gain", [1])[0])
             self._courses = [
-                Course(*(arrays[f"{end} {field.name}"] for field in fields(Course)))
-                for end in ("before", "after")
-                if self.revision > 2
+                Course(*(arrays[f"{end} {field.name}"] for field in fields(Course))) for end in _ENDS if self.revision > 2
             ]
+        self._rear = functools.cache(functools.partial(self._read_rear, archive))
         self.picture, self.keyframe = functools.lru_cache(4)(self._kept.picture), self._kept.keyframe
         self.specimens = functools.cache(self._specimens)
         self.cutout = functools.lru_cache(64)(self._cutout)
@@ -178,16 +197,11 @@ class Footage:
         return PassingPlate(glimpses, front + self.movers, self.size) if glimpses else None
 
     def _spread(self, count: int) -> list[int]:
-        """Up to this many keyframes, from all over the clip."""
-        keyframes = self._kept.keyframes
-        return sorted(set(keyframes[np.linspace(0, len(keyframes) - 1, count).round().astype(int)].tolist()))
+        return _spread(self._kept.keyframes, count)
 
     def _specimens(self, label: int) -> Specimens | None:
-        frames = self._spread(_MOST_SEARCHED)
-        areas = {frame: np.count_nonzero(self.labels(frame) == label) for frame in frames}
-        found = [(frame, shape) for frame in frames if areas[frame] for shape in shapes_of(self.labels(frame), label)]
-        small = [(frame, shape) for frame, shape in found if shape.area < _LARGEST * self.size[0] * self.size[1]]
-        return Specimens(small) if sum(shape.area for _, shape in small) > _SEPARATE * sum(areas.values()) else None
+        found = _objects({frame: self.labels(frame) for frame in self._spread(_MOST_SEARCHED)}, label)
+        return Specimens(found) if found else None
 
     def _cutout(self, frame: int, shape: Shape) -> tuple[np.ndarray, np.ndarray, np.ndarray]:
         picture, outline = self.keyframe(frame), shape.outline_at(shape.pose)
@@ -243,6 +257,18 @@ class Footage:
     def course(self, moment: int) -> Course | None:
         """The course that a moment beyond the clip is on; None before revision 3."""
         return self._courses[moment > _BEYOND] if self._courses else None
+
+    def rear(self, moment: int) -> Rear | None:
+        """What lies behind the objects of the frame that a moment continues; None without objects, and before revision 11."""
+        return self._rear(int(moment > _BEYOND)) if self.revision > 10 else None
+
+    def _read_rear(self, archive: Archive, end: int) -> Rear | None:
+        if f"{_ENDS[end]} rear objects" not in archive.arrays:
+            return None
+        frames = self._kept.times[:: -1 if end else 1][:NUM_FRAMES].tolist()
+        with reading(archive.where):
+            behind = RearCourse(*(archive.arrays[f"{_ENDS[end]} rear {field.name}"] for field in fields(RearCourse)))
+            return rear_of(self._courses[end], behind, ((self.labels(frame), self.picture(frame)) for frame in frames))
 
     def outermost(self, moment: int) -> int:
         """The kept frame that a moment beyond the clip continues."""

@@ -7,21 +7,23 @@ from __future__ import annotations
 
 import itertools
 from collections.abc import Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 
 import cv2
 import numpy as np
 
 from vidgen.media.borders import Borders, Distances, borders_of
-from vidgen.media.compositing import continued
+from vidgen.media.compositing import around, continued
 from vidgen.media.conditions import resize_labels, resize_picture
 from vidgen.media.course import CELL, NUM_CAMERA, Course, cell_centers, rays
 from vidgen.media.cuts import find_cuts
+from vidgen.media.local_planes import on_planes
 from vidgen.media.motion import exact_flow, fetch, values_at
+from vidgen.media.rear import RearCourse
 
 NUM_FRAMES = 8
 """A course is measured on this many frames."""
-_BASELINE = 3
+_BASELINE = 4
 """Velocities are measured over this many frames."""
 _MOST_PIXELS = 480 * 360
 _SAME_GRAY, _TEXTURED = 12.0, 5.0
@@ -32,21 +34,82 @@ _ON_TRACK, _OFF_TRACK = 0.5, 1.5
 _LEAST_JITTER, _MOST_JITTER = 0.4, 3.0
 _LEAST_CHANGES = (0.03, 0.03, 0.03, 0.01)
 _FLOW_ERROR, _MOST_LOOSENESS = 0.15, 3.0
+_ROUGH = 8
+"""Blur of a flow that is only a first guess, in pixels."""
+_WORSE = 1.1
+"""A refined flow is dropped where it leaves this many times the difference in gray."""
+_MOSTLY_DRIFT = 0.25
+"""The share of a border's jumps, squared, that must go one way for a drift to count fully."""
+_DRAGGED, _UNCOVERED = 6, 20
+"""Up to this many pixels from an object, the flow is partly that of the object; and it may be wrong since a place was hidden."""
+_OFF_PLANE = 0.15
+"""A smaller distance from the surfaces nearby, in pixels per frame, is taken for real relief."""
 
 
-def course_of(frames: Sequence[tuple[np.ndarray, np.ndarray]]) -> Course:
-    """The course of the first frame, away from the others; each is a label map [h,w] and a picture, uint8 [H,W,3]."""
+@dataclass(frozen=True)
+class Tracks:
+    """The ways of a frame's pixels through other frames. Each list begins with that frame itself.
+
+    Attributes:
+        maps, grays: uint8 [h,w] each.
+        steps, flows: from each frame into the next, and from the first into each.
+    """
+
+    maps: list[np.ndarray]
+    grays: list[np.ndarray]
+    steps: list[np.ndarray]
+    flows: list[np.ndarray]
+
+    @property
+    def baseline(self) -> int:
+        """The frame that velocities are measured on."""
+        return min(_BASELINE, len(self.steps))
+
+    def certainty(self) -> np.ndarray:
+        """How far the flow of each cell can be trusted, above 0 and up to 1: it has texture, and finds that texture again."""
+        gray, fetched = self.grays[0], fetch(self.grays[self.baseline], self.flows[self.baseline])
+        texture = _coarse(np.abs(cv2.Laplacian(gray, cv2.CV_32F)))
+        apart = _blurred(_coarse(np.abs(_blurred(gray - fetched.astype(np.float32), 1))), 1)
+        return texture / (texture + _TEXTURED) / (1 + np.square(apart / _SAME_GRAY)) + 1e-3
+
+    def contradiction(self) -> np.ndarray:
+        """For each cell, the squared distances between the ways there and back, in units of what is usual."""
+        total = np.zeros(self.grays[0].shape, np.float32)
+        for age, step in enumerate(self.steps[: self.baseline]):
+            miss = np.linalg.norm(step + fetch(exact_flow(self.grays[age + 1], self.grays[age]), step), axis=2)
+            total += np.square(fetch(miss / (_ON_TRACK + 0.03 * np.linalg.norm(step, axis=2)), self.flows[age]))
+        return _coarse(total)
+
+
+def tracks_of(frames: Sequence[tuple[np.ndarray, np.ndarray]]) -> Tracks:
+    """The tracks of the first frame, up to a cut; each is a label map [h,w] and a picture, uint8 [H,W,3]."""
     height, width = frames[0][0].shape
     scale = min(1.0, (_MOST_PIXELS / (height * width)) ** 0.5) / CELL
     size = CELL * max(2, round(height * scale)), CELL * max(2, round(width * scale))
     frames = frames[: min(find_cuts(picture for _, picture in frames), default=len(frames))]
     maps = [resize_labels(labels, size).astype(np.uint8) for labels, _ in frames]
     grays = [cv2.cvtColor(resize_picture(picture, size), cv2.COLOR_RGB2GRAY) for _, picture in frames]
-    flows: list[np.ndarray] = [np.zeros((*size, 2), np.float32)]
-    for pair in itertools.pairwise(grays):
-        flows.append(flows[-1] + fetch(exact_flow(*pair), flows[-1]))
-    baseline = min(_BASELINE, len(flows) - 1)
-    weight = _certainty(grays[0], fetch(grays[baseline], flows[baseline]))
+    steps = list(itertools.starmap(exact_flow, itertools.pairwise(grays)))
+    flows = [np.zeros((*size, 2), np.float32), *steps[:1]]
+    for step, gray in zip(steps[1:], grays[2:], strict=True):
+        flows.append(_refined(flows[-1] + fetch(step, flows[-1]), grays[0], gray))
+    return Tracks(maps, grays, steps, flows)
+
+
+def _refined(chain: np.ndarray, here: np.ndarray, there: np.ndarray) -> np.ndarray:
+    """A flow without the errors that add up along a chain of steps. Where the search loses a fast object, the chain is kept."""
+    guess = _blurred(chain, _ROUGH)
+    rest = exact_flow(here, fetch(there, guess, cv2.INTER_CUBIC))
+    found = rest + fetch(guess, rest)
+    before, after = (_blurred(cv2.absdiff(here, fetch(there, flow)).astype(np.float32), 2) + 1 for flow in (chain, found))
+    is_lost = _blurred((after > _WORSE * before).astype(np.float32), 1)
+    return found + (chain - found) * is_lost[..., None]
+
+
+def course_of(tracks: Tracks) -> Course:
+    """The course of the first frame, away from the others."""
+    maps, flows, baseline, weight = tracks.maps, tracks.flows, tracks.baseline, tracks.certainty()
+    size = maps[0].shape
     borders, fields = borders_of(maps[0]), [_coarse(flow) for flow in flows]
     of_borders = (borders.places, borders.classes, *_steadiness(borders, maps, flows))
     cells, steps = cell_centers(weight.shape), -max(1, baseline)
@@ -60,11 +123,22 @@ def course_of(frames: Sequence[tuple[np.ndarray, np.ndarray]]) -> Course:
     return _with_changes(course, fields, weight) if len(fields) > 2 else course
 
 
-def _certainty(gray: np.ndarray, fetched: np.ndarray) -> np.ndarray:
-    """How far the flow of each cell can be trusted, above 0 and up to 1: it has texture, and finds that texture again."""
-    texture = _coarse(np.abs(cv2.Laplacian(gray, cv2.CV_32F)))
-    apart = _blurred(_coarse(np.abs(_blurred(gray - fetched.astype(np.float32), 1))), 1)
-    return texture / (texture + _TEXTURED) / (1 + np.square(apart / _SAME_GRAY)) + 1e-3
+def rear_course_of(tracks: Tracks, course: Course, objects: Sequence[int]) -> RearCourse | None:
+    """The course of what lies behind the objects of these classes; None if there are none, or no other frames."""
+    passed = np.isin(tracks.maps[: tracks.baseline + 1], objects).max(axis=0)
+    if not tracks.steps or not passed.any():
+        return None
+    free, near, wrong = 1 - _coarse(around(passed, _DRAGGED)), _coarse(around(passed, _UNCOVERED)), tracks.contradiction()
+    weight = tracks.certainty() * free / (1 + wrong) + 1e-3
+    doubt = 1 - _blurred(free * (1 - near + near / (1 + np.square(wrong / 5))), 1)
+    unit = np.array([1, 1, 3], np.float32) * _OFF_PLANE / max(course.size)  # motion in depth shows less
+    flat = _blurred(on_planes(course.velocity / unit, np.square(weight), near > 0) * unit, 1)
+    cells = cell_centers(weight.shape).reshape(-1, 2)
+    apart = course.seen_by(course.rates, cells) - replace(course, velocity=flat).seen_by(course.rates, cells)
+    doubt *= (_blurred(np.linalg.norm(apart, axis=1).reshape(weight.shape), 2) / _OFF_PLANE - 1).clip(0, 1)
+    behind = replace(course, velocity=course.velocity + (flat - course.velocity) * doubt[..., None])
+    cameras = [_fitted_camera(behind, age, _coarse(flow), weight)[0] for age, flow in enumerate(tracks.flows[1:], start=1)]
+    return RearCourse(np.array(objects, np.int64), behind.velocity, np.array(cameras))
 
 
 def _camera_motions(here: np.ndarray, there: np.ndarray, weight: np.ndarray, pixel: float) -> list[tuple[np.ndarray, np.ndarray]]:
@@ -118,8 +192,13 @@ def _steadiness(borders: Borders, maps: Sequence[np.ndarray], flows: Sequence[np
     distances = distances.clip(-2 * _MOST_JITTER, 2 * _MOST_JITTER)
     jumps = np.where(is_seen[1:] & is_seen[:-1], np.square(np.diff(distances, axis=0)), _MOST_JITTER**2)
     variances = borders.pooled(jumps.sum(axis=0) / max(1, len(jumps)))
-    recency = is_seen * 0.8 ** np.arange(len(maps))[:, None] + 1e-6
-    return np.average(distances, 0, recency).astype(np.float32), np.sqrt(variances + _LEAST_JITTER**2).astype(np.float32)
+    ages = np.arange(len(maps))[:, None]
+    recency = is_seen * 0.8**ages + 1e-6
+    # Where one surface uncovers another, the flow lags behind their border. That drift is no offset.
+    centered = ages - (ages * recency).sum(axis=0) / recency.sum(axis=0)
+    drift = (recency * centered * distances).sum(axis=0) / ((recency * centered**2).sum(axis=0) + 1)
+    steady = distances - ages * drift * (np.square(drift) / (variances + 1e-3) / _MOSTLY_DRIFT).clip(max=1)
+    return np.average(steady, 0, recency).astype(np.float32), np.sqrt(variances + _LEAST_JITTER**2).astype(np.float32)
 
 
 def _with_changes(course: Course, flows: Sequence[np.ndarray], weight: np.ndarray) -> Course:

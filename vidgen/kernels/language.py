@@ -363,8 +363,8 @@ def shared(stop: Number) -> Iterator[Value]:
     return _repeat(take(), take, stop)
 
 
-def rows_of(images: Array) -> Iterator[tuple[Value, Value]]:
-    """A `shared` loop over the samples and rows of [N,C,H,W]."""
-    count, _, height, _ = images.shape
+def rows_of(images: Array, axis: int = 2) -> Iterator[tuple[Value, Value]]:
+    """A `shared` loop over the samples and rows of [N,C,H,W], or of an array with its rows along another axis."""
+    count, height = images.shape[0], images.shape[axis]
     for index in shared(count * height):
         yield index // height, index % height

@@ -5,7 +5,7 @@ from __future__ import annotations
 from torch import Tensor
 
 from vidgen.kernels.compiler import Kernel, dense
-from vidgen.kernels.language import Array, Span, Value, loop, require, shared, total, where, zeros
+from vidgen.kernels.language import Array, Span, Value, loop, require, rows_of, total, where, zeros
 
 
 def row_of(table: Array, label: Value) -> Array:
@@ -24,9 +24,8 @@ def pooled(labels: Tensor, table: Tensor, side: int) -> Tensor:
 
 @Kernel
 def _pool(labels: Array, table: Array, result: Array, *, side: int, num_channels: int) -> None:
-    (count, height, width, num_frames, _), channels = result.shape, Span(0, num_channels)
-    for index in shared(count * height):
-        n, y = index // height, index % height
+    (width, num_frames), channels = result.shape[2:4], Span(0, num_channels)
+    for n, y in rows_of(result, axis=1):
         for frame in loop(num_frames):
             for x in loop(width):
                 sums = zeros(num_channels)

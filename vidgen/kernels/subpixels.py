@@ -8,7 +8,7 @@ import torch
 from torch import Tensor
 
 from vidgen.kernels.compiler import Kernel, dense
-from vidgen.kernels.language import Array, Span, Value, Variable, loop, require_shape, shared, total, unrolled
+from vidgen.kernels.language import Array, Span, Value, Variable, loop, require_shape, rows_of, total, unrolled
 from vidgen.kernels.lookups import row_of
 from vidgen.kernels.products import leaky
 
@@ -56,8 +56,7 @@ def _read(
     (count, height, width, _), num_planes, channels = result.shape, planes.shape[1], unrolled(outputs)
     require_shape(result, features.shape[0], scale * features.shape[1], scale * features.shape[2], features.shape[3])
     require_shape(planes, count, num_planes, 2 * height, 2 * width)
-    for index in shared(count * height):
-        n, y = index // height, index % height
+    for n, y in rows_of(result, axis=1):
         for x in loop(width):
             start = [features[n, y, x, span] for span in channels] if scale == 1 else _doubled(features.part(n), y, x, channels)
             rows = [row_of(tables.part(a, b), labels[n, 2 * y + a, 2 * x + b]) for a, b in _CORNERS]

@@ -5,6 +5,7 @@ The flow of a rigid scene is a rotation plus a parallax that is proportional to 
 
 from __future__ import annotations
 
+import functools
 import itertools
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
@@ -65,6 +66,7 @@ class Tracks:
         """The frame that velocities are measured on."""
         return min(_BASELINE, len(self.steps))
 
+    @functools.cached_property
     def certainty(self) -> np.ndarray:
         """How far the flow of each cell can be trusted, above 0 and up to 1: it has texture, and finds that texture again."""
         gray, fetched = self.grays[0], fetch(self.grays[self.baseline], self.flows[self.baseline])
@@ -108,7 +110,7 @@ def _refined(chain: np.ndarray, here: np.ndarray, there: np.ndarray) -> np.ndarr
 
 def course_of(tracks: Tracks) -> Course:
     """The course of the first frame, away from the others."""
-    maps, flows, baseline, weight = tracks.maps, tracks.flows, tracks.baseline, tracks.certainty()
+    maps, flows, baseline, weight = tracks.maps, tracks.flows, tracks.baseline, tracks.certainty
     size = maps[0].shape
     borders, fields = borders_of(maps[0]), [_coarse(flow) for flow in flows]
     of_borders = (borders.places, borders.classes, *_steadiness(borders, maps, flows))
@@ -129,7 +131,7 @@ def rear_course_of(tracks: Tracks, course: Course, objects: Sequence[int]) -> Re
     if not tracks.steps or not passed.any():
         return None
     free, near, wrong = 1 - _coarse(around(passed, _DRAGGED)), _coarse(around(passed, _UNCOVERED)), tracks.contradiction()
-    weight = tracks.certainty() * free / (1 + wrong) + 1e-3
+    weight = tracks.certainty * free / (1 + wrong) + 1e-3
     doubt = 1 - _blurred(free * (1 - near + near / (1 + np.square(wrong / 5))), 1)
     unit = np.array([1, 1, 3], np.float32) * _OFF_PLANE / max(course.size)  # motion in depth shows less
     flat = _blurred(on_planes(course.velocity / unit, np.square(weight), near > 0) * unit, 1)

@@ -178,7 +178,7 @@ class Dis:
     def __call__(self, first: Tensor, second: Tensor) -> Tensor:
         """See `Engine`."""
         search = self._search()
-        return _by_opencv(lambda a, b: search.calc(a, b, None), first, second, self._min_size)
+        return on_gray_pictures(lambda a, b: search.calc(a, b, None), first, second, self._min_size)
 
     def _search(self) -> Any:
         """The cv2 object of this thread."""
@@ -202,7 +202,7 @@ class Farneback:
     def __call__(self, first: Tensor, second: Tensor) -> Tensor:
         """See `Engine`."""
         calculate: Any = cv2.calcOpticalFlowFarneback
-        return _by_opencv(lambda a, b: calculate(a, b, None, 0.5, 3, 15, 3, 5, 1.2, 0), first, second)
+        return on_gray_pictures(lambda a, b: calculate(a, b, None, 0.5, 3, 15, 3, 5, 1.2, 0), first, second)
 
 
 class Raft:
@@ -400,9 +400,10 @@ def _resolve(engine: str | Engine) -> Engine:
     return create_engine(engine) if isinstance(engine, str) else engine
 
 
-def _by_opencv(
+def on_gray_pictures(
     calculate: Callable[[np.ndarray, np.ndarray], np.ndarray], first: Tensor, second: Tensor, min_size: int = _OPENCV_MIN_SIZE
 ) -> Tensor:
+    """An `Engine` from a function of two pictures uint8 [H,W] that returns flow [H,W,2]; smaller ones are padded to `min_size`."""
     check_images(first, second)
     height, width = first.shape[-2:]
     try:

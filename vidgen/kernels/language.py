@@ -12,7 +12,7 @@ import functools
 import itertools
 import operator
 import struct
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass, field
@@ -21,6 +21,8 @@ from typing import NamedTuple, TypeAlias
 LANES = 8
 FLOAT, INDEX, INT, BOOL = "float", "i64", "i32", "i1"
 Number: TypeAlias = "Value | float"
+_INTERLEAVED = (0, 8, 1, 9, 4, 12, 5, 13), (2, 10, 3, 11, 6, 14, 7, 15)
+_PAIRED = (0, 2, 8, 10, 4, 6, 12, 14), (1, 3, 9, 11, 5, 7, 13, 15)
 
 
 @dataclass
@@ -116,6 +118,9 @@ class Value:
         code = "sitofp" if kind == FLOAT else "fptosi" if self.kind == FLOAT else "trunc" if kind == INT else "sext"
         return emit(f"{code} {self} to {_type(kind, self.lanes)}", kind, self.lanes)
 
+    def __abs__(self) -> Value:
+        return self._intrinsic("fabs")
+
     def floor(self) -> Value:
         return self._intrinsic("floor")
 
@@ -146,6 +151,10 @@ class Value:
     def all(self) -> Value:
         """Whether a condition holds in every lane."""
         return emit(f"bitcast {self} to i{self.lanes}", f"i{self.lanes}").equals(-1)
+
+    def any(self) -> Value:
+        """Whether a condition holds in at least one lane."""
+        return ~(~self).all()
 
     def _intrinsic(self, name: str) -> Value:
         function = f"{self.type} @llvm.{name}.{f'v{self.lanes}' * (self.lanes > 1)}f32"
@@ -203,6 +212,23 @@ def total(terms: Iterable[Value]) -> Value:
 def joined(a: Value, b: Value) -> Value:
     """The lanes of two equally long vectors."""
     return emit(f"shufflevector {a}, {b}, {_integers(range(2 * a.lanes))}", a.kind, 2 * a.lanes)
+
+
+def transposed(rows: Sequence[Value]) -> list[Value]:
+    """Eight vectors of four -> four of eight, in steps that are one instruction each."""
+    vectors = [joined(*rows[x::4]) for x in range(4)]
+    for _ in range(2):
+        vectors = [joined(*vectors[x::2]).pick(*lanes) for x in range(2) for lanes in _INTERLEAVED]
+    return vectors
+
+
+def sums_of(a: Value, b: Value, c: Value, d: Value) -> Value:
+    """The sum of each of four vectors of eight, as one vector of four."""
+
+    def pairs(one: Value, other: Value) -> Value:
+        return total(joined(one, other).pick(*lanes) for lanes in _PAIRED)
+
+    return total(pairs(pairs(a, b), pairs(c, d)).halves())
 
 
 def lerp(start: Value, end: Value, share: Number) -> Value:
@@ -339,6 +365,20 @@ def _repeat(first: Value, following: Callable[[Value], Value], stop: Number) -> 
 def loop(stop: Number, *, start: Number = 0, step: Number = 1) -> Iterator[Value]:
     """A recorded `range`."""
     return _repeat(value(start, INDEX), lambda index: index + step, stop)
+
+
+def lanes_where(condition: Value) -> Iterator[Value]:
+    """A loop over the lanes in which a condition holds."""
+    recording.get().declarations.add("declare i64 @llvm.cttz.i64(i64, i1)")
+    packed = emit(f"bitcast {condition} to i{condition.lanes}", f"i{condition.lanes}")
+    bits = Variable(emit(f"zext {packed} to i64", INDEX))
+
+    def take(_: object = None) -> Value:
+        left = bits.value
+        bits.value = left & (left - 1)
+        return emit(f"call i64 @llvm.cttz.i64({left}, i1 false)", INDEX)
+
+    return _repeat(take(), take, condition.lanes)
 
 
 def spans(length: Value) -> Iterator[Span]:

@@ -14,7 +14,6 @@ from vidgen.kernels.language import (
     Array,
     Span,
     Value,
-    joined,
     lerp,
     loop,
     maximum,
@@ -23,6 +22,7 @@ from vidgen.kernels.language import (
     rows_of,
     spans,
     total,
+    transposed,
     when,
     where,
     zeros,
@@ -30,7 +30,6 @@ from vidgen.kernels.language import (
 
 _KEYS = -0.75
 _TAPS = 4
-_INTERLEAVED = (0, 8, 1, 9, 4, 12, 5, 13), (2, 10, 3, 11, 6, 14, 7, 15)
 
 
 def bilinear(image: Tensor, flow: Tensor) -> Tensor:
@@ -113,14 +112,6 @@ def _cubic(place: Value) -> tuple[Value, list[Value]]:
     return place.floor().to(INT) - 1, [far(beyond + 1), near(beyond), near(1 - beyond), far(2 - beyond)]
 
 
-def _transposed(rows: list[Value]) -> list[Value]:
-    """Eight vectors of four -> four of eight, in steps that are one instruction each."""
-    vectors = [joined(*rows[x::_TAPS]) for x in range(_TAPS)]
-    for _ in range(2):
-        vectors = [joined(*vectors[x::2]).pick(*lanes) for x in range(2) for lanes in _INTERLEAVED]
-    return vectors
-
-
 @Kernel
 def _add_bicubic(so_far: Array, planes: Array, flow: Array, share: Array, result: Array) -> None:
     count, num_channels, height, width = result.shape
@@ -141,7 +132,7 @@ def _add_bicubic(so_far: Array, planes: Array, flow: Array, share: Array, result
 
         def inside(plane: Array, y: Value) -> list[Value]:
             """The row of a window is one load."""
-            return _transposed([plane[Span(corner + y * width, _TAPS)] for corner in corners])
+            return transposed([plane[Span(corner + y * width, _TAPS)] for corner in corners])
 
         def at_edge(plane: Array, y: Value) -> list[Value]:
             return [plane[(top + y).clamp(0, height - 1) * width + (left + x).clamp(0, width - 1)] for x in range(_TAPS)]

@@ -9,8 +9,8 @@ import torch
 from torch import Tensor
 from torch.nn import functional as F
 
-from flow.engines import create_engine
 from flow.warp import FORWARD_BACKWARD_RELATIVE, in_frame, warp
+from vidgen.kernels.engines import create_engine
 
 _DOUBT = 0.15
 """Forward-backward error, in square pixels, at which trust falls to 1/e if nothing moves."""

@@ -7,7 +7,6 @@ import io
 import logging
 from collections.abc import Sequence
 from dataclasses import dataclass
-from functools import partial
 from pathlib import Path
 
 import numpy as np
@@ -15,10 +14,10 @@ import torch
 from torch import Tensor
 from torch.utils.weak import WeakIdKeyDictionary
 
-from flow.engines import Dis, create_engine, describe, on_gray_pictures
+from flow.engines import Dis
 from vidgen import durable
 from vidgen.errors import ConfigError, OutputError
-from vidgen.kernels import compiler, dis
+from vidgen.kernels.engines import create_engine, describe
 from vidgen.metrics import temporal
 
 log = logging.getLogger(__name__)
@@ -49,10 +48,7 @@ class Engine:
             raise ConfigError("`flow` folder: measuring needs flow both ways and at every stride, and a folder holds one of them")
         if fast and name == "dis":
             return Engine("dis (medium preset)", _rounded(Dis(finest_scale=None, num_variational_iterations=None)))
-        engine = Engine(describe(name, weights), _rounded(create_engine(name, path=weights)))
-        if name == "dis" and compiler.is_available():
-            return Engine(f"{engine.name}, compiled", _rounded(partial(on_gray_pictures, dis.estimate)))
-        return engine
+        return Engine(describe(name, weights), _rounded(create_engine(name, path=weights)))
 
 
 def _rounded(estimate: temporal.FlowEstimator) -> temporal.FlowEstimator:

@@ -14,7 +14,7 @@ from typing import Any
 
 import torch
 
-from flow.engines import Engine, create_engine, describe
+from flow.engines import Engine
 from flow.errors import FlowError
 from vidgen import translators
 from vidgen.data.clips import Clips
@@ -23,6 +23,7 @@ from vidgen.data.reference_flow import CachedFlow, FlowFiles
 from vidgen.data.sequences import Sequence as ClipSequence
 from vidgen.data.sequences import find_classes, find_sequences, find_table
 from vidgen.errors import CheckpointError, ConfigError, Terminated, Unfinished, VidgenError
+from vidgen.kernels.engines import create_engine, describe
 from vidgen.media import paths
 from vidgen.media.labels import LabelTable
 from vidgen.networks.features import Vgg19Features

@@ -128,6 +128,11 @@ def pytest_collection_finish() -> None:
     gc.freeze()
 
 
+def pytest_unconfigure() -> None:
+    """Let them be collected after all; otherwise Triton, which torch imports, lists its objects as leaks at exit."""
+    gc.unfreeze()
+
+
 def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
     """Say how long the whole run took, to watch that the tests stay quick."""
     ran = sum(len(terminalreporter.stats.get(kind, ())) for kind in ("passed", "failed"))

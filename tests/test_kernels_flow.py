@@ -34,7 +34,7 @@ def images(*pictures):
 @pytest.fixture
 def compiled():
     engine = Engine.create("dis", None, fast=False)
-    assert engine.name.endswith("compiled")
+    assert engine.cache_key.endswith("compiled")
     return engine.estimate
 
 
@@ -78,9 +78,11 @@ def test_scores_are_those_of_opencv_and_neither_reads_the_cache_of_the_other(tmp
 
     def scores():
         report = evaluate(output, target=target, metrics=keys, strides=(1,), cache=tmp_path)
-        return [report[key] for key in keys]
+        return [report[key] for key in keys], report.provenance.flow
 
-    found = scores()
+    found, name = scores()
     monkeypatch.setenv("VIDGEN_KERNELS", "0")
-    assert found == pytest.approx(scores(), rel=1e-3)
+    expected, same_name = scores()
+    assert found == pytest.approx(expected, rel=1e-3)
+    assert name == same_name  # or a report would refuse to rank them together
     assert len(list(tmp_path.glob("*.npz"))) == 6

@@ -1,4 +1,4 @@
-"""`create_engine` and `describe` of `flow.engines`, with the engine dis in kernels if they are available."""
+"""The engines of `flow.engines`, with dis in kernels if they are available."""
 
 from __future__ import annotations
 
@@ -15,8 +15,8 @@ def create_engine(name: str, *, path: Path | str | None = None, sha256: str | No
     return partial(engines.on_gray_pictures, dis.estimate) if _is_compiled(name) else engine
 
 
-def describe(name: str, path: Path | str | None = None) -> str:
-    """What affects its results. Rounding can change a doubtful match, so caches must keep the two kinds apart."""
+def cache_key(name: str, path: Path | str | None = None) -> str:
+    """Everything that affects its results. Rounding can flip a doubtful match, and a cache must change no result."""
     return engines.describe(name, path) + (", compiled" if _is_compiled(name) else "")
 
 

@@ -23,7 +23,7 @@ from vidgen.data.reference_flow import CachedFlow, FlowFiles
 from vidgen.data.sequences import Sequence as ClipSequence
 from vidgen.data.sequences import find_classes, find_sequences, find_table
 from vidgen.errors import CheckpointError, ConfigError, Terminated, Unfinished, VidgenError
-from vidgen.kernels.engines import create_engine, describe
+from vidgen.kernels.engines import cache_key, create_engine
 from vidgen.media import paths
 from vidgen.media.labels import LabelTable
 from vidgen.networks.features import Vgg19Features
@@ -356,7 +356,7 @@ def _reference_flow(settings: FlowSettings, engine: Engine, sequences: Sequence[
         return FlowFiles(settings.weights, {sequence.name: sequence.roles[0].count() for sequence in sequences})
     if settings.cache is None:
         return engine
-    return CachedFlow(engine, describe(settings.engine, settings.weights), settings.cache)
+    return CachedFlow(engine, cache_key(settings.engine, settings.weights), settings.cache)
 
 
 def _pretrained(settings: RunSettings, runtime: Runtime) -> pretrained.Loaded:

@@ -4,7 +4,7 @@ import cv2
 import numpy as np
 import pytest
 
-from vidgen.media.areas import numbered_areas, values_of
+from vidgen.media.areas import largest_areas, numbered_areas, values_of
 
 
 def _plainly(labels):
@@ -27,3 +27,15 @@ def test_areas_are_numbered_by_size_and_equal_ones_as_opencv_finds_them(seed, si
     assert np.array_equal(numbered_areas(labels, classes), _plainly(labels))
     assert np.array_equal(numbered_areas(np.asfortranarray(labels), classes), _plainly(labels))
     assert np.array_equal(numbered_areas(labels), _plainly(labels))
+
+
+@pytest.mark.parametrize("corner", [(0, 0), (1, 2), (2, 1), (3, 5)])
+def test_the_largest_areas_are_those_of_the_whole_map_wherever_a_class_begins(corner):
+    mask = np.pad(np.random.default_rng(0).random((17, 23)) < 0.25, [(start, 2) for start in corner])
+    expected, found = _plainly(mask - 1), np.full(mask.shape, -1)
+    for number, ((x, y), area) in enumerate(largest_areas(mask, 12)):
+        assert cv2.boundingRect(area.view(np.uint8)) == (0, 0, *area.shape[::-1])
+        found[y : y + area.shape[0], x : x + area.shape[1]][area] = number
+    assert expected.max() > 12
+    assert np.array_equal(found, np.where(expected < 12, expected, -1))
+    assert not list(largest_areas(np.zeros_like(mask), 12))

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 
 import cv2
 import numpy as np
@@ -21,6 +21,18 @@ def box_of(mask: np.ndarray) -> tuple[slice, slice] | None:
     """The rows and columns around a mask, bool [H,W]; None if it is empty."""
     x, y, width, height = cv2.boundingRect(mask.view(np.uint8))
     return (slice(y, y + height), slice(x, x + width)) if width else None
+
+
+def largest_areas(mask: np.ndarray, count: int) -> Iterator[tuple[tuple[int, int], np.ndarray]]:
+    """The largest areas of a mask, bool [H,W]: the corner (x, y) of the box around each, and its own mask within that."""
+    x, y, across, down = cv2.boundingRect(mask.view(np.uint8))
+    if not across:
+        return
+    x0, y0 = x - x % 2, y - y % 2  # OpenCV orders areas by blocks of 2x2 pixels
+    _, areas, stats, _ = cv2.connectedComponentsWithStats(mask[y0 : y + down, x0 : x + across].view(np.uint8))
+    for index in 1 + np.argsort(-stats[1:, cv2.CC_STAT_AREA], kind="stable")[:count]:
+        left, top, width, height, _ = stats[index].tolist()
+        yield (x0 + left, y0 + top), areas[top : top + height, left : left + width] == index
 
 
 def connected_to(seeds: np.ndarray, mask: np.ndarray) -> np.ndarray:

@@ -13,7 +13,7 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from vidgen.media.motion import fetch, values_at
+from vidgen.media.motion import values_at
 
 CELL = 4
 """Fields have one value for this many pixels, down and across."""
@@ -121,9 +121,11 @@ def _at(field: np.ndarray, places: np.ndarray) -> np.ndarray:
 def _inverted(forward: np.ndarray) -> np.ndarray:
     """The flow back, for a flow [h,w,2]. Steps are shorter where it stretches, since plain iteration diverges there."""
     stretch = 1 + np.abs(np.dstack(np.gradient(forward, axis=(0, 1)))).sum(axis=2)
-    rate = cv2.merge([1 / cv2.dilate(stretch, np.ones((3, 3), np.uint8))] * 2)
-    both, flow = np.dstack([forward, rate]), np.zeros_like(forward)
+    fields = cv2.merge([forward, *[1 / cv2.dilate(stretch, np.ones((3, 3), np.uint8))] * 2])
+    places = np.indices(stretch.shape, np.float32)[::-1].copy()
+    flow = np.zeros_like(places)  # in planes, which NumPy adds several times as quickly
     for share in np.arange(1, 17, dtype=np.float32).clip(max=8) / 8:
-        found = fetch(both, flow)
-        flow -= (flow + share * found[..., :2]) * found[..., 2:]
-    return flow
+        x, y = places + flow
+        found = np.stack(cv2.split(cv2.remap(fields, x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)))
+        flow -= (flow + share * found[:2]) * found[2:]
+    return cv2.merge(list(flow))

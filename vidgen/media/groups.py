@@ -6,9 +6,9 @@ import itertools
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-import cv2
 import numpy as np
 
+from vidgen.media.areas import largest_areas
 from vidgen.media.shapes import LEAST_PIXELS, MOST_PER_CLASS, Specimens, grids_of
 
 _NOTCH = 0.85
@@ -61,11 +61,9 @@ class Member:
 
 def members_of(mask: np.ndarray) -> list[Member]:
     """The largest partly visible objects in a mask, bool [h,w]. Those that reach past its top or bottom have no known height."""
-    _, areas, stats, _ = cv2.connectedComponentsWithStats(mask.view(np.uint8))
     found = []
-    for index in 1 + np.argsort(-stats[1:, cv2.CC_STAT_AREA], kind="stable")[:MOST_PER_CLASS]:
-        left, top, width, height, _ = stats[index].tolist()
-        area = areas[top : top + height, left : left + width] == index
+    for (left, top), area in largest_areas(mask, MOST_PER_CLASS):
+        height, width = area.shape
         cuts = [0, *_notches(height - area.argmax(axis=0)), width]
         if len(cuts) == 2 and 0 < left < mask.shape[1] - width:
             continue

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
+from vidgen.media.areas import largest_areas
 from vidgen.media.motion import values_at
 
 LEAST_PIXELS, _LEAST_SPREAD, MOST_PER_CLASS = 60, 2.0, 12
@@ -64,18 +65,11 @@ class Specimens:
 
 def shapes_of(labels: np.ndarray, label: int) -> Iterator[Shape]:
     """The largest areas of a class that are neither tiny, nor thin, nor cut by the edge of the map."""
-    inside = (labels == label).view(np.uint8)
-    x, y, across, down = cv2.boundingRect(inside)
-    if not across:
-        return
-    # Only the part with the class is searched. It starts at even places, so that areas are numbered as in the whole map.
-    x0, y0 = (max(0, start - 1) // 2 * 2 for start in (x, y))
-    _, areas, stats, _ = cv2.connectedComponentsWithStats(inside[y0 : y + down + 1, x0 : x + across + 1])
-    for index in 1 + np.argsort(-stats[1:, cv2.CC_STAT_AREA], kind="stable")[:MOST_PER_CLASS]:
-        left, top, width, height, area = (stats[index] + (x0, y0, 0, 0, 0)).tolist()
+    for (left, top), inside in largest_areas(labels == label, MOST_PER_CLASS):
+        (height, width), area = inside.shape, int(np.count_nonzero(inside))
         if area < LEAST_PIXELS or 0 in (left, top, labels.shape[1] - left - width, labels.shape[0] - top - height):
             continue
-        mask = (areas[top - y0 - 1 :, left - x0 - 1 :][: height + 2, : width + 2] == index).astype(np.uint8)
+        mask = cv2.copyMakeBorder(inside.view(np.uint8), 1, 1, 1, 1, cv2.BORDER_CONSTANT)
         points = np.argwhere(mask)[:, ::-1]
         pose = np.concatenate([points.mean(axis=0), points.std(axis=0)])
         silhouette = _samples(mask, pose) > 0

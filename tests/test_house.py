@@ -22,6 +22,7 @@ FLOORS = {
     "threads": 1,
     "control_groups": 0,
     "processors": 1,
+    "blas": 0,
     "spinning": 2,
     "deprecation": 1,
     "privacy": 1,

@@ -5,6 +5,7 @@ import numpy as np
 import pytest
 from safetensors.numpy import load, save
 
+from vidgen import blas
 from vidgen.errors import CheckpointError
 from vidgen.inference.continuation import agreement, continuation_of
 from vidgen.inference.texture import textured
@@ -183,3 +184,17 @@ def test_a_video_may_begin_just_after_the_clip_even_with_a_jolt(time, turn):
 
     footage = kept(frame(time, 2.0 * (time % 3)) for time in range(8))
     assert errors(footage, [frame(time, turn + 2)])[0] < 9
+
+
+@pytest.mark.skipif(not blas.pools().info(), reason="this NumPy does not use OpenBLAS with threads of its own")
+def test_a_course_is_steered_without_the_threads_of_numpy(wall, monkeypatch):
+    counts, inverse = set(), np.linalg.inv
+
+    def watched(matrix):
+        counts.update(pool["num_threads"] for pool in blas.pools().info())
+        return inverse(matrix)
+
+    monkeypatch.setattr(np.linalg, "inv", watched)
+    with blas.pools().limit(limits=2):
+        list(rendered(wall, [approach(time)[0] for time in (7, 8, 9)]))
+    assert counts == {1}

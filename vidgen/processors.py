@@ -91,14 +91,17 @@ def allowed() -> int:
 
 
 def limit(threads: int | None) -> None:
-    """Set the number of threads of OpenCV and of codecs opened from now on; None leaves it."""
+    """Set the number of threads of OpenCV, of NumPy and of codecs opened from now on; None leaves it."""
     global _asked
     import cv2
+
+    from vidgen import blas
 
     if threads is not None:
         _asked = threads
         if threads != cv2.getNumThreads():
             cv2.setNumThreads(threads)
+        blas.limit(min(threads, available()))
 
 
 def environment(num_processes: int, threads: int | None = None) -> dict[str, str]:

@@ -12,6 +12,7 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 
+from vidgen import blas
 from vidgen.media.borders import Distances
 from vidgen.media.conditions import resize_labels
 from vidgen.media.course import NUM_CAMERA, Course
@@ -48,6 +49,7 @@ class Bearing:
         return self.state[: len(self.state) // 2]
 
 
+@blas.one_thread()
 def steered(course: Course, labels: np.ndarray, last: Bearing | None, num_frames: int) -> Bearing:
     """The bearing for a label map [h,w] that comes `num_frames` after the last one, or after the clip if there is none."""
     changes = np.square(np.pad(course.changes, (0, course.num_parameters - NUM_CAMERA), constant_values=_BUMP_CHANGE))

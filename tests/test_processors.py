@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import subprocess
 import sys
 import threading
@@ -10,11 +11,13 @@ from contextlib import contextmanager
 from pathlib import Path
 
 import cv2
+import numpy as np
 import pytest
 import torch
+from click.testing import CliRunner
 
 from tests.conftest import REPOSITORY
-from tools import bench_busy
+from tools import bench_busy, bench_footage
 from vidgen import control_groups, processors, runtime, spinning
 from vidgen.training.estimate import available_megabytes
 
@@ -191,3 +194,13 @@ def test_codecs_keep_to_the_number_of_threads(monkeypatch, available, stated, as
 def test_a_frame_of_the_included_model_is_timed() -> None:
     clock, processor = bench_busy.timer("torch")(0.0)
     assert min(clock, processor) > 0
+
+
+def test_a_translation_is_timed_with_and_without_its_footage(tmp_path: Path) -> None:
+    for number in range(3):
+        cv2.imwrite(str(tmp_path / f"{number}.png"), np.zeros((32, 48), np.uint8))
+    model = str(REPOSITORY / "tests/data/stored/0.2/models/footage.safetensors")
+    done = CliRunner().invoke(bench_footage.main, [model, str(tmp_path), "--turns", "1"])
+    assert re.search(r"(│ \d+ +){4}│", done.output), done.output
+    refused = CliRunner().invoke(bench_footage.main, [model, f"{tmp_path}[0:1]"])
+    assert (refused.exit_code, "timing needs at least two" in refused.output) == (1, True)

@@ -50,6 +50,9 @@ from vidgen.weights.pretrained import load as load_pretrained
 
 KEYS = ("warp_error@1", "warp_error_target@1", "tof", "psnr", "ssim", "feature_distance")
 MEMORY_FRAMES = (60, 480)
+ONE_MATCH = 5e-7
+"""Allowed difference of a warping error near 0. Rounding can flip a doubtful match, in OpenCV too: a change of its smoothness in
+the seventh digit moves the target's error at 1280x720 by 2e-7."""
 
 
 @click.command(help=__doc__)
@@ -87,7 +90,7 @@ def _show_speed(folder: Path, width: int, height: int, num_frames: int, num_turn
             turn |= {name: _timed(_ours, folder) for name in ("vidgen, cold", "vidgen, warm")}
             shutil.rmtree(folder / "cache")
             scores = {name: found for name, (_, found) in turn.items()}
-            if not all(np.allclose(scores["plain script"], other, rtol=1e-3) for other in scores.values()):
+            if not all(np.allclose(scores["plain script"], other, rtol=1e-3, atol=ONE_MATCH) for other in scores.values()):
                 raise click.ClickException(f"the scores differ: {json.dumps(scores)}")
             for name, (spent, _) in turn.items():
                 times[name].append(spent)
@@ -102,6 +105,8 @@ def _show_speed(folder: Path, width: int, height: int, num_frames: int, num_turn
         )
     Console().print(table)
     Console().print(", ".join(f"{key} {value:.6g}" for key, value in zip(KEYS, scores["vidgen, warm"], strict=True)))
+    apart = np.abs(np.divide(scores["vidgen, warm"], scores["plain script"]) - 1)
+    Console().print(f"{KEYS[apart.argmax()]} differs most from the plain script, by {apart.max():.2%}")
 
 
 def _ours(folder: Path) -> list[float]:

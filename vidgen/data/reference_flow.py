@@ -33,7 +33,7 @@ class CachedFlow:
 
     Args:
         estimate: the engine.
-        identity: everything else that affects its results; see `flow.engines.describe`.
+        identity: everything else that affects its results; see `vidgen.kernels.engines.cache_key`.
         folder: cache folder, created if necessary. A field takes 4 bytes per pixel.
     """
 

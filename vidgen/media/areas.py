@@ -25,14 +25,19 @@ def box_of(mask: np.ndarray) -> tuple[slice, slice] | None:
 
 def largest_areas(mask: np.ndarray, count: int) -> Iterator[tuple[tuple[int, int], np.ndarray]]:
     """The largest areas of a mask, bool [H,W]: the corner (x, y) of the box around each, and its own mask within that."""
-    x, y, across, down = cv2.boundingRect(mask.view(np.uint8))
-    if not across:
+    rows, columns = _even_box(mask)
+    if not rows.stop:
         return
-    x0, y0 = x - x % 2, y - y % 2  # OpenCV orders areas by blocks of 2x2 pixels
-    _, areas, stats, _ = cv2.connectedComponentsWithStats(mask[y0 : y + down, x0 : x + across].view(np.uint8))
+    _, areas, stats, _ = cv2.connectedComponentsWithStats(mask[rows, columns].view(np.uint8))
     for index in 1 + np.argsort(-stats[1:, cv2.CC_STAT_AREA], kind="stable")[:count]:
         left, top, width, height, _ = stats[index].tolist()
-        yield (x0 + left, y0 + top), areas[top : top + height, left : left + width] == index
+        yield (columns.start + left, rows.start + top), areas[top : top + height, left : left + width] == index
+
+
+def _even_box(mask: np.ndarray) -> tuple[slice, slice]:
+    """A box around a mask in which its areas keep their order: OpenCV goes by blocks of 2x2 pixels."""
+    x, y, width, height = cv2.boundingRect(mask.view(np.uint8))
+    return np.s_[y - y % 2 : y + height, x - x % 2 : x + width]
 
 
 def connected_to(seeds: np.ndarray, mask: np.ndarray) -> np.ndarray:
@@ -55,8 +60,7 @@ def numbered_areas(labels: np.ndarray, classes: Mapping[int, int] | None = None)
     areas, starts = np.zeros(labels.shape, np.int32), [1]
     for value in classes:
         mask = (labels == value).view(np.uint8)
-        x, y, width, height = cv2.boundingRect(mask)
-        box = np.s_[y - y % 2 : y + height, x - x % 2 : x + width]  # OpenCV orders areas by blocks of 2x2 pixels
+        box = _even_box(mask)
         count, found = cv2.connectedComponents(mask[box], connectivity=8)
         np.add(found, starts[-1] - 1, out=areas[box], where=mask[box].view(bool))
         starts.append(starts[-1] + count - 1)

@@ -10,6 +10,7 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
+from vidgen.media.areas import largest_areas
 from vidgen.media.occlusions import rim_of
 
 _NUM_DIRECTIONS, _SIDE = 16, 96
@@ -31,9 +32,9 @@ def bridged(picture: np.ndarray, own: np.ndarray, hidden: np.ndarray) -> np.ndar
     inside = (3 * cv2.GaussianBlur((own | hidden).astype(np.float32), (0, 0), 1.2) - 0.5).clip(0, 1)
     share = inside * (3 - 2 * apart / np.float32(rim)).clip(0, 1)
     known = (apart > rim) & (depth > min(2 + rim / 4, depth.max() / 2))
-    stats = cv2.connectedComponentsWithStats((share > 0).view(np.uint8))[2][1:]
     scale = np.divide(picture.shape[:2], own.shape)
-    for left, top, width, height, _ in stats[np.argsort(-stats[:, 4], kind="stable")[:_MOST_HOLES]]:
+    for (left, top), hole in largest_areas(share > 0, _MOST_HOLES):
+        height, width = hole.shape
         room = max(4, (width + height) // 8)
         corners = np.clip([(top - room, left - room), (top + height + room, left + width + room)], 0, own.shape)
         small, large = (tuple(map(slice, *each)) for each in (corners, np.rint(corners * scale).astype(int)))

@@ -125,7 +125,6 @@ def _inverted(forward: np.ndarray) -> np.ndarray:
     places = np.indices(stretch.shape, np.float32)[::-1].copy()
     flow = np.zeros_like(places)  # in planes, which NumPy adds several times as quickly
     for share in np.arange(1, 17, dtype=np.float32).clip(max=8) / 8:
-        x, y = places + flow
-        found = np.stack(cv2.split(cv2.remap(fields, x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)))
+        found = np.stack(cv2.split(values_at(fields, (places + flow).transpose(1, 2, 0))))
         flow -= (flow + share * found[:2]) * found[2:]
     return cv2.merge(list(flow))

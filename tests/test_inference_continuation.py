@@ -7,7 +7,7 @@ from safetensors.numpy import load, save
 
 from vidgen import blas
 from vidgen.errors import CheckpointError
-from vidgen.inference.continuation import agreement, continuation_of
+from vidgen.inference.continuation import agreement, continuation_of, grain_of
 from vidgen.inference.texture import textured
 from vidgen.media.footage import Footage, pack
 
@@ -169,7 +169,7 @@ def test_any_clip_can_be_steered_by_any_labels(seed):
 def test_magnified_texture_gets_the_grain_of_the_generated_frame_but_not_its_edges(wall):
     course, drawn = wall.course(100), np.dstack([(255 * (COLUMNS % 2)).astype(np.uint8)] * 3)
     added = [
-        cv2.absdiff(continuation_of(course, approach(7 + steps)[0], None, steps).with_grain(GRAY, drawn, 1), GRAY).max()
+        cv2.absdiff(continuation_of(course, approach(7 + steps)[0], None, steps).with_grain(GRAY, grain_of(drawn, 1)), GRAY).max()
         for steps in (0, 15)
     ]
     assert added == [0, 2]

@@ -17,6 +17,8 @@ _STRETCH, _ENLARGEMENT, _DISTANCE = 0.3, 0.08, 0.1
 """Overlap that is subtracted for the logarithms of stretch and magnification, and for a distance of one frame width."""
 _SHARP, _BLUR = 1.6, 0.35
 """The same for the logarithm of a magnification above `_SHARP`, as long as there may be a sharper choice."""
+_MIRRORING = 0.04
+"""The same for a mirror image, whose lettering reads backwards."""
 
 
 class Role(NamedTuple):
@@ -45,7 +47,7 @@ def roles(specimens: Specimens, shapes: Sequence[Shape], mask: np.ndarray, cover
     def for_shapes(blur: float, is_behind: bool) -> Iterator[Role]:
         for shape in (each for each in shapes if each.mean_of(covered, each.pose) < COVERED):
             fits = overlaps(shape, specimens.silhouettes)
-            if (number := _best(fits, shape.pose, specimens.poses, mask.shape[1], blur, _LEAST_FIT)) is not None:
+            if (number := _best(fits, shape.pose, specimens, mask.shape[1], blur, _LEAST_FIT)) is not None:
                 yield Role(number, shape.pose, shape, is_behind)
 
     if revision > 5:
@@ -58,17 +60,16 @@ def roles(specimens: Specimens, shapes: Sequence[Shape], mask: np.ndarray, cover
 
 def _for_member(member: Member, mask: np.ndarray, specimens: Specimens) -> Role | None:
     poses = member.poses(specimens)
-    best = _best(
-        member.overlaps(mask, specimens.silhouettes, poses), poses, specimens.poses, mask.shape[1], _BLUR, _LEAST_PARTIAL_FIT
-    )
+    best = _best(member.overlaps(mask, specimens.silhouettes, poses), poses, specimens, mask.shape[1], _BLUR, _LEAST_PARTIAL_FIT)
     if best is None:
         return None
     side, number = divmod(best, len(specimens.shapes))
     return Role(number, poses[side, number], specimens.shapes[number], is_behind=True)
 
 
-def _best(fits: np.ndarray, poses: np.ndarray, originals: np.ndarray, width: int, blur: float, least: float) -> int | None:
-    """The flat index of the best overlap in [...,N], for specimens that go from `originals` [N,4] to `poses`; None if none fits."""
+def _best(fits: np.ndarray, poses: np.ndarray, specimens: Specimens, width: int, blur: float, least: float) -> int | None:
+    """The flat index of the best overlap in [...,N], for specimens that are given these `poses`; None if none fits."""
+    originals = specimens.poses
     growth = np.log(poses[..., 2:] / originals[:, 2:])
     enlarged = growth.mean(axis=-1)
     fits = (
@@ -76,6 +77,7 @@ def _best(fits: np.ndarray, poses: np.ndarray, originals: np.ndarray, width: int
         - _STRETCH * np.ptp(growth, axis=-1)
         - _ENLARGEMENT * enlarged.clip(min=0)
         - blur * (enlarged - np.log(_SHARP)).clip(min=0)
+        - _MIRRORING * specimens.are_mirrored
     )
     best = int((fits - _DISTANCE * np.linalg.norm(originals[:, :2] - poses[..., :2], axis=-1) / width).argmax())
     return best if fits.flat[best] > least else None

@@ -52,19 +52,10 @@ class Continuation:
         stretch = cv2.GaussianBlur(most.clip(min=1) / least, (0, 0), 1.5)
         return np.interp(stretch, _STRETCHED, (1, 0)).astype(np.float32)
 
-    def with_grain(self, real: np.ndarray, drawn: np.ndarray, scale: float) -> np.ndarray:
-        """The moved frame with the faint detail of a generated one wherever it is magnified; near asphalt would look polished.
-
-        Args:
-            real, drawn: uint8 [H,W,3].
-            scale: their size, relative to that of the network.
-        """
+    def with_grain(self, real: np.ndarray, grain: np.ndarray) -> np.ndarray:
+        """The moved frame, uint8 [H,W,3], with some `grain_of` wherever it is magnified; near asphalt would look polished."""
         lost = 1 - np.square(cv2.GaussianBlur(self._scales[0].clip(max=1), (0, 0), 1.5))
-        grain = drawn.astype(np.float32)
-        grain -= cv2.GaussianBlur(grain, (0, 0), scale)
-        grain.clip(-_GRAIN, _GRAIN, out=grain)
-        grain *= cv2.resize(cv2.merge([lost] * 3), real.shape[1::-1])
-        return cv2.add(real, grain, dtype=cv2.CV_8U)
+        return cv2.add(real, grain * cv2.resize(cv2.merge([lost] * 3), real.shape[1::-1]), dtype=cv2.CV_8U)
 
     @functools.cached_property
     def _scales(self) -> tuple[np.ndarray, np.ndarray]:
@@ -74,19 +65,28 @@ class Continuation:
         return (scale - shear).clip(min=0.2), scale + shear
 
 
-def continuation_of(course: Course, labels: np.ndarray, last: Continuation | None, num_frames: int) -> Continuation:
+def continuation_of(
+    course: Course, labels: np.ndarray, last: Continuation | None, num_frames: int, *, nearby: bool = False
+) -> Continuation:
     """The continuation for a label map, uint8 [h,w], `num_frames` after the last one, or after the clip if there is none."""
-    bearing = steered(course, labels, last.bearing if last else None, num_frames)
+    bearing = steered(course, labels, last.bearing if last else None, num_frames, nearby=nearby)
     return Continuation(bearing, course.flow(bearing.parameters), np.minimum(_intact(course, bearing), last.intact if last else 1))
 
 
+def grain_of(drawn: np.ndarray, scale: float) -> np.ndarray:
+    """The faint detail of a generated frame, uint8 [H,W,3], whose size is `scale` times that of the network; float32."""
+    grain = drawn.astype(np.float32)
+    grain -= cv2.GaussianBlur(grain, (0, 0), scale)
+    return grain.clip(-_GRAIN, _GRAIN, out=grain)
+
+
 def with_rear(
-    rear: Rear, front: Continuation, real: np.ndarray, share: np.ndarray, drawn: np.ndarray, labels: np.ndarray, trust: float
+    rear: Rear, front: Continuation, real: np.ndarray, share: np.ndarray, grain: np.ndarray, labels: np.ndarray, trust: float
 ) -> tuple[np.ndarray, np.ndarray]:
     """A continued frame and its share, float32 [h,w], with the rear layer wherever the label map has no object.
 
     Args:
-        real, drawn: uint8 [H,W,3], the continued frame and the generated one.
+        real, grain: the continued frame, uint8 [H,W,3], and `grain_of` the generated one.
         trust: the largest share of the layer.
     """
     moved, size = replace(front, flow=rear.course.flow(front.bearing.parameters)), real.shape[:2]
@@ -97,7 +97,7 @@ def with_rear(
     behind = trust * fits * (1 - in_front) * cv2.resize(moved.fitting() * moved.crisp(), labels.shape[::-1])
     pixels = fetch(resize_picture(rear.picture, size), resized_flow(moved.flow, size), cv2.INTER_CUBIC)
     total = share * in_front + behind
-    return blended(real, moved.with_grain(pixels, drawn, size[0] / len(labels)), behind / total.clip(min=1e-6)), total
+    return blended(real, moved.with_grain(pixels, grain), behind / total.clip(min=1e-6)), total
 
 
 def agreement(shown: np.ndarray, labels: np.ndarray) -> np.ndarray:

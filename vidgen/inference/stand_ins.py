@@ -15,6 +15,7 @@ import numpy as np
 
 from vidgen.inference.casting import COVERED, roles
 from vidgen.inference.moved_objects import ramp
+from vidgen.media.areas import box_around
 from vidgen.media.compositing import around, blended, filled_in
 from vidgen.media.footage import MAX_CLASSES, TILE, Footage
 from vidgen.media.motion import values_at
@@ -27,6 +28,8 @@ _MOSTLY_REAL = (0.5, 0.8)
 _MOST_PER_CLASS = 48
 """Bounds the work for a frame, however long the clip is."""
 _FADE = 0.25
+_SEARCHED = (3, 8)
+"""How far from its center a stand-in looks for borders: this many times its spread, and this many pixels more."""
 _REACH = 0.15
 """How far the colors of its edge fill an area that is larger than the stand-in, in units of its spread."""
 
@@ -75,7 +78,7 @@ def cast(
         if (mask & is_real).any():  # a painted object may touch a filmed one
             shapes = [*shapes_of(unreal, label), *shapes]
         earlier = [one for one in before if one.shape.label == label]
-        own = [one for one in _followed(earlier, shapes, mask) if one.opacity > 0] if earlier else []
+        own = [one for one in _followed(earlier, shapes, mask, nearby=footage.revision > 11) if one.opacity > 0] if earlier else []
         for one in own:
             if not one.is_leaving:
                 one.cover(covered)
@@ -101,15 +104,26 @@ def own_objects(footage: Footage, frame: int, flow: np.ndarray) -> list[StandIn]
     return [
         StandIn(frame, shape, shape.pose, -np.array([*(shape.mean_of(flow[..., axis], shape.pose) for axis in (0, 1)), 0, 0]), 1)
         for shape in found
+        if not shape.is_mirrored
     ]
 
 
-def _followed(stand_ins: Sequence[StandIn], shapes: Sequence[Shape], mask: np.ndarray) -> Iterator[StandIn]:
-    """The stand-ins of a class one frame later. A fast object outruns its old outline, so the nearest shape is tried too."""
+def _followed(stand_ins: Sequence[StandIn], shapes: Sequence[Shape], mask: np.ndarray, *, nearby: bool) -> Iterator[StandIn]:
+    """The stand-ins of a class one frame later. A fast object outruns its old outline, so the nearest shape is tried too.
+
+    Args:
+        nearby: whether borders are only searched for around them.
+    """
     expected = np.stack([one.pose + one.velocity * (1, 1, 0, 0) for one in stand_ins])
     tries = [*enumerate(expected), *_jumps(expected, shapes)]
     owners, starts = np.array([index for index, _ in tries]), np.stack([start for _, start in tries])
-    poses, on_border = fitted([stand_ins[index].shape for index in owners], starts, border_distances(mask))
+    box, corner = np.s_[0:, 0:], np.zeros(4)
+    if nearby:
+        reach = _SEARCHED[0] * starts[:, 2:] + _SEARCHED[1]
+        box = box_around(np.vstack([starts[:, :2] - reach, starts[:, :2] + reach]), 0, mask.shape)
+        corner[:2] = box[1].start, box[0].start
+    poses, on_border = fitted([stand_ins[index].shape for index in owners], starts - corner, border_distances(mask[box]))
+    poses += corner
     for index, one in enumerate(stand_ins):
         jump = np.flatnonzero(owners == index)[-1]
         best = jump if on_border[jump] > on_border[index] + 0.2 else index
@@ -148,9 +162,8 @@ def drawn_over(
         inside *= cv2.GaussianBlur(inside, (0, 0), 0.6 * scale.mean()) * (1 - yields * _at(real, here, cv2.INTER_LINEAR))
         if not inside.any():
             continue
-        there = [
-            (here[axis] - one.pose[axis]) / one.pose[2 + axis] * one.shape.pose[2 + axis] + one.shape.pose[axis] for axis in (0, 1)
-        ]
+        spreads = one.shape.pose[2:] * (-1 if one.shape.is_mirrored else 1, 1)
+        there = [(here[axis] - one.pose[axis]) / one.pose[2 + axis] * spreads[axis] + one.shape.pose[axis] for axis in (0, 1)]
         corners = np.rint((outline + 0.5) * scale - 0.5 - start).astype(np.int32)
         alone = cv2.fillPoly(np.zeros(inside.shape, np.uint8), [corners], (1,)).view(bool)
         alone &= _at(footage.labels(one.frame), there, cv2.INTER_NEAREST) == one.shape.label
@@ -172,4 +185,6 @@ def _texture(footage: Footage, one: StandIn, places: Sequence[np.ndarray], scale
 
 def _at(values: np.ndarray, places: Sequence[np.ndarray], interpolation: int) -> np.ndarray:
     """Values where some columns and rows cross."""
-    return values_at(values, np.dstack(np.meshgrid(*(axis.astype(np.float32) for axis in places))), interpolation)
+    planes = np.empty((2, len(places[1]), len(places[0])), np.float32)
+    planes[0], planes[1] = places[0], places[1][:, None]
+    return values_at(values, planes.transpose(1, 2, 0), interpolation)

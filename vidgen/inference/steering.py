@@ -50,8 +50,12 @@ class Bearing:
 
 
 @blas.one_thread()
-def steered(course: Course, labels: np.ndarray, last: Bearing | None, num_frames: int) -> Bearing:
-    """The bearing for a label map [h,w] that comes `num_frames` after the last one, or after the clip if there is none."""
+def steered(course: Course, labels: np.ndarray, last: Bearing | None, num_frames: int, *, nearby: bool = False) -> Bearing:
+    """The bearing for a label map [h,w] that comes `num_frames` after the last one, or after the clip if there is none.
+
+    Args:
+        nearby: whether borders are only searched for around their expected places.
+    """
     changes = np.square(np.pad(course.changes, (0, course.num_parameters - NUM_CAMERA), constant_values=_BUMP_CHANGE))
     bearing = last or Bearing(
         np.concatenate([course.after(0), course.after(1)]), np.diag(np.kron((0, 4), changes)), course.offsets, 0 * course.offsets
@@ -60,7 +64,13 @@ def steered(course: Course, labels: np.ndarray, last: Bearing | None, num_frames
         bearing = _predicted(bearing, changes)
     if not num_frames or not len(course.places):
         return bearing
-    return _corrected(bearing, course, Distances(resize_labels(labels, course.size)))
+    expected = _places(course, bearing.parameters) if nearby else None
+    return _corrected(bearing, course, Distances(resize_labels(labels, course.size), course.classes, expected))
+
+
+def _places(course: Course, parameters: np.ndarray) -> np.ndarray:
+    """Where some parameters put the borders of a course, [N,2]."""
+    return course.seen_by(parameters, course.places) + (parameters[NUM_CAMERA:].reshape(2, -1) @ course.bumps).T
 
 
 def _predicted(bearing: Bearing, changes: np.ndarray) -> Bearing:
@@ -81,16 +91,17 @@ def _corrected(bearing: Bearing, course: Course, distances: Distances) -> Bearin
     count, bumps = course.num_parameters, course.bumps
     parameters = expected = bearing.parameters
     certainty = np.linalg.inv(bearing.covariance[:count, :count])
-    of_camera = course.slopes(expected[:NUM_CAMERA], course.places)
+    of_camera, slopes = course.slopes(expected[:NUM_CAMERA], course.places).T, np.empty((count, len(course.places)))
     for tolerance in _TOLERANCES:
-        places = course.seen_by(parameters, course.places) + bumps @ parameters[NUM_CAMERA:].reshape(2, -1).T
-        found, is_seen = distances.of(places + _BESIDE, course.classes)
-        misses, normals = found[0] - bearing.offsets, (found[1:3] - found[3:]).T
+        places = _places(course, parameters)
+        found, is_seen = distances.of(places + _BESIDE)
+        misses, normals = found[0] - bearing.offsets, found[1:3] - found[3:]
         roots = np.sqrt(is_seen[0] / (_REDUNDANCY * (1 + np.square(misses / tolerance)))) / course.jitters
-        normals = normals * roots[:, None]
-        slopes = np.hstack([np.einsum("nd,ndp->np", normals, of_camera), normals[:, :1] * bumps, normals[:, 1:] * bumps])
-        total = certainty + slopes.T @ slopes
-        parameters = parameters + np.linalg.solve(total, certainty @ (expected - parameters) - slopes.T @ (roots * misses))
+        normals = normals * roots
+        slopes[:NUM_CAMERA] = (of_camera * normals).sum(axis=1)
+        np.multiply(normals[:, None], bumps, out=slopes[NUM_CAMERA:].reshape(2, *bumps.shape))
+        total = certainty + slopes @ slopes.T
+        parameters = parameters + np.linalg.solve(total, certainty @ (expected - parameters) - slopes @ (roots * misses))
     gain = bearing.covariance[:, :count] @ certainty
     return Bearing(
         bearing.state + gain @ (parameters - expected),

@@ -19,7 +19,7 @@ import numpy as np
 from vidgen.media.compositing import blended
 from vidgen.media.conditions import resize_picture
 from vidgen.media.footage import MAX_CLASSES, Footage
-from vidgen.media.motion import fine_flow
+from vidgen.media.motion import fine_flow, rough_flow
 from vidgen.media.swatches import RADIUS, SIDE, Source, Swatches
 
 _FADE_IN, _FADE_OUT = 0.34, 0.15
@@ -123,16 +123,18 @@ def patched(
     room = inner * (1 - real)
     bare, in_gap = swatches.cells_of(room).copy(), np.zeros(cells.shape, bool) if gap is None else swatches.cells_of(gap)
     ground = _Ground(swatches, picture, resize_picture(picture, labels.shape), labels, cells, bare, in_gap)
-    patches = list(_carried_on(ground, before, picture_before, inner)) if before and picture_before is not None else []
+    patches: list[Patch] = []
+    if before and picture_before is not None:
+        flow = (rough_flow if footage.revision > 11 else fine_flow)(ground.small, resize_picture(picture_before, labels.shape))
+        patches += _carried_on(ground, before, swatches.cells_of(flow), inner)
     opacity = 1 if picture_before is None else _FADE_IN
     patches += [one for label in classes for one in _new_patches(ground, label, opacity)]
     return _drawn_over(picture, patches, labels, room), patches
 
 
-def _carried_on(ground: _Ground, patches: Sequence[Patch], picture_before: np.ndarray, inner: np.ndarray) -> Iterator[Patch]:
-    """The patches one frame later. The flow counts less where `inner` is low, at the borders of the classes."""
+def _carried_on(ground: _Ground, patches: Sequence[Patch], flow: np.ndarray, inner: np.ndarray) -> Iterator[Patch]:
+    """The patches one frame later. The flow of the cells counts less where `inner` is low, at the borders of the classes."""
     swatches = ground.swatches
-    flow = swatches.cells_of(fine_flow(ground.small, resize_picture(picture_before, ground.labels.shape)))
     weights = 0.2 + swatches.cells_of(inner)
     for earlier in patches:
         one = _followed(earlier, swatches.cell, flow, (ground.cells == earlier.label) * weights)

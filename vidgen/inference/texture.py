@@ -18,7 +18,7 @@ import numpy as np
 from vidgen.inference.affine_continuation import affine_camera, foreseen_share
 from vidgen.inference.backdrops import Backdrop, backdrop, uncovered
 from vidgen.inference.changes import Thing, changes_in
-from vidgen.inference.continuation import Continuation, agreement, continuation_of, with_rear
+from vidgen.inference.continuation import Continuation, agreement, continuation_of, grain_of, with_rear
 from vidgen.inference.cutouts import cutouts_of, underneath, with_cutouts
 from vidgen.inference.gaps import closed
 from vidgen.inference.infills import Infill, infilled
@@ -148,6 +148,8 @@ def _as_filmed(
     areas = layout + 256 * (layout_of(ground.share) > 0.5) if footage.revision > 6 else layout
     result = mixed(ground.picture, real, areas, share)
     is_kept = resize_labels((expected == layout) & ~np.isin(layout, changes.moved), footage.size)
+    if footage.revision > 11:  # a class without real pixels needs patches or stand-ins all over
+        is_kept &= changes.trust[labels] > 0
     gap, covered = None, ground.share
     if footage.revision > 7 and changes.front:
         share = 1 - (1 - share) * (1 - ground.share)
@@ -197,7 +199,7 @@ def _on_course(
     before, num_frames = None, footage.distance(moment)
     if last is not None and last.moment is not None and last.continuation is not None:
         before, num_frames = last.continuation, abs(moment - last.moment)
-    continuation = continuation_of(course, labels, before, num_frames)
+    continuation = continuation_of(course, labels, before, num_frames, nearby=footage.revision > 11)
     views, known = footage.continued(moment, resized_flow(continuation.flow, footage.size))
     layout, shown = layout_of(labels), footage.labels_in(views[0])
     share = known * softened(agreement(shown, labels)) * cv2.resize(continuation.fitting(), footage.size[::-1])
@@ -206,9 +208,10 @@ def _on_course(
     if before is not None and last is not None:
         trust = max(0.0, min(trust, float(last.trust[0]) - _FADING * num_frames * bool(last.trust[0] < 1)))
     share *= trust * cv2.resize(continuation.crisp(), footage.size[::-1])
-    real = continuation.with_grain(footage.picture_of(views, ground.size), ground.picture, ground.size[0] / len(labels))
+    grain = grain_of(ground.picture, ground.size[0] / len(labels))
+    real = continuation.with_grain(footage.picture_of(views, ground.size), grain)
     if trust and (rear := footage.rear(moment)):
-        real, share = with_rear(rear, continuation, real, share, ground.picture, labels, trust * footage.presence(moment))
+        real, share = with_rear(rear, continuation, real, share, grain, labels, trust * footage.presence(moment))
     recall = Recall(moment if trust else None, layout, np.full(256, trust, np.float32), continuation=continuation)
     return mixed(ground.picture, real, layout, share, ground.share), np.maximum(share, ground.share), recall
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 
 import cv2
 import numpy as np
@@ -21,6 +21,15 @@ def box_of(mask: np.ndarray) -> tuple[slice, slice] | None:
     """The rows and columns around a mask, bool [H,W]; None if it is empty."""
     x, y, width, height = cv2.boundingRect(mask.view(np.uint8))
     return (slice(y, y + height), slice(x, x + width)) if width else None
+
+
+def box_around(places: np.ndarray, margin: float, size: Sequence[int]) -> tuple[slice, slice]:
+    """The rows and columns of a map within a margin of the box around some places [N,2], (x, y); at least one of each."""
+    last = np.subtract(size[::-1], 1)
+    (left, top), (right, bottom) = (
+        corner.clip(0, last).astype(int).tolist() for corner in (places.min(axis=0) - margin, places.max(axis=0) + margin)
+    )
+    return np.s_[top : bottom + 1, left : right + 1]
 
 
 def largest_areas(mask: np.ndarray, count: int) -> Iterator[tuple[tuple[int, int], np.ndarray]]:

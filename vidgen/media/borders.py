@@ -7,11 +7,12 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
+from vidgen.media.areas import box_around
 from vidgen.media.motion import values_at
 from vidgen.media.shapes import border_distances
 
 _MOST_POINTS = 1500
-_FAR = 100.0
+_FAR, _SEARCHED = 100.0, 16
 _EDGE, _GAP, _NEARBY = 2, 3.0, 5.0
 """In pixels: the unused margin of a map, the widest gap between two classes that still touch, and the reach of `pooled`."""
 
@@ -48,29 +49,30 @@ def borders_of(labels: np.ndarray) -> Borders:
 
 
 class Distances:
-    """The distances to the borders of a label map, uint8 [h,w]."""
+    """The distances of some points to the borders between their classes [N,2], in a label map, uint8 [h,w].
 
-    def __init__(self, labels: np.ndarray) -> None:
-        self._labels = labels
-        self._to_class: dict[int, np.ndarray] = {}
+    Args:
+        expected: [N,2], roughly where the points will be. If given, borders are only searched for nearby, which is quicker.
+    """
 
-    def of(self, places: np.ndarray, classes: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
-        """How far places [...,N,2] lie on the second side of the border between their classes [N,2], and whether it is there."""
-        sides = np.zeros((2, *places.shape[:-1]), np.float32)
+    def __init__(self, labels: np.ndarray, classes: np.ndarray, expected: np.ndarray | None = None) -> None:
+        self._size, self._fields = labels.shape, []
         for label in np.unique(classes).tolist():
             points, side = np.nonzero(classes == label)
-            found = values_at(self._to(label), places[..., points, :].reshape(-1, len(points), 2))
-            sides[side, ..., points] = found.T.reshape(len(points), *places.shape[:-2])
-        return (sides[0] - sides[1]) / 2, self.contains(places) & (np.abs(sides[0] + sides[1]) < _GAP) & (np.abs(sides[0]) < _FAR)
+            box = np.s_[0:, 0:] if expected is None else box_around(expected[points], _SEARCHED, labels.shape)
+            distances = (border_distances(labels[box] == label, 5) - 0.5).clip(-2 * _FAR, 2 * _FAR)
+            corner = np.array([box[1].start, box[0].start], np.float32)
+            self._fields.append((points, side, corner, cv2.GaussianBlur(distances, (5, 5), 1)))
+
+    def of(self, places: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+        """How far the points lie on the second side of their border at some places [K,N,2], and whether it is there; [K,N] both."""
+        sides = np.zeros((2, *places.shape[1::-1]), np.float32)
+        for points, side, corner, field in self._fields:
+            sides[side, points] = values_at(field, places.take(points, axis=1) - np.tile(corner, (len(points), 1))).T
+        first, second = sides.transpose(0, 2, 1)
+        return (first - second) / 2, self.contains(places) & (np.abs(first + second) < _GAP) & (np.abs(first) < _FAR)
 
     def contains(self, places: np.ndarray) -> np.ndarray:
         """Whether places [...,2] lie within the map."""
-        is_inside = (places > _EDGE) & (places < np.subtract(self._labels.shape[::-1], 1 + _EDGE))
-        return is_inside[..., 0] & is_inside[..., 1]
-
-    def _to(self, label: int) -> np.ndarray:
-        """The distance to a class, negative inside."""
-        if label not in self._to_class:
-            distances = border_distances(self._labels == label, 5) - 0.5
-            self._to_class[label] = cv2.GaussianBlur(distances.clip(-2 * _FAR, 2 * _FAR), (5, 5), 1)
-        return self._to_class[label]
+        (height, width), (x, y) = self._size, np.moveaxis(places, -1, 0)
+        return (x > _EDGE) & (x < width - 1 - _EDGE) & (y > _EDGE) & (y < height - 1 - _EDGE)

@@ -63,9 +63,9 @@ class Course:
 
     @functools.cached_property
     def bumps(self) -> np.ndarray:
-        """How far each bump moves the borders, [N,K]."""
+        """How far each bump moves the borders, [K,N]."""
         bells = self._bells(self.places[:, 1], 0)[:, :, None] * self._bells(self.places[:, 0], 1)[:, None]
-        return bells.reshape(len(bells), -1) * _at(self.looseness, self.places)[:, None]
+        return np.ascontiguousarray(bells.reshape(len(bells), -1).T * _at(self.looseness, self.places))
 
     def after(self, num_frames: int) -> np.ndarray:
         """The parameters if nothing changes its speed."""
@@ -120,7 +120,7 @@ def _at(field: np.ndarray, places: np.ndarray) -> np.ndarray:
 
 def _inverted(forward: np.ndarray) -> np.ndarray:
     """The flow back, for a flow [h,w,2]. Steps are shorter where it stretches, since plain iteration diverges there."""
-    stretch = 1 + np.abs(np.dstack(np.gradient(forward, axis=(0, 1)))).sum(axis=2)
+    stretch = 1 + np.abs(np.concatenate(np.gradient(np.stack(cv2.split(forward)), axis=(1, 2)))).sum(axis=0)
     fields = cv2.merge([forward, *[1 / cv2.dilate(stretch, np.ones((3, 3), np.uint8))] * 2])
     places = np.indices(stretch.shape, np.float32)[::-1].copy()
     flow = np.zeros_like(places)  # in planes, which NumPy adds several times as quickly

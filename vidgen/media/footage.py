@@ -37,7 +37,7 @@ TILE = 4
 MAX_CLASSES = 255
 _MOST_ENCODERS = 4
 """Each holds up to 100 MB of frames."""
-_REVISION = 11
+_REVISION = 12
 _REACH, _FADE = 48, 5
 """Frames by which the clip is continued, and over how many of them it fades."""
 _BEYOND = 16
@@ -126,7 +126,8 @@ class Footage:
         keyframe: like `picture`, but quicker, for keyframes such as the first frame.
         revision: which rules the model was made for, so that it keeps its frames. 2 adds stand-ins and checks continuations, 3
             adds courses, 4 keeps every frame, 5 adds swatches, 6 adds copies, groups and the plate, 7 adds passing plates,
-            8 adds mattes and closes gaps, 9 adds infills, 10 makes partly hidden subjects whole, 11 adds the rear layer.
+            8 adds mattes and closes gaps, 9 adds infills, 10 makes partly hidden subjects whole, 11 adds the rear layer,
+            12 adds mirror images and searches more quickly.
         camera_gain: before revision 3, the share of a measured camera movement that is followed at once beyond the clip.
         specimens: the kept objects of a class; None for surfaces such as the sky, even if a piece is sometimes cut off.
         passing_plate: the empty scene behind some classes in a kept frame; None if no other frame shows any of it.
@@ -172,7 +173,7 @@ class Footage:
     @functools.cached_property
     def swatches(self) -> Swatches:
         """Pieces of its textured surfaces."""
-        return Swatches(self._spread(_MOST_SAMPLED), self.labels, self.keyframe)
+        return Swatches(self._spread(_MOST_SAMPLED), self.labels, self.keyframe, mirrors=self.revision > 11)
 
     @functools.cached_property
     def fixed_plate(self) -> Plate | None:
@@ -201,10 +202,12 @@ class Footage:
 
     def _specimens(self, label: int) -> Specimens | None:
         found = _objects({frame: self.labels(frame) for frame in self._spread(_MOST_SEARCHED)}, label)
+        if self.revision > 11:
+            found += [(frame, shape.mirrored()) for frame, shape in found]
         return Specimens(found) if found else None
 
     def _cutout(self, frame: int, shape: Shape) -> tuple[np.ndarray, np.ndarray, np.ndarray]:
-        picture, outline = self.keyframe(frame), shape.outline_at(shape.pose)
+        picture, outline = self.keyframe(frame), (shape.mirrored() if shape.is_mirrored else shape).outline_at(shape.pose)
         density = np.divide(picture.shape[:2], self.size)[::-1]
         start, stop = (np.array([outline.min(axis=0) - 3, outline.max(axis=0) + 4]) * density).astype(int).clip(min=0)
         return picture[start[1] : stop[1], start[0] : stop[0]].copy(), start, density

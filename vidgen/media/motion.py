@@ -50,9 +50,15 @@ def fetch(
     picture: np.ndarray, flow: np.ndarray, interpolation: int = cv2.INTER_LINEAR, border: int = cv2.BORDER_REPLICATE
 ) -> np.ndarray:
     """result(p) = picture(p + flow(p)); by default with the border repeated."""
-    x = np.arange(flow.shape[1], dtype=np.float32) + flow[..., 0]
-    y = np.arange(flow.shape[0], dtype=np.float32)[:, None] + flow[..., 1]
-    return cv2.remap(picture, x, y, interpolation, borderMode=border)
+    return cv2.remap(picture, *_targets(flow), interpolation, borderMode=border)
+
+
+def _targets(flow: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+    """The column and the row to which each pixel leads."""
+    x, y = cv2.split(flow)
+    x += np.arange(flow.shape[1], dtype=np.float32)
+    y += np.arange(flow.shape[0], dtype=np.float32)[:, None]
+    return x, y
 
 
 def flow_within(flow: np.ndarray, box: tuple[slice, slice]) -> np.ndarray:
@@ -62,26 +68,34 @@ def flow_within(flow: np.ndarray, box: tuple[slice, slice]) -> np.ndarray:
 
 def values_at(values: np.ndarray, places: np.ndarray, interpolation: int = cv2.INTER_LINEAR) -> np.ndarray:
     """Like `fetch`, at absolute places [h,w,2], (x, y)."""
-    x, y = places.transpose(2, 0, 1).astype(np.float32, order="C")
+    x, y = places.transpose(2, 0, 1).astype(np.float32, order="C", copy=False)
     return cv2.remap(values, x, y, interpolation, borderMode=cv2.BORDER_REPLICATE)
 
 
 def stays_inside(flow: np.ndarray, slack: float = 2) -> np.ndarray:
     """Mask of the pixels whose flow [H,W,2] leads into the picture, or at most `slack` pixels beyond it; bool [H,W]."""
-    height, width = flow.shape[:2]
-    x, y = flow[..., 0] + np.arange(width), flow[..., 1] + np.arange(height)[:, None]
+    (height, width), (x, y) = flow.shape[:2], _targets(flow)
     return (x >= -slack) & (x <= width - 1 + slack) & (y >= -slack) & (y <= height - 1 + slack)
 
 
 def fine_flow(here: np.ndarray, there: np.ndarray) -> np.ndarray:
     """Flow [H,W,2] from one picture uint8 [H,W,3] into another; slower and more exact than that of `Follower`."""
-    search = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_MEDIUM)
-    return _flow(search, cv2.cvtColor(here, cv2.COLOR_RGB2GRAY), cv2.cvtColor(there, cv2.COLOR_RGB2GRAY))
+    return _of_pictures(cv2.DISOPTICAL_FLOW_PRESET_MEDIUM, here, there)
+
+
+def rough_flow(here: np.ndarray, there: np.ndarray) -> np.ndarray:
+    """Like `fine_flow`, at half its resolution; enough for the motion of large areas."""
+    return _of_pictures(cv2.DISOPTICAL_FLOW_PRESET_FAST, here, there)
+
+
+def _of_pictures(preset: int, here: np.ndarray, there: np.ndarray) -> np.ndarray:
+    return _flow(cv2.DISOpticalFlow.create(preset), cv2.cvtColor(here, cv2.COLOR_RGB2GRAY), cv2.cvtColor(there, cv2.COLOR_RGB2GRAY))
 
 
 def resized_flow(flow: np.ndarray, size: tuple[int, int]) -> np.ndarray:
     """The same motion [h,w,2] on a grid of another (height, width)."""
-    return cv2.resize(flow * np.divide(size, flow.shape[:2])[::-1].astype(np.float32), size[::-1])
+    scale = np.divide(size, flow.shape[:2])[::-1].astype(np.float32)
+    return cv2.resize(flow * np.tile(scale, (flow.shape[1], 1)), size[::-1])  # NumPy is slow to broadcast pairs
 
 
 def exact_flow(here: np.ndarray, there: np.ndarray) -> np.ndarray:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import cv2
 import numpy as np
@@ -31,6 +31,7 @@ class Shape:
         pose: its center (x, y) and its standard deviations across and down, in pixels, float [4].
         outline: its border in units of that pose, float [N,2].
         silhouette: samples of its mask in the same units, bool [M].
+        is_mirrored: whether it is the mirror image, about its center, of what the map has.
     """
 
     label: int
@@ -38,6 +39,12 @@ class Shape:
     pose: np.ndarray
     outline: np.ndarray
     silhouette: np.ndarray
+    is_mirrored: bool = False
+
+    def mirrored(self) -> Shape:
+        """Its mirror image, in the same place."""
+        silhouette = self.silhouette.reshape(_SIDE, _SIDE)[:, ::-1].ravel()
+        return replace(self, outline=self.outline * (-1, 1), silhouette=silhouette, is_mirrored=not self.is_mirrored)
 
     def outline_at(self, pose: np.ndarray) -> np.ndarray:
         """Its border in pixels, if it had another pose."""
@@ -52,7 +59,7 @@ class Specimens:
     """The objects of one class in the kept frames, stacked for comparisons.
 
     Attributes:
-        poses, silhouettes: [N,4] and [N,M].
+        poses, silhouettes, are_mirrored: [N,4], [N,M] and [N].
         extents: [2,N,2], the corners of their outlines: top left, then bottom right.
     """
 
@@ -60,6 +67,7 @@ class Specimens:
         self.frames, self.shapes = [frame for frame, _ in found], [shape for _, shape in found]
         self.poses = np.stack([shape.pose for shape in self.shapes])
         self.silhouettes = np.stack([shape.silhouette for shape in self.shapes])
+        self.are_mirrored = np.array([shape.is_mirrored for shape in self.shapes])
         self.extents = np.stack([(shape.outline.min(axis=0), shape.outline.max(axis=0)) for shape in self.shapes], axis=1)
 
 

@@ -187,10 +187,10 @@ def _steadiness(borders: Borders, maps: Sequence[np.ndarray], flows: Sequence[np
     if not len(borders.places):
         return np.zeros(0, np.float32), np.zeros(0, np.float32)
     found = [
-        Distances(labels).of(borders.places + values_at(flow, borders.places[None])[0], borders.classes)
+        Distances(labels, borders.classes).of(borders.places + values_at(flow, borders.places[None]))
         for labels, flow in zip(maps, flows, strict=True)
     ]
-    distances, is_seen = (np.stack(parts) for parts in zip(*found, strict=True))
+    distances, is_seen = (np.concatenate(parts) for parts in zip(*found, strict=True))
     distances = distances.clip(-2 * _MOST_JITTER, 2 * _MOST_JITTER)
     jumps = np.where(is_seen[1:] & is_seen[:-1], np.square(np.diff(distances, axis=0)), _MOST_JITTER**2)
     variances = borders.pooled(jumps.sum(axis=0) / max(1, len(jumps)))

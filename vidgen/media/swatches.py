@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass
 
@@ -26,13 +27,15 @@ _REACH, _DISTANCE = (5, 12), 0.06
 """How many cells down and across cost this much. Far from its place, a swatch has the wrong scale and perspective."""
 _MOST_GRAIN = 0.5
 """Detail counts up to this logarithm above what is typical of the class, or the same harsh spot would be taken every time."""
+_MIRRORING = 0.04
+"""Cost of a mirrored swatch. It has the perspective of the other side of the frame, but lettering reads backwards."""
 _MOST_LACKING = 0.75
 _CROSS = cv2.getStructuringElement(cv2.MORPH_CROSS, (3, 3))
 
 
 @dataclass(frozen=True)
 class Source:
-    """Where a swatch is from: the index of a keyframe, and the offset from its new place to its old one, in cells."""
+    """Where a swatch is from: the index of a keyframe or its mirror image, and the offset from its new place to its old one."""
 
     index: int
     down: int
@@ -44,6 +47,7 @@ class Swatches:
 
     Args:
         labels_of, picture_of: the label map uint8 [h,w] and the picture uint8 [H,W,3] of one of `frames`.
+        mirrors: whether swatches may also be from their mirror images.
 
     Attributes:
         cell: the side of a cell, in pixels of a label map.
@@ -51,7 +55,12 @@ class Swatches:
     """
 
     def __init__(
-        self, frames: Sequence[int], labels_of: Callable[[int], np.ndarray], picture_of: Callable[[int], np.ndarray]
+        self,
+        frames: Sequence[int],
+        labels_of: Callable[[int], np.ndarray],
+        picture_of: Callable[[int], np.ndarray],
+        *,
+        mirrors: bool = False,
     ) -> None:
         self._frames, self._labels_of, self._picture_of = frames, labels_of, picture_of
         self._size: tuple[int, int] = labels_of(frames[0]).shape
@@ -63,9 +72,13 @@ class Swatches:
         grains = np.bincount(labels.ravel(), cells[..., 3].ravel()) / counts.clip(min=1)
         self.textured = frozenset(np.flatnonzero(grains > np.log(_LEAST_GRAIN)).tolist())
         cells[..., 3] = np.minimum(cells[..., 3], grains[labels] + _MOST_GRAIN)
+        if mirrors:
+            cells, labels = (np.concatenate([each, each[:, :, ::-1]]) for each in (cells, labels))
         margins = [(0, 0), (RADIUS, RADIUS), (RADIUS, RADIUS)]
         self._labels = np.pad(labels.astype(np.int16), margins, constant_values=-1)
         self._cells = np.pad(cells, [*margins, (0, 0)], mode="edge")
+        self._periods = [cv2.getOptimalDFTSize(length) for length in self._labels.shape[1:]]
+        self._own_costs = functools.lru_cache(16)(self._own_costs_of)
 
     def cells_of(self, values: np.ndarray) -> np.ndarray:
         """The middle pixel of each cell of a map [h,w]."""
@@ -96,13 +109,11 @@ class Swatches:
         weights = _piece(need, corner, (SIDE, SIDE)) * _disc(SIDE)
         weights /= weights.sum()
         wanted = _piece(colors, corner, (SIDE, SIDE))
-        kept, grain, has = self._cells[..., :3], self._cells[..., 3], self._labels == label
         # The squared difference, multiplied out, so that one correlation gives all costs.
-        alone = np.where(has, (0 if is_plain else -_GRAIN) * grain, np.float32(1)) + _COLOR * np.einsum("...c,...c", kept, kept)
-        layers = np.concatenate([kept, alone[..., None]], axis=3)
-        template = np.dstack([-2 * _COLOR * wanted * weights[..., None], weights])
-        tall = cv2.matchTemplate(layers.reshape(-1, *layers.shape[2:]), template, cv2.TM_CCORR)
-        costs = np.pad(tall, [(0, SIDE - 1), (0, 0)]).reshape(len(layers), -1, tall.shape[1])[:, : 1 - SIDE]
+        template = self._spectra(np.stack([weights, *(-2 * _COLOR * weights * color for color in cv2.split(wanted))])).conj()
+        spectra = sum(layer * part for layer, part in zip((self._own_costs(label, is_plain), *self._colors), template, strict=True))
+        costs = np.fft.irfft2(spectra, self._periods)[:, : len(colors), : colors.shape[1]]
+        costs[len(self._frames) :] += _MIRRORING
         down, across = ((np.arange(length) - at) / reach for length, at, reach in zip(costs.shape[1:], place, _REACH, strict=True))
         costs += _DISTANCE * np.log1p(np.square(down[:, None]) + np.square(across))
         for one in set(neighbors):
@@ -110,8 +121,8 @@ class Swatches:
             if 0 <= row < costs.shape[1] and 0 <= column < costs.shape[2]:
                 costs[one.index, row, column] -= _COHERENCE
         index, row, column = map(int, np.unravel_index(costs.argmin(), costs.shape))
-        usable = cv2.erode(has[index].view(np.uint8), _CROSS)[row : row + SIDE, column : column + SIDE]  # see `cut`
-        if weights[usable == 0].sum() > _MOST_LACKING:
+        usable = cv2.erode((self._labels[index] == label).view(np.uint8), _CROSS)  # see `cut`
+        if weights[usable[row : row + SIDE, column : column + SIDE] == 0].sum() > _MOST_LACKING:
             return None
         return Source(index, row - place[0], column - place[1])
 
@@ -120,10 +131,14 @@ class Swatches:
 
         It fades toward its rim and toward other classes, since labels are rough.
         """
-        frame, row, column = self._frames[source.index], place[0] + source.down, place[1] + source.across
+        is_mirrored, index = divmod(source.index, len(self._frames))
+        frame, row, column = self._frames[index], place[0] + source.down, place[1] + source.across
+        if is_mirrored:
+            column = self._labels.shape[2] - SIDE - column
         inside = self.surroundings((self._labels_of(frame) == label).view(np.uint8), (row, column), cv2.BORDER_CONSTANT)
         mask = (cv2.distanceTransform(inside, cv2.DIST_L2, 3) / self.cell - 0.5).clip(0, 1) * _disc(len(inside))
-        return self.surroundings(resize_picture(self._picture_of(frame), size), (row, column)), mask
+        pixels = self.surroundings(resize_picture(self._picture_of(frame), size), (row, column))
+        return (cv2.flip(pixels, 1), cv2.flip(mask, 1)) if is_mirrored else (pixels, mask)
 
     def surroundings(self, values: np.ndarray, place: tuple[int, int], border: int = cv2.BORDER_REPLICATE) -> np.ndarray:
         """The square around a cell that holds a swatch, from a frame of any size."""
@@ -131,6 +146,20 @@ class Swatches:
         left, top = np.rint(np.subtract(place[::-1], RADIUS) * density).astype(int).tolist()
         width, height = np.rint(SIDE * density).clip(min=1).astype(int).tolist()
         return _piece(values, (left, top), (width, height), border)
+
+    @functools.cached_property
+    def _colors(self) -> np.ndarray:
+        """The spectra of the keyframes, for each color."""
+        return self._spectra(np.moveaxis(self._cells[..., :3], 3, 0))
+
+    def _own_costs_of(self, label: int, is_plain: bool) -> np.ndarray:
+        """The spectra of the costs that do not depend on the wanted colors."""
+        kept, grain = self._cells[..., :3], self._cells[..., 3]
+        of_class = np.where(self._labels == label, (0 if is_plain else -_GRAIN) * grain, np.float32(1))
+        return self._spectra(of_class + _COLOR * np.einsum("...c,...c", kept, kept))
+
+    def _spectra(self, planes: np.ndarray) -> np.ndarray:
+        return np.ascontiguousarray(np.fft.rfft2(planes, self._periods))
 
     def _means(self, values: np.ndarray) -> np.ndarray:
         return cv2.resize(values, self.cells_of(values).shape[1::-1], interpolation=cv2.INTER_AREA)

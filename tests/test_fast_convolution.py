@@ -16,7 +16,7 @@ from vidgen.networks.composite import CompositeGenerator
 from vidgen.networks.encoding import IdWindow, instance_edges, one_hot
 from vidgen.networks.layers import halve, pooled, tiles_of
 
-pytestmark = pytest.mark.skipif(not compiler.is_supported(), reason="kernels need Linux and AVX2")
+pytestmark = pytest.mark.skipif(not compiler.is_supported(), reason="kernels need AVX2, on Linux or Windows")
 
 
 @pytest.fixture(params=["apart", "together"])

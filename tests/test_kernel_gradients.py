@@ -11,7 +11,7 @@ from vidgen.networks import efficientnet, fast_convolution
 from vidgen.networks.trainable_convolution import TrainableWinograd, accelerate_training
 
 pytestmark = [
-    pytest.mark.skipif(not compiler.is_supported(), reason="kernels need Linux and AVX2"),
+    pytest.mark.skipif(not compiler.is_supported(), reason="kernels need AVX2, on Linux or Windows"),
     pytest.mark.usefixtures("checked_kernels"),
 ]
 

@@ -20,7 +20,7 @@ from vidgen.networks.layers import ConvBlock, pooled
 from vidgen.networks.warps import warp_bicubic, warp_bilinear, warp_nearest
 
 pytestmark = [
-    pytest.mark.skipif(not compiler.is_supported(), reason="kernels need Linux and AVX2"),
+    pytest.mark.skipif(not compiler.is_supported(), reason="kernels need AVX2, on Linux or Windows"),
     pytest.mark.usefixtures("checked_kernels"),
 ]
 any_size = pytest.mark.parametrize("size", [(8, 16), (21, 43)])

@@ -11,7 +11,7 @@ from vidgen.kernels import compiler, variational
 from vidgen.metrics.motion import Engine
 
 pytestmark = [
-    pytest.mark.skipif(not compiler.is_supported(), reason="kernels need Linux and AVX2"),
+    pytest.mark.skipif(not compiler.is_supported(), reason="kernels need AVX2, on Linux or Windows"),
     pytest.mark.usefixtures("checked_kernels"),
 ]
 

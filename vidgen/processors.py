@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import math
 import os
+import sys
 from pathlib import Path
 
 from vidgen import control_groups
@@ -20,9 +21,9 @@ _NUM_THREADS = "OMP_NUM_THREADS"
 _OPENCV_THREADS = "OPENCV_FOR_THREADS_NUM"
 """OpenCV has threads of its own, and ignores OMP_NUM_THREADS."""
 _WAITING = ("OMP_WAIT_POLICY", "GOMP_SPINCOUNT", "KMP_BLOCKTIME")
-_SPINS = "5000"
-"""Spin count for at most a fifth of a millisecond, which covers the gaps between parallel parts of a network on an idle machine.
-GNU OpenMP's default is 300,000; `tools/bench_busy.py` measures its cost."""
+_SPINS = ("KMP_BLOCKTIME", "200us") if sys.platform == "win32" else ("GOMP_SPINCOUNT", "5000")
+"""Spinning for at most a fifth of a millisecond, which covers the gaps between parallel parts of a network on an idle machine.
+GNU OpenMP's default is 300,000 spins, and Intel's 200 ms; `tools/bench_busy.py` measures the cost."""
 _OTHER_SPINS = {
     "OPENBLAS_THREAD_TIMEOUT": "16",
     "OPENCV_THREAD_POOL_ACTIVE_WAIT_WORKER": "100",
@@ -42,14 +43,14 @@ def settle() -> None:
     if threads := stated_threads():
         os.environ.setdefault(_OPENCV_THREADS, str(threads))
     if chooses_waiting():
-        os.environ["GOMP_SPINCOUNT"] = _SPINS
+        os.environ.update([_SPINS])
     for name, spins in _OTHER_SPINS.items():
         os.environ.setdefault(name, spins)
 
 
 def chooses_waiting() -> bool:
     """Whether the user's environment leaves it to vidgen how threads wait."""
-    return all(os.environ.get(name, "") in ("", _SPINS) for name in _WAITING)
+    return all(not os.environ.get(name) or (name, os.environ[name]) == _SPINS for name in _WAITING)
 
 
 def visible() -> int:

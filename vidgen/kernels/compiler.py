@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import array
-import ctypes
 import functools
 import itertools
 import logging
@@ -18,6 +17,7 @@ import torch
 from torch import Tensor, nn
 
 from flow.warp import is_plain_inference
+from vidgen.kernels import openmp
 from vidgen.kernels.language import FLOAT, INDEX, LANES, Array, Program, Value, emit, recording, value
 
 log = logging.getLogger(__name__)
@@ -34,8 +34,8 @@ _compiling = threading.Lock()
 
 
 def is_supported() -> bool:
-    """Whether kernels are meant for this machine: Linux with AVX2, unless VIDGEN_KERNELS is 0."""
-    return os.environ.get("VIDGEN_KERNELS") != "0" and sys.platform == "linux" and _has_avx2()
+    """Whether kernels are meant for this machine: Linux or Windows with AVX2, unless VIDGEN_KERNELS is 0."""
+    return os.environ.get("VIDGEN_KERNELS") != "0" and sys.platform in ("linux", "win32") and _has_avx2()
 
 
 def is_available() -> bool:
@@ -195,17 +195,15 @@ def _has_avx2() -> bool:
 
 
 @functools.cache
-def _launcher() -> Callable[[int, int, int, int], None] | None:
-    """OpenMP's function to run code on several threads. It is torch's own, since two pools would compete for the cores."""
+def _launcher() -> openmp.Launcher | None:
+    """None if LLVM or OpenMP cannot be used."""
     try:
         from llvmlite import binding as llvm
 
         llvm.check_jit_execution()
         llvm.initialize_native_target()
         llvm.initialize_native_asmprinter()
-        launch = ctypes.CDLL(torch._C.__file__).GOMP_parallel
+        return openmp.launcher(_compile)
     except (ImportError, OSError, AttributeError) as error:
         log.warning("compiled kernels are not available, so this will be slower: %s", error)
         return None
-    launch.argtypes, launch.restype = (ctypes.c_void_p, ctypes.c_void_p, ctypes.c_uint, ctypes.c_uint), None
-    return launch

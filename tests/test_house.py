@@ -23,6 +23,7 @@ FLOORS = {
     "control_groups": 0,
     "processors": 1,
     "blas": 0,
+    "platforms": 0,
     "spinning": 2,
     "deprecation": 1,
     "privacy": 1,
@@ -98,6 +99,7 @@ FORBIDDEN_CALLS = {
     "cv2.VideoWriter",
     "cv2.imread",
     "cv2.imwrite",
+    "tempfile.NamedTemporaryFile",  # Windows cannot open it by its name
     "yaml.load",
     "yaml.full_load",
     "yaml.unsafe_load",

@@ -9,6 +9,7 @@ import os
 import unicodedata
 
 from flow.errors import FlowError
+from vidgen.platforms import quoted
 
 DISTRIBUTION = "vidgen-toolkit"
 """Name of the distribution for pip; the package and the command are named vidgen."""
@@ -57,7 +58,7 @@ def _says_no_memory(error: BaseException | None) -> bool:
 
 def install_hint(extra: str) -> str:
     """The command that installs an optional extra of vidgen, such as "track"; see pyproject.toml."""
-    return f"pip install '{DISTRIBUTION}[{extra}]'"
+    return f"pip install {quoted(f'{DISTRIBUTION}[{extra}]')}"
 
 
 class VidgenError(Exception):

@@ -23,6 +23,7 @@ from vidgen.cli.screen import Log, Screen, global_options
 from vidgen.cli.table import HEADINGS, HIDDEN, Row, Table
 from vidgen.commands.answers import summarize
 from vidgen.errors import DamagedVideoError, OutputExistsError, Terminated, Unfinished, VidgenError, is_out_of_memory
+from vidgen.platforms import is_closed_pipe
 
 if TYPE_CHECKING:
     from vidgen.tasks import Task
@@ -157,7 +158,9 @@ def main(arguments: Sequence[str] | None = None) -> int:
             code = _run(sys.argv[1:] if arguments is None else list(arguments), screen)
             sys.stdout.flush()
         return code
-    except BrokenPipeError:
+    except OSError as error:
+        if not is_closed_pipe(error):
+            raise
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())  # so that the flush at exit is quiet too
         return 1
 
@@ -182,9 +185,9 @@ def _run(arguments: list[str], screen: Screen) -> int:
     except KeyboardInterrupt as stop:
         screen.show_error(str(stop) or "no further work was done", word="interrupted")
         return EXIT_INTERRUPTED
-    except BrokenPipeError:
-        raise
     except Exception as error:
+        if is_closed_pipe(error):
+            raise
         if is_out_of_memory(error):
             screen.show_error("out of memory", hint=_MEMORY_HINT)
             return 1

@@ -7,7 +7,6 @@ references, and in code called from C that ignores errors, such as `__getattr__`
 from __future__ import annotations
 
 import _thread
-import os
 import signal
 import sys
 import threading
@@ -17,6 +16,7 @@ from contextlib import contextmanager
 from types import FrameType
 from typing import Any, NoReturn
 
+from vidgen import platforms
 from vidgen.errors import Terminated
 from vidgen.progress import Display, Update
 
@@ -37,6 +37,7 @@ class Interruptions:
         handlers = {signal.SIGTERM: signal.signal(signal.SIGTERM, self._terminate)}
         if signal.getsignal(signal.SIGINT) is signal.default_int_handler:
             handlers[signal.SIGINT] = signal.signal(signal.SIGINT, self._interrupt)
+        platforms.hear_interrupts()
         tell, sys.unraisablehook = sys.unraisablehook, lambda ignored: _send_again_or_tell(tell, ignored)
         try:
             yield
@@ -98,4 +99,4 @@ def _send_again_or_tell(tell: Callable[[Any], Any], ignored: Any) -> None:
 
 def _send_soon(number: int) -> None:
     time.sleep(0.01)  # until the destructor and this hook have ended
-    os.kill(os.getpid(), number)
+    platforms.signal_self(number)

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
 from vidgen.errors import printable
+from vidgen.platforms import quoted
 from vidgen.progress import duration
 
 
@@ -43,7 +43,7 @@ def run(result: Mapping[str, Any]) -> str | None:
     """Describe a finished run; None for a dry run."""
     if "run" not in result or "minutes" not in result:
         return None
-    folder = shlex.quote(str(Path(result["run"])))
+    folder = quoted(Path(result["run"]))
     steps = f"{result['steps']} of {result['of_steps']} steps in {duration(60 * result['minutes'])}; {result['ended']}"
     return f"{printable(result['run'])}\n{steps}\nuse it: vidgen translate {folder} INPUT"
 

@@ -10,10 +10,11 @@ from typing import Annotated, Any, ClassVar
 from vidgen import config, durable
 from vidgen.commands.functions import call
 from vidgen.errors import ConfigError
+from vidgen.platforms import quoted
 from vidgen.tasks import Argument, Option, Overwrite, Sets, Task
 
 _HEADER = """\
-# vidgen train {file} -o runs/{name}
+# vidgen train {file} -o {run}
 # Commented lines show the defaults. Check the file with: vidgen config check {file}
 """
 
@@ -140,9 +141,10 @@ class NewConfiguration(Task):
         else:
             data |= {"target": "image.png", "flip": False}
         given = {"model": model, "data": data}
-        text = _HEADER.format(file=self.path, name=self.path.stem) + config.template(run_settings.run_schema(), given)
+        file, run = quoted(self.path), quoted(f"runs/{self.path.stem}")
+        text = _HEADER.format(file=file, run=run) + config.template(run_settings.run_schema(), given)
         durable.write_text(self.path, text)
-        return {"file": str(self.path), "next": f"set data.root, then: vidgen train {self.path} -o runs/{self.path.stem}"}
+        return {"file": str(self.path), "next": f"set data.root, then: vidgen train {file} -o {run}"}
 
 
 class Schema(Task):

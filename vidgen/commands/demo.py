@@ -19,6 +19,7 @@ from vidgen.media.frames import open_source
 from vidgen.media.images import write_png
 from vidgen.media.places import labels_beside
 from vidgen.pages import players, templates
+from vidgen.platforms import quoted
 from vidgen.tasks import Duration, Option, Overwrite, Seed, Task
 
 log = logging.getLogger(__name__)
@@ -166,7 +167,8 @@ def _write_page(out: Path, trained: dict[str, Any]) -> None:
             "vidgen label mine/clip.mp4 # writes a frame to paint\n"
             "vidgen label mine/clip.mp4 mine/clip.paint/NUMBER.png\n"
             "vidgen train mine/clip.mp4\n"
-            f"vidgen edit-labels {out / 'run'} {labels_beside(out / CLIP)} --set-class tree:wall -o {out / 'walls.mp4'}"
+            f"vidgen edit-labels {quoted(out / 'run')} {quoted(labels_beside(out / CLIP))} --set-class tree:wall"
+            f" -o {quoted(out / 'walls.mp4')}"
         ),
     )
     durable.write_text(out / "index.html", page)

@@ -22,6 +22,7 @@ from vidgen.media.frames import open_sink, open_source
 from vidgen.media.images import write_png
 from vidgen.media.labels import STREET
 from vidgen.pages import players, templates
+from vidgen.platforms import quoted
 from vidgen.weights import checkpoints
 
 log = logging.getLogger(__name__)
@@ -157,8 +158,9 @@ def _write_page(
             for name, form, meaning in _MEASURES
         ],
         commands=(
-            f"vidgen translate {out / 'run'} {out / 'unseen' / 'labels'} --instances {out / 'unseen' / 'instances'} -o again.mp4\n"
-            f"vidgen train -o {out / 'run'} --resume --set train.max_steps=1000"
+            f"vidgen translate {quoted(out / 'run')} {quoted(out / 'unseen' / 'labels')}"
+            f" --instances {quoted(out / 'unseen' / 'instances')} -o again.mp4\n"
+            f"vidgen train -o {quoted(out / 'run')} --resume --set train.max_steps=1000"
         ),
     )
     durable.write_text(out / "index.html", page)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, ExitStack
 from pathlib import Path
@@ -171,7 +172,7 @@ def _kind_for(output: str, kind: Kind | None, *, is_pair: bool) -> Kind:
     Raises:
         InputError: the kind cannot have this name.
     """
-    suffix = "" if output.endswith("/") else Path(output).suffix.lower()
+    suffix = "" if output.endswith(("/", os.sep)) else Path(output).suffix.lower()
     possible: tuple[Kind, ...]
     if is_pair:
         possible = {".flo": ("flow",), ".pfm": ("flow",), ".png": ("picture", "flow")}.get(suffix, ())  # type: ignore[assignment]

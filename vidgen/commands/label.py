@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Annotated, Any, ClassVar
@@ -20,6 +19,7 @@ from vidgen.media import labels as tables
 from vidgen.media.frames import files_read, folder_rate, open_source, sidecar_path
 from vidgen.media.labels import LabelTable
 from vidgen.media.places import guesses_beside, labels_beside, table_path
+from vidgen.platforms import quoted
 from vidgen.tasks import ENCODINGS, Argument, Clips, ClipTask, Cut, Open, Option, PictureRate, Seed, Source, Threads
 
 
@@ -171,7 +171,7 @@ def _offer(clip: str) -> dict[str, Any]:
     if not picture.exists():
         images.write_png(picture, source.read(index, index + 1)[0].pixels)
     painted = folder / f"{name}.png"
-    return {"paint": str(picture), "save_as": str(painted), "next": f"vidgen label {shlex.quote(clip)} {shlex.quote(str(painted))}"}
+    return {"paint": str(picture), "save_as": str(painted), "next": f"vidgen label {quoted(clip)} {quoted(painted)}"}
 
 
 def _is_untouched(labels: Path) -> bool:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import itertools
-import os
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
@@ -42,7 +41,7 @@ def find_stills(where: Path, pattern: str | None = None, *, kind: FrameKind | No
     found: dict[str, Path] = {}
     for path in filter(chosen.__contains__, matching):
         stem = path.stem if pattern is None else _starred(path.name, pattern)
-        name = os.fspath(path.relative_to(where).with_name(stem)) if stem else ""
+        name = path.relative_to(where).with_name(stem).as_posix() if stem else ""
         if name in found:
             raise InputError(f"{paths.display(path)}: {paths.display(found[name].name)} has the same name; remove one of them")
         found[name] = path
@@ -118,7 +117,7 @@ def read_excluded(root: Path, files: Sequence[str]) -> frozenset[str]:
         except InputError as error:
             raise InputError(f"data.exclude: {error}", hint=error.hint) from error
         stripped = (line.strip() for line in lines)
-        names |= {os.fspath(Path(line).with_suffix("")) if images.is_image(Path(line)) else line for line in stripped if line}
+        names |= {Path(line).with_suffix("").as_posix() if images.is_image(Path(line)) else line for line in stripped if line}
     return frozenset(names)
 
 

@@ -16,12 +16,14 @@ import platform
 import re
 import shutil
 import sys
+import time
 import zlib
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from typing import Any
 
+from vidgen import platforms
 from vidgen.durable.locks import holder, lock
 from vidgen.durable.opening import NO_FOLLOW, describe_write_failure, open_to_write
 from vidgen.durable.places import (
@@ -104,6 +106,9 @@ _MACHINE = _machine()
 _PART_NAME = re.compile(rf"\..*\.(?P<machine>[0-9a-f]{{8}})-(?P<process>\d+)-\d+{re.escape(PART)}(\..*)?", re.DOTALL)
 _ASIDE_NAME = re.compile(rf"\.(?P<name>.*)\.old\.[0-9a-f]{{8}}-\d+-\d+{re.escape(PART)}", re.DOTALL)
 
+_PAUSES = (0.01, 0.05, 0.2, 0.5, 1, 2)
+"""Seconds between tries to replace a file that is open. Virus scanners and previews open new files for a moment."""
+
 _numbers = itertools.count()
 _parts_in_use: set[str] = set()
 _swept_folders: set[str] = set()
@@ -138,7 +143,12 @@ class Operations:
                 raise
 
     def replace(self, source: Path, target: Path) -> None:
-        os.replace(source, target)
+        for seconds in _PAUSES if platforms.LOCKS_OPEN_FILES else ():
+            try:
+                return os.replace(source, target)
+            except PermissionError:
+                time.sleep(seconds)
+        return os.replace(source, target)
 
     def remove(self, path: Path) -> None:
         if path.is_dir() and not path.is_symlink():
@@ -258,9 +268,9 @@ def _sweep(folder: Path) -> None:
         return
     for entry in entries:
         match = _PART_NAME.fullmatch(entry)
-        if match is None or match["machine"] != _MACHINE or f"{key}/{entry}" in _parts_in_use:
+        if match is None or match["machine"] != _MACHINE or os.path.join(key, entry) in _parts_in_use:
             continue
-        if int(match["process"]) == os.getpid() or not _is_running(int(match["process"])):
+        if int(match["process"]) == os.getpid() or not platforms.is_running(int(match["process"])):
             if aside := _ASIDE_NAME.fullmatch(entry):
                 _restore(folder / entry, folder / aside["name"])
             else:
@@ -276,18 +286,6 @@ def _restore(aside: Path, path: Path) -> None:
             operations.replace(aside, path)
     except OSError:
         pass
-
-
-def _is_running(process: int) -> bool:
-    if sys.platform == "win32":
-        return True  # there, asking would end it
-    try:
-        os.kill(process, 0)
-    except ProcessLookupError:
-        return False
-    except (OSError, OverflowError):
-        return True
-    return True
 
 
 @contextmanager

@@ -8,6 +8,7 @@ import shutil
 import stat
 from pathlib import Path
 
+from vidgen import platforms
 from vidgen.errors import OutputError, printable
 
 NO_FOLLOW = getattr(os, "O_NOFOLLOW", 0) | getattr(os, "O_CLOEXEC", 0) | getattr(os, "O_BINARY", 0)
@@ -25,7 +26,9 @@ def describe_write_failure(error: OSError, path: Path) -> OutputError:
             f"{name}: no space left to write ({free}; {error.strerror})", hint="free some disk space and run the same command again"
         )
     if error.errno in (errno.EACCES, errno.EPERM, errno.EROFS):
-        return OutputError(f"{name}: not allowed to write here ({error.strerror})", hint="choose another place")
+        may_be_open = platforms.LOCKS_OPEN_FILES and os.path.exists(path)
+        hint = "close any program that has it open, or choose another place" if may_be_open else "choose another place"
+        return OutputError(f"{name}: not allowed to write here ({error.strerror})", hint=hint)
     return OutputError(f"{name}: could not be written ({error.strerror or error})")
 
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 import functools
 import itertools
 import os
-import shlex
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack
 from dataclasses import replace
@@ -36,6 +35,7 @@ from vidgen.media.frames import (
 from vidgen.media.label_motion import Background, ObjectMotion, edit
 from vidgen.media.labels import LabelTable
 from vidgen.media.places import LABELS_MARK, table_path
+from vidgen.platforms import quoted
 
 _MOST_FRAMES_SEEN = 200
 
@@ -99,7 +99,7 @@ def edit_clip(orders: Orders, labels: str, model: Path | None) -> dict[str, Any]
     if objects is None and (wanted := [number for motion in motions for number in motion.instances]):
         raise InputError(
             f"object {wanted[0]}: is given by number, but there are no instance maps",
-            hint=f"name a class instead: {', '.join(map(shlex.quote, table.names))}; or give the maps with `instances`",
+            hint=f"name a class instead: {', '.join(map(quoted, table.names))}; or give the maps with `instances`",
         )
     uncover = None if originals is None else originals.behind
     exchanged = dict(parse_exchange(text, table) for text in orders.set_class)

@@ -176,11 +176,11 @@ def marked(out: str, mark: str) -> str:
     """The name of one of several results of a clip: out-2.mp4."""
     if not mark:
         return out
-    folder = out.rstrip("/")
+    folder = out.rstrip(f"/{os.sep}")
     if folder != out:
         return f"{folder}-{mark}/"
     stem, dot, suffix = out.rpartition(".")
-    return f"{stem}-{mark}.{suffix}" if dot and "/" not in suffix and stem else f"{out}-{mark}"
+    return f"{stem}-{mark}.{suffix}" if dot and not {"/", os.sep} & set(suffix) and stem else f"{out}-{mark}"
 
 
 def is_picture(place: str) -> bool:

@@ -135,7 +135,7 @@ class Worker:
 
     def hello(self) -> dict[str, Any]:
         """The version of vidgen here, and whether it can work."""
-        about = {"version": vidgen.__version__, "node": os.uname().nodename}
+        about = {"version": vidgen.__version__, "node": socket.gethostname()}
         try:
             self._open()
         except Exception as error:
@@ -147,7 +147,7 @@ class Worker:
         if self._opened is None:
             if not os.path.isdir(self._folder):
                 raise ConfigError(
-                    f"{os.uname().nodename}: sees no folder {self._folder}", hint="all machines need the same shared folders"
+                    f"{socket.gethostname()}: sees no folder {self._folder}", hint="all machines need the same shared folders"
                 )
             os.chdir(self._folder)
             self._opened = self._work.open()

@@ -11,6 +11,7 @@ import json
 import logging
 import os
 import queue
+import socket
 import subprocess
 import sys
 import threading
@@ -22,7 +23,7 @@ from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import IO, Any, Literal, Protocol
 
-from vidgen import durable, errors, processors
+from vidgen import durable, errors, platforms, processors
 from vidgen.errors import BusyError, OutputExistsError, VidgenError, printable
 from vidgen.jobs.clips import Clip
 from vidgen.jobs.inputs import state_of
@@ -110,7 +111,7 @@ def attempt(worker: Worker, clip: Clip) -> dict[str, Any]:
     except Exception as error:
         status = "busy" if isinstance(error, BusyError) else "failed"
         reply = {"status": status, "reason": reason_of(error), "is_foreign": isinstance(error, OutputExistsError)}
-    return {**reply, "seconds": round(time.monotonic() - started, 4), "worker": f"{os.uname().nodename}-{os.getpid()}"}
+    return {**reply, "seconds": round(time.monotonic() - started, 4), "worker": f"{socket.gethostname()}-{os.getpid()}"}
 
 
 def sha256_of(output: str) -> str | None:
@@ -169,13 +170,13 @@ class _Process:
     def __init__(
         self, work: Work, environment: Mapping[str, str], events: queue.Queue[tuple[_Process, dict[str, Any] | None]]
     ) -> None:
-        # Its own session protects it from Ctrl-C. It ends when its input does, so also when this process is killed.
+        # Its own group protects it from Ctrl-C. It ends when its input does, so also when this process is killed.
         self._process = subprocess.Popen(
             [sys.executable, "-m", "vidgen.jobs.worker"],
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             env=environment,
-            start_new_session=True,
+            **platforms.OWN_GROUP,
         )
         assert self._process.stdin is not None
         assert self._process.stdout is not None

@@ -226,12 +226,11 @@ def opened(folder: Path, job: str, shard: tuple[int, int] = (1, 1)) -> Iterator[
                 f"{paths.display(folder)}: another batch is writing here ({owner})", hint="wait for it, or choose another folder"
             ) from error
         begun = Begun.read(journal, job)
-        lines = stack.enter_context(durable.appending(path))
-        notes = stack.enter_context(durable.appending(journal))
-        ledger = Ledger(path, job, lines, notes, _ends_torn(path))
-        yield ledger, begun
-        ledger.sync()
-        durable.operations.remove(journal)
+        with durable.appending(path) as lines, durable.appending(journal) as notes:
+            ledger = Ledger(path, job, lines, notes, _ends_torn(path))
+            yield ledger, begun
+            ledger.sync()
+        durable.operations.remove(journal)  # Windows cannot while it is open
 
 
 def _ends_torn(path: Path) -> bool:

@@ -36,6 +36,7 @@ from vidgen.jobs.inputs import files_of
 from vidgen.jobs.lists import Cell
 from vidgen.media import images, paths, video
 from vidgen.media.frames import OUTPUT_SUFFIXES, list_sources
+from vidgen.platforms import quoted
 from vidgen.tasks import ClipTask, Workers, command_of
 
 
@@ -71,9 +72,10 @@ def run_each(task: ClipTask) -> dict[str, Any]:
     report = batch.run(job, clips, engine=engine_for(task), shard=shard, overwrite=task.overwrite, skip_existing=task.skip_existing)
     task.finish(shared.task_for(clip) for clip in clips)
     if report.num_failed:
+        folder = quoted(task.output)
         raise PartialFailure(
             f"{report.num_failed} of {report.num_clips} inputs failed; first error: {report.failures[0]}",
-            hint=f"'vidgen jobs status {task.output}' lists them, 'vidgen jobs retry {task.output}' tries them again",
+            hint=f"`vidgen jobs status {folder}` lists them, `vidgen jobs retry {folder}` tries them again",
         )
     return report.to_dict()
 
@@ -253,7 +255,7 @@ def lay_out(task: ClipTask, sources: Sequence[Source]) -> list[tuple[str, str]]:
             name = os.path.normpath(source.output)
             if os.path.isabs(name) or name.split(os.sep)[0] == ".." or name == ".":
                 raise InputError(f"{paths.display(source.output)}: is to lie in the output folder", hint="give a path inside it")
-            name += "/" if source.output.endswith("/") else ""
+            name += "/" if source.output.endswith(("/", os.sep)) else ""
         else:
             name = stem_of(place, identity.lstrip("/")) + task.suffix(picture=is_picture(place))
         result.append((identity, os.path.join(folder, name)))

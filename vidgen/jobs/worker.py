@@ -14,8 +14,9 @@ import sys
 import threading
 import time
 from types import FrameType
-from typing import Any, NoReturn
+from typing import IO, Any, NoReturn
 
+from vidgen import platforms
 from vidgen.errors import VidgenError
 from vidgen.jobs.clips import Clip
 from vidgen.jobs.engines import Work, attempt, reason_of
@@ -31,7 +32,7 @@ def main() -> None:
     signal.signal(signal.SIGTERM, _stop)
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     orders: queue.SimpleQueue[dict[str, Any]] = queue.SimpleQueue()
-    threading.Thread(target=_listen, args=(orders,), daemon=True).start()
+    threading.Thread(target=_listen, args=(platforms.take_input(), orders), daemon=True).start()
 
     def answer(value: dict[str, Any]) -> None:
         answers.write(json.dumps(value, default=str).encode() + b"\n")
@@ -50,10 +51,10 @@ def main() -> None:
         answer(attempt(task, Clip(**orders.get())))
 
 
-def _listen(orders: queue.SimpleQueue[dict[str, Any]]) -> None:
-    for line in sys.stdin.buffer:
+def _listen(lines: IO[bytes], orders: queue.SimpleQueue[dict[str, Any]]) -> None:
+    for line in lines:
         orders.put(json.loads(line))
-    os.kill(os.getpid(), signal.SIGTERM)
+    platforms.signal_self(signal.SIGTERM)
     time.sleep(_LAST_SECONDS)
     os._exit(1)
 

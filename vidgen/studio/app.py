@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 import shutil
-import tempfile
 from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager
 from importlib import resources
 from pathlib import Path
-from typing import IO, Any
+from typing import Any
 
 from fastapi import FastAPI, Request
 from fastapi.concurrency import run_in_threadpool
@@ -24,6 +23,7 @@ from vidgen.studio import editing, painting, pictures, production, rendering
 from vidgen.studio.animation import Edits
 from vidgen.studio.projects import MAX_CLASSES, PaintClass, canvas_size, check_clip_name, describe_failure, version_of
 from vidgen.studio.state import INCLUDED, Studio
+from vidgen.studio.uploads import upload_path
 from vidgen.tasks import Task, command_of
 
 MAX_UPLOAD_BYTES = 8 * 2**30
@@ -103,9 +103,9 @@ def _add_projects(app: FastAPI, studio: Studio) -> None:
     async def create_project(request: Request, name: str) -> dict[str, str]:
         """A project from an uploaded clip, or an exported project, whose file name is `name`."""
         check_clip_name(name)
-        with tempfile.NamedTemporaryFile(prefix="vidgen-upload-") as uploaded:
+        with upload_path() as uploaded:
             await _receive(request, uploaded)
-            project = await run_in_threadpool(studio.projects.add, Path(uploaded.name), name)
+            project = await run_in_threadpool(studio.projects.add, uploaded, name)
         return {"id": project.id}
 
     @app.get("/api/projects/{name}")
@@ -151,15 +151,13 @@ def _add_projects(app: FastAPI, studio: Studio) -> None:
         return {}
 
 
-async def _receive(request: Request, file: IO[bytes]) -> None:
+async def _receive(request: Request, path: Path) -> None:
     """Write an uploaded clip as it arrives."""
-    async for part in request.stream():
-        if file.tell() + len(part) > MAX_UPLOAD_BYTES:
-            raise InputError(f"the clip is larger than {MAX_UPLOAD_BYTES >> 30} GiB")
-        try:
+    size = 0
+    with durable.appending(path) as file:
+        async for part in request.stream():
+            if (size := size + len(part)) > MAX_UPLOAD_BYTES:
+                raise InputError(f"the clip is larger than {MAX_UPLOAD_BYTES >> 30} GiB")
             await run_in_threadpool(file.write, part)
-        except OSError as error:
-            raise durable.describe_write_failure(error, Path(file.name)) from error
-    if not file.tell():
+    if not size:
         raise InputError("the clip is empty")
-    file.flush()

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import tempfile
 from pathlib import Path
 from typing import Any
 
@@ -17,6 +16,7 @@ from vidgen.media.frames import open_source
 from vidgen.studio.forms import command_line, form_of
 from vidgen.studio.projects import check_clip_name
 from vidgen.studio.state import Studio, read_body
+from vidgen.studio.uploads import upload_path
 from vidgen.tasks import ClipTask
 
 FOLDER = "pictures"
@@ -48,8 +48,7 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
         def add() -> str:
             given.mkdir(parents=True, exist_ok=True)
             stem = re.sub(r"[^a-z0-9]+", "-", Path(name).stem.lower()).strip("-")[:40] or "picture"
-            with tempfile.TemporaryDirectory(prefix="vidgen-upload-") as folder:
-                checked = Path(folder) / f"{stem}{Path(name).suffix.lower()}"
+            with upload_path(f"{stem}{Path(name).suffix.lower()}") as checked:
                 durable.write_bytes(checked, content)
                 open_source(checked).read(0, 1)
             target = _free(given, stem, Path(name).suffix.lower())

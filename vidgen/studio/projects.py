@@ -26,7 +26,7 @@ from typing import Literal
 import numpy as np
 from pydantic import BaseModel, ConfigDict, Field, ValidationError
 
-from vidgen import durable
+from vidgen import durable, platforms
 from vidgen.errors import InputError, VidgenError
 from vidgen.media import conditions, images, video
 from vidgen.media.frames import Frame, FrameSource, open_source
@@ -173,6 +173,7 @@ class Clip:
         self._recent: OrderedDict[int, np.ndarray] = OrderedDict()
         self._ahead: Iterator[Frame] = iter(())
         self._next = -_NEAR  # nothing is near
+        self._stays_open = not (kind == "labels" and platforms.LOCKS_OPEN_FILES)  # jobs replace label maps
 
     @cached_property
     def num_frames(self) -> int:
@@ -206,7 +207,7 @@ class Clip:
             frame = next(itertools.islice(self._ahead, index - place, None), None)
             if frame is None:
                 raise InputError(f"frame {index}: cannot be read")
-            self._next = index + 1
+            self._ahead, self._next = (self._ahead, index + 1) if self._stays_open else (iter(()), -_NEAR)
             self._recent[index] = frame.pixels
             while len(self._recent) > _NUM_RECENT:
                 self._recent.popitem(last=False)

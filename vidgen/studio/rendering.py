@@ -8,7 +8,6 @@ import hashlib
 import itertools
 import secrets
 import struct
-import tempfile
 from collections.abc import Awaitable
 from importlib import resources
 from pathlib import Path
@@ -19,12 +18,14 @@ from fastapi import FastAPI, Request, WebSocket, WebSocketDisconnect
 from fastapi.responses import Response
 from pydantic import BaseModel, ConfigDict, Field, ValidationError
 
+from vidgen import durable
 from vidgen.errors import VidgenError
 from vidgen.media import conditions, images
 from vidgen.media.cameras import decode_picture
 from vidgen.studio.drawing import Manner, Renderer
 from vidgen.studio.projects import UNKNOWN, describe_failure
 from vidgen.studio.state import INCLUDED, Studio, read_body
+from vidgen.studio.uploads import upload_path
 
 _HEAD = struct.Struct("<IIHHHH")
 """A message from the canvas: number, frame in the clip plus 1 (0 for none), x, y, width, height; then the ids of that rectangle."""
@@ -107,10 +108,9 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
 
         def add() -> str:
             references, name = find(project).references, hashlib.sha256(content).hexdigest()[:32]
-            with tempfile.NamedTemporaryFile(prefix="vidgen-upload-") as file:
-                file.write(content)
-                file.flush()
-                pixels = images.read_picture(Path(file.name))
+            with upload_path() as uploaded:
+                durable.write_bytes(uploaded, content)
+                pixels = images.read_picture(uploaded)
             factor = min(1.0, _LARGEST_REFERENCE / max(pixels.shape))
             size = max(1, round(pixels.shape[0] * factor)), max(1, round(pixels.shape[1] * factor))
             references[name] = conditions.resize_picture(pixels, size)

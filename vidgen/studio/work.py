@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 import logging
 import os
-import signal
 import subprocess
 import sys
 import threading
@@ -15,6 +14,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Literal
 
+from vidgen import platforms
 from vidgen.errors import InputError, VidgenError
 
 log = logging.getLogger(__name__)
@@ -74,7 +74,7 @@ class Job:
         """Ask the command to save and stop."""
         self.is_stopping = True
         if self.process is not None:
-            self.process.send_signal(signal.SIGINT)
+            platforms.interrupt(self.process)
 
 
 class Jobs:
@@ -164,16 +164,14 @@ def _call(job: Job, arguments: Sequence[str]) -> int:
     """Run the command and follow its output; returns its exit code."""
     process = job.process = subprocess.Popen(
         [sys.executable, "-m", "vidgen", "--json", *arguments],
-        stdin=subprocess.DEVNULL,
         stdout=subprocess.PIPE,
         stderr=subprocess.PIPE,
         text=True,
         errors="replace",
-        env={**os.environ, "VIDGEN_PROGRESS": "json"},
-        start_new_session=True,
+        **platforms.interruptible({**os.environ, "VIDGEN_PROGRESS": "json"}),
     )
     if job.is_stopping:
-        process.send_signal(signal.SIGINT)
+        platforms.interrupt(process)
     output: list[str] = []
     stdout, stderr = process.stdout, process.stderr
     assert stdout is not None

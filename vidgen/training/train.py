@@ -28,6 +28,7 @@ from vidgen.media import paths
 from vidgen.media.labels import LabelTable
 from vidgen.networks.features import Vgg19Features
 from vidgen.networks.references import KeptFootage
+from vidgen.platforms import quoted
 from vidgen.progress import duration
 from vidgen.runtime import Precision, Runtime
 from vidgen.threads import in_order
@@ -550,7 +551,7 @@ def _run(
     with stop.listening(), recorder.recording(trainer):
         trainer.run(lambda step: next(batches), observer)
     batches.close()
-    again = f"vidgen train -o {folder.path} --resume"
+    again = f"vidgen train -o {quoted(folder.path)} --resume"
     is_complete = trainer.progress.step >= trainer.total_steps
     if requeue and not is_complete and not parallel.is_started_by_torchrun():
         raise Unfinished(f"saved after step {trainer.progress.step} of {trainer.total_steps}; run the same command to resume")

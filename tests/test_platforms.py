@@ -1,0 +1,127 @@
+"""What works differently on Windows. These tests run on any system."""
+
+import ctypes
+import json
+import os
+import shlex
+import subprocess
+import sys
+from contextlib import nullcontext
+from fractions import Fraction
+from pathlib import Path
+
+import numpy as np
+import pytest
+
+from vidgen import cli, durable, platforms
+from vidgen.errors import OutputError
+from vidgen.kernels import compiler, openmp
+from vidgen.media.frames import open_sink
+from vidgen.studio.projects import Clip
+
+
+@pytest.mark.parametrize(
+    ("word", "expected"),
+    [
+        (r"runs\größe-2.mp4", r"runs\größe-2.mp4"),
+        (r"C:\My Videos\Bob's (2).mp4", '"C:\\My Videos\\Bob\'s (2).mp4"'),
+        ("a&b", '"a&b"'),
+        ("$it's", "'$it''s'"),
+        ("", '""'),
+    ],
+)
+def test_words_are_quoted_for_the_shells_of_windows(word, expected, monkeypatch):
+    with monkeypatch.context() as patch:
+        patch.setattr(sys, "platform", "win32")
+        found = platforms.quoted(word)
+    assert found == expected
+
+
+def test_a_suggested_command_keeps_names_with_spaces_together(tmp_path, monkeypatch, capsys):
+    monkeypatch.chdir(tmp_path)
+    assert cli.main(["--json", "config", "new", "my street.yaml", "--model", "pix2pix"]) == 0
+    for line in (json.loads(capsys.readouterr().out)["next"], Path("my street.yaml").read_text().splitlines()[0]):
+        assert shlex.split(line)[-3:] == ["my street.yaml", "-o", "runs/my street"]
+
+
+def test_a_process_runs_until_it_has_ended():
+    with subprocess.Popen([sys.executable, "-c", "input()"], stdin=subprocess.PIPE) as child:
+        assert platforms.is_running(child.pid)
+        child.communicate(b"\n")
+    assert not platforms.is_running(child.pid)
+    assert platforms.is_running(os.getpid())
+
+
+@pytest.mark.parametrize("num_refusals", [2, 100])
+def test_a_file_that_another_program_has_open_is_replaced_a_moment_later_or_named(num_refusals, tmp_path, monkeypatch):
+    path, refusals, replace = tmp_path / "film.txt", iter(range(num_refusals)), os.replace
+    path.write_text("old")
+
+    def refusing(*paths):
+        if next(refusals, None) is not None:
+            raise PermissionError(13, "Access is denied")
+        replace(*paths)
+
+    monkeypatch.setattr(platforms, "LOCKS_OPEN_FILES", True)
+    monkeypatch.setattr(os, "replace", refusing)
+    monkeypatch.setattr(durable, "_PAUSES", [0] * 5)
+    with pytest.raises(OutputError, match=r"film\.txt") if num_refusals > 5 else nullcontext() as caught:
+        durable.write_text(path, "new")
+    assert path.read_text() == ("old" if caught else "new")
+    assert not caught or caught.value.hint.startswith("close any program")
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="lists the open files")
+@pytest.mark.parametrize("locks", [False, True])
+def test_the_studio_does_not_lock_the_label_maps_that_a_job_replaces(locks, tmp_path, monkeypatch):
+    path = tmp_path / "clip.labels.mkv"
+    with open_sink(path, time_base=Fraction(1, 10), frame_rate=Fraction(10), kind="labels") as sink:
+        for number in range(30):
+            sink.write(np.full((16, 16), number, np.uint8), number)
+    monkeypatch.setattr(platforms, "LOCKS_OPEN_FILES", locks)
+    clip = Clip(path, kind="labels")
+    assert [clip.frame(index)[0, 0] for index in (0, 1, 17, 5)] == [0, 1, 17, 5]
+    assert (path in {each.resolve() for each in Path("/proc/self/fd").iterdir()}) != locks
+
+
+WAITING = """
+import time
+from vidgen import platforms
+try:
+    platforms.hear_interrupts()
+    print(flush=True)
+    while True:
+        time.sleep(0.01)
+except KeyboardInterrupt:
+    print("saved")
+"""
+
+
+@pytest.mark.parametrize("by_signal", [sys.platform != "win32", False])
+def test_an_interrupted_child_can_save_its_work(by_signal, monkeypatch):
+    monkeypatch.setattr(platforms, "_CAN_SEND_INTERRUPTS", by_signal)
+    arguments = platforms.interruptible(os.environ)
+    with subprocess.Popen([sys.executable, "-c", WAITING], stdout=subprocess.PIPE, text=True, **arguments) as child:
+        child.stdout.readline()
+        platforms.interrupt(child)
+        assert child.stdout.read() == "saved\n"
+
+
+@pytest.mark.skipif(not compiler.is_supported(), reason="kernels need AVX2, on Linux or Windows")
+def test_the_adapter_runs_a_function_on_each_thread_of_intels_openmp():
+    assert compiler.is_available()
+    pointer, number, counts, arguments = ctypes.c_void_p, ctypes.c_int32, {}, []
+    task = ctypes.CFUNCTYPE(None, *[pointer] * 4)
+
+    def fork(place, num_arguments, work, *given):
+        for _ in range(counts[7]):
+            work(None, None, *given[:num_arguments])
+
+    library = {
+        "__kmpc_global_thread_num": ctypes.CFUNCTYPE(number, pointer)(lambda place: 7),
+        "__kmpc_push_num_threads": ctypes.CFUNCTYPE(None, pointer, number, number)(lambda _, *count: counts.update([count])),
+        "__kmpc_fork_call": ctypes.CFUNCTYPE(None, pointer, number, task, pointer, pointer)(fork),
+    }
+    function = ctypes.CFUNCTYPE(None, pointer)(arguments.append)
+    openmp.adapted(library, compiler._compile)(ctypes.cast(function, pointer).value, 1 << 40, 3, 0)
+    assert arguments == [1 << 40] * 3

@@ -1,0 +1,116 @@
+"""Signals, processes, open files and shell words, which work differently on Windows."""
+
+from __future__ import annotations
+
+import errno
+import os
+import re
+import shlex
+import signal
+import subprocess
+import sys
+import threading
+from collections.abc import Mapping
+from typing import IO, Any
+
+LOCKS_OPEN_FILES = sys.platform == "win32"
+"""Whether a file can neither be replaced nor removed while any program has it open."""
+
+OWN_GROUP: dict[str, Any] = {"start_new_session": True}
+"""Arguments of `Popen` for a child that Ctrl-C does not reach."""
+if sys.platform == "win32":
+    OWN_GROUP = {"creationflags": subprocess.CREATE_NEW_PROCESS_GROUP}
+
+_CAN_SEND_INTERRUPTS = sys.platform != "win32"
+_BY_INPUT = "_VIDGEN_INTERRUPT_BY_INPUT"
+
+
+def quoted(text: str | os.PathLike[str]) -> str:
+    """A word for a command that the user may paste into a shell. cmd.exe knows no single quotes."""
+    word = os.fspath(text)
+    if sys.platform != "win32":
+        return shlex.quote(word)
+    if re.fullmatch(r"[\w+:./\\-]+", word):
+        return word
+    if re.search(r'[$`"%!]|\\$', word):  # special even in double quotes; only PowerShell can take these
+        return "'" + re.sub("(['‘’‚‛])", r"\1\1", word) + "'"
+    return f'"{word}"'
+
+
+def is_closed_pipe(error: Exception) -> bool:
+    """Whether an error means that nobody reads the output any more. Windows only reports an invalid argument."""
+    if sys.platform == "win32" and isinstance(error, OSError) and error.errno == errno.EINVAL:
+        import _winapi
+
+        try:
+            _winapi.WriteFile(_winapi.GetStdHandle(_winapi.STD_OUTPUT_HANDLE), b"")
+        except BrokenPipeError:
+            return True
+        except OSError:
+            return False
+    return isinstance(error, BrokenPipeError)
+
+
+def is_running(process: int) -> bool:
+    """Whether a process of this number may exist."""
+    if sys.platform == "win32":  # where os.kill would end it
+        import _winapi
+
+        may_query, no_such_number = 0x1000, 87
+        try:
+            handle = _winapi.OpenProcess(may_query, False, process)
+        except (OSError, OverflowError) as error:
+            return getattr(error, "winerror", None) != no_such_number
+        try:
+            return _winapi.GetExitCodeProcess(handle) == _winapi.STILL_ACTIVE
+        finally:
+            _winapi.CloseHandle(handle)
+    try:
+        os.kill(process, 0)
+    except ProcessLookupError:
+        return False
+    except (OSError, OverflowError):
+        return True
+    return True
+
+
+def signal_self(number: int) -> None:
+    """Have the main thread handle a signal, from any thread."""
+    if sys.platform == "win32":
+        signal.raise_signal(number)
+    else:
+        os.kill(os.getpid(), number)
+
+
+def take_input() -> IO[bytes]:
+    """Standard input, for a thread to wait on. On Windows, loading a library can hang while the original is being read."""
+    taken = os.fdopen(os.dup(sys.stdin.fileno()), "rb")
+    with open(os.devnull, "rb") as nothing:
+        os.dup2(nothing.fileno(), sys.stdin.fileno())
+    return taken
+
+
+def interruptible(environment: Mapping[str, str]) -> dict[str, Any]:
+    """Arguments of `Popen` for a child that Ctrl-C does not reach, but `interrupt` does."""
+    if _CAN_SEND_INTERRUPTS:
+        return {"stdin": subprocess.DEVNULL, "env": environment, **OWN_GROUP}
+    return {"stdin": subprocess.PIPE, "env": {**environment, _BY_INPUT: "1"}, **OWN_GROUP}
+
+
+def interrupt(child: subprocess.Popen[str]) -> None:
+    """Like Ctrl-C, for an `interruptible` child that calls `hear_interrupts`."""
+    if child.stdin is None:
+        child.send_signal(signal.SIGINT)
+    else:
+        child.stdin.close()
+
+
+def hear_interrupts() -> None:
+    """If the parent cannot send Ctrl-C, treat the end of the input as one."""
+
+    def wait(pipe: IO[bytes]) -> None:
+        os.read(pipe.fileno(), 1)
+        signal_self(signal.SIGINT)
+
+    if os.environ.pop(_BY_INPUT, None):
+        threading.Thread(target=wait, args=(take_input(),), name="vidgen-interrupts", daemon=True).start()

@@ -7,11 +7,13 @@ import os
 import re
 import shlex
 import signal
-import subprocess
 import sys
 import threading
 from collections.abc import Mapping
-from typing import IO, Any
+from typing import IO, TYPE_CHECKING, Any
+
+if TYPE_CHECKING:
+    from subprocess import Popen
 
 LOCKS_OPEN_FILES = sys.platform == "win32"
 """Whether a file can neither be replaced nor removed while any program has it open."""
@@ -19,7 +21,9 @@ LOCKS_OPEN_FILES = sys.platform == "win32"
 OWN_GROUP: dict[str, Any] = {"start_new_session": True}
 """Arguments of `Popen` for a child that Ctrl-C does not reach."""
 if sys.platform == "win32":
-    OWN_GROUP = {"creationflags": subprocess.CREATE_NEW_PROCESS_GROUP}
+    import _winapi
+
+    OWN_GROUP = {"creationflags": _winapi.CREATE_NEW_PROCESS_GROUP}
 
 _CAN_SEND_INTERRUPTS = sys.platform != "win32"
 _BY_INPUT = "_VIDGEN_INTERRUPT_BY_INPUT"
@@ -40,8 +44,6 @@ def quoted(text: str | os.PathLike[str]) -> str:
 def is_closed_pipe(error: Exception) -> bool:
     """Whether an error means that nobody reads the output any more. Windows only reports an invalid argument."""
     if sys.platform == "win32" and isinstance(error, OSError) and error.errno == errno.EINVAL:
-        import _winapi
-
         try:
             _winapi.WriteFile(_winapi.GetStdHandle(_winapi.STD_OUTPUT_HANDLE), b"")
         except BrokenPipeError:
@@ -54,8 +56,6 @@ def is_closed_pipe(error: Exception) -> bool:
 def is_running(process: int) -> bool:
     """Whether a process of this number may exist."""
     if sys.platform == "win32":  # where os.kill would end it
-        import _winapi
-
         may_query, no_such_number = 0x1000, 87
         try:
             handle = _winapi.OpenProcess(may_query, False, process)
@@ -92,12 +92,14 @@ def take_input() -> IO[bytes]:
 
 def interruptible(environment: Mapping[str, str]) -> dict[str, Any]:
     """Arguments of `Popen` for a child that Ctrl-C does not reach, but `interrupt` does."""
+    import subprocess  # every command loads this module, and few start a child
+
     if _CAN_SEND_INTERRUPTS:
         return {"stdin": subprocess.DEVNULL, "env": environment, **OWN_GROUP}
     return {"stdin": subprocess.PIPE, "env": {**environment, _BY_INPUT: "1"}, **OWN_GROUP}
 
 
-def interrupt(child: subprocess.Popen[str]) -> None:
+def interrupt(child: Popen[str]) -> None:
     """Like Ctrl-C, for an `interruptible` child that calls `hear_interrupts`."""
     if child.stdin is None:
         child.send_signal(signal.SIGINT)

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import os
 import stat
-import sys
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
+from vidgen import platforms
 from vidgen.durable.opening import NO_FOLLOW, describe_write_failure, open_to_write
 from vidgen.errors import BusyError, OutputError, printable
 
@@ -40,7 +40,7 @@ def lock(path: Path, *, keep: bool = False) -> Iterator[None]:
         if not keep:
             _remove_quietly(path)
         _release(descriptor)
-        if not keep and sys.platform == "win32":  # on systems that cannot remove an open file
+        if not keep and platforms.LOCKS_OPEN_FILES:
             _remove_quietly(path)
 
 

@@ -12,7 +12,9 @@ from vidgen.media.motion import values_at
 from vidgen.media.shapes import border_distances
 
 _MOST_POINTS = 1500
-_FAR, _SEARCHED = 100.0, 16
+_FAR = 100.0
+_SEARCHED = 16
+"""Pixels around the expected places of some points in which their borders are searched for."""
 _EDGE, _GAP, _NEARBY = 2, 3.0, 5.0
 """In pixels: the unused margin of a map, the widest gap between two classes that still touch, and the reach of `pooled`."""
 

@@ -89,6 +89,6 @@ def available_megabytes() -> int | None:
     """
     lines = control_groups.text_of(Path("/proc/meminfo")).splitlines()
     free = next((1024 * int(line.split()[1]) for line in lines if line.startswith("MemAvailable:")), None)
-    if sys.platform != "win32" and free is None and "SC_PHYS_PAGES" in getattr(os, "sysconf_names", ()):
+    if sys.platform != "win32" and free is None and "SC_PHYS_PAGES" in os.sysconf_names:
         free = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
     return None if free is None else int(min(free, control_groups.memory(control_groups.own()))) >> 20

@@ -14,6 +14,7 @@ import numpy as np
 import pytest
 
 from vidgen import cli, durable, platforms
+from vidgen.durable import locks
 from vidgen.errors import OutputError
 from vidgen.kernels import compiler, openmp
 from vidgen.media.frames import open_sink
@@ -71,17 +72,35 @@ def test_a_file_that_another_program_has_open_is_replaced_a_moment_later_or_name
     assert not caught or caught.value.hint.startswith("close any program")
 
 
+@pytest.mark.parametrize("is_interrupted", [False, True])
+def test_a_lock_file_is_removed_although_open_files_cannot_be(is_interrupted, tmp_path, monkeypatch):
+    is_open, opened, close, unlink = set(), locks.open_to_write, os.close, Path.unlink
+
+    def interrupted(*_):
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr(platforms, "LOCKS_OPEN_FILES", True)
+    monkeypatch.setattr(locks, "open_to_write", lambda *how: is_open.add(descriptor := opened(*how)) or descriptor)
+    monkeypatch.setattr(os, "close", lambda descriptor: is_open.discard(descriptor) or close(descriptor))
+    monkeypatch.setattr(Path, "unlink", lambda path, **how: is_open or unlink(path, **how))
+    if is_interrupted:
+        monkeypatch.setattr(os, "ftruncate", interrupted)
+    with pytest.raises(KeyboardInterrupt) if is_interrupted else nullcontext(), durable.lock(tmp_path / "out.lock"):
+        assert list(tmp_path.iterdir())
+    assert not list(tmp_path.iterdir())
+
+
 @pytest.mark.skipif(sys.platform != "linux", reason="lists the open files")
-@pytest.mark.parametrize("locks", [False, True])
-def test_the_studio_does_not_lock_the_label_maps_that_a_job_replaces(locks, tmp_path, monkeypatch):
+@pytest.mark.parametrize("is_windows", [False, True])
+def test_the_studio_does_not_lock_the_label_maps_that_a_job_replaces(is_windows, tmp_path, monkeypatch):
     path = tmp_path / "clip.labels.mkv"
     with open_sink(path, time_base=Fraction(1, 10), frame_rate=Fraction(10), kind="labels") as sink:
         for number in range(30):
             sink.write(np.full((16, 16), number, np.uint8), number)
-    monkeypatch.setattr(platforms, "LOCKS_OPEN_FILES", locks)
+    monkeypatch.setattr(platforms, "LOCKS_OPEN_FILES", is_windows)
     clip = Clip(path, kind="labels")
     assert [clip.frame(index)[0, 0] for index in (0, 1, 17, 5)] == [0, 1, 17, 5]
-    assert (path in {each.resolve() for each in Path("/proc/self/fd").iterdir()}) != locks
+    assert (path in {each.resolve() for each in Path("/proc/self/fd").iterdir()}) != is_windows
 
 
 WAITING = """

@@ -37,11 +37,7 @@ def lock(path: Path, *, keep: bool = False) -> Iterator[None]:
     try:
         yield
     finally:
-        if not keep:
-            _remove_quietly(path)
-        _release(descriptor)
-        if not keep and platforms.LOCKS_OPEN_FILES:
-            _remove_quietly(path)
+        _release(descriptor, None if keep else path)
 
 
 def _locked(path: Path) -> int:
@@ -73,11 +69,11 @@ def _remove_unheld(path: Path) -> None:
         descriptor = open_to_write(path, os.O_RDWR)
     except OutputError:
         return
+    is_own = False
     try:
-        if _try_lock(descriptor) and _is_at(path, os.fstat(descriptor)):
-            _remove_quietly(path)
+        is_own = _try_lock(descriptor) and _is_at(path, os.fstat(descriptor))
     finally:
-        _release(descriptor)
+        _release(descriptor, path if is_own else None)
 
 
 def holder(path: Path) -> str | None:
@@ -103,13 +99,17 @@ def _try_lock(descriptor: int) -> bool:
         return True  # some network file systems have no locks; there, unique temporary names are the only protection
 
 
-def _release(descriptor: int) -> None:
-    # Explicitly, since a forked child may keep the same file open for longer.
+def _release(descriptor: int, removed: Path | None = None) -> None:
+    """Unlock and close a file. It is `removed` before that, or afterwards on systems that cannot remove open files."""
+    if removed:
+        _remove_quietly(removed)
     import filelock
 
     with suppress(OSError):
-        filelock.unlock_descriptor(descriptor)
+        filelock.unlock_descriptor(descriptor)  # explicitly, since a forked child may keep the same file open for longer
     os.close(descriptor)
+    if removed and platforms.LOCKS_OPEN_FILES:
+        _remove_quietly(removed)
 
 
 def _owner(descriptor: int) -> str:

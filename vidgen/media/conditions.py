@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
+import functools
+
 import cv2
 import numpy as np
 
+from vidgen import blas
+
 _SAME_ASPECT = 1.02
-_CORRECTIONS = 4
+_CORRECTIONS, _BLOCK = 4, 32
 
 
 def canny_edges(pixels: np.ndarray, low: float = 100, high: float = 200, blur: float = 0) -> np.ndarray:
@@ -36,20 +40,36 @@ def enlarge_generated(pixels: np.ndarray, size: tuple[int, int]) -> np.ndarray:
     fine detail. Other pictures are only resized, since the correction would amplify their noise and compression blocks. Source:
     Irani and Peleg, "Improving Resolution by Image Registration", 1991, for one picture.
     """
-    corrected = generated = pixels.astype(np.float32)
-    for _ in range(_CORRECTIONS):  # all steps are linear, so the corrections add up at the small size
-        corrected = corrected + (generated - _there_and_back(corrected, size))
-    enlarged = cv2.resize(corrected, size[::-1], interpolation=cv2.INTER_CUBIC)
+    corrected = generated = np.stack(cv2.split(pixels), dtype=np.float32)
+    with blas.one_thread():
+        for _ in range(_CORRECTIONS):  # all steps are linear, so the corrections add up at the small size
+            across = _there_and_back(corrected.swapaxes(1, 2), size[1])
+            corrected = corrected + (generated - _there_and_back(across.swapaxes(1, 2), size[0]))
+    enlarged = cv2.resize(cv2.merge(list(corrected)), size[::-1], interpolation=cv2.INTER_CUBIC)
     return cv2.convertScaleAbs(np.maximum(enlarged, 0, out=enlarged))  # rounds and saturates
 
 
-def _there_and_back(values: np.ndarray, size: tuple[int, int]) -> np.ndarray:
-    """The area averages of a bicubic enlargement to `size`. One side at a time takes far fewer pixels."""
-    height, width = values.shape[:2]
-    for stretched in ((size[1], height), (width, size[0])):
-        enlarged = cv2.resize(values, stretched, interpolation=cv2.INTER_CUBIC)
-        values = cv2.resize(enlarged, (width, height), interpolation=cv2.INTER_AREA)
-    return values
+def _there_and_back(planes: np.ndarray, height: int) -> np.ndarray:
+    """The area averages of a bicubic enlargement of planes [C,h,w] to this height."""
+    if height == planes.shape[1]:
+        return planes
+    result = np.empty(planes.shape, np.float32)
+    for targets, sources, block in _blocks(planes.shape[1], height):
+        np.matmul(block, planes[:, sources], out=result[:, targets])
+    return result
+
+
+@functools.lru_cache(8)
+def _blocks(length: int, enlarged: int) -> list[tuple[slice, slice, np.ndarray]]:
+    """The matrix of that step, in pieces along its diagonal: their rows, their columns and their values."""
+    there = cv2.resize(np.eye(length, dtype=np.float32), (length, enlarged), interpolation=cv2.INTER_CUBIC)
+    matrix, blocks = cv2.resize(there, (length, length), interpolation=cv2.INTER_AREA), []
+    for start in range(0, length, _BLOCK):
+        rows = slice(start, start + _BLOCK)
+        used = np.flatnonzero(matrix[rows].any(axis=0))
+        columns = slice(used[0], used[-1] + 1)
+        blocks.append((rows, columns, matrix[rows, columns].copy()))
+    return blocks
 
 
 def resize_labels(labels: np.ndarray, size: tuple[int, int]) -> np.ndarray:

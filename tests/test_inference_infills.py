@@ -44,7 +44,7 @@ def removal(content, speed, count=NUM_FRAMES):
 def holes(monkeypatch):
     """The holes that are completed."""
     found, complete = [], infills.completed
-    monkeypatch.setattr(infills, "completed", lambda *arguments: found.append(arguments[2]) or complete(*arguments))
+    monkeypatch.setattr(infills, "completed", lambda *arguments, **how: found.append(arguments[2]) or complete(*arguments, **how))
     return found
 
 
@@ -59,11 +59,16 @@ def test_each_class_goes_on_behind_it_and_stays_with_the_scenery(speed, holes):
     assert len(holes) == 1
 
 
-def test_only_a_part_that_gets_another_label_is_invented_again(holes):
+def raising(content):
+    """Two frames without the statue. In the second, the ground behind it is higher."""
     real, level = filmed(0, 0)[0], filmed(0, 0, statue=False)[0]
     raised = level.copy()
     raised[48:, 102:122] = GROUND
-    before, after = film(content(0), [level, raised], [real, real])
+    return film(content, [level, raised], [real, real])
+
+
+def test_only_a_part_that_gets_another_label_is_invented_again(holes):
+    before, after = raising(content(0))
     assert holes[1].sum() < holes[0].sum() / 3
     assert after[51:58, 106:118, 2].mean() < 45
     assert worst(after[:40], before[:40]) < 5
@@ -159,3 +164,10 @@ def test_a_fixed_camera_has_a_whole_plate_beyond_the_clip():
 def test_stored_footage_shows_a_removal_as_it_did():
     frame = removal((STORED / "statue-9.safetensors").read_bytes(), 3, 3)[-1]
     assert cv2.absdiff(frame, read_picture(STORED / "expected" / "statue-9.png")).mean() < 0.1
+
+
+@pytest.mark.parametrize("revision", [12, 13])
+def test_stored_footage_renews_an_infill_as_it_did(revision):
+    stored = save(load((STORED / "statue-13.safetensors").read_bytes()) | {"revision": np.array([revision])})
+    expected = read_picture(STORED / "expected" / f"statue-{revision}.png")
+    assert cv2.absdiff(raising(stored)[1][40:70, 96:128], expected).mean() < 0.1

@@ -93,6 +93,7 @@ def turned(content):
     return np.vstack(frames)
 
 
-def test_stored_footage_is_mirrored_as_it_was():
-    frames = turned((STORED / "wedge-12.safetensors").read_bytes())
-    assert cv2.absdiff(frames, read_picture(STORED / "expected" / "wedge-12.png")).mean() < 0.1
+@pytest.mark.parametrize("name", ["wedge-12", "wedge-13"])
+def test_stored_footage_is_mirrored_as_it_was(name):
+    frames = turned((STORED / f"{name}.safetensors").read_bytes())
+    assert cv2.absdiff(frames, read_picture(STORED / "expected" / f"{name}.png")).mean() < 0.1

@@ -101,6 +101,11 @@ def test_the_texture_stays_fine_under_an_approaching_camera_without_jumps_or_eve
     assert max(changes) < cv2.absdiff(results[0], results[-1]).mean() / 2
 
 
+def test_patches_keep_their_contrast_while_they_grow_and_replace_each_other(footage):
+    details = [detail(result) for result, _ in film(footage, [drawn(zoom=1.04**time) for time in range(30)])]
+    assert 0.75 < min(details) / (real := detail(noise(0, 1.5, 30))) < max(details) / real < 1.1
+
+
 def test_a_class_that_was_only_filmed_in_strips_is_not_searched_for_at_every_cell(monkeypatch):
     ids = np.where(np.arange(96)[:, None] % 8 < 4, HEDGE, SKY).repeat(128, axis=1)
     strips, searches, best = Footage(pack([(ids, noise(0, 1.5, 30), True)] * 2), "the model"), [], Swatches.best
@@ -133,9 +138,10 @@ def test_only_new_models_get_patches(content):
     assert detail(repainted(content)[30:90, 70:]) > 3 * detail(repainted(older)[30:90, 70:])
 
 
-def test_stored_footage_gives_the_frames_that_it_gave():
-    frames = repainted((STORED / "hedge-5.safetensors").read_bytes())
-    assert cv2.absdiff(frames, read_picture(STORED / "expected" / "hedge-5.png")).mean() < 0.1
+@pytest.mark.parametrize("name", ["hedge-5", "hedge-13"])
+def test_stored_footage_gives_the_frames_that_it_gave(name):
+    frames = repainted((STORED / f"{name}.safetensors").read_bytes())
+    assert cv2.absdiff(frames, read_picture(STORED / "expected" / f"{name}.png")).mean() < 0.1
 
 
 def blobs(*polygons):

@@ -4,7 +4,8 @@ import cv2
 import numpy as np
 import pytest
 
-from vidgen.media.areas import largest_areas, numbered_areas, values_of
+from vidgen.media.areas import boxes_of, largest_areas, numbered_areas, values_of
+from vidgen.media.motion import fetch, fetch_where
 
 
 def _plainly(labels):
@@ -39,3 +40,17 @@ def test_the_largest_areas_are_those_of_the_whole_map_wherever_a_class_begins(co
     assert expected.max() > 12
     assert np.array_equal(found, np.where(expected < 12, expected, -1))
     assert not list(largest_areas(np.zeros_like(mask), 12))
+
+
+@pytest.mark.parametrize("size", [(1, 1), (64, 300), (150, 333)])
+@pytest.mark.parametrize("share", [0, 0.0002, 1])
+def test_only_the_boxes_around_a_mask_are_fetched(size, share):
+    random = np.random.default_rng(0)
+    needed, counts = random.random(size) < share, np.zeros(size, int)
+    for box in boxes_of(needed):
+        counts[box] += 1
+    assert (counts[needed] == 1).all()
+    assert counts.mean() <= share + 0.3 * bool(share)
+    picture, flow = random.integers(1, 256, (70, 90, 3), np.uint8), 3 * random.standard_normal((*size, 2), np.float32)
+    found = fetch_where(needed, picture, flow, cv2.INTER_LANCZOS4)
+    assert np.array_equal(found, fetch(picture, flow, cv2.INTER_LANCZOS4) * counts[..., None])

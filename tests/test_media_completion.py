@@ -23,15 +23,15 @@ def landscape(scale=1):
     return picture.clip(0, 255).astype(np.uint8)
 
 
-def filled(picture, labels=NO_LABELS, hole=HOLE):
+def filled(picture, labels=NO_LABELS, hole=HOLE, quickly=False):
     hidden = cv2.resize(hole.view(np.uint8), picture.shape[1::-1], interpolation=cv2.INTER_NEAREST_EXACT)
-    return completed(np.where(hidden[..., None], np.uint8([255, 0, 255]), picture), labels, hole)
+    return completed(np.where(hidden[..., None], np.uint8([255, 0, 255]), picture), labels, hole, quickly=quickly)
 
 
-@pytest.mark.parametrize("scale", [1, 3])
-def test_a_horizon_goes_on_and_the_ground_keeps_its_grain(scale):
+@pytest.mark.parametrize(("scale", "quickly"), [(1, False), (3, False), (1, True)])
+def test_a_horizon_goes_on_and_the_ground_keeps_its_grain(scale, quickly):
     picture = landscape(scale)
-    result = filled(picture)[0]
+    result = filled(picture, quickly=quickly)[0]
     assert cv2.absdiff(result, picture)[: 47 * scale].max() < 12
     ground = result[54 * scale : 78 * scale, 62 * scale : 98 * scale]
     assert np.abs(ground.mean(axis=(0, 1)) - (60, 110, 40)).max() < 5
@@ -39,10 +39,11 @@ def test_a_horizon_goes_on_and_the_ground_keeps_its_grain(scale):
     assert np.array_equal(result[:, : 56 * scale], picture[:, : 56 * scale])
 
 
-def test_a_pattern_goes_on_in_step():
+@pytest.mark.parametrize("quickly", [False, True])
+def test_a_pattern_goes_on_in_step(quickly):
     picture = np.where(np.arange(160) % 16 < 6, 40, 200).astype(np.uint8)[None, :, None].repeat(96, 0).repeat(3, 2)
     hole = HOLE & (np.arange(96) < 44)[:, None]
-    assert cv2.absdiff(filled(picture, hole=hole)[0], picture)[hole].mean() < 5
+    assert cv2.absdiff(filled(picture, hole=hole, quickly=quickly)[0], picture)[hole].mean() < 5
 
 
 def test_a_slope_of_light_has_no_seams():

@@ -19,7 +19,7 @@ from vidgen.media.conditions import resize_picture
 from vidgen.media.edits import nearest_around
 from vidgen.media.footage import Footage
 from vidgen.media.glimpses import Front
-from vidgen.media.motion import fetch, flow_within, resized_flow, stays_inside
+from vidgen.media.motion import fetch, fetch_where, flow_within, resized_flow, stays_inside
 
 _REAL, _RIM = 0.8, 1.5
 _SLIVER = 1 / 50
@@ -88,7 +88,8 @@ class Infill:
         if self.flow is None:
             pixels = pixels[box]
         else:
-            pixels = fetch(pixels, flow_within(resized_flow(self.flow, size), box), cv2.INTER_LANCZOS4, cv2.BORDER_REFLECT)
+            flow = flow_within(resized_flow(self.flow, size), box)
+            pixels = fetch_where(share[box] > 0, pixels, flow, cv2.INTER_LANCZOS4, cv2.BORDER_REFLECT)
         if light is not None:
             pixels = cv2.add(pixels, cv2.resize(light, size[::-1])[box], dtype=cv2.CV_8U)
         result[box] = blended(picture[box], pixels, share[box])
@@ -151,7 +152,7 @@ def infilled(
     if infill is None or change is None:
         infill = _invented(scenery, frame)
     elif _wide(gap & ~(infill.has(scenery.labels) & (change.wear < _WORN[1]))).any():
-        infill = _renewed(infill, change, scenery)
+        infill = _renewed(infill, change, scenery, quickly=footage.revision > 12)
     else:
         light = change.light
     if infill is None:
@@ -212,21 +213,22 @@ def _change(infill: Infill, scenery: Scenery) -> _Change | None:
     return _Change(continued(apart - usual, is_same, 3) + usual, infill.stretch() * (1 + misfit))
 
 
-def _invented(scenery: Scenery, frame: int) -> Infill | None:
-    if (found := completed(scenery.picture, scenery.labels, ~scenery.is_known)) is None:
+def _invented(scenery: Scenery, frame: int, *, quickly: bool = False) -> Infill | None:
+    if (found := completed(scenery.picture, scenery.labels, ~scenery.is_known, quickly=quickly)) is None:
         return None
     fits = (found[1] == scenery.labels).view(np.uint8)
     return Infill(found[0], scenery.labels, fits, np.ones(fits.shape, np.float32), frame)
 
 
-def _renewed(infill: Infill, change: _Change, scenery: Scenery) -> Infill | None:
+def _renewed(infill: Infill, change: _Change, scenery: Scenery, *, quickly: bool) -> Infill | None:
     """A new infill that keeps what still fits of an earlier one, and fades in over what is merely worn."""
     has, is_invented = infill.has(scenery.labels), ~scenery.is_known
     is_stale = around(_wide(is_invented & ~(has & (change.wear < _WORN[0]))), _RIM) > 0
     share, is_kept = is_invented.astype(np.float32), is_invented & ~is_stale
     kept = replace(infill, fading=0).over(scenery.picture, share, change.light)
     shown = infill.over(scenery.picture, share, change.light) if infill.fading > 0 else kept
-    if (new := _invented(replace(scenery, picture=kept, is_known=scenery.is_known | is_kept), infill.frame)) is None:
+    rest = replace(scenery, picture=kept, is_known=scenery.is_known | is_kept)
+    if (new := _invented(rest, infill.frame, quickly=quickly)) is None:
         return None
     return replace(
         new,

@@ -167,7 +167,9 @@ def drawn_over(
         corners = np.rint((outline + 0.5) * scale - 0.5 - start).astype(np.int32)
         alone = cv2.fillPoly(np.zeros(inside.shape, np.uint8), [corners], (1,)).view(bool)
         alone &= _at(footage.labels(one.frame), there, cv2.INTER_NEAREST) == one.shape.label
-        texture = filled_in(_texture(footage, one, there, scale), alone)
+        texture = _texture(footage, one, there, scale)
+        if footage.revision < 13:
+            texture = filled_in(texture, alone)
         share = inside * around(alone, reach * scale.mean()) * one.opacity
         box = result[start[1] : stop[1], start[0] : stop[0]]
         box[:] = blended(box, texture, share)

@@ -70,7 +70,7 @@ def steered(course: Course, labels: np.ndarray, last: Bearing | None, num_frames
 
 def _places(course: Course, parameters: np.ndarray) -> np.ndarray:
     """Where some parameters put the borders of a course, [N,2]."""
-    return course.seen_by(parameters, course.places) + (parameters[NUM_CAMERA:].reshape(2, -1) @ course.bumps).T
+    return (course.borders.seen_by(parameters) + parameters[NUM_CAMERA:].reshape(2, -1) @ course.bumps).T
 
 
 def _predicted(bearing: Bearing, changes: np.ndarray) -> Bearing:
@@ -91,7 +91,7 @@ def _corrected(bearing: Bearing, course: Course, distances: Distances) -> Bearin
     count, bumps = course.num_parameters, course.bumps
     parameters = expected = bearing.parameters
     certainty = np.linalg.inv(bearing.covariance[:count, :count])
-    of_camera, slopes = course.slopes(expected[:NUM_CAMERA], course.places).T, np.empty((count, len(course.places)))
+    of_camera, slopes = course.borders.slopes(expected[:NUM_CAMERA]), np.empty((count, len(course.places)))
     for tolerance in _TOLERANCES:
         places = _places(course, parameters)
         found, is_seen = distances.of(places + _BESIDE)

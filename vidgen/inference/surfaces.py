@@ -16,9 +16,10 @@ from dataclasses import dataclass, replace
 import cv2
 import numpy as np
 
+from vidgen.media.areas import box_of
 from vidgen.media.compositing import blended
 from vidgen.media.conditions import resize_picture
-from vidgen.media.footage import MAX_CLASSES, Footage
+from vidgen.media.footage import MAX_CLASSES, TILE, Footage
 from vidgen.media.motion import fine_flow, rough_flow
 from vidgen.media.swatches import RADIUS, SIDE, Source, Swatches
 
@@ -35,6 +36,8 @@ _RIM = 0.4
 """Patches fade over this many cells toward the border of their class, which the network draws."""
 _SHADING = 0.25
 """Colors that vary more slowly than this share of a swatch's radius are the network's."""
+_FINE = 1.2
+"""Pixels of the label map below which detail counts as fine."""
 _MOST_GROWTH = 0.2
 """From one frame to the next; more than that is an error of the flow."""
 
@@ -64,6 +67,11 @@ class Patch:
         density = sides / len(self.mask) / self.scale
         matrix = np.column_stack([np.diag(step * density), (start - self.center) * density + (sides - 1) / 2])
         return cv2.warpAffine(values, matrix, size, flags=flags | cv2.WARP_INVERSE_MAP, borderMode=border)
+
+    def share(self, start: np.ndarray, step: np.ndarray, size: Sequence[int]) -> np.ndarray:
+        """How much it hides of what lies below it, on such a grid."""
+        share = self.placed(self.mask, start, step, size) * np.float32(self.opacity)
+        return share * (share * (3 - 2 * share))  # two textures that are both half visible look dull
 
 
 @dataclass(frozen=True)
@@ -129,7 +137,7 @@ def patched(
         patches += _carried_on(ground, before, swatches.cells_of(flow), inner)
     opacity = 1 if picture_before is None else _FADE_IN
     patches += [one for label in classes for one in _new_patches(ground, label, opacity)]
-    return _drawn_over(picture, patches, labels, room), patches
+    return _drawn_over(picture, patches, labels, room, restores=footage.revision > 12), patches
 
 
 def _carried_on(ground: _Ground, patches: Sequence[Patch], flow: np.ndarray, inner: np.ndarray) -> Iterator[Patch]:
@@ -203,20 +211,46 @@ def _shaded(pixels: np.ndarray, drawn: np.ndarray, weights: np.ndarray) -> np.nd
     return cv2.add(pixels, cv2.resize(blurred[..., :3] / (blurred[..., 3:] + 1e-4), pixels.shape[1::-1]), dtype=cv2.CV_8U)
 
 
-def _drawn_over(picture: np.ndarray, patches: Sequence[Patch], labels: np.ndarray, room: np.ndarray) -> np.ndarray:
-    """The picture with the patches, each only on its class, and only as far as there is `room`, float32 [h,w]."""
+def _drawn_over(
+    picture: np.ndarray, patches: Sequence[Patch], labels: np.ndarray, room: np.ndarray, *, restores: bool
+) -> np.ndarray:
+    """The picture with the patches, each only on its class, and only as far as there is `room`, float32 [h,w].
+
+    Args:
+        restores: whether they get back the contrast that they have lost.
+    """
     result, size = picture, picture.shape[1::-1]
     step = np.divide(labels.shape[::-1], size)
     for label in sorted({one.label for one in patches}):
-        layer = picture.copy()
-        for one in (each for each in reversed(patches) if each.label == label):
+        layer, own = picture.copy(), [each for each in reversed(patches) if each.label == label]
+        for one in own:
             half = one.scale * len(one.mask) / 2
             start, stop = (np.rint((one.center + side * half) / step).astype(int).clip(0, size) for side in (-1, 1))
             if (stop > start).all():
                 grid = (start + 0.5) * step - 0.5, step, (stop - start).tolist()
-                share = one.placed(one.mask, *grid) * np.float32(one.opacity)
-                share *= share * (3 - 2 * share)  # two textures that are both half visible look dull
                 box = layer[start[1] : stop[1], start[0] : stop[0]]
-                box[:] = blended(box, one.placed(one.pixels, *grid), share)
+                box[:] = blended(box, one.placed(one.pixels, *grid), one.share(*grid))
+        if restores:
+            _restore(layer, own, labels.shape)
         result = blended(result, layer, room * (labels == label))
     return result
+
+
+def _restore(layer: np.ndarray, patches: Sequence[Patch], size: Sequence[int]) -> None:
+    """Give a picture of some patches, from back to front, up to twice its fine detail where they are mixed or magnified.
+
+    Source: Heitz and Neyret, "High-Performance By-Example Noise using a Histogram-Preserving Blending Operator", HPG 2018.
+
+    Args:
+        size: (height, width) of the label map.
+    """
+    grid = np.full(2, (TILE - 1) / 2), np.full(2, TILE), [-(-side // TILE) for side in size[::-1]]
+    covered, variance = np.zeros((2, *grid[2][::-1]), np.float32)
+    for one in patches:
+        share = one.share(*grid)
+        covered += share * (1 - covered)
+        variance = np.square(1 - share) * variance + np.square(share / max(1.0, float(one.scale.mean())))
+    lost = cv2.resize((covered * (covered / np.sqrt(variance + 1e-6) - 1)).clip(0, 1), layer.shape[1::-1])
+    if box := box_of(lost > 0):
+        blurred = cv2.GaussianBlur(layer[box], (0, 0), _FINE * len(layer) / size[0])
+        layer[box] = blended(layer[box], cv2.addWeighted(layer[box], 2, blurred, -1, 0), lost[box])

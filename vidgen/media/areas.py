@@ -9,6 +9,7 @@ import numpy as np
 
 FIRST_OBJECT = 1000
 """Lowest id of countable objects, class * 1000 + number in Cityscapes; lower ids are the classes of uncounted areas."""
+_STRIPE = 64
 
 
 def values_of(labels: np.ndarray) -> np.ndarray:
@@ -21,6 +22,14 @@ def box_of(mask: np.ndarray) -> tuple[slice, slice] | None:
     """The rows and columns around a mask, bool [H,W]; None if it is empty."""
     x, y, width, height = cv2.boundingRect(mask.view(np.uint8))
     return (slice(y, y + height), slice(x, x + width)) if width else None
+
+
+def boxes_of(mask: np.ndarray) -> Iterator[tuple[slice, slice]]:
+    """Boxes that cover a mask, bool [H,W], and not much else; they do not overlap."""
+    for top in range(0, len(mask), _STRIPE):
+        columns = np.flatnonzero(mask[top : top + _STRIPE].any(axis=0))
+        for run in np.split(columns, 1 + np.flatnonzero(np.diff(columns) > _STRIPE)) if len(columns) else ():
+            yield slice(top, min(top + _STRIPE, len(mask))), slice(int(run[0]), int(run[-1]) + 1)
 
 
 def box_around(places: np.ndarray, margin: float, size: Sequence[int]) -> tuple[slice, slice]:

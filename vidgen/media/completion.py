@@ -10,7 +10,7 @@ import itertools
 import cv2
 import numpy as np
 
-from vidgen.media.areas import box_of
+from vidgen.media.areas import box_of, boxes_of
 from vidgen.media.compositing import blended
 from vidgen.media.conditions import resize_picture
 from vidgen.media.patch_search import Shifts, looked_up, shifts_for
@@ -23,19 +23,22 @@ _SWEEPS, _MOMENTUM = 100, 0.9
 _PAIRS: tuple[tuple[tuple[slice, slice], ...], ...] = ((np.s_[:-1, :], np.s_[1:, :]), (np.s_[:, :-1], np.s_[:, 1:]))
 
 
-def completed(picture: np.ndarray, labels: np.ndarray, hole: np.ndarray) -> tuple[np.ndarray, np.ndarray] | None:
+def completed(
+    picture: np.ndarray, labels: np.ndarray, hole: np.ndarray, *, quickly: bool = False
+) -> tuple[np.ndarray, np.ndarray] | None:
     """A picture with its hole filled, and the labels that those pixels really had; None if `shifts_for` finds nothing.
 
     Args:
         picture: uint8 [H,W,3] at any size.
         labels, hole: uint8 [h,w], also of what the hole should show; and bool [h,w].
+        quickly: see `shifts_for`.
     """
-    if (shifts := shifts_for(picture, labels, hole)) is None:
+    if (shifts := shifts_for(picture, labels, hole, quickly=quickly)) is None:
         return None
     share = cv2.resize(cv2.blur(cv2.dilate(hole.astype(np.float32), np.ones((5, 5), np.uint8)), (3, 3)), picture.shape[1::-1])
-    result = picture.copy()
-    if box := box_of(share > 0):
-        pixels = _assembled(picture, shifts, _corrections(picture, shifts), np.r_[box[0]], np.r_[box[1]])
+    result, corrections = picture.copy(), _corrections(picture, shifts)
+    for box in boxes_of(share > 0):
+        pixels = _assembled(picture, shifts, corrections, np.r_[box[0]], np.r_[box[1]])
         result[box] = blended(picture[box], pixels, share[box])
     places, found = np.argwhere(hole), labels.copy()
     found[hole] = looked_up(labels, places + shifts.at(places, hole.shape))
@@ -64,8 +67,11 @@ def _cells_around(pixels: np.ndarray, scale: float, count: int, step: int) -> li
 def _corrections(picture: np.ndarray, shifts: Shifts) -> np.ndarray:
     """What to add to each piece, so that it meets its neighbors and the rim in the same color; float32 [rows,columns,3]."""
     colors = cv2.blur(resize_picture(picture, shifts.hole.shape).astype(np.float32), (3, 3))
-    places, offsets, is_used = np.moveaxis(np.indices(shifts.is_used.shape), 0, 2) * shifts.step, shifts.offsets, shifts.is_used
-    is_rim = is_used & (cv2.dilate(shifts.hole.view(np.uint8), np.ones((3, 3), np.uint8))[:: shifts.step, :: shifts.step] == 0)
+    corrections = np.zeros((*shifts.is_used.shape, 3), np.float32)
+    if (box := box_of(shifts.is_used)) is None:
+        return corrections
+    places, offsets, is_used = np.moveaxis(np.mgrid[box], 0, 2) * shifts.step, shifts.offsets[box], shifts.is_used[box]
+    is_rim = is_used & (looked_up(cv2.dilate(shifts.hole.view(np.uint8), np.ones((3, 3), np.uint8)), places) == 0)
     apart = looked_up(colors, places) - looked_up(colors, places + offsets)
     ties = _ties(apart, is_rim)
     pulls, weights, links = ties * apart, ties + np.float32(_LOYALTY), []
@@ -83,7 +89,8 @@ def _corrections(picture: np.ndarray, shifts: Shifts) -> np.ndarray:
             sums[one] += ties * result[other]
             sums[other] += ties * result[one]
         result, before = sums / weights + _MOMENTUM * (result - before), result
-    return result
+    corrections[box] = result
+    return corrections
 
 
 def _ties(apart: np.ndarray, where: np.ndarray) -> np.ndarray:

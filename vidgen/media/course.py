@@ -24,6 +24,24 @@ _NUM_SPACES = 8
 
 
 @dataclass(frozen=True)
+class Points:
+    """Places in a frame of some `size`, with their `rays` and their velocities, [3,N] each."""
+
+    rays: np.ndarray
+    velocities: np.ndarray
+    size: tuple[int, int]
+
+    def seen_by(self, camera: np.ndarray) -> np.ndarray:
+        """Where they appear for the parameters of a camera, [2,N]."""
+        points = cv2.Rodrigues(camera[:3] / max(self.size))[0] @ (self.rays + camera[3] * self.velocities)
+        return points[:2] / points[2].clip(min=0.05) * max(self.size) + _center(self.size)[:, None]
+
+    def slopes(self, camera: np.ndarray) -> np.ndarray:
+        """The derivatives of `seen_by`, [NUM_CAMERA,2,N]."""
+        return 100 * (np.stack([self.seen_by(camera + step) for step in 0.01 * np.eye(NUM_CAMERA)]) - self.seen_by(camera))
+
+
+@dataclass(frozen=True)
 class Course:
     """The motion of a frame's surfaces. Places are (x, y) in pixels of its `size`.
 
@@ -71,24 +89,34 @@ class Course:
         """The parameters if nothing changes its speed."""
         return np.pad(num_frames * self.rates, (0, self.num_parameters - NUM_CAMERA))
 
+    def points(self, places: np.ndarray) -> Points:
+        """Some places [N,2] in space."""
+        return Points(rays(places, self.size).T.copy(), _at(self.velocity, places).T.copy(), self.size)
+
+    @functools.cached_property
+    def borders(self) -> Points:
+        """Its own `places` in space."""
+        return self.points(self.places)
+
+    @functools.cached_property
+    def _cells(self) -> tuple[np.ndarray, Points]:
+        centers = cell_centers(self.velocity.shape)
+        return np.moveaxis(centers, 2, 0).copy(), self.points(centers.reshape(-1, 2))
+
     def seen_by(self, camera: np.ndarray, places: np.ndarray) -> np.ndarray:
         """Where places [N,2] appear for the parameters of a camera."""
-        rotation = cv2.Rodrigues(camera[:3] / max(self.size))[0]
-        points = (rays(places, self.size) + camera[3] * _at(self.velocity, places)) @ rotation.T
-        return points[:, :2] / points[:, 2:].clip(min=0.05) * max(self.size) + _center(self.size)
+        return self.points(places).seen_by(camera).T.copy()
 
     def slopes(self, camera: np.ndarray, places: np.ndarray) -> np.ndarray:
         """The derivatives of `seen_by`, [N,2,NUM_CAMERA]."""
-        moved = [self.seen_by(camera + step, places) for step in 0.01 * np.eye(NUM_CAMERA)]
-        return 100 * (np.dstack(moved) - self.seen_by(camera, places)[..., None])
+        return self.points(places).slopes(camera).T
 
     def flow(self, parameters: np.ndarray) -> np.ndarray:
         """From the moment with these parameters into the frame, float32 [h,w,2], in cells."""
-        cells = cell_centers(self.velocity.shape)
-        down, across = self._bells(cells[:, 0, 1], 0), self._bells(cells[0, :, 0], 1)
+        cells, points = self._cells
+        down, across = self._bells(cells[1, :, 0], 0), self._bells(cells[0, 0], 1)
         heights = parameters[NUM_CAMERA:].reshape(2, down.shape[1], -1)
-        own = self.looseness[..., None] * (down @ heights @ across.T).transpose(1, 2, 0)
-        forward = self.seen_by(parameters, cells.reshape(-1, 2)).reshape(cells.shape) + own - cells
+        forward = points.seen_by(parameters).reshape(cells.shape) + self.looseness * (down @ heights @ across.T) - cells
         return _inverted((forward / CELL).astype(np.float32))
 
     def _centers(self, axis: int) -> np.ndarray:
@@ -119,9 +147,9 @@ def _at(field: np.ndarray, places: np.ndarray) -> np.ndarray:
 
 
 def _inverted(forward: np.ndarray) -> np.ndarray:
-    """The flow back, for a flow [h,w,2]. Steps are shorter where it stretches, since plain iteration diverges there."""
-    stretch = 1 + np.abs(np.concatenate(np.gradient(np.stack(cv2.split(forward)), axis=(1, 2)))).sum(axis=0)
-    fields = cv2.merge([forward, *[1 / cv2.dilate(stretch, np.ones((3, 3), np.uint8))] * 2])
+    """The flow back [h,w,2], for a flow [2,h,w]. Steps are shorter where it stretches, since plain iteration diverges there."""
+    stretch = 1 + np.abs(np.concatenate(np.gradient(forward, axis=(1, 2)))).sum(axis=0)
+    fields = cv2.merge([*forward, *[1 / cv2.dilate(stretch, np.ones((3, 3), np.uint8))] * 2])
     places = np.indices(stretch.shape, np.float32)[::-1].copy()
     flow = np.zeros_like(places)  # in planes, which NumPy adds several times as quickly
     for share in np.arange(1, 17, dtype=np.float32).clip(max=8) / 8:

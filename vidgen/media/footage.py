@@ -17,7 +17,8 @@ from safetensors.numpy import load, save
 from vidgen import processors
 from vidgen.errors import CheckpointError
 from vidgen.media import images, reel
-from vidgen.media.conditions import resize_picture
+from vidgen.media.compositing import filled_in
+from vidgen.media.conditions import resize_labels, resize_picture
 from vidgen.media.course import Course
 from vidgen.media.depths import NUM_MAPS, Depths, scenery_in
 from vidgen.media.glimpses import Front, Glimpses
@@ -37,7 +38,7 @@ TILE = 4
 MAX_CLASSES = 255
 _MOST_ENCODERS = 4
 """Each holds up to 100 MB of frames."""
-_REVISION = 12
+_REVISION = 13
 _REACH, _FADE = 48, 5
 """Frames by which the clip is continued, and over how many of them it fades."""
 _BEYOND = 16
@@ -127,11 +128,13 @@ class Footage:
         revision: which rules the model was made for, so that it keeps its frames. 2 adds stand-ins and checks continuations, 3
             adds courses, 4 keeps every frame, 5 adds swatches, 6 adds copies, groups and the plate, 7 adds passing plates,
             8 adds mattes and closes gaps, 9 adds infills, 10 makes partly hidden subjects whole, 11 adds the rear layer,
-            12 adds mirror images and searches more quickly.
+            12 adds mirror images and searches more quickly, 13 restores the contrast of patches, and is quicker with
+            infills and stand-ins.
         camera_gain: before revision 3, the share of a measured camera movement that is followed at once beyond the clip.
         specimens: the kept objects of a class; None for surfaces such as the sky, even if a piece is sometimes cut off.
         passing_plate: the empty scene behind some classes in a kept frame; None if no other frame shows any of it.
         cutout: the surroundings of a shape in a kept frame: pixels, their corner (x, y), and their number per pixel of a map.
+            Since revision 13, the colors of the shape go on beyond its outline.
 
     Raises:
         CheckpointError: the content is damaged, or of a later revision.
@@ -210,7 +213,12 @@ class Footage:
         picture, outline = self.keyframe(frame), (shape.mirrored() if shape.is_mirrored else shape).outline_at(shape.pose)
         density = np.divide(picture.shape[:2], self.size)[::-1]
         start, stop = (np.array([outline.min(axis=0) - 3, outline.max(axis=0) + 4]) * density).astype(int).clip(min=0)
-        return picture[start[1] : stop[1], start[0] : stop[0]].copy(), start, density
+        box = np.s_[start[1] : stop[1], start[0] : stop[0]]
+        if self.revision < 13:
+            return picture[box].copy(), start, density
+        inside = cv2.fillPoly(np.zeros(self.size, np.uint8), [np.rint(outline).astype(np.int32)], (1,))
+        alone = resize_labels(inside.view(bool) & (self.labels(frame) == shape.label), picture.shape[:2])
+        return filled_in(picture[box], alone[box]), start, density
 
     @functools.cached_property
     def _areas(self) -> np.ndarray:

@@ -7,6 +7,8 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
+from vidgen.media.areas import boxes_of
+
 _NEIGHBORHOOD, _NOISE, _CONTRAST = 10.0, 8.0, 45.0
 _SMOOTHING = 1 / 200
 _MIN_SIZE = 32
@@ -64,6 +66,16 @@ def _targets(flow: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
 def flow_within(flow: np.ndarray, box: tuple[slice, slice]) -> np.ndarray:
     """The flow with which `fetch` gives only some rows and columns of its result."""
     return cv2.transform(flow[box], np.array([[1, 0, box[1].start], [0, 1, box[0].start]], np.float32))
+
+
+def fetch_where(
+    needed: np.ndarray, picture: np.ndarray, flow: np.ndarray, interpolation: int, border: int = cv2.BORDER_REPLICATE
+) -> np.ndarray:
+    """`fetch` for a slow interpolation. Pixels that are not `needed`, bool [H,W], may be 0."""
+    (x, y), result = _targets(flow), np.zeros((*needed.shape, *picture.shape[2:]), picture.dtype)
+    for box in boxes_of(needed):
+        result[box] = cv2.remap(picture, x[box], y[box], interpolation, borderMode=border)
+    return result
 
 
 def values_at(values: np.ndarray, places: np.ndarray, interpolation: int = cv2.INTER_LINEAR) -> np.ndarray:

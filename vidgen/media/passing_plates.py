@@ -10,7 +10,7 @@ import numpy as np
 from vidgen.media.areas import box_of
 from vidgen.media.compositing import MARGIN, TRACES, around, blended
 from vidgen.media.glimpses import Front, Glimpse
-from vidgen.media.motion import fetch, flow_within, resized_flow
+from vidgen.media.motion import fetch_where, flow_within, resized_flow
 from vidgen.media.plates import UNSEEN, USUAL, Plate
 
 _LEAST_TRUST, _LEAST_SHARE = (0.2, 0.6), 0.04
@@ -56,7 +56,8 @@ class PassingPlate:
         for glimpse, small in zip(self._glimpses, (self._shares - _LEAST_SHARE).clip(min=0) * needs, strict=True):
             if small.any() and (box := box_of((share := cv2.resize(small, size[::-1])) > 0)):
                 flow = flow_within(resized_flow(glimpse.flow, size), box)
-                pixels = cv2.convertScaleAbs(fetch(picture_of(glimpse.keyframe), flow, cv2.INTER_CUBIC), alpha=glimpse.gain)
+                pixels = fetch_where(share[box] > 0, picture_of(glimpse.keyframe), flow, cv2.INTER_CUBIC)
+                pixels = cv2.convertScaleAbs(pixels, alpha=glimpse.gain)
                 total[box] += share[box]
                 picture[box] = blended(picture[box], pixels, share[box] / total[box].clip(min=1e-9))
         labels = np.where(trust > 0, self.labels, UNSEEN).astype(np.uint8)

@@ -28,7 +28,7 @@ _DEPTH = 9
 """The search starts at a level where no pixel is deeper in the hole than this."""
 _DENSE, _EXHAUSTIVE = 40, 9000
 """Below this side, each pixel has a patch; and up to this many pixels, a level is searched completely."""
-_LEAST_SOURCES = 16
+_LEAST_SOURCES, _MANY_SOURCES = 16, 400
 _GAMMA, _TEXTURE, _CLASS = 0.7, 20, 160
 _DISTANCE = np.array([1200, 400], np.float32)
 """Cost per pixel of a patch that is a whole side away, down and across. Scale and light change more from row to row."""
@@ -69,15 +69,17 @@ class Shifts:
 
 def looked_up(values: np.ndarray, places: np.ndarray) -> np.ndarray:
     """The values at some places [...,2], (row, column), with the border repeated."""
-    return values[places[..., 0].clip(0, values.shape[0] - 1), places[..., 1].clip(0, values.shape[1] - 1)]
+    flat = np.ravel_multi_index((places[..., 0], places[..., 1]), values.shape[:2], mode="clip")
+    return values.reshape(-1, *values.shape[2:]).take(flat, axis=0)
 
 
-def shifts_for(picture: np.ndarray, labels: np.ndarray, hole: np.ndarray) -> Shifts | None:
+def shifts_for(picture: np.ndarray, labels: np.ndarray, hole: np.ndarray, *, quickly: bool = False) -> Shifts | None:
     """The result of the search; None if the hole is too small to see, or too little is left around it.
 
     Args:
         picture: uint8 [H,W,3] at any size.
         labels, hole: uint8 [h,w], also of what the hole should show; and bool [h,w].
+        quickly: whether a complete search takes only every second source down and across. Later steps try those in between.
     """
     if not hole.any() or hole.all():
         return None
@@ -87,7 +89,7 @@ def shifts_for(picture: np.ndarray, labels: np.ndarray, hole: np.ndarray) -> Shi
         features, is_missing = _reduced(parts, hole, side)
         is_source = cv2.erode((~is_missing).view(np.uint8), _PATCH, borderValue=(0,)) > 0
         if is_missing.any() and is_source.sum() >= _LEAST_SOURCES:
-            shifts = _Level(features, is_missing, is_source, rarity).searched(shifts, random)
+            shifts = _Level(features, is_missing, is_source, rarity, quickly).searched(shifts, random)
     return shifts
 
 
@@ -128,7 +130,8 @@ def _reduced(parts: list[np.ndarray], hole: np.ndarray, side: int) -> tuple[np.n
 class _Level:
     """The search at one size. Features are whole numbers, so that no choice depends on the order of a sum."""
 
-    def __init__(self, features: np.ndarray, hole: np.ndarray, is_source: np.ndarray, rarity: np.ndarray) -> None:
+    def __init__(self, features: np.ndarray, hole: np.ndarray, is_source: np.ndarray, rarity: np.ndarray, quickly: bool) -> None:
+        self._spacing = 2 if quickly and is_source[::2, ::2].sum() >= _MANY_SOURCES else 1
         self._hole, self._is_source, self._step = hole, is_source, 1 if min(hole.shape) < _DENSE else 2
         self._padded = np.pad(np.rint(features).clip(0, 255).astype(np.uint8), [(_RADIUS, _RADIUS)] * 2 + [(0, 0)], mode="edge")
         self._features = self._padded[_RADIUS:-_RADIUS, _RADIUS:-_RADIUS]
@@ -173,9 +176,9 @@ class _Level:
     @functools.cached_property
     def _all_sources(self) -> tuple[np.ndarray, np.ndarray, np.ndarray]:
         """Their places, their patches, and the part of their cost that is the same for every patch of the hole."""
-        sources = np.argwhere(self._is_source)
+        sources = self._spacing * np.argwhere(self._is_source[:: self._spacing, :: self._spacing])
         theirs = self._rows(sources) - np.float32(128)
-        return sources, theirs, np.einsum("ij,ij->i", theirs, theirs) + self._prices[self._is_source]
+        return sources, theirs, np.einsum("ij,ij->i", theirs, theirs) + looked_up(self._prices, sources)
 
     def _best_of_all(self) -> np.ndarray:
         sources, theirs, alone = self._all_sources
@@ -194,12 +197,15 @@ class _Level:
         nearby = [sources + random.randint(-reach, reach + 1, sources.shape) for reach in _JITTERS]
         choices = looked_up(self._nearest_source, np.stack([sources, *continued, *nearby, *others]))
         costs = np.full(choices.shape[:2], np.inf, np.float32)
+        numbers, of_sources, of_continued = (
+            each[..., 0] * (1 << 32) + each[..., 1] for each in (choices, sources, np.stack(continued[: len(_ADJACENT)]))
+        )
         for number, choice in enumerate(choices):
-            if len(new := np.flatnonzero((choice != sources).any(axis=1) | (number == 0))):
+            if len(new := np.flatnonzero((numbers[number] != of_sources) | (number == 0))):
                 apart = cv2.absdiff(self._rows(choice[new]), own[new]).astype(np.float32)
                 costs[number, new] = np.einsum("ij,ij->i", apart, apart)
         costs += np.abs(choices - self._places, dtype=np.float32) @ self._tolls + looked_up(self._prices, choices)
-        num_continued = sum((choices == one).all(axis=2) for one in continued[: len(_ADJACENT)])
+        num_continued = sum(numbers == one for one in of_continued)
         best = (costs * _COHERENCE**num_continued).argmin(axis=0), np.arange(len(sources))
         return choices[best], costs[best]
 

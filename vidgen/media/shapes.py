@@ -78,8 +78,8 @@ def shapes_of(labels: np.ndarray, label: int) -> Iterator[Shape]:
         if area < LEAST_PIXELS or 0 in (left, top, labels.shape[1] - left - width, labels.shape[0] - top - height):
             continue
         mask = cv2.copyMakeBorder(inside.view(np.uint8), 1, 1, 1, 1, cv2.BORDER_CONSTANT)
-        points = np.argwhere(mask)[:, ::-1]
-        pose = np.concatenate([points.mean(axis=0), points.std(axis=0)])
+        sums = cv2.moments(mask, binaryImage=True)
+        pose = np.array([sums["m10"] / area, sums["m01"] / area, *np.sqrt(np.abs([sums["mu20"], sums["mu02"]]) / area)])
         silhouette = _samples(mask, pose) > 0
         if pose[2:].min() >= _LEAST_SPREAD and silhouette.mean() > 0.25:
             border = cv2.findContours(mask, cv2.RETR_EXTERNAL, cv2.CHAIN_APPROX_NONE)[0][0][:, 0]
@@ -148,5 +148,5 @@ def grids_of(poses: np.ndarray) -> tuple[np.ndarray, np.ndarray, np.ndarray]:
 
 def _samples(values: np.ndarray, pose: np.ndarray) -> np.ndarray:
     """Values [h,w] on the grid of a silhouette, flattened; the edge is repeated."""
-    x, y, _ = grids_of(pose)
+    x, y = np.rint(pose[:2, None] + pose[2:, None] * _STEPS).astype(int)
     return values.take(y, axis=0, mode="clip").take(x, axis=1, mode="clip").ravel()

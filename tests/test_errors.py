@@ -8,11 +8,13 @@ import subprocess
 import sys
 from pathlib import Path
 
+import numpy as np
 import pytest
 
 from vidgen import cli
 from vidgen.commands import answers
 from vidgen.errors import ConfigError, InputError, printable, printable_lines
+from vidgen.media.images import write_png
 
 HOSTILE = "a\x1b]0;title\x07\nerror: forged\r\x9b31m\u202egpj.exe\u2028x\x7f\x00b"
 
@@ -53,6 +55,12 @@ def test_a_hostile_name_reaches_the_terminal_as_escapes(
     assert "a\\x1b]0;title" in said
     assert not set(said) & set("\x1b\x07\r\x9b\u202e\u2028\x7f")
     assert not any(line.startswith("error: forged") for line in said.splitlines())
+
+
+def test_one_input_is_not_counted_when_its_scores_need_a_folder(tmp_path: Path, capfd: pytest.CaptureFixture[str]) -> None:
+    write_png(tmp_path / "frame.png", np.zeros((8, 8, 3), np.uint8))
+    assert cli.main(["evaluate", str(tmp_path / "frame.png"), "-o", str(tmp_path / "scores.json")]) != 0
+    assert "scores.json: is one file, and the results need a folder" in capfd.readouterr().err
 
 
 def test_logs_and_results_are_printed_the_same_way(capfd: pytest.CaptureFixture[str]) -> None:

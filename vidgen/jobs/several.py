@@ -231,11 +231,12 @@ def _fault_of(line: Listed) -> str | None:
 
 
 def _check_folder(out: str, count: int) -> None:
-    """Raise an error for a single output file with several inputs."""
+    """Raise an error for a single output file where a batch needs a folder."""
     path = Path(out)
     known = path.suffix.lower() in (*OUTPUT_SUFFIXES, ".json") or images.is_image(path) or video.is_video(path)
     if known and not out.endswith(("/", os.sep)) and not path.is_dir():
-        raise OutputError(f"{paths.display(out)}: is one file, and there are {count} inputs", hint="give a folder: results/")
+        reason = f"there are {count} inputs" if count > 1 else "the results need a folder"
+        raise OutputError(f"{paths.display(out)}: is one file, and {reason}", hint="give a folder: results/")
 
 
 @without_gc()

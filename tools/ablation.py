@@ -47,7 +47,7 @@ VARIANTS: dict[str, tuple[str, ...]] = {
     "noise that stays in place": ("model.generator.moving_noise=false",),
     "without growth": ("model.schedules.0.crops_from_epoch=0", "model.schedules.0.crops_ramp_epochs=1"),
     "two frames per window": ("model.schedules.0.window_frames=2", "model.schedules.0.max_window_frames=2"),
-    "narrow generator": ("model.generator.width=0.35", "train.init=null"),
+    "narrow generator": ("model.generator.width=0.35",),
     "without enlarged crops": ("data.enlarge=1",),
     "with mirrored clips": ("data.flip=true",),
     "from random weights": ("train.init=null",),

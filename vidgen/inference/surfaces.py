@@ -239,7 +239,7 @@ def _drawn_over(
 def _restore(layer: np.ndarray, patches: Sequence[Patch], size: Sequence[int]) -> None:
     """Give a picture of some patches, from back to front, up to twice its fine detail where they are mixed or magnified.
 
-    Source: Heitz and Neyret, "High-Performance By-Example Noise using a Histogram-Preserving Blending Operator", HPG 2018.
+    Unrelated textures add their variances by the squares of their shares, so an even mix of two has half the variance of each.
 
     Args:
         size: (height, width) of the label map.

@@ -197,15 +197,13 @@ class _Level:
         nearby = [sources + random.randint(-reach, reach + 1, sources.shape) for reach in _JITTERS]
         choices = looked_up(self._nearest_source, np.stack([sources, *continued, *nearby, *others]))
         costs = np.full(choices.shape[:2], np.inf, np.float32)
-        numbers, of_sources, of_continued = (
-            each[..., 0] * (1 << 32) + each[..., 1] for each in (choices, sources, np.stack(continued[: len(_ADJACENT)]))
-        )
+        keys, present = _keys(choices), _keys(sources)
         for number, choice in enumerate(choices):
-            if len(new := np.flatnonzero((numbers[number] != of_sources) | (number == 0))):
+            if len(new := np.flatnonzero((keys[number] != present) | (number == 0))):
                 apart = cv2.absdiff(self._rows(choice[new]), own[new]).astype(np.float32)
                 costs[number, new] = np.einsum("ij,ij->i", apart, apart)
         costs += np.abs(choices - self._places, dtype=np.float32) @ self._tolls + looked_up(self._prices, choices)
-        num_continued = sum(numbers == one for one in of_continued)
+        num_continued = sum(keys == _keys(one) for one in continued[: len(_ADJACENT)])
         best = (costs * _COHERENCE**num_continued).argmin(axis=0), np.arange(len(sources))
         return choices[best], costs[best]
 
@@ -219,6 +217,11 @@ class _Level:
     def _fill(self, looks: np.ndarray) -> None:
         self._features[self._hole, :_LOOKS] = np.rint(looks)
         self._padded[:] = np.pad(self._features, [(_RADIUS, _RADIUS)] * 2 + [(0, 0)], mode="edge")
+
+
+def _keys(places: np.ndarray) -> np.ndarray:
+    """One number for each place [...,2], which is quicker to compare than two."""
+    return places[..., 0] * (1 << 16) + places[..., 1]
 
 
 def _nearest(mask: np.ndarray) -> np.ndarray:

@@ -61,12 +61,16 @@ def test_nothing_that_was_generated_is_lost_by_enlarging(data_root):
     assert cv2.PSNR(enlarged, picture) > cv2.PSNR(conditions.resize_picture(small, (360, 480)), picture)
 
 
-@pytest.mark.parametrize("size", [(38, 71), (41, 70), (100, 177), (296, 560)])
-def test_enlarging_equals_corrections_at_the_large_size(size):
-    pixels = np.random.default_rng(0).integers(0, 256, (37, 70, 3), np.uint8)
+@pytest.mark.parametrize(
+    ("small", "size"),
+    [((18, 24), size) for size in [(19, 25), (41, 24), (50, 77), (144, 192)]]
+    + [((37, 70), size) for size in [(38, 71), (41, 70), (100, 177), (296, 560)]],
+)
+def test_enlarging_equals_corrections_at_the_large_size(small, size):
+    pixels = np.random.default_rng(0).integers(0, 256, (*small, 3), np.uint8)
     expected = np.zeros((*size, 3), np.float32)
     for _ in range(5):
-        missing = pixels - cv2.resize(expected, (70, 37), interpolation=cv2.INTER_AREA)
+        missing = pixels - cv2.resize(expected, small[::-1], interpolation=cv2.INTER_AREA)
         expected += cv2.resize(missing, size[::-1], interpolation=cv2.INTER_CUBIC)
     assert np.abs(conditions.enlarge_generated(pixels, size) - expected.clip(0, 255)).max() < 0.51
 

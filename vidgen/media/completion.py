@@ -6,6 +6,7 @@ Source: Pérez et al., "Poisson Image Editing", SIGGRAPH 2003, with one correcti
 from __future__ import annotations
 
 import itertools
+from collections.abc import Iterable, Iterator
 
 import cv2
 import numpy as np
@@ -37,25 +38,29 @@ def completed(
         return None
     share = cv2.resize(cv2.blur(cv2.dilate(hole.astype(np.float32), np.ones((5, 5), np.uint8)), (3, 3)), picture.shape[1::-1])
     result, corrections = picture.copy(), _corrections(picture, shifts)
-    for box in boxes_of(share > 0):
-        pixels = _assembled(picture, shifts, corrections, np.r_[box[0]], np.r_[box[1]])
+    for box, pixels in _assembled(picture, shifts, corrections, boxes_of(share > 0)):
         result[box] = blended(picture[box], pixels, share[box])
     places, found = np.argwhere(hole), labels.copy()
     found[hole] = looked_up(labels, places + shifts.at(places, hole.shape))
     return result, found
 
 
-def _assembled(picture: np.ndarray, shifts: Shifts, corrections: np.ndarray, rows: np.ndarray, columns: np.ndarray) -> np.ndarray:
-    """Some rows and columns of the pieces. Each is moved by whole pixels, and fades into the next."""
+def _assembled(
+    picture: np.ndarray, shifts: Shifts, corrections: np.ndarray, boxes: Iterable[tuple[slice, slice]]
+) -> Iterator[tuple[tuple[slice, slice], np.ndarray]]:
+    """Some boxes, with the pieces in them. Each piece is moved by whole pixels, and fades into the next."""
     scale = np.divide(picture.shape[:2], shifts.hole.shape)
-    offsets, total = np.rint(shifts.offsets * scale).astype(np.int16), np.zeros((len(rows), len(columns), 3), np.float32)
-    sides = [_cells_around(*each, shifts.step) for each in zip((rows, columns), scale, offsets.shape, strict=False)]
-    places = np.dstack(np.meshgrid(columns.astype(np.int16), rows.astype(np.int16)))
-    for (down, first), (across, second) in itertools.product(*sides):
-        moved = places + offsets[..., ::-1].take(down, axis=0).take(across, axis=1)
-        pixels = cv2.remap(picture, moved, np.empty(0), cv2.INTER_NEAREST, borderMode=cv2.BORDER_REPLICATE)
-        total += (pixels + corrections.take(down, axis=0).take(across, axis=1)) * np.outer(first, second)[..., None]
-    return np.rint(total).clip(0, 255).astype(np.uint8)
+    offsets = np.rint(shifts.offsets * scale)[..., ::-1].astype(np.int16)
+    for box in boxes:
+        rows, columns = np.r_[box[0]], np.r_[box[1]]
+        sides = [_cells_around(*each, shifts.step) for each in zip((rows, columns), scale, offsets.shape, strict=False)]
+        places = np.dstack(np.meshgrid(columns.astype(np.int16), rows.astype(np.int16)))
+        total = np.zeros((len(rows), len(columns), 3), np.float32)
+        for (down, first), (across, second) in itertools.product(*sides):
+            moved = places + offsets.take(down, axis=0).take(across, axis=1)
+            pixels = cv2.remap(picture, moved, np.empty(0), cv2.INTER_NEAREST, borderMode=cv2.BORDER_REPLICATE)
+            total += (pixels + corrections.take(down, axis=0).take(across, axis=1)) * np.outer(first, second)[..., None]
+        yield box, np.rint(total).clip(0, 255).astype(np.uint8)
 
 
 def _cells_around(pixels: np.ndarray, scale: float, count: int, step: int) -> list[tuple[np.ndarray, np.ndarray]]:

@@ -226,6 +226,6 @@ def _keys(places: np.ndarray) -> np.ndarray:
 
 def _nearest(mask: np.ndarray) -> np.ndarray:
     """For each pixel, the nearest one of a mask, int [h,w,2]."""
-    places = np.moveaxis(np.indices(mask.shape), 0, 2)
+    places = np.dstack(list(np.indices(mask.shape)))  # contiguous, or `looked_up` would copy it every time
     places[~mask] = np.stack(nearest_around(~mask, mask), axis=1)
     return places

@@ -142,11 +142,16 @@ def _stacked(outlines: Sequence[np.ndarray]) -> tuple[np.ndarray, np.ndarray]:
 
 def grids_of(poses: np.ndarray) -> tuple[np.ndarray, np.ndarray, np.ndarray]:
     """The columns and the rows at which silhouettes have their samples for poses [...,4], and the pixels per sample."""
-    x, y = (np.rint(poses[..., axis, None] + poses[..., 2 + axis, None] * _STEPS).astype(int) for axis in (0, 1))
+    x, y = np.moveaxis(_lines(poses), -2, 0)
     return x, y, poses[..., 2] * poses[..., 3] * (_STEPS[1] - _STEPS[0]) ** 2
+
+
+def _lines(poses: np.ndarray) -> np.ndarray:
+    """Those columns and rows, [...,2,_SIDE]."""
+    return np.rint(poses[..., :2, None] + poses[..., 2:, None] * _STEPS).astype(int)
 
 
 def _samples(values: np.ndarray, pose: np.ndarray) -> np.ndarray:
     """Values [h,w] on the grid of a silhouette, flattened; the edge is repeated."""
-    x, y = np.rint(pose[:2, None] + pose[2:, None] * _STEPS).astype(int)
+    x, y = _lines(pose)
     return values.take(y, axis=0, mode="clip").take(x, axis=1, mode="clip").ravel()

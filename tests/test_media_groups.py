@@ -3,6 +3,7 @@
 import numpy as np
 import pytest
 
+from vidgen.media.areas import largest_areas
 from vidgen.media.groups import members_of
 
 
@@ -11,7 +12,7 @@ def members(*boxes):
     mask = np.zeros((60, 100), bool)
     for left, top, right, bottom in boxes:
         mask[top:bottom, left:right] = True
-    return sorted((*member.corner, *member.mask.shape[::-1]) for member in members_of(mask))
+    return sorted((*member.corner, *member.mask.shape[::-1]) for member in members_of(largest_areas(mask, 12), mask.shape))
 
 
 def test_an_area_is_divided_at_every_notch_in_its_top():
@@ -42,4 +43,4 @@ def test_other_areas_have_none(boxes):
 def test_a_comb_has_a_bounded_number_of_members():
     mask = np.zeros((200, 4000), bool)
     mask[50:150, 2:-2:2] = mask[140:150, 2:-2] = True
-    assert len(members_of(mask)) == 12
+    assert len(members_of(largest_areas(mask, 12), mask.shape)) == 12

@@ -27,8 +27,8 @@ def test_outlines_of_any_length_follow_their_objects_together_as_they_do_alone()
 
     shapes, distances = list(shapes_of(discs(0), 1)), border_distances(discs(3) == 1)
     starts = np.stack([shape.pose for shape in shapes])
-    poses, on_border = fitted(shapes, starts, distances)
+    poses, on_border = fitted(shapes, starts, [distances], np.zeros(3, int))
     np.testing.assert_allclose(poses - starts, [(3, 0, 0, 0)] * 3, atol=0.2)
     assert on_border.tolist() == [1, 1, 1]
-    alone = [fitted([shape], shape.pose[None], distances)[0][0] for shape in shapes]
+    alone = [fitted([shape], shape.pose[None], [distances], np.zeros(1, int))[0][0] for shape in shapes]
     np.testing.assert_allclose(poses, alone, atol=1e-4)

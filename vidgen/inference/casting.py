@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
 from typing import NamedTuple
 
 import numpy as np
 
+from vidgen.media.areas import Area, largest_areas
 from vidgen.media.groups import Member, members_of
-from vidgen.media.shapes import Shape, Specimens, overlaps
+from vidgen.media.shapes import MOST_PER_CLASS, Shape, Specimens, overlaps, shapes_among
 
 COVERED = 0.6
 """Share of real pixels at which an area needs no stand-in."""
@@ -35,24 +37,51 @@ class Role(NamedTuple):
     is_behind: bool
 
 
-def roles(specimens: Specimens, shapes: Sequence[Shape], mask: np.ndarray, covered: np.ndarray, revision: int) -> Iterator[Role]:
+@dataclass(frozen=True)
+class Presence:
+    """A class in a label map.
+
+    Attributes:
+        mask, areas: where the map has it, bool [h,w], and the `largest_areas` of that.
+        shapes: what may need a stand-in.
+    """
+
+    mask: np.ndarray
+    areas: Sequence[Area]
+    shapes: Sequence[Shape]
+
+
+def presence_of(label: int, labels: np.ndarray, is_real: np.ndarray) -> Presence:
+    """A class in a label map [h,w], some of whose pixels have real texture already."""
+    mask = labels == label
+    areas = list(largest_areas(mask, MOST_PER_CLASS))
+    # A painted object may touch a filmed one.
+    painted = largest_areas(mask & ~is_real, MOST_PER_CLASS) if (mask & is_real).any() else ()
+    return Presence(mask, areas, list(shapes_among([*painted, *areas], label, labels.shape)))
+
+
+def roles(specimens: Specimens, presence: Presence, covered: np.ndarray, room: int, revision: int) -> Iterator[Role]:
     """The specimens for a class: sharp ones for whole areas, then for the members of groups, then blurred ones for what is left.
 
     Args:
-        shapes, mask: the areas of the class, and where the map has it, bool [h,w].
         covered: float32 [h,w], how far each pixel has real texture; the caller adds each role before it takes the next.
+        room: how many of the shapes to consider.
         revision: of the footage. Before 6, there is only the last step.
     """
+    mask, shapes = presence.mask, list(presence.shapes[:room])
 
     def for_shapes(blur: float, is_behind: bool) -> Iterator[Role]:
-        for shape in (each for each in shapes if each.mean_of(covered, each.pose) < COVERED):
+        for shape in shapes.copy():
+            if shape.mean_of(covered, shape.pose) >= COVERED:
+                shapes.remove(shape)
+                continue
             fits = overlaps(shape, specimens.silhouettes)
             if (number := _best(fits, shape.pose, specimens, mask.shape[1], blur, _LEAST_FIT)) is not None:
                 yield Role(number, shape.pose, shape, is_behind)
 
     if revision > 5:
         yield from for_shapes(_BLUR, is_behind=False)
-        for member in members_of(mask):
+        for member in members_of(presence.areas, mask.shape):
             if covered[member.box][member.mask].mean() < COVERED and (role := _for_member(member, mask, specimens)):
                 yield role
     yield from for_shapes(0, is_behind=revision > 5)

@@ -7,19 +7,20 @@ as it fits, so that it does not change from frame to frame. It is only visible w
 from __future__ import annotations
 
 import itertools
-from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, replace
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from typing import NamedTuple
 
 import cv2
 import numpy as np
 
-from vidgen.inference.casting import COVERED, roles
+from vidgen.inference.casting import COVERED, Presence, presence_of, roles
 from vidgen.inference.moved_objects import ramp
-from vidgen.media.areas import box_around
+from vidgen.media.areas import box_around, values_of
 from vidgen.media.compositing import around, blended, filled_in
 from vidgen.media.footage import MAX_CLASSES, TILE, Footage
 from vidgen.media.motion import values_at
-from vidgen.media.shapes import Shape, border_distances, fitted, shapes_of
+from vidgen.media.shapes import Shape, border_distances, fitted
 
 _ON_BORDER, _INSIDE = 0.4, 0.7
 """A stand-in stays while this share of its outline lies on borders of its class, and this share of its area inside."""
@@ -34,7 +35,7 @@ _REACH = 0.15
 """How far the colors of its edge fill an area that is larger than the stand-in, in units of its spread."""
 
 
-@dataclass(frozen=True)
+@dataclass(frozen=True, eq=False)
 class StandIn:
     """A kept object in a generated frame.
 
@@ -56,6 +57,14 @@ class StandIn:
         cv2.fillPoly(mask, [np.rint(self.shape.outline_at(self.pose)).astype(np.int32)], (1,))
 
 
+class _Try(NamedTuple):
+    """A pose from which a stand-in looks for its borders, and the index of their distances."""
+
+    one: StandIn
+    field: int
+    start: np.ndarray
+
+
 def cast(
     footage: Footage, labels: np.ndarray, real: np.ndarray, before: Sequence[StandIn], layout_before: np.ndarray | None
 ) -> list[StandIn]:
@@ -67,24 +76,21 @@ def cast(
         layout_before: of the previous frame. Stand-ins fade in over objects that were already visible there.
     """
     result, is_real = [], real >= COVERED
-    unreal = np.where(is_real, MAX_CLASSES, labels)
-    wanted = set(np.flatnonzero(np.bincount(unreal.ravel())[:MAX_CLASSES]).tolist())
+    wanted = set(values_of(labels[~is_real][None]).tolist())
     if footage.revision > 2:  # a stand-in under real texture is kept for when that gives way
         wanted |= {one.shape.label for one in before}
-    for label in sorted(wanted):
-        if (specimens := footage.specimens(label)) is None:
-            continue
-        mask, shapes, covered = labels == label, list(shapes_of(labels, label)), real.copy()
-        if (mask & is_real).any():  # a painted object may touch a filmed one
-            shapes = [*shapes_of(unreal, label), *shapes]
-        earlier = [one for one in before if one.shape.label == label]
-        own = [one for one in _followed(earlier, shapes, mask, nearby=footage.revision > 11) if one.opacity > 0] if earlier else []
+    kept = {label: found for label in sorted(wanted) if label < MAX_CLASSES and (found := footage.specimens(label))}
+    presences = {label: presence_of(label, labels, is_real) for label in kept}
+    followed = list(_followed(before, presences, nearby=footage.revision > 11))
+    for label, specimens in kept.items():
+        earlier, covered = [one for one in followed if one.shape.label == label], real.copy()
+        own = [one for one in earlier if one.opacity > 0]
         for one in own:
             if not one.is_leaving:
                 one.cover(covered)
         visible_before = None if layout_before is None else layout_before == label
         room = _MOST_PER_CLASS - len(earlier)
-        for role in itertools.islice(roles(specimens, shapes[:room], mask, covered, footage.revision), room):
+        for role in itertools.islice(roles(specimens, presences[label], covered, room, footage.revision), room):
             was_visible = visible_before is not None and role.area.mean_of(visible_before, role.pose / TILE) > 0.3
             one = StandIn(
                 specimens.frames[role.number], specimens.shapes[role.number], role.pose, np.zeros(4), _FADE if was_visible else 1
@@ -108,38 +114,51 @@ def own_objects(footage: Footage, frame: int, flow: np.ndarray) -> list[StandIn]
     ]
 
 
-def _followed(stand_ins: Sequence[StandIn], shapes: Sequence[Shape], mask: np.ndarray, *, nearby: bool) -> Iterator[StandIn]:
-    """The stand-ins of a class one frame later. A fast object outruns its old outline, so the nearest shape is tried too.
+def _followed(stand_ins: Sequence[StandIn], presences: Mapping[int, Presence], *, nearby: bool) -> Iterator[StandIn]:
+    """The stand-ins of some classes one frame later. A fast object outruns its old outline, so the nearest shape is tried too.
 
     Args:
         nearby: whether borders are only searched for around them.
     """
-    expected = np.stack([one.pose + one.velocity * (1, 1, 0, 0) for one in stand_ins])
-    tries = [*enumerate(expected), *_jumps(expected, shapes)]
-    owners, starts = np.array([index for index, _ in tries]), np.stack([start for _, start in tries])
-    box, corner = np.s_[0:, 0:], np.zeros(4)
-    if nearby:
-        reach = _SEARCHED[0] * starts[:, 2:] + _SEARCHED[1]
-        box = box_around(np.vstack([starts[:, :2] - reach, starts[:, :2] + reach]), 0, mask.shape)
-        corner[:2] = box[1].start, box[0].start
-    poses, on_border = fitted([stand_ins[index].shape for index in owners], starts - corner, border_distances(mask[box]))
-    poses += corner
-    for index, one in enumerate(stand_ins):
-        jump = np.flatnonzero(owners == index)[-1]
-        best = jump if on_border[jump] > on_border[index] + 0.2 else index
-        pose = poses[best]
+    tries, fields, corners = list[_Try](), list[np.ndarray](), list[tuple[int, ...]]()
+    for label, presence in presences.items():
+        if not (own := [one for one in stand_ins if one.shape.label == label]):
+            continue
+        expected = np.stack([one.pose for one in own]) + np.stack([one.velocity for one in own]) * (1, 1, 0, 0)
+        jumps = dict(_jumps(expected, presence.shapes))
+        box = _searched(np.vstack([expected, *jumps.values()]), presence.mask.shape) if nearby else np.s_[0:, 0:]
+        for index, one in enumerate(own):
+            tries += [_Try(one, len(fields), start) for start in (expected[index], jumps.get(index)) if start is not None]
+        fields.append(border_distances(presence.mask[box]))
+        corners.append((box[1].start, box[0].start, 0, 0))
+    if not tries:
+        return
+    owners = np.array([each.field for each in tries])
+    origins = np.array(corners)[owners]
+    poses, on_border = fitted(
+        [each.one.shape for each in tries], np.stack([each.start for each in tries]) - origins, fields, owners
+    )
+    for one, numbers in itertools.groupby(range(len(tries)), lambda number: tries[number].one):
+        first, *others = numbers
+        best = others[0] if others and on_border[others[0]] > on_border[first] + 0.2 else first
+        pose, mask = poses[best] + origins[best], presences[one.shape.label].mask
         is_leaving = bool(one.is_leaving or on_border[best] < _ON_BORDER or one.shape.mean_of(mask, pose) < _INSIDE)
         opacity = min(1, one.opacity + (-_FADE if is_leaving else _FADE))
-        yield replace(one, pose=pose, velocity=(one.velocity + pose - one.pose) / 2, opacity=opacity, is_leaving=is_leaving)
+        yield StandIn(one.frame, one.shape, pose, (one.velocity + pose - one.pose) / 2, opacity, is_leaving)
+
+
+def _searched(poses: np.ndarray, size: Sequence[int]) -> tuple[slice, slice]:
+    reach = _SEARCHED[0] * poses[:, 2:] + _SEARCHED[1]
+    return box_around(np.vstack([poses[:, :2] - reach, poses[:, :2] + reach]), 0, size)
 
 
 def _jumps(expected: np.ndarray, shapes: Sequence[Shape]) -> Iterator[tuple[int, np.ndarray]]:
     """The index of each pose [N,4] whose nearest shape is within reach and of about its size, with the pose of that shape."""
-    poses = np.array([shape.pose for shape in shapes])
-    for index, pose in enumerate(expected if shapes else ()):
-        nearest = poses[np.abs(poses - pose).sum(axis=1).argmin()]
-        if (np.abs(nearest - pose) < np.outer((4, 0.2), pose[2:]).ravel()).all():
-            yield index, nearest
+    if shapes:
+        poses = np.array([shape.pose for shape in shapes])
+        nearest = poses[np.abs(poses - expected[:, None]).sum(axis=2).argmin(axis=1)]
+        is_near = (np.abs(nearest - expected) < expected[:, (2, 3, 2, 3)] * (4, 4, 0.2, 0.2)).all(axis=1)
+        yield from zip(np.flatnonzero(is_near).tolist(), nearest[is_near], strict=True)
 
 
 def drawn_over(

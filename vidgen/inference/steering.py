@@ -14,6 +14,7 @@ import numpy as np
 
 from vidgen import blas
 from vidgen.media.borders import Distances
+from vidgen.media.bumps import Bumps
 from vidgen.media.conditions import resize_labels
 from vidgen.media.course import NUM_CAMERA, Course
 
@@ -24,7 +25,7 @@ _REDUNDANCY = 10
 _ADAPTATION, _MOST_ADAPTED = 0.6, 4.0
 """The share of a miss that a border is expected to repeat in the next frame, and the largest such miss."""
 _BUMP_CHANGE, _BUMP_PERSISTENCE = 0.35, 0.8
-_BESIDE = np.array([(0, 0), (0.5, 0), (0, 0.5), (-0.5, 0), (0, -0.5)])[:, None]
+_BESIDE = np.array([(0, 0), (0.5, 0), (0, 0.5), (-0.5, 0), (0, -0.5)])[..., None]
 
 
 @dataclass(frozen=True)
@@ -70,7 +71,7 @@ def steered(course: Course, labels: np.ndarray, last: Bearing | None, num_frames
 
 def _places(course: Course, parameters: np.ndarray) -> np.ndarray:
     """Where some parameters put the borders of a course, [N,2]."""
-    return (course.borders.seen_by(parameters) + parameters[NUM_CAMERA:].reshape(2, -1) @ course.bumps).T
+    return (course.borders.seen_by(parameters) + parameters[NUM_CAMERA:].reshape(2, -1) @ course.bumps.heights).T
 
 
 def _predicted(bearing: Bearing, changes: np.ndarray) -> Bearing:
@@ -88,20 +89,18 @@ def _predicted(bearing: Bearing, changes: np.ndarray) -> Bearing:
 
 def _corrected(bearing: Bearing, course: Course, distances: Distances) -> Bearing:
     """The bearing that puts the borders of the course on those of a label map."""
-    count, bumps = course.num_parameters, course.bumps
+    count = course.num_parameters
     parameters = expected = bearing.parameters
     certainty = np.linalg.inv(bearing.covariance[:count, :count])
-    of_camera, slopes = course.borders.slopes(expected[:NUM_CAMERA]), np.empty((count, len(course.places)))
+    of_camera = course.borders.slopes(expected[:NUM_CAMERA])
     for tolerance in _TOLERANCES:
         places = _places(course, parameters)
-        found, is_seen = distances.of(places + _BESIDE)
+        found, is_seen = distances.of((places.T + _BESIDE).transpose(0, 2, 1))
         misses, normals = found[0] - bearing.offsets, found[1:3] - found[3:]
         roots = np.sqrt(is_seen[0] / (_REDUNDANCY * (1 + np.square(misses / tolerance)))) / course.jitters
-        normals = normals * roots
-        slopes[:NUM_CAMERA] = (of_camera * normals).sum(axis=1)
-        np.multiply(normals[:, None], bumps, out=slopes[NUM_CAMERA:].reshape(2, *bumps.shape))
-        total = certainty + slopes @ slopes.T
-        parameters = parameters + np.linalg.solve(total, certainty @ (expected - parameters) - slopes @ (roots * misses))
+        total, pull = _normal_equations(of_camera, course.bumps, (normals * roots).astype(float), roots * misses)
+        total += certainty
+        parameters = parameters + np.linalg.solve(total, certainty @ (expected - parameters) - pull)
     gain = bearing.covariance[:, :count] @ certainty
     return Bearing(
         bearing.state + gain @ (parameters - expected),
@@ -109,3 +108,20 @@ def _corrected(bearing: Bearing, course: Course, distances: Distances) -> Bearin
         bearing.offsets + _ADAPTATION * is_seen[0] * misses.clip(-_MOST_ADAPTED, _MOST_ADAPTED),
         np.where(is_seen[0], np.abs(found[0] - course.offsets), np.where(distances.contains(places), np.inf, 0)),
     )
+
+
+def _normal_equations(
+    of_camera: np.ndarray, bumps: Bumps, normals: np.ndarray, misses: np.ndarray
+) -> tuple[np.ndarray, np.ndarray]:
+    """`slopes @ slopes.T` and `slopes @ misses`, for the slopes [P,N] of the borders along their normals [2,N].
+
+    Args:
+        of_camera: see `Points.slopes`.
+    """
+    rows = np.vstack([(of_camera * normals).sum(axis=1), misses])
+    whole = np.hstack([rows @ rows[:NUM_CAMERA].T, *((normals[:, None] * rows) @ bumps.heights.T)])
+    xx, xy, yy = bumps.products(normals[[0, 0, 1]] * normals[[0, 1, 1]])
+    total, (across, down) = np.empty((whole.shape[1],) * 2), (np.s_[NUM_CAMERA : -len(xx)], np.s_[-len(xx) :])
+    total[:NUM_CAMERA], total[:, :NUM_CAMERA] = whole[:-1], whole[:-1].T
+    total[across, across], total[across, down], total[down, across], total[down, down] = xx, xy, xy, yy
+    return total, whole[-1]

@@ -11,6 +11,9 @@ FIRST_OBJECT = 1000
 """Lowest id of countable objects, class * 1000 + number in Cityscapes; lower ids are the classes of uncounted areas."""
 _STRIPE = 64
 
+Area = tuple[tuple[int, int], np.ndarray]
+"""The corner (x, y) of the box around a connected area, and its mask within that, bool."""
+
 
 def values_of(labels: np.ndarray) -> np.ndarray:
     """`np.unique` of a map [H,W], which is quick if neighbors are mostly equal."""
@@ -41,15 +44,22 @@ def box_around(places: np.ndarray, margin: float, size: Sequence[int]) -> tuple[
     return np.s_[top : bottom + 1, left : right + 1]
 
 
-def largest_areas(mask: np.ndarray, count: int) -> Iterator[tuple[tuple[int, int], np.ndarray]]:
-    """The largest areas of a mask, bool [H,W]: the corner (x, y) of the box around each, and its own mask within that."""
+def largest_areas(mask: np.ndarray, count: int) -> Iterator[Area]:
+    """The largest areas of a mask, bool [H,W]."""
     rows, columns = _even_box(mask)
     if not rows.stop:
         return
-    _, areas, stats, _ = cv2.connectedComponentsWithStats(mask[rows, columns].view(np.uint8))
-    for index in 1 + np.argsort(-stats[1:, cv2.CC_STAT_AREA], kind="stable")[:count]:
-        left, top, width, height, _ = stats[index].tolist()
-        yield (columns.start + left, rows.start + top), areas[top : top + height, left : left + width] == index
+    part = cv2.copyMakeBorder(mask[rows, columns].view(np.uint8), 0, 0, 2, 2, cv2.BORDER_CONSTANT)
+    areas, flat = cv2.connectedComponents(part)[1], part.ravel()
+    # OpenCV's statistics visit every pixel, which takes six times as long as finding the areas. These only visit runs of pixels.
+    starts, stops = 1 + np.flatnonzero(flat[1:] != flat[:-1]).reshape(-1, 2).T
+    owners, (ys, xs) = areas.ravel()[starts], np.divmod(starts, part.shape[1])
+    largest = 1 + np.argsort(-np.bincount(owners, stops - starts)[1:], kind="stable")[:count]
+    order = np.argsort(owners, kind="stable")
+    firsts = np.searchsorted(owners[order], np.arange(1, owners.max() + 1))
+    boxes = np.abs(np.minimum.reduceat(np.stack([xs, ys, starts - stops - xs, -1 - ys])[:, order], firsts, axis=1))
+    for index, (left, top, right, bottom) in zip(largest.tolist(), boxes.T[largest - 1].tolist(), strict=True):
+        yield (columns.start + left - 2, rows.start + top), areas[top:bottom, left:right] == index
 
 
 def _even_box(mask: np.ndarray) -> tuple[slice, slice]:

@@ -8,7 +8,7 @@ import cv2
 import numpy as np
 
 from vidgen.media.areas import box_around
-from vidgen.media.motion import values_at
+from vidgen.media.motion import values_in
 from vidgen.media.shapes import border_distances
 
 _MOST_POINTS = 1500
@@ -58,20 +58,21 @@ class Distances:
     """
 
     def __init__(self, labels: np.ndarray, classes: np.ndarray, expected: np.ndarray | None = None) -> None:
-        self._size, self._fields = labels.shape, []
-        for label in np.unique(classes).tolist():
-            points, side = np.nonzero(classes == label)
-            box = np.s_[0:, 0:] if expected is None else box_around(expected[points], _SEARCHED, labels.shape)
+        by_class = np.argsort(classes.ravel(), kind="stable")
+        self._size, self._fields, self._points, self._sides = labels.shape, [], by_class // 2, np.argsort(by_class).reshape(-1, 2).T
+        present, starts, self._counts = (each.tolist() for each in np.unique(classes.ravel()[by_class], True, False, True))
+        self._corners = np.zeros((2, classes.size), np.float32)
+        for label, start, count in zip(present, starts, self._counts, strict=True):
+            own = np.s_[start : start + count]
+            box = np.s_[0:, 0:] if expected is None else box_around(expected[self._points[own]], _SEARCHED, labels.shape)
             distances = (border_distances(labels[box] == label, 5) - 0.5).clip(-2 * _FAR, 2 * _FAR)
-            corner = np.array([box[1].start, box[0].start], np.float32)
-            self._fields.append((points, side, corner, cv2.GaussianBlur(distances, (5, 5), 1)))
+            self._corners[0, own], self._corners[1, own] = box[1].start, box[0].start
+            self._fields.append(cv2.GaussianBlur(distances, (5, 5), 1))
 
     def of(self, places: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
         """How far the points lie on the second side of their border at some places [K,N,2], and whether it is there; [K,N] both."""
-        sides = np.zeros((2, *places.shape[1::-1]), np.float32)
-        for points, side, corner, field in self._fields:
-            sides[side, points] = values_at(field, places.take(points, axis=1) - np.tile(corner, (len(points), 1))).T
-        first, second = sides.transpose(0, 2, 1)
+        x, y = (places[..., axis].take(self._points, axis=1) - self._corners[axis] for axis in (0, 1))
+        first, second = values_in(self._fields, self._counts, x, y).take(self._sides, axis=1).swapaxes(0, 1)
         return (first - second) / 2, self.contains(places) & (np.abs(first + second) < _GAP) & (np.abs(first) < _FAR)
 
     def contains(self, places: np.ndarray) -> np.ndarray:

@@ -13,14 +13,13 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
+from vidgen.media.bumps import Bumps, bells_at, centers_of
 from vidgen.media.motion import values_at
 
 CELL = 4
 """Fields have one value for this many pixels, down and across."""
 NUM_CAMERA = 4
 """Parameters of the camera: its turn about three axes, in pixels at the center, and the distance traveled, in frames."""
-_NUM_SPACES = 8
-"""Between the bumps along the longer side. A bump has two parameters, which move whatever is loose around it."""
 
 
 @dataclass(frozen=True)
@@ -77,13 +76,12 @@ class Course:
     @property
     def num_parameters(self) -> int:
         """Those of the camera, then how far each bump moves across, then how far down."""
-        return NUM_CAMERA + 2 * len(self._centers(0)) * len(self._centers(1))
+        return NUM_CAMERA + 2 * len(centers_of(self.size, 0)) * len(centers_of(self.size, 1))
 
     @functools.cached_property
-    def bumps(self) -> np.ndarray:
-        """How far each bump moves the borders, [K,N]."""
-        bells = self._bells(self.places[:, 1], 0)[:, :, None] * self._bells(self.places[:, 0], 1)[:, None]
-        return np.ascontiguousarray(bells.reshape(len(bells), -1).T * _at(self.looseness, self.places))
+    def bumps(self) -> Bumps:
+        """Those at its borders."""
+        return Bumps(self.places, _at(self.looseness, self.places), self.size)
 
     def after(self, num_frames: int) -> np.ndarray:
         """The parameters if nothing changes its speed."""
@@ -114,17 +112,10 @@ class Course:
     def flow(self, parameters: np.ndarray) -> np.ndarray:
         """From the moment with these parameters into the frame, float32 [h,w,2], in cells."""
         cells, points = self._cells
-        down, across = self._bells(cells[1, :, 0], 0), self._bells(cells[0, 0], 1)
+        down, across = bells_at(cells[1, :, 0], self.size, 0), bells_at(cells[0, 0], self.size, 1)
         heights = parameters[NUM_CAMERA:].reshape(2, down.shape[1], -1)
         forward = points.seen_by(parameters).reshape(cells.shape) + self.looseness * (down @ heights @ across.T) - cells
         return _inverted((forward / CELL).astype(np.float32))
-
-    def _centers(self, axis: int) -> np.ndarray:
-        return np.linspace(0, self.size[axis], round(_NUM_SPACES * self.size[axis] / max(self.size)) + 1)
-
-    def _bells(self, coordinates: np.ndarray, axis: int) -> np.ndarray:
-        """The bumps along one axis; their squares add up to about 1."""
-        return 0.75 * np.exp(-np.square((coordinates[:, None] - self._centers(axis)) * _NUM_SPACES / max(self.size)) / 2)
 
 
 def cell_centers(shape: Sequence[int]) -> np.ndarray:

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import itertools
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 
 import numpy as np
 
-from vidgen.media.areas import largest_areas
+from vidgen.media.areas import Area
 from vidgen.media.shapes import LEAST_PIXELS, MOST_PER_CLASS, Specimens, grids_of
 
 _NOTCH = 0.85
@@ -59,20 +59,22 @@ class Member:
         return (own > _LEAST_VISIBLE * silhouettes.sum(axis=1)) * own / (self.mask.sum() / cell_areas + other)
 
 
-def members_of(mask: np.ndarray) -> list[Member]:
-    """The largest partly visible objects in a mask, bool [h,w]. Those that reach past its top or bottom have no known height."""
+def members_of(areas: Iterable[Area], size: Sequence[int]) -> list[Member]:
+    """The largest partly visible objects in some areas of a map. Those that reach past its top or bottom have no known height."""
     found = []
-    for (left, top), area in largest_areas(mask, MOST_PER_CLASS):
+    for (left, top), area in areas:
         height, width = area.shape
+        if height * width < LEAST_PIXELS:
+            continue
         cuts = [0, *_notches(height - area.argmax(axis=0)), width]
-        if len(cuts) == 2 and 0 < left < mask.shape[1] - width:
+        if len(cuts) == 2 and 0 < left < size[1] - width:
             continue
         for start, stop in itertools.pairwise(cuts):
             rows = np.flatnonzero(area[:, start:stop].any(axis=1))
             part = area[rows[0] : rows[-1] + 1, start:stop]
-            if part.sum() >= LEAST_PIXELS and 0 < top + rows[0] < mask.shape[0] - len(part):
+            if np.count_nonzero(part) >= LEAST_PIXELS and 0 < top + rows[0] < size[0] - len(part):
                 found.append(Member((left + start, top + int(rows[0])), part))
-    return sorted(found, key=lambda member: -member.mask.sum())[:MOST_PER_CLASS]
+    return sorted(found, key=lambda member: -np.count_nonzero(member.mask))[:MOST_PER_CLASS]
 
 
 def _notches(heights: np.ndarray) -> Iterator[int]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 
 import cv2
@@ -82,6 +83,15 @@ def values_at(values: np.ndarray, places: np.ndarray, interpolation: int = cv2.I
     """Like `fetch`, at absolute places [h,w,2], (x, y)."""
     x, y = places.transpose(2, 0, 1).astype(np.float32, order="C", copy=False)
     return cv2.remap(values, x, y, interpolation, borderMode=cv2.BORDER_REPLICATE)
+
+
+def values_in(fields: Sequence[np.ndarray], counts: Sequence[int], x: np.ndarray, y: np.ndarray) -> np.ndarray:
+    """`values_at` columns and rows [K,N] of several fields [h,w], each of which has the next `count` places along N."""
+    x, y, found, start = x.astype(np.float32), y.astype(np.float32), np.empty(x.shape, np.float32), 0
+    for field, count in zip(fields, counts, strict=True):
+        own, start = np.s_[:, start : start + count], start + count
+        found[own] = cv2.remap(field, x[own], y[own], cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
+    return found
 
 
 def stays_inside(flow: np.ndarray, slack: float = 2) -> np.ndarray:

@@ -2,21 +2,21 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 
 import cv2
 import numpy as np
 
-from vidgen.media.areas import largest_areas
-from vidgen.media.motion import values_at
+from vidgen.media.areas import Area, largest_areas
+from vidgen.media.motion import values_in
 
 LEAST_PIXELS, _LEAST_SPREAD, MOST_PER_CLASS = 60, 2.0, 12
 _SIDE, _REACH = 24, 2.6
 """Silhouettes have this many samples down and across, and reach this many standard deviations from the center."""
 _STEPS = np.linspace(-_REACH, _REACH, _SIDE)
 _NUM_POINTS = 96
-_BESIDE = np.array([(0, 0), (1, 0), (-1, 0), (0, 1), (0, -1)]).T[:, :, None, None]
+_BESIDE = np.array([(0, 0), (1, 0), (-1, 0), (0, 1), (0, -1)]).T[..., None]
 _ON_BORDER = 0.15
 """Distance at which a point counts as lying on a border, in units of the object's spread."""
 _STIFFNESS = np.diag([0.01, 0.01, 0.3, 0.3]) + np.outer([0, 0, 1, -1], [0, 0, 1, -1])
@@ -73,15 +73,20 @@ class Specimens:
 
 def shapes_of(labels: np.ndarray, label: int) -> Iterator[Shape]:
     """The largest areas of a class that are neither tiny, nor thin, nor cut by the edge of the map."""
-    for (left, top), inside in largest_areas(labels == label, MOST_PER_CLASS):
+    return shapes_among(largest_areas(labels == label, MOST_PER_CLASS), label, labels.shape)
+
+
+def shapes_among(areas: Iterable[Area], label: int, size: Sequence[int]) -> Iterator[Shape]:
+    """`shapes_of` a class whose `largest_areas` are known, in a map of this (height, width)."""
+    for (left, top), inside in areas:
         (height, width), area = inside.shape, int(np.count_nonzero(inside))
-        if area < LEAST_PIXELS or 0 in (left, top, labels.shape[1] - left - width, labels.shape[0] - top - height):
+        if area < LEAST_PIXELS or 0 in (left, top, size[1] - left - width, size[0] - top - height):
             continue
         mask = cv2.copyMakeBorder(inside.view(np.uint8), 1, 1, 1, 1, cv2.BORDER_CONSTANT)
         sums = cv2.moments(mask, binaryImage=True)
         pose = np.array([sums["m10"] / area, sums["m01"] / area, *np.sqrt(np.abs([sums["mu20"], sums["mu02"]]) / area)])
         silhouette = _samples(mask, pose) > 0
-        if pose[2:].min() >= _LEAST_SPREAD and silhouette.mean() > 0.25:
+        if pose[2:].min() >= _LEAST_SPREAD and 4 * np.count_nonzero(silhouette) > len(silhouette):
             border = cv2.findContours(mask, cv2.RETR_EXTERNAL, cv2.CHAIN_APPROX_NONE)[0][0][:, 0]
             yield Shape(label, area, np.add(pose, (left - 1, top - 1, 0, 0)), (border - pose[:2]) / pose[2:], silhouette)
 
@@ -109,35 +114,39 @@ def border_distances(mask: np.ndarray, window: int = 3) -> np.ndarray:
     return distances
 
 
-def fitted(shapes: Sequence[Shape], starts: np.ndarray, distances: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+def fitted(
+    shapes: Sequence[Shape], starts: np.ndarray, fields: Sequence[np.ndarray], owners: np.ndarray
+) -> tuple[np.ndarray, np.ndarray]:
     """The poses near `starts` [N,4] at which outlines follow `border_distances`, and the share of each visible part that does.
 
     The rest of an outline is ignored, so the object may touch another one, be partly hidden, or leave the picture.
+
+    Args:
+        fields, owners: some such distances, and the index of those for each shape, [N], in ascending order.
     """
-    outlines, weights = _stacked([shape.outline[:: max(1, len(shape.outline) // _NUM_POINTS)] for shape in shapes])
+    parts = [shape.outline[:: max(1, len(shape.outline) // _NUM_POINTS)] for shape in shapes]
+    outlines, lengths = np.concatenate(parts).T.copy(), np.array([len(part) for part in parts])
+    firsts, counts = np.cumsum(lengths) - lengths, np.bincount(owners, lengths, len(fields)).astype(int).tolist()
+
+    def for_points(values: np.ndarray) -> np.ndarray:
+        return values.T.repeat(lengths, axis=-1)
+
     units = np.hstack([np.ones((len(starts), 2)), starts[:, 2:] / starts[:, 2:].mean(axis=1, keepdims=True)])
-    levers, size = outlines * units.T[2:, :, None], np.reshape(distances.shape[::-1], (2, 1, 1))
-    poses, near = starts, (_ON_BORDER * np.sqrt(starts[:, 2:].prod(axis=1, keepdims=True))).clip(min=1.5)
+    levers, sizes = outlines * for_points(units[:, 2:]), for_points(np.array([field.shape[::-1] for field in fields])[owners])
+    poses, near = starts, for_points((_ON_BORDER * np.sqrt(starts[:, 2:].prod(axis=1))).clip(min=1.5))
     for tolerance in (3, 3, 2, 2, 1, 1):
-        points = poses.T[:2, :, None] + poses.T[2:, :, None] * outlines
-        visible = weights * ((points >= 0) & (points < size)).all(axis=0)
-        beside = (points[:, None] + _BESIDE).reshape(2, -1, points.shape[-1]).transpose(1, 2, 0)
-        apart, right, left, below, above = values_at(distances, beside).reshape(-1, *weights.shape)
+        points = for_points(poses[:, :2]) + for_points(poses[:, 2:]) * outlines
+        visible = ((points >= 0) & (points < sizes)).all(axis=0)
+        apart, right, left, below, above = values_in(fields, counts, *(points[:, None] + _BESIDE))
         normals = np.stack([right - left, below - above]) / 2
-        slopes = np.concatenate([normals, normals * levers]).transpose(1, 0, 2)
-        weighted = slopes * (visible / np.square(1 + np.square(apart / (tolerance * near))))[:, None]
-        pull = weighted @ apart[..., None] + _STIFFNESS @ ((poses - starts) / units)[..., None]
-        poses = poses - units * np.linalg.solve(weighted @ slopes.transpose(0, 2, 1) + _STIFFNESS, pull)[..., 0]
+        rows = np.vstack([normals, normals * levers, apart])
+        weighted = rows[:4] * (visible / np.square(1 + np.square(apart / (tolerance * near))))
+        sums = np.moveaxis(np.add.reduceat(weighted[:, None] * rows, firsts, axis=2) / lengths, 2, 0)
+        pull = sums[..., 4:] + _STIFFNESS @ ((poses - starts) / units)[..., None]
+        poses = poses - units * np.linalg.solve(sums[..., :4] + _STIFFNESS, pull)[..., 0]
         poses[:, 2:] = poses[:, 2:].clip(min=1)
-    return poses, ((visible > 0) & (np.abs(apart) < near)).sum(axis=1) / (visible > 0).sum(axis=1).clip(min=1)
-
-
-def _stacked(outlines: Sequence[np.ndarray]) -> tuple[np.ndarray, np.ndarray]:
-    """Outlines of any lengths as [2,N,M], and the weight of each point, [N,M], which is 0 for padding."""
-    points = np.zeros((3, len(outlines), max(map(len, outlines))))
-    for index, outline in enumerate(outlines):
-        points[:2, index, : len(outline)], points[2, index, : len(outline)] = outline.T, 1 / len(outline)
-    return points[:2], points[2]
+    on_border, seen = np.add.reduceat([visible & (np.abs(apart) < near), visible], firsts, axis=1, dtype=int)
+    return poses, on_border / seen.clip(min=1)
 
 
 def grids_of(poses: np.ndarray) -> tuple[np.ndarray, np.ndarray, np.ndarray]:

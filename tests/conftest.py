@@ -156,4 +156,5 @@ def without_patches(monkeypatch):
 def checked_kernels(monkeypatch):
     """Use kernels for small tensors too, and check every index."""
     monkeypatch.setattr("vidgen.kernels.compiler.LEAST_VALUES", 0)
-    monkeypatch.setattr("vidgen.kernels.compiler.CHECKS_BOUNDS", True)
+    monkeypatch.setattr("vidgen.media.loops.LEAST_PIXELS", 0)
+    monkeypatch.setattr("vidgen.kernels.machine_code.CHECKS_BOUNDS", True)

@@ -71,7 +71,7 @@ SHARED = {"base", "settings", "losses", "cascade"}  # files of the translators' 
 ONLY_IN = {
     "av": {"vidgen.media.decoding", "vidgen.media.encoding", "vidgen.media.cameras"},
     "PIL": {"vidgen.media.images"},
-    "llvmlite": {"vidgen.kernels.compiler"},
+    "llvmlite": {"vidgen.kernels.machine_code"},
     "click": {"vidgen.cli"},
     "yaml": {"vidgen.config"},
     **{

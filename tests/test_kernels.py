@@ -127,7 +127,7 @@ def test_labels_are_embedded_and_pooled(compare, side):
 
 
 def test_an_id_beyond_its_table_is_refused_even_without_checks_of_indices(monkeypatch):
-    monkeypatch.setattr(compiler, "CHECKS_BOUNDS", False)
+    monkeypatch.setattr("vidgen.kernels.machine_code.CHECKS_BOUNDS", False)
     with pytest.raises(IndexError):
         lookups.pooled(torch.full((1, 1, 2, 2), 3), torch.ones(3, 8), 2)
 
@@ -177,7 +177,7 @@ def test_features_get_unit_length_and_the_same_distance(compare, size):
 
 
 def test_tensors_that_do_not_fit_are_refused_even_without_checks_of_indices(monkeypatch):
-    monkeypatch.setattr(compiler, "CHECKS_BOUNDS", False)
+    monkeypatch.setattr("vidgen.kernels.machine_code.CHECKS_BOUNDS", False)
     frame = torch.zeros(1, 8, 20, 20)
     for call in (
         lambda: sampling.nearest(frame, frame[:, :2, 1:]),

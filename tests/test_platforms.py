@@ -16,7 +16,7 @@ import pytest
 from vidgen import cli, durable, platforms
 from vidgen.durable import locks
 from vidgen.errors import OutputError
-from vidgen.kernels import compiler, openmp
+from vidgen.kernels import compiler, machine_code, openmp
 from vidgen.media.frames import open_sink
 from vidgen.studio.projects import Clip
 
@@ -142,5 +142,5 @@ def test_the_adapter_runs_a_function_on_each_thread_of_intels_openmp():
         "__kmpc_fork_call": ctypes.CFUNCTYPE(None, pointer, number, task, pointer, pointer)(fork),
     }
     function = ctypes.CFUNCTYPE(None, pointer)(arguments.append)
-    openmp.adapted(library, compiler._compile)(ctypes.cast(function, pointer).value, 1 << 40, 3, 0)
+    openmp.adapted(library, machine_code.compiled)(ctypes.cast(function, pointer).value, 1 << 40, 3, 0)
     assert arguments == [1 << 40] * 3

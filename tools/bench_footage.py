@@ -2,6 +2,7 @@
 
     python tools/bench_footage.py RUN 'LABELS[0:20]' 'LABELS[70:80]'
     python tools/bench_footage.py RUN 'LABELS[70:80]' --load 2     # next to two busy processes
+    VIDGEN_KERNELS=0 python tools/bench_footage.py RUN 'LABELS[70:80]'     # in plain torch and OpenCV
 
 The cost depends on the maps: give some from the training clip, some that follow it, and some from elsewhere. The first frame of a
 video is not timed. The ways take turns, and medians are printed.

@@ -10,9 +10,9 @@ from vidgen.inference.continuation import agreement
 from vidgen.inference.mixing import mixed
 from vidgen.inference.moved_objects import ramp
 from vidgen.media.compositing import blended, softened
-from vidgen.media.conditions import resize_picture
 from vidgen.media.footage import Footage, layout_of
 from vidgen.media.glimpses import Front
+from vidgen.media.loops import scaled
 from vidgen.media.passing_plates import PassingPlate
 from vidgen.media.plates import UNSEEN, Plate
 
@@ -43,7 +43,7 @@ class Backdrop:
 
     def under(self, plate: Plate, labels: np.ndarray) -> Backdrop:
         """The same with a plate on top, wherever a label map, uint8 [h,w], shows that."""
-        is_empty, picture = plate.is_uncovered(labels), resize_picture(plate.picture, self.size)
+        is_empty, picture = plate.is_uncovered(labels), scaled(plate.picture, self.size)
         share = softened(is_empty & agreement(plate.labels, np.where(is_empty, labels, plate.labels)))
         if plate.trust is None:
             share *= ramp(plate.fit(labels), _SAME_VIEW)

@@ -19,6 +19,8 @@ _STRETCH, _ENLARGEMENT, _DISTANCE = 0.3, 0.08, 0.1
 """Overlap that is subtracted for the logarithms of stretch and magnification, and for a distance of one frame width."""
 _SHARP, _BLUR = 1.6, 0.35
 """The same for the logarithm of a magnification above `_SHARP`, as long as there may be a sharper choice."""
+_ENTERING = 0.2
+"""Share of an object that must be in the frame for its own outline to say which one it is."""
 _MIRRORING = 0.04
 """The same for a mirror image, whose lettering reads backwards."""
 
@@ -82,14 +84,15 @@ def roles(specimens: Specimens, presence: Presence, covered: np.ndarray, room: i
     if revision > 5:
         yield from for_shapes(_BLUR, is_behind=False)
         for member in members_of(presence.areas, mask.shape):
-            if covered[member.box][member.mask].mean() < COVERED and (role := _for_member(member, mask, specimens)):
+            if covered[member.box][member.mask].mean() < COVERED and (role := _for_member(member, mask, specimens, revision)):
                 yield role
     yield from for_shapes(0, is_behind=revision > 5)
 
 
-def _for_member(member: Member, mask: np.ndarray, specimens: Specimens) -> Role | None:
+def _for_member(member: Member, mask: np.ndarray, specimens: Specimens, revision: int) -> Role | None:
     poses = member.poses(specimens)
-    best = _best(member.overlaps(mask, specimens.silhouettes, poses), poses, specimens, mask.shape[1], _BLUR, _LEAST_PARTIAL_FIT)
+    fits = member.overlaps(mask, specimens.silhouettes, poses, _ENTERING if revision > 13 else 1)
+    best = _best(fits, poses, specimens, mask.shape[1], _BLUR, _LEAST_PARTIAL_FIT)
     if best is None:
         return None
     side, number = divmod(best, len(specimens.shapes))

@@ -10,13 +10,12 @@ import numpy as np
 
 from vidgen.inference.steering import Bearing, steered
 from vidgen.media.compositing import around, blended, softened
-from vidgen.media.conditions import resize_picture
 from vidgen.media.course import CELL, Course
+from vidgen.media.loops import has_nearby, scaled
 from vidgen.media.motion import fetch, resized_flow, stays_inside
 from vidgen.media.rear import Rear
 
 _SLACK = np.ones((5, 5), np.uint8)
-"""A border may be two pixels from where the label map has it; following its jitter would make it flicker."""
 _MISPLACED = (0.15, 0.4)
 """Share of the nearby borders that have strayed, at which real texture starts to give way, and is gone."""
 _STRETCHED = (2.5, 4.0)
@@ -95,21 +94,18 @@ def with_rear(
     fits = softened(agreement(shown, np.where(is_object, shown, labels)) & stays_inside(flow)) * fetch(rear.seen, flow)
     in_front = np.maximum(cv2.GaussianBlur(is_object.astype(np.float32), (0, 0), 0.7), around(is_object, _FRINGE) * share)
     behind = trust * fits * (1 - in_front) * cv2.resize(moved.fitting() * moved.crisp(), labels.shape[::-1])
-    pixels = fetch(resize_picture(rear.picture, size), resized_flow(moved.flow, size), cv2.INTER_CUBIC)
+    pixels = fetch(scaled(rear.picture, size), resized_flow(moved.flow, size), cv2.INTER_CUBIC)
     total = share * in_front + behind
     return blended(real, moved.with_grain(pixels, grain), behind / total.clip(min=1e-6)), total
 
 
 def agreement(shown: np.ndarray, labels: np.ndarray) -> np.ndarray:
-    """Where two label maps are equal, or each has the other's label right next to it; bool [h,w].
+    """Where two label maps are equal, or each has the other's label right next to it; bool [h,w]. Following the jitter of a border
+    would make it flicker.
 
     Labels are rough, so the rim of a wide area that differs is left out too: it would stay behind as an outline.
     """
-    differs = shown != labels
-    agrees = np.ones_like(differs)
-    for one, other in ((shown, labels), (labels, shown)):
-        for label in np.flatnonzero(np.bincount(one[differs])).tolist():
-            agrees &= (one != label) | cv2.dilate((other == label).view(np.uint8), _SLACK).view(bool)
+    agrees = has_nearby(shown, labels)
     wide = cv2.erode((~agrees).view(np.uint8), _SLACK, iterations=3)
     return agrees & ~cv2.dilate(wide, _SLACK, iterations=5).view(bool)
 

@@ -13,6 +13,7 @@ from vidgen.media.compositing import around, blended, softened
 from vidgen.media.conditions import resize_labels
 from vidgen.media.edits import nearest_around
 from vidgen.media.footage import TILE
+from vidgen.media.loops import depths, warped
 from vidgen.media.mattes import BAND, matte
 
 _SLACK = 1.5
@@ -67,7 +68,7 @@ def underneath(labels: np.ndarray, filmed: np.ndarray, cutouts: Sequence[Cutout]
     is_near &= (labels != filmed) | np.isin(
         labels, [label for one in matted if one.thing.place is None for label in one.thing.classes]
     )
-    depth = cv2.distanceTransform(is_object.view(np.uint8), cv2.DIST_L2, 3)
+    depth = depths(is_object)
     rim, below = is_object & is_near & (depth < BAND * min(labels.shape) + 2 * _SLACK), labels.copy()
     below[rim] = labels[nearest_around(rim, ~is_object)]
     return below
@@ -94,6 +95,4 @@ def _warped(values: np.ndarray, matrix: np.ndarray, size: tuple[int, int]) -> np
     first = TILE // 2 + 0.5
     to_pixels = np.array([[TILE * across, 0, first * across - 0.5], [0, TILE * down, first * down - 0.5], [0, 0, 1]])
     scaled = to_pixels @ np.vstack([matrix, (0, 0, 1)]) @ np.linalg.inv(to_pixels)
-    return cv2.warpAffine(
-        values, scaled[:2], values.shape[1::-1], flags=cv2.INTER_CUBIC | cv2.WARP_INVERSE_MAP, borderMode=cv2.BORDER_REPLICATE
-    )
+    return warped(values, scaled[:2], values.shape[1::-1])

@@ -10,8 +10,8 @@ import cv2
 import numpy as np
 
 from vidgen.media.compositing import MARGIN, TRACES, around, blended
-from vidgen.media.conditions import resize_picture
 from vidgen.media.glimpses import Front
+from vidgen.media.loops import scaled
 from vidgen.media.membranes import membrane
 
 _BACKGROUND = 0.8
@@ -38,6 +38,6 @@ def closed(
     known = (own & (share > _REAL)) | is_covered
     if not gap.any() or not known.any():
         return picture, np.zeros_like(gap)
-    colors = np.where(is_covered[..., None], *(resize_picture(each, labels.shape) for each in (real, picture)))
+    colors = np.where(is_covered[..., None], *(scaled(each, labels.shape) for each in (real, picture)))
     colors = membrane(colors.astype(np.float32), known.astype(np.float32))
     return blended(picture, cv2.resize(cv2.convertScaleAbs(colors), picture.shape[1::-1]), around(gap, _RIM) * own), gap

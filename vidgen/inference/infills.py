@@ -15,10 +15,10 @@ import numpy as np
 from vidgen.media.areas import box_of, connected_to
 from vidgen.media.completion import completed
 from vidgen.media.compositing import MARGIN, around, blended, continued, softened
-from vidgen.media.conditions import resize_picture
 from vidgen.media.edits import nearest_around
 from vidgen.media.footage import Footage
 from vidgen.media.glimpses import Front
+from vidgen.media.loops import scaled
 from vidgen.media.motion import fetch, fetch_where, flow_within, resized_flow, stays_inside
 
 _REAL, _RIM = 0.8, 1.5
@@ -201,7 +201,7 @@ def _followed(last: Infill, footage: Footage, frame: int, front: Front) -> Infil
 
 def _change(infill: Infill, scenery: Scenery) -> _Change | None:
     """None if an infill shows something else altogether."""
-    now, then = (resize_picture(each, scenery.labels.shape).astype(np.float32) for each in (scenery.picture, infill.picture))
+    now, then = (scaled(each, scenery.labels.shape).astype(np.float32) for each in (scenery.picture, infill.picture))
     apart, known = now - infill.seen(then, cv2.INTER_LINEAR), scenery.is_known
     usual = np.median(apart[known][::16], axis=0) if known.any() else 0
     distance = cv2.blur(cv2.transform(np.abs(apart - usual), np.full((1, 3), 1 / 3)), (5, 5))

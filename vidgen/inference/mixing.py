@@ -6,8 +6,8 @@ import cv2
 import numpy as np
 
 from vidgen.media.compositing import around, blended, continued, filled_in
-from vidgen.media.conditions import resize_picture
 from vidgen.media.footage import layout_of
+from vidgen.media.loops import scaled
 
 _OPAQUE = 1 - 0.25 / 255
 """From this share on, what lies below a real pixel cannot change it."""
@@ -24,7 +24,7 @@ def mixed(drawn: np.ndarray, real: np.ndarray, layout: np.ndarray, share: np.nda
 
 def _matched(drawn: np.ndarray, real: np.ndarray, layout: np.ndarray, share: np.ndarray) -> np.ndarray:
     """The generated frame with the colors of each class shifted to those of its real pixels nearby."""
-    apart = resize_picture(real, layout.shape).astype(np.float32) - resize_picture(drawn, layout.shape)
+    apart = scaled(real, layout.shape).astype(np.float32) - scaled(drawn, layout.shape)
     change = np.zeros_like(apart)
     for label in np.unique(layout):
         inside = layout == label
@@ -38,5 +38,5 @@ def without_ghosts(drawn: np.ndarray, filmed: np.ndarray, labels: np.ndarray) ->
     if not (erased := then & ~now).any():
         return drawn
     share = around(erased, _GHOST) * (1 - around(now, _GHOST))
-    filled = filled_in(resize_picture(drawn, labels.shape), share == 0)
-    return blended(drawn, resize_picture(filled, (drawn.shape[0], drawn.shape[1])), share)
+    filled = filled_in(scaled(drawn, labels.shape), share == 0)
+    return blended(drawn, scaled(filled, (drawn.shape[0], drawn.shape[1])), share)

@@ -51,7 +51,9 @@ class Originals:
         if len(others := np.setdiff1d(footage.classes, [*self._front, *footage.movers])) == 1:
             return np.full(labels.shape, others[0])
         known = np.full(footage.size, -1)
-        for plate in plates_behind(footage, frame, tuple(sorted(self._front)), hole):
+        with footage.rounding():
+            plates = plates_behind(footage, frame, tuple(sorted(self._front)), hole)
+        for plate in plates:
             np.copyto(known, plate.labels, where=plate.labels != UNSEEN)
         if footage.revision > 8:
             np.copyto(known, footage.labels(frame), where=~hole)
@@ -62,7 +64,8 @@ class Originals:
     def _frame_of(self, labels: np.ndarray) -> int | None:
         footage = self._footage
         small = resize_labels(labels, footage.size).astype(np.uint8)
-        self._moment, self._layout = moment_of(footage, small, self._moment, self._layout), layout_of(small)
+        with footage.rounding():
+            self._moment, self._layout = moment_of(footage, small, self._moment, self._layout), layout_of(small)
         if self._moment is None or not footage.was_filmed(self._moment):
             return None
         frame = footage.views(self._moment)[0][0].frame

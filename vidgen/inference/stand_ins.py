@@ -7,62 +7,25 @@ as it fits, so that it does not change from frame to frame. It is only visible w
 from __future__ import annotations
 
 import itertools
-from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
-from typing import NamedTuple
+from collections.abc import Sequence
 
 import cv2
 import numpy as np
 
-from vidgen.inference.casting import COVERED, Presence, presence_of, roles
+from vidgen.inference.casting import COVERED, presence_of, roles
+from vidgen.inference.following import FADE, StandIn, followed
 from vidgen.inference.moved_objects import ramp
-from vidgen.media.areas import box_around, values_of
+from vidgen.media.areas import values_of
 from vidgen.media.compositing import around, blended, filled_in
 from vidgen.media.footage import MAX_CLASSES, TILE, Footage
 from vidgen.media.motion import values_at
-from vidgen.media.shapes import Shape, border_distances, fitted
 
-_ON_BORDER, _INSIDE = 0.4, 0.7
-"""A stand-in stays while this share of its outline lies on borders of its class, and this share of its area inside."""
 _MOSTLY_REAL = (0.5, 0.8)
 """Since revision 6, real pixels only show in front of a stand-in if they are this share of it; shreds may be of another object."""
 _MOST_PER_CLASS = 48
 """Bounds the work for a frame, however long the clip is."""
-_FADE = 0.25
-_SEARCHED = (3, 8)
-"""How far from its center a stand-in looks for borders: this many times its spread, and this many pixels more."""
 _REACH = 0.15
 """How far the colors of its edge fill an area that is larger than the stand-in, in units of its spread."""
-
-
-@dataclass(frozen=True, eq=False)
-class StandIn:
-    """A kept object in a generated frame.
-
-    Attributes:
-        frame: number of the kept frame that shows it.
-        pose: where it is now; see `Shape`.
-        velocity: its last change of pose.
-    """
-
-    frame: int
-    shape: Shape
-    pose: np.ndarray
-    velocity: np.ndarray
-    opacity: float
-    is_leaving: bool = False
-
-    def cover(self, mask: np.ndarray) -> None:
-        """Set its area in a mask [h,w] to 1."""
-        cv2.fillPoly(mask, [np.rint(self.shape.outline_at(self.pose)).astype(np.int32)], (1,))
-
-
-class _Try(NamedTuple):
-    """A pose from which a stand-in looks for its borders, and the index of their distances."""
-
-    one: StandIn
-    field: int
-    start: np.ndarray
 
 
 def cast(
@@ -81,9 +44,9 @@ def cast(
         wanted |= {one.shape.label for one in before}
     kept = {label: found for label in sorted(wanted) if label < MAX_CLASSES and (found := footage.specimens(label))}
     presences = {label: presence_of(label, labels, is_real) for label in kept}
-    followed = list(_followed(before, presences, nearby=footage.revision > 11))
+    before = list(followed(footage, before, presences))
     for label, specimens in kept.items():
-        earlier, covered = [one for one in followed if one.shape.label == label], real.copy()
+        earlier, covered = [one for one in before if one.shape.label == label], real.copy()
         own = [one for one in earlier if one.opacity > 0]
         for one in own:
             if not one.is_leaving:
@@ -93,7 +56,7 @@ def cast(
         for role in itertools.islice(roles(specimens, presences[label], covered, room, footage.revision), room):
             was_visible = visible_before is not None and role.area.mean_of(visible_before, role.pose / TILE) > 0.3
             one = StandIn(
-                specimens.frames[role.number], specimens.shapes[role.number], role.pose, np.zeros(4), _FADE if was_visible else 1
+                specimens.frames[role.number], specimens.shapes[role.number], role.pose, np.zeros(4), FADE if was_visible else 1
             )
             one.cover(covered)
             own.insert(0 if role.is_behind else len(own), one)
@@ -112,53 +75,6 @@ def own_objects(footage: Footage, frame: int, flow: np.ndarray) -> list[StandIn]
         for shape in found
         if not shape.is_mirrored
     ]
-
-
-def _followed(stand_ins: Sequence[StandIn], presences: Mapping[int, Presence], *, nearby: bool) -> Iterator[StandIn]:
-    """The stand-ins of some classes one frame later. A fast object outruns its old outline, so the nearest shape is tried too.
-
-    Args:
-        nearby: whether borders are only searched for around them.
-    """
-    tries, fields, corners = list[_Try](), list[np.ndarray](), list[tuple[int, ...]]()
-    for label, presence in presences.items():
-        if not (own := [one for one in stand_ins if one.shape.label == label]):
-            continue
-        expected = np.stack([one.pose for one in own]) + np.stack([one.velocity for one in own]) * (1, 1, 0, 0)
-        jumps = dict(_jumps(expected, presence.shapes))
-        box = _searched(np.vstack([expected, *jumps.values()]), presence.mask.shape) if nearby else np.s_[0:, 0:]
-        for index, one in enumerate(own):
-            tries += [_Try(one, len(fields), start) for start in (expected[index], jumps.get(index)) if start is not None]
-        fields.append(border_distances(presence.mask[box]))
-        corners.append((box[1].start, box[0].start, 0, 0))
-    if not tries:
-        return
-    owners = np.array([each.field for each in tries])
-    origins = np.array(corners)[owners]
-    poses, on_border = fitted(
-        [each.one.shape for each in tries], np.stack([each.start for each in tries]) - origins, fields, owners
-    )
-    for one, numbers in itertools.groupby(range(len(tries)), lambda number: tries[number].one):
-        first, *others = numbers
-        best = others[0] if others and on_border[others[0]] > on_border[first] + 0.2 else first
-        pose, mask = poses[best] + origins[best], presences[one.shape.label].mask
-        is_leaving = bool(one.is_leaving or on_border[best] < _ON_BORDER or one.shape.mean_of(mask, pose) < _INSIDE)
-        opacity = min(1, one.opacity + (-_FADE if is_leaving else _FADE))
-        yield StandIn(one.frame, one.shape, pose, (one.velocity + pose - one.pose) / 2, opacity, is_leaving)
-
-
-def _searched(poses: np.ndarray, size: Sequence[int]) -> tuple[slice, slice]:
-    reach = _SEARCHED[0] * poses[:, 2:] + _SEARCHED[1]
-    return box_around(np.vstack([poses[:, :2] - reach, poses[:, :2] + reach]), 0, size)
-
-
-def _jumps(expected: np.ndarray, shapes: Sequence[Shape]) -> Iterator[tuple[int, np.ndarray]]:
-    """The index of each pose [N,4] whose nearest shape is within reach and of about its size, with the pose of that shape."""
-    if shapes:
-        poses = np.array([shape.pose for shape in shapes])
-        nearest = poses[np.abs(poses - expected[:, None]).sum(axis=2).argmin(axis=1)]
-        is_near = (np.abs(nearest - expected) < expected[:, (2, 3, 2, 3)] * (4, 4, 0.2, 0.2)).all(axis=1)
-        yield from zip(np.flatnonzero(is_near).tolist(), nearest[is_near], strict=True)
 
 
 def drawn_over(
@@ -189,7 +105,9 @@ def drawn_over(
         texture = _texture(footage, one, there, scale)
         if footage.revision < 13:
             texture = filled_in(texture, alone)
-        share = inside * around(alone, reach * scale.mean()) * one.opacity
+        # While one takes the place of another, the network's frame must not show through both.
+        opacity = one.opacity * (2 - one.opacity) if footage.revision > 13 else one.opacity
+        share = inside * around(alone, reach * scale.mean()) * opacity
         box = result[start[1] : stop[1], start[0] : stop[0]]
         box[:] = blended(box, texture, share)
     return result

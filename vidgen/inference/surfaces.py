@@ -18,8 +18,8 @@ import numpy as np
 
 from vidgen.media.areas import box_of
 from vidgen.media.compositing import blended
-from vidgen.media.conditions import resize_picture
 from vidgen.media.footage import MAX_CLASSES, TILE, Footage
+from vidgen.media.loops import depths, scaled, warped
 from vidgen.media.motion import fine_flow, rough_flow
 from vidgen.media.swatches import RADIUS, SIDE, Source, Swatches
 
@@ -62,11 +62,12 @@ class Patch:
 
     def placed(self, values: np.ndarray, start: np.ndarray, step: np.ndarray, size: Sequence[int]) -> np.ndarray:
         """Its pixels or its mask on a grid of (width, height) that begins at `start` in the label map, with this `step`."""
-        flags, border = (cv2.INTER_CUBIC, cv2.BORDER_REPLICATE) if values.ndim == 3 else (cv2.INTER_LINEAR, cv2.BORDER_CONSTANT)
         sides = np.array(values.shape[1::-1])
         density = sides / len(self.mask) / self.scale
         matrix = np.column_stack([np.diag(step * density), (start - self.center) * density + (sides - 1) / 2])
-        return cv2.warpAffine(values, matrix, size, flags=flags | cv2.WARP_INVERSE_MAP, borderMode=border)
+        if values.ndim == 3:
+            return warped(values, matrix, size)
+        return cv2.warpAffine(values, matrix, size, flags=cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP)
 
     def share(self, start: np.ndarray, step: np.ndarray, size: Sequence[int]) -> np.ndarray:
         """How much it hides of what lies below it, on such a grid."""
@@ -127,13 +128,13 @@ def patched(
     if not classes and not before:
         return picture, []
     edges, rim = cv2.morphologyEx(labels, cv2.MORPH_GRADIENT, np.ones((3, 3), np.uint8)), _RIM * swatches.cell
-    inner = cv2.distanceTransform((edges == 0).view(np.uint8), cv2.DIST_L2, 3).clip(max=rim) / rim
+    inner = depths(edges == 0).clip(max=rim) / rim
     room = inner * (1 - real)
     bare, in_gap = swatches.cells_of(room).copy(), np.zeros(cells.shape, bool) if gap is None else swatches.cells_of(gap)
-    ground = _Ground(swatches, picture, resize_picture(picture, labels.shape), labels, cells, bare, in_gap)
+    ground = _Ground(swatches, picture, scaled(picture, labels.shape), labels, cells, bare, in_gap)
     patches: list[Patch] = []
     if before and picture_before is not None:
-        flow = (rough_flow if footage.revision > 11 else fine_flow)(ground.small, resize_picture(picture_before, labels.shape))
+        flow = (rough_flow if footage.revision > 11 else fine_flow)(ground.small, scaled(picture_before, labels.shape))
         patches += _carried_on(ground, before, swatches.cells_of(flow), inner)
     opacity = 1 if picture_before is None else _FADE_IN
     patches += [one for label in classes for one in _new_patches(ground, label, opacity)]

@@ -20,13 +20,14 @@ from vidgen.inference.backdrops import Backdrop, backdrop, uncovered
 from vidgen.inference.changes import Thing, changes_in
 from vidgen.inference.continuation import Continuation, agreement, continuation_of, grain_of, with_rear
 from vidgen.inference.cutouts import cutouts_of, underneath, with_cutouts
+from vidgen.inference.following import StandIn
 from vidgen.inference.gaps import closed
 from vidgen.inference.infills import Infill, infilled
 from vidgen.inference.mixing import mixed, without_ghosts
 from vidgen.inference.moments import RESEMBLANCE, moment_of, resemblances
 from vidgen.inference.moved_objects import moved_classes, ramp
 from vidgen.inference.notches import without_notches
-from vidgen.inference.stand_ins import StandIn, cast, drawn_over, own_objects
+from vidgen.inference.stand_ins import cast, drawn_over, own_objects
 from vidgen.inference.surfaces import Patch, patched
 from vidgen.media.compositing import softened
 from vidgen.media.conditions import resize_labels
@@ -89,7 +90,14 @@ def textured(
         labels, unedited: its map, int, at any size; and the map that was edited into it, if that is known.
         infill: one to go on with, instead of that of the last frame.
     """
-    labels = resize_labels(labels, footage.size).astype(np.uint8)
+    with footage.rounding():
+        return _textured(footage, drawn, labels, last, unedited, infill)
+
+
+def _textured(
+    footage: Footage, drawn: np.ndarray, labels: np.ndarray, last: Recall | None, unedited: np.ndarray | None, infill: Infill | None
+) -> tuple[np.ndarray, Recall]:
+    labels = resize_labels(labels.astype(np.uint8), footage.size)
     original = labels if unedited is None else resize_labels(unedited, footage.size).astype(np.uint8)
     moment = moment_of(footage, original, last.moment if last else None, last.original if last else None)
     if moment is not None and footage.was_filmed(moment):

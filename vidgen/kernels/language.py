@@ -19,7 +19,7 @@ from dataclasses import dataclass, field
 from typing import NamedTuple, TypeAlias
 
 LANES = 8
-FLOAT, INDEX, INT, BOOL = "float", "i64", "i32", "i1"
+FLOAT, INDEX, INT, BYTE, BOOL = "float", "i64", "i32", "i8", "i1"
 Number: TypeAlias = "Value | float"
 _INTERLEAVED = (0, 8, 1, 9, 4, 12, 5, 13), (2, 10, 3, 11, 6, 14, 7, 15)
 _PAIRED = (0, 2, 8, 10, 4, 6, 12, 14), (1, 3, 9, 11, 5, 7, 13, 15)
@@ -91,6 +91,7 @@ class Value:
     __rfloordiv__ = _operator(None, "udiv", swapped=True)
     __mod__ = _operator(None, "urem")
     __and__ = _operator(None, "and")
+    __or__ = _operator(None, "or")
     __lt__ = _operator("fcmp olt", "icmp slt")
     __le__ = _operator("fcmp ole", "icmp sle")
     __gt__ = _operator("fcmp ogt", "icmp sgt")
@@ -112,10 +113,15 @@ class Value:
         return _type(self.kind, self.lanes)
 
     def to(self, kind: str) -> Value:
-        """The same in another kind of number. A float loses its fraction, and must fit."""
+        """The same in another kind of number. A float loses its fraction, and must fit. Bytes have no sign."""
         if kind == self.kind:
             return self
-        code = "sitofp" if kind == FLOAT else "fptosi" if self.kind == FLOAT else "trunc" if kind == INT else "sext"
+        if self.kind in (BYTE, BOOL):
+            code = "uitofp" if kind == FLOAT else "zext"
+        elif kind == BYTE and self.kind == FLOAT:
+            return self.to(INT).to(BYTE)
+        else:
+            code = "sitofp" if kind == FLOAT else "fptosi" if self.kind == FLOAT else "sext" if kind == INDEX else "trunc"
         return emit(f"{code} {self} to {_type(kind, self.lanes)}", kind, self.lanes)
 
     def __abs__(self) -> Value:
@@ -302,7 +308,7 @@ class Array:
         count = max(index.lanes if isinstance(index, Value) else 1 for index in indices)
         if count == 1:
             lanes = _lanes(indices[-1])
-            return emit(f"load {_type(self.kind, lanes)}, {self._address(indices)}, align 4", self.kind, lanes)
+            return emit(f"load {_type(self.kind, lanes)}, {self._address(indices)}, align 1", self.kind, lanes)
         # Single loads, since the gather instruction is slower on many processors.
         result = Value("poison", self.kind, count)
         for lane in range(count):
@@ -312,7 +318,7 @@ class Array:
 
     def __setitem__(self, key: Number | Span | tuple[Number | Span, ...], number: Number) -> None:
         indices = self._complete(key)
-        _write(f"store {value(number, self.kind, _lanes(indices[-1]))}, {self._address(indices)}, align 4")
+        _write(f"store {value(number, self.kind, _lanes(indices[-1]))}, {self._address(indices)}, align 1")
 
     def _complete(self, key: Number | Span | tuple[Number | Span, ...]) -> tuple[Number | Span, ...]:
         indices = key if isinstance(key, tuple) and not isinstance(key, Span) else (key,)

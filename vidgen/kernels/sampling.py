@@ -8,6 +8,7 @@ from collections.abc import Callable
 from torch import Tensor
 
 from vidgen.kernels.compiler import Kernel, dense
+from vidgen.kernels.cubics import TAPS, cubic_window, place_within
 from vidgen.kernels.language import (
     INDEX,
     INT,
@@ -27,9 +28,6 @@ from vidgen.kernels.language import (
     where,
     zeros,
 )
-
-_KEYS = -0.75
-_TAPS = 4
 
 
 def bilinear(image: Tensor, flow: Tensor) -> Tensor:
@@ -62,11 +60,6 @@ def noise(tile: Tensor, flow: Tensor) -> Tensor:
     return result
 
 
-def _place(place: Value, length: Value, margin: int = 0) -> Value:
-    """A coordinate at most `margin` outside of a side. NaN is its middle, as in `flow.warp.bounded`."""
-    return where(place.equals(place), place, (length - 1) * 0.5).clamp(-margin, length - 1 + margin)
-
-
 def _between(rows: tuple[Value, Value], columns: tuple[Value, Value], down: Value, right: Value) -> Callable[[Array], Value]:
     """Interpolation in a flattened plane; `rows` are where two rows begin."""
     corners = [[row + column for column in columns] for row in rows]
@@ -85,7 +78,7 @@ def _sample(planes: Array, flow: Array, result: Array, *, interpolates: bool) ->
     for n, row in rows_of(result):
         for span in spans(width):
             dx, dy = flow[n, 0, row, span], flow[n, 1, row, span]
-            x, y = _place(span.places() + dx, width), _place(row + dy, height)
+            x, y = place_within(span.places() + dx, width), place_within(row + dy, height)
             if interpolates:
                 left, top = x.to(INT), y.to(INT)
                 rows = top * width, minimum(top + 1, height - 1) * width
@@ -99,19 +92,6 @@ def _sample(planes: Array, flow: Array, result: Array, *, interpolates: bool) ->
                     result[n, channel, row, span] = planes.part(n, channel)[places]
 
 
-def _cubic(place: Value) -> tuple[Value, list[Value]]:
-    """Where the window around a coordinate begins, and its weights."""
-
-    def near(distance: Value) -> Value:
-        return (distance * (_KEYS + 2) - (_KEYS + 3)) * distance * distance + 1
-
-    def far(distance: Value) -> Value:
-        return ((distance * _KEYS - 5 * _KEYS) * distance + 8 * _KEYS) * distance - 4 * _KEYS
-
-    beyond = place - place.floor()
-    return place.floor().to(INT) - 1, [far(beyond + 1), near(beyond), near(1 - beyond), far(2 - beyond)]
-
-
 @Kernel
 def _add_bicubic(so_far: Array, planes: Array, flow: Array, share: Array, result: Array) -> None:
     count, num_channels, height, width = result.shape
@@ -119,26 +99,26 @@ def _add_bicubic(so_far: Array, planes: Array, flow: Array, share: Array, result
         require_shape(array, count, channels, height, width)
 
     def add(n: Value, row: Value, span: Span) -> None:
-        left, across = _cubic(_place(span.places() + flow[n, 0, row, span], width, 2))
-        top, down = _cubic(_place(row + flow[n, 1, row, span], height, 2))
+        left, across = cubic_window(place_within(span.places() + flow[n, 0, row, span], width, 2))
+        top, down = cubic_window(place_within(row + flow[n, 1, row, span], height, 2))
 
         def add_window(read: Callable[[Array, Value], list[Value]]) -> None:
             for channel in loop(num_channels):
                 plane, sums = planes.part(n, channel), zeros()
-                for y in loop(_TAPS):
+                for y in loop(TAPS):
                     weight = where(y < 2, where(y < 1, *down[:2]), where(y < 3, *down[2:]))
                     sums.value += total(map(operator.mul, read(plane, y), across)) * weight
                 result[n, channel, row, span] += sums.value.clamp(-1, 1) * share[n, 0, row, span]
 
         def inside(plane: Array, y: Value) -> list[Value]:
             """The row of a window is one load."""
-            return transposed([plane[Span(corner + y * width, _TAPS)] for corner in corners])
+            return transposed([plane[Span(corner + y * width, TAPS)] for corner in corners])
 
         def at_edge(plane: Array, y: Value) -> list[Value]:
-            return [plane[(top + y).clamp(0, height - 1) * width + (left + x).clamp(0, width - 1)] for x in range(_TAPS)]
+            return [plane[(top + y).clamp(0, height - 1) * width + (left + x).clamp(0, width - 1)] for x in range(TAPS)]
 
         corners = [(top * width + left).pick(lane).to(INDEX) for lane in range(span.lanes)]
-        is_inside = ((left >= 0) & (left + _TAPS <= width) & (top >= 0) & (top + _TAPS <= height)).all()
+        is_inside = ((left >= 0) & (left + TAPS <= width) & (top >= 0) & (top + TAPS <= height)).all()
         with when(is_inside):
             add_window(inside)
         with when(~is_inside):

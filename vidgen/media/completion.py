@@ -13,7 +13,7 @@ import numpy as np
 
 from vidgen.media.areas import box_of, boxes_of
 from vidgen.media.compositing import blended
-from vidgen.media.conditions import resize_picture
+from vidgen.media.loops import scaled
 from vidgen.media.patch_search import Shifts, looked_up, shifts_for
 
 _SEAM = 18
@@ -71,7 +71,7 @@ def _cells_around(pixels: np.ndarray, scale: float, count: int, step: int) -> li
 
 def _corrections(picture: np.ndarray, shifts: Shifts) -> np.ndarray:
     """What to add to each piece, so that it meets its neighbors and the rim in the same color; float32 [rows,columns,3]."""
-    colors = cv2.blur(resize_picture(picture, shifts.hole.shape).astype(np.float32), (3, 3))
+    colors = cv2.blur(scaled(picture, shifts.hole.shape).astype(np.float32), (3, 3))
     corrections = np.zeros((*shifts.is_used.shape, 3), np.float32)
     if (box := box_of(shifts.is_used)) is None:
         return corrections

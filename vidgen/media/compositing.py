@@ -14,10 +14,12 @@ from dataclasses import replace
 import cv2
 import numpy as np
 
+from vidgen.kernels import pictures
 from vidgen.media.areas import connected_to
 from vidgen.media.bridges import bridged
 from vidgen.media.frames import Frame
 from vidgen.media.label_motion import Arrangement, ObjectMotion, Placement, arrange
+from vidgen.media.loops import depths, is_worth_a_kernel
 from vidgen.media.mattes import matte
 
 MARGIN = 1 / 40
@@ -129,7 +131,10 @@ def _mixed(under: np.ndarray, over: np.ndarray, share: np.ndarray) -> np.ndarray
 
 def blended(under: np.ndarray, over: np.ndarray, share: np.ndarray) -> np.ndarray:
     """One picture over another, uint8 [H,W,3] both, by a share of any size, float32."""
-    share = cv2.resize(share, under.shape[1::-1])
+    if share.shape != under.shape[:2]:
+        share = cv2.resize(share, under.shape[1::-1])
+    if is_worth_a_kernel(share.shape, under, over):
+        return pictures.blended(under, over, share)
     return cv2.blendLinear(under, over, 1 - share, share)
 
 
@@ -142,7 +147,7 @@ def around(mask: np.ndarray, margin: float) -> np.ndarray:
     """float32 [H,W]: 1 up to `margin` pixels from bool [H,W], falling to 0 at twice that."""
     if not mask.any():
         return np.zeros(mask.shape, np.float32)
-    return (2 - cv2.distanceTransform((~mask).astype(np.uint8), cv2.DIST_L2, 3) / np.float32(margin)).clip(0, 1)
+    return (2 - depths(~mask) / np.float32(margin)).clip(0, 1)
 
 
 def continued(values: np.ndarray, known: np.ndarray, num_halvings: int = 2) -> np.ndarray:

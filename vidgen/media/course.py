@@ -13,13 +13,17 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
+from vidgen.kernels import inversion
 from vidgen.media.bumps import Bumps, bells_at, centers_of
+from vidgen.media.loops import is_worth_a_kernel
 from vidgen.media.motion import values_at
 
 CELL = 4
 """Fields have one value for this many pixels, down and across."""
 NUM_CAMERA = 4
 """Parameters of the camera: its turn about three axes, in pixels at the center, and the distance traveled, in frames."""
+_SHARES = np.arange(1, 17, dtype=np.float32).clip(max=8) / 8
+"""How much of a flow each step of its inversion tries to undo."""
 
 
 @dataclass(frozen=True)
@@ -141,9 +145,11 @@ def _inverted(forward: np.ndarray) -> np.ndarray:
     """The flow back [h,w,2], for a flow [2,h,w]. Steps are shorter where it stretches, since plain iteration diverges there."""
     stretch = 1 + np.abs(np.concatenate(np.gradient(forward, axis=(1, 2)))).sum(axis=0)
     fields = cv2.merge([*forward, *[1 / cv2.dilate(stretch, np.ones((3, 3), np.uint8))] * 2])
+    if is_worth_a_kernel(fields.shape):
+        return cv2.merge(list(inversion.inverted(fields, _SHARES)))
     places = np.indices(stretch.shape, np.float32)[::-1].copy()
     flow = np.zeros_like(places)  # in planes, which NumPy adds several times as quickly
-    for share in np.arange(1, 17, dtype=np.float32).clip(max=8) / 8:
+    for share in _SHARES:
         found = np.stack(cv2.split(values_at(fields, (places + flow).transpose(1, 2, 0))))
         flow -= (flow + share * found[:2]) * found[2:]
     return cv2.merge(list(flow))

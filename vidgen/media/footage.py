@@ -8,6 +8,7 @@ from __future__ import annotations
 import functools
 from collections import deque
 from collections.abc import Iterable, Iterator, Sequence
+from contextlib import AbstractContextManager
 from dataclasses import asdict, fields
 
 import cv2
@@ -17,6 +18,7 @@ from safetensors.numpy import load, save
 from vidgen import processors
 from vidgen.errors import CheckpointError
 from vidgen.media import images, reel
+from vidgen.media.close_ups import close_up
 from vidgen.media.compositing import filled_in
 from vidgen.media.conditions import resize_labels, resize_picture
 from vidgen.media.course import Course
@@ -24,6 +26,7 @@ from vidgen.media.depths import NUM_MAPS, Depths, scenery_in
 from vidgen.media.glimpses import Front, Glimpses
 from vidgen.media.kept_frames import MOST_SPACING, Archive, Reels, View, reading
 from vidgen.media.kept_stills import Stills, carried
+from vidgen.media.loops import kernels_allowed, scaled
 from vidgen.media.motion import fetch, resized_flow, stays_inside
 from vidgen.media.passing_plates import PassingPlate
 from vidgen.media.plates import Plate, fixed_plate, handheld_plate
@@ -38,7 +41,7 @@ TILE = 4
 MAX_CLASSES = 255
 _MOST_ENCODERS = 4
 """Each holds up to 100 MB of frames."""
-_REVISION = 13
+_REVISION = 14
 _REACH, _FADE = 48, 5
 """Frames by which the clip is continued, and over how many of them it fades."""
 _BEYOND = 16
@@ -129,9 +132,10 @@ class Footage:
             adds courses, 4 keeps every frame, 5 adds swatches, 6 adds copies, groups and the plate, 7 adds passing plates,
             8 adds mattes and closes gaps, 9 adds infills, 10 makes partly hidden subjects whole, 11 adds the rear layer,
             12 adds mirror images and searches more quickly, 13 restores the contrast of patches, and is quicker with
-            infills and stand-ins.
+            infills and stand-ins, 14 adds close-ups and uses kernels.
         camera_gain: before revision 3, the share of a measured camera movement that is followed at once beyond the clip.
         specimens: the kept objects of a class; None for surfaces such as the sky, even if a piece is sometimes cut off.
+        close_up: a larger view of the shape in a kept frame, and its frame; None if there is none, and before revision 14.
         passing_plate: the empty scene behind some classes in a kept frame; None if no other frame shows any of it.
         cutout: the surroundings of a shape in a kept frame: pixels, their corner (x, y), and their number per pixel of a map.
             Since revision 13, the colors of the shape go on beyond its outline.
@@ -159,9 +163,14 @@ class Footage:
         self._rear = functools.cache(functools.partial(self._read_rear, archive))
         self.picture, self.keyframe = functools.lru_cache(4)(self._kept.picture), self._kept.keyframe
         self.specimens = functools.cache(self._specimens)
+        self.close_up = functools.cache(self._close_up)
         self.cutout = functools.lru_cache(64)(self._cutout)
         self.passing_plate = functools.lru_cache(2)(self._passing_plate)
         self._moments = range(-_BEYOND, len(self._layouts) + _BEYOND)
+
+    def rounding(self) -> AbstractContextManager[None]:
+        """A block in which pixels are computed as its revision asks."""
+        return kernels_allowed(self.revision > 13)
 
     @functools.cached_property
     def layouts(self) -> np.ndarray:
@@ -208,6 +217,10 @@ class Footage:
         if self.revision > 11:
             found += [(frame, shape.mirrored()) for frame, shape in found]
         return Specimens(found) if found else None
+
+    def _close_up(self, frame: int, shape: Shape) -> tuple[int, Shape] | None:
+        specimens = self.specimens(shape.label)
+        return close_up(specimens, frame, shape, self.keyframe, self.size) if specimens and self.revision > 13 else None
 
     def _cutout(self, frame: int, shape: Shape) -> tuple[np.ndarray, np.ndarray, np.ndarray]:
         picture, outline = self.keyframe(frame), (shape.mirrored() if shape.is_mirrored else shape).outline_at(shape.pose)
@@ -312,8 +325,8 @@ class Footage:
         """The blend of one or two views, uint8 [H,W,3] at `size`."""
         moved = []
         for view in views:
-            picture = resize_picture(self.picture(view.frame), size)
-            moved.append(picture if view.flow is None else fetch(picture, resized_flow(view.flow, size), cv2.INTER_CUBIC))
+            picture = scaled(self.picture(view.frame), size)
+            moved.append(picture.copy() if view.flow is None else fetch(picture, resized_flow(view.flow, size), cv2.INTER_CUBIC))
         if len(views) == 1:
             return moved[0]
         share = cv2.resize(np.divide(views[0].weight, views[0].weight + views[-1].weight), size[::-1])

@@ -13,6 +13,7 @@ from vidgen.media.areas import values_of
 from vidgen.media.compositing import MARGIN, TRACES, continued
 from vidgen.media.conditions import resize_labels, resize_picture
 from vidgen.media.kept_frames import Reels
+from vidgen.media.loops import depths
 from vidgen.media.motion import fetch, resized_flow, stays_inside
 from vidgen.media.plates import gain_of, gray_of
 from vidgen.media.scenery import Sight, inverse, scenery_flow
@@ -159,7 +160,7 @@ class Glimpses:
 
 def _room_around(objects: np.ndarray) -> np.ndarray:
     """The distance to the nearest pixel of a mask, in margins; float32 [h,w]."""
-    distances = cv2.distanceTransform((~objects).view(np.uint8), cv2.DIST_L2, 3)
+    distances = depths(~objects)
     return distances.clip(max=sum(objects.shape)) / np.float32(MARGIN * min(objects.shape))
 
 

@@ -43,11 +43,12 @@ class Member:
         right = np.add(self.corner, (width - 1, height - 1)) - high * spreads
         return np.stack([np.hstack([centers, spreads]) for centers in (left, right)])
 
-    def overlaps(self, same: np.ndarray, silhouettes: np.ndarray, poses: np.ndarray) -> np.ndarray:
+    def overlaps(self, same: np.ndarray, silhouettes: np.ndarray, poses: np.ndarray, least_inside: float = 1) -> np.ndarray:
         """Intersection over union with some silhouettes [N,M] at `poses` [...,N,4]; 0 for those that would be mostly hidden.
 
         Args:
             same: bool [h,w], where the map has its class. A silhouette may be hidden there, and outside the map.
+            least_inside: down to this share of a silhouette, only its part inside the map must be mostly visible.
         """
         kinds = _OTHER + same.astype(np.uint8)
         kinds[self.box] += self.mask
@@ -55,8 +56,10 @@ class Member:
         x, y, cell_areas = grids_of(poses)
         x, y = ((places + 1).clip(0, length - 1) for places, length in zip((x, y), kinds.shape[::-1], strict=True))
         found = kinds.take(y[..., None] * kinds.shape[1] + x[..., None, :]).reshape(*poses.shape[:-1], -1)
-        own, other = (((found == kind) & silhouettes).sum(axis=-1) for kind in (_OWN, _OTHER))
-        return (own > _LEAST_VISIBLE * silhouettes.sum(axis=1)) * own / (self.mask.sum() / cell_areas + other)
+        own, other, outside = (((found == kind) & silhouettes).sum(axis=-1) for kind in (_OWN, _OTHER, _OUTSIDE))
+        whole = silhouettes.sum(axis=1)
+        is_visible = own > _LEAST_VISIBLE * np.maximum(whole - outside, least_inside * whole)
+        return is_visible * own / (self.mask.sum() / cell_areas + other)
 
 
 def members_of(areas: Iterable[Area], size: Sequence[int]) -> list[Member]:

@@ -5,6 +5,8 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
+from vidgen.media.loops import depths
+
 BAND = 1 / 80
 """How deep into a label the background may reach, as a fraction of the shorter side."""
 _CONTRAST = (15, 40)
@@ -47,7 +49,7 @@ def _smoothed(mask: np.ndarray, doubt: np.ndarray, sigma: float) -> np.ndarray:
 
 
 def _depth(mask: np.ndarray) -> np.ndarray:
-    return cv2.distanceTransform(mask.view(np.uint8), cv2.DIST_L2, 3).clip(max=sum(mask.shape))
+    return depths(mask).clip(max=sum(mask.shape))
 
 
 def _mean_nearby(colors: np.ndarray, where: np.ndarray, reach: float) -> np.ndarray:

@@ -8,7 +8,9 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
+from vidgen.kernels import pictures
 from vidgen.media.areas import boxes_of
+from vidgen.media.loops import is_worth_a_kernel
 
 _NEIGHBORHOOD, _NOISE, _CONTRAST = 10.0, 8.0, 45.0
 _SMOOTHING = 1 / 200
@@ -53,7 +55,13 @@ def fetch(
     picture: np.ndarray, flow: np.ndarray, interpolation: int = cv2.INTER_LINEAR, border: int = cv2.BORDER_REPLICATE
 ) -> np.ndarray:
     """result(p) = picture(p + flow(p)); by default with the border repeated."""
+    if _has_kernel(picture, flow, interpolation, border):
+        return pictures.fetched(picture, flow)
     return cv2.remap(picture, *_targets(flow), interpolation, borderMode=border)
+
+
+def _has_kernel(picture: np.ndarray, flow: np.ndarray, interpolation: int, border: int) -> bool:
+    return (interpolation, border) == (cv2.INTER_CUBIC, cv2.BORDER_REPLICATE) and is_worth_a_kernel(flow.shape, picture)
 
 
 def _targets(flow: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
@@ -73,6 +81,10 @@ def fetch_where(
     needed: np.ndarray, picture: np.ndarray, flow: np.ndarray, interpolation: int, border: int = cv2.BORDER_REPLICATE
 ) -> np.ndarray:
     """`fetch` for a slow interpolation. Pixels that are not `needed`, bool [H,W], may be 0."""
+    if _has_kernel(picture, flow, interpolation, border):
+        return pictures.fetched(picture, flow, needed)
+    if (interpolation, border) == (cv2.INTER_LANCZOS4, cv2.BORDER_REFLECT) and is_worth_a_kernel(flow.shape, picture):
+        return pictures.fetched_sharply(picture, flow, needed)
     (x, y), result = _targets(flow), np.zeros((*needed.shape, *picture.shape[2:]), picture.dtype)
     for box in boxes_of(needed):
         result[box] = cv2.remap(picture, x[box], y[box], interpolation, borderMode=border)

@@ -15,8 +15,9 @@ import cv2
 import numpy as np
 from numpy.lib.stride_tricks import sliding_window_view
 
-from vidgen.media.conditions import resize_picture
+from vidgen.kernels import patch_sums
 from vidgen.media.edits import nearest_around
+from vidgen.media.loops import is_worth_a_kernel, scaled
 from vidgen.media.membranes import known_means, membrane
 
 _RADIUS = 3
@@ -104,7 +105,7 @@ def _sides(hole: np.ndarray) -> list[int]:
 
 def _features(picture: np.ndarray, labels: np.ndarray, hole: np.ndarray) -> list[np.ndarray]:
     """Color, texture and class, float32 [h,w,C] each. Without the texture, smooth patches would win: they are the mean of all."""
-    colors = 255 * (resize_picture(picture, labels.shape) / np.float32(255)) ** np.float32(_GAMMA)
+    colors = 255 * (scaled(picture, labels.shape) / np.float32(255)) ** np.float32(_GAMMA)
     gray, known = colors.mean(axis=2), cv2.erode((~hole).astype(np.float32), np.ones((3, 3), np.uint8))
     slopes = cv2.merge([np.abs(cv2.Sobel(gray, -1, *order, ksize=1, scale=0.5)) * known for order in ((1, 0), (0, 1))])
     texture = np.sqrt(cv2.blur(slopes, (5, 5)).clip(min=0) / cv2.blur(known, (5, 5)).clip(min=1e-3)[..., None])
@@ -145,8 +146,8 @@ class _Level:
         self._nearest_source, self._nearest_cell = _nearest(is_source), _nearest(self._is_used)
         depths = looked_up(cv2.distanceTransform(hole.view(np.uint8), cv2.DIST_L2, 3), self._places)
         self._say = 1.3 ** -depths.clip(max=8)  # the rim knows best
-        reached = self._places[:, None] + np.argwhere(_PATCH)
-        self._reached = np.ravel_multi_index((reached[..., 0], reached[..., 1]), self._padded.shape[:2]).ravel()
+        self._inside = np.flatnonzero(np.pad(hole, _RADIUS))
+        self._has_kernels = is_worth_a_kernel((len(self._places), _SIDE**2))
 
     def searched(self, coarser: Shifts | None, random: np.random.RandomState) -> Shifts:
         """Its shifts, from those of the level before."""
@@ -192,31 +193,51 @@ class _Level:
         self, sources: np.ndarray, others: list[np.ndarray], random: np.random.RandomState
     ) -> tuple[np.ndarray, np.ndarray]:
         """The best of each patch's source, those of its neighbors, some nearby, and `others`; and what they cost."""
-        offsets, own = self._offsets(sources), self._rows(self._places)
+        offsets = self._offsets(sources)
         continued = [self._places + looked_up(offsets, self._cells + step) for step in (*_ADJACENT, *3 * _ADJACENT)]
         nearby = [sources + random.randint(-reach, reach + 1, sources.shape) for reach in _JITTERS]
         choices = looked_up(self._nearest_source, np.stack([sources, *continued, *nearby, *others]))
-        costs = np.full(choices.shape[:2], np.inf, np.float32)
-        keys, present = _keys(choices), _keys(sources)
-        for number, choice in enumerate(choices):
-            if len(new := np.flatnonzero((keys[number] != present) | (number == 0))):
-                apart = cv2.absdiff(self._rows(choice[new]), own[new]).astype(np.float32)
-                costs[number, new] = np.einsum("ij,ij->i", apart, apart)
+        keys = _keys(choices)
+        is_new = keys != _keys(sources)
+        is_new[0] = True
+        costs = self._distances(choices, is_new)
         costs += np.abs(choices - self._places, dtype=np.float32) @ self._tolls + looked_up(self._prices, choices)
         num_continued = sum(keys == _keys(one) for one in continued[: len(_ADJACENT)])
         best = (costs * _COHERENCE**num_continued).argmin(axis=0), np.arange(len(sources))
         return choices[best], costs[best]
 
+    def _distances(self, choices: np.ndarray, is_wanted: np.ndarray) -> np.ndarray:
+        """The squared distance of each patch to its choices [K,N,2]; infinite where it is not wanted, bool [K,N]."""
+        if self._has_kernels:
+            return patch_sums.distances(self._padded, self._places, choices, is_wanted, _SIDE)
+        found, own = np.full(is_wanted.shape, np.inf, np.float32), self._rows(self._places)
+        for number, choice in enumerate(choices):
+            if len(new := np.flatnonzero(is_wanted[number])):
+                apart = cv2.absdiff(self._rows(choice[new]), own[new]).astype(np.float32)
+                found[number, new] = np.einsum("ij,ij->i", apart, apart)
+        return found
+
+    @functools.cached_property
+    def _reached(self) -> np.ndarray:
+        """The flat indices of the pixels of all patches."""
+        reached = self._places[:, None] + np.argwhere(_PATCH)
+        return np.ravel_multi_index((reached[..., 0], reached[..., 1]), self._padded.shape[:2]).ravel()
+
     def _vote(self, sources: np.ndarray, weights: np.ndarray) -> None:
         """Give each pixel of the hole the weighted mean of the patches that cover it."""
+        inside = self._inside
+        if self._has_kernels:
+            found = patch_sums.votes(self._padded, self._places, sources, weights, _SIDE)
+            found = found.reshape(-1, found.shape[2]).take(inside, axis=0)
+            self._fill(found[:, :_LOOKS] / found[:, -1:])
+            return
         weights, values = np.repeat(weights, _SIDE**2), self._rows(sources).reshape(len(self._reached), -1)
-        inside = np.flatnonzero(np.pad(self._hole, _RADIUS))
         total, *sums = (np.bincount(self._reached, weights * value, inside[-1] + 1)[inside] for value in (1, *values[:, :_LOOKS].T))
         self._fill(np.stack(sums, axis=1) / total[:, None])
 
     def _fill(self, looks: np.ndarray) -> None:
-        self._features[self._hole, :_LOOKS] = np.rint(looks)
-        self._padded[:] = np.pad(self._features, [(_RADIUS, _RADIUS)] * 2 + [(0, 0)], mode="edge")
+        self._padded.reshape(-1, self._padded.shape[2])[self._inside, :_LOOKS] = np.rint(looks)
+        self._padded[:] = cv2.copyMakeBorder(self._features, _RADIUS, _RADIUS, _RADIUS, _RADIUS, cv2.BORDER_REPLICATE)
 
 
 def _keys(places: np.ndarray) -> np.ndarray:

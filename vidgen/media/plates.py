@@ -10,8 +10,8 @@ import numpy as np
 
 from vidgen.media.completion import completed
 from vidgen.media.compositing import MARGIN, around, traces
-from vidgen.media.conditions import resize_picture
 from vidgen.media.landmarks import Landmarks, Warp, panorama
+from vidgen.media.loops import scaled
 from vidgen.media.membranes import continued_labels
 
 UNSEEN = 255
@@ -84,7 +84,7 @@ class Plate:
         gone = is_empty & ~np.isin(filmed, self.classes)
         if not gone.any():
             return np.zeros(labels.shape, np.float32)
-        now, empty = (resize_picture(each, labels.shape).astype(np.float32) for each in (real, self.picture))
+        now, empty = (scaled(each, labels.shape).astype(np.float32) for each in (real, self.picture))
         gain = gain_of(empty[::8, ::8], now[::8, ::8], np.isin(filmed[::8, ::8], self.classes))
         apart = np.abs(cv2.blur(now - gain * empty, (3, 3))).sum(axis=2)
         return traces(is_empty & (apart > 3 * self.tolerance), gone)
@@ -151,7 +151,7 @@ def _detail(gray: np.ndarray) -> np.ndarray:
 
 def gray_of(picture: np.ndarray, size: tuple[int, ...]) -> np.ndarray:
     """A picture, uint8 [H,W,3], in gray at `size`."""
-    return cv2.cvtColor(resize_picture(picture, (size[0], size[1])), cv2.COLOR_RGB2GRAY)
+    return cv2.cvtColor(scaled(picture, (size[0], size[1])), cv2.COLOR_RGB2GRAY)
 
 
 def _still_classes(maps: np.ndarray, grays: np.ndarray) -> np.ndarray:

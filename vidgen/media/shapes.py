@@ -9,6 +9,7 @@ import cv2
 import numpy as np
 
 from vidgen.media.areas import Area, largest_areas
+from vidgen.media.loops import depths
 from vidgen.media.motion import values_in
 
 LEAST_PIXELS, _LEAST_SPREAD, MOST_PER_CLASS = 60, 2.0, 12
@@ -105,7 +106,7 @@ def border_distances(mask: np.ndarray, window: int = 3) -> np.ndarray:
     """The distance to the outermost pixels of a mask, bool [h,w], negative inside; float32. A `window` of 5 is more accurate."""
 
     def depth(area: np.ndarray) -> np.ndarray:
-        return cv2.distanceTransform(area.view(np.uint8), cv2.DIST_L2, window).clip(max=mask.size)
+        return depths(area, window).clip(max=mask.size)
 
     left, top, width, height = cv2.boundingRect(mask.view(np.uint8))
     box = np.s_[max(0, top - 2) : top + height + 2, max(0, left - 2) : left + width + 2]  # most classes are small

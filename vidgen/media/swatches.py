@@ -9,7 +9,7 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from vidgen.media.conditions import resize_picture
+from vidgen.media.loops import depths, scaled
 
 RADIUS = 9
 """Of a swatch, in cells."""
@@ -65,7 +65,7 @@ class Swatches:
         self._frames, self._labels_of, self._picture_of = frames, labels_of, picture_of
         self._size: tuple[int, int] = labels_of(frames[0]).shape
         self.cell = max(2, round(min(self._size) / _CELLS))
-        pictures = (resize_picture(picture_of(frame), self._size) for frame in frames)
+        pictures = (scaled(picture_of(frame), self._size) for frame in frames)
         cells = np.stack([np.dstack([self.colors_of(picture), self._means(_grain(picture))]) for picture in pictures])
         labels = np.stack([self.cells_of(labels_of(frame)) for frame in frames])
         counts = np.bincount(labels.ravel())
@@ -136,8 +136,8 @@ class Swatches:
         if is_mirrored:
             column = self._labels.shape[2] - SIDE - column
         inside = self.surroundings((self._labels_of(frame) == label).view(np.uint8), (row, column), cv2.BORDER_CONSTANT)
-        mask = (cv2.distanceTransform(inside, cv2.DIST_L2, 3) / self.cell - 0.5).clip(0, 1) * _disc(len(inside))
-        pixels = self.surroundings(resize_picture(self._picture_of(frame), size), (row, column))
+        mask = (depths(inside.view(bool)) / self.cell - 0.5).clip(0, 1) * _disc(len(inside))
+        pixels = self.surroundings(scaled(self._picture_of(frame), size), (row, column))
         return (cv2.flip(pixels, 1), cv2.flip(mask, 1)) if is_mirrored else (pixels, mask)
 
     def surroundings(self, values: np.ndarray, place: tuple[int, int], border: int = cv2.BORDER_REPLICATE) -> np.ndarray:
@@ -171,6 +171,7 @@ def _piece(values: np.ndarray, corner: tuple[int, int], size: tuple[int, int], b
     return cv2.warpAffine(values, shift, size, flags=cv2.INTER_NEAREST, borderMode=border)
 
 
+@functools.cache
 def _disc(side: int) -> np.ndarray:
     distances = np.hypot(*(np.mgrid[:side, :side] - (side - 1) / 2)) / (side / 2)
     return np.interp(distances, (_SOLID, 1), (1, 0)).astype(np.float32)

@@ -98,3 +98,9 @@ def test_earlier_footage_keeps_the_rounding_of_opencv(monkeypatch, revision, exp
     monkeypatch.setattr(arrays, "_function_at", lambda address: calls.append(address) or function_at(address))
     approach(stored, count=3)
     assert bool(calls) == expected
+
+
+def test_a_close_up_may_exceed_the_number_of_stand_ins_for_a_while(monkeypatch):
+    monkeypatch.setattr("vidgen.inference.stand_ins._MOST_PER_CLASS", 1)
+    counts = [len(stand_ins) for _, stand_ins in approach(content())]
+    assert (max(counts), counts[-1]) == (2, 1)

@@ -32,3 +32,11 @@ def test_outlines_of_any_length_follow_their_objects_together_as_they_do_alone()
     assert on_border.tolist() == [1, 1, 1]
     alone = [fitted([shape], shape.pose[None], [distances], np.zeros(1, int))[0][0] for shape in shapes]
     np.testing.assert_allclose(poses, alone, atol=1e-4)
+
+
+def test_a_crowd_has_more_points_than_opencv_samples_at_once():
+    labels = cv2.circle(np.zeros((100, 100), np.uint8), (50, 50), 32, (1,), cv2.FILLED)
+    (shape,) = shapes_of(labels, 1)
+    poses, _ = fitted([shape] * 200, np.tile(shape.pose + 1, (200, 1)), [border_distances(labels == 1)], np.zeros(200, int))
+    assert 200 * len(shape.outline) > 1 << 15
+    np.testing.assert_allclose(poses, [shape.pose] * 200, atol=0.3)

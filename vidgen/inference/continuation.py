@@ -100,8 +100,7 @@ def with_rear(
 
 
 def agreement(shown: np.ndarray, labels: np.ndarray) -> np.ndarray:
-    """Where two label maps are equal, or each has the other's label right next to it; bool [h,w]. Following the jitter of a border
-    would make it flicker.
+    """Where two label maps are equal, or each has the other's label right next to it, since borders jitter; bool [h,w].
 
     Labels are rough, so the rim of a wide area that differs is left out too: it would stay behind as an outline.
     """

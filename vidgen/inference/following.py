@@ -19,7 +19,7 @@ _ON_BORDER, _INSIDE = 0.4, 0.7
 _JUMP, _HANDING_OVER = 0.2, -0.15
 """How much more of its outline must lie on borders, for a stand-in to jump, and for a close-up to take its place."""
 _MOST_GROWTH = 0.15
-"""That it is expected to repeat from one frame to the next."""
+"""Share of its size by which it may be expected to grow from one frame to the next."""
 _SOFT = 1.25
 """Magnification from which it looks for a close-up."""
 _SEARCHED = (3, 8)

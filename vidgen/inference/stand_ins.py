@@ -52,7 +52,7 @@ def cast(
             if not one.is_leaving:
                 one.cover(covered)
         visible_before = None if layout_before is None else layout_before == label
-        room = _MOST_PER_CLASS - len(earlier)
+        room = max(0, _MOST_PER_CLASS - len(earlier))  # close-ups come on top
         for role in itertools.islice(roles(specimens, presences[label], covered, room, footage.revision), room):
             was_visible = visible_before is not None and role.area.mean_of(visible_before, role.pose / TILE) > 0.3
             one = StandIn(

@@ -56,7 +56,7 @@ def fetched_sharply(picture: np.ndarray, flow: np.ndarray, needed: np.ndarray) -
 
 
 def warped(picture: np.ndarray, matrix: np.ndarray, size: Sequence[int]) -> np.ndarray:
-    """The same through an affine map [2,3] from the result, which has this (width, height), into the picture."""
+    """Like `fetched`, through an affine map [2,3] from the result, which has this (width, height), into the picture."""
     result = np.empty((size[1], size[0], _CHANNELS), np.uint8)
     _warp(*_source(picture), np.ascontiguousarray(matrix, np.float32), rows(result))
     return result

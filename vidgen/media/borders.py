@@ -60,7 +60,8 @@ class Distances:
     def __init__(self, labels: np.ndarray, classes: np.ndarray, expected: np.ndarray | None = None) -> None:
         by_class = np.argsort(classes.ravel(), kind="stable")
         self._size, self._fields, self._points, self._sides = labels.shape, [], by_class // 2, np.argsort(by_class).reshape(-1, 2).T
-        present, starts, self._counts = (each.tolist() for each in np.unique(classes.ravel()[by_class], True, False, True))
+        ordered = classes.ravel()[by_class]
+        present, starts, self._counts = (each.tolist() for each in np.unique(ordered, return_index=True, return_counts=True))
         self._corners = np.zeros((2, classes.size), np.float32)
         for label, start, count in zip(present, starts, self._counts, strict=True):
             own = np.s_[start : start + count]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import itertools
 from collections.abc import Sequence
 from dataclasses import dataclass
 
@@ -16,6 +17,8 @@ _NEIGHBORHOOD, _NOISE, _CONTRAST = 10.0, 8.0, 45.0
 _SMOOTHING = 1 / 200
 _MIN_SIZE = 32
 """OpenCV's fast preset reads out of bounds in smaller pictures."""
+_MOST_REMAPPED = 32_000
+"""OpenCV refuses wider maps."""
 
 _TOLERANCE = 4.0
 """Factor for the deviation that counts as doubtful in clean pictures, since flicker disturbs the search."""
@@ -99,10 +102,11 @@ def values_at(values: np.ndarray, places: np.ndarray, interpolation: int = cv2.I
 
 def values_in(fields: Sequence[np.ndarray], counts: Sequence[int], x: np.ndarray, y: np.ndarray) -> np.ndarray:
     """`values_at` columns and rows [K,N] of several fields [h,w], each of which has the next `count` places along N."""
-    x, y, found, start = x.astype(np.float32), y.astype(np.float32), np.empty(x.shape, np.float32), 0
-    for field, count in zip(fields, counts, strict=True):
-        own, start = np.s_[:, start : start + count], start + count
-        found[own] = cv2.remap(field, x[own], y[own], cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
+    x, y, found = x.astype(np.float32), y.astype(np.float32), np.empty(x.shape, np.float32)
+    for field, (first, stop) in zip(fields, itertools.pairwise(itertools.accumulate(counts, initial=0)), strict=True):
+        for start in range(first, stop, _MOST_REMAPPED):
+            own = np.s_[:, start : min(stop, start + _MOST_REMAPPED)]
+            found[own] = cv2.remap(field, x[own], y[own], cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
     return found
 
 

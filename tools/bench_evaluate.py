@@ -6,9 +6,9 @@
 
 The plain script works like published ones: for each metric it goes through the clip, reads the frames from their files, estimates
 flow with the same engine at full size if the metric needs it, and measures. Its feature network runs in plain PyTorch. Both must
-give the same scores to a thousandth, since vidgen rounds flow to half precision. "cold" is the first measurement of a clip; "warm"
-has measured another output of the same clip before. Compare processor seconds if other programs are running, and elapsed seconds
-otherwise.
+give the same scores to one or two thousandths, since vidgen rounds flow to half precision. "cold" is the first measurement of a
+clip; "warm" has measured another output of the same clip before. Compare processor seconds if other programs are running, and
+elapsed seconds otherwise.
 """
 
 from __future__ import annotations
@@ -50,6 +50,8 @@ from vidgen.weights.pretrained import load as load_pretrained
 
 KEYS = ("warp_error@1", "warp_error_target@1", "tof", "psnr", "ssim", "feature_distance")
 MEMORY_FRAMES = (60, 480)
+RELATIVE = np.array([2e-3 if key == "tof" else 1e-3 for key in KEYS])
+"""Allowed relative differences. tOF compares the flows themselves: in 24 frames at 1280x720, it differs by 0.14 %."""
 ONE_MATCH = 5e-7
 """Allowed difference of a warping error near 0. Rounding can flip a doubtful match, in OpenCV too: a change of its smoothness in
 the seventh digit moves the target's error at 1280x720 by 2e-7."""
@@ -90,7 +92,7 @@ def _show_speed(folder: Path, width: int, height: int, num_frames: int, num_turn
             turn |= {name: _timed(_ours, folder) for name in ("vidgen, cold", "vidgen, warm")}
             shutil.rmtree(folder / "cache")
             scores = {name: found for name, (_, found) in turn.items()}
-            if not all(np.allclose(scores["plain script"], other, rtol=1e-3, atol=ONE_MATCH) for other in scores.values()):
+            if not all(np.allclose(scores["plain script"], other, rtol=RELATIVE, atol=ONE_MATCH) for other in scores.values()):
                 raise click.ClickException(f"the scores differ: {json.dumps(scores)}")
             for name, (spent, _) in turn.items():
                 times[name].append(spent)

@@ -119,9 +119,10 @@ def _normal_equations(
         of_camera: see `Points.slopes`.
     """
     rows = np.vstack([(of_camera * normals).sum(axis=1), misses])
-    whole = np.hstack([rows @ rows[:NUM_CAMERA].T, *((normals[:, None] * rows) @ bumps.heights.T)])
+    products = np.hstack([rows @ rows[:NUM_CAMERA].T, *((normals[:, None] * rows) @ bumps.heights.T)])
+    camera, pull = products[:-1], products[-1]
     xx, xy, yy = bumps.products(normals[[0, 0, 1]] * normals[[0, 1, 1]])
-    total, (across, down) = np.empty((whole.shape[1],) * 2), (np.s_[NUM_CAMERA : -len(xx)], np.s_[-len(xx) :])
-    total[:NUM_CAMERA], total[:, :NUM_CAMERA] = whole[:-1], whole[:-1].T
-    total[across, across], total[across, down], total[down, across], total[down, down] = xx, xy, xy, yy
-    return total, whole[-1]
+    total = np.empty((len(pull), len(pull)))
+    total[:NUM_CAMERA], total[:, :NUM_CAMERA] = camera, camera.T
+    total[NUM_CAMERA:, NUM_CAMERA:] = np.block([[xx, xy], [xy, yy]])
+    return total, pull

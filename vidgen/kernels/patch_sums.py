@@ -28,6 +28,17 @@ def _corner(features: Array, place: Array, side: int) -> tuple[Value, Value]:
     return row, start
 
 
+def _distance(features: Array, place: Array, other: Array, side: int) -> Value:
+    (row, start), (top, left), sums = _corner(features, place, side), _corner(features, other, side), zeros()
+    for y in loop(side):
+        apart = [
+            features[row + y, Span(start + x)].to(FLOAT) - features[top + y, Span(left + x)].to(FLOAT)
+            for x in range(0, side * LANES, LANES)
+        ]
+        sums.value += total(each * each for each in apart)
+    return sums.value.sum()
+
+
 @ArrayKernel
 def _distances(features: Array, places: Array, choices: Array, is_wanted: Array, result: Array, *, side: int) -> None:
     require_shape(choices, *result.shape, 2)
@@ -35,16 +46,7 @@ def _distances(features: Array, places: Array, choices: Array, is_wanted: Array,
     for number in loop(result.shape[1]):
         for choice in loop(result.shape[0]):
             with when(~is_wanted[choice, number].equals(0)):
-                corners, sums = (
-                    [_corner(features, each, side) for each in (places.part(number), choices.part(choice, number))],
-                    zeros(),
-                )
-                for y in loop(side):
-                    own, other = (
-                        [features[row + y, Span(start + x * LANES)].to(FLOAT) for x in range(side)] for row, start in corners
-                    )
-                    sums.value += total((apart := a - b) * apart for a, b in zip(own, other, strict=True))
-                result[choice, number] = sums.value.sum()
+                result[choice, number] = _distance(features, places.part(number), choices.part(choice, number), side)
 
 
 @ArrayKernel

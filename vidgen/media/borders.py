@@ -58,8 +58,10 @@ class Distances:
     """
 
     def __init__(self, labels: np.ndarray, classes: np.ndarray, expected: np.ndarray | None = None) -> None:
+        self._size, self._fields = labels.shape, []
+        # Each point is sampled in the fields of its two classes. The samples are sorted by class, and `_sides` sorts them back.
         by_class = np.argsort(classes.ravel(), kind="stable")
-        self._size, self._fields, self._points, self._sides = labels.shape, [], by_class // 2, np.argsort(by_class).reshape(-1, 2).T
+        self._points, self._sides = by_class // 2, np.argsort(by_class).reshape(-1, 2).T
         ordered = classes.ravel()[by_class]
         present, starts, self._counts = (each.tolist() for each in np.unique(ordered, return_index=True, return_counts=True))
         self._corners = np.zeros((2, classes.size), np.float32)

@@ -30,14 +30,16 @@ def close_up(
     growth = np.log(specimens.poses[:, 2:] / shape.pose[2:])
     fits, larger = overlaps(shape, specimens.silhouettes) - _STRETCH * np.ptp(growth, axis=1), growth.mean(axis=1)
     fits *= (larger > np.log(_LARGER[0])) & (larger < np.log(_LARGER[1])) & (specimens.are_mirrored == shape.is_mirrored)
+    numbers = [number for number in np.argsort(-fits, kind="stable")[:_MOST_COMPARED].tolist() if fits[number] > _LEAST_OVERLAP]
+    if not numbers:
+        return None
     best, least, own = None, np.inf, _colors(picture_of(frame), shape, size)
-    for number in np.argsort(-fits, kind="stable")[:_MOST_COMPARED].tolist():
-        if fits[number] > _LEAST_OVERLAP:
-            there, other = specimens.frames[number], specimens.shapes[number]
-            first, second = np.stack([own, _colors(picture_of(there), other, size)])[:, shape.silhouette & other.silhouette]
-            apart = np.abs(first - second).mean() / ((first + second).mean() / 2 + _DARK)
-            if apart < _MOST_APART and (cost := apart - _PREFERRED * larger[number]) < least:
-                best, least = (there, other), cost
+    for number in numbers:
+        there, other = specimens.frames[number], specimens.shapes[number]
+        first, second = np.stack([own, _colors(picture_of(there), other, size)])[:, shape.silhouette & other.silhouette]
+        apart = np.abs(first - second).mean() / ((first + second).mean() / 2 + _DARK)
+        if apart < _MOST_APART and (cost := apart - _PREFERRED * larger[number]) < least:
+            best, least = (there, other), cost
     return best
 
 

@@ -8,44 +8,78 @@ from collections.abc import Sequence
 UNLABELED = "unlabeled"
 
 _SYNONYMS = {
-    "sky": "sky other, clouds",
+    "sky": "sky other, cloud",
     "building": "building other",
     "tree": "vegetation",
-    "sidewalk": "pavement",
-    "lane marking": "road line, lanemkgsdriv, lanemkgsnondriv, lane marking general",
-    "crosswalk": "crosswalk plain, lane marking crosswalk",
+    "road": "street, roadway",
+    "sidewalk": "pavement, footpath",
+    "lane marking": "road line, road marking, lane line, marking, lane mkgs driv, lane mkgs non driv",
+    "crosswalk": "lane marking crosswalk, zebra crossing",
+    "ego vehicle": "ego car, ego, car hood, bonnet",
     "pole": "column pole",
-    "sign": "traffic sign, signsymbol, signboard, traffic sign front",
-    "traffic light": "trafficlight",
-    "car": "vehicle",
-    "truck": "truck bus",
-    "person": "pedestrian",
+    "sign": "traffic sign, road sign, sign symbol, signboard, signage",
+    "traffic light": "traffic signal",
+    "car": "vehicle, automobile",
+    "truck": "truck bus, lorry",
+    "train": "on rails, tram",
+    "person": "pedestrian, people, human",
     "rider": "cyclist, bicyclist",
-    "motorcycle": "motorcyclescooter, motorbike, minibike",
-    UNLABELED: "unlabelled, void",
+    "bicycle": "bike",
+    "motorcycle": "motorcycle scooter, motorbike, minibike, motor, scooter",
+    UNLABELED: "unlabelled, void, none",
 }
 _SUBCLASSES = {
-    "building": "house, skyscraper, tower, wall, archway, bridge, tunnel, fence",
+    "building": "house, skyscraper, tower, garage, wall, archway, bridge, tunnel, fence",
     "wall": "wall brick, wall concrete, wall other, wall stone",
-    "fence": "guard rail, barrier, railing",
-    "tree": "vegetationmisc, plant, bush, palm, terrain, mountain, hill",
-    "terrain": "grass, field, earth",
-    "road": "lane marking, parking, ground, roadshoulder, rail track, railroad, bike lane, service lane, manhole, ego vehicle",
+    "fence": "guard rail, barrier, railing, temporary barrier",
+    "tree": "vegetation misc, plant, bush, palm, terrain, mountain, hill",
+    "terrain": "grass, field, earth, land, sand, snow",
+    "road": "lane marking, parking, ground, road shoulder, rail track, railroad, bike lane, service lane, driveway,"
+    " manhole, pothole, catch basin, ego vehicle",
+    "parking": "parking slot, parking aisle",
     "lane marking": "crosswalk",
-    "sidewalk": "path, curb, curb cut, pedestrian area, parkingblock",
-    "pole": "polegroup, utility pole, street light, streetlight, traffic sign frame, trafficcone, sign",
-    "sign": "traffic light, traffic sign back, stop sign, misc text, billboard, banner",
-    "car": "suvpickuptruck, van, truck, other vehicle, othermoving, license plate",
-    "truck": "bus, caravan, trailer, train, on rails",
-    "person": "child, rider",
+    "ego vehicle": "car mount",
+    "sidewalk": "path, curb, curb cut, pedestrian area, traffic island, parking block",
+    "pole": "pole group, utility pole, street light, traffic sign frame, traffic cone, sign",
+    "sign": "traffic light, traffic sign back, stop sign, parking sign, misc text, billboard, banner",
+    "car": "suv pickup truck, van, truck, other vehicle, other moving, wheeled slow, license plate",
+    "truck": "bus, caravan, trailer",
+    "bus": "train",
+    "person": "child, person group, cart luggage pram, rider",
     "rider": "motorcyclist, other rider, bicycle",
     "bicycle": "motorcycle",
     UNLABELED: "static, dynamic, other, out of roi, rectification border",
 }
 """The classes that each one replaces where they are missing. The ego vehicle's hood hides road, so road is drawn there."""
 
-_STANDARD = {other: name for name, others in _SYNONYMS.items() for other in others.split(", ")}
 _PARENTS = {child: name for name, children in _SUBCLASSES.items() for child in children.split(", ")}
+_STANDARD = {
+    other.replace(" ", ""): name
+    for name in (*_SYNONYMS, *_SUBCLASSES, *_PARENTS)
+    for other in (name, *_SYNONYMS.get(name, name).split(", "))
+}
+"""By any spelling in lower case without spaces."""
+_QUALIFIER = re.compile(r" - .*| \(.*")
+"""The rest of "Lane Marking - Dashed Line" and of "Traffic Sign (Front)"."""
+
+
+def standard_name(name: str) -> str:
+    """The usual name of a class of streets, however it is spelled; other names in lower-case words.
+
+    Example:
+        >>> standard_name("RoadLines"), standard_name("Traffic Sign (Front)"), standard_name("Tea_Pot")
+        ('lane marking', 'sign', 'tea pot')
+    """
+    for part in (name, _QUALIFIER.sub("", name)):
+        letters = "".join(_words(part))
+        for singular in (letters, letters.removesuffix("s"), letters.removesuffix("es")):
+            if singular in _STANDARD:
+                return _STANDARD[singular]
+    return " ".join(_words(name)) or name
+
+
+def _words(name: str) -> list[str]:
+    return re.findall(r"[^\W_]+", name.casefold())
 
 
 def lineage(name: str) -> tuple[str, ...]:
@@ -55,8 +89,7 @@ def lineage(name: str) -> tuple[str, ...]:
         >>> lineage("TrafficLight")
         ('traffic light', 'sign', 'pole')
     """
-    words = " ".join(re.findall(r"[^\W_]+", name.casefold())) or name
-    standard = _STANDARD.get(words, words)
+    standard = standard_name(name)
     return (standard, *lineage(_PARENTS[standard])) if standard in _PARENTS else (standard,)
 
 
@@ -75,6 +108,8 @@ def is_street(names: Sequence[str]) -> bool:
 
 def nearest_classes(names: Sequence[str], known: Sequence[str]) -> dict[int, int]:
     """For each class of `names` the one of `known` with the same name, or else its closest relative, if it has any.
+
+    The same spelling comes first, then the same standard name, then the closest more general class, then any other relative.
 
     Example:
         >>> nearest_classes(["cyclist", "sky", "boat"], ["sky", "pedestrian"])

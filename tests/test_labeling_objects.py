@@ -16,11 +16,11 @@ from vidgen.labeling.objects import TrackedObjects, outlined
 from vidgen.labeling.outlines import Embedding, Outliner
 from vidgen.labeling.painted import PaintedFrame
 from vidgen.labeling.prompts import Prompt, painted_prompts, typed_prompts, with_classes
-from vidgen.labeling.sam import Proposal
 from vidgen.labeling.tracking import overlap
 from vidgen.media import labels
 from vidgen.media.frames import open_source
 from vidgen.media.images import write_png
+from vidgen.weights.sam import Proposal
 
 TABLE = with_classes(None, list("abcdefgh"))
 

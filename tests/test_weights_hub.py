@@ -3,11 +3,13 @@
 import errno
 import hashlib
 import threading
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import nullcontext
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from types import SimpleNamespace
 
 import pytest
+import torch
 from huggingface_hub import constants, file_download
 
 from vidgen import cli, progress
@@ -15,7 +17,7 @@ from vidgen.errors import CheckpointError
 from vidgen.weights import hub
 
 CONTENT = bytes(range(250)) * 8000
-NETWORK = hub.Network("maker/small", "a" * 40, {hub.WEIGHTS: hashlib.sha256(CONTENT).hexdigest()})
+NETWORK = hub.Network("maker/small", "a" * 40, {hub.WEIGHTS: hashlib.sha256(CONTENT).hexdigest()}, lambda _: torch.nn.Linear(2, 2))
 
 
 class Handler(BaseHTTPRequestHandler):
@@ -56,6 +58,16 @@ def test_a_network_is_downloaded_once_with_progress(server):
     assert ((folder / hub.WEIGHTS).read_bytes(), megabytes[-1]) == (CONTENT, 2)
     server.requests = 0
     assert (hub.fetch(NETWORK), server.requests) == (folder, 0)
+
+
+def test_a_network_is_checked_and_built_once_whoever_asks(server, monkeypatch):
+    random_state = torch.get_rng_state()
+    with ThreadPoolExecutor(3) as pool:
+        first, *others = pool.map(torch.inference_mode()(hub.load), [NETWORK] * 3)
+    monkeypatch.delattr(hashlib, "file_digest")
+    assert all(other is first for other in [*others, hub.load_if_available(NETWORK, otherwise="")])
+    assert torch.equal(torch.get_rng_state(), random_state)
+    assert not first.weight.is_inference()
 
 
 @pytest.mark.parametrize(("content", "reason"), [(CONTENT[::-1], "wrong SHA-256"), (CONTENT[:999], "failed")], ids=["other", "cut"])
@@ -105,4 +117,4 @@ def test_the_command_says_why_it_cannot_download(capsys, names, code, reason):
 
 @pytest.mark.long
 def test_the_real_dinov2_loads_by_name(real_weights):
-    assert hub.load_dinov2(hub.fetch(hub.DINOV2)).channels == 384
+    assert hub.load(hub.DINOV2).channels == 384

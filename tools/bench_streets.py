@@ -102,7 +102,7 @@ def of_drive(result: np.ndarray, real: np.ndarray, classes: np.ndarray, table: l
 
 def similarity(result: np.ndarray, real: np.ndarray) -> float:
     """The mean cosine between DINOv2's patch features at 336x252."""
-    network = hub.load_dinov2(hub.fetch(hub.DINOV2))
+    network = hub.load(hub.DINOV2)
     ours, true = (torch.cat([network(to_tensor(resize_image(one, (252, 336)))[None]) for one in side]) for side in (result, real))
     return float(torch.cosine_similarity(ours, true).mean())
 

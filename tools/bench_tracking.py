@@ -19,10 +19,10 @@ import numpy as np
 
 import vidgen
 from vidgen.labeling.overpainting import depth
-from vidgen.labeling.sam import MAX_POINTERS, Memory, Sam
 from vidgen.labeling.tracking import overlap, sigmoid
 from vidgen.media.frames import open_source
 from vidgen.weights import hub
+from vidgen.weights.sam import MAX_POINTERS, Memory, Sam
 
 METHODS = ("mask", "box", "click", "head", "sam-alone")
 _TOLERANCE = 0.008
@@ -75,7 +75,7 @@ def measure(sam: Sam, folder: Path, method: str, out: Path) -> list[float]:
 
 def tracking_table(folders: Sequence[Path], methods: Sequence[str], keep: Path | None) -> None:
     """Print a line for each method and clip, and the means; `keep` gets the label maps as METHOD/NAME.mkv."""
-    sam = Sam(hub.fetch(hub.SAM))
+    sam = hub.load(hub.SAM)
     print("method | clip | J | F | confidence | CPU s | frames with J < .5 | of those named lost | named lost with J > .7")
     with tempfile.TemporaryDirectory() as scratch:
         for method in methods:

@@ -21,12 +21,11 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 
 from vidgen.imaging.conditions import resize_image, resize_labels
-from vidgen.labeling import sam
 from vidgen.media import images, labels
 from vidgen.media.frames import open_source
 from vidgen.scene.street.library import components
 from vidgen.scene.street.textures import local_mean
-from vidgen.weights import hub
+from vidgen.weights import hub, sam
 
 CAMVID = labels.named("camvid")
 TABLE = labels.LabelTable((*CAMVID.names, "terrain"), (*CAMVID.colors, (152, 251, 152)), tuple(range(13)))
@@ -86,7 +85,7 @@ def features_of(pixels: np.ndarray, cache: Path) -> Tensor:
     """DINOv2's features, [rows,columns,channels]."""
     if not cache.exists():
         size = 14 * ROWS, 14 * round(ROWS * pixels.shape[1] / len(pixels))
-        np.save(cache, hub.load_dinov2(hub.fetch(hub.DINOV2))(as_tensor(resize_image(pixels, size)))[0].half().numpy())
+        np.save(cache, hub.load(hub.DINOV2)(as_tensor(resize_image(pixels, size)))[0].half().numpy())
     return torch.from_numpy(np.load(cache)).float().permute(1, 2, 0)
 
 
@@ -175,7 +174,7 @@ def main() -> None:
         for label, left, top, right, bottom in boxes:
             classes[top:bottom, left:right] = TABLE.names.index(label)
         examples += 5 * [(features_of(frames[name], cache / f"{name}.npy"), classes)]
-    head, outliner = fit(examples), sam.Sam(hub.fetch(hub.SAM))
+    head, outliner = fit(examples), hub.load(hub.SAM)
     for number, (name, pixels) in enumerate(frames.items(), 1):
         if not name.startswith(("suburb", HELD_OUT)):  # the videos are blurred and overexposed, and only teach the head
             continue

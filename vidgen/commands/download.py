@@ -28,7 +28,7 @@ class Download(Task):
         """Fetch what is missing, and check what is there."""
         return {network.name: str(hub.fetch(network)) for network in self._networks()}
 
-    def _networks(self) -> list[hub.Network]:
+    def _networks(self) -> list[hub.Network[Any]]:
         known = hub.NETWORKS | {network.repository: network for network in hub.NETWORKS.values()}
         if unknown := [name for name in self.names if name not in known]:
             raise ConfigError(f"{unknown[0]!r} is no pretrained network; expected {' or '.join(hub.NETWORKS)}")

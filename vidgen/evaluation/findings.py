@@ -43,7 +43,7 @@ class Finder:
     def __init__(self, inputs: Inputs, options: Options, flow_from: str | None) -> None:
         self._inputs, self._options, self._flow_from = inputs, options, flow_from
         self._rate = float(inputs.playing_rate)
-        self._identity = IdentityTracker(hub.load_dinov2(hub.fetch(hub.DINOV2)), self._rate) if options.identity else None
+        self._identity = IdentityTracker(hub.load(hub.DINOV2), self._rate) if options.identity else None
         self._output: Inspector | None = None
         self._reference: Inspector | None = None
         self._labels: _LabelMaps | None = None

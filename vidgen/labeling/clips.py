@@ -34,7 +34,6 @@ from vidgen.labeling.parts import find_parts
 from vidgen.labeling.places import output_places
 from vidgen.labeling.prompts import Method, Prompt, background_of, shows_objects, typed_prompts, with_classes
 from vidgen.labeling.propagation import SceneLabeler
-from vidgen.labeling.sam import Sam
 from vidgen.labeling.teacher import Teacher
 from vidgen.labeling.writing import LabeledFrame, overlay
 from vidgen.media.frames import FOLDER_FRAME_RATE, FrameSource, open_source
@@ -272,13 +271,13 @@ def learn(
     known, background = _with_objects(found, known, typed, is_asked=method == "sam")
     table, complete, sam = output_table(known), [item.index for item in found if item.is_complete], None
     if background is not None:
-        outliner = Outliner.load() if method == "auto" else Outliner(Sam(hub.fetch(hub.SAM)) if method == "sam" else None)
+        outliner = Outliner.load() if method == "auto" else Outliner(hub.load(hub.SAM) if method == "sam" else None)
         found, sam = list(outlined(outliner, source, found, typed, table, background)), outliner.sam
     consulted = None
     if method == "dinov2":
-        consulted = Teacher(features, Path(teacher or hub.fetch(hub.DINOV2)))
-    elif method == "auto" and background is None and (folder := hub.find(hub.DINOV2, otherwise="learning without it")):
-        consulted = Teacher(features, folder)
+        consulted = Teacher(features, Path(teacher) if teacher else None)
+    elif method == "auto" and background is None and hub.find(hub.DINOV2, otherwise="learning without it"):
+        consulted = Teacher(features)
     parts, tracked, teach = find_parts(source), None, _Trainer(source, table, features, seed, consulted)
     by_part = [[item for item in found if item.index in part] for part in parts]
     for part in (part for part, own in zip(parts, by_part, strict=True) if not own):

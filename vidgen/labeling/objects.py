@@ -24,11 +24,11 @@ from vidgen.labeling.overpainting import enclosed
 from vidgen.labeling.painted import PaintedFrame, frame_label
 from vidgen.labeling.prompts import Prompt, painted_prompts
 from vidgen.labeling.refine import refine
-from vidgen.labeling.sam import Sam
 from vidgen.labeling.tracking import CERTAIN, Mask, Tracker, between, sigmoid
 from vidgen.labeling.writing import LabeledFrame
 from vidgen.media.frames import Frame, FrameSource
 from vidgen.media.labels import LabelTable
+from vidgen.weights.sam import Sam
 
 log = logging.getLogger(__name__)
 

@@ -16,10 +16,10 @@ from vidgen.imaging.motion import reduced
 from vidgen.labeling.overpainting import depth, is_stroke
 from vidgen.labeling.painted import alignment
 from vidgen.labeling.prompts import Point, Prompt
-from vidgen.labeling.sam import BOTTOM_RIGHT, INSIDE, OUTSIDE, TOP_LEFT, Features, Sam
 from vidgen.labeling.tracking import overlap
 from vidgen.media.label_images import SAME_COLOR_DISTANCE
 from vidgen.weights import hub
+from vidgen.weights.sam import BOTTOM_RIGHT, INSIDE, OUTSIDE, TOP_LEFT, Features, Sam
 
 _SIDE = 896
 """Pixels of the square in which SAM sees a prompted frame; at the size for tracking, clicks find only parts of objects."""
@@ -60,8 +60,8 @@ class Outliner:
         Raises:
             CheckpointError: the download failed.
         """
-        folder = hub.find(hub.SAM, otherwise="following objects by their look and motion instead, which is less accurate")
-        return cls(None if folder is None else Sam(folder))
+        instead = "following objects by their look and motion instead, which is less accurate"
+        return cls(hub.load_if_available(hub.SAM, otherwise=instead))
 
     def embed(self, pixels: np.ndarray) -> Embedding:
         """Do the slow part for a frame ahead, so that `outline` answers at once."""

@@ -34,7 +34,7 @@ class Teacher(FrameFeatures):
     """The fine features of the usual backbone, which give the outlines, and those of DINOv2 in place of its deep ones.
 
     Args:
-        path: the weights of DINOv2, or their folder.
+        path: the weights of DINOv2, or their folder; by default the published ones.
 
     Attributes:
         file: of those weights.
@@ -43,10 +43,11 @@ class Teacher(FrameFeatures):
         CheckpointError: they are missing, or something else.
     """
 
-    def __init__(self, usual: FrameFeatures, path: Path) -> None:
+    def __init__(self, usual: FrameFeatures, path: Path | None = None) -> None:
         super().__init__(usual.network)
-        self.file = path / hub.WEIGHTS if path.is_dir() else path
-        self._deep = hub.load_dinov2(self.file)
+        place = path or hub.fetch(hub.DINOV2)
+        self.file = place / hub.WEIGHTS if place.is_dir() else place
+        self._deep = hub.load(hub.DINOV2) if path is None else hub.load_dinov2(path)
         self.channels = (*usual.channels[:_NUM_FINE_TAPS], self._deep.channels)
 
     @torch.inference_mode()

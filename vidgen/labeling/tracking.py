@@ -17,7 +17,7 @@ import numpy as np
 from vidgen.imaging.areas import box_of
 from vidgen.imaging.conditions import resize_image
 from vidgen.imaging.motion import fine_flow, warp
-from vidgen.labeling.sam import MAX_POINTERS, Memory, Sam
+from vidgen.weights.sam import MAX_POINTERS, Memory, Sam
 
 Box = tuple[slice, slice]
 Frames = Callable[[int], np.ndarray]

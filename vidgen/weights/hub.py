@@ -1,23 +1,30 @@
-"""Pretrained networks by name: downloaded from the Hugging Face Hub at first use, and checked by SHA-256."""
+"""Pretrained networks by name: downloaded from the Hugging Face Hub at first use, checked by SHA-256, and built once in a process.
+
+To add one, declare a `Network` with the function that builds it, and list it in `NETWORKS`.
+"""
 
 from __future__ import annotations
 
+import functools
 import hashlib
 import io
 import logging
 import os
 import threading
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from concurrent.futures import Future
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
 from vidgen import progress
 from vidgen.errors import CheckpointError
 
 if TYPE_CHECKING:
     from vidgen.networks.dinov2 import Dinov2Features
+    from vidgen.weights.sam import Sam
+
+Built = TypeVar("Built")
 
 FOLDER_VARIABLE = "VIDGEN_PRETRAINED"
 """Names a folder with a subfolder for each network, such as `dinov2-small`. What is there is not downloaded."""
@@ -25,6 +32,7 @@ WEIGHTS = "model.safetensors"
 _ANSWER_SECONDS = 5
 """A hub that takes longer to answer counts as unreachable."""
 _MEGABYTE = 10**6
+_LOADING = threading.RLock()
 _log = logging.getLogger(__name__)
 
 
@@ -33,16 +41,47 @@ class OfflineError(CheckpointError):
 
 
 @dataclass(frozen=True)
-class Network:
-    """One revision of a repository on the hub, with the SHA-256 of each file that is needed."""
+class Network(Generic[Built]):
+    """One revision of a repository on the hub.
+
+    Attributes:
+        checksums: the SHA-256 of each file that is needed, by name.
+        build: makes the frozen network from the folder of these files. It imports torch, so that declarations need not.
+    """
 
     repository: str
     revision: str
-    checksums: Mapping[str, str]
+    checksums: Mapping[str, str] = field(hash=False)
+    build: Callable[[Path], Built]
 
     @property
     def name(self) -> str:
         return self.repository.rpartition("/")[2]
+
+
+def load_dinov2(path: Path) -> Dinov2Features:
+    """DINOv2 from a weights file or its folder; for the published weights, use `load(DINOV2)`.
+
+    Raises:
+        CheckpointError: the weights are missing, or those of another network.
+    """
+    from vidgen.networks.dinov2 import Dinov2Features
+    from vidgen.weights.state_dicts import read_state_dict
+
+    file = path / WEIGHTS if path.is_dir() else path
+    if not file.is_file():
+        raise CheckpointError(f"{file}: no such weights file")
+    tensors = read_state_dict(file)
+    try:
+        return Dinov2Features(tensors)
+    except CheckpointError as error:
+        raise CheckpointError(f"{file}: {error}") from error
+
+
+def _build_sam(folder: Path) -> Sam:
+    from vidgen.weights.sam import Sam
+
+    return Sam(folder)
 
 
 SAM = Network(
@@ -52,16 +91,43 @@ SAM = Network(
         "config.json": "860aff9751b139d83a4ad7df1e5535416fded533e0ead02625edbefcb9953cce",
         WEIGHTS: "48c14467e5cf9e51870511feb72c89688e82dd74523142c0538b663e193ac2a7",
     },
+    build=_build_sam,
 )
 DINOV2 = Network(
     "facebook/dinov2-small",
     "ed25f3a31f01632728cabb09d1542f84ab7b0056",
     {WEIGHTS: "ae1e99fcefd534ed978cdeb8326f08030c96e28b7a81ffcbc98a857c84d14be1"},
+    build=load_dinov2,
 )
-NETWORKS = {network.name: network for network in (SAM, DINOV2)}
+NETWORKS: dict[str, Network[Any]] = {network.name: network for network in (SAM, DINOV2)}
 
 
-def fetch(network: Network) -> Path:
+def load(network: Network[Built]) -> Built:
+    """A network, ready for use on the CPU. All callers in a process share it, so none may move or change it.
+
+    Raises:
+        OfflineError, CheckpointError: as for `fetch`.
+    """
+    with _LOADING:
+        built: Built = _built(network, fetch(network))
+    return built
+
+
+def load_if_available(network: Network[Built], *, otherwise: str) -> Built | None:
+    """Like `load`, but offline it logs one line and returns None; see `find`."""
+    return None if find(network, otherwise=otherwise) is None else load(network)
+
+
+@functools.cache
+def _built(network: Network[Any], folder: Path) -> Any:
+    import torch
+
+    # Neither the caller's random numbers nor the network may depend on who came first.
+    with torch.random.fork_rng(devices=[]), torch.inference_mode(False):
+        return network.build(folder)
+
+
+def fetch(network: Network[Any]) -> Path:
     """The folder with the files of a network. The hub is asked only for files that are not on this machine.
 
     Raises:
@@ -80,7 +146,7 @@ def fetch(network: Network) -> Path:
     return files[0].parent
 
 
-def find(network: Network, *, otherwise: str) -> Path | None:
+def find(network: Network[Any], *, otherwise: str) -> Path | None:
     """Like `fetch`, but offline it logs one line and returns None.
 
     Args:
@@ -93,34 +159,22 @@ def find(network: Network, *, otherwise: str) -> Path | None:
         return None
 
 
-def load_dinov2(path: Path) -> Dinov2Features:
-    """DINOv2 from a weights file or its folder, such as `fetch(DINOV2)`.
-
-    Raises:
-        CheckpointError: the weights are missing, or those of another network.
-    """
-    from vidgen.networks.dinov2 import Dinov2Features
-    from vidgen.weights.state_dicts import read_state_dict
-
-    file = path / WEIGHTS if path.is_dir() else path
-    if not file.is_file():
-        raise CheckpointError(f"{file}: no such weights file")
-    tensors = read_state_dict(file)
+def _is_intact(network: Network[Any], file: Path) -> bool:
     try:
-        return Dinov2Features(tensors)
-    except CheckpointError as error:
-        raise CheckpointError(f"{file}: {error}") from error
-
-
-def _is_intact(network: Network, file: Path) -> bool:
-    try:
-        with file.open("rb") as stream:
-            return hashlib.file_digest(stream, "sha256").hexdigest() == network.checksums[file.name]
+        status = file.stat()
+        return _sha256(file, (status.st_ino, status.st_size, status.st_ctime_ns)) == network.checksums[file.name]
     except OSError:
         return False
 
 
-def _cached(network: Network, name: str) -> Path:
+@functools.cache
+def _sha256(file: Path, _version: tuple[int, ...]) -> str:
+    """Each version of a file is read once."""
+    with file.open("rb") as stream:
+        return hashlib.file_digest(stream, "sha256").hexdigest()
+
+
+def _cached(network: Network[Any], name: str) -> Path:
     """A file in the hub's cache, downloaded if it is missing or damaged."""
     from huggingface_hub import try_to_load_from_cache
 
@@ -133,7 +187,7 @@ def _cached(network: Network, name: str) -> Path:
     return file
 
 
-def _download(network: Network, name: str, *, again: bool) -> Path:
+def _download(network: Network[Any], name: str, *, again: bool) -> Path:
     from huggingface_hub import hf_hub_download
     from huggingface_hub.utils.tqdm import tqdm
 
@@ -159,7 +213,7 @@ def _download(network: Network, name: str, *, again: bool) -> Path:
             raise CheckpointError(f"{network.repository}: the download of {name} failed: {error}", hint=hint) from error
 
 
-def _size(network: Network, name: str) -> int:
+def _size(network: Network[Any], name: str) -> int:
     """Ask the hub for the bytes of a file; in a thread, because no timeout applies to looking up a host."""
     from huggingface_hub import constants, get_hf_file_metadata, hf_hub_url
 

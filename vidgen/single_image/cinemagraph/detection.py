@@ -59,7 +59,7 @@ def has_clouds(photo: np.ndarray, sky: np.ndarray) -> bool:
 
 def features(photo: np.ndarray, num_patches: int = _NUM_PATCHES) -> np.ndarray:
     """DINOv2's features of a photo, float32 [h,w,384], with about `num_patches` squared for it, or for each tile of a panorama."""
-    network = hub.load_dinov2(hub.fetch(hub.DINOV2))
+    network = hub.load(hub.DINOV2)
     tiles = np.array_split(photo, min(_MAX_TILES, math.ceil(photo.shape[1] / photo.shape[0] / _MAX_ASPECT)), axis=1)
     height, width = (network.patch * max(2, round(side * num_patches / extent(tiles[0].shape))) for side in tiles[0].shape[:2])
     with torch.inference_mode():

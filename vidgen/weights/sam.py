@@ -20,7 +20,6 @@ from torch.nn import functional as F
 
 from vidgen.imaging.conditions import resize_image
 from vidgen.networks.frozen import IMAGENET_DEVIATION, IMAGENET_MEAN, normalized
-from vidgen.weights import hub
 from vidgen.weights.state_dicts import read_state_dict
 
 SIDE = 448
@@ -61,7 +60,7 @@ class Memory:
 
 
 class Sam:
-    """The network in a folder, such as `hub.fetch(hub.SAM)`."""
+    """The network in a folder; `hub.load(hub.SAM)` gives the published one."""
 
     def __init__(self, folder: Path) -> None:
         from transformers import Sam2VideoConfig, Sam2VideoModel
@@ -72,7 +71,7 @@ class Sam:
         settings["memory_attention_rope_feat_sizes"] = [SIDE // _STRIDE] * 2
         with torch.random.fork_rng(devices=[]), no_init_weights():
             self._model = Sam2VideoModel(Sam2VideoConfig(**settings)).eval().requires_grad_(False)
-        self._model.load_state_dict(read_state_dict(folder / hub.WEIGHTS))
+        self._model.load_state_dict(read_state_dict(folder / "model.safetensors"))
 
     @torch.inference_mode()
     def embed(self, pixels: np.ndarray, side: int = SIDE) -> Features:

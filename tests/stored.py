@@ -1,7 +1,7 @@
 """Write a small file of every kind that users keep: `python -m tests.stored FOLDER`.
 
 `tests/data/stored` has a folder for each release, written by the code of that release; `tests/test_stored.py` opens them.
-`0.2/studio` is a project of the demo's clip (Udacity, MIT license; model-labelled), with a tiny network in its run.
+`0.2/studio` is a project of a procedural street, painted with its exact labels, with a tiny network in its run.
 """
 
 from __future__ import annotations

@@ -1,5 +1,5 @@
 model:
-  num_labels: 8
+  num_labels: 9
   condition_channels: 0
   use_instances: false
   kind: vid2vid

@@ -44,7 +44,7 @@ def tour(out: Path, seed: int, max_video_bytes: float) -> None:
         "demo.html.j2",
         version=vidgen.__version__,
         title="A street from label maps, and a photo that moves",
-        intro="The included model never saw this drive. It learned from photos by drive.ai (CC BY 4.0).",
+        intro="The included model never saw this drive.",
         answers=answers,
         videos=[{"name": name, "color": None, "uri": clips.uri(name)} for name in clips.videos],
         payload={"players": {"main": {"times": clips.times, "cuts": []}}},

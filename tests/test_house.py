@@ -35,6 +35,7 @@ FLOORS = {
     "weights": 4,
     "data": 5,
     "scene": 5,
+    "streets": 5,
     "deflickering": 6,
     "stylization": 7,
     "training": 6,
@@ -56,6 +57,8 @@ BESIDE = {
     ("progress", "errors"),
     ("tasks", "config"),  # a task is one of its settings
     ("data", "scene"),
+    ("data", "streets"),
+    ("scene", "streets"),  # whose camera carries footage beyond its clip
     ("studio", "pages"),  # whose server it uses
     ("runtime", "networks"),
     ("single_image", "training"),  # whose loop it uses

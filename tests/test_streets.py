@@ -16,13 +16,13 @@ import vidgen
 from vidgen.data.street import Street
 from vidgen.errors import CheckpointError, ConfigError
 from vidgen.media import images, labels
-from vidgen.scene.egomotion import EgoMotion, grid, sample
-from vidgen.scene.street.canvas import Canvas
-from vidgen.scene.street.library import Library, components, pack
-from vidgen.scene.street.outlines import OutlineFilter
-from vidgen.scene.street.roles import Role, role_of
-from vidgen.scene.street.shading import shade
-from vidgen.scene.street.tracking import Track
+from vidgen.streets.canvas import Canvas
+from vidgen.streets.egomotion import EgoMotion, grid, sample
+from vidgen.streets.library import Library, components, pack
+from vidgen.streets.outlines import OutlineFilter
+from vidgen.streets.roles import Role, role_of
+from vidgen.streets.shading import shade
+from vidgen.streets.tracking import Track
 
 CLASSES = labels.named("street").names
 SIZE = (96, 160)

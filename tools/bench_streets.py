@@ -33,17 +33,17 @@ from vidgen.media import images, labels
 from vidgen.media.frames import open_source
 from vidgen.media.label_names import nearest_classes
 from vidgen.media.label_recognition import LabelReader
-from vidgen.scene.street.settings import STREET
+from vidgen.streets.settings import STREET
 from vidgen.weights import hub
 
 ROWS, NUM_FRAMES, CLASSES = 360, 60, ("road", "pavement", "building", "tree")
 SCORES = ("tof", "warp_ratio_target", "sharpness_ratio", "kernel_distance/16")
 ABLATIONS = {
-    "no camera": patch("vidgen.scene.egomotion.EgoMotion._fit", lambda *_: None),
-    "no close-ups": patch("vidgen.scene.street.surfaces.STREET", replace(STREET, max_zoom=1.0)),
-    "no shading": patch("vidgen.scene.street.canvas.shade", lambda *_: None),
+    "no camera": patch("vidgen.streets.egomotion.EgoMotion._fit", lambda *_: None),
+    "no close-ups": patch("vidgen.streets.surfaces.STREET", replace(STREET, max_zoom=1.0)),
+    "no shading": patch("vidgen.streets.canvas.shade", lambda *_: None),
     "no network": patch("vidgen.translators.sims._Generator.forward", lambda _, stacked: stacked[:, :3]),
-    "no outline filter": patch("vidgen.scene.street.outlines.OutlineFilter.step", lambda _, image, frame: image),
+    "no outline filter": patch("vidgen.streets.outlines.OutlineFilter.step", lambda _, image, frame: image),
 }
 
 

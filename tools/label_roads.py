@@ -23,8 +23,8 @@ from torch.nn import functional as F
 from vidgen.imaging.conditions import resize_image, resize_labels
 from vidgen.media import images, labels
 from vidgen.media.frames import open_source
-from vidgen.scene.street.library import components
-from vidgen.scene.street.textures import local_mean
+from vidgen.streets.library import components
+from vidgen.streets.textures import local_mean
 from vidgen.weights import hub, sam
 
 CAMVID = labels.named("camvid")

@@ -16,9 +16,9 @@ from vidgen.imaging.conditions import resize_image, resize_labels
 from vidgen.media.frames import Frame, FrameSource
 from vidgen.media.labels import LabelTable
 from vidgen.media.sources import ArraySource
-from vidgen.scene.street.canvas import Canvas
-from vidgen.scene.street.library import Library, pack
-from vidgen.scene.street.roles import has_geometry
+from vidgen.streets.canvas import Canvas
+from vidgen.streets.library import Library, pack
+from vidgen.streets.roles import has_geometry
 
 T = TypeVar("T")
 _Still = tuple[Sequence, int]

@@ -24,7 +24,7 @@ from vidgen.metrics import detectors
 from vidgen.metrics.changes import CELL, cell_means
 from vidgen.metrics.identity import IdentityTracker
 from vidgen.metrics.temporal import Frames
-from vidgen.scene.egomotion import EgoMotion
+from vidgen.streets.egomotion import EgoMotion
 from vidgen.weights import hub
 
 log = logging.getLogger(__name__)

@@ -21,7 +21,7 @@ from vidgen.inference.backends.preparation import engine_for, open_exported, try
 from vidgen.inference.facts import Facts
 from vidgen.inference.session import Backend
 from vidgen.scene.footage import Footage
-from vidgen.scene.street.library import Library
+from vidgen.streets.library import Library
 from vidgen.weights.checkpoints import find_files, find_weights
 from vidgen.weights.files import has_tensor
 

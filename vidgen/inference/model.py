@@ -45,7 +45,7 @@ from vidgen.media.frames import (
 from vidgen.media.label_recognition import LabelReader
 from vidgen.media.labels import LabelTable
 from vidgen.scene.footage import Footage
-from vidgen.scene.street.library import Library
+from vidgen.streets.library import Library
 
 if TYPE_CHECKING:
     from torch import Tensor

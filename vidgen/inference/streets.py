@@ -8,9 +8,9 @@ import numpy as np
 
 from vidgen.imaging import pixels
 from vidgen.inference.session import Arrays, Session, fit, image_array
-from vidgen.scene.street.canvas import Canvas
-from vidgen.scene.street.library import Library
-from vidgen.scene.street.outlines import OutlineFilter
+from vidgen.streets.canvas import Canvas
+from vidgen.streets.library import Library
+from vidgen.streets.outlines import OutlineFilter
 
 
 class StreetSession(Session):

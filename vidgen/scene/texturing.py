@@ -20,13 +20,13 @@ from vidgen.media.labels import LabelTable
 from vidgen.scene import matching
 from vidgen.scene.compositing import blurred, feathered, grown, length, over, resized
 from vidgen.scene.edits import Edit, ObjectEdit
-from vidgen.scene.egomotion import EgoMotion, Geometry
 from vidgen.scene.exemplars import Exemplars, Track
 from vidgen.scene.footage import Footage
 from vidgen.scene.layers import arranged_maps
 from vidgen.scene.patches import Patch, Patches
 from vidgen.scene.renderer import Renderer, with_generated
 from vidgen.scene.settings import SETTINGS
+from vidgen.streets.egomotion import EgoMotion, Geometry
 
 
 @dataclass(frozen=True)

@@ -1,7 +1,7 @@
 """SIMS: streets from real segments, which a small network joins.
 
 Source: Qi et al., "Semi-parametric Image Synthesis", CVPR 2018.
-Deliberate differences: geometry places and orders the segments (`vidgen.scene.street`), not two more networks; the generator is a
+Deliberate differences: geometry places and orders the segments (`vidgen.streets`), not two more networks; the generator is a
 residual U-Net; and it trains on canvases from other photos, as in use, not on damaged copies of its targets.
 """
 

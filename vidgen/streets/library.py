@@ -17,9 +17,9 @@ from safetensors.numpy import load, save
 from vidgen.errors import CheckpointError
 from vidgen.media import images
 from vidgen.media.label_names import nearest_classes
-from vidgen.scene.egomotion import grid, sample, vanishing_point
-from vidgen.scene.street.roles import OBJECTS, Role, classes_in, is_kind_of, roles_of
-from vidgen.scene.street.settings import STREET
+from vidgen.streets.egomotion import grid, sample, vanishing_point
+from vidgen.streets.roles import OBJECTS, Role, classes_in, is_kind_of, roles_of
+from vidgen.streets.settings import STREET
 
 FORMAT = 1
 _LAYOUT, _EXTENT = 96, 1.5

@@ -5,8 +5,8 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from vidgen.scene.egomotion import Geometry, grid, sample
-from vidgen.scene.street.settings import STREET
+from vidgen.streets.egomotion import Geometry, grid, sample
+from vidgen.streets.settings import STREET
 
 
 class OutlineFilter:

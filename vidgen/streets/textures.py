@@ -8,7 +8,7 @@ import cv2
 import numpy as np
 
 from vidgen.imaging.interpolation import interpolated
-from vidgen.scene.egomotion import transformed
+from vidgen.streets.egomotion import transformed
 
 
 def scaling(factors: float | np.ndarray, offset: float | np.ndarray = 0.0) -> np.ndarray:

@@ -8,13 +8,13 @@ from collections.abc import Sequence
 
 import numpy as np
 
-from vidgen.scene.egomotion import Geometry, grid
-from vidgen.scene.street.figures import figure
-from vidgen.scene.street.library import Library, cut_sides
-from vidgen.scene.street.placement import log_aspect, overlaps, proposals
-from vidgen.scene.street.roles import Role
-from vidgen.scene.street.settings import STREET
-from vidgen.scene.street.textures import tiled
+from vidgen.streets.egomotion import Geometry, grid
+from vidgen.streets.figures import figure
+from vidgen.streets.library import Library, cut_sides
+from vidgen.streets.placement import log_aspect, overlaps, proposals
+from vidgen.streets.roles import Role
+from vidgen.streets.settings import STREET
+from vidgen.streets.textures import tiled
 
 _NUM_POINTS, _NEIGHBORS, _SHORTLIST = 64, 2, 256
 # Affine maps around the vanishing point that are tried. Those of the ground keep the horizon; a shear is a step to the side.

@@ -13,11 +13,11 @@ import cv2
 import numpy as np
 
 from vidgen.imaging.conditions import resize_labels
-from vidgen.scene.egomotion import Geometry, grid, transformed
-from vidgen.scene.street.retrieval import Retrieval
-from vidgen.scene.street.roles import Role
-from vidgen.scene.street.settings import STREET
-from vidgen.scene.street.textures import Texture, local_mean, scaling, tiled, warped
+from vidgen.streets.egomotion import Geometry, grid, transformed
+from vidgen.streets.retrieval import Retrieval
+from vidgen.streets.roles import Role
+from vidgen.streets.settings import STREET
+from vidgen.streets.textures import Texture, local_mean, scaling, tiled, warped
 
 _CELL = 4
 """Cards are laid out on cells of this many pixels."""

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import numpy as np
 
-from vidgen.scene.egomotion import EgoMotion, Geometry
-from vidgen.scene.street.library import Library
-from vidgen.scene.street.retrieval import Retrieval
-from vidgen.scene.street.roles import OBJECTS, Role, classes_in
-from vidgen.scene.street.shading import shade
-from vidgen.scene.street.sprites import Sprites
-from vidgen.scene.street.surfaces import Surface
+from vidgen.streets.egomotion import EgoMotion, Geometry
+from vidgen.streets.library import Library
+from vidgen.streets.retrieval import Retrieval
+from vidgen.streets.roles import OBJECTS, Role, classes_in
+from vidgen.streets.shading import shade
+from vidgen.streets.sprites import Sprites
+from vidgen.streets.surfaces import Surface
 
 
 class Canvas:

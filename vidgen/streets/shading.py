@@ -8,9 +8,9 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from vidgen.scene.egomotion import Geometry
-from vidgen.scene.street.roles import Role
-from vidgen.scene.street.settings import STREET
+from vidgen.streets.egomotion import Geometry
+from vidgen.streets.roles import Role
+from vidgen.streets.settings import STREET
 
 
 def shade(canvas: np.ndarray, frame: Geometry, is_raised: np.ndarray) -> None:

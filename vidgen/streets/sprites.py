@@ -11,13 +11,13 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from vidgen.scene.egomotion import Geometry, grid
-from vidgen.scene.street.library import components
-from vidgen.scene.street.retrieval import Retrieval
-from vidgen.scene.street.roles import Role
-from vidgen.scene.street.settings import STREET
-from vidgen.scene.street.textures import Texture, scaling, tiled, warped
-from vidgen.scene.street.tracking import SLACK, Track
+from vidgen.streets.egomotion import Geometry, grid
+from vidgen.streets.library import components
+from vidgen.streets.retrieval import Retrieval
+from vidgen.streets.roles import Role
+from vidgen.streets.settings import STREET
+from vidgen.streets.textures import Texture, scaling, tiled, warped
+from vidgen.streets.tracking import SLACK, Track
 
 _CROSS = cv2.getStructuringElement(cv2.MORPH_CROSS, (3, 3))
 

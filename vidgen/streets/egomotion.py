@@ -17,8 +17,8 @@ import cv2
 import numpy as np
 
 from vidgen.imaging.conditions import resize_labels
-from vidgen.scene.street.roles import OBJECTS, Role, classes_in, cleaned, has_geometry, roles_of
-from vidgen.scene.street.settings import STREET
+from vidgen.streets.roles import OBJECTS, Role, classes_in, cleaned, has_geometry, roles_of
+from vidgen.streets.settings import STREET
 
 _NUM_CELLS = len(STREET.depth_spread) * STREET.num_sectors
 """A cell is a static role in one sector. Each has its own apparent speed, which corrects its depth."""

@@ -9,7 +9,7 @@ import cv2
 import numpy as np
 
 from vidgen.media.label_names import UNLABELED, lineage
-from vidgen.scene.street.settings import STREET
+from vidgen.streets.settings import STREET
 
 
 class Role(IntEnum):

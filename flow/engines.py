@@ -20,6 +20,7 @@ import torch
 from safetensors.torch import load as parse_safetensors
 from torch import Tensor, nn
 
+from flow.dis import DisSearch
 from flow.errors import FlowError
 from flow.files import SUFFIXES, read_flow
 from flow.network import FlowNetwork
@@ -31,10 +32,6 @@ Engine = Callable[[Tensor, Tensor], Tensor]
 
 SHIPPED_WEIGHTS = Path(__file__).parent / "weights" / "network.safetensors"
 _OPENCV_MIN_SIZE = 16
-# If a side is shorter than a patch at the finest scale of the fast preset, OpenCV chooses scales only by the width and then reads
-# outside the image.
-_DIS_PATCH_SIZE, _FAST_FINEST_SCALE = 8, 2
-_FAST_MIN_SIZE = _DIS_PATCH_SIZE << _FAST_FINEST_SCALE
 _PARAMETERS = {
     "dis": "(medium preset, finest scale 0, 10 variational iterations)",
     "dis-fast": "(fast preset)",
@@ -163,12 +160,7 @@ class Dis:
         finest_scale: int | None = 0,
         num_variational_iterations: int | None = 10,
     ) -> None:
-        self._preset = preset
-        self._min_size = _OPENCV_MIN_SIZE if finest_scale == 0 else _FAST_MIN_SIZE
-        self._finest_scale = finest_scale
-        self._num_variational_iterations = num_variational_iterations
-        # One cv2 object per thread: its buffers cannot be shared between threads and are slow to recreate.
-        self._of_thread = threading.local()
+        self._search = DisSearch(preset, finest_scale=finest_scale, num_variational_iterations=num_variational_iterations)
 
     @classmethod
     def fast(cls) -> Dis:
@@ -177,20 +169,7 @@ class Dis:
 
     def __call__(self, first: Tensor, second: Tensor) -> Tensor:
         """See `Engine`."""
-        search = self._search()
-        return on_gray_pictures(lambda a, b: search.calc(a, b, None), first, second, self._min_size)
-
-    def _search(self) -> Any:
-        """The cv2 object of this thread."""
-        if hasattr(self._of_thread, "search"):
-            return self._of_thread.search
-        search: Any = cv2.DISOpticalFlow.create(self._preset)
-        if self._finest_scale is not None:
-            search.setFinestScale(self._finest_scale)
-        if self._num_variational_iterations is not None:
-            search.setVariationalRefinementIterations(self._num_variational_iterations)
-        self._of_thread.search = search
-        return search
+        return on_gray_pictures(self._search, first, second)
 
 
 class Farneback:

@@ -11,8 +11,10 @@ import torch
 from torch import Tensor
 from torch.nn import functional as F
 
-FORWARD_BACKWARD_RELATIVE = 0.01
-FORWARD_BACKWARD_ABSOLUTE = 0.5
+from flow.consistency import Tolerance
+
+FORWARD_BACKWARD_RELATIVE = Tolerance().relative
+FORWARD_BACKWARD_ABSOLUTE = Tolerance().squared_pixels
 MOTION_BOUNDARY_RELATIVE = 0.01
 MOTION_BOUNDARY_ABSOLUTE = 0.002
 MOST_BANDS = 8
@@ -89,6 +91,11 @@ def motion_boundaries(flow: Tensor) -> Tensor:
     return variation > MOTION_BOUNDARY_RELATIVE * _squared_length(flow) + MOTION_BOUNDARY_ABSOLUTE
 
 
+def inconsistency(forward: Tensor, backward: Tensor, tolerance: Tolerance) -> Tensor:
+    """`Tolerance.inconsistency` of flows in both directions; [N,1,H,W], on the grid of `forward`."""
+    return tolerance.inconsistency(forward.split(1, dim=1), warp(backward, forward).split(1, dim=1))
+
+
 def forward_backward_occlusion(
     forward: Tensor,
     backward: Tensor,
@@ -110,12 +117,10 @@ def forward_backward_occlusion(
         with_motion_boundaries: also reject `motion_boundaries(forward)`, as in the evaluation by Lai et al. (ECCV 2018).
         with_out_of_frame: also reject pixels that leave the frame; the border clamp of `warp` would otherwise accept them.
     """
-    back = warp(backward, forward)
     absolute = FORWARD_BACKWARD_ABSOLUTE
     if reference_height is not None:
         absolute *= (forward.shape[-2] / reference_height) ** 2
-    allowed = FORWARD_BACKWARD_RELATIVE * (_squared_length(forward) + _squared_length(back)) + absolute
-    occluded = _squared_length(forward + back) > allowed
+    occluded = inconsistency(forward, backward, Tolerance(absolute, FORWARD_BACKWARD_RELATIVE)) > 1
     if with_motion_boundaries:
         occluded = occluded | motion_boundaries(forward)
     if with_out_of_frame:

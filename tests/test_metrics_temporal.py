@@ -18,13 +18,13 @@ from flow.warp import forward_backward_occlusion, motion_boundaries
 from vidgen.errors import InputError
 from vidgen.metrics import temporal
 from vidgen.metrics.score import METRICS, Score, base_of
-from vidgen.metrics.temporal import Frames, Motion, TemporalMeter
+from vidgen.metrics.temporal import Frames, ReferenceMotion, TemporalMeter
 
 HEIGHT, WIDTH, STEP_X, STEP_Y, NUM_FRAMES = 144, 192, 3, 2, 10
 STRIDES = (1, 3, 8)
 LEVEL = 1 / 255
 Video = list[Tensor]
-_motions: dict[tuple[bytes, bytes], Motion] = {}
+_motions: dict[tuple[bytes, bytes], ReferenceMotion] = {}
 
 
 def to_frame(pixels: np.ndarray) -> Tensor:
@@ -45,7 +45,7 @@ def noise() -> Video:
     return [torch.randn(1, 3, HEIGHT, WIDTH, generator=generator) for _ in range(NUM_FRAMES)]
 
 
-def remembered_motion(first: Tensor, second: Tensor) -> Motion:
+def remembered_motion(first: Tensor, second: Tensor) -> ReferenceMotion:
     key = (first.numpy().tobytes(), second.numpy().tobytes())
     if key not in _motions:
         _motions[key] = temporal.reference_motion(first, second, Dis())
@@ -77,9 +77,9 @@ def alternating(video: Video, levels: float) -> Video:
     return [frame + levels * LEVEL * (-1) ** t for t, frame in enumerate(video)]
 
 
-def still_motion(mask: Tensor | None = None, flow: tuple[float, float] = (0.0, 0.0)) -> Motion:
+def still_motion(mask: Tensor | None = None, flow: tuple[float, float] = (0.0, 0.0)) -> ReferenceMotion:
     field = torch.tensor(flow).view(1, 2, 1, 1).expand(1, 2, HEIGHT, WIDTH).contiguous()
-    return Motion(field, torch.ones(1, 1, HEIGHT, WIDTH, dtype=torch.bool) if mask is None else mask)
+    return ReferenceMotion(field, torch.ones(1, 1, HEIGHT, WIDTH, dtype=torch.bool) if mask is None else mask)
 
 
 # --- the analytic cases ---------------------------------------------------------------------------------------------------
@@ -178,7 +178,7 @@ def test_with_true_flow_the_covered_pixels_are_exactly_those_left_out():
     occluded = forward_backward_occlusion(forward, backward, reference_height=436)
     assert torch.equal(occluded, covered)
     assert covered.sum() == 579
-    assert temporal.warping_error(first, second, Motion(forward, ~occluded)).item() < 1e-12
+    assert temporal.warping_error(first, second, ReferenceMotion(forward, ~occluded)).item() < 1e-12
     motion = temporal.reference_motion(first, second, lambda a, b: forward if torch.equal(a, first * 2 - 1) else backward)
     assert torch.equal(motion.mask, ~(covered | motion_boundaries(forward)))
     assert temporal.warping_error(first, second, motion).item() < 1e-12
@@ -465,7 +465,7 @@ def test_no_score_depends_on_the_number_of_threads(pan: Video, noise: Video):
 def test_a_pair_scores_the_same_alone_and_in_a_batch(pan: Video):
     pairs = [(pan[0], pan[1]), (pan[2], pan[5])]
     motions = [remembered_motion(*pair) for pair in pairs]
-    batch = Motion(torch.cat([motion.flow for motion in motions]), torch.cat([motion.mask for motion in motions]))
+    batch = ReferenceMotion(torch.cat([motion.flow for motion in motions]), torch.cat([motion.mask for motion in motions]))
     first, second = (torch.cat(frames) for frames in zip(*pairs, strict=True))
     for measured in (temporal.warping_error, temporal.block_flicker):
         alone = [measured(*pair, motion).item() for pair, motion in zip(pairs, motions, strict=True)]
@@ -547,7 +547,7 @@ def test_warping_error_equals_one_written_as_loops(pan: Video):
                 ).item()
                 total += (fetched - first[0, channel, y, x].item()) ** 2
                 count += 1
-    assert temporal.warping_error(first, second, Motion(flow, mask)).item() == pytest.approx(total / count, rel=1e-9)
+    assert temporal.warping_error(first, second, ReferenceMotion(flow, mask)).item() == pytest.approx(total / count, rel=1e-9)
 
 
 def test_block_flicker_equals_one_written_as_loops(pan: Video):

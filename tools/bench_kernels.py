@@ -37,8 +37,8 @@ def never(*_: object, **__: object) -> bool:
 
 
 NO_COMPILER = SimpleNamespace(suit=never, fit=never)
-SEARCH = Dis()._search()
-OPENCV_FLOW = {"kernels.dis._estimate": lambda first, second, _: SEARCH.calc(first, second, None).transpose(2, 0, 1)}
+SEARCH = Dis()._search
+OPENCV_FLOW = {"kernels.dis._estimate": lambda first, second, _: SEARCH(first, second).transpose(2, 0, 1)}
 SWITCHES: dict[str, dict[str, object]] = {
     "none": {},
     "Winograd": {"kernels.winograd.pays": never, "networks.trainable_convolution.TrainableWinograd._pays": never},

@@ -12,6 +12,7 @@ from typing import Any
 import cv2
 import numpy as np
 
+from flow.consistency import Tolerance
 from vidgen import file_types
 from vidgen.data.inspection import downloaded, guess
 from vidgen.data.layouts import SPLITS, split_of
@@ -19,6 +20,7 @@ from vidgen.data.sequences import Sequence as Clip
 from vidgen.data.sequences import find_sequences, validation_of
 from vidgen.data.settings import DataSettings, label_table
 from vidgen.errors import ConfigError, InputError
+from vidgen.imaging.motion import fine_flow, inconsistency, stays_inside
 from vidgen.media import images, masks_beside, paths, video
 from vidgen.media.frames import open_source
 from vidgen.media.label_names import is_street
@@ -28,6 +30,7 @@ from vidgen.media.places import LABELS_MARK, is_generated, labels_beside
 
 _NUM_COMPARED, _THUMBNAIL, _UNLIKE = 12, (48, 36), 25.0
 _FLOW_SIZE = (160, 120)
+_ONE_PIXEL = Tolerance(squared_pixels=1, relative=0)
 _LEAST_TRACKED = 0.6
 """Share of the pixels whose flow leads back to within a pixel, below which frames are too far apart to learn motion from."""
 
@@ -116,15 +119,16 @@ def _known_table(sequences: Sequence[Clip]) -> str | None:
 def _has_motion(sequences: Sequence[Clip]) -> bool:
     """Whether flow can be measured between neighboring image files; the frames of a video are taken to be close enough."""
     pairs = [(clip.target, start) for clip in sequences for start in range(len(clip.target.paths) - 1)]
-    search, shares = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_MEDIUM), []
-    grid = np.dstack(np.meshgrid(*map(np.arange, _FLOW_SIZE))).astype(np.float32)
-    for source, start in pairs[:: max(1, len(pairs) // _NUM_COMPARED)]:
-        grays = (cv2.cvtColor(frame.pixels, cv2.COLOR_RGB2GRAY) for frame in source.read(start, start + 2))
-        first, second = (cv2.resize(gray, _FLOW_SIZE, interpolation=cv2.INTER_AREA) for gray in grays)
-        forward, backward = search.calc(first, second, np.zeros_like(grid)), search.calc(second, first, np.zeros_like(grid))
-        x, y = cv2.split(grid + forward)
-        shares.append((np.linalg.norm(forward + cv2.remap(backward, x, y, cv2.INTER_LINEAR), axis=2) < 1).mean())
+    sampled = pairs[:: max(1, len(pairs) // _NUM_COMPARED)]
+    shares = [_tracked_share(*(frame.pixels for frame in source.read(start, start + 2))) for source, start in sampled]
     return not shares or bool(np.median(shares) >= _LEAST_TRACKED)
+
+
+def _tracked_share(*frames: np.ndarray) -> float:
+    """The share of the first of two frames that flow follows into the second, and back."""
+    first, second = (cv2.resize(frame, _FLOW_SIZE, interpolation=cv2.INTER_AREA) for frame in frames)
+    forward, backward = fine_flow(first, second), fine_flow(second, first)
+    return float(np.mean((inconsistency(forward, backward, _ONE_PIXEL) < 1) & stays_inside(forward, 0)))
 
 
 def _clips_at(path: Path) -> DataSettings | None:

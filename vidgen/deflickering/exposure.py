@@ -9,7 +9,7 @@ from dataclasses import dataclass
 import numpy as np
 
 from vidgen.imaging.cuts import find_cuts
-from vidgen.imaging.motion import BidirectionalFlow, reduced, structure, warp
+from vidgen.imaging.motion import flow_both_ways, reduced, structure, warp
 from vidgen.media.color import to_uint8
 
 HEIGHT = 144
@@ -70,7 +70,6 @@ class _Changes:
         self.tones: list[Tone] = []
         self.steps: list[float] = []
         self.lost: list[int] = []
-        self._follow = BidirectionalFlow()
 
     def watch(self, frames: Iterable[np.ndarray]) -> Iterator[np.ndarray]:
         """Yield the frames, small and with equal brightness and contrast, so that pumping does not look like a cut."""
@@ -88,7 +87,7 @@ class _Changes:
             yield ((now[0] - now[0].mean()) * gain + _MEAN).clip(0, 255).astype(np.uint8)
 
     def _compare(self, before: tuple[np.ndarray, np.ndarray], now: tuple[np.ndarray, np.ndarray]) -> None:
-        motion = self._follow(before[1], now[1])[0]
+        motion = flow_both_ways(before[1], now[1])[0]
         seen = motion.confidence > 0.5
         if seen.mean() < _LEAST_FOLLOWED:
             self.lost.append(len(self.levels))

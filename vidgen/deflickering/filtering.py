@@ -16,7 +16,7 @@ import numpy as np
 
 from vidgen.deflickering.exposure import Exposure, Tone
 from vidgen.deflickering.overlays import keep_overlays
-from vidgen.imaging.motion import BidirectionalFlow, Motion, reduced, structure, warp
+from vidgen.imaging.motion import FlowField, flow_both_ways, reduced, structure, warp
 from vidgen.media.color import to_uint8
 from vidgen.media.frames import Frame
 
@@ -46,7 +46,7 @@ class _Tracked:
     small: np.ndarray
     correction: np.ndarray
     structure: np.ndarray
-    motions: dict[int, Motion] = field(default_factory=dict)
+    motions: dict[int, FlowField] = field(default_factory=dict)
 
 
 def steadied(frames: Iterable[Frame], exposure: Exposure, strength: float = 1.0) -> Iterator[Frame]:
@@ -78,7 +78,6 @@ def _averaged(
     pairs: Iterable[tuple[np.ndarray, np.ndarray]], exposure: Exposure, strength: float
 ) -> Iterator[tuple[np.ndarray, np.ndarray]]:
     """Original and corrected frames, the latter averaged along the motion."""
-    follow = BidirectionalFlow()
     window: deque[_Tracked] = deque(maxlen=2 * REACH + 1)
     num_read = 0
     for num_read, ((original, pixels), scene) in enumerate(zip(pairs, exposure.scenes, strict=False), 1):
@@ -87,7 +86,7 @@ def _averaged(
         now = _Tracked(original, pixels, scene, is_outlier, small.astype(np.float32), correction, structure(to_uint8(small)))
         for distance, before in enumerate(list(window)[: -REACH - 1 : -1], 1):
             if before.scene == scene and not (is_outlier or before.is_outlier):
-                now.motions[-distance], before.motions[distance] = follow(now.structure, before.structure)
+                now.motions[-distance], before.motions[distance] = flow_both_ways(now.structure, before.structure)
         window.append(now)
         if num_read > REACH:
             yield _steady(window, len(window) - 1 - REACH, strength)

@@ -7,6 +7,7 @@ import torch
 from torch import Tensor
 from torch.nn import functional as F
 
+from flow.consistency import REFERENCE_HEIGHT
 from flow.engines import create_engine
 from flow.warp import forward_backward_occlusion, resize_flow, warp
 from vidgen.imaging.pixels import to_pixels, to_tensor
@@ -14,7 +15,6 @@ from vidgen.imaging.pixels import to_pixels, to_tensor
 MOTION_HEIGHT = 288
 """Motion is estimated at no more than this height: flicker affects large areas, and time grows with the number of pixels."""
 
-_REFERENCE_HEIGHT = 436
 _SAME_COLOR = 0.1
 
 
@@ -55,7 +55,7 @@ class TemporalSmoother:
     def _motion(self, current: Tensor, previous: Tensor) -> tuple[Tensor, Tensor]:
         """Flow of `current` into `previous` [1,2,h,w], and a mask of the pixels that can be tracked, 0 or 1, [1,1,h,w]."""
         flow, backward = self._estimate(current, previous), self._estimate(previous, current)
-        occluded = forward_backward_occlusion(flow, backward, reference_height=_REFERENCE_HEIGHT)
+        occluded = forward_backward_occlusion(flow, backward, reference_height=REFERENCE_HEIGHT)
         same = (warp(previous, flow) - current).abs().mean(1, keepdim=True) < _SAME_COLOR
         return flow, (same & ~occluded).float()
 

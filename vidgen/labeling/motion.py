@@ -9,11 +9,12 @@ import torch
 from torch import Tensor
 from torch.nn import functional as F
 
-from flow.warp import FORWARD_BACKWARD_RELATIVE, in_frame, warp
+from flow.consistency import Tolerance
+from flow.warp import in_frame, inconsistency, warp
 from vidgen.kernels.engines import create_engine
 
-_DOUBT = 0.15
-"""Forward-backward error, in square pixels, at which confidence falls to 1/e if nothing moves."""
+_TOLERANCE = Tolerance(squared_pixels=0.15)
+"""The forward-backward error at which confidence falls to 1/e."""
 
 
 @dataclass(frozen=True)
@@ -51,14 +52,8 @@ class MotionEstimator:
 
 
 def flow_confidence(flow: Tensor, back: Tensor) -> Tensor:
-    """How reliable a flow is: 1 where forward and backward flow agree, falling to 0; [1,1,h,w] on the grid of `flow`.
-
-    Source: the error and its relative tolerance are those of Sundaram et al., ECCV 2010, with a soft threshold.
-    """
-    returned = warp(back, flow)
-    error = (flow + returned).square().sum(1, keepdim=True)
-    tolerated = FORWARD_BACKWARD_RELATIVE * (flow.square().sum(1, keepdim=True) + returned.square().sum(1, keepdim=True)) + _DOUBT
-    return torch.exp(-error / tolerated) * in_frame(flow)
+    """How reliable a flow is: 1 where forward and backward flow agree, falling to 0; [1,1,h,w] on the grid of `flow`."""
+    return torch.exp(-inconsistency(flow, back, _TOLERANCE)) * in_frame(flow)
 
 
 def sameness(now: Tensor, then: Tensor, flow: Tensor, tolerance: float) -> Tensor:

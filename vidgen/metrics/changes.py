@@ -14,6 +14,9 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
+from flow.dis import DisSearch
+from vidgen.imaging.motion import estimate_flow
+
 CELL = 16
 """Pixels; the side of a cell."""
 NUM_CELLS = 220
@@ -22,6 +25,7 @@ LAG = 6
 """Frames; enough for slow motion to carry fine texture away from its place."""
 NOISE = 0.5
 """Gray levels; what rounding and compression leave in a flat area."""
+_SEARCH = DisSearch(cv2.DISOPTICAL_FLOW_PRESET_FAST, finest_scale=1)
 
 
 class Changes(NamedTuple):
@@ -82,8 +86,6 @@ class ChangeTracker:
         aspect = min(max(shape[1] / shape[0], 1 / 8), 8)  # DIS needs a few patches each way
         self.size = CELL * round(math.sqrt(NUM_CELLS * aspect)), CELL * round(math.sqrt(NUM_CELLS / aspect))
         self._grid = np.dstack(np.meshgrid(*(np.arange(side, dtype=np.float32) for side in self.size)))
-        self._search = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_FAST)
-        self._search.setFinestScale(1)
         self._past: deque[_Bands] = deque(maxlen=LAG)
         self._novel = np.zeros(self.size[::-1], np.float32)
 
@@ -92,7 +94,7 @@ class ChangeTracker:
         now = self._bands(pixels)
         before, earlier = (self._past[-1], self._past[0]) if self._past else (now, now)
         self._past.append(now)
-        flow = self._search.calc(now.gray, before.gray, None)  # type: ignore[call-overload]
+        flow = estimate_flow(now.gray, before.gray, _SEARCH)
         places = self._grid + flow
 
         def warped(values: np.ndarray, outside: np.ndarray) -> np.ndarray:

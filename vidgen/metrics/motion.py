@@ -68,7 +68,7 @@ class MotionCache:
         self._num_bytes = sum(size for _, size, _ in _files(self._folder)) if self._folder else 0
         self._digests = WeakIdKeyDictionary()  # a frame belongs to two pairs for each stride
 
-    def __call__(self, first: Tensor, second: Tensor) -> temporal.Motion:
+    def __call__(self, first: Tensor, second: Tensor) -> temporal.ReferenceMotion:
         path = self._path(first, second)
         motion = _read_motion(path, first.shape[-2:]) if path else None
         if motion is None:
@@ -87,7 +87,7 @@ class MotionCache:
             digest.update(self._digests[frame])
         return self._folder / f"{digest.hexdigest()[:32]}.npz"
 
-    def _write(self, path: Path, motion: temporal.Motion) -> None:
+    def _write(self, path: Path, motion: temporal.ReferenceMotion) -> None:
         buffer = io.BytesIO()  # compression would save a quarter of the space, for a fifth of the time of the flow
         np.savez(buffer, flow=motion.flow.half().numpy(), mask=np.packbits(motion.mask.numpy()))
         try:
@@ -100,14 +100,14 @@ class MotionCache:
             self._folder = None
 
 
-def _read_motion(path: Path, size: Sequence[int]) -> temporal.Motion | None:
+def _read_motion(path: Path, size: Sequence[int]) -> temporal.ReferenceMotion | None:
     """The cached motion, or None if there is none or it is damaged."""
     height, width = size
     try:
         with np.load(path) as file:
             flow = torch.from_numpy(file["flow"]).float().view(1, 2, height, width)
             mask = np.unpackbits(file["mask"], count=height * width).reshape(1, 1, height, width).astype(bool)
-        return temporal.Motion(flow, torch.from_numpy(mask))
+        return temporal.ReferenceMotion(flow, torch.from_numpy(mask))
     except Exception:  # numpy and zipfile raise many kinds of errors for damaged archives
         return None
 

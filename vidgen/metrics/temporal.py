@@ -19,6 +19,7 @@ import torch
 from torch import Tensor
 from torch.nn import functional as F
 
+from flow.consistency import REFERENCE_HEIGHT
 from flow.pixels import is_finite
 from flow.warp import forward_backward_occlusion, warp
 from vidgen.errors import InputError
@@ -31,7 +32,6 @@ Columns = dict[str, np.ndarray]
 FlowEstimator = Callable[[Tensor, Tensor], Tensor]
 """(first, second), both [N,3,H,W] in -1..1 -> [N,2,H,W], pixels, from the grid of the first into the second."""
 
-REFERENCE_HEIGHT = 436
 TEXTURED_VARIANCE = (4 / 255) ** 2
 TEXTURELESS_VARIANCE = (0.5 / 255) ** 2
 STATIC_PIXELS = 0.05
@@ -70,14 +70,14 @@ _SPAN_OF_COLUMN = {**dict.fromkeys((*_SINGLE_FRAME_COLUMNS, *_LABEL_COLUMNS), 0)
 
 
 @dataclass(frozen=True)
-class Motion:
+class ReferenceMotion:
     """Motion of the reference between two frames: flow [1,2,H,W], and the pixels that can be followed, bool [1,1,H,W]."""
 
     flow: Tensor
     mask: Tensor
 
 
-def reference_motion(first: Tensor, second: Tensor, estimate: FlowEstimator) -> Motion:
+def reference_motion(first: Tensor, second: Tensor, estimate: FlowEstimator) -> ReferenceMotion:
     """Flow from `first` into `second`, and where it can be trusted: in the frame, forward-backward consistent, off motion edges.
 
     Source: Lai et al., "Learning Blind Video Temporal Consistency", ECCV 2018, with an explicit test for pixels that leave the
@@ -87,7 +87,7 @@ def reference_motion(first: Tensor, second: Tensor, estimate: FlowEstimator) -> 
     occluded = forward_backward_occlusion(
         forward, backward, reference_height=REFERENCE_HEIGHT, with_motion_boundaries=True, with_out_of_frame=True
     )
-    return Motion(forward, ~occluded)
+    return ReferenceMotion(forward, ~occluded)
 
 
 def flow_between(first: Tensor, second: Tensor, estimate: FlowEstimator) -> Tensor:
@@ -105,12 +105,12 @@ def masked_mean(values: Tensor, mask: Tensor) -> Tensor:
     return total / (mask.flatten(1).sum(dim=1, dtype=torch.float64) * values.shape[1])
 
 
-def warping_error(first: Tensor, second: Tensor, motion: Motion) -> Tensor:
+def warping_error(first: Tensor, second: Tensor, motion: ReferenceMotion) -> Tensor:
     """Mean over followed pixels and channels of (second warped along the flow - first)^2, [N]; NaN for an empty mask."""
     return masked_mean((warp(second, motion.flow) - first).square(), motion.mask)
 
 
-def block_flicker(first: Tensor, second: Tensor, motion: Motion) -> Tensor:
+def block_flicker(first: Tensor, second: Tensor, motion: ReferenceMotion) -> Tensor:
     """Mean squared luma change of 16x16 blocks along the flow, [N]; NaN if no block is at least half followed."""
     if min(first.shape[-2:]) < FLICKER_BLOCK:
         return first.new_full((len(first),), math.nan, dtype=torch.float64)
@@ -213,7 +213,7 @@ class TemporalMeter(Meter):
 
     strides: Sequence[int]
     estimate: FlowEstimator
-    motion_of: Callable[[Tensor, Tensor], Motion] | None = None
+    motion_of: Callable[[Tensor, Tensor], ReferenceMotion] | None = None
     flow_from: str | None = "source"
     farneback: FlowEstimator | None = None
     chosen: Set[str] = frozenset(METRICS)
@@ -274,7 +274,7 @@ class TemporalMeter(Meter):
                 row["tof_farneback"] = frame_mean(_length(wrong)).item()
         return row
 
-    def _compare_motion(self, first: Tensor, second: Tensor, reference: Tensor, motion: Motion) -> dict[str, float]:
+    def _compare_motion(self, first: Tensor, second: Tensor, reference: Tensor, motion: ReferenceMotion) -> dict[str, float]:
         """Sums over textured followed pixels, so that scores of a clip are not means of means."""
         where = textured(reference) & motion.mask
         places = where.flatten().nonzero()[:, 0]

@@ -12,8 +12,9 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
+from flow.consistency import Tolerance
 from vidgen.imaging.interpolation import interpolated
-from vidgen.imaging.motion import gray_flow, stays_inside, warp
+from vidgen.imaging.motion import fine_flow, inconsistency, stays_inside, warp
 from vidgen.scene.compositing import blurred, distance_to, feathered, grown, length, over, resized
 from vidgen.scene.settings import SETTINGS
 from vidgen.scene.store import WINDOW, Scene
@@ -84,14 +85,14 @@ class Camera:
             for gray in (here, there)
         )
         parallax, error = self._checked_flow(here, there)
-        parallax = interpolated(parallax, ~grown(hidden, 1.5) / (1 + (error / SETTINGS.flow_tolerance) ** 4))
+        parallax = interpolated(parallax, ~grown(hidden, 1.5) / (1 + error**2))
         inverse = -warp(parallax, -warp(parallax, -parallax))
         return parallax + warp(plane, parallax), back + warp(inverse, back)
 
     def _checked_flow(self, here: np.ndarray, there: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
         """Flow on the grid, and by how much the backward flow misses its start."""
-        forward, backward = (resized(gray_flow(*pair), self._scene.grid) / 2 for pair in ((here, there), (there, here)))
-        return forward, length(forward + warp(backward, forward))
+        forward, backward = (resized(fine_flow(*pair), self._scene.grid) / 2 for pair in ((here, there), (there, here)))
+        return forward, inconsistency(forward, backward, Tolerance(SETTINGS.flow_tolerance**2, relative=0))
 
     def _register(self, first: int, second: int) -> Registration | None:
         here, there = self._scene.gray(first), self._scene.gray(second)
@@ -99,7 +100,7 @@ class Camera:
         objects = self._objects(first) | self._objects(second)
         distance = distance_to(objects)
         corners = resized(cv2.cornerMinEigenVal(here, 7), objects.shape)
-        usable = (distance > SETTINGS.flow_blur) & (error < 2 * SETTINGS.flow_tolerance) & stays_inside(flow, 0)
+        usable = (distance > SETTINGS.flow_blur) & (error < 4) & stays_inside(flow, 0)
         usable &= corners >= np.quantile(corners, 0.25)
         _, top, _, height = cv2.boundingRect(objects.view(np.uint8))
         whole = self._fit(flow, usable, np.eye(3))

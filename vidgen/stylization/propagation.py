@@ -19,7 +19,7 @@ import cv2
 import numpy as np
 
 from vidgen.imaging.conditions import resize_image
-from vidgen.imaging.motion import Motion, fine_flow, stays_inside, warp
+from vidgen.imaging.motion import FlowField, fine_flow, stays_inside, warp
 from vidgen.media.color import to_uint8
 from vidgen.media.frames import FrameSource
 
@@ -51,15 +51,15 @@ class _Track:
     def __init__(self, key: _Key) -> None:
         self.key = key
         self._last = key.frame
-        self.motion = Motion(np.zeros((*key.frame.shape[:2], 2), np.float32), np.ones(key.frame.shape[:2], np.float32))
+        self.motion = FlowField(np.zeros((*key.frame.shape[:2], 2), np.float32), np.ones(key.frame.shape[:2], np.float32))
 
-    def step(self, frame: np.ndarray) -> Motion:
+    def step(self, frame: np.ndarray) -> FlowField:
         """Motion from the next reduced frame into the key frame."""
         moved = fine_flow(frame, self._last)
         flow = moved + warp(self.motion.flow, moved)
         drift = cv2.GaussianBlur(fine_flow(frame, warp(self.key.frame, flow)), (0, 0), 2) / 2
         flow = cv2.GaussianBlur(drift + warp(flow, drift), (0, 0), 1.5)
-        self.motion = Motion(flow, np.minimum(self._confidence(frame, flow), warp(self.motion.confidence, moved) + _RECOVERY))
+        self.motion = FlowField(flow, np.minimum(self._confidence(frame, flow), warp(self.motion.confidence, moved) + _RECOVERY))
         self._last = frame
         return self.motion
 
@@ -85,7 +85,7 @@ def propagated(
     begins = sorted({0, *cuts, *(index + 1 for index in paintings)})
     reached = {max(index - REACH, begins[bisect.bisect(begins, index) - 1]): index for index in paintings}
     before: _Track | None = None
-    ahead: list[Motion] = []
+    ahead: list[FlowField] = []
     for index, frame in enumerate(source):
         if index in cuts:
             before = None
@@ -110,7 +110,7 @@ def propagated(
             yield draw(frame.pixels) if any(painting.shape[2] == 3 for painting in paintings.values()) else frame.pixels
 
 
-def _blended(frame: np.ndarray, drawn: np.ndarray, layers: Sequence[tuple[_Key, Motion]], index: int) -> np.ndarray:
+def _blended(frame: np.ndarray, drawn: np.ndarray, layers: Sequence[tuple[_Key, FlowField]], index: int) -> np.ndarray:
     """The network's image under the moved key frames, of which the nearer and better one counts more."""
     (height, width), (rows, columns) = drawn.shape[:2], layers[0][1].confidence.shape
     weights = [np.square(motion.confidence / abs(index - key.index)) + 1e-20 for key, motion in layers]

@@ -1,7 +1,9 @@
 """Pretrained networks by name, from a hub that the tests serve themselves."""
 
+import copy
 import errno
 import hashlib
+import socket
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import nullcontext
@@ -21,24 +23,30 @@ NETWORK = hub.Network("maker/small", "a" * 40, {hub.WEIGHTS: hashlib.sha256(CONT
 
 
 class Handler(BaseHTTPRequestHandler):
-    def do_HEAD(self):
-        self.server.awake.wait()
+    def answer(self, status):
         self.server.requests += 1
-        self.send_response(200)
+        if self.server.token and self.headers["Authorization"] != f"Bearer {self.server.token}":
+            status = 401
+        self.send_response(status)
         for name, value in {"X-Repo-Commit": NETWORK.revision, "ETag": "b" * 64, "Content-Length": len(CONTENT)}.items():
             self.send_header(name, str(value))
         self.end_headers()
 
+    def do_HEAD(self):
+        threading.Event().wait(self.server.delay_seconds)
+        self.answer(self.server.failures.pop() if self.server.failures else 200)
+
     def do_GET(self):
-        self.do_HEAD()
+        self.answer(self.server.file_status)
         self.wfile.write(self.server.content)
 
 
 @pytest.fixture
 def server(tmp_path, monkeypatch):
     with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
-        server.content, server.requests, server.awake = CONTENT, 0, threading.Event()
-        server.awake.set()
+        vars(server).update(content=CONTENT, requests=0, delay_seconds=0, failures=[], file_status=200, token=None)
+        monkeypatch.setattr("time.sleep", lambda _: None)
+        monkeypatch.setenv("HF_TOKEN", "hf_example")
         address = f"http://127.0.0.1:{server.server_port}"
         monkeypatch.setattr(constants, "ENDPOINT", address)
         monkeypatch.setattr(constants, "HUGGINGFACE_CO_URL_TEMPLATE", address + "/{repo_id}/resolve/{revision}/{filename}")
@@ -47,7 +55,6 @@ def server(tmp_path, monkeypatch):
         monkeypatch.setattr(constants, "HF_HUB_CACHE", str(tmp_path))
         threading.Thread(target=server.serve_forever, args=(0.01,)).start()
         yield server
-        server.awake.set()
         server.shutdown()
 
 
@@ -71,8 +78,7 @@ def test_a_network_is_checked_and_built_once_whoever_asks(server, monkeypatch):
 
 
 @pytest.mark.parametrize(("content", "reason"), [(CONTENT[::-1], "wrong SHA-256"), (CONTENT[:999], "failed")], ids=["other", "cut"])
-def test_a_bad_download_is_refused_and_the_next_one_works(server, monkeypatch, content, reason):
-    monkeypatch.setattr("time.sleep", lambda _: None)
+def test_a_bad_download_is_refused_and_the_next_one_works(server, content, reason):
     server.content = content
     with pytest.raises(CheckpointError, match=reason):
         hub.find(NETWORK, otherwise="")
@@ -90,13 +96,62 @@ def test_a_full_disk_is_named(server, monkeypatch):
     assert "HF_HOME" in caught.value.hint
 
 
-def test_a_silent_hub_counts_as_offline(server, monkeypatch, caplog):
-    monkeypatch.setattr(hub, "_ANSWER_SECONDS", 0.05)
-    server.awake.clear()
-    assert hub.find(NETWORK, otherwise="doing without") is None
-    (line,) = caplog.messages
-    assert "cannot be reached" in line
-    assert line.endswith("; doing without")
+@pytest.mark.parametrize(
+    "trouble", [{"failures": [429] * 3}, {"failures": [503] * 3}, {"delay_seconds": 0.4}, {"token": "hf_example"}], ids=str
+)
+def test_a_busy_or_slow_hub_and_a_mirror_that_wants_the_token_deliver(server, monkeypatch, trouble):
+    monkeypatch.setattr(hub, "_CONNECT_SECONDS", 0.3 if "delay_seconds" in trouble else 60)
+    vars(server).update(copy.deepcopy(trouble))
+    assert (hub.fetch(NETWORK) / hub.WEIGHTS).read_bytes() == CONTENT
+
+
+@pytest.mark.parametrize(
+    ("trouble", "cause"),
+    [({"failures": [503] * 99}, "503 Service Unavailable"), ({"token": "other"}, "401"), ({"file_status": 403}, "403 Forbidden")],
+)
+def test_a_hub_that_does_not_deliver_is_done_without_and_its_answer_is_named(server, caplog, trouble, cause):
+    vars(server).update(copy.deepcopy(trouble))
+    assert hub.load_if_available(NETWORK, otherwise="doing without") is None
+    assert f"127.0.0.1 answers {cause}" in caplog.messages[-1]
+    assert caplog.messages[-1].endswith("; doing without")
+
+
+def test_the_public_hub_is_not_told_who_asks(server, monkeypatch):
+    monkeypatch.setattr(hub, "_PUBLIC_HUB", constants.ENDPOINT)
+    server.token = "hf_example"
+    with pytest.raises(hub.OfflineError, match="401"):
+        hub.fetch(NETWORK)
+
+
+def test_without_a_connection_the_cause_is_named_at_the_first_try(server, monkeypatch):
+    tries = []
+
+    def fail(*_, **__):
+        tries.append(1)
+        raise socket.gaierror("Name or service not known")
+
+    monkeypatch.setattr(socket, "getaddrinfo", fail)
+    with pytest.raises(hub.OfflineError, match=r"cannot be reached.*Name or service not known"):
+        hub.fetch(NETWORK)
+    assert len(tries) == 1
+
+
+def test_a_lookup_of_the_host_that_hangs_counts_as_offline(server, monkeypatch):
+    released = threading.Event()
+    monkeypatch.setattr(hub, "_CONNECT_SECONDS", 0.02)
+    monkeypatch.setattr("huggingface_hub.get_hf_file_metadata", lambda *_, **__: released.wait())
+    with pytest.raises(hub.OfflineError, match="timed out"):
+        hub.fetch(NETWORK)
+    released.set()
+
+
+def test_two_bars_of_one_download_never_go_back():
+    megabytes = []
+    bar = hub._bar_class(megabytes.append)
+    received, written = bar(), bar()
+    for one, step in ((received, 20), (written, 10), (received, 20), (written, 40)):
+        one.update(step * 10**6)
+    assert megabytes == [20, 20, 40, 50]
 
 
 def test_a_folder_serves_offline_and_is_checked_too(tmp_path, monkeypatch):

@@ -1,4 +1,4 @@
-"""Keeps optional libraries from sending usage statistics to their makers, which they do by default."""
+"""Keeps libraries from sending usage statistics to their makers, which they do by default."""
 
 from __future__ import annotations
 
@@ -11,8 +11,9 @@ _REPORTER = "openvino_telemetry"
 
 
 def opt_out() -> None:
-    """Tell ONNX Runtime not to report. It reads this once, and other libraries may be the first to load it."""
+    """Tell ONNX Runtime and huggingface_hub not to report. Each reads this once, and others may be the first to load it."""
     os.environ.setdefault("ORT_DISABLE_TELEMETRY", "1")
+    os.environ.setdefault("HF_HUB_DISABLE_TELEMETRY", "1")
 
 
 def import_openvino() -> Any:

@@ -14,8 +14,11 @@ import threading
 from collections.abc import Callable, Mapping
 from concurrent.futures import Future
 from dataclasses import dataclass, field
+from http import HTTPStatus
+from http.client import responses
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
+from urllib.parse import urlsplit
 
 from vidgen import progress
 from vidgen.errors import CheckpointError
@@ -29,15 +32,19 @@ Built = TypeVar("Built")
 FOLDER_VARIABLE = "VIDGEN_PRETRAINED"
 """Names a folder with a subfolder for each network, such as `dinov2-small`. What is there is not downloaded."""
 WEIGHTS = "model.safetensors"
-_ANSWER_SECONDS = 5
-"""A hub that takes longer to answer counts as unreachable."""
+_PUBLIC_HUB = "https://huggingface.co"
+_CONNECT_SECONDS = 5
+"""A hub that takes longer to accept a connection counts as unreachable. Its answer may take longer."""
+_ERRORS_AFTER_CONNECTING = ("ReadTimeout", "ReadError", "RemoteProtocolError")
+"""By name, since versions of the library use different HTTP clients."""
+_DENIED = (HTTPStatus.UNAUTHORIZED, HTTPStatus.FORBIDDEN)
 _MEGABYTE = 10**6
 _LOADING = threading.RLock()
 _log = logging.getLogger(__name__)
 
 
 class OfflineError(CheckpointError):
-    """A network is not on this machine, and the hub cannot be reached."""
+    """A network is not on this machine, and the hub cannot be reached, refuses it, or stays busy."""
 
 
 @dataclass(frozen=True)
@@ -131,7 +138,7 @@ def fetch(network: Network[Any]) -> Path:
     """The folder with the files of a network. The hub is asked only for files that are not on this machine.
 
     Raises:
-        OfflineError: files are missing, and the hub cannot be reached.
+        OfflineError: files are missing, and the hub does not deliver them.
         CheckpointError: a download failed, or a checksum is wrong.
     """
     if own := os.environ.get(FOLDER_VARIABLE):
@@ -188,49 +195,100 @@ def _cached(network: Network[Any], name: str) -> Path:
 
 
 def _download(network: Network[Any], name: str, *, again: bool) -> Path:
+    """Download a file into the cache. The library waits for a slow hub, and asks a busy one again."""
     from huggingface_hub import hf_hub_download
+
+    megabytes = (_probe(network, name) or 0) // _MEGABYTE
+    with progress.task(f"downloading {network.name} (MB)", megabytes or None) as report:
+        options: dict[str, Any] = {"token": _token(), "force_download": again, "tqdm_class": _bar_class(report)}
+        try:
+            return Path(hf_hub_download(network.repository, name, revision=network.revision, **options))
+        except Exception as error:  # each HTTP client of huggingface_hub has its own errors
+            raise _failure(network, name, error) from error
+
+
+def _token() -> bool | None:
+    """None lets the library send the user's token, which mirrors may need. The public hub needs none, and refuses an old one."""
+    from huggingface_hub import constants
+
+    return False if constants.ENDPOINT == _PUBLIC_HUB else None
+
+
+def _bar_class(report: Callable[[int], None]) -> type:
+    """Progress bars that report megabytes. A download may have several, for bytes received and written; the furthest counts."""
     from huggingface_hub.utils.tqdm import tqdm
 
-    megabytes = _size(network, name) // _MEGABYTE
-    with progress.task(f"downloading {network.name} (MB)", megabytes or None) as report:
+    furthest = 0
 
-        class Bar(tqdm):
-            def __init__(self, *, initial: int = 0, total: int | None = None, **_: Any) -> None:
-                super().__init__(initial=initial, total=total, file=io.StringIO())
+    class Bar(tqdm):
+        def __init__(self, *, initial: int = 0, total: int | None = None, **_: Any) -> None:
+            super().__init__(initial=initial, total=total, file=io.StringIO())
 
-            def update(self, n: int = 1) -> None:
-                self.n += n
-                report(int(self.n) // _MEGABYTE)
+        def update(self, n: int = 1) -> None:
+            nonlocal furthest
+            self.n += n
+            furthest = max(furthest, int(self.n))
+            report(furthest // _MEGABYTE)
 
-        try:
-            return Path(
-                hf_hub_download(
-                    network.repository, name, revision=network.revision, token=False, force_download=again, tqdm_class=Bar
-                )
-            )
-        except Exception as error:  # each HTTP client of huggingface_hub has its own errors
-            hint = "HF_HOME chooses another folder for downloads" if getattr(error, "errno", None) else "try again"
-            raise CheckpointError(f"{network.repository}: the download of {name} failed: {error}", hint=hint) from error
+    return Bar
 
 
-def _size(network: Network[Any], name: str) -> int:
-    """Ask the hub for the bytes of a file; in a thread, because no timeout applies to looking up a host."""
+def _probe(network: Network[Any], name: str) -> int | None:
+    """The bytes of a file; None if the hub is there, but does not tell at once.
+
+    Without a connection, the library would keep trying for half a minute.
+
+    Raises:
+        OfflineError: there is no connection.
+    """
     from huggingface_hub import constants, get_hf_file_metadata, hf_hub_url
 
-    missing = f"{network.repository} is not on this machine"
     if constants.HF_HUB_OFFLINE:
-        raise OfflineError(f"{missing}, and HF_HUB_OFFLINE is set")
+        raise _offline(network, "HF_HUB_OFFLINE is set")
     url = hf_hub_url(network.repository, name, revision=network.revision)
-    answer: Future[int] = Future()
+    answer: Future[int | None] = Future()
 
     def ask() -> None:
         try:
-            answer.set_result(get_hf_file_metadata(url, token=False, timeout=_ANSWER_SECONDS).size or 0)
+            answer.set_result(get_hf_file_metadata(url, token=_token(), timeout=_CONNECT_SECONDS).size)
         except Exception as error:
             answer.set_exception(error)
 
-    threading.Thread(target=ask, daemon=True).start()
+    threading.Thread(target=ask, daemon=True).start()  # no timeout applies to looking up a host
     try:
-        return answer.result(_ANSWER_SECONDS)
+        return answer.result(3 * _CONNECT_SECONDS)  # to look up, to connect, and to wait for the answer
     except Exception as error:
-        raise OfflineError(f"{missing}, and the Hugging Face Hub cannot be reached ({type(error).__name__})") from error
+        if _status(error) is not None or type(error).__name__ in _ERRORS_AFTER_CONNECTING:
+            return None
+        raise _offline(network, f"{_host()} cannot be reached ({str(error) or 'timed out'})") from error
+
+
+def _failure(network: Network[Any], name: str, error: Exception) -> CheckpointError:
+    """Our error for one of the library, which wraps the true cause in general advice."""
+    from huggingface_hub.errors import LocalEntryNotFoundError
+
+    if (status := _status(error)) is not None:
+        hint = "HF_TOKEN gives a mirror its token" if status in _DENIED and _token() is None else None
+        return _offline(network, f"{_host()} answers {status} {responses.get(status, '')}".strip(), hint)
+    if isinstance(error, LocalEntryNotFoundError):
+        return _offline(network, f"{_host()} does not deliver it ({error.__cause__ or error})")
+    hint = "HF_HOME chooses another folder for downloads" if getattr(error, "errno", None) else "try again"
+    return CheckpointError(f"{network.repository}: the download of {name} failed: {error}", hint=hint)
+
+
+def _status(error: BaseException | None) -> int | None:
+    """The HTTP status behind an error."""
+    if error is None:
+        return None
+    return getattr(getattr(error, "response", None), "status_code", None) or _status(error.__cause__)
+
+
+def _host() -> str:
+    """The hub or its mirror, without a password that its address may hold."""
+    from huggingface_hub import constants
+
+    return urlsplit(constants.ENDPOINT).hostname or "HF_ENDPOINT"
+
+
+def _offline(network: Network[Any], reason: str, hint: str | None = None) -> OfflineError:
+    return OfflineError(f"{network.repository} is not on this machine, and {reason}", hint=hint)

@@ -163,3 +163,9 @@ def test_set_up_refuses_an_old_python_in_one_line(tmp_path: Path) -> None:
     assert done.stderr.startswith("error: Python 3.11 or newer is needed, found ")
     assert len(done.stderr.splitlines()) == 1
     assert not (tmp_path / ".venv").exists()
+
+
+def test_a_checkout_on_windows_changes_no_line_ending() -> None:
+    line = ["git", "check-attr", "-z", "--stdin", "text"]
+    said = subprocess.check_output(line, input="\0".join(tracked()), cwd=REPOSITORY, text=True)
+    assert set(said.split("\0")[2::3]) == {"unset"}

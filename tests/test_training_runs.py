@@ -822,6 +822,7 @@ def test_a_change_of_speed_does_not_change_the_time_left_of_a_limit(quick_config
 def test_several_processes_do_not_train_on_an_apple_gpu(quick_config, tmp_path, monkeypatch):
     monkeypatch.setattr(torch.cuda, "is_available", lambda: False)
     monkeypatch.setattr(torch.backends.mps, "is_available", lambda: True)
+    monkeypatch.setattr("vidgen.runtime.device_fault", lambda _: None)
     with pytest.raises(ConfigError, match="several processes cannot train together"):
         train(quick_config, tmp_path / "run", sets=["train.batch_size=2"], devices=2, device="mps")
     assert Runtime.choose().device.type == "mps"

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import functools
+import logging
 import os
 from contextlib import AbstractContextManager
 from dataclasses import dataclass
@@ -15,7 +17,12 @@ from vidgen.networks.fast_convolution import accelerate
 from vidgen.networks.trainable_convolution import accelerate_training
 from vidgen.system import cpus, tuning
 
+log = logging.getLogger(__name__)
+
 Precision = Literal["auto", "fp32", "bf16"]
+
+_TRIAL_TOLERANCE = 0.02
+"""Error of a GPU in the trial, relative to the largest result; GPUs may multiply with 10 bits."""
 
 
 def bf16_is_fast(device: torch.device) -> bool:
@@ -37,6 +44,53 @@ def limit_threads(threads: int | None) -> None:
     tuning.tune_threads(torch.get_num_threads())
 
 
+@functools.cache
+def device_fault(device: torch.device) -> str | None:
+    """Why a GPU fails at a small convolution; None if it works.
+
+    PyTorch calls GPUs available that are too old or too new for its build, and those of virtual Macs, which cannot allocate.
+    """
+    image = torch.arange(8 * 16 * 16, dtype=torch.float32).sin().view(1, 8, 16, 16)
+    weight = torch.arange(8 * 8 * 3 * 3, dtype=torch.float32).cos().view(8, 8, 3, 3)
+    expected = torch.conv2d(image, weight).relu()
+    try:
+        found = torch.conv2d(image.to(device), weight.to(device)).relu().cpu()
+    except (RuntimeError, AssertionError) as error:
+        return str(error).strip().partition("\n")[0] or type(error).__name__
+    return None if (found - expected).abs().max() <= _TRIAL_TOLERANCE * expected.max() else "it computes wrong results"
+
+
+def _own_cuda_device() -> torch.device:
+    """With several processes, each has a GPU."""
+    return torch.device(f"cuda:{os.environ['LOCAL_RANK']}" if "LOCAL_RANK" in os.environ else "cuda")
+
+
+def _best_device() -> torch.device:
+    if "LOCAL_RANK" in os.environ:  # all processes need the same kind of device, and mps cannot share gradients
+        return _named_device("cuda" if torch.cuda.is_available() else "cpu")
+    gpu = "cuda" if torch.cuda.is_available() else "mps" if torch.backends.mps.is_available() else None
+    if gpu is None:
+        return torch.device("cpu")
+    if fault := device_fault(torch.device(gpu)):
+        log.warning("the device %s does not work (%s); using the CPU", gpu, fault)
+    return torch.device("cpu" if fault else gpu)
+
+
+def _named_device(name: str) -> torch.device:
+    try:
+        device = _own_cuda_device() if name == "cuda" else torch.device(name)
+    except RuntimeError as error:
+        hint = f"use a CUDA device by number: cuda:{name}" if name.isdecimal() else None
+        raise ConfigError(f"--device {name}: unknown; use auto, cpu, cuda, cuda:N or mps", hint=hint) from error
+    if device.type == "cuda" and (not torch.cuda.is_available() or (device.index or 0) >= torch.cuda.device_count()):
+        raise ConfigError(f"--device {device}: PyTorch finds {torch.cuda.device_count()} CUDA devices", hint="use --device cpu")
+    if device.type == "mps" and not torch.backends.mps.is_available():
+        raise ConfigError("--device mps: not available here", hint="use --device cpu")
+    if device.type in ("cuda", "mps") and (fault := device_fault(device)):
+        raise ConfigError(f"--device {device}: does not work ({fault})", hint="use --device cpu")
+    return device
+
+
 @dataclass(frozen=True)
 class Runtime:
     """A device and a precision. Weights stay float32; convolutions can run in bf16 under autocast."""
@@ -49,23 +103,10 @@ class Runtime:
         """Resolve "auto", and limit the threads.
 
         Raises:
-            ConfigError: the device is not available.
+            ConfigError: the device is not available, or does not work.
         """
         limit_threads(threads)
-        if device == "auto":
-            has_mps = torch.backends.mps.is_available() and "LOCAL_RANK" not in os.environ  # it cannot share gradients
-            device = "cuda" if torch.cuda.is_available() else "mps" if has_mps else "cpu"
-        if device == "cuda" and "LOCAL_RANK" in os.environ:
-            device = f"cuda:{os.environ['LOCAL_RANK']}"  # one process per GPU
-        try:
-            chosen = torch.device(device)
-        except RuntimeError as error:
-            hint = f"use a CUDA device by number: cuda:{device}" if device.isdecimal() else None
-            raise ConfigError(f"--device {device}: unknown; use auto, cpu, cuda, cuda:N or mps", hint=hint) from error
-        if chosen.type == "cuda" and (not torch.cuda.is_available() or (chosen.index or 0) >= torch.cuda.device_count()):
-            raise ConfigError(f"--device {device}: PyTorch finds {torch.cuda.device_count()} CUDA devices", hint="use --device cpu")
-        if chosen.type == "mps" and not torch.backends.mps.is_available():
-            raise ConfigError("--device mps: not available here", hint="use --device cpu")
+        chosen = _best_device() if device == "auto" else _named_device(device)
         use_bf16 = precision == "bf16" or (precision == "auto" and bf16_is_fast(chosen))
         return cls(chosen, use_bf16)
 

@@ -8,6 +8,7 @@ from flow import warp as tensors
 from flow.consistency import Tolerance
 from tests.scenes import texture
 from vidgen.imaging import motion
+from vidgen.imaging.cuts import CutRule, find_cuts
 
 IMAGE = texture((80, 120), (120, 120, 120), 0)
 
@@ -47,3 +48,14 @@ def test_flow_does_not_depend_on_what_was_estimated_before(size):
     first, again = motion.rough_flow(*pair), motion.rough_flow(*pair)
     assert first.shape == (*size, 2)
     assert np.array_equal(first, again)
+
+
+def test_a_cut_is_both_large_and_sudden():
+    rule = CutRule(min_change=20, suddenness=3)
+    assert rule.holds(np.array([19, 21, np.nan]), usual=2).tolist() == [False, True, False]
+    assert rule.holds(np.array([21, 31]), usual=10).tolist() == [False, True]
+
+
+def test_another_scene_is_a_cut_and_a_flash_is_none():
+    other, white = texture((80, 120), (40, 90, 40), 1), np.full_like(IMAGE, 255)
+    assert find_cuts([IMAGE] * 4 + [white] + [IMAGE] * 4 + [other] * 4) == [9]

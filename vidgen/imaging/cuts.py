@@ -1,20 +1,64 @@
-"""Scene cuts."""
+"""Scene cuts: changes from one frame to the next that are large, sudden, and not explained by motion."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections import deque
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
 
 import cv2
 import numpy as np
 
+
+@dataclass(frozen=True)
+class CutRule:
+    """When a change is a cut: change > max(min_change, suddenness * usual).
+
+    `find_cuts` measures the changes itself. Code that has aligned the frames anyway passes what its alignment leaves.
+
+    Attributes:
+        min_change: in the unit of the changes.
+        suddenness: a factor on the change that is usual around the frame.
+    """
+
+    min_change: float = 0.0
+    suddenness: float = 0.0
+
+    def holds(self, change: np.ndarray | float, usual: float = 0.0) -> np.ndarray:
+        """Whether each change is a cut; NaN is none."""
+        return np.greater(change, max(self.min_change, self.suddenness * usual))
+
+
+_RULE = CutRule(min_change=20.0, suddenness=3.0)
+"""For the mean difference of thumbnails, in levels of 255."""
 _THUMBNAIL = (48, 36)
-_LEAST_CHANGE = 20.0
-_SUDDENNESS = 3.0
-_NEIGHBORHOOD = 6
-_SIDE, _MOST_CORNERS = 256, 300
-_RETURNED, _ALIKE = 1.0, 0.9
-_SEEN_AGAIN = 0.06
+_USUAL_FRAMES = 6
+"""Frames on either side whose median change is the usual one."""
+_MIN_SEEN_AGAIN = 0.06
 """Share of a frame's corners found again in the next frame of the same scene; after a cut, hardly any are."""
+
+_CORNER_SIDE_PIXELS = 256
+"""Corners are followed in frames whose longer side is at most this."""
+_MAX_CORNERS = 300
+_WINDOW = (15, 15)
+_MAX_MISS_PIXELS = 1.0
+"""By how much a corner that is followed there and back may miss its place."""
+_MIN_CORRELATION = 0.9
+"""Of the surroundings of a corner in both frames."""
+
+
+@dataclass(frozen=True)
+class _Change:
+    """How a frame differs from those before it.
+
+    Attributes:
+        from_last, from_last_but_one: in levels of 255.
+        is_recognized: whether it shows things of the last frame, although it differs much.
+    """
+
+    from_last: float
+    from_last_but_one: float
+    is_recognized: bool
 
 
 def find_cuts(frames: Iterable[np.ndarray]) -> list[int]:
@@ -23,57 +67,61 @@ def find_cuts(frames: Iterable[np.ndarray]) -> list[int]:
     A cut is a sudden, lasting change of the whole image after which nothing is recognized again. A flash of one frame is not a
     cut, nor is an object that comes close and fills the image. Only a few numbers are kept per frame.
     """
-    changes: list[float] = []
-    skips: list[float] = []
-    goes_on: list[bool] = []
-    thumbnails: list[np.ndarray] = []
-    before: np.ndarray | None = None
-    for pixels in frames:
-        thumbnail = cv2.resize(pixels, _THUMBNAIL, interpolation=cv2.INTER_AREA).astype(np.float32)
-        changes.append(_difference(thumbnail, thumbnails[-1]) if thumbnails else 0.0)
-        skips.append(_difference(thumbnail, thumbnails[-2]) if len(thumbnails) > 1 else np.inf)
-        after = _gray(pixels)
-        goes_on.append(before is not None and changes[-1] > _LEAST_CHANGE and seen_again(before, after) > _SEEN_AGAIN)
-        thumbnails, before = [*thumbnails[-1:], thumbnail], after
+    changes = list(_changes(frames))
     cuts = []
-    for index in range(1, len(changes)):
-        around = [*changes[max(1, index - _NEIGHBORHOOD) : index], *changes[index + 1 : index + 1 + _NEIGHBORHOOD]]
-        sudden = changes[index] > max(_LEAST_CHANGE, _SUDDENNESS * float(np.median(around)) if around else 0.0)
+    for index, change in enumerate(changes[1:], 1):
+        around = changes[max(1, index - _USUAL_FRAMES) : index] + changes[index + 1 : index + 1 + _USUAL_FRAMES]
+        usual = float(np.median([other.from_last for other in around])) if around else 0.0
         # Frames two apart, before and after: both have changed too, unless this is one edge of a flash.
-        lasting = min(skips[index], skips[index + 1] if index + 1 < len(skips) else np.inf) > _LEAST_CHANGE
-        if sudden and lasting and not goes_on[index]:
+        is_lasting = all(_RULE.holds(other.from_last_but_one) for other in changes[index : index + 2])
+        if _RULE.holds(change.from_last, usual) and is_lasting and not change.is_recognized:
             cuts.append(index)
     return cuts
 
 
+def _changes(frames: Iterable[np.ndarray]) -> Iterator[_Change]:
+    thumbnails: deque[np.ndarray] = deque(maxlen=2)
+    last_gray: np.ndarray | None = None
+    for pixels in frames:
+        thumbnail = cv2.resize(pixels, _THUMBNAIL, interpolation=cv2.INTER_AREA).astype(np.float32)
+        gray = _gray(pixels)
+        from_last = _difference(thumbnail, thumbnails[-1]) if thumbnails else 0.0
+        from_last_but_one = _difference(thumbnail, thumbnails[-2]) if len(thumbnails) > 1 else np.inf
+        is_recognized = False
+        if last_gray is not None and _RULE.holds(from_last):
+            is_recognized = seen_again(last_gray, gray) > _MIN_SEEN_AGAIN
+        yield _Change(from_last, from_last_but_one, is_recognized)
+        thumbnails.append(thumbnail)
+        last_gray = gray
+
+
 def seen_again(before: np.ndarray, after: np.ndarray) -> float:
     """Share of the corners of a gray image that are found in another one and, from there, back at their original position."""
-    corners = cv2.goodFeaturesToTrack(before, _MOST_CORNERS, 0.01, 5)
+    corners = cv2.goodFeaturesToTrack(before, _MAX_CORNERS, qualityLevel=0.01, minDistance=5)
     if corners is None:
         return 0.0
     there, found = _followed(before, after, corners)
     back, returned = _followed(after, before, there)
-    is_home = found & returned & (np.linalg.norm((back - corners)[:, 0], axis=1) < _RETURNED)
+    is_home = found & returned & (np.linalg.norm((back - corners)[:, 0], axis=1) < _MAX_MISS_PIXELS)
     alike = [_is_alike(before, after, *pair) for pair in zip(corners[is_home, 0], there[is_home, 0], strict=True)]
     return sum(alike) / len(corners)
 
 
 def _followed(before: np.ndarray, after: np.ndarray, places: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
     """Track points [N,1,2] into another image; also returns which were found."""
-    there, found, _ = cv2.calcOpticalFlowPyrLK(before, after, places, np.zeros_like(places), winSize=(15, 15), maxLevel=3)
+    there, found, _ = cv2.calcOpticalFlowPyrLK(before, after, places, np.zeros_like(places), winSize=_WINDOW, maxLevel=3)
     return np.asarray(there), np.asarray(found)[:, 0] > 0
 
 
 def _is_alike(before: np.ndarray, after: np.ndarray, here: np.ndarray, there: np.ndarray) -> bool:
     """Whether the surroundings of a corner look the same in both images, apart from brightness and contrast."""
-    first, second = (
-        cv2.getRectSubPix(image, (15, 15), (float(place[0]), float(place[1]))) for image, place in ((before, here), (after, there))
-    )
-    return float(cv2.matchTemplate(first, second, cv2.TM_CCOEFF_NORMED)[0, 0]) > _ALIKE
+    first = cv2.getRectSubPix(before, _WINDOW, here.tolist())
+    second = cv2.getRectSubPix(after, _WINDOW, there.tolist())
+    return float(cv2.matchTemplate(first, second, cv2.TM_CCOEFF_NORMED)[0, 0]) > _MIN_CORRELATION
 
 
 def _gray(pixels: np.ndarray) -> np.ndarray:
-    scale = min(1.0, _SIDE / max(pixels.shape[:2]))
+    scale = min(1.0, _CORNER_SIDE_PIXELS / max(pixels.shape[:2]))
     size = max(1, round(pixels.shape[1] * scale)), max(1, round(pixels.shape[0] * scale))
     return cv2.cvtColor(cv2.resize(pixels, size, interpolation=cv2.INTER_AREA), cv2.COLOR_RGB2GRAY)
 

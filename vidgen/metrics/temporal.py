@@ -23,6 +23,7 @@ from flow.consistency import REFERENCE_HEIGHT
 from flow.pixels import is_finite
 from flow.warp import forward_backward_occlusion, warp
 from vidgen.errors import InputError
+from vidgen.imaging.cuts import CutRule
 from vidgen.metrics.quality import MAX_DECIBELS, decibels, detail, frame_mean, grid_share, local_variance, luma
 from vidgen.metrics.score import METRICS, Score
 
@@ -44,7 +45,9 @@ MIN_BLOCK_DETAIL = 1 / 255
 SMEARED_SHARE = 0.4
 MIN_SHARPNESS_RATIO, MAX_SMEARED, MAX_JUMPS, MAX_GRID, MAX_KERNEL_DISTANCE = 0.65, 0.25, 0.03, 0.25, 0.5
 JUMP_RATIO, JUMP_RATIO_OF_REFERENCE, MIN_JUMP_PAIRS = 4.0, 2.5, 8
-CUT_ERROR_RATIO, CUT_MIN_ERROR, CUT_COVERAGE = 10.0, 1e-3, 0.2
+CUT = CutRule(min_change=1e-3, suddenness=10.0)
+"""For the warping error of the reference. It is part of the definition of all temporal scores."""
+CUT_COVERAGE = 0.2
 MIN_MOVING_SHARE = 0.25
 """If at least this share of frame pairs moves, only those define what is usual, and still passages do not."""
 
@@ -332,7 +335,7 @@ def find_cuts(columns: Columns) -> list[int]:
         return []
     moves = error > ROUNDING_ERROR
     usual = error[moves] if moves.mean() >= MIN_MOVING_SHARE else error
-    jumps = error > max(CUT_ERROR_RATIO * np.nanmedian(usual), CUT_MIN_ERROR)
+    jumps = CUT.holds(error, float(np.nanmedian(usual)))
     lost = coverage < min(CUT_COVERAGE, np.nanmedian(coverage) / 2)
     return [int(index) for index in np.flatnonzero(jumps | lost)]
 

@@ -11,12 +11,12 @@ import vidgen
 from tests.test_labeling import scene, write_scene
 from vidgen import cli
 from vidgen.errors import InputError
+from vidgen.imaging.masks import overlap
 from vidgen.labeling import clips, tracking
 from vidgen.labeling.objects import TrackedObjects, outlined
 from vidgen.labeling.outlines import Embedding, Outliner
 from vidgen.labeling.painted import PaintedFrame
 from vidgen.labeling.prompts import Prompt, painted_prompts, typed_prompts, with_classes
-from vidgen.labeling.tracking import overlap
 from vidgen.media import labels
 from vidgen.media.frames import open_source
 from vidgen.media.images import write_png

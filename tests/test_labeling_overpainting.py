@@ -8,8 +8,8 @@ from PIL import Image
 import vidgen
 from tests.test_labeling import scene, write_scene
 from vidgen.errors import InputError
+from vidgen.imaging.masks import overlap
 from vidgen.labeling.painted import read_painted, warn_of_misfits, with_names
-from vidgen.labeling.tracking import overlap
 from vidgen.media.frames import open_source
 from vidgen.media.images import write_png
 from vidgen.media.labels import LabelTable

@@ -18,8 +18,9 @@ import cv2
 import numpy as np
 
 import vidgen
+from vidgen.imaging.masks import overlap
 from vidgen.labeling.overpainting import depth
-from vidgen.labeling.tracking import overlap, sigmoid
+from vidgen.labeling.tracking import sigmoid
 from vidgen.media.frames import open_source
 from vidgen.weights import hub
 from vidgen.weights.sam import MAX_POINTERS, Memory, Sam

@@ -23,6 +23,12 @@ class Component:
     box: np.ndarray
     mask: np.ndarray
 
+    @classmethod
+    def of(cls, mask: np.ndarray) -> Component:
+        """All of a mask as one, connected or not."""
+        x, y, width, height = cv2.boundingRect(mask.view(np.uint8))
+        return cls(np.array([x, y, x + width, y + height]), mask[y : y + height, x : x + width].copy())
+
     @property
     def window(self) -> tuple[slice, slice]:
         """The rows and columns of its box."""

@@ -8,14 +8,20 @@ import cv2
 import numpy as np
 
 from vidgen.errors import InputError
-from vidgen.imaging.areas import FIRST_OBJECT
+from vidgen.imaging.areas import FIRST_OBJECT, values_of
+from vidgen.imaging.association import associate, shared_pixels
+from vidgen.imaging.masks import Component, components, distance_to, nearest_filled
+from vidgen.imaging.motion import resized_flow, warp
 from vidgen.media.labels import LabelTable
 
 _MAX_ID = 65535
 _MOST_NUMBERS = FIRST_OBJECT - 1
-_LEAST_PART = 0.1
-_OWN_PART = 0.5
-_GAP = 0.5
+_MIN_MERGED_SHARE = 0.1
+"""Share of what is known of an area that an object must cover to keep a piece of it."""
+_MIN_SPLIT_SHARE = 0.5
+"""Share of a smaller part that an object must cover for the part to keep its number."""
+_MAX_SPLIT_GAP = 0.5
+"""Times the root of its area by which such a part may be apart: something narrow stands in front."""
 
 
 class InstanceTracker:
@@ -72,44 +78,23 @@ class InstanceTracker:
         """The last instance map, moved to this frame; -1 for pixels from outside the frame."""
         if self._last is None or flow is None:
             return np.full(shape, -1, np.int64)
-        height, width = shape
-        dx, dy = (
-            cv2.resize(np.ascontiguousarray(part), (width, height), interpolation=cv2.INTER_LINEAR) * (full / part.shape[axis])
-            for part, full, axis in ((flow[0], width, 1), (flow[1], height, 0))
-        )
-        x = np.arange(width, dtype=np.float32) + dx
-        y = np.arange(height, dtype=np.float32)[:, None] + dy
-        columns, rows = np.rint(x).astype(np.int64), np.rint(y).astype(np.int64)
-        inside = (columns >= 0) & (columns < width) & (rows >= 0) & (rows < height)
-        return np.where(inside, self._last[rows.clip(0, height - 1), columns.clip(0, width - 1)], -1)
+        moved = resized_flow(np.dstack(list(flow)), (shape[0], shape[1]))
+        return warp(self._last.astype(np.float32) + 1, moved, cv2.INTER_NEAREST, cv2.BORDER_CONSTANT).astype(np.int64) - 1
 
     def _numbered(self, number: int, mask: np.ndarray, expected: np.ndarray) -> np.ndarray:
         """Ids of the pixels of one class, in the order of `mask`."""
         first = int(self._values[number]) * FIRST_OBJECT
-        count, areas = cv2.connectedComponents(mask.astype(np.uint8), connectivity=8)
+        numbers = [known for known in values_of(expected).tolist() if first <= known < first + FIRST_OBJECT]
+        objects = [Component.of(expected == known) for known in numbers]
+        areas = components(mask)
+        heirs = _heirs(objects, areas)
         ids = np.full(mask.shape, -1, np.int64)
-        of_class = (expected // FIRST_OBJECT == self._values[number]) & (expected >= first) & mask
-        claims = [_Claim.of(areas == area, expected, of_class) for area in range(1, count)]
-        sizes: dict[int, int] = {}
-        for claim in claims:
-            for known, pixels in claim.pixels.items():
-                sizes[known] = max(sizes.get(known, 0), pixels)
-        largest = {known: claim for claim in claims for known, pixels in claim.pixels.items() if pixels == sizes[known]}
-        for claim in sorted(claims, key=lambda item: -item.size):
-            # The largest part of an object keeps its number, and so do parts that it mostly covered and that are close.
-            heirs = {
-                known: pixels
-                for known, pixels in claim.pixels.items()
-                if largest[known] is claim or (pixels >= _OWN_PART * claim.size and not claim.is_apart_from(largest[known]))
-            }
-            total = sum(heirs.values())
-            heirs = {known: pixels for known, pixels in heirs.items() if pixels >= _LEAST_PART * total}
-            if not heirs:
-                ids[claim.mask] = first + self._new_number(number)
-            elif len(heirs) == 1:
-                ids[claim.mask] = next(iter(heirs))
+        for index in sorted(range(len(areas)), key=lambda index: -areas[index].num_pixels):
+            area, inherited = areas[index], [numbers[heir] for heir in heirs[index]]
+            if inherited:
+                ids[area.window][area.mask] = _divided(area, expected, inherited)
             else:
-                ids[claim.mask] = _divided(claim.mask, expected, list(heirs))
+                ids[area.window][area.mask] = first + self._new_number(number)
         return ids[mask]
 
     def _new_number(self, number: int) -> int:
@@ -118,26 +103,33 @@ class InstanceTracker:
         return given
 
 
-class _Claim:
-    """A connected area, and the objects of the previous frame that cover it."""
+def _heirs(objects: list[Component], areas: list[Component]) -> list[list[int]]:
+    """For each area, the indices of the objects that go on in it.
 
-    def __init__(self, mask: np.ndarray, pixels: dict[int, int]) -> None:
-        self.mask, self.pixels, self.size = mask, pixels, int(mask.sum())
+    An object goes on in the area that it covers most, and in those close to it that it mostly covers.
+    """
+    shared = shared_pixels(objects, areas)
+    # Backward in time, objects that have merged look like an area that splits.
+    main_areas = associate(shared.T, may_split=True).previous
+    goes_on = np.zeros(shared.shape, bool)
+    for known, main in enumerate(main_areas):
+        if main is None:
+            continue
+        for index in np.flatnonzero(shared[known]).tolist():
+            is_covered = shared[known, index] >= _MIN_SPLIT_SHARE * areas[index].num_pixels
+            goes_on[known, index] = index == main or (is_covered and _is_close(areas[index], areas[main]))
+    claimed = shared * goes_on
+    goes_on &= claimed >= _MIN_MERGED_SHARE * claimed.sum(axis=0)
+    return [np.flatnonzero(column).tolist() for column in goes_on.T]
 
-    def is_apart_from(self, other: _Claim) -> bool:
-        """Whether the gap to another area is wider than half of this one: two objects, not one behind something narrow."""
-        distance = cv2.distanceTransform((~other.mask).astype(np.uint8), cv2.DIST_L2, cv2.DIST_MASK_3)
-        return float(distance[self.mask].min()) > _GAP * self.size**0.5
 
-    @classmethod
-    def of(cls, mask: np.ndarray, expected: np.ndarray, of_class: np.ndarray) -> _Claim:
-        known, counts = np.unique(expected[mask & of_class], return_counts=True)
-        return cls(mask, dict(zip(known.tolist(), counts.tolist(), strict=True)))
+def _is_close(part: Component, main: Component) -> bool:
+    right, bottom = np.maximum(part.box, main.box)[2:]
+    gap_pixels = distance_to(main.in_frame((bottom, right)))[part.window][part.mask].min()
+    return bool(gap_pixels <= _MAX_SPLIT_GAP * part.num_pixels**0.5)
 
 
-def _divided(mask: np.ndarray, expected: np.ndarray, objects: list[int]) -> np.ndarray:
-    """Assign each pixel of an area to the nearest of several objects; ids in the order of `mask`."""
-    distances = [
-        cv2.distanceTransform((~(mask & (expected == known))).astype(np.uint8), cv2.DIST_L2, cv2.DIST_MASK_3) for known in objects
-    ]
-    return np.array(objects, np.int64)[np.argmin(np.stack([distance[mask] for distance in distances]), axis=0)]
+def _divided(area: Component, expected: np.ndarray, numbers: list[int]) -> np.ndarray:
+    """The number of the nearest of some objects for each pixel of an area, in the order of its mask."""
+    ids = expected[area.window]
+    return nearest_filled(ids, known=area.mask & np.isin(ids, numbers))[area.mask]

@@ -12,11 +12,11 @@ import cv2
 import numpy as np
 
 from vidgen.imaging.areas import connected_to
+from vidgen.imaging.masks import overlap
 from vidgen.imaging.motion import reduced
 from vidgen.labeling.overpainting import depth, is_stroke
 from vidgen.labeling.painted import alignment
 from vidgen.labeling.prompts import Point, Prompt
-from vidgen.labeling.tracking import overlap
 from vidgen.media.label_images import SAME_COLOR_DISTANCE
 from vidgen.weights import hub
 from vidgen.weights.sam import BOTTOM_RIGHT, INSIDE, OUTSIDE, TOP_LEFT, Features, Sam

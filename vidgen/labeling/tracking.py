@@ -16,6 +16,7 @@ import numpy as np
 
 from vidgen.imaging.areas import box_of
 from vidgen.imaging.conditions import resize_image
+from vidgen.imaging.masks import overlap
 from vidgen.imaging.motion import fine_flow, warp
 from vidgen.weights.sam import MAX_POINTERS, Memory, Sam
 
@@ -54,12 +55,6 @@ class Mask:
         """[[top, left], [bottom, right]]; None if it is empty."""
         box = box_of(self.logits > 0)
         return None if box is None else np.array([(side.start, side.stop) for side in box], float).T
-
-
-def overlap(first: np.ndarray, second: np.ndarray) -> float:
-    """Intersection over union of two bool arrays; 1 if both are empty."""
-    union = np.count_nonzero(first | second)
-    return float(np.count_nonzero(first & second) / union) if union else 1.0
 
 
 def sigmoid(logits: np.ndarray) -> np.ndarray:

@@ -2,6 +2,7 @@
 
 `tests/data/stored` has a folder for each release, written by the code of that release; `tests/test_stored.py` opens them.
 `0.2/studio` is a project of a procedural street, painted with its exact labels, with a tiny network in its run.
+`0.2/streets` has rendered photos, a street model and a smaller run of them, its frames, and the result of `street_retouching`.
 """
 
 from __future__ import annotations
@@ -23,6 +24,8 @@ from safetensors.torch import save_file
 
 from tests.study_people import answers_to, confused, study_in
 from vidgen import cli
+from vidgen.types import Condition
+from vidgen.weights import model_file
 
 LABELED = "data: {root: data, condition: {labels: {num_classes: 4}}}"
 OF_VIDEO = (
@@ -86,6 +89,18 @@ def run(line: str) -> str:
 def translate(kind: str, model: str, out: str) -> None:
     suffix = ".png" if USES[kind].partition(" ")[0].endswith(".png") else ""
     run(f"translate {model} {USES[kind]} -o {out}{suffix} --precision fp32 --threads 1 --overwrite")
+
+
+def street_retouching(model: Path) -> np.ndarray:
+    """What the network of a street model adds to a made-up canvas with all of its classes, float32 [3,16,24]."""
+    card, weights, where = model_file.read_card(model)
+    translator = card.build_for(weights, where).eval()
+    model_file.fill(translator, weights, where)
+    canvas = torch.sin(torch.arange(3 * 16 * 24.0)).view(1, 1, 3, 16, 24) / 2
+    labels = (torch.arange(24) // 2).expand(1, 1, 16, 24)
+    with torch.no_grad():
+        output, _ = translator.translate(Condition(labels=labels, frames=canvas))
+    return (output.frames - canvas)[0, 0].numpy()
 
 
 def write() -> None:

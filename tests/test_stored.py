@@ -9,6 +9,7 @@ from pathlib import Path
 
 import numpy as np
 import pytest
+from safetensors.numpy import load_file
 
 from tests import stored
 from tests.scenes import error
@@ -73,6 +74,37 @@ def test_a_stored_run_with_footage_is_edited_and_resumes(kept: Path) -> None:
     stored.run("train -o footage-run --resume --steps 3 --threads 1")
     stored.translate("vid2vid", "footage-run", "found")
     assert largest_difference("expected/footage", "found") <= 2
+
+
+def test_the_network_of_a_stored_street_model_draws_what_it_drew(kept: Path) -> None:
+    expected = np.load("streets/retouching.npy")
+    found = stored.street_retouching(Path("streets/model.safetensors"))
+    assert np.abs(found - expected).max() < np.abs(expected).max() / 100
+
+
+def test_a_stored_street_model_makes_the_street_of_its_own_photos(kept: Path) -> None:
+    stored.run("translate streets/model.safetensors streets/labels -o found --precision fp32 --threads 1")
+    for name in ("0.png", "1.png"):
+        # How the photos are placed and joined may improve, so only the colors of the large classes are compared.
+        classes = read_image(Path("streets/labels", name))[..., 0]
+        expected, found = read_image(Path("streets/expected", name)), read_image(Path("found", name))
+        for label in np.flatnonzero(np.bincount(classes.ravel()) > classes.size / 10):
+            assert error(found[classes == label].mean(axis=0), expected[classes == label].mean(axis=0)) < 30, label
+        assert found.std() > expected.std() / 2
+
+
+def test_a_stored_street_model_keeps_all_its_weights_and_photos_when_it_is_written_again(kept: Path) -> None:
+    stored.run("models slim streets/model.safetensors -o again.safetensors")
+    before, after = load_file("streets/model.safetensors"), load_file("again.safetensors")
+    assert before.keys() == after.keys()
+    assert all(np.array_equal(before[name], after[name]) for name in before)
+
+
+@pytest.mark.long
+def test_a_stored_street_run_resumes(kept: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir("streets")
+    stored.run("train -o run --resume --steps 3 --threads 1")
+    assert json.loads(Path("run/metrics.jsonl").read_text().splitlines()[-1])["step"] == 3
 
 
 def test_a_run_of_the_first_release_resumes_and_gives_the_frames_that_it_gave(kept: Path) -> None:

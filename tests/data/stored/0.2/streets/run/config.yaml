@@ -1,0 +1,99 @@
+model:
+  num_labels: 12
+  condition_channels: 3
+  use_instances: false
+  kind: sims
+  width: 0.25
+  l1_weight: 0.0
+  canvas_weight: 40.0
+  features: null
+  schedule:
+    epochs: 80
+    decay_epochs: 120
+    learning_rate: 0.0015
+    finest_only_epochs: 0
+    warmup_epochs: 2
+    final_rate_share: 0.05
+    adversarial_from_epoch: 20
+    adversarial_ramp_epochs: 20
+data:
+  root: data
+  layout: camvid
+  split: train
+  validation: null
+  target: images
+  condition:
+    labels:
+      folder: labels
+      table: camvid
+      num_classes: null
+      ignore: []
+    pictures: []
+    sketch: null
+    classes: null
+    edges: null
+    instances: null
+    lines: null
+    style: null
+    canvas:
+      num_photos: 400
+      num_pairs: 2
+  pairs: stills
+  unpaired: false
+  direction: a_to_b
+  pattern: {}
+  sequences: null
+  exclude: []
+  frames: null
+  held_out: null
+  width: 192
+  height: 120
+  fit: crop
+  crop_width: 96
+  crop_height: 96
+  crop_to_edges: false
+  crop_on_classes: 0.6
+  enlarge: 1.0
+  flip: true
+  augment:
+    thin_plate: 0.0
+    thin_plate_shift: 0.1
+    shear: 0.0
+    rotation_degrees: 0.0
+    translation: 0.0
+    cutmix: 0.0
+    cutmix_smallest: 32
+    cutmix_largest: 96
+  people: {}
+  sources: {}
+  max_frame_step: 1
+  max_kept_frames: null
+  cache_mb: 1024
+  workers: 1
+train:
+  seed: 0
+  batch_size: 4
+  micro_batch_size: 4
+  steps_per_epoch: 2
+  init: null
+  stretch: 1.0
+  stretch_from: []
+  max_steps: 2
+  precision: fp32
+  ema_decay: 0.99
+  optimizer: muon
+  max_grad_norm: 50.0
+  max_nonfinite_steps: 5
+  checkpoint_every_steps: 200
+  keep_checkpoints: 1
+  sample_every_steps: 0
+  sample_frames: 8
+  pretrained: {}
+  perceptual_input_normalization: none
+  flow:
+    engine: dis
+    weights: null
+    sha256: null
+    cache: null
+  process_timeout_minutes: 5.0
+  tensorboard: false

@@ -20,10 +20,10 @@ import numpy as np
 from bench_tracking import METHODS, tracking_table
 
 from vidgen.imaging.interpolation import interpolated
+from vidgen.imaging.masks import grown
 from vidgen.imaging.motion import fine_flow
 from vidgen.media.frames import open_source
 from vidgen.runtime import limit_threads
-from vidgen.scene.compositing import grown
 from vidgen.scene.edits import Edit, Maps, ObjectEdit
 from vidgen.scene.renderer import Renderer
 from vidgen.scene.store import Scene

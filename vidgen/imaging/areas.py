@@ -23,6 +23,12 @@ def box_of(mask: np.ndarray) -> tuple[slice, slice] | None:
     return (slice(y, y + height), slice(x, x + width)) if width else None
 
 
+def rows_of(mask: np.ndarray) -> tuple[int, int]:
+    """The top row and the height of a mask, bool [H,W]; both are 0 if it is empty."""
+    _, top, _, height = cv2.boundingRect(mask.view(np.uint8))
+    return top, height
+
+
 def scaled_box(box: tuple[slice, slice], size: Sequence[int], other: Sequence[int]) -> tuple[slice, slice]:
     """The rows and columns that cover a box when its image goes from one (height, width) to another."""
     rows, columns = (

@@ -22,11 +22,3 @@ def _push_pull(sums: np.ndarray, weight: np.ndarray) -> np.ndarray:
     coarse = cv2.pyrDown(weight)
     limit = np.maximum(coarse, 0.5)
     return sums + (1 - weight) * cv2.pyrUp(_push_pull(cv2.pyrDown(sums) / limit, coarse / limit), dstsize=sums.shape[1::-1])
-
-
-def nearest(hole: np.ndarray, usable: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
-    """Row and column of the nearest usable pixel for each pixel of a hole, both bool [H,W]. Some pixel must be usable."""
-    _, numbers = cv2.distanceTransformWithLabels((~usable).view(np.uint8), cv2.DIST_L2, 5, labelType=cv2.DIST_LABEL_PIXEL)
-    rows, columns = np.nonzero(usable)
-    chosen = numbers[hole] - 1
-    return rows[chosen], columns[chosen]

@@ -20,8 +20,7 @@ from vidgen.media import images
 from vidgen.media.decoding import decode_planes
 from vidgen.media.encoding import encode_planes
 from vidgen.scene.edits import Maps
-from vidgen.scene.settings import SETTINGS
-from vidgen.scene.store import Scene
+from vidgen.scene.store import NUM_SAMPLES, Scene, spread
 from vidgen.system import cpus
 from vidgen.system.threads import in_order
 
@@ -54,7 +53,9 @@ def pack(frames: Iterable[tuple[np.ndarray, np.ndarray, bool]]) -> bytes:
         frames: for each one, its label map, int [h,w] at the model's size; its pixels, uint8 [H,W,3]; and whether it is a
             keyframe. The first and the last frame of each clip must be keyframes.
     """
-    files, keyframes, thumbnails = dict[str, bytes](), list[int](), list[np.ndarray]()
+    files: dict[str, bytes] = {}
+    keyframes: list[int] = []
+    thumbnails: list[np.ndarray] = []
     for group, content in in_order(_encoded, _groups(frames), min(cpus.allowed(), 4)):  # each holds up to 100 MB
         keyframes.append(len(thumbnails))
         files[f"pictures {len(thumbnails)}"] = content
@@ -89,6 +90,7 @@ class Footage:
     Attributes:
         size: (height, width) of the label maps.
         keyframes: their indices.
+        sampled_keyframes: a few of those, from all over the clip.
         keyframe: the pixels of one of those, without decoding the frames that follow it.
         thumbnails: of all label maps, uint8 [N,h/4,w/4].
 
@@ -107,7 +109,8 @@ class Footage:
             self.keyframes: list[int] = self._arrays["kept"].tolist()
             self.size: tuple[int, int] = self.labels(0).shape
             self.thumbnails = self._image("layouts").reshape(self.keyframes[-1] + 1, *thumbnail_of(self.labels(0)).shape)
-        self.keyframe = functools.lru_cache(SETTINGS.num_samples)(lambda index: self._decoded(index, 1)[0])
+        self.sampled_keyframes = [self.keyframes[place] for place in spread(len(self.keyframes), NUM_SAMPLES)]
+        self.keyframe = functools.lru_cache(NUM_SAMPLES)(lambda index: self._decoded(index, 1)[0])
         self._group = functools.lru_cache(2)(self._decoded)
 
     def labels(self, index: int) -> np.ndarray:

@@ -9,13 +9,18 @@ from dataclasses import dataclass, replace
 
 import cv2
 import numpy as np
+from numpy.typing import ArrayLike
 
 from vidgen.errors import InputError
 from vidgen.imaging.conditions import resize_labels
-from vidgen.imaging.interpolation import nearest
+from vidgen.imaging.masks import blurred, nearest_filled
 from vidgen.scene.edits import TRANSPARENT, Edit, Maps, ObjectEdit
 from vidgen.scene.layout import Layout, hidden_part
-from vidgen.scene.store import Scene
+from vidgen.scene.store import Scene, Stance
+
+_MAX_UNFILTERED_SHRINKING = 1.1
+_PIXEL_SIGMA = 0.4
+"""The blur that any sharp image has, in its own pixels. A shrunk one needs it too, or it would alias."""
 
 
 @dataclass(frozen=True)
@@ -25,20 +30,31 @@ class Transform:
     matrix: np.ndarray
     bend: np.ndarray | None = None
 
+    @classmethod
+    def similarity(cls, pivot: ArrayLike = (0, 0), shift: ArrayLike = (0, 0), factor: float = 1, degrees: float = 0) -> Transform:
+        """Scales and turns clockwise about a pivot (x, y), and then shifts."""
+        matrix = cv2.getRotationMatrix2D(np.asarray(pivot).tolist(), -degrees, factor)
+        matrix[:, 2] += np.asarray(shift)
+        return cls(matrix)
+
     def __call__(self, values: np.ndarray, interpolation: int = cv2.INTER_NEAREST) -> np.ndarray:
         """Values [H,W] or [H,W,C] in their new place, float32, and 0 elsewhere. The lowest row continues downward."""
-        values, (height, width) = values.astype(np.float32), values.shape[:2]
+        values = values.astype(np.float32)
         shrinking = 1 / math.sqrt(abs(np.linalg.det(self.matrix[:, :2])))
-        if interpolation != cv2.INTER_NEAREST and shrinking > 1.1:  # or it would alias
-            values = cv2.GaussianBlur(values, (0, 0), 0.4 * math.sqrt(shrinking**2 - 1))
-        x, y = self._sources(height, width)
+        if interpolation != cv2.INTER_NEAREST and shrinking > _MAX_UNFILTERED_SHRINKING:
+            values = blurred(values, _PIXEL_SIGMA * math.sqrt(shrinking**2 - 1))
+        x, y = self._sources(*values.shape[:2])
         return cv2.remap(values, x, y, interpolation)
 
     def _sources(self, height: int, width: int) -> tuple[np.ndarray, np.ndarray]:
-        rows, columns = np.arange(height, dtype=np.float32)[:, None], np.arange(width, dtype=np.float32)
+        """The column and the row from which each pixel comes."""
+        rows = np.arange(height, dtype=np.float32)[:, None]
+        columns = np.arange(width, dtype=np.float32)
         x, y = (a * columns + (b * rows + c) for a, b, c in cv2.invertAffineTransform(self.matrix).tolist())
         y = np.minimum(y, height - 1)
-        return x if self.bend is None else x - self.bend[y.clip(min=0).round().astype(int)], y
+        if self.bend is not None:
+            x -= self.bend[y.clip(0, height - 1).round().astype(int)]
+        return x, y
 
 
 @dataclass(frozen=True)
@@ -78,22 +94,35 @@ class Arrangement:
 
 def arrange(scene: Scene, edit: Edit, index: int) -> Arrangement:
     """Evaluate the keys of an edit at a frame."""
-    maps, hole, layers = scene.maps(index), np.zeros(scene.size, bool), []
+    maps = scene.maps(index)
+    hole = np.zeros(scene.size, bool)
+    layers = []
     for item in edit.objects:
         if item.is_gone(index) or item.is_transformed(index):
             mask = item.mask(maps)
-            hole |= mask & (not item.copied)
-            if not item.is_gone(index) and (extent := scene.extent(item, index)):
-                layers.append(_layer(item, index, mask, *extent))
+            if not item.copied:
+                hole |= mask
+            if not item.is_gone(index) and (stance := scene.stance(item, index)):
+                layers.append(_layer(item, index, mask, stance))
     return Arrangement(hole, [_in_depth(layer, scene.layout, maps.labels, hole) for layer in layers])
 
 
-def _layer(item: ObjectEdit, index: int, mask: np.ndarray, x: float, y: float, height: float) -> Layer:
-    shift, (factor,), (turn,), (lean,) = (item.at(change, index) for change in ("move", "scale", "rotate", "bend"))
-    matrix, ground = (cv2.getRotationMatrix2D((x, y), angle, factor) + np.outer(shift, (0, 0, 1)) for angle in (-turn, 0))
-    # A parabola: upright at the foot, and leaning by the angle at the top.
-    bend = math.tan(math.radians(lean)) * np.maximum(0, y - np.arange(len(mask), dtype=np.float32)) ** 2 / (2 * height)
-    return Layer(mask, Transform(matrix, bend if lean else None), Transform(ground))
+def _layer(item: ObjectEdit, index: int, mask: np.ndarray, stance: Stance) -> Layer:
+    pivot = stance.x, stance.y
+    shift = item.at("move", index)
+    (factor,) = item.at("scale", index)
+    (turn_degrees,) = item.at("rotate", index)
+    (lean_degrees,) = item.at("bend", index)
+    transform = Transform.similarity(pivot, shift, factor, turn_degrees)
+    if lean_degrees:
+        transform = replace(transform, bend=bend_of(stance, lean_degrees, num_rows=len(mask)))
+    return Layer(mask, transform, ground=Transform.similarity(pivot, shift, factor))
+
+
+def bend_of(stance: Stance, degrees: float, num_rows: int) -> np.ndarray:
+    """The shift of each row, tan(angle) rise^2 / (2 height): a parabola, upright at the foot, with the angle at the top."""
+    rise = np.maximum(0, stance.y - np.arange(num_rows, dtype=np.float32))
+    return math.tan(math.radians(degrees)) * rise**2 / (2 * stance.height)
 
 
 def _in_depth(layer: Layer, layout: Layout, labels: np.ndarray, hole: np.ndarray) -> Layer:
@@ -147,6 +176,5 @@ def filled(ids: np.ndarray, hole: np.ndarray, usable: np.ndarray, preferred: np.
         return ids
     if not (usable := usable & ~hole).any():
         raise InputError("nothing around the object can fill its place")
-    result, best = ids.copy(), usable & preferred
-    result[hole] = ids[nearest(hole, best if best.any() else usable)]
-    return result
+    best = usable & preferred
+    return nearest_filled(ids, best if best.any() else usable, hole)

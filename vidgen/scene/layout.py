@@ -8,10 +8,26 @@ from collections.abc import Iterator, Sequence
 import cv2
 import numpy as np
 
-from vidgen.imaging.areas import connected_to, values_of
+from vidgen.imaging.areas import connected_to, rows_of, values_of
 from vidgen.imaging.conditions import resize_labels
-from vidgen.scene.compositing import distance_to, grown
-from vidgen.scene.settings import SETTINGS
+from vidgen.imaging.masks import Component, components, distance_to, grown
+
+_MAX_OBJECTS = 24
+"""Of one class in a frame. It bounds the work for noisy maps."""
+_MIN_OBJECT_PIXELS = 16
+"""Smaller areas have no outline to recognize."""
+_TOUCHING_PIXELS = 2
+_MIN_HIDDEN_SHARE = 0.01
+"""Of an object, which another must hide to be in front of it. Rough outlines leave less along any border."""
+_NEARER_HEIGHTS = 0.1
+"""Share of its height by which another object must stand lower to pass in front of an object."""
+_MIN_STILL_SHARE = 0.9
+"""Of the background, which has its usual class if the camera stands still; labels are never exact."""
+
+
+def objects_in(mask: np.ndarray) -> list[Component]:
+    """The connected areas of a mask that are worth treating as objects, the largest first."""
+    return sorted(components(mask, _MIN_OBJECT_PIXELS), key=lambda area: -area.num_pixels)[:_MAX_OBJECTS]
 
 
 class Layout:
@@ -38,11 +54,12 @@ class Layout:
         front = tuple(sorted({*self.subjects, *values_of(labels[hole]).tolist()}))
         usual = resize_labels(self._usual(front), labels.shape)
         agrees = (usual == labels)[~np.isin(labels, front)]
-        return usual if agrees.size and agrees.mean() > SETTINGS.same_labels else np.full_like(usual, -1)
+        return usual if agrees.size and agrees.mean() > _MIN_STILL_SHARE else np.full_like(usual, -1)
 
     def in_front(self, labels: np.ndarray, mask: np.ndarray) -> np.ndarray:
         """The subjects that hide a part of an object, bool [H,W] like its mask."""
-        own, found = tuple(values_of(labels[mask]).tolist()), np.zeros_like(mask)
+        own = tuple(values_of(labels[mask]).tolist())
+        found = np.zeros_like(mask)
         for label, area in self._touching(labels, mask):
             if self._is_behind(own, (label,)):
                 found |= area
@@ -57,34 +74,43 @@ class Layout:
 
     def nearer(self, labels: np.ndarray, place: np.ndarray) -> np.ndarray:
         """The upright subjects that overlap the new place of an object and stand lower in the frame."""
-        found, (_, top, _, height) = np.zeros_like(place), cv2.boundingRect(place.view(np.uint8))
+        top, height = rows_of(place)
+        found = np.zeros_like(place)
         for label in np.intersect1d(labels[place], self.subjects).tolist():
-            _, areas, stats, _ = cv2.connectedComponentsWithStats((labels == label).view(np.uint8))
-            tops, bottoms = stats[1:, 1], stats[1:, 1] + stats[1:, 3]
-            is_nearer = (tops < top + height / 2) & (bottoms > top + (1 + SETTINGS.nearer_foot) * height)
-            found |= np.append(False, is_nearer)[areas]
+            for area in components(labels == label):
+                _, its_top, _, its_foot = area.box
+                if its_top < top + height / 2 and its_foot > top + (1 + _NEARER_HEIGHTS) * height:
+                    found[area.window] |= area.mask
         return found
 
     def _touching(self, labels: np.ndarray, mask: np.ndarray) -> Iterator[tuple[int, np.ndarray]]:
-        rim = grown(mask, 2) & ~mask
+        rim = grown(mask, _TOUCHING_PIXELS) & ~mask
         for label in np.intersect1d(labels[rim], self.subjects).tolist():
             yield label, connected_to(rim, (labels == label) & ~mask)
 
     def _is_behind(self, own: tuple[int, ...], other: tuple[int, ...]) -> bool:
-        return self._hidden_share(own, other) > max(SETTINGS.min_hidden, self._hidden_share(other, own))
+        return self._hidden_share(own, other) > max(_MIN_HIDDEN_SHARE, self._hidden_share(other, own))
 
     def _measure_hidden(self, own: tuple[int, ...], other: tuple[int, ...]) -> float:
-        """How much of an object the other one seems to hide. It counts as far as it explains why the object is not convex."""
+        """How much of an object the other one seems to hide. It counts as far as it explains why the object is not convex.
+
+        The mean over the samples in which they touch, of hidden / hull * (hidden / concavities)^2.
+        """
         shares = []
         for labels in self._samples:
             cover = np.isin(labels, other)
-            if (mask := connected_to(grown(cover, 2), np.isin(labels, own) & ~cover)).any():
-                hull, hidden = _hull(mask), hidden_part(mask, cover).sum()
-                shares.append(hidden / hull.sum() * (hidden / max(1, (hull & ~mask).sum())) ** 2)
+            mask = connected_to(grown(cover, _TOUCHING_PIXELS), np.isin(labels, own) & ~cover)
+            if mask.any():
+                hull = _hull(mask)
+                hidden = hidden_part(mask, cover).sum()
+                concavities = max(1, (hull & ~mask).sum())
+                shares.append(hidden / hull.sum() * (hidden / concavities) ** 2)
         return float(np.mean(shares)) if shares else 0.0
 
     def _vote(self, front: tuple[int, ...]) -> np.ndarray:
-        usual, most = np.full(self._samples.shape[1:], -1), np.zeros(self._samples.shape[1:], int)
+        """The class that each pixel has most often, apart from some classes in front; -1 if it has no other."""
+        usual = np.full(self._samples.shape[1:], -1)
+        most = np.zeros_like(usual)
         for label in np.setdiff1d(values_of(self._samples), front).tolist():
             votes = (self._samples == label).sum(axis=0)
             usual[votes > most] = label
@@ -98,7 +124,9 @@ def hidden_part(mask: np.ndarray, cover: np.ndarray) -> np.ndarray:
         return cover
     # Only gaps of about the object's own thickness are closed, or the separate objects of a class would be joined.
     thickness = 2 * float(distance_to(~mask).max())
-    return _hull(mask & grown(cover, 2)) & grown(grown(mask, thickness), 1 - thickness) & cover & ~mask
+    closed = grown(grown(mask, thickness), 1 - thickness)
+    between_ends = _hull(mask & grown(cover, _TOUCHING_PIXELS))
+    return between_ends & closed & cover & ~mask
 
 
 def _hull(mask: np.ndarray) -> np.ndarray:
@@ -109,10 +137,13 @@ def _hull(mask: np.ndarray) -> np.ndarray:
 
 
 def _spans(masks: np.ndarray) -> bool:
-    return bool(2 * (masks[:, :, 0].any(axis=1) & masks[:, :, -1].any(axis=1)).sum() > masks.any(axis=(1, 2)).sum())
+    """Whether masks [N,h,w] touch both sides in most of the frames that have any."""
+    touches_both = masks[:, :, 0].any(axis=1) & masks[:, :, -1].any(axis=1)
+    return bool(touches_both.sum() > masks.any(axis=(1, 2)).sum() / 2)
 
 
 def _is_enclosed(masks: np.ndarray) -> bool:
+    """Whether most pixels of masks [N,h,w] are in areas that touch neither the top nor a side."""
     edge = np.ones(masks.shape[1:], bool)
     edge[1:, 1:-1] = False
-    return bool(2 * sum(connected_to(edge, mask).sum() for mask in masks) < masks.sum())
+    return bool(sum(connected_to(edge, mask).sum() for mask in masks) < masks.sum() / 2)

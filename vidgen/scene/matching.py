@@ -4,21 +4,50 @@ from __future__ import annotations
 
 import math
 from collections.abc import Sequence
+from typing import NamedTuple
 
 import cv2
 import numpy as np
 
 from vidgen.imaging.areas import values_of
-from vidgen.scene.compositing import areas_of
+from vidgen.imaging.masks import overlap
 from vidgen.scene.footage import Footage, thumbnail_of
 from vidgen.scene.layers import Arrangement, Layer, Transform
-from vidgen.scene.layout import Layout
-from vidgen.scene.settings import SETTINGS
+from vidgen.scene.layout import Layout, objects_in
+
+_MIN_SHARED_BORDERS = 0.6
+"""Share of its borders that an edited map has exactly where its frame has them. The next frame has fewer."""
+_EXPECTED_FRAME_BONUS = 0.05
+"""Added to that share for the frame that follows the last one, so that time goes on through frames that look alike."""
+_MIN_SIMILAR_SHARE = 0.8
+"""Share of equal pixels from which a kept frame can be carried into a map."""
+_MIN_CHANGED_SHARE = 0.05
+"""An area of which less is new has stayed where it was."""
+_MIN_OVERLAP = 0.8
+"""Between a transformed object and an area, for them to be the same."""
+_NUM_TRIED_SOURCES = 3
+
+
+class Pose(NamedTuple):
+    """Of a mask: its centroid (x, y), the root of its area, and the direction of its main axis."""
+
+    center: np.ndarray
+    size_pixels: float
+    degrees: float
+
+    @classmethod
+    def of(cls, mask: np.ndarray) -> Pose:
+        """From its moments; tan(2 angle) = 2 mu11 / (mu20 - mu02)."""
+        moments = cv2.moments(mask.view(np.uint8))
+        center = np.array([moments["m10"], moments["m01"]]) / moments["m00"]
+        angle = math.atan2(2 * moments["mu11"], moments["mu20"] - moments["mu02"]) / 2
+        return cls(center, math.sqrt(moments["m00"]), math.degrees(angle))
 
 
 def identical_frame(footage: Footage, labels: np.ndarray, previous: int | None) -> int | None:
     """The frame that has this very map, uint8 [h,w]; of several, the next one after the previous frame."""
-    expected, thumbnail = _following(footage, previous), thumbnail_of(labels)
+    expected = _following(footage, previous)
+    thumbnail = thumbnail_of(labels)
     for index in (*range(expected, len(footage.thumbnails)), *reversed(range(expected))):
         if np.array_equal(footage.thumbnails[index], thumbnail) and np.array_equal(footage.labels(index), labels):
             return index
@@ -27,16 +56,17 @@ def identical_frame(footage: Footage, labels: np.ndarray, previous: int | None) 
 
 def edited_frame(footage: Footage, layout: Layout, labels: np.ndarray, previous: int | None) -> int | None:
     """The frame that a map is an edit of. A merely similar one does not count: it would put eyes where there are none."""
-    expected, thumbnail = _following(footage, previous), thumbnail_of(labels)
-    best = int(_shared_borders(thumbnail, footage.thumbnails).argmax())
+    expected = _following(footage, previous)
+    thumbnail = thumbnail_of(labels)
+    best = int(shared_borders(thumbnail, footage.thumbnails).argmax())
 
     def score(index: int) -> float:
         filmed = footage.labels(index)
         pairs = (labels, filmed[None]), (filmed, labels[None])  # an edit may add borders, or remove some
-        return max(float(_shared_borders(*pair, ignored)[0]) for pair in pairs for ignored in ((), layout.subjects))
+        return max(float(shared_borders(*pair, ignored)[0]) for pair in pairs for ignored in ((), layout.subjects))
 
-    if (most := score(best)) > SETTINGS.same_borders:
-        return expected if score(expected) >= most - (1 - SETTINGS.same_labels) / 2 else best
+    if (best_score := score(best)) > _MIN_SHARED_BORDERS:
+        return expected if score(expected) + _EXPECTED_FRAME_BONUS >= best_score else best
     # A single background has no borders to tell the time by, and fits any frame.
     return expected if layout.has_backdrop and np.mean(thumbnail == layout.scenery[0]) > 0.5 else None
 
@@ -44,59 +74,62 @@ def edited_frame(footage: Footage, layout: Layout, labels: np.ndarray, previous:
 def similar_frame(footage: Footage, labels: np.ndarray) -> int | None:
     """The frame whose map is nearest to one, if it is near enough to be carried into it."""
     shares = (footage.thumbnails == thumbnail_of(labels)).mean(axis=(1, 2))
-    return int(shares.argmax()) if shares.max() > SETTINGS.similar_labels else None
+    return int(shares.argmax()) if shares.max() > _MIN_SIMILAR_SHARE else None
 
 
 def _following(footage: Footage, previous: int | None) -> int:
     return 0 if previous is None else min(previous + 1, len(footage.thumbnails) - 1)
 
 
-def _shared_borders(labels: np.ndarray, others: np.ndarray, ignored: Sequence[int] = ()) -> np.ndarray:
-    """For each of some maps [N,h,w], the share of the borders of one that it has in the same place."""
+def shared_borders(labels: np.ndarray, others: np.ndarray, ignored: Sequence[int] = ()) -> np.ndarray:
+    """For each of some maps [N,h,w], the share of the borders of one that it has in the same place, between the same classes."""
     places = np.arange(labels.size).reshape(labels.shape)
-    across, down = places[:, :-1][labels[:, :-1] != labels[:, 1:]], places[:-1][labels[:-1] != labels[1:]]
-    sides = np.stack([np.concatenate([across, down]), np.concatenate([across + 1, down + labels.shape[1]])])
-    sides = sides[:, ~np.isin(labels.ravel()[sides], ignored).any(axis=0)]
-    return (others.reshape(-1, labels.size)[:, sides] == labels.ravel()[sides]).all(axis=1).sum(axis=1) / max(1, sides.shape[1])
+    left = places[:, :-1][labels[:, :-1] != labels[:, 1:]]
+    upper = places[:-1][labels[:-1] != labels[1:]]
+    # The flat indices [2,B] of the pixels on either side of each border.
+    borders = np.hstack([[left, left + 1], [upper, upper + labels.shape[1]]])
+    borders = borders[:, ~np.isin(labels.ravel()[borders], ignored).any(axis=0)]
+    is_shared = (others.reshape(-1, labels.size)[:, borders] == labels.ravel()[borders]).all(axis=1)
+    return is_shared.sum(axis=1) / max(1, borders.shape[1])
 
 
 def inferred_arrangement(filmed: np.ndarray, wanted: np.ndarray, layout: Layout) -> Arrangement:
     """The objects that were removed, moved, scaled, rotated or copied to turn one map into another, as far as outlines tell."""
-    hole, layers, changed = np.zeros(filmed.shape, bool), [], filmed != wanted
-    for label in np.setdiff1d(np.union1d(values_of(filmed[changed]), values_of(wanted[changed])), layout.scenery).tolist():
-        sources, placed = list(areas_of(filmed == label)), np.zeros_like(hole)
-        for target in areas_of(wanted == label):
-            if changed[target].mean() > (1 - SETTINGS.same_labels) / 2 and (layer := _matching_layer(sources, target)):
+    changed = filmed != wanted
+    changed_classes = np.union1d(values_of(filmed[changed]), values_of(wanted[changed]))
+    hole = np.zeros_like(changed)
+    layers = []
+    for label in np.setdiff1d(changed_classes, layout.scenery).tolist():
+        sources = _masks_of(filmed == label)
+        replaced = changed.copy()
+        for target in _masks_of(wanted == label):
+            if changed[target].mean() > _MIN_CHANGED_SHARE and (layer := _matching_layer(sources, target)):
                 layers.append(layer)
-                placed |= target
+                replaced |= target
         for source in sources:
-            if (changed | placed)[source].mean() > 0.5:
+            if replaced[source].mean() > 0.5:
                 hole |= source
     return Arrangement(hole, layers)
 
 
-def overlap(first: np.ndarray, second: np.ndarray) -> float:
-    """The intersection of two masks over their union."""
-    return float(np.count_nonzero(first & second) / (np.count_nonzero(first | second) or 1))
+def _masks_of(mask: np.ndarray) -> list[np.ndarray]:
+    return [component.in_frame(mask.shape) for component in objects_in(mask)]
 
 
 def _matching_layer(sources: Sequence[np.ndarray], target: np.ndarray) -> Layer | None:
-    """The simplest similarity transform that lays one of some areas on a target, from their moments."""
-    center, size, angle = _pose(target)
-    alike = sorted(((source, _pose(source)) for source in sources), key=lambda pair: abs(math.log(pair[1][1] / size)))
-    for source, (own_center, own_size, own_angle) in alike[:3]:
-        shift = np.outer(center - own_center, (0, 0, 1))
-        ground = Transform(cv2.getRotationMatrix2D(tuple(own_center), 0, size / own_size) + shift)
-        turned = Transform(cv2.getRotationMatrix2D(tuple(own_center), (own_angle - angle + 90) % 180 - 90, size / own_size) + shift)
-        for transform in (Transform(np.eye(2, 3) + shift.round()), ground, turned):
-            layer = Layer(source, transform, ground)
-            if overlap(layer.place, target) > max(SETTINGS.similar_labels, overlap(source, target)):
+    """The simplest similarity transform that lays one of some areas on a target; those nearest in size are tried."""
+    goal = Pose.of(target)
+    posed = [(source, Pose.of(source)) for source in sources]
+    posed.sort(key=lambda pair: abs(math.log(pair[1].size_pixels / goal.size_pixels)))
+    for source, pose in posed[:_NUM_TRIED_SOURCES]:
+        shift = goal.center - pose.center
+        factor = goal.size_pixels / pose.size_pixels
+        clockwise = 90 - (pose.degrees - goal.degrees + 90) % 180  # the shorter way, since an axis has no direction
+        shifted = Transform.similarity(shift=shift.round())
+        scaled = Transform.similarity(pose.center, shift, factor)
+        turned = Transform.similarity(pose.center, shift, factor, clockwise)
+        for transform in (shifted, scaled, turned):
+            layer = Layer(source, transform, ground=scaled)
+            if overlap(layer.place, target) > max(_MIN_OVERLAP, overlap(source, target)):
                 return layer
     return None
-
-
-def _pose(mask: np.ndarray) -> tuple[np.ndarray, float, float]:
-    """The centroid, the root of the area, and the direction of the main axis in degrees."""
-    moments = cv2.moments(mask.view(np.uint8))
-    angle = math.degrees(math.atan2(2 * moments["mu11"], moments["mu20"] - moments["mu02"])) / 2
-    return np.array([moments["m10"], moments["m01"]]) / moments["m00"], math.sqrt(moments["m00"]), angle

@@ -10,17 +10,25 @@ import numpy as np
 
 from vidgen.errors import InputError
 from vidgen.imaging.conditions import resize_labels
-from vidgen.scene.compositing import color_matched, feathered, grown, over
+from vidgen.imaging.masks import feathered, grown
+from vidgen.scene.compositing import color_matched, over
 from vidgen.scene.edits import Edit, Maps, Selection
 from vidgen.scene.inpainting import inpainted
 from vidgen.scene.layers import Arrangement, Layer, arrange, arranged_maps, repainted
 from vidgen.scene.matting import cut_out
 from vidgen.scene.plate import Plate
-from vidgen.scene.settings import SETTINGS
 from vidgen.scene.store import Scene
 
 Generator = Callable[[int, Maps, np.ndarray], np.ndarray]
 """Draws a frame from its index, its maps, and the mask of the pixels that are needed."""
+
+_MIN_FOREGROUND_SHARE = 0.9
+"""Of a subject. If this much is foreground, it moves, and the plate does not show it."""
+_RIM_SIDES, _MIN_RIM_PIXELS = 0.012, 2
+"""A class goes on outside a repainted area if it is found this near to it."""
+_COLOR_SPACING_PIXELS = 4
+_COLOR_CONFIDENCE = 0.25
+"""Of one real color beside generated ones. It is low, so that their correction is smooth."""
 
 
 class Renderer:
@@ -31,7 +39,8 @@ class Renderer:
     """
 
     def __init__(self, scene: Scene, generator: Generator | None = None) -> None:
-        self.scene, self._generator = scene, generator
+        self.scene = scene
+        self._generator = generator
         self._plates = functools.lru_cache(2)(functools.partial(Plate, scene))
 
     def frame(self, index: int, edit: Edit) -> np.ndarray:
@@ -53,7 +62,8 @@ class Renderer:
 
     def composite(self, index: int, edit: Edit, arrangement: Arrangement) -> np.ndarray:
         """All that was filmed, from back to front: the plate, subjects that were hidden, shadows, and objects."""
-        frame, plate = self.scene.frame(index).copy(), self._plate(edit)
+        frame = self.scene.frame(index).copy()
+        plate = self._plate(edit)
         if arrangement.hole.any():
             frame = over(frame, plate.frame(index), plate.alpha(index, arrangement.hole))
             frame = self._with_hidden_parts(frame, index, plate, arrangement.hole)
@@ -90,7 +100,7 @@ class Renderer:
     def _with_hidden_parts(self, frame: np.ndarray, index: int, plate: Plate, hole: np.ndarray) -> np.ndarray:
         """Subjects that move are not in the plate, so what a hole uncovers of them is inpainted."""
         for visible, hidden in self.scene.layout.behind(self.scene.maps(index).labels, hole):
-            if resize_labels(plate.foreground(index), hole.shape)[visible].mean() > SETTINGS.same_labels:
+            if resize_labels(plate.foreground.cells(index), hole.shape)[visible].mean() > _MIN_FOREGROUND_SHARE:
                 frame = inpainted(frame, hidden, visible, textured=False)
         return frame
 
@@ -114,9 +124,9 @@ class Renderer:
 
 def with_generated(frame: np.ndarray, generated: np.ndarray, labels: np.ndarray, unfilmed: np.ndarray) -> np.ndarray:
     """A real frame with generated pixels in a mask. Where a class goes on outside the mask, they take on its real colors."""
-    rim = grown(unfilmed, 2 * SETTINGS.margin * min(labels.shape) + 2) & ~unfilmed
+    rim = grown(unfilmed, _RIM_SIDES * min(labels.shape) + _MIN_RIM_PIXELS) & ~unfilmed
     for label in np.intersect1d(labels[unfilmed], labels[rim]).tolist():
         own = labels == label
-        known = (own & ~unfilmed)[::4, ::4] / 4
+        known = (own & ~unfilmed)[::_COLOR_SPACING_PIXELS, ::_COLOR_SPACING_PIXELS] * _COLOR_CONFIDENCE
         generated = over(generated, color_matched(generated, frame, known), own)
     return over(frame, generated, feathered(unfilmed, 1))

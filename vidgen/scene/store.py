@@ -5,6 +5,7 @@ from __future__ import annotations
 import functools
 import zlib
 from collections.abc import Callable, Iterator
+from typing import NamedTuple
 
 import cv2
 import numpy as np
@@ -14,19 +15,47 @@ from vidgen.media.frames import Frame, FrameSource, ImageSource
 from vidgen.scene.compositing import resized
 from vidgen.scene.edits import Maps, Selection
 from vidgen.scene.layout import Layout
-from vidgen.scene.settings import SETTINGS
 
-WINDOW = 6 * SETTINGS.reach
-"""The frames that one plate can depend on, and so the size of caches."""
-_BLOCK = 16
-"""Frames that are read together, since videos cannot be decoded backward."""
+REACH_FRAMES = 64
+"""On either side of a frame, through which flow is chained; a power of two. It bounds the memory."""
+CACHED_FRAMES = 6 * REACH_FRAMES
+"""As many as one plate can depend on."""
+NUM_SAMPLES = 24
+"""Frames from all over a clip, which tell what holds for all of it."""
+FINE_PIXELS_PER_CELL = 2
+"""Optical flow and the layout are found at this multiple of the grid's resolution."""
+_CELLS_PER_SIDE = 120
+"""Motion and weights are smooth, so only colors are sampled at full size."""
+_BLOCK_FRAMES = 16
+"""Are read together, since videos cannot be decoded backward."""
+_JPEG = (cv2.IMWRITE_JPEG_QUALITY, 97, cv2.IMWRITE_JPEG_SAMPLING_FACTOR, cv2.IMWRITE_JPEG_SAMPLING_FACTOR_444)
+"""For the frames that wait in memory to fill holes: finer than any camera's own compression."""
+_PIVOT_FRAMES = 4
+"""A pivot is averaged over this many frames on either side, or a scaled walker would jerk at each step."""
+_FOOT_PERCENTILE = 98
+"""Of the rows of an object, so that stray pixels do not count."""
+
+
+class Stance(NamedTuple):
+    """Where an object stands, in pixels: (x, y) is the middle of its lower edge."""
+
+    x: float
+    y: float
+    height: float
+
+
+class _PackedFrame(NamedTuple):
+    jpeg: np.ndarray
+    coarse: np.ndarray
+    gray: np.ndarray
 
 
 class Cursor:
     """Reads the frames of a source by index, without seeking as long as they come in order."""
 
     def __init__(self, source: FrameSource) -> None:
-        self._source, self._next = source, -1
+        self._source = source
+        self._next = -1
         self._frames: Iterator[Frame] = iter(())
 
     def __call__(self, index: int) -> Frame:
@@ -62,59 +91,67 @@ class Scene:
         read_maps: Callable[[int], Maps],
         open_frames: Callable[[], Callable[[int], np.ndarray]] | None = None,
     ) -> None:
-        self.num_frames, self.size, self.has_frames = num_frames, size, open_frames is not None
-        scale = min(1.0, SETTINGS.grid_cells / min(size))
+        self.num_frames = num_frames
+        self.size = size
+        self.has_frames = open_frames is not None
+        scale = min(1.0, _CELLS_PER_SIDE / min(size))
         self.grid = round(scale * size[0]), round(scale * size[1])
+        self._fine_grid = FINE_PIXELS_PER_CELL * self.grid[0], FINE_PIXELS_PER_CELL * self.grid[1]
         self._read_maps = read_maps
-        self._packed_maps = functools.lru_cache(WINDOW // _BLOCK + 2)(self._pack_maps)
-        self._packed_frames = functools.lru_cache(WINDOW // _BLOCK + 2)(self._pack_frames)
+        cached_blocks = CACHED_FRAMES // _BLOCK_FRAMES + 2
+        self._packed_maps = functools.lru_cache(cached_blocks)(self._pack_maps)
+        self._packed_frames = functools.lru_cache(cached_blocks)(self._pack_frames)
         self.maps = functools.lru_cache(2)(self._maps)
-        self.neighbor = functools.lru_cache(2 * _BLOCK)(self._neighbor)
-        self._extent = functools.lru_cache(WINDOW)(self._measure)
+        self.neighbor = functools.lru_cache(2 * _BLOCK_FRAMES)(self._neighbor)
+        self._stance = functools.lru_cache(CACHED_FRAMES)(self._measure_stance)
         if open_frames is not None:
-            self.frame, self._read_ahead = functools.lru_cache(1)(open_frames()), open_frames()
+            self.frame = functools.lru_cache(1)(open_frames())
+            self._read_ahead = open_frames()
 
     @functools.cached_property
     def layout(self) -> Layout:
         """What the label maps tell about the whole clip."""
-        size = min(self.size, (2 * self.grid[0], 2 * self.grid[1]))
-        return Layout([resize_labels(self._read_maps(index).labels, size) for index in spread(self.num_frames)])
+        size = min(self.size, self._fine_grid)
+        return Layout([resize_labels(self._read_maps(index).labels, size) for index in spread(self.num_frames, NUM_SAMPLES)])
 
     def coarse(self, index: int) -> np.ndarray:
         """A frame on the grid, float32 [h,w,3]."""
-        return self._packed_frames(index // _BLOCK)[index % _BLOCK][1].astype(np.float32)
+        return self._packed_frame(index).coarse.astype(np.float32)
 
     def gray(self, index: int) -> np.ndarray:
         """A frame for optical flow, uint8 [2h,2w]."""
-        return self._packed_frames(index // _BLOCK)[index % _BLOCK][2]
+        return self._packed_frame(index).gray
 
     def pivot(self, selection: Selection, index: int) -> tuple[float, float] | None:
-        """The (x, y) about which an object grows and turns: the middle of its lower edge. None if the frame does not show it."""
-        extent = self.extent(selection, index)
-        return None if extent is None else (extent[0], extent[1])
+        """The (x, y) about which an object grows and turns. None if the frame does not show it."""
+        stance = self.stance(selection, index)
+        return None if stance is None else (stance.x, stance.y)
 
-    def extent(self, selection: Selection, index: int) -> list[float] | None:
-        """The pivot and the height of an object, smoothed over time."""
-        selection = Selection.union([selection])
-        if (own := self._extent(selection, index)) is None:
+    def stance(self, selection: Selection, index: int) -> Stance | None:
+        """That of an object, smoothed over time. None if the frame does not show it."""
+        selection = Selection.union([selection])  # without the keys of an edit, so that it can be cached
+        if (own := self._stance(selection, index)) is None:
             return None
         found = [own]
-        for step in range(1, 1 + min(SETTINGS.pivot_frames, index, self.num_frames - 1 - index)):
-            before, after = self._extent(selection, index - step), self._extent(selection, index + step)
-            if before is None or after is None or np.abs(before + after - 2 * own).max() > own[2]:  # a jump, as at a cut
+        for step in range(1, 1 + min(_PIVOT_FRAMES, index, self.num_frames - 1 - index)):
+            before = self._stance(selection, index - step)
+            after = self._stance(selection, index + step)
+            if before is None or after is None:
+                break
+            if np.abs(np.add(before, after) - np.multiply(2, own)).max() > own.height:  # a jump, as at a cut
                 break
             found += [before, after]
-        return [float(value) for value in np.mean(found, axis=0)]
+        return Stance(*np.mean(found, axis=0).tolist())
 
-    def _measure(self, selection: Selection, index: int) -> np.ndarray | None:
+    def _measure_stance(self, selection: Selection, index: int) -> Stance | None:
         rows, columns = np.nonzero(selection.mask(self.maps(index)))
         if not len(rows):
             return None
-        foot = np.percentile(rows, 98)  # stray pixels do not count
-        return np.array([columns.mean(), foot, max(1, foot - rows[0])])
+        foot = float(np.percentile(rows, _FOOT_PERCENTILE))
+        return Stance(float(columns.mean()), foot, height=max(1, foot - rows[0]))
 
     def _indices(self, block: int) -> range:
-        return range(self.num_frames)[block * _BLOCK : (block + 1) * _BLOCK]
+        return range(self.num_frames)[block * _BLOCK_FRAMES : (block + 1) * _BLOCK_FRAMES]
 
     def _pack_maps(self, block: int) -> list[list[bytes]]:
         return [
@@ -123,23 +160,25 @@ class Scene:
         ]
 
     def _maps(self, index: int) -> Maps:
-        packed = self._packed_maps(index // _BLOCK)[index % _BLOCK]
-        return Maps(*(np.frombuffer(zlib.decompress(ids), np.int32).reshape(self.size) for ids in packed))
+        block, place = divmod(index, _BLOCK_FRAMES)
+        return Maps(*(np.frombuffer(zlib.decompress(ids), np.int32).reshape(self.size) for ids in self._packed_maps(block)[place]))
 
-    def _pack_frames(self, block: int) -> list[tuple[np.ndarray, np.ndarray, np.ndarray]]:
-        options = [cv2.IMWRITE_JPEG_QUALITY, SETTINGS.neighbor_quality]
-        options += [cv2.IMWRITE_JPEG_SAMPLING_FACTOR, cv2.IMWRITE_JPEG_SAMPLING_FACTOR_444]
+    def _pack_frames(self, block: int) -> list[_PackedFrame]:
         packed = []
         for frame in map(self._read_ahead, self._indices(block)):
-            small = resized(frame, (2 * self.grid[0], 2 * self.grid[1]))
-            gray = cv2.cvtColor(small, cv2.COLOR_RGB2GRAY)
-            packed.append((cv2.imencode(".jpg", frame, options)[1], resized(small, self.grid), gray))
+            _, jpeg = cv2.imencode(".jpg", frame, _JPEG)
+            small = resized(frame, self._fine_grid)
+            packed.append(_PackedFrame(jpeg, resized(small, self.grid), cv2.cvtColor(small, cv2.COLOR_RGB2GRAY)))
         return packed
 
+    def _packed_frame(self, index: int) -> _PackedFrame:
+        block, place = divmod(index, _BLOCK_FRAMES)
+        return self._packed_frames(block)[place]
+
     def _neighbor(self, index: int) -> np.ndarray:
-        return np.asarray(cv2.imdecode(self._packed_frames(index // _BLOCK)[index % _BLOCK][0], cv2.IMREAD_COLOR))
+        return np.asarray(cv2.imdecode(self._packed_frame(index).jpeg, cv2.IMREAD_COLOR))
 
 
-def spread(total: int, count: int = SETTINGS.num_samples) -> list[int]:
+def spread(total: int, count: int) -> list[int]:
     """Up to `count` evenly spaced indices below `total`."""
     return sorted({round(place) for place in np.linspace(0, total - 1, count)})

@@ -15,18 +15,30 @@ import numpy as np
 
 from vidgen.imaging.areas import connected_to, values_of
 from vidgen.imaging.conditions import is_same_shape, resize_labels
+from vidgen.imaging.masks import blurred, feathered, grown
 from vidgen.imaging.motion import fine_flow, resized_flow, stays_inside, warp
 from vidgen.media.labels import LabelTable
 from vidgen.scene import matching
-from vidgen.scene.compositing import blurred, feathered, grown, length, over, resized
+from vidgen.scene.compositing import FADE_PER_FRAME, length, over, resized
 from vidgen.scene.edits import Edit, ObjectEdit
 from vidgen.scene.exemplars import Exemplars, Track
 from vidgen.scene.footage import Footage
 from vidgen.scene.layers import arranged_maps
 from vidgen.scene.patches import Patch, Patches
 from vidgen.scene.renderer import Renderer, with_generated
-from vidgen.scene.settings import SETTINGS
 from vidgen.streets.egomotion import EgoMotion, Geometry
+
+_CLASS_RIM_PIXELS = 2
+"""Patches fade out over this distance from the border of their class. Pixels are those of the label maps."""
+_SLIVER_PIXELS = 1.5
+"""Half the width of what rounding leaves along the borders of a moved object."""
+_WARM_UP_FRAMES = 8
+"""Of the footage, from which the camera gets its speed."""
+_CARRY_BLUR_PIXELS = 2
+_MAX_STRETCH = 1.8
+"""Factor by which carried pixels may grow before they look blurred."""
+_MIN_CARRIED_SHARE = 0.1
+"""When less of a carried frame is left, it is dropped."""
 
 
 @dataclass(frozen=True)
@@ -88,23 +100,30 @@ class Texturer:
         self, drawn: np.ndarray, labels: np.ndarray, needed: np.ndarray, flow: np.ndarray | None = None
     ) -> tuple[np.ndarray, Texturer]:
         """The network's frame with patches and exemplars in a mask. Without a flow, patches follow what the network draws."""
-        labels, needed = self._stored(labels), resize_labels(needed, self.footage.size)
-        frame, small, patches = drawn.copy(), resized(drawn, labels.shape), []
-        if self.drawn is not None and self.patches:
-            patches = list(self.textures.advected(self.patches, labels, fine_flow(small, self.drawn) if flow is None else flow))
+        labels = self._stored(labels)
+        needed = resize_labels(needed, self.footage.size)
+        small = resized(drawn, labels.shape)
+        frame = drawn.copy()
+        patches = self._advected_patches(small, labels, flow)
         shown: list[Patch] = []
         for label in values_of(labels[needed]).tolist():
             if not self.exemplars.of_class(label):
-                area, own = (labels == label) & needed, [patch for patch in patches if patch.label == label]
-                own[:0] = list(self.textures.added(own, small, label, area, SETTINGS.fade if own else 1))
-                alpha = 1 - feathered(~area, 2)
-                for patch in own:
+                area = (labels == label) & needed
+                lasting = [patch for patch in patches if patch.label == label]
+                new = list(self.textures.added(lasting, small, label, area, opacity=FADE_PER_FRAME if lasting else 1))
+                alpha = 1 - feathered(~area, _CLASS_RIM_PIXELS)
+                for patch in new + lasting:
                     self.textures.draw(frame, drawn, patch, alpha)
-                shown += own
+                    shown.append(patch)
         tracks = self.exemplars.tracked(labels, needed, self.tracks)
         for track in tracks:
             self.exemplars.draw(frame, track)
         return frame, replace(self, drawn=small, tracks=tracks, patches=shown)
+
+    def _advected_patches(self, drawn: np.ndarray, labels: np.ndarray, flow: np.ndarray | None) -> list[Patch]:
+        if self.drawn is None or not self.patches:
+            return []
+        return list(self.textures.advected(self.patches, labels, fine_flow(drawn, self.drawn) if flow is None else flow))
 
     def _stored(self, labels: np.ndarray) -> np.ndarray:
         return resize_labels(labels.astype(np.uint8), self.footage.size)
@@ -113,7 +132,8 @@ class Texturer:
         scene = self.renderer.scene
         if np.array_equal(labels, self.footage.labels(index)):
             return self.footage.frame(index, scene.size), replace(self.restarted(), index=index, edited=self.edited)
-        filmed, wanted = scene.maps(index).labels, resize_labels(labels, scene.size)
+        filmed = scene.maps(index).labels
+        wanted = resize_labels(labels, scene.size)
         arrangement = matching.inferred_arrangement(filmed, wanted, scene.layout)
         objects = np.any([arrangement.hole, *(layer.mask for layer in arrangement.layers)], axis=0)
         edited = tuple(sorted({*self.edited, *values_of(filmed[objects]).tolist()}))
@@ -121,7 +141,7 @@ class Texturer:
         # The plate knows better than a map which scenery an object hid, and slivers along borders are only rounding.
         unfilmed = wanted != arranged_maps(scene, arrangement, index).labels
         unfilmed &= ~arrangement.hole | np.isin(wanted, [*scene.layout.subjects, *edited])
-        unfilmed = connected_to(grown(unfilmed, -1.5 * len(wanted) / len(labels)), unfilmed)
+        unfilmed = connected_to(grown(unfilmed, -_SLIVER_PIXELS * len(wanted) / len(labels)), unfilmed)
         generated, after = self.synthesize(drawn, labels, unfilmed)
         after = replace(after, index=index, edited=edited, motion=None, carried=None)
         return with_generated(frame, generated, wanted, unfilmed), after
@@ -131,7 +151,8 @@ class Texturer:
         geometry = motion.step(labels) if motion else None
         before = self.restarted() if geometry and geometry.is_cut else self
         frame, after = before.synthesize(drawn, labels, np.ones(labels.shape, bool), geometry.flow if geometry else None)
-        if carried := self._carry(carried, geometry, labels) if carried and geometry else None:
+        carried = self._carry(carried, geometry, labels) if carried and geometry and not geometry.is_cut else None
+        if carried:
             size = self.renderer.scene.size
             real = warp(self.footage.frame(carried.index, size), resized_flow(carried.flow, size), cv2.INTER_CUBIC)
             frame = over(frame, real, resized(carried.alpha, size))
@@ -142,7 +163,7 @@ class Texturer:
         motion = EgoMotion.of(self.names)
         if motion is None or (index := matching.similar_frame(self.footage, labels)) is None:
             return motion, None
-        for earlier in range(max(0, index - SETTINGS.anchor_spacing), index + 1):
+        for earlier in range(max(0, index - _WARM_UP_FRAMES), index + 1):
             motion.step(self.footage.labels(earlier))
         return motion, _Carried(index, np.zeros((*labels.shape, 2), np.float32), np.ones(labels.shape, np.float32))
 
@@ -150,8 +171,15 @@ class Texturer:
         """The kept frame one step on. It fades on traffic and where it is stretched, and gives way where it has another class."""
         flow = geometry.flow + warp(carried.flow, geometry.flow)
         agrees = (warp(self.footage.labels(carried.index), flow, cv2.INTER_NEAREST) == labels) & stays_inside(flow)
-        strain = np.maximum(*map(length, np.gradient(blurred(flow, 2), axis=(0, 1))))
-        is_worn = (strain > 1 - 1 / SETTINGS.max_stretch) | ~geometry.static
-        alpha = warp(carried.alpha, geometry.flow) - SETTINGS.fade * blurred(is_worn, 2)
-        alpha = np.minimum(alpha, 2 * blurred(agrees, 2) - 0.5).clip(min=0)
-        return None if geometry.is_cut or alpha.mean() < 1 - SETTINGS.same_labels else _Carried(carried.index, flow, alpha)
+        is_worn = (strain_of(blurred(flow, _CARRY_BLUR_PIXELS)) > 1 - 1 / _MAX_STRETCH) | ~geometry.static
+        faded = warp(carried.alpha, geometry.flow) - FADE_PER_FRAME * blurred(is_worn, _CARRY_BLUR_PIXELS)
+        # The ceiling is 1 where three quarters of the surroundings agree, and 0 where one quarter does.
+        ceiling = 2 * blurred(agrees, _CARRY_BLUR_PIXELS) - 0.5
+        alpha = np.minimum(faded, ceiling).clip(min=0)
+        return _Carried(carried.index, flow, alpha) if alpha.mean() >= _MIN_CARRIED_SHARE else None
+
+
+def strain_of(flow: np.ndarray) -> np.ndarray:
+    """max(|d flow / dx|, |d flow / dy|), [h,w]. It is 1 - 1 / factor where things have grown by a factor."""
+    down, across = np.gradient(flow, axis=(0, 1))
+    return np.maximum(length(down), length(across))

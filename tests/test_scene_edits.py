@@ -92,3 +92,21 @@ def test_the_command_writes_edited_label_maps_beside_those_of_the_clip(tmp_path:
     assert caught.value.hint.startswith("name a class instead: 'id 0', 'id 1', 'id 2';")
     with pytest.raises(ConfigError, match="`rotate` id 1:fast: expected OBJECT:DEGREES"):
         edit_labels(labels, turns=["id 1:fast"])
+
+
+def at_the_bottom() -> np.ndarray:
+    labels = np.zeros((80, 100), np.int64)
+    labels[60:, 40:60] = 1
+    return labels
+
+
+@pytest.mark.parametrize("up", [1, 40])
+def test_an_object_that_the_frame_cuts_off_stays_cut_off_when_it_moves_up(up: int) -> None:
+    moved = edited([at_the_bottom()], [ObjectEdit((1,), keys={"move": [Key((0, -up))]})])
+    assert np.array_equal(moved, np.roll(at_the_bottom(), -up, axis=0))
+
+
+def test_such_an_object_leaves_no_gap_when_it_tilts_and_no_streak_when_it_lies_down() -> None:
+    tilted, lying = (edited([at_the_bottom()], [ObjectEdit((1,), keys={"rotate": [Key((angle,))]})]) for angle in (10, 90))
+    assert tilted[-1].sum() >= 20
+    assert lying.any(axis=0).sum() <= 22

@@ -21,14 +21,25 @@ from vidgen.scene.store import Scene, Stance
 _MAX_UNFILTERED_SHRINKING = 1.1
 _PIXEL_SIGMA = 0.4
 """The blur that any sharp image has, in its own pixels. A shrunk one needs it too, or it would alias."""
+_SKIRT_HEIGHTS = 0.1
+"""Share of an object's height that is invented below the frame at most. More would look like a streak."""
 
 
 @dataclass(frozen=True)
 class Transform:
-    """An affine map [2,3] of a frame's pixels. Before it, each row may be shifted to the right by `bend`, float32 [H]."""
+    """An affine map of a frame's pixels.
+
+    Attributes:
+        matrix: [2,3].
+        bend: by how much each row is shifted to the right before it, float32 [H].
+        skirt_pixels: how far the lowest row may go on downward, so that an object which the frame cuts off leaves no gap as it turns.
+        floor_row: of the result, below which that is not needed.
+    """
 
     matrix: np.ndarray
     bend: np.ndarray | None = None
+    skirt_pixels: float = 0
+    floor_row: float = math.inf
 
     @classmethod
     def similarity(cls, pivot: ArrayLike = (0, 0), shift: ArrayLike = (0, 0), factor: float = 1, degrees: float = 0) -> Transform:
@@ -37,21 +48,22 @@ class Transform:
         matrix[:, 2] += np.asarray(shift)
         return cls(matrix)
 
-    def __call__(self, values: np.ndarray, interpolation: int = cv2.INTER_NEAREST) -> np.ndarray:
-        """Values [H,W] or [H,W,C] in their new place, float32, and 0 elsewhere. The lowest row continues downward."""
+    def __call__(self, values: np.ndarray, interpolation: int = cv2.INTER_NEAREST, border: int = cv2.BORDER_CONSTANT) -> np.ndarray:
+        """Values [H,W] or [H,W,C] in their new place, float32; by default 0 elsewhere."""
         values = values.astype(np.float32)
         shrinking = 1 / math.sqrt(abs(np.linalg.det(self.matrix[:, :2])))
         if interpolation != cv2.INTER_NEAREST and shrinking > _MAX_UNFILTERED_SHRINKING:
             values = blurred(values, _PIXEL_SIGMA * math.sqrt(shrinking**2 - 1))
         x, y = self._sources(*values.shape[:2])
-        return cv2.remap(values, x, y, interpolation)
+        return cv2.remap(values, x, y, interpolation, borderMode=border)
 
     def _sources(self, height: int, width: int) -> tuple[np.ndarray, np.ndarray]:
         """The column and the row from which each pixel comes."""
         rows = np.arange(height, dtype=np.float32)[:, None]
         columns = np.arange(width, dtype=np.float32)
         x, y = (a * columns + (b * rows + c) for a, b, c in cv2.invertAffineTransform(self.matrix).tolist())
-        y = np.minimum(y, height - 1)
+        is_skirt = (y < height - 1 + self.skirt_pixels) & (rows <= self.floor_row)
+        y = np.where(is_skirt, np.minimum(y, height - 1), y)
         if self.bend is not None:
             x -= self.bend[y.clip(0, height - 1).round().astype(int)]
         return x, y
@@ -114,6 +126,7 @@ def _layer(item: ObjectEdit, index: int, mask: np.ndarray, stance: Stance) -> La
     (turn_degrees,) = item.at("rotate", index)
     (lean_degrees,) = item.at("bend", index)
     transform = Transform.similarity(pivot, shift, factor, turn_degrees)
+    transform = replace(transform, skirt_pixels=_SKIRT_HEIGHTS * stance.height, floor_row=len(mask) - 1 + shift[1])
     if lean_degrees:
         transform = replace(transform, bend=bend_of(stance, lean_degrees, num_rows=len(mask)))
     return Layer(mask, transform, ground=Transform.similarity(pivot, shift, factor))

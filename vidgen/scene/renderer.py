@@ -113,7 +113,7 @@ class Renderer:
     def _with_object(self, frame: np.ndarray, index: int, edit: Edit, layer: Layer) -> np.ndarray:
         colors, alpha = self._cut_out(index, edit, layer.mask | layer.hidden)
         colors = inpainted(colors, layer.hidden & ~layer.mask, layer.mask, textured=False)
-        moved = np.rint(layer.transform(colors, cv2.INTER_CUBIC)).clip(0, 255).astype(np.uint8)
+        moved = np.rint(layer.transform(colors, cv2.INTER_CUBIC, cv2.BORDER_REPLICATE)).clip(0, 255).astype(np.uint8)
         return over(frame, moved, layer.transform(alpha, cv2.INTER_LINEAR) * ~layer.occluders)
 
     def _generated(self, index: int, maps: Maps, needed: np.ndarray) -> np.ndarray:

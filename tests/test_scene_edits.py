@@ -66,6 +66,23 @@ def test_the_object_that_stands_lower_is_in_front(down: int, front: int) -> None
     assert edited([labels], [ObjectEdit((1,), keys={"move": [Key((29, down))]})])[25 + down, 42] == front
 
 
+@pytest.mark.parametrize("order", [1, -1])
+def test_of_two_moved_objects_the_lower_one_is_in_front_whichever_is_named_first(order: int) -> None:
+    labels = scene()
+    labels[15:36, 40:46] = 3
+    far, near = ObjectEdit((1,), keys={"move": [Key((15, 0))]}), ObjectEdit((3,), keys={"move": [Key((-14, 0))]})
+    assert edited([labels], [far, near][::order])[25, 28] == 3
+
+
+@pytest.mark.parametrize("order", [1, -1])
+def test_a_rider_who_moves_with_the_horse_stays_in_front_of_it(order: int) -> None:
+    labels = np.zeros((40, 60), np.int64)
+    labels[18:36, 10:34] = 1
+    labels[8:26, 20:25] = 2
+    both = [ObjectEdit((label,), keys={"move": [Key((15, 0))]}) for label in (1, 2)]
+    assert np.array_equal(edited([labels], both[::order]), np.roll(labels, 15, axis=1))
+
+
 def test_only_near_parts_of_an_object_are_joined_behind_a_cover() -> None:
     for gap, is_joined in ((3, True), (30, False)):
         mask = (scene() == 1) | (scene(18 + gap) == 1)

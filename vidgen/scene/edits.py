@@ -106,7 +106,7 @@ class Edit:
     """Everything that changes in a clip.
 
     Attributes:
-        objects: from back to front.
+        objects: those that stand equally low are drawn in this order.
         repaint: gives the classes that are painted over a frame, [h,w] at any size, or None; see `TRANSPARENT`.
         new_classes: the class that each of some classes becomes.
         grow, feather: by how much the masks of the objects are widened, and softened.

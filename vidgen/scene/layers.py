@@ -108,15 +108,18 @@ def arrange(scene: Scene, edit: Edit, index: int) -> Arrangement:
     """Evaluate the keys of an edit at a frame."""
     maps = scene.maps(index)
     hole = np.zeros(scene.size, bool)
-    layers = []
+    by_foot: list[tuple[float, Layer]] = []
     for item in edit.objects:
         if item.is_gone(index) or item.is_transformed(index):
             mask = item.mask(maps)
             if not item.copied:
                 hole |= mask
             if not item.is_gone(index) and (stance := scene.stance(item, index)):
-                layers.append(_layer(item, index, mask, stance))
-    return Arrangement(hole, [_in_depth(layer, scene.layout, maps.labels, hole) for layer in layers])
+                _, down = item.at("move", index)
+                is_scenery = np.isin(maps.labels[mask], scene.layout.scenery).all()
+                by_foot.append((-math.inf if is_scenery else stance.y + down, _layer(item, index, mask, stance)))
+    by_foot.sort(key=lambda pair: pair[0])
+    return Arrangement(hole, _in_depth([layer for _, layer in by_foot], scene.layout, maps, hole))
 
 
 def _layer(item: ObjectEdit, index: int, mask: np.ndarray, stance: Stance) -> Layer:
@@ -138,11 +141,18 @@ def bend_of(stance: Stance, degrees: float, num_rows: int) -> np.ndarray:
     return math.tan(math.radians(degrees)) * rise**2 / (2 * stance.height)
 
 
-def _in_depth(layer: Layer, layout: Layout, labels: np.ndarray, hole: np.ndarray) -> Layer:
-    """The whole object, behind whatever hid a part of it and whatever is nearer in its new place."""
-    front = layout.in_front(labels, layer.mask)
-    layer = replace(layer, hidden=hidden_part(layer.mask, front))
-    return replace(layer, occluders=(front & ~hole) | layout.nearer(np.where(hole, -1, labels), layer.place))
+def _in_depth(far_to_near: Sequence[Layer], layout: Layout, maps: Maps, hole: np.ndarray) -> list[Layer]:
+    """The whole objects from back to front, each behind whatever hid a part of it and whatever is nearer in its new place."""
+    staying = Maps(np.where(hole, -1, maps.labels), maps.instances)
+    ordered: list[Layer] = []
+    for layer in far_to_near:
+        front = layout.in_front(maps.labels, layer.mask)
+        layer = replace(layer, hidden=hidden_part(layer.mask, front))
+        layer = replace(layer, occluders=(front & ~hole) | layout.nearer(staying, layer.place))
+        # A rider hides a part of the horse, although the horse stands lower.
+        covering = (place for place, other in enumerate(ordered) if (other.mask & front).any())
+        ordered.insert(next(covering, len(ordered)), layer)
+    return ordered
 
 
 def arranged_maps(scene: Scene, arrangement: Arrangement, index: int) -> Maps:

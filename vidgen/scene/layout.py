@@ -11,6 +11,7 @@ import numpy as np
 from vidgen.imaging.areas import connected_to, rows_of, values_of
 from vidgen.imaging.conditions import resize_labels
 from vidgen.imaging.masks import Component, components, distance_to, grown
+from vidgen.scene.edits import Maps
 
 _MAX_OBJECTS = 24
 """Of one class in a frame. It bounds the work for noisy maps."""
@@ -72,12 +73,14 @@ class Layout:
             if self._is_behind((label,), gone):
                 yield area, hidden_part(area, hole)
 
-    def nearer(self, labels: np.ndarray, place: np.ndarray) -> np.ndarray:
+    def nearer(self, maps: Maps, place: np.ndarray) -> np.ndarray:
         """The upright subjects that overlap the new place of an object and stand lower in the frame."""
         top, height = rows_of(place)
+        ids = maps.labels if maps.instances is None else maps.instances
+        is_subject = np.isin(maps.labels, self.subjects, kind="sort")
         found = np.zeros_like(place)
-        for label in np.intersect1d(labels[place], self.subjects).tolist():
-            for area in components(labels == label):
+        for number in values_of(ids[place & is_subject]).tolist():
+            for area in components((ids == number) & is_subject):
                 _, its_top, _, its_foot = area.box
                 if its_top < top + height / 2 and its_foot > top + (1 + _NEARER_HEIGHTS) * height:
                     found[area.window] |= area.mask

@@ -83,6 +83,16 @@ def test_a_rider_who_moves_with_the_horse_stays_in_front_of_it(order: int) -> No
     assert np.array_equal(edited([labels], both[::order]), np.roll(labels, 15, axis=1))
 
 
+@pytest.mark.parametrize("times", [range(2, 28), range(400, 401)])
+def test_an_object_that_is_seen_briefly_is_a_subject_with_its_depth(times: range) -> None:
+    passing = scene()
+    passing[15:36, 40:46] = 3
+    frames = [scene()] * times.start + [passing] * len(times) + [scene()] * (720 - times.stop)
+    renderer = Renderer(scene_of(frames))
+    assert renderer.scene.layout.subjects == [1, 3]
+    assert renderer.maps(times.start, Edit([ObjectEdit((1,), keys={"move": [Key((29, 0))]})])).labels[25, 42] == 3
+
+
 def test_only_near_parts_of_an_object_are_joined_behind_a_cover() -> None:
     for gap, is_joined in ((3, True), (30, False)):
         mask = (scene() == 1) | (scene(18 + gap) == 1)

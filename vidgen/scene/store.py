@@ -4,12 +4,15 @@ from __future__ import annotations
 
 import functools
 import zlib
-from collections.abc import Callable, Iterator
+from array import array
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import NamedTuple
 
 import cv2
 import numpy as np
 
+from vidgen import progress
+from vidgen.imaging.areas import values_of
 from vidgen.imaging.conditions import resize_labels
 from vidgen.media.frames import Frame, FrameSource, ImageSource
 from vidgen.scene.compositing import resized
@@ -22,6 +25,7 @@ CACHED_FRAMES = 6 * REACH_FRAMES
 """As many as one plate can depend on."""
 NUM_SAMPLES = 24
 """Frames from all over a clip, which tell what holds for all of it."""
+_MIN_SAMPLES_OF_CLASS = 3
 FINE_PIXELS_PER_CELL = 2
 """Optical flow and the layout are found at this multiple of the grid's resolution."""
 _CELLS_PER_SIDE = 120
@@ -112,7 +116,14 @@ class Scene:
     def layout(self) -> Layout:
         """What the label maps tell about the whole clip."""
         size = min(self.size, self._fine_grid)
-        return Layout([resize_labels(self._read_maps(index).labels, size) for index in spread(self.num_frames, NUM_SAMPLES)])
+
+        def labels_at(index: int) -> np.ndarray:
+            return resize_labels(self._read_maps(index).labels, size)
+
+        indices: Sequence[int] = range(self.num_frames)
+        if self.num_frames > NUM_SAMPLES:
+            indices = telling_frames(map(labels_at, progress.follow(indices, "reading the label maps", self.num_frames)))
+        return Layout([labels_at(index) for index in indices])
 
     def coarse(self, index: int) -> np.ndarray:
         """A frame on the grid, float32 [h,w,3]."""
@@ -177,6 +188,23 @@ class Scene:
 
     def _neighbor(self, index: int) -> np.ndarray:
         return np.asarray(cv2.imdecode(self._packed_frame(index).jpeg, cv2.IMREAD_COLOR))
+
+
+def telling_frames(label_maps: Iterable[np.ndarray]) -> list[int]:
+    """The indices of some maps from all over a clip, among them a few of each class, however briefly it is seen."""
+    showing: dict[int, array[int]] = {}
+    num_frames = 0
+    for labels in label_maps:
+        for label in values_of(labels).tolist():
+            showing.setdefault(label, array("i")).append(num_frames)
+        num_frames += 1
+    chosen = set(spread(num_frames, NUM_SAMPLES))
+    for frames in showing.values():
+        if len(chosen.intersection(frames)) < _MIN_SAMPLES_OF_CLASS:
+            # The middle of each part of its time: at first and at last, an object is mostly outside the frame.
+            parts = np.array_split(frames, _MIN_SAMPLES_OF_CLASS)
+            chosen.update(int(part[len(part) // 2]) for part in parts if len(part))
+    return sorted(chosen)
 
 
 def spread(total: int, count: int) -> list[int]:

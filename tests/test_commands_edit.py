@@ -77,7 +77,7 @@ def test_edits_are_written_beside_the_image_that_is_made_of_them(model: Path, ma
     before = images.read_labels(Path(maps[0]))
     assert (stored[24:32, 8:20] == SKY).all()
     assert (stored[24:28, 40:44] == ROAD).all()
-    assert (stored[2, 2], stored[31, 51], objects[31, 51], objects[2, 2]) == (19, CAR, CAR, 19)
+    assert (stored[2, 2], stored[31, 51], objects[31, 51], objects[2, 2]) == (19, CAR, 26002, 19)
     assert stored[36, 36] == CAR
     assert (stored[39] == 0).all()
     assert (stored != before).sum() == 8 * 12 + 4 * 4 + 5 + 16 + (stored[30:37, 30:37] == CAR).sum()
@@ -142,11 +142,12 @@ def test_without_an_instance_map_and_with_colours_the_connected_areas_are_edited
     ("orders", "error", "message"),
     [
         ({"removals": ["26009"]}, InputError, "object 26009: not in the image; its objects are 26000, 26001"),
-        ({"removals": ["car"]}, ConfigError, "`remove` car: expected ID or ID:CLASS"),
+        ({"removals": ["traffic light"]}, InputError, "object traffic light: not in the image"),
+        ({"removals": ["car@1s-2s"]}, ConfigError, "`remove` car@1s-2s: has a time, but the label map is a single image"),
         ({"removals": ["26000:lake"]}, ConfigError, "no class 'lake'; known are road, sky, traffic light, car"),
-        ({"moves": ["26000:4"]}, ConfigError, "`move` 26000:4: expected ID:DX,DY"),
+        ({"moves": ["26000:4"]}, ConfigError, "`move` 26000:4: expected OBJECT:DX,DY"),
         ({"moves": ["26000:400,0"]}, InputError, "takes it out of the image of 60x40"),
-        ({"classes": ["26000=road"]}, ConfigError, "`set_class` 26000=road: expected ID:CLASS"),
+        ({"classes": ["26000=road"]}, ConfigError, "`set_class` 26000=road: expected OBJECT:CLASS"),
         ({"object_styles": ["26000:1"]}, ConfigError, "this model has no feature encoder"),
         ({"paints": ["car:1,2"]}, ConfigError, "`paint` car:1,2: 2 numbers; expected"),
         ({"paints": ["car:circle:1,2,3"]}, ConfigError, "expected CLASS:X,Y,...,RADIUS"),

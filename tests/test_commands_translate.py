@@ -22,8 +22,8 @@ from tests import tiny
 from tests.conftest import REPOSITORY
 from vidgen.commands.train import train
 from vidgen.commands.translate import translate
-from vidgen.editing.stills import Still
 from vidgen.errors import CheckpointError, ConfigError, InputError, OutputError, PartialFailure, VidgenError
+from vidgen.imaging.areas import numbered_areas
 from vidgen.inference.model import Model, Options
 from vidgen.media.frames import Frame, open_sink, open_source
 from vidgen.media.images import write_png
@@ -457,7 +457,7 @@ def test_an_area_keeps_the_id_that_edit_labels_lists_when_another_class_appears(
         labels[8:20, 30:42] = other
         instances = session.build({"labels": Frame(labels, 0, "labels.png")})["instances"][0, 0]
         assert instances[10, 10] == 3000
-        assert np.array_equal(instances, Still.from_labels(labels).instances)
+        assert np.array_equal(instances, numbered_areas(labels))
 
 
 def test_a_photo_is_refused_before_each_of_its_colors_is_searched_for_objects(instance_run, monkeypatch):

@@ -121,6 +121,14 @@ def test_the_command_writes_edited_label_maps_beside_those_of_the_clip(tmp_path:
         edit_labels(labels, turns=["id 1:fast"])
 
 
+def test_two_classes_can_be_swapped_and_a_moved_object_repainted(tmp_path: Path) -> None:
+    labels = write_maps(tmp_path / "bird.labels.mkv", [scene().astype(np.uint8)] * 2)
+    result = edit_labels(labels, set_class=["id 1:id 2", "id 2:id 1"], move=["id 1:20,0"])
+    swapped = open_source(result["output"], kind="labels").read(0, 1)[0].pixels
+    assert np.array_equal(swapped[:24], 2 * scene(30)[:24])
+    assert (swapped[30:] == 1).all()
+
+
 def at_the_bottom() -> np.ndarray:
     labels = np.zeros((80, 100), np.int64)
     labels[60:, 40:60] = 1

@@ -15,8 +15,7 @@ from vidgen.commands.answers import written_video
 from vidgen.commands.functions import call
 from vidgen.commands.inputs import check_order, files_of_model, further_inputs, load_model, suggestion
 from vidgen.editing.clips import open_editor
-from vidgen.editing.images import class_of as class_of
-from vidgen.editing.images import edited_still, list_objects, read_still, stored_instances, stored_labels, styles_by_output
+from vidgen.editing.images import list_objects, read_still, stored_instances, stored_labels, styles_by_output
 from vidgen.editing.options import EditOptions
 from vidgen.editing.parsing import parse_edit
 from vidgen.errors import ConfigError
@@ -34,9 +33,9 @@ FOR_IMAGES = ("set_style", "variants", "styles", "style", "reference")
 class EditLabels(EditOptions, Conditioning, Styles, Compute):
     """Edit objects in a label map and render the result.
 
-    An ID is a value of the instance map. Without an instance map, each connected region of a class is an object, numbered CLASS *
-    1000 + 0, 1, ... from the largest. Without edit options, only list the objects. All edit options are repeatable. Edits are
-    applied in this order:
+    An OBJECT is one or more classes (head+beak), or IDs of the instance map. In a single image without an instance map, each
+    connected region of a class is an object, numbered CLASS * 1000 + 0, 1, ... from the largest. Without edit options, only list
+    the objects. All edit options are repeatable.
 
     \b
       --set-class 26003:truck                 change the class
@@ -48,8 +47,8 @@ class EditLabels(EditOptions, Conditioning, Styles, Compute):
       --set-style 26003:4                     change the style (models with a feature encoder)
       --variants 26003:3                      three images, each with another style of one object
 
-    Only a clip takes --scale, --rotate, --bend and --copy. There an OBJECT is one or more classes (head+beak), and @TIME after a
-    value makes it a keyframe, with smooth changes in between. Without MODEL, only the label maps are written.
+    Only a single image takes --set-style and --variants. In a clip, @TIME after a value makes it a keyframe, with smooth changes in
+    between. Without MODEL, only the label maps of a clip are written.
 
     \b
       --move bird:0,0@0s --move bird:60,0@2s  move over two seconds
@@ -105,9 +104,7 @@ class EditLabels(EditOptions, Conditioning, Styles, Compute):
                 self._refuse(("over",), "needs a model before the label maps")
             self._refuse(FOR_IMAGES, "is only available for single images, not for clips")
             return
-        self._refuse(
-            ("scale", "rotate", "bend", "copy_", "over"), f"is only available for clips, but {self.labels} is a single image"
-        )
+        self._refuse(("over",), f"is only available for clips, but {self.labels} is a single image")
         assert self.labels is not None
         check_order(self.model, [self.labels])
         if self._renders and self.out is None:
@@ -122,7 +119,7 @@ class EditLabels(EditOptions, Conditioning, Styles, Compute):
     def _refuse(self, names: Sequence[str], why: str) -> None:
         name = next((name for name in names if getattr(self, name)), None)
         if name is not None:
-            raise ConfigError(f"`{name.removesuffix('_')}`: {why}")
+            raise ConfigError(f"`{name}`: {why}")
 
     @property
     def _renders(self) -> bool:
@@ -146,13 +143,13 @@ class EditLabels(EditOptions, Conditioning, Styles, Compute):
         if self.out is None or not self._renders:
             if self.out is not None:
                 log.warning("%s is not written, since there are no edits", self.out)
-            return {"objects": list_objects(still, table)}
-        still = edited_still(still, self, table)
-        maps = {self.out.with_suffix(".labels.png"): Frame(stored_labels(main, still, table), main.pts, main.name)}
+            return {"objects": list_objects(still)}
+        still = still.edited(parse_edit(self, still))
+        maps = {self.out.with_suffix(".labels.png"): Frame(stored_labels(main, still), main.pts, main.name)}
         if objects is not None:
             maps[self.out.with_suffix(".instances.png")] = Frame(stored_instances(still.instances), objects.pts, objects.name)
         style = choose_style(loaded, styles=self.styles, chosen=self.style, reference=self.reference, seed=self.seed)
-        assignments = styles_by_output(self.out, style, self.set_style, self.variants, still, table)
+        assignments = styles_by_output(self.out, style, self.set_style, self.variants, still)
         edited = list(maps.values())
         if objects is not None:
             companions["instances"] = edited[1]
@@ -167,7 +164,7 @@ class EditLabels(EditOptions, Conditioning, Styles, Compute):
         return {
             "output": [str(path) for path in assignments] if self.variants else str(self.out),
             "maps": [str(path) for path in maps],
-            "objects": list_objects(still, table),
+            "objects": list_objects(still),
         }
 
     def _edit_clip(self) -> dict[str, Any]:

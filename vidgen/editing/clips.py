@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
 from dataclasses import dataclass, replace
@@ -43,6 +44,8 @@ from vidgen.scene.store import Cursor, Scene
 if TYPE_CHECKING:
     from vidgen.inference.model import Model
 
+log = logging.getLogger(__name__)
+
 Place = str | Path
 _Frames = Callable[[], Callable[[int], np.ndarray]]
 
@@ -63,11 +66,23 @@ class Sources:
 
 
 class Editor(Renderer):
-    """A renderer of files. Get one from `open_editor`."""
+    """A renderer of files, and an `Editable`. Get one from `open_editor`."""
 
     def __init__(self, scene: Scene, generator: Generator | None, sources: Sources, table: LabelTable) -> None:
         super().__init__(scene, generator)
         self.sources, self.table = sources, table
+
+    @property
+    def timing(self) -> FrameSource:
+        """The source whose times count."""
+        return self.sources.timing
+
+    def report_absent(self, name: str) -> None:
+        """Warn that no frame shows an object; another part of the clip may."""
+        log.warning("no frame of %s shows %s", self.sources.labels.name, name)
+
+    def new_instance(self, label: int, num_earlier: int) -> None:
+        """None: an id that is free in one frame may be taken in the next."""
 
     def class_shares(self) -> dict[str, str]:
         """The share of each class in the middle frame."""

@@ -1,4 +1,4 @@
-"""The options that describe an edit; `parsing` reads them for clips, and `images` for one label map."""
+"""The options that describe an edit; `parsing` reads them."""
 
 from __future__ import annotations
 

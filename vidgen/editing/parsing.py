@@ -1,154 +1,251 @@
-"""The edit of a clip from text, such as `bird:60,0@2s`."""
+"""An edit from text, such as `bird:60,0@2s`, for a clip or a single label map."""
 
 from __future__ import annotations
 
 import logging
 import math
 import re
-from collections.abc import Sequence
 from dataclasses import replace
+from typing import Protocol
 
 import numpy as np
 
-from vidgen.editing.clips import Editor
-from vidgen.editing.images import ids_of, painted
+from vidgen.editing import shapes
 from vidgen.editing.options import EditOptions
-from vidgen.editing.stills import Still
 from vidgen.errors import ConfigError, InputError
 from vidgen.media import paths
-from vidgen.scene.edits import MAX_BEND, Change, Edit, Key, ObjectEdit
+from vidgen.media.frames import FrameSource
+from vidgen.media.labels import LabelTable
+from vidgen.scene.edits import MAX_BEND, MAX_SCALE, Change, ClassChange, Edit, Key, ObjectEdit, Selection
+from vidgen.scene.store import Scene
 from vidgen.system.platforms import quoted
 
 log = logging.getLogger(__name__)
 
 _NUMBER = r"[-+]?\d{1,9}(?:\.\d+)?"
 _FORMS: dict[Change, str] = {"move": "DX,DY", "scale": "FACTOR", "rotate": "DEGREES", "bend": "DEGREES"}
+_PAINT_FORMS = "CLASS:X,Y,...,RADIUS, CLASS:polygon:X,Y,X,Y,X,Y,... or CLASS:rectangle:X,Y,X,Y"
+_MAX_RADIUS_PIXELS = 10_000
+_MAX_TIME = 1e9
 
 
-def parse_edit(options: EditOptions, editor: Editor) -> Edit:
-    """The edit that some options describe; copies lie behind the other objects.
+class Editable(Protocol):
+    """What an edit is for: a clip or a still."""
+
+    @property
+    def scene(self) -> Scene:
+        """Its maps."""
+
+    @property
+    def table(self) -> LabelTable:
+        """Their classes."""
+
+    @property
+    def timing(self) -> FrameSource | None:
+        """The source whose times count; None for a still."""
+
+    def report_absent(self, name: str) -> None:
+        """Warn or raise that it does not show an object."""
+
+    def new_instance(self, label: int, num_earlier: int) -> int | None:
+        """The id of a new area of a class, after some others of this edit; None if it does not number them."""
+
+
+def parse_edit(options: EditOptions, editable: Editable) -> Edit:
+    """The edit that some options describe. An object is always named by what it was before the edit.
 
     Raises:
         ConfigError: an option is invalid, names an unknown class, or a time range without any frame.
+        InputError: an object cannot be found, or paint misses the frame.
     """
-    objects: dict[tuple[str, bool], ObjectEdit] = {}
-
-    def named(name: str, where: str, copied: bool) -> ObjectEdit:
-        return objects.get((name, copied)) or replace(parse_object(name, editor, where), copied=copied)
-
-    def add_key(text: str, change: Change, copied: bool) -> None:
-        where = f"`{'copy' if copied else change}` {text}"
-        name, key = _key(text, change, editor, where)
-        item = named(name, where, copied)
-        keys = item.keys.get(change, [])
-        if any(other.time == key.time for other in keys):
-            if copied:  # a second copy
-                objects[f"{name}@{len(objects)}", True], keys = item, []
-            else:
-                log.warning("%s: replaces an earlier key at the same time", text)
-        objects[name, copied] = replace(item, keys={**item.keys, change: [*keys, key]})
-
+    parser = _Parser(editable)
+    for text in options.set_class:
+        parser.set_class(text)
     for text in options.copy_:
-        add_key(text, "move", True)
+        parser.copy(text)
     for text in options.remove:
-        name, span = _removal(text, editor)
-        item = named(name, f"`remove` {text}", False)
-        objects[name, False] = replace(item, gone=[*item.gone, span])
+        parser.remove(text)
     for change in _FORMS:
         for text in getattr(options, change):
-            add_key(text, change, False)
-    paint = _paint(options.paint, editor) if options.paint else None
-    new_classes = dict(_class_change(text, editor) for text in options.set_class)
-    return Edit(list(objects.values()), None if paint is None else lambda _: paint, new_classes)
+            parser.transform(change, text)
+    for text in options.paint:
+        parser.paint(text)
+    return Edit([*parser.copies, *parser.objects.values()], new_classes=parser.new_classes)
 
 
-def parse_object(name: str, editor: Editor, where: str) -> ObjectEdit:
+def parse_object(name: str, editable: Editable, where: str) -> ObjectEdit:
     """An object without keys: classes such as `head+beak`, or ids of the instance maps."""
-    parts, names = [part.strip() for part in name.split("+")], editor.table.names
-    if not all(part.isdecimal() and part not in names for part in parts):
-        item = ObjectEdit(classes=tuple(_class(part, names, where) for part in parts))
-    elif editor.sources.instances is None:
-        raise InputError(
-            f"object {parts[0]}: is given by number, but there are no instance maps",
-            hint=f"name a class instead: {', '.join(map(quoted, names))}; or give the maps with `instances`",
-        )
-    else:
-        item = ObjectEdit(instances=tuple(map(int, parts)))
-    if not any(item.mask(editor.scene.maps(index)).any() for index in range(editor.scene.num_frames)):
-        log.warning("no frame of %s shows %s", editor.sources.labels.name, name)
-    return item
+    selection = _Parser(editable).selection(name, where)
+    return ObjectEdit(selection.classes, selection.instances)
 
 
-def _removal(text: str, editor: Editor) -> tuple[str, tuple[float, float]]:
-    where, match = f"`remove` {text}", re.fullmatch(r"([^:@]+)(?:@([^-@]+)-([^-@]+))?", text)
-    if match is None:
-        raise ConfigError(f"{where}: expected OBJECT or OBJECT@START-END, such as bird@1s-2.5s or bird@10f-20f")
-    if match[2] is None:
-        return match[1], (0, math.inf)
-    start, stop = _time(match[2], editor, where), _time(match[3], editor, where)
-    if stop < start:
-        raise ConfigError(f"{where}: ends before it starts")
-    if math.ceil(start) >= editor.scene.num_frames:
-        raise ConfigError(f"{where}: starts after {_end(editor)}", hint="plain numbers are seconds; frames are written like 10f")
-    if math.ceil(start) >= stop:
-        raise ConfigError(f"{where}: holds no frame; its end is excluded")
-    return match[1], (start, stop)
+class _Parser:
+    """Collects an edit, option by option."""
+
+    def __init__(self, editable: Editable) -> None:
+        self._editable = editable
+        self._scene = editable.scene
+        self._is_still = editable.timing is None
+        self.objects: dict[Selection, ObjectEdit] = {}
+        self.copies: list[ObjectEdit] = []
+        self.new_classes: list[ClassChange] = []
+
+    def set_class(self, text: str) -> None:
+        where = f"`set_class` {text}"
+        name, colon, new = text.partition(":")
+        if not colon:
+            raise ConfigError(f"{where}: expected OBJECT:CLASS, such as tree:snow or 26003:road")
+        self._change_class(self.selection(name, where), self._class(new, where))
+
+    def copy(self, text: str) -> None:
+        """A key at a new time moves the last copy of its object; a key at a time that this has adds another copy."""
+        selection, key = self._key(text, "move", f"`copy` {text}")
+        own = [place for place, item in enumerate(self.copies) if Selection.union([item]) == selection]
+        if own and all(other.time != key.time for other in self.copies[own[-1]].keys["move"]):
+            self.copies[own[-1]] = _with_key(self.copies[own[-1]], "move", key)
+        else:
+            self.copies.append(ObjectEdit(selection.classes, selection.instances, {"move": [key]}, copied=True))
+
+    def remove(self, text: str) -> None:
+        where = f"`remove` {text}"
+        match = re.fullmatch(r"(?P<name>[^:@]+)(?::(?P<fill>.+)|@(?P<start>[^-@]+)-(?P<stop>[^-@]+))?", text)
+        if match is None:
+            raise ConfigError(f"{where}: expected OBJECT, OBJECT:CLASS or OBJECT@START-END, such as bird@1s-2.5s or bird@10f-20f")
+        span = (0, math.inf) if match["start"] is None else self._span(match["start"], match["stop"], where)
+        selection = self.selection(match["name"], where)
+        if match["fill"] is not None:
+            self._change_class(selection, self._class(match["fill"], where))
+        else:
+            item = self._object(selection)
+            self.objects[selection] = replace(item, gone=[*item.gone, span])
+
+    def transform(self, change: Change, text: str) -> None:
+        selection, key = self._key(text, change, f"`{change}` {text}")
+        item = self._object(selection)
+        if self._is_still and change == "move":  # without time, moves are steps
+            key = Key(tuple(np.add(item.at(change, 0), key.values).tolist()))
+        elif any(other.time == key.time for other in item.keys.get(change, ())):
+            log.warning("%s: replaces an earlier key at the same time", text)
+        self.objects[selection] = _with_key(item, change, key)
+
+    def paint(self, text: str) -> None:
+        where = f"`paint` {text}"
+        match = re.fullmatch(r"(?P<name>[^:]*):(?:(?P<shape>polygon|rectangle|):)?(?P<numbers>-?\d{1,9}(?:,-?\d{1,9})*)", text)
+        if match is None:
+            raise ConfigError(f"{where}: expected {_PAINT_FORMS}")
+        label = self._class(match["name"], where)
+        area = _shape(match["shape"], [int(number) for number in match["numbers"].split(",")], self._scene.size, where)
+        if not area.any():
+            raise InputError(f"{where}: does not touch the image of {area.shape[1]}x{area.shape[0]}")
+        self._change_class(area, label)
+
+    def selection(self, name: str, where: str) -> Selection:
+        """The object with a name, which is reported if no frame shows it."""
+        selection = self._named(name, where)
+        if any(selection.mask(self._scene.maps(index)).any() for index in range(self._scene.num_frames)):
+            return selection
+        for change in self.new_classes:
+            if isinstance(change.area, Selection) and selection.instances == (change.instance,):
+                return change.area  # named by the id that it is about to get
+        self._editable.report_absent(name)
+        return selection
+
+    def _named(self, name: str, where: str) -> Selection:
+        names = self._editable.table.names
+        parts = [name] if name in names else [part.strip() for part in name.split("+")]
+        if not all(part.isdecimal() and (self._is_still or part not in names) for part in parts):
+            return Selection.union([Selection(classes=tuple(self._class(part, where) for part in parts))])
+        if self._scene.maps(0).instances is None:
+            raise InputError(
+                f"object {parts[0]}: is given by number, but there are no instance maps",
+                hint=f"name a class instead: {', '.join(map(quoted, names))}; or give the maps with `instances`",
+            )
+        return Selection.union([Selection(instances=tuple(map(int, parts)))])
+
+    def _class(self, text: str, where: str) -> int:
+        """The index of a class, by its name or its id."""
+        table = self._editable.table
+        ids = table.values or range(table.num_classes)
+        if text in table.names:
+            return table.names.index(text)
+        if text.isdecimal() and int(text) in ids:
+            return ids.index(int(text))
+        raise ConfigError(f"{where}: no class {text!r}; known are {', '.join(table.names)}")
+
+    def _object(self, selection: Selection) -> ObjectEdit:
+        return self.objects.get(selection) or ObjectEdit(selection.classes, selection.instances)
+
+    def _change_class(self, area: Selection | np.ndarray, label: int) -> None:
+        num_earlier = sum(change.label == label for change in self.new_classes)
+        self.new_classes.append(ClassChange(area, label, self._editable.new_instance(label, num_earlier)))
+
+    def _key(self, text: str, change: Change, where: str) -> tuple[Selection, Key]:
+        form = f"OBJECT:{_FORMS[change]}"
+        num_commas = form.count(",")
+        match = re.fullmatch(rf"(?P<name>[^:@]+):(?P<values>{_NUMBER}(?:,{_NUMBER}){{{num_commas}}})(?:@(?P<time>.+))?", text)
+        if match is None:
+            example = f"bird:12{',12' * num_commas}"
+            expected = f"{form}, such as {example}" if self._is_still else f"{form} or {form}@TIME, such as {example}@1.5s"
+            raise ConfigError(f"{where}: expected {expected}")
+        values = tuple(float(value) for value in match["values"].split(","))
+        if change == "scale" and not 1 / MAX_SCALE <= values[0] <= MAX_SCALE:
+            raise ConfigError(f"{where}: expected a factor between {1 / MAX_SCALE} and {MAX_SCALE}")
+        if change == "bend" and abs(values[0]) > MAX_BEND:
+            raise ConfigError(f"{where}: expected an angle between -{MAX_BEND} and {MAX_BEND} degrees")
+        time = 0.0 if match["time"] is None else self._time(match["time"], where)
+        if time > self._scene.num_frames:
+            log.warning("%s: is never reached, since it lies after %s", text, self._end(where))
+        return self.selection(match["name"], where), Key(values, time)
+
+    def _span(self, first: str, second: str, where: str) -> tuple[float, float]:
+        start, stop = self._time(first, where), self._time(second, where)
+        if stop < start:
+            raise ConfigError(f"{where}: ends before it starts")
+        if math.ceil(start) >= self._scene.num_frames:
+            hint = "plain numbers are seconds; frames are written like 10f"
+            raise ConfigError(f"{where}: starts after {self._end(where)}", hint=hint)
+        if math.ceil(start) >= stop:
+            raise ConfigError(f"{where}: holds no frame; its end is excluded")
+        return start, stop
+
+    def _time(self, text: str, where: str) -> float:
+        """A time as a frame index, which may lie between two frames."""
+        source = self._timing(where)
+        try:
+            parsed = paths.parse_position(text, plain="seconds")
+        except InputError:
+            parsed = None
+        if parsed is None or parsed.value > _MAX_TIME:
+            raise ConfigError(f"{where}: {text!r} is not a time; expected seconds such as 1.5s, or frames such as 45f")
+        if parsed.unit == "frames":
+            return float(parsed.value)
+        index = round(float(parsed.value * source.frame_rate), 2)  # containers round their times
+        return source.index_at(parsed.value) if index < self._scene.num_frames and source.has_variable_rate() else index
+
+    def _end(self, where: str) -> str:
+        count = self._scene.num_frames
+        return f"the end of the clip, at {float(count / self._timing(where).frame_rate):.4g}s or {count}f"
+
+    def _timing(self, where: str) -> FrameSource:
+        if (source := self._editable.timing) is None:
+            raise ConfigError(f"{where}: has a time, but the label map is a single image")
+        return source
 
 
-def _key(text: str, change: Change, editor: Editor, where: str) -> tuple[str, Key]:
-    form, count = f"OBJECT:{_FORMS[change]}", _FORMS[change].count(",")
-    match = re.fullmatch(rf"([^:@]+):({_NUMBER}(?:,{_NUMBER}){{{count}}})(?:@(.+))?", text)
-    if match is None:
-        raise ConfigError(f"{where}: expected {form} or {form}@TIME, such as bird:12{',12' * count}@1.5s")
-    values = tuple(float(value) for value in match[2].split(","))
-    if change == "scale" and not 0.05 <= values[0] <= 20:
-        raise ConfigError(f"{where}: expected a factor between 0.05 and 20")
-    if change == "bend" and abs(values[0]) > MAX_BEND:
-        raise ConfigError(f"{where}: expected an angle between -{MAX_BEND} and {MAX_BEND} degrees")
-    time = 0.0 if match[3] is None else _time(match[3], editor, where)
-    if time > editor.scene.num_frames:
-        log.warning("%s: is never reached, since it lies after %s", text, _end(editor))
-    return match[1], Key(values, time)
+def _with_key(item: ObjectEdit, change: Change, key: Key) -> ObjectEdit:
+    """An object with a key, in place of any other at that time."""
+    others = [other for other in item.keys.get(change, ()) if other.time != key.time]
+    return replace(item, keys={**item.keys, change: [*others, key]})
 
 
-def _time(text: str, editor: Editor, where: str) -> float:
-    """A time as a frame index, which may lie between two frames."""
-    try:
-        parsed = paths.parse_position(text, plain="seconds")
-    except InputError:
-        parsed = None
-    if parsed is None or parsed.value > 1e9:
-        raise ConfigError(f"{where}: {text!r} is not a time; expected seconds such as 1.5s, or frames such as 45f")
-    if parsed.unit == "frames":
-        return float(parsed.value)
-    source = editor.sources.timing
-    index = round(float(parsed.value * source.frame_rate), 2)  # containers round their times
-    return source.index_at(parsed.value) if index < editor.scene.num_frames and source.has_variable_rate() else index
-
-
-def _end(editor: Editor) -> str:
-    count = editor.scene.num_frames
-    return f"the end of the clip, at {float(count / editor.sources.timing.frame_rate):.4g}s or {count}f"
-
-
-def _class(name: str, names: Sequence[str], where: str) -> int:
-    if name not in names:
-        raise ConfigError(f"{where}: no class {name!r}; known are {', '.join(names)}")
-    return names.index(name)
-
-
-def _class_change(text: str, editor: Editor) -> tuple[int, int]:
-    where, (old, sign, new) = f"`set_class` {text}", text.partition(":")
-    if not sign:
-        raise ConfigError(f"{where}: expected CLASS:OTHER, such as tree:snow")
-    return _class(old, editor.table.names, where), _class(new, editor.table.names, where)
-
-
-def _paint(texts: Sequence[str], editor: Editor) -> np.ndarray:
-    """The painted classes, int [H,W] with -1 for none."""
-    empty, ids = np.full(editor.scene.size, -1), ids_of(editor.table)
-    layer, classes = Still(empty, empty), np.full(ids.max() + 2, -1)
-    for text in texts:
-        layer = painted(layer, text, editor.table)
-    classes[ids[:-1]] = np.arange(len(ids) - 1)
-    return classes[layer.labels]
+def _shape(name: str | None, numbers: list[int], size: tuple[int, int], where: str) -> np.ndarray:
+    """The mask of a stroke, polygon or rectangle."""
+    points = list(zip(numbers[::2], numbers[1::2], strict=False))
+    has_radius = len(numbers) % 2 == 1
+    if name == "rectangle" and len(numbers) == 4:
+        return shapes.rectangle(size, *points)
+    if name == "polygon" and len(points) >= 3 and not has_radius:
+        return shapes.polygon(size, points)
+    if not name and points and has_radius and 0 <= numbers[-1] <= _MAX_RADIUS_PIXELS:
+        return shapes.stroke(size, points, radius_pixels=numbers[-1])
+    raise ConfigError(f"{where}: {len(numbers)} numbers; expected {_PAINT_FORMS}")

@@ -1,50 +1,52 @@
-"""The numbered objects of one label map, and the steps that change them. Moving and filling are those of clips.
+"""One label map with its numbered objects, which is edited as a clip of one frame.
 
 Source: the editing abilities of pix2pixHD (Wang et al., CVPR 2018, section 4.2).
 """
 
 from __future__ import annotations
 
-import itertools
-from collections.abc import Sequence
+import functools
 from dataclasses import dataclass, replace
+from typing import NoReturn
 
-import cv2
 import numpy as np
 
 from vidgen.errors import InputError
-from vidgen.imaging.areas import FIRST_OBJECT, numbered_areas
-from vidgen.scene.layers import Layer, Transform, filled
+from vidgen.imaging.areas import FIRST_OBJECT, numbered_areas, values_of
+from vidgen.imaging.masks import Component
+from vidgen.media.labels import LabelTable
+from vidgen.scene.edits import Edit, Maps
+from vidgen.scene.layers import arrange, arranged_maps, repainted
+from vidgen.scene.layout import Layout
+from vidgen.scene.store import Scene
 
 _MAX_LISTED = 12
-
-Point = tuple[int, int]
-"""(x, y) in pixels; x to the right, y down."""
 
 
 @dataclass(frozen=True)
 class StillObject:
-    """One object of a still: its class, its area in pixels, and the box (left, top, right, bottom) around it, ends excluded."""
+    """One object of a still: its id, the class of most of its pixels, and its area."""
 
     number: int
     label: int
-    num_pixels: int
-    box: tuple[int, int, int, int]
+    area: Component
 
 
 @dataclass(frozen=True)
 class Still:
-    """The contents of an image.
+    """The contents of an image; an `Editable`.
 
     Attributes:
-        labels: int64 [H,W], class of each pixel, -1 where ignored.
-        instances: int64 [H,W], object id of each pixel.
-        first_object: lowest id of countable objects.
+        labels: int [H,W], the index in the table of each pixel's class, -1 where it is ignored.
+        instances: int [H,W], the object id of each pixel.
+        has_instance_map: whether those ids were given. Then only ids from `FIRST_OBJECT` on are objects; otherwise all are.
     """
 
     labels: np.ndarray
     instances: np.ndarray
-    first_object: int = FIRST_OBJECT
+    table: LabelTable
+    has_instance_map: bool = True
+    timing = None
 
     def __post_init__(self) -> None:
         if self.labels.ndim != 2 or self.labels.shape != self.instances.shape:
@@ -53,120 +55,70 @@ class Still:
             )
 
     @classmethod
-    def from_labels(cls, labels: np.ndarray) -> Still:
+    def from_labels(cls, labels: np.ndarray, table: LabelTable) -> Still:
         """A still without an instance map: every connected area is an object; see `numbered_areas`."""
-        return cls(labels.astype(np.int64), numbered_areas(labels), first_object=0)
+        return cls(labels, numbered_areas(ids_of(table)[labels]), table, has_instance_map=False)
+
+    @functools.cached_property
+    def scene(self) -> Scene:
+        """One image does not tell what hides what, so only the objects that an instance map counts are subjects."""
+        counted = self.labels[(self.instances >= FIRST_OBJECT) & (self.labels >= 0) & self.has_instance_map]
+        subjects = values_of(counted).tolist()
+        scenery = [label for label in range(self.table.num_classes) if label not in subjects]
+        maps = Maps(self.labels, self.instances)
+        return Scene(1, (len(self.labels), self.labels.shape[1]), lambda _: maps, layout=Layout(scenery, subjects))
 
     @property
     def objects(self) -> dict[int, StillObject]:
-        """All countable objects by id, the largest first."""
-        found = []
-        for number in np.unique(self.instances[self.instances >= self.first_object]).tolist():
-            rows, columns = np.nonzero(self.instances == number)
-            label = int(np.bincount(self.labels[rows, columns] + 1).argmax()) - 1
-            box = (int(columns.min()), int(rows.min()), int(columns.max()) + 1, int(rows.max()) + 1)
-            found.append(StillObject(number, label, len(rows), box))
-        return {item.number: item for item in sorted(found, key=lambda item: -item.num_pixels)}
+        """All objects by id, the largest first."""
+        first = FIRST_OBJECT if self.has_instance_map else 0
+        found = [self.object(number) for number in values_of(self.instances).tolist() if number >= first]
+        return {item.number: item for item in sorted(found, key=lambda item: -item.area.num_pixels)}
 
-    def mask(self, number: int) -> np.ndarray:
-        """Mask of an object, bool [H,W].
+    def object(self, number: int) -> StillObject:
+        """The object with an id.
 
         Raises:
-            InputError: there is no such object; those that exist are named.
+            InputError: there is none.
         """
-        inside = self.instances == number
-        if not inside.any():
-            known = [str(other) for other in self.objects]
-            listed = ", ".join(known[:_MAX_LISTED]) + (f" and {len(known) - _MAX_LISTED} more" if len(known) > _MAX_LISTED else "")
-            raise InputError(f"object {number}: not in the image; its objects are {listed or 'none'}")
-        return inside
+        mask = self.instances == number
+        if not mask.any():
+            self.report_absent(str(number))
+        return StillObject(number, int(np.bincount(self.labels[mask] + 1).argmax()) - 1, Component.of(mask))
+
+    def report_absent(self, name: str) -> NoReturn:
+        """Raise an `InputError` that names the objects that exist."""
+        known = [str(number) for number in self.objects]
+        listed = ", ".join(known[:_MAX_LISTED]) + (f" and {len(known) - _MAX_LISTED} more" if len(known) > _MAX_LISTED else "")
+        raise InputError(f"object {name}: not in the image; its objects are {listed or 'none'}")
+
+    def new_instance(self, label: int, num_earlier: int) -> int:
+        """The next free id if objects of the class are counted, and else the id that all of the class shares."""
+        class_id = int(ids_of(self.table)[label])
+        own = self.instances[(self.labels == label) & (self.instances >= 0)]
+        if not self.has_instance_map:  # as `numbered_areas` numbers them
+            count = int(own.max()) % FIRST_OBJECT + 1 if own.size else 0
+            return class_id * FIRST_OBJECT + min(count + num_earlier, FIRST_OBJECT - 1)
+        if not own.size:
+            return class_id
+        return int(own.max()) + 1 + num_earlier if own.max() >= FIRST_OBJECT else int(np.bincount(own).argmax())
+
+    def edited(self, edit: Edit) -> Still:
+        """The still after an edit.
+
+        Raises:
+            InputError: an object would leave the image, or nothing can fill its place.
+        """
+        arrangement = arrange(self.scene, edit, 0)
+        for layer in arrangement.layers:
+            if not layer.transform(layer.mask).any():
+                height, width = self.labels.shape
+                raise InputError(f"object {self.instances[layer.mask][0]}: the edit takes it out of the image of {width}x{height}")
+        maps = repainted(arranged_maps(self.scene, arrangement, 0), edit, 0)
+        assert maps.instances is not None
+        return replace(self, labels=maps.labels, instances=maps.instances)
 
 
-def change_class(still: Still, number: int, label: int) -> Still:
-    """The object becomes one of class `label`, in the same place."""
-    return _fill(still, still.mask(number), label)
-
-
-def remove_object(still: Still, number: int, fill: int | None = None) -> Still:
-    """The object disappears.
-
-    Args:
-        fill: class that replaces it; by default each pixel takes the nearest class, preferably not of another object.
-
-    Raises:
-        InputError: there is no such object, or it fills the image.
-    """
-    hole = still.mask(number)
-    return _fill_from_around(still, hole) if fill is None else _fill(still, hole, fill)
-
-
-def move_object(still: Still, number: int, dx: int, dy: int) -> Still:
-    """The object moves by (dx, dy) pixels, in front of everything; its old place is filled as by `remove_object`.
-
-    Raises:
-        InputError: there is no such object, or it would leave the image.
-    """
-    shift = Transform(np.array([[1, 0, dx], [0, 1, dy]], float))
-    layer = Layer(still.mask(number), shift, shift)
-    if not layer.place.any():
-        height, width = still.labels.shape
-        raise InputError(f"object {number}: moving it by {dx},{dy} takes it out of the image of {width}x{height}")
-    behind = _fill_from_around(still, layer.mask)
-    return replace(
-        still, labels=layer.pasted(still.labels, behind.labels), instances=layer.pasted(still.instances, behind.instances)
-    )
-
-
-def paint_stroke(still: Still, label: int, points: Sequence[Point], radius: int) -> Still:
-    """A round brush of `radius` pixels drawn along `points` paints class `label`; a single point gives a disc."""
-    canvas = np.zeros(still.labels.shape, np.uint8)
-    for start, stop in itertools.pairwise(points):
-        cv2.line(canvas, start, stop, 1, thickness=2 * radius + 1)
-    for point in points:
-        cv2.circle(canvas, point, radius, 1, thickness=-1)
-    return _painted(still, canvas > 0, label)
-
-
-def paint_polygon(still: Still, label: int, corners: Sequence[Point]) -> Still:
-    """The area inside `corners` becomes class `label`."""
-    canvas = np.zeros(still.labels.shape, np.uint8)
-    cv2.fillPoly(canvas, [np.array(corners, np.int32)], 1)
-    return _painted(still, canvas > 0, label)
-
-
-def paint_rectangle(still: Still, label: int, first: Point, second: Point) -> Still:
-    """The rectangle between two opposite corners (both inside it) becomes class `label`."""
-    (left, right), (top, bottom) = (sorted(pair) for pair in zip(first, second, strict=True))
-    area = np.zeros(still.labels.shape, bool)
-    area[max(0, top) : max(0, bottom + 1), max(0, left) : max(0, right + 1)] = True
-    return _painted(still, area, label)
-
-
-def _painted(still: Still, area: np.ndarray, label: int) -> Still:
-    if not area.any():
-        height, width = area.shape
-        raise InputError(f"the brush does not touch the image of {width}x{height}")
-    return _fill(still, area, label)
-
-
-def _fill(still: Still, area: np.ndarray, label: int) -> Still:
-    """`area` becomes class `label`: a new object where the still counts objects of that class, else part of its uncounted area."""
-    instances = np.where(area, _number_for(still, label), still.instances)
-    return replace(still, labels=np.where(area, label, still.labels), instances=instances)
-
-
-def _number_for(still: Still, label: int) -> int:
-    own = still.instances[still.labels == label]
-    if still.first_object == 0:  # as `Still.from_labels` numbers them
-        return label * FIRST_OBJECT + min(own.size and int(own.max()) % FIRST_OBJECT + 1, FIRST_OBJECT - 1)
-    counted = own[own >= still.first_object]
-    if counted.size:
-        return int(counted.max()) + 1
-    return int(np.bincount(own[own >= 0]).argmax()) if (own >= 0).any() else label
-
-
-def _fill_from_around(still: Still, hole: np.ndarray) -> Still:
-    """Each pixel of the hole takes the class and id of the nearest outside pixel that is not part of an object, if there is one."""
-    usable, is_stuff = still.labels >= 0, still.instances < still.first_object
-    labels, instances = (filled(ids, hole, usable, is_stuff) for ids in (still.labels, still.instances))
-    return replace(still, labels=labels, instances=instances)
+def ids_of(table: LabelTable) -> np.ndarray:
+    """The id of each class, or its index if the table has only colors; the last entry, -1, is for ignored pixels."""
+    return np.array([*(table.values or range(table.num_classes)), -1], np.int64)

@@ -14,6 +14,8 @@ from vidgen.errors import InputError
 
 Change = Literal["move", "scale", "rotate", "bend"]
 _NEUTRAL: dict[Change, tuple[float, ...]] = {"move": (0.0, 0.0), "scale": (1.0,), "rotate": (0.0,), "bend": (0.0,)}
+MAX_SCALE = 20
+"""Factor by which an object can grow or shrink."""
 MAX_BEND = 75
 """Degrees by which the top of an object can lean."""
 TRANSPARENT = 255
@@ -102,20 +104,33 @@ class ObjectEdit(Selection):
 
 
 @dataclass(frozen=True)
+class ClassChange:
+    """An object, wherever an edit has moved it, or a painted mask, bool [H,W], that becomes another class.
+
+    Attributes:
+        instance: its new id. By default, an object keeps its own, and paint belongs to none: its id is its class.
+    """
+
+    area: Selection | np.ndarray
+    label: int
+    instance: int | None = None
+
+
+@dataclass(frozen=True)
 class Edit:
     """Everything that changes in a clip.
 
     Attributes:
         objects: those that stand equally low are drawn in this order.
         repaint: gives the classes that are painted over a frame, [h,w] at any size, or None; see `TRANSPARENT`.
-        new_classes: the class that each of some classes becomes.
+        new_classes: happen all at once, so two classes can be swapped; where they overlap, the last counts.
         grow, feather: by how much the masks of the objects are widened, and softened.
         shadows: whether shadows go with their objects.
     """
 
     objects: Sequence[ObjectEdit] = ()
     repaint: Callable[[int], np.ndarray | None] | None = None
-    new_classes: Mapping[int, int] = field(default_factory=dict)
+    new_classes: Sequence[ClassChange] = ()
     grow: float = 0
     feather: float = 0
     shadows: bool = True

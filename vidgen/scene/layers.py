@@ -12,9 +12,10 @@ import numpy as np
 from numpy.typing import ArrayLike
 
 from vidgen.errors import InputError
+from vidgen.imaging.areas import values_of
 from vidgen.imaging.conditions import resize_labels
 from vidgen.imaging.masks import blurred, nearest_filled
-from vidgen.scene.edits import TRANSPARENT, Edit, Maps, ObjectEdit
+from vidgen.scene.edits import TRANSPARENT, Edit, Maps, ObjectEdit, Selection
 from vidgen.scene.layout import Layout, hidden_part
 from vidgen.scene.store import Scene, Stance
 
@@ -32,7 +33,7 @@ class Transform:
     Attributes:
         matrix: [2,3].
         bend: by how much each row is shifted to the right before it, float32 [H].
-        skirt_pixels: how far the lowest row may go on downward, so that an object which the frame cuts off leaves no gap as it turns.
+        skirt_pixels: how far the lowest row may go on downward, so that a cut-off object leaves no gap as it turns.
         floor_row: of the result, below which that is not needed.
     """
 
@@ -90,8 +91,14 @@ class Layer:
         """Where it is seen."""
         return (self.transform(self.mask | self.hidden) > 0) & ~self.occluders
 
-    def pasted(self, ids: np.ndarray, below: np.ndarray) -> np.ndarray:
-        """A label or instance map with the object's part of another one, `ids`, on it."""
+    def pasted(self, filmed: Maps, below: Maps) -> Maps:
+        """Some maps with the object of the filmed ones on them."""
+        labels = self._pasted(filmed.labels, below.labels)
+        if filmed.instances is None or below.instances is None:
+            return Maps(labels)
+        return Maps(labels, self._pasted(filmed.instances, below.instances))
+
+    def _pasted(self, ids: np.ndarray, below: np.ndarray) -> np.ndarray:
         whole = filled(ids, self.hidden & ~self.mask, self.mask)
         return np.where(self.place, self.transform(whole).astype(ids.dtype), below)
 
@@ -118,8 +125,14 @@ def arrange(scene: Scene, edit: Edit, index: int) -> Arrangement:
                 _, down = item.at("move", index)
                 is_scenery = np.isin(maps.labels[mask], scene.layout.scenery).all()
                 by_foot.append((-math.inf if is_scenery else stance.y + down, _layer(item, index, mask, stance)))
+    if not by_foot:
+        return Arrangement(hole)
     by_foot.sort(key=lambda pair: pair[0])
-    return Arrangement(hole, _in_depth([layer for _, layer in by_foot], scene.layout, maps, hole))
+    cleared = hole.copy()
+    for change in edit.new_classes:
+        if isinstance(change.area, Selection) and change.label in scene.layout.scenery:
+            cleared |= change.area.mask(maps)
+    return Arrangement(hole, _in_depth([layer for _, layer in by_foot], scene.layout, maps, cleared))
 
 
 def _layer(item: ObjectEdit, index: int, mask: np.ndarray, stance: Stance) -> Layer:
@@ -141,14 +154,18 @@ def bend_of(stance: Stance, degrees: float, num_rows: int) -> np.ndarray:
     return math.tan(math.radians(degrees)) * rise**2 / (2 * stance.height)
 
 
-def _in_depth(far_to_near: Sequence[Layer], layout: Layout, maps: Maps, hole: np.ndarray) -> list[Layer]:
-    """The whole objects from back to front, each behind whatever hid a part of it and whatever is nearer in its new place."""
-    staying = Maps(np.where(hole, -1, maps.labels), maps.instances)
+def _in_depth(far_to_near: Sequence[Layer], layout: Layout, maps: Maps, cleared: np.ndarray) -> list[Layer]:
+    """The whole objects from back to front, each behind whatever hid a part of it and whatever is nearer in its new place.
+
+    Args:
+        cleared: where subjects have left, or become scenery.
+    """
+    staying = Maps(np.where(cleared, -1, maps.labels), maps.instances)
     ordered: list[Layer] = []
     for layer in far_to_near:
         front = layout.in_front(maps.labels, layer.mask)
         layer = replace(layer, hidden=hidden_part(layer.mask, front))
-        layer = replace(layer, occluders=(front & ~hole) | layout.nearer(staying, layer.place))
+        layer = replace(layer, occluders=(front & ~cleared) | layout.nearer(staying, layer.place))
         # A rider hides a part of the horse, although the horse stands lower.
         covering = (place for place, other in enumerate(ordered) if (other.mask & front).any())
         ordered.insert(next(covering, len(ordered)), layer)
@@ -161,32 +178,48 @@ def arranged_maps(scene: Scene, arrangement: Arrangement, index: int) -> Maps:
     Raises:
         InputError: an object that leaves fills the frame.
     """
-    maps, hole = scene.maps(index), arrangement.hole
-    labels, instances = maps.labels, maps.instances
-    if hole.any():
-        labels = np.where(hole, scene.layout.background(labels, hole), labels)
-        is_scenery = ~np.isin(labels, scene.layout.subjects)
-        labels = filled(labels, hole & (labels < 0), labels >= 0, is_scenery)
-        for visible, hidden in scene.layout.behind(maps.labels, hole):
-            labels = filled(labels, hidden, visible)
-        instances = None if instances is None else filled(instances, hole, ~hole, is_scenery)
+    filmed = scene.maps(index)
+    maps = _uncovered(filmed, arrangement.hole, scene.layout) if arrangement.hole.any() else filmed
     for layer in arrangement.layers:
-        labels = layer.pasted(maps.labels, labels)
-        instances = None if instances is None or maps.instances is None else layer.pasted(maps.instances, instances)
+        maps = layer.pasted(filmed, maps)
+    return maps
+
+
+def _uncovered(maps: Maps, hole: np.ndarray, layout: Layout) -> Maps:
+    """Maps whose hole has what other frames show there, or else the nearest scenery, and the subjects that go on into it."""
+    labels = np.where(hole, layout.background(maps.labels, hole), maps.labels)
+    is_scenery = ~np.isin(labels, layout.subjects)
+    labels = filled(labels, hole & (labels < 0), labels >= 0, is_scenery)
+    for visible, hidden in layout.behind(maps.labels, hole):
+        labels = filled(labels, hidden, visible)
+    if maps.instances is None:
+        return Maps(labels)
+    instances = filled(maps.instances, hole, ~hole, is_scenery)
+    for label in values_of(labels[hole]).tolist():
+        own = labels == label
+        instances = nearest_filled(instances, known=own & ~hole, holes=own & hole)
     return Maps(labels, instances)
 
 
 def repainted(maps: Maps, edit: Edit, index: int) -> Maps:
-    """Maps with the new classes and the paint of an edit. Painted pixels belong to no object: their id is their class."""
-    labels, instances = maps.labels, maps.instances
-    for old, new in edit.new_classes.items():
-        labels = np.where(labels == old, new, labels)
+    """Maps with the new classes and the painted layer of an edit."""
+    result = maps
+    for change in edit.new_classes:
+        if isinstance(change.area, Selection):
+            result = _with_class(result, change.area.mask(maps), change.label, change.instance)
+        else:
+            result = _with_class(result, change.area, change.label, change.label if change.instance is None else change.instance)
     if edit.repaint is not None and (paint := edit.repaint(index)) is not None:
-        paint = resize_labels(paint, labels.shape)
-        is_painted = paint != (TRANSPARENT if paint.dtype == np.uint8 else -1)
-        labels = np.where(is_painted, paint, labels)
-        instances = None if instances is None else np.where(is_painted, paint, instances)
-    return Maps(labels, instances)
+        paint = resize_labels(paint, maps.labels.shape)
+        result = _with_class(result, paint != (TRANSPARENT if paint.dtype == np.uint8 else -1), paint, instance=paint)
+    return result
+
+
+def _with_class(maps: Maps, area: np.ndarray, label: int | np.ndarray, instance: int | np.ndarray | None) -> Maps:
+    labels = np.where(area, label, maps.labels)
+    if maps.instances is None or instance is None:
+        return Maps(labels, maps.instances)
+    return Maps(labels, np.where(area, instance, maps.instances))
 
 
 def filled(ids: np.ndarray, hole: np.ndarray, usable: np.ndarray, preferred: np.ndarray | bool = True) -> np.ndarray:

@@ -24,6 +24,7 @@ _NEARER_HEIGHTS = 0.1
 """Share of its height by which another object must stand lower to pass in front of an object."""
 _MIN_STILL_SHARE = 0.9
 """Of the background, which has its usual class if the camera stands still; labels are never exact."""
+_NO_SAMPLES = np.zeros((0, 1, 1), np.int32)
 
 
 def objects_in(mask: np.ndarray) -> list[Component]:
@@ -32,23 +33,36 @@ def objects_in(mask: np.ndarray) -> list[Component]:
 
 
 class Layout:
-    """The roles and the depth order of classes, from sampled label maps, int [h,w].
+    """The roles and the depth order of classes.
 
     Attributes:
-        scenery: the classes that mostly touch both sides of the frame.
-        has_backdrop: whether one such class fills most of the frame, as it does if only subjects were labeled.
-        subjects: all other classes then; otherwise those that mostly keep away from the top and the sides.
+        scenery, subjects: what lies behind everything, and what stands before it. A class may be neither.
+        has_backdrop: whether one class of scenery fills most of the frame, as it does if only subjects were labeled.
     """
 
-    def __init__(self, samples: Sequence[np.ndarray]) -> None:
-        self._samples = np.stack(samples).astype(np.int32)
-        classes: list[int] = np.setdiff1d(values_of(self._samples), -1).tolist()
-        self.scenery = [label for label in classes if _spans(self._samples == label)]
-        self.has_backdrop = len(self.scenery) == 1 and bool(np.mean(self._samples == self.scenery[0]) > 0.5)
-        others = [label for label in classes if label not in self.scenery]
-        self.subjects = [label for label in others if self.has_backdrop or _is_enclosed(self._samples == label)]
+    def __init__(self, scenery: list[int], subjects: list[int], samples: np.ndarray = _NO_SAMPLES) -> None:
+        """Only samples, label maps int32 [N,h,w], can tell which class hides which, and what lies behind them."""
+        self.scenery = scenery
+        self.subjects = subjects
+        self.has_backdrop = _is_backdrop(scenery, samples)
+        self._samples = samples
         self._hidden_share = functools.cache(self._measure_hidden)
         self._usual = functools.lru_cache(4)(self._vote)
+
+    @classmethod
+    def of(cls, label_maps: Sequence[np.ndarray]) -> Layout:
+        """From some label maps of a clip, int [h,w].
+
+        Scenery mostly touches both sides of the frame. Before a backdrop, all other classes are subjects; otherwise those that
+        mostly keep away from the top and the sides.
+        """
+        samples = np.stack(label_maps).astype(np.int32)
+        classes: list[int] = np.setdiff1d(values_of(samples), -1).tolist()
+        scenery = [label for label in classes if _spans(samples == label)]
+        subjects = [label for label in classes if label not in scenery]
+        if not _is_backdrop(scenery, samples):
+            subjects = [label for label in subjects if _is_enclosed(samples == label)]
+        return cls(scenery, subjects, samples)
 
     def background(self, labels: np.ndarray, hole: np.ndarray) -> np.ndarray:
         """The classes that other frames show in place of subjects and a hole; -1 where none does, or if the camera moves."""
@@ -137,6 +151,10 @@ def _hull(mask: np.ndarray) -> np.ndarray:
     if mask.any():
         cv2.fillConvexPoly(hull, cv2.convexHull(cv2.findNonZero(mask.view(np.uint8))), (1,))
     return hull.view(bool)
+
+
+def _is_backdrop(scenery: Sequence[int], samples: np.ndarray) -> bool:
+    return len(scenery) == 1 and bool(np.count_nonzero(samples == scenery[0]) > samples.size / 2)
 
 
 def _spans(masks: np.ndarray) -> bool:

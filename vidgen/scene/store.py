@@ -81,6 +81,7 @@ class Scene:
         size: (height, width) of frames and maps.
         read_maps: gives the maps of a frame.
         open_frames: makes a function that gives a frame, uint8 [H,W,3]; None if there are only maps.
+        layout: if it is known.
 
     Attributes:
         grid: (height, width) of the coarse grid on which motion, shadows and weights are computed.
@@ -94,6 +95,7 @@ class Scene:
         size: tuple[int, int],
         read_maps: Callable[[int], Maps],
         open_frames: Callable[[], Callable[[int], np.ndarray]] | None = None,
+        layout: Layout | None = None,
     ) -> None:
         self.num_frames = num_frames
         self.size = size
@@ -108,6 +110,8 @@ class Scene:
         self.maps = functools.lru_cache(2)(self._maps)
         self.neighbor = functools.lru_cache(2 * _BLOCK_FRAMES)(self._neighbor)
         self._stance = functools.lru_cache(CACHED_FRAMES)(self._measure_stance)
+        if layout is not None:
+            self.layout = layout
         if open_frames is not None:
             self.frame = functools.lru_cache(1)(open_frames())
             self._read_ahead = open_frames()
@@ -123,7 +127,7 @@ class Scene:
         indices: Sequence[int] = range(self.num_frames)
         if self.num_frames > NUM_SAMPLES:
             indices = telling_frames(map(labels_at, progress.follow(indices, "reading the label maps", self.num_frames)))
-        return Layout([labels_at(index) for index in indices])
+        return Layout.of([labels_at(index) for index in indices])
 
     def coarse(self, index: int) -> np.ndarray:
         """A frame on the grid, float32 [h,w,3]."""

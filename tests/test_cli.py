@@ -205,7 +205,7 @@ def test_an_earlier_spelling_does_what_the_one_of_today_does_and_names_it(
     ("line", "message"),
     [
         ("demo --minutes 1 --time-limit 5m", "--minutes is the old name of --time-limit; give only --time-limit."),
-        ("edit tree.png moved.png -o b.png --remove 3", "--remove has no effect here: 'vidgen edit-image' has no such option."),
+        ("edit tree.png moved.png -o b.png --grow 3", "--grow has no effect here: 'vidgen edit-image' has no such option."),
         ("edit m labels.png -o b.png --mask m.png", "--mask has no effect here: 'vidgen edit-labels' has no such option."),
         ("flow train a -o b", "a: given twice; use only -o."),
         ("flow train", "Missing option '-o' / '--out'."),

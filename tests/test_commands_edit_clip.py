@@ -81,6 +81,22 @@ def test_untouched_pixels_keep_all_sixteen_bits():
     assert error(result[30:50, 28:48], deep[1, 30:50, 28:48]) > 10_000
 
 
+def test_a_photo_with_its_mask_is_edited_like_a_clip():
+    cv2.imwrite("photo.png", FRAMES[0, ..., ::-1])
+    cv2.imwrite("mask.png", LABELS[0])
+    assert cli.main(["edit", "photo.png", "mask.png", "--remove", "1"]) == 0
+    (result,) = read("photo-edited.png")
+    assert error(result[LABELS[0] > 0], EMPTY[0, LABELS[0] > 0]) < 25
+    assert np.array_equal(result[:, 60:], FRAMES[0, :, 60:])
+
+
+def test_a_mistyped_folder_of_frames_is_not_taken_for_a_model():
+    write("frames/", FRAMES)
+    with pytest.raises(InputError, match="framez: not found") as caught:
+        vidgen.edit("framez", labels="clip.labels.mkv", remove="car")
+    assert "frames" in caught.value.hint
+
+
 @pytest.mark.long
 def test_a_model_repaints():
     vidgen.edit("clip.mkv", "out/", model="street-world", paint="car:rectangle:100,5,120,20")
@@ -95,6 +111,7 @@ def test_a_model_repaints():
         ({"remove": "car@4f-2f"}, ConfigError, "ends before it starts"),
         ({"remove": "car@0.021-0.03"}, ConfigError, "holds no frame"),
         ({"remove": "bus"}, ConfigError, "no class 'bus'; known are road, car"),
+        ({"remove": "1"}, InputError, "is given by number, but there are no instance maps"),
         ({"set_class": "car:road"}, ConfigError, "needs a trained `model`"),
         ({"out": "a.mp4"}, ConfigError, "there is no edit"),
         ({"remove": "car", "mask": "a.png"}, ConfigError, "no effect on a clip"),

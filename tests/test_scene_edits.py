@@ -114,8 +114,8 @@ def test_the_command_writes_edited_label_maps_beside_those_of_the_clip(tmp_path:
     assert (open_source(painted["output"], kind="labels").read(4, 5)[0].pixels[:4, :6] == 2).all()
     with pytest.raises(ConfigError, match="no class 'head'; known are id 0, id 1, id 2"):
         edit_labels(labels, turns=["head:10"])
-    with pytest.raises(InputError, match="object 1: is given by number") as caught:
-        edit_labels(labels, turns=["1:10"])
+    with pytest.raises(InputError, match="object 7: is given by number") as caught:
+        edit_labels(labels, turns=["7:10"])
     assert caught.value.hint.startswith("name a class instead: 'id 0', 'id 1', 'id 2';")
     with pytest.raises(ConfigError, match="`rotate` id 1:fast: expected OBJECT:DEGREES"):
         edit_labels(labels, turns=["id 1:fast"])

@@ -37,6 +37,7 @@ if TYPE_CHECKING:
 
 _IMAGE_SUFFIXES = (".png", ".jpg", ".jpeg", ".webp", ".bmp", ".tif", ".tiff")
 _LAYERS = ("matte", "cutout", "plate")
+_FOR_OBJECTS = (*EditOptions.model_fields, *_LAYERS, "select")
 
 
 class _Former(Conditioning, Styles):
@@ -117,7 +118,7 @@ class Edit(EditOptions, Compute, _Former):
             raise ConfigError(f"{self.out}: there is no edit to write", hint=f"`remove` {quoted(editor.table.names[-1])}")
         if edit.is_empty and not layers:
             return {"classes": editor.class_shares()}
-        out = None if edit.is_empty else self.out or result_beside(self.clip, self._suffix(), "-edited")
+        out = None if edit.is_empty else self.out or result_beside(self.clip, self._suffix(editor.scene.num_frames), "-edited")
         objects = [*edit.objects, *(parse_object(name, editor, f"`select` {name}") for name in self.select)]
         if layers and not objects:
             if not editor.scene.layout.subjects:
@@ -133,8 +134,10 @@ class Edit(EditOptions, Compute, _Former):
             "seconds": round(time.monotonic() - started, 1),
         }
 
-    def _suffix(self) -> str:
+    def _suffix(self, num_frames: int) -> str:
         """That of the default output: the clip's own container can hold its tracks."""
+        if _is_image(self.clip) and num_frames == 1:
+            return ".png"
         suffix = Path(self.clip).suffix.lower()
         return suffix if suffix in (".mov", ".mkv", ".webm") else ".mp4"
 
@@ -170,11 +173,12 @@ class Edit(EditOptions, Compute, _Former):
         Raises:
             ConfigError: an option would have no effect.
         """
+        if self.labels is None:
+            return self
         first = Path(self.clip)
-        is_image = first.suffix.lower() in _IMAGE_SUFFIXES and (first.is_file() or not set("%*") & set(self.clip))
-        is_model = file_types.is_model(first) or first.suffix in (".safetensors", ".onnx", ".xml", ".pt2")
-        is_name = not first.suffix and not first.exists() and not self.clip.endswith(("]", "*"))
-        if self.labels is None or not (is_image or is_model or is_name):
+        is_image = _is_image(self.clip)
+        # Two images are a photo and its mask if an option asks for objects.
+        if (is_image and any(getattr(self, name) for name in _FOR_OBJECTS)) or not (is_image or self._names_model()):
             return self
         from vidgen.commands.edit import EditLabels
         from vidgen.commands.images import EditImage
@@ -191,6 +195,21 @@ class Edit(EditOptions, Compute, _Former):
         if is_image:
             return EditImage(image=first, edited=Path(self.labels), **given)
         return EditLabels(model=first, labels=self.labels, **given)
+
+    def _names_model(self) -> bool:
+        """Whether the first argument is a model. One that does not exist is taken for a clip, unless one label map follows it."""
+        from vidgen.weights.checkpoints import shipped
+
+        first = Path(self.clip)
+        if file_types.is_model(first) or first.suffix in (".safetensors", ".onnx", ".xml", ".pt2"):
+            return True
+        is_name = not first.suffix and not first.exists() and not self.clip.endswith(("]", "*"))
+        return is_name and (self.clip in shipped() or _is_image(str(self.labels)))
+
+
+def _is_image(source: str) -> bool:
+    """Whether a source is named like one image, and not like a pattern of frames."""
+    return Path(source).suffix.lower() in _IMAGE_SUFFIXES and (Path(source).is_file() or not set("%*") & set(source))
 
 
 def edit(clip: str | os.PathLike[str], out: str | os.PathLike[str] | None = None, **options: Any) -> dict[str, Any]:

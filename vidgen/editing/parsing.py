@@ -155,12 +155,14 @@ class _Parser:
         parts = [name] if name in names else [part.strip() for part in name.split("+")]
         if not all(part.isdecimal() and (self._is_still or part not in names) for part in parts):
             return Selection.union([Selection(classes=tuple(self._class(part, where) for part in parts))])
-        if self._scene.maps(0).instances is None:
-            raise InputError(
-                f"object {parts[0]}: is given by number, but there are no instance maps",
-                hint=f"name a class instead: {', '.join(map(quoted, names))}; or give the maps with `instances`",
-            )
-        return Selection.union([Selection(instances=tuple(map(int, parts)))])
+        if self._scene.maps(0).instances is not None:
+            return Selection.union([Selection(instances=tuple(map(int, parts)))])
+        if all(f"id {part}" in names for part in parts):  # the classes of bare masks have no other names
+            return self._named("+".join(f"id {part}" for part in parts), where)
+        raise InputError(
+            f"object {parts[0]}: is given by number, but there are no instance maps",
+            hint=f"name a class instead: {', '.join(map(quoted, names))}; or give the maps with `instances`",
+        )
 
     def _class(self, text: str, where: str) -> int:
         """The index of a class, by its name or its id."""

@@ -1,0 +1,337 @@
+"""The images that teach the head of `vidgen label --street`, and what is known about their pixels; see `street_head.py`.
+
+No source has all classes, so a lesson says for each pixel which classes it may have, as bits: CamVid's "tree" is vegetation or
+terrain, and an unlabeled pixel of a dash camera is anything but the hood. DETR finds the objects, and SAM 2.1 outlines them.
+"""
+
+from __future__ import annotations
+
+import functools
+import hashlib
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+import cv2
+import numpy as np
+import torch
+
+from vidgen.imaging.areas import FIRST_OBJECT
+from vidgen.imaging.conditions import resize_image, resize_labels
+from vidgen.labeling.street.classes import KNOWN, TABLE, channels_of, ids_of
+from vidgen.labeling.street.markings import paint_contrast
+from vidgen.labeling.street.network import work_size
+from vidgen.media import images
+from vidgen.media.frames import open_source
+from vidgen.networks.frozen import IMAGENET_DEVIATION, IMAGENET_MEAN, normalized
+from vidgen.weights import hub, sam
+
+
+def any_of(*names: str) -> int:
+    """The bits of some classes."""
+    return sum(1 << channel for channel in channels_of(ids_of(*names)))
+
+
+ANYTHING = (1 << len(KNOWN)) - 1
+EGO, ASPHALT, PAINT = any_of("ego vehicle"), any_of("road"), any_of("lane marking")
+ROAD = ASPHALT | PAINT
+VEHICLE, CYCLIST = any_of("car", "truck", "bus"), any_of("rider", "bicycle", "motorcycle")
+SIGNAL = any_of("traffic light", "traffic sign")
+COUNTED = VEHICLE | CYCLIST | any_of("person")
+CAMVID = (
+    any_of("sky"),
+    any_of("building", "wall"),
+    any_of("pole"),
+    ROAD,
+    any_of("sidewalk"),
+    any_of("vegetation", "terrain"),
+    SIGNAL | any_of("building"),  # with the lettering of shops
+    any_of("fence"),
+    VEHICLE,
+    any_of("person"),
+    CYCLIST,
+    ANYTHING,
+)
+DETECTED = {
+    "car": any_of("car"),
+    "truck": any_of("truck", "car"),  # COCO's trucks include vans and pickups
+    "bus": any_of("bus"),
+    "person": any_of("person", "rider"),
+    "bicycle": any_of("bicycle"),
+    "motorcycle": any_of("motorcycle"),
+    "traffic light": any_of("traffic light"),
+    "stop sign": any_of("traffic sign"),
+}
+DETECTOR, DETECTOR_REVISION = "facebook/detr-resnet-50", "1d5f47bd3bdd2c4bbfa585418ffe6da5028b4c0b"
+POSSIBLE_SCORE, SURE_SCORE = 0.3, 0.85
+PAINT_CONTRAST, ASPHALT_CONTRAST = 0.35, 0.18
+"""Road with more contrast than the first is paint, and with less than the second is not."""
+HOOD_DOUBT_PIXELS = 6
+CAMVID_STEP = 3
+FEWER_PATCHES = 24 * 32
+"""For CamVid, which has no more pixels, and for images without a street."""
+CITYSCAPES_STILLS = ("aachen_000001_000019", "aachen_000003_000019", "aachen_000005_000019")
+"""The other stills, and `cityscapes_clip`, are frames of the drives on which the head is measured."""
+CITYSCAPES_VIEWS = (np.s_[:, :], np.s_[:, ::-1], np.s_[:760, :1350], np.s_[:760, :-1351:-1])
+NO_STREETS = ("rivers/*.mp4", "everyday/*.*g", "single/*.png")
+NO_STREET_STEP = 2
+"""The files in between are left for tests."""
+
+
+@dataclass
+class Lesson:
+    """An image at its work size.
+
+    Attributes:
+        source: the kind of footage.
+        image: uint8 [H,W,3].
+        allowed: int32 [H,W], a bit for each class that the pixel may have.
+        objects: int32 [H,W], a number for each object; 0 where there is none, or none is known.
+    """
+
+    source: str
+    image: np.ndarray
+    allowed: np.ndarray
+    objects: np.ndarray
+
+    def narrow(self, where: np.ndarray, classes: int) -> np.ndarray:
+        """Allow only some classes in an area, where that contradicts nothing; returns those pixels."""
+        agrees: np.ndarray = where & (self.allowed & classes > 0)
+        self.allowed[agrees] &= classes
+        return agrees
+
+
+@dataclass(frozen=True)
+class Detection:
+    """An object with COCO's name, and its box in pixels: left, top, right, bottom."""
+
+    name: str
+    score: float
+    box: np.ndarray
+
+    def area(self, size: tuple[int, ...], margin: int = 0) -> np.ndarray:
+        """The box as a mask."""
+        left, top, right, bottom = (np.rint(self.box) + margin * np.array([-1, -1, 1, 1])).clip(min=0).astype(int)
+        mask = np.zeros(size[:2], bool)
+        mask[top:bottom, left:right] = True
+        return mask
+
+
+def cached(folder: Path, image: np.ndarray, compute: Callable[[], np.ndarray]) -> np.ndarray:
+    """A result for an image, which is computed only once."""
+    file = folder / f"{hashlib.sha256(image.tobytes()).hexdigest()[:16]}.npy"
+    if not file.exists():
+        folder.mkdir(parents=True, exist_ok=True)
+        np.save(file, compute())
+    return np.load(file)
+
+
+@functools.cache
+def detector() -> Any:
+    """DETR, which needs the package timm."""
+    from transformers import DetrForObjectDetection
+
+    return DetrForObjectDetection.from_pretrained(DETECTOR, revision=DETECTOR_REVISION).eval()
+
+
+def detect(image: np.ndarray, cache: Path) -> list[Detection]:
+    """Possible objects, the nearest last: those that stand lowest in the image."""
+
+    @torch.no_grad()
+    def table() -> np.ndarray:
+        pixels = normalized(torch.tensor(image).permute(2, 0, 1)[None] / 255, IMAGENET_MEAN, IMAGENET_DEVIATION)
+        found = detector()(pixels)
+        scores = found.logits[0].softmax(1)[:, [detector().config.label2id[name] for name in DETECTED]]
+        centers, sizes = found.pred_boxes[0].chunk(2, dim=1)
+        return torch.cat([centers - sizes / 2, centers + sizes / 2, scores], dim=1).numpy()
+
+    rows = cached(cache / "detr", image, table)
+    boxes, scores = rows[:, :4] * np.tile(image.shape[1::-1], 2), rows[:, 4:]
+    found = [Detection(list(DETECTED)[row.argmax()], float(row.sum()), box) for box, row in zip(boxes, scores, strict=True)]
+    return sorted((one for one in found if one.score > POSSIBLE_SCORE), key=lambda one: one.box[3])
+
+
+def outlines(image: np.ndarray, found: list[Detection], cache: Path) -> np.ndarray:
+    """SAM's mask of each object, bool [N,H,W]."""
+
+    def logits() -> np.ndarray:
+        network = hub.load(hub.SAM)
+        features = network.embed(image)
+        corners = [(one.box.reshape(2, 2) / image.shape[1::-1]).tolist() for one in found]
+        prompts = [[(*first, sam.TOP_LEFT), (*last, sam.BOTTOM_RIGHT)] for first, last in corners]
+        return np.array([network.outline(features, prompt)[0].logits for prompt in prompts], np.float16)
+
+    masks = (cv2.resize(one.astype(np.float32), image.shape[1::-1]) > 0 for one in cached(cache / "sam", image, logits))
+    return np.array([mask & one.area(image.shape, 1) for mask, one in zip(masks, found, strict=True)])
+
+
+def add_objects(lesson: Lesson, found: list[Detection], masks: np.ndarray) -> None:
+    """Give outlined objects their class and number; near ones hide far ones."""
+    before = lesson.allowed.copy()
+    for number, (one, mask) in enumerate(zip(found, masks, strict=True), 1):
+        classes = DETECTED[one.name]
+        if one.name == "truck" and np.ptp(one.box[1::2]) > 0.8 * np.ptp(one.box[::2]) and one.score > 0.95:
+            classes = any_of("truck", "car", "bus")
+        if one.name == "person" and lesson.source != "camvid":
+            rides = any(other.name in ("bicycle", "motorcycle") and (other.area(mask.shape) & mask).any() for other in found)
+            classes = classes if rides else any_of("person")
+        fits = mask & (before & classes > 0)
+        lesson.allowed[fits] = before[fits] & classes
+        if classes & COUNTED:
+            lesson.objects[fits] = number
+
+
+def add_markings(lesson: Lesson) -> None:
+    """Divide the road into asphalt and paint by its contrast. Its edges stay open: a curb is bright too."""
+    contrast, road = paint_contrast(lesson.image), lesson.allowed == ROAD
+    inner = cv2.erode(road.view(np.uint8), np.ones((5, 5), np.uint8)) > 0
+    brightest_near = cv2.dilate(contrast, np.ones((7, 7), np.uint8))
+    lesson.narrow(inner & (contrast > PAINT_CONTRAST) & (contrast > brightest_near / 2), PAINT)
+    lesson.narrow(road & (contrast < np.maximum(ASPHALT_CONTRAST, brightest_near / 3)), ASPHALT)
+
+
+def cover(lesson: Lesson, random: np.random.Generator) -> None:
+    """Paint a hood of any color, a time stamp or black bars over a lesson: the real ones are those of only four cars."""
+    height, width = lesson.allowed.shape
+    image, covered = lesson.image.copy(), np.zeros((height, width), np.uint8)
+    kind = random.choice(["hood", "stamp", "bars"], p=[0.5, 0.3, 0.2])
+    if kind == "hood":
+        rows, columns = np.mgrid[:height, :width]
+        top = height * (random.uniform(0.76, 0.92) + random.uniform(0.05, 0.4) * (columns / width - random.uniform(0.4, 0.6)) ** 2)
+        covered[rows > top] = 1
+        mirrored = image[(0.55 * height - 4 * (rows - top)).clip(0, height - 1).astype(int), columns]
+        color = random.uniform(0, 160) * random.uniform(0.3, 1, 3) ** random.integers(2)
+        gloss = random.uniform(0.1, 0.5)
+        image[covered > 0] = ((1 - gloss) * color + gloss * cv2.GaussianBlur(mirrored, (0, 0), 2))[covered > 0]
+    elif kind == "stamp":
+        text = "20{:02}/{:02}/{:02} {:02}:{:02}:{:02} {}km/h".format(*random.integers(1, 30, 7))
+        scale = random.uniform(0.4, 0.7)
+        (length, tall), _ = cv2.getTextSize(text, cv2.FONT_HERSHEY_SIMPLEX, scale, 1)
+        left, base = int(random.integers(width - length)), int(random.choice([tall + 6, height - 8, height - 16]))
+        color = (255, 255, int(random.choice([0, 255])))
+        cv2.putText(image, text, (left, base), cv2.FONT_HERSHEY_SIMPLEX, scale, color, 1, cv2.LINE_AA)
+        covered[base - tall - 2 : base + 3, left : left + length] = 1
+    else:
+        bars, thickness = covered if random.random() < 0.5 else covered.T, random.integers(15, 50)
+        bars[:thickness] = bars[-thickness:] = 1
+        image[covered > 0] = 0
+    lesson.image = image
+    lesson.allowed[covered > 0] = EGO
+    lesson.objects[covered > 0] = 0
+
+
+def camvid_lessons(folder: Path, split: str, step: int, cache: Path) -> Iterator[Lesson]:
+    """CamVid's stills; every other one is mirrored, since its cars drive on the left, and every third is partly covered."""
+    for number, path in enumerate(sorted((folder / split).iterdir())[::step]):
+        view = np.s_[:, :: -1 if number % 2 else 1]
+        image = images.read_image(path)[view].copy()
+        size = work_size(image.shape, FEWER_PATCHES)
+        classes = resize_labels(images.read_labels(folder / f"{split}annot" / f"{path.stem}.png")[view].copy(), size)
+        lesson = Lesson("camvid", resize_image(image, size), np.array(CAMVID, np.int32)[classes], np.zeros(size, np.int32))
+        found = [one for one in detect(lesson.image, cache) if one.score > SURE_SCORE]
+        labeled = lesson.allowed != ANYTHING
+        add_objects(lesson, found, np.array([one.area(size, 2) & labeled for one in found]))
+        add_markings(lesson)
+        if number % 3 == 0 and split == "train":
+            cover(lesson, np.random.default_rng(number))
+        yield lesson
+
+
+def cityscapes_lessons(folder: Path) -> Iterator[Lesson]:
+    """Three stills of Cityscapes, in several views."""
+    bits = np.full(TABLE.num_classes, ANYTHING, np.int32)
+    bits[list(KNOWN)] = 1 << np.arange(len(KNOWN))
+    bits[list(ids_of("road"))] = ROAD
+    for name in CITYSCAPES_STILLS:
+        image = images.read_image(folder / "images" / f"{name}_leftImg8bit.png")
+        classes = images.read_labels(folder / "labels" / f"{name}_gtFine_labelIds.png")
+        objects = images.read_labels(folder / "instances" / f"{name}_gtFine_instanceIds.png").astype(np.int32)
+        objects[objects < FIRST_OBJECT] = 0
+        for view in CITYSCAPES_VIEWS:
+            size = work_size(image[view].shape)
+            allowed, numbers = (resize_labels(values[view].copy(), size) for values in (bits[classes], objects))
+            lesson = Lesson("cityscapes", resize_image(image[view].copy(), size), allowed, numbers)
+            add_markings(lesson)
+            yield lesson
+
+
+Region = tuple[str, np.ndarray]
+
+
+def read_regions() -> Iterator[tuple[str, list[int], list[Region]]]:
+    """Each file of `street_head.txt`, with its frames and regions; corners are in 0..1."""
+    entries: list[tuple[str, list[int], list[Region]]] = []
+    for line in Path(__file__).with_name("street_head.txt").read_text(encoding="utf-8").splitlines():
+        name, *words = line.split()
+        if name.endswith(":"):
+            entries.append((name[:-1], [int(word) for word in words], []))
+        elif name != "#":
+            entries[-1][2].append((name, np.array([word.split(",") for word in words], float) / 100))
+    yield from entries
+
+
+def region_mask(name: str, corners: np.ndarray, size: tuple[int, int]) -> np.ndarray:
+    """A region as bool [H,W]."""
+    if name in ("hood", "mirror"):
+        corners = np.vstack([corners, [(1, 1), (0, 1)] if name == "hood" else [(1, 0)]])
+    elif len(corners) == 2:
+        (left, top), (right, bottom) = corners
+        corners = np.array([(left, top), (right, top), (right, bottom), (left, bottom)])
+    return cv2.fillPoly(np.zeros(size, np.uint8), [np.rint(corners * size[::-1]).astype(np.int32)], (1,)) > 0
+
+
+def road_lessons(folder: Path, cache: Path) -> Iterator[Lesson]:
+    """Frames of dash cameras, with their regions and objects. Later frames of a clip are mirrored."""
+    for name, indices, regions in read_regions():
+        source = open_source(folder / name)
+        for index in indices:
+            image = source.read(index, index + 1)[0].pixels
+            if name.startswith("country"):
+                image = image[: image.shape[1] * 9 // 16]
+            size = work_size(image.shape)
+            view = np.s_[:, :: 1 if index == indices[0] else -1]
+            shown = [(kind, region_mask(kind, corners, size)[view]) for kind, corners in regions]
+            shown = [(kind, mask) for kind, mask in shown if index == indices[0] or kind in ("hood", "mirror")]
+            yield road_lesson(resize_image(image[view].copy(), size), shown, cache)
+
+
+def road_lesson(image: np.ndarray, regions: list[tuple[str, np.ndarray]], cache: Path) -> Lesson:
+    """One frame of a dash camera."""
+    size = image.shape[:2]
+    lesson = Lesson("roads", image, np.full(size, ANYTHING, np.int32), np.zeros(size, np.int32))
+    ego = np.any([np.zeros(size, bool), *(mask for kind, mask in regions if kind in ("hood", "mirror"))], axis=0)
+    doubt = np.ones((2 * HOOD_DOUBT_PIXELS + 1,) * 2, np.uint8)
+    lesson.narrow(cv2.erode(ego.view(np.uint8), doubt) > 0, EGO)
+    lesson.narrow(cv2.dilate(ego.view(np.uint8), doubt) == 0, ANYTHING & ~EGO)
+    possible = [one for one in detect(image, cache) if ego[one.area(size, 1)].mean() < 0.5]
+    found = [one for one in possible if one.score > SURE_SCORE]
+    unexplained = np.any([np.zeros(size, bool), *(one.area(size, 3) for one in possible)], axis=0)
+    for kind, mask in regions:
+        if kind in ("truck", "bus"):
+            lesson.narrow(mask, any_of(kind))
+        elif kind not in ("hood", "mirror"):
+            classes = {"road": ROAD, "asphalt": ASPHALT, "sign": any_of("traffic sign")}.get(kind) or any_of(kind)
+            lesson.narrow(mask & ~unexplained, classes | (any_of("pole") if kind in ("sky", "building", "vegetation") else 0))
+    lesson.narrow(~unexplained, ANYTHING & ~COUNTED)
+    if found:
+        add_objects(lesson, found, outlines(image, found, cache))
+    add_markings(lesson)
+    return lesson
+
+
+def other_lessons(data: Path) -> Iterator[Lesson]:
+    """Images without a street, so that not every floor or river is a road."""
+    for path in [path for pattern in NO_STREETS for path in sorted(data.glob(pattern))[::NO_STREET_STEP]]:
+        image = open_source(path).read(0, 1)[0].pixels
+        size = work_size(image.shape, FEWER_PATCHES)
+        allowed = np.full(size, ANYTHING & ~(ROAD | EGO | any_of("sidewalk")), np.int32)
+        yield Lesson("other", resize_image(image, size), allowed, np.zeros(size, np.int32))
+
+
+def all_lessons(data: Path, cache: Path) -> Iterator[Lesson]:
+    """Everything that teaches the head."""
+    yield from road_lessons(data / "roads", cache)
+    yield from camvid_lessons(data / "camvid_stills", "train", CAMVID_STEP, cache)
+    yield from cityscapes_lessons(data / "cityscapes_stills")
+    yield from other_lessons(data)

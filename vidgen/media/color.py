@@ -21,6 +21,16 @@ RGB, BT709, UNSPECIFIED, BT601 = 0, 1, 2, 6
 LINEAR, PQ, HLG = 8, 16, 18
 PROFILE_ERRORS = (ImageCms.PyCMSError, OSError, ValueError, TypeError)
 
+_LUMA_SHARES = {
+    BT709: (0.2126, 0.0722),
+    4: (0.30, 0.11),
+    5: (0.299, 0.114),
+    BT601: (0.299, 0.114),
+    7: (0.212, 0.087),
+    9: (0.2627, 0.0593),
+}
+"""Of red and blue, by the code of a matrix."""
+
 _D65 = (0.3127, 0.3290)
 _SRGB_PRIMARIES = ((0.64, 0.33), (0.30, 0.60), (0.15, 0.06))
 _P3 = ((0.680, 0.320), (0.265, 0.690), (0.150, 0.060))
@@ -151,6 +161,13 @@ class NativeImage:
             old, new = (self.color.from_srgb(each[changed][None])[0] for each in (before, after))
             result[changed] = new + (1 - change[changed, None] / np.float32(_REPLACED_LEVELS)).clip(0) * (result[changed] - old)
         return self.color.stored(np.dstack([result, image[..., 3:]]))
+
+
+def ycbcr_matrix(code: int) -> np.ndarray:
+    """From RGB in 0..1 to luma in 0..1 and chroma in -0.5..0.5, [3,3]. Source: ITU-T H.273, section 8.3."""
+    red, blue = _LUMA_SHARES[code]
+    luma = np.array([red, 1 - red - blue, blue])
+    return np.array([luma, (np.eye(3)[2] - luma) / (2 - 2 * blue), (np.eye(3)[0] - luma) / (2 - 2 * red)])
 
 
 def to_uint8(pixels: np.ndarray) -> np.ndarray:

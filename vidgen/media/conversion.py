@@ -33,6 +33,7 @@ from vidgen.media.color import (
     is_srgb_profile,
     to_uint8,
     without_opaque_alpha,
+    ycbcr_matrix,
 )
 
 log = logging.getLogger(__name__)
@@ -44,13 +45,16 @@ CROP_KEY = "VIDGEN_SIZE"
 _SCALING = Interpolation.BICUBIC | Interpolation.ACCURATE_RND | Interpolation.FULL_CHR_H_INT | Interpolation.BITEXACT
 
 _MATRICES = {
-    BT709: (Colorspace.ITU709, 0.2126, 0.0722),
-    4: (Colorspace.FCC, 0.30, 0.11),
-    **dict.fromkeys((5, BT601), (Colorspace.ITU601, 0.299, 0.114)),
-    7: (Colorspace.SMPTE240M, 0.212, 0.087),
-    9: (Colorspace.BT2020, 0.2627, 0.0593),
+    BT709: Colorspace.ITU709,
+    4: Colorspace.FCC,
+    5: Colorspace.ITU601,
+    BT601: Colorspace.ITU601,
+    7: Colorspace.SMPTE240M,
+    9: Colorspace.BT2020,
 }
-"""By their code in H.273: the scaler's name, and the shares of red and blue in luma."""
+"""The scaler's names, by their code in H.273."""
+_HD_WIDTH, _SD_HEIGHT = 1280, 576
+"""To mpv, an untagged video is high definition from this width on, or above this height."""
 _OTHER_MATRICES = {8: "YCgCo", 10: "BT.2020 constant luminance", 12: "chroma-derived", 13: "chroma-derived", 14: "ICtCp"}
 _ALPHA_DECODERS = {"vp8": "libvpx", "vp9": "libvpx-vp9"}
 _GRAY = {"gray": "gray", "gray16le": "gray16le", "gray16be": "gray16le"}
@@ -243,7 +247,8 @@ def _tagged_color(frame: Any) -> Color:
     bits = max(8, layout.components[0].bits)
     if layout.is_rgb or len(layout.components) < 3:
         return Color(primaries, transfer, bits=bits)
-    matrix = int(frame.colorspace) if frame.colorspace in _MATRICES else BT709 if frame.height >= 720 else BT601
+    usual = BT709 if frame.width >= _HD_WIDTH or frame.height > _SD_HEIGHT else BT601
+    matrix = int(frame.colorspace) if frame.colorspace in _MATRICES else usual
     chroma = "420" if layout.chroma_height(4) < 4 else "422" if layout.chroma_width(4) < 4 else "444"
     return Color(primaries, transfer, matrix, frame.color_range == ColorRange.JPEG, bits, chroma)
 
@@ -260,7 +265,7 @@ def _to_native(frame: Any, color: Color, reformatter: VideoReformatter, *, deep:
         pixels = reformatter.reformat(
             frame,
             format="rgba" if has_alpha else "rgb24",
-            src_colorspace=None if color.matrix == RGB else _MATRICES[color.matrix][0],
+            src_colorspace=None if color.matrix == RGB else _MATRICES[color.matrix],
             dst_color_range=ColorRange.JPEG,
             interpolation=_SCALING,
             threads=1,
@@ -294,7 +299,7 @@ def to_frame(pixels: np.ndarray, pixel_format: str, color: Color, reformatter: V
         frame = av.VideoFrame.from_ndarray(np.ascontiguousarray(to_uint8(pixels)), "rgba" if has_alpha else "rgb24")
         if color.matrix != RGB:
             options = {
-                "dst_colorspace": _MATRICES[color.matrix][0],
+                "dst_colorspace": _MATRICES[color.matrix],
                 "src_color_range": ColorRange.JPEG,
                 "dst_color_range": _range(color),
             }
@@ -335,9 +340,7 @@ def _levels_to_rgb(color: Color, has_alpha: bool) -> np.ndarray:
     if color.matrix == RGB:
         result[:3] = result[[2, 0, 1]]
         return result
-    _, red, blue = _MATRICES[color.matrix]
-    luma = np.array([red, 1 - red - blue, blue])
-    to_ycbcr = np.array([luma, (np.eye(3)[2] - luma) / (2 - 2 * blue), (np.eye(3)[0] - luma) / (2 - 2 * red)])
+    to_ycbcr = ycbcr_matrix(color.matrix)
     result[:3, :3] = 255 * np.linalg.inv(to_ycbcr) / (top if color.is_full_range else step * np.array([219, 224, 224]))
     result[:3, -1] = -step * result[:3, :3] @ np.array([0 if color.is_full_range else 16, 128, 128])
     return result

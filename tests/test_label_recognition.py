@@ -52,8 +52,7 @@ def as_camvid(pixels: np.ndarray, given: labels.LabelTable | None = None) -> np.
 @pytest.mark.parametrize("name", [name for name in (*labels.NAMES, *labels.PALETTES) if "voc" not in name and name != "street"])
 def test_a_street_in_any_table_is_the_same_street(name):
     pixels = street(name)
-    pixels[0, 0] = labels.named(name).colors[6] if name == "palette:carla_13" else pixels[0, 0]  # else black is unlabeled
-    assert np.array_equal(as_camvid(pixels)[1:], street("camvid")[1:])
+    assert np.array_equal(as_camvid(pixels), street("camvid"))
 
 
 def test_ids_that_the_model_also_has_are_not_misread_and_one_line_says_so(caplog):
@@ -190,9 +189,7 @@ def test_a_run_that_read_a_data_set_in_another_way_is_resumed_as_it_was(tmp_path
     assert vidgen.train(root, tmp_path / "run", steps=2, sets=sets)["steps"] == 2
 
 
-def test_ids_that_a_similar_table_explains_better_get_a_warning(caplog):
+def test_ids_that_differ_from_the_models_only_in_small_classes_are_not_misread(caplog):
     (frame,) = Street(2, 96, 160).frames(1)
-    as_camvid(street("camvid"))
+    assert np.array_equal(as_camvid(frame.labels), as_camvid(frame.labels, labels.STREET))
     assert not caplog.messages
-    as_camvid(frame.labels)
-    assert "those of the table street" in caplog.text

@@ -102,7 +102,7 @@ def open_source(
         return StandardInput(kind, cut, allow_truncated)
     path = Path(location)
     files = _image_files(path)
-    if files is None and kind == "labels" and images.is_still(path):
+    if files is None and kind == "labels" and images.is_still(path) and not images.is_animation(path):
         files = [path]
     if files is not None:
         return ImageSource(paths.display(location), masks_beside.of_kind(files, kind), kind, cut, frame_rate)

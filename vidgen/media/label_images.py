@@ -26,6 +26,10 @@ SAME_COLOR_DISTANCE = 48
 _MAX_SHADES = 1 << 16
 _HIGHEST_COUNTED = 128
 """Highest id that numbers a class; if blends have higher ones, values are gray levels."""
+_HIGHEST_TAG, _LEAST_TAGS, _LEAST_FLAT = 31, 4, 0.75
+"""Of CARLA's instance camera: the range of red, its number of levels, and the share of pixels that equal their neighbor."""
+_LEAST_OUTLINE_PIXELS, _MOST_RAMPS = 200, 0.09
+"""Share of the outline that lies between its neighbors' ids: below 0.05 in real maps, above 0.11 after bilinear resizing."""
 _BLENDED = 0.75
 _MOST_BLENDED = 0.25
 _LEAST_SHARE = 0.005
@@ -54,6 +58,30 @@ def codes_of(colors: np.ndarray) -> np.ndarray:
 def channels(codes: np.ndarray) -> np.ndarray:
     """0xRRGGBB int64 [N] -> [N,3]."""
     return np.stack([codes >> 16, codes >> 8 & 255, codes & 255], axis=-1)
+
+
+def colors_of(frame: Frame) -> np.ndarray:
+    """A label map with colors or with a palette as a viewer shows it, uint8 [H,W,3]."""
+    return frame.pixels if frame.palette is None else frame.palette[frame.pixels]
+
+
+def ids_in_channels(pixels: np.ndarray) -> np.ndarray | None:
+    """The ids [H,W] of an RGB image that stores ids; None if it holds colors.
+
+    Ids are in all three channels, or in red, as CARLA writes them. Its instance camera numbers the objects in green and blue.
+    """
+    red = pixels[:, :, 0]
+    if not pixels[:, :, 1:].any() or (pixels == red[:, :, None]).all():
+        return red
+    has_tags = red.max() <= _HIGHEST_TAG and len(np.unique(red)) >= _LEAST_TAGS
+    return red if has_tags and (pixels[:, 1:] == pixels[:, :-1]).all(2).mean() > _LEAST_FLAT else None
+
+
+def are_ids_blended(ids: np.ndarray) -> bool:
+    """Whether the outlines of a map [H,W] are ramps from one id to the other, instead of steps."""
+    left, middle, right = (ids[:, start : ids.shape[1] - 2 + start].astype(np.int32) for start in range(3))
+    num_outline, num_ramp = np.count_nonzero(left != right), np.count_nonzero((middle - left) * (right - middle) > 0)
+    return _LEAST_OUTLINE_PIXELS <= num_outline <= (1 - _LEAST_FLAT) * middle.size and num_ramp > _MOST_RAMPS * num_outline
 
 
 @dataclass(frozen=True)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import re
 from collections.abc import Sequence
 
@@ -82,6 +83,7 @@ def _words(name: str) -> list[str]:
     return re.findall(r"[^\W_]+", name.casefold())
 
 
+@functools.lru_cache(maxsize=4096)
 def lineage(name: str) -> tuple[str, ...]:
     """The standard name of a class, followed by ever more general classes.
 

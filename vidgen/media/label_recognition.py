@@ -1,100 +1,86 @@
 """Recognizes the table of label maps, and reads them as the classes of another table.
 
-Colors identify their table. Ids do not, since every table counts from 0; the table is then the one by which the maps most likely
-show a street, with sky at the top and road at the bottom.
+A table that is given, or that lies beside the maps, is theirs. Otherwise colors identify it. Ids do not, since every table counts
+from 0; the table is then the one by which the maps clearly show a street, see `label_evidence`.
 """
 
 from __future__ import annotations
 
 import logging
-from collections.abc import Iterable, Sequence
-from dataclasses import replace
+import re
+from collections.abc import Iterable, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, replace
 
 import numpy as np
 
-from vidgen.errors import InputError
-from vidgen.media import labels, paths
+from vidgen.errors import InputError, LossyLabelsError
+from vidgen.media import label_files, labels, paths
 from vidgen.media.frames import Frame, FrameSource
-from vidgen.media.label_images import codes_of
-from vidgen.media.label_names import UNLABELED, family, is_street, lineage, nearest_classes
+from vidgen.media.label_colors import EXPORT_IDS_AGAIN, FootageError, Restorer, find_restorer
+from vidgen.media.label_evidence import Reading, Regions
+from vidgen.media.label_images import are_ids_blended, codes_of, colors_of, ids_in_channels
+from vidgen.media.label_names import UNLABELED, is_street, nearest_classes
 from vidgen.media.labels import IGNORED, LabelTable
 from vidgen.media.places import table_path
 
 log = logging.getLogger(__name__)
 
-_USUAL_SHARES = {
-    "sky": (0.3, 0.05, 0.001),
-    "building": (0.35, 0.3, 0.02),
-    "tree": (0.25, 0.2, 0.02),
-    "terrain": (0.003, 0.03, 0.03),
-    "road": (0.001, 0.12, 0.65),
-    "sidewalk": (0.001, 0.05, 0.12),
-    "lane marking": (0.001, 0.005, 0.02),
-    "ego vehicle": (0.001, 0.001, 0.05),
-    "car": (0.005, 0.12, 0.08),
-    "person": (0.001, 0.02, 0.005),
-    "pole": (0.015, 0.015, 0.003),
-    "sign": (0.015, 0.01, 0.001),
-    "fence": (0.003, 0.02, 0.005),
-    UNLABELED: (0.03, 0.03, 0.03),
-}
-"""Roughly how much of the top, middle and bottom third of a dash-camera frame each class covers."""
-_RARE_SHARE, _FOREIGN_SHARE = 0.003, 0.0003
-"""The same for other classes of streets, and for all the rest."""
-_LEAST_LIKELIHOOD = -2.8
-"""Log-likelihood per pixel below which maps show no street; real ones have -1 to -2.5."""
-_CLEAR_LIKELIHOOD, _CLEAR_LEAD = -2.0, 1.0
-"""What another table must reach, and by how much it must lead, to overrule a model's table that has all ids."""
-_SLIGHT_LEAD = 0.15
-"""A lead that is worth a warning: tables may differ only in small classes, such as cars."""
-_UNKNOWN_COST = 0.3
-"""What a table loses if it lacks an id: enough to decide between similar tables, but a stray id must not choose a wrong one."""
+OWN_TABLE, _GIVEN = "the model's table", "the given table"
+_CLEAR_NATS = 2.0
+"""The lead in evidence that settles a choice between tables: odds of 7 to 1."""
+_OWN_NATS = 2.0
+"""The head start of the model's table, if it has all ids."""
+_LEAST_NATS = -12.0
+"""Evidence below which ids are those of some unknown table. Real streets have more than -9, shuffled ids mostly less than -30."""
+_SLIGHT = 0.01
+"""Share of the frame on which two tables may disagree, and still count as the same choice."""
 _LEAST_CLASSES = 5
 """With fewer ids, any mask looks like a street by some table."""
+_MOST_INDICES = 64
+"""An indexed image that uses more entries of its palette holds shades, not ids."""
 _NUM_SAMPLES, _SAMPLED_ROWS = 5, 128
+_NUMBERED = re.compile(r"(class|id) \d+")
+"""The names of classes that nobody has named."""
 
 
 def sample_frames(source: FrameSource) -> list[Frame]:
-    """A few frames from all over a folder, or the first of a video, which would have to be scanned for more."""
-    if len(source.paths) < 2:
-        return [next(iter(source))]
-    indices = np.unique(np.linspace(0, source.count() - 1, _NUM_SAMPLES).astype(int)).tolist()
-    return [source.read(index, index + 1)[0] for index in indices]
+    """A few frames from all over a clip; blank ones, with which recordings start, only if all are."""
+    frames = [next(iter(source))]
+    with suppress(InputError):  # reported when reading gets there
+        for index in np.unique(np.linspace(0, source.count() - 1, _NUM_SAMPLES).astype(int))[1:].tolist():
+            frames += source.read(index, index + 1)
+    return [frame for frame in frames if not _is_blank(frame)] or frames[:1]
+
+
+def _is_blank(frame: Frame) -> bool:
+    return bool((frame.pixels == frame.pixels[0, 0]).all())
+
+
+def table_beside(source: FrameSource) -> tuple[str, LabelTable] | None:
+    """The name of the table file beside label maps, and its table.
+
+    Raises:
+        InputError: that file is no label table.
+    """
+    places = [*source.paths[: len(source.paths) == 1], *([source.paths[0].parent] if source.frame_names and source.paths else [])]
+    file = next((file for file in map(table_path, places) if file.is_file()), None)
+    return None if file is None else (paths.display(file.name), LabelTable.from_file(file))
+
+
+def footage_hint(table: LabelTable | None) -> str:
+    """What to do with footage, for a model with this table."""
+    if table is not None and is_street(table.names):
+        return "make label maps of a drive with: vidgen label CLIP --street"
+    return "make label maps of a clip with: vidgen label CLIP"
 
 
 def recognize(frames: Sequence[Frame]) -> str | None:
-    """The name of the included table that some label maps use, for `labels.named`; None if there is none."""
-    small = [_subsampled(frame) for frame in frames]
-    colors = [frame.pixels if frame.palette is None else frame.palette[frame.pixels] for frame in small]
-    if all(pixels.ndim == 3 and np.ptp(pixels, axis=2).any() for pixels in colors):
-        used = np.unique(np.concatenate([codes_of(pixels).ravel() for pixels in colors]))
-        names = [name for name in labels.PALETTES if labels.named(name).has_colors(used)]
-        # Annotation tools give the colors of VOC to any ids.
-        if names and not (names[0] == "palette:voc" and frames[0].palette is not None):
-            return names[0]
-    likelihoods = {name: _likelihood(labels.named(name), frames) for name in labels.NAMES}
-    best = max(likelihoods, key=likelihoods.__getitem__)
-    num_ids = len(np.unique(np.concatenate([frame.pixels.ravel() for frame in small])))
-    return best if likelihoods[best] > _LEAST_LIKELIHOOD and num_ids >= _LEAST_CLASSES else None
-
-
-def _subsampled(frame: Frame) -> Frame:
-    step = max(1, len(frame.pixels) // _SAMPLED_ROWS)
-    return replace(frame, pixels=frame.pixels[::step, ::step])
-
-
-def _likelihood(table: LabelTable, frames: Sequence[Frame]) -> float:
-    """Mean log-likelihood of the ids in some maps, if they show a street in the classes of `table`."""
-    maps = [table.stored(_subsampled(frame)) for frame in frames]
-    if table.values is None or any(ids.ndim == 3 for ids in maps):
-        return -np.inf
-    shares = np.full((1 << 16, 3), _FOREIGN_SHARE)
-    shares[list(table.ignore)] = _USUAL_SHARES[UNLABELED]
-    for value, name in zip(table.values, table.names, strict=True):
-        if family(name) is not None:
-            shares[value] = _USUAL_SHARES.get(lineage(name)[0], _RARE_SHARE)
-    mean = float(np.mean([np.log(shares[ids, 3 * np.arange(len(ids))[:, None] // len(ids)]).mean() for ids in maps]))
-    return mean if all(np.isin(ids, [*table.values, *table.ignore]).all() for ids in maps) else mean - _UNKNOWN_COST
+    """The name of the included table that some label maps use, for `labels.named`; None if there is none, or in doubt."""
+    if name := _table_of_colors(frames, {}):
+        return name
+    ranked = _rank_tables_of_ids(frames, {})
+    return ranked.best if ranked.best and not ranked.rivals else None
 
 
 def can_read(table: LabelTable, frames: Iterable[Frame]) -> bool:
@@ -107,12 +93,84 @@ def can_read(table: LabelTable, frames: Iterable[Frame]) -> bool:
     return True
 
 
-def _is_positional(given: LabelTable, own: LabelTable, pairs: dict[int, int]) -> bool:
-    """Whether a user's table lists the model's classes in their order, under names that do not identify them all."""
-    if not pairs:
-        return given.num_classes <= own.num_classes
-    is_included = given in map(labels.named, (*labels.NAMES, *labels.PALETTES))
-    return not is_included and len(set(pairs.values())) < given.num_classes == own.num_classes
+def _subsampled(frame: Frame) -> Frame:
+    step = max(1, len(frame.pixels) // _SAMPLED_ROWS)
+    return replace(frame, pixels=frame.pixels[::step, ::step])
+
+
+def _ids_of(frame: Frame) -> np.ndarray | None:
+    return frame.pixels if frame.pixels.ndim == 2 else ids_in_channels(frame.pixels)
+
+
+def _may_hold_colors(frames: Sequence[Frame]) -> bool:
+    """Whether label maps have colors that may mean classes. Annotation tools give the colors of VOC to any ids."""
+    for frame in map(_subsampled, frames):
+        if frame.palette is None:
+            if _ids_of(frame) is None:
+                return True
+            continue
+        used = np.unique(frame.pixels)
+        colors = frame.palette[used]
+        if np.ptp(colors, axis=1).any() and not np.array_equal(colors, list(map(label_files.voc_color, used.tolist()))):
+            return True
+    return False
+
+
+def _table_of_colors(frames: Sequence[Frame], expected: Mapping[str, LabelTable]) -> str | None:
+    """The first table with all colors of some maps, unless a later one makes clearly more sense: CARLA once had a black sky."""
+    if not _may_hold_colors(frames) or any(frame.pixels.ndim == 2 and frame.palette is None for frame in frames):
+        return None
+    regions = Regions.of([codes_of(colors_of(_subsampled(frame))) for frame in frames])
+    tables = {**expected, **{name: labels.named(name) for name in labels.PALETTES}}
+    readings = {name: Reading(regions, table.by_color) for name, table in tables.items() if table.has_colors(regions.values)}
+    if not readings:
+        return None
+    first, best = next(iter(readings)), max(readings, key=lambda name: readings[name].evidence)
+    is_better = readings[best].evidence > readings[first].evidence + _CLEAR_NATS and not readings[best].objection
+    return best if is_better and readings[best].disagreement(readings[first]) > _SLIGHT else first
+
+
+@dataclass(frozen=True)
+class _Ranking:
+    """What tables make of some ids.
+
+    Attributes:
+        readings: by the names of the tables; none if the maps have too few ids to tell.
+        best: the table that makes the most plausible street of them; None if no table makes a street.
+        rivals: those that make another street, nearly as plausible.
+    """
+
+    readings: Mapping[str, Reading]
+    best: str | None = None
+    rivals: Sequence[str] = ()
+
+
+def _rank_tables_of_ids(frames: Sequence[Frame], expected: Mapping[str, LabelTable]) -> _Ranking:
+    maps = [ids for frame in frames if (ids := _ids_of(_subsampled(frame))) is not None]
+    if len(maps) < len(frames) or len((regions := Regions.of(maps)).values) < _LEAST_CLASSES:
+        return _Ranking({})
+    tables = {**expected, **{name: labels.named(name) for name in labels.NAMES}}
+    readings = {name: Reading(regions, table) for name, table in tables.items()}
+    streets = {name: reading for name, reading in readings.items() if not reading.objection and reading.evidence > _LEAST_NATS}
+    if not streets:
+        return _Ranking(readings)
+    best = max(streets, key=lambda name: streets[name].evidence)
+    close = [name for name, reading in streets.items() if reading.evidence > streets[best].evidence - _CLEAR_NATS]
+    # Of tables that agree, the earlier is the more common one.
+    same = [name for name in close if streets[name].disagreement(streets[best]) <= _SLIGHT and streets[name].is_complete]
+    return _Ranking(readings, (*same, best)[0], [name for name in close if streets[name].disagreement(streets[best]) > _SLIGHT])
+
+
+@dataclass(frozen=True)
+class _Choice:
+    """How label maps are read: with a table, which has a name for messages, after restoring their colors if need be."""
+
+    name: str
+    table: LabelTable
+    restorer: Restorer | None = None
+
+    def read(self, frame: Frame) -> np.ndarray:
+        return self.table.read(self.restorer.restore(frame) if self.restorer else frame)
 
 
 class LabelReader:
@@ -124,27 +182,20 @@ class LabelReader:
     """
 
     def __init__(self, own: LabelTable, given: LabelTable | None = None) -> None:
-        self._own, self._given = own, given
-        self._table: LabelTable | None = None
+        self._own = own
+        self._stated = None if given is None else _Choice(_GIVEN, given)
+        self._choice: _Choice | None = None
         self._classes: np.ndarray | None = None
 
     def inspect(self, source: FrameSource) -> None:
         """Choose the table by several frames and by the table file beside them, instead of by the first frame that is read.
 
         Raises:
-            InputError: the classes cannot be mapped.
+            InputError: they are no label maps, their table is in doubt, or the classes cannot be mapped.
         """
-        frames = sample_frames(source)
-        if self._given is None and source.paths:
-            file = table_path(source.paths[0] if len(source.paths) == 1 else source.paths[0].parent)
-            beside = LabelTable.from_file(file) if file.is_file() else self._own
-            is_related = len(nearest_classes(beside.names, self._own.names)) == beside.num_classes or (
-                is_street(beside.names) and is_street(self._own.names)
-            )
-            if beside.names != self._own.names and is_related and can_read(beside, frames):
-                self._use(beside, paths.display(file.name), frames, source.name)
-                return
-        self._use(*self._choose(frames), frames, source.name)
+        if self._stated is None and (beside := table_beside(source)) and self._tells_more(beside[1]):
+            self._stated = _Choice(*beside)
+        self._decide(sample_frames(source), source.name)
 
     def read(self, frame: Frame) -> np.ndarray:
         """The model's class of each pixel, int64 [H,W], -1 where it has none.
@@ -152,48 +203,138 @@ class LabelReader:
         Raises:
             InputError: the frame fits no table, or its classes cannot be mapped.
         """
-        table = self._table or self._use(*self._choose([frame]), [frame], frame.name)
-        try:
-            classes = table.read(frame)
-        except InputError:  # the earlier frames may have had only values that several tables share
-            classes = self._use(*self._choose([frame]), [frame], frame.name).read(frame)
+        classes = None
+        if self._choice is not None:
+            with suppress(InputError):  # the earlier frames may have had only values that several tables share
+                classes = self._choice.read(frame)
+        if classes is None:
+            earlier = self._choice
+            classes = self._read_or_explain(self._decide([frame], frame.name), frame)
+            if earlier is None and _is_blank(frame):
+                self._choice = None  # it tells nothing about the frames that follow
         return classes if self._classes is None else self._classes[classes]
 
-    def _choose(self, frames: Sequence[Frame]) -> tuple[LabelTable, str]:
-        own = self._own
-        if self._given is not None:
-            return self._given, "the given table"
-        fits = can_read(own, frames)
-        if not fits and can_read(own.by_color, frames):
-            return own.by_color, ""
-        name = None if fits and not (is_street(own.names) and own.values) else recognize(frames)
-        if name is None:
-            return own, ""
-        other = labels.named(name)
-        ours, theirs = _likelihood(own, frames), _likelihood(other, frames)
-        if not other.values or theirs > (max(ours + _CLEAR_LEAD, _CLEAR_LIKELIHOOD) if fits else ours):
-            return other, name
-        if theirs > max(ours + _SLIGHT_LEAD, _CLEAR_LIKELIHOOD):
-            log.warning(
-                "%s: read as the model's own ids; if they are those of the table %s, set that label encoding", frames[0].name, name
-            )
-        return own, ""
+    def _tells_more(self, beside: LabelTable) -> bool:
+        """Whether a table beside the maps says more than which ids occur, and the model has names to match it with."""
+        return not any(all(map(_NUMBERED.fullmatch, table.names)) for table in (beside, self._own) if table.values is not None)
 
-    def _use(self, table: LabelTable, title: str, frames: Sequence[Frame], where: str) -> LabelTable:
-        """Read with `table` from now on, and say what becomes of the classes in `frames`."""
+    def _read_or_explain(self, choice: _Choice, frame: Frame) -> np.ndarray:
+        try:
+            return choice.read(frame)
+        except InputError as error:
+            if self._stated is None or self._stated.name == _GIVEN:
+                raise
+            hint = f"correct {choice.name}, or give another table as `label_encoding`"
+            raise InputError(f"{error} (by {choice.name}, which lies beside the maps)", hint=hint) from error
+
+    def _decide(self, frames: Sequence[Frame], where: str) -> _Choice:
+        """Choose how to read from now on."""
+        try:
+            choice = self._recognized(frames, where) if self._stated is None else self._in_its_form(self._stated, frames)
+        except FootageError as error:
+            raise FootageError(str(error), hint=error.hint or footage_hint(self._own)) from error
+        if choice.restorer is not None:
+            log.warning("%s: %s", where, choice.restorer.description)
+        self._classes = self._mapping(choice, frames, where)
+        self._choice = choice
+        return choice
+
+    def _in_its_form(self, stated: _Choice, frames: Sequence[Frame]) -> _Choice:
+        """A stated table, for ids, for colors or for inexact colors."""
+        for table in (stated.table, stated.table.by_color):
+            if can_read(table, frames):
+                return _Choice(stated.name, table)
+        if not _may_hold_colors(frames) or (stated.table.values is not None and _are_indexed(frames)):
+            return stated  # reading names the value that it lacks
+        if (name := _table_of_colors(frames, {})) and stated.name == _GIVEN:
+            problem = f"{frames[0].name}: does not have the colors of {stated.name}"
+            raise InputError(problem, hint=f"its colors are those of the label table {name}")
+        restorer = find_restorer(frames, {stated.name: stated.table}, or_included=False)
+        return _Choice(stated.name, restorer.table, restorer)
+
+    def _recognized(self, frames: Sequence[Frame], where: str) -> _Choice:
         own = self._own
-        pairs = {} if table.names == own.names else nearest_classes(table.names, own.names)
-        if table.names == own.names or (table is self._given and _is_positional(table, own, pairs)):
-            self._table, self._classes = table, None
-            return table
-        counts = np.sum(
-            [np.bincount(table.read(frame).ravel() + 1, minlength=table.num_classes + 1)[1:] for frame in frames], axis=0
-        )
+        fits = can_read(own, frames)
+        if fits and (own.nearest or not is_street(own.names)):
+            return _Choice(OWN_TABLE, own)
+        if not fits and not is_street(own.names) and can_read(own.by_color, frames):
+            return _Choice(OWN_TABLE, own.by_color)
+        if choice := self._by_colors(frames):
+            return _Choice(OWN_TABLE, own) if fits and choice == _Choice(OWN_TABLE, own.by_color) else choice
+        if choice := self._by_ids(frames, where, fits=fits):
+            return choice
+        return _Choice(OWN_TABLE, own.by_color if not fits and can_read(own.by_color, frames) else own)
+
+    def _by_colors(self, frames: Sequence[Frame]) -> _Choice | None:
+        if not _may_hold_colors(frames):
+            return None
+        expected = {OWN_TABLE: self._own.by_color}
+        if name := _table_of_colors(frames, expected):
+            table = expected.get(name) or labels.named(name)
+            if can_read(table, frames):
+                return _Choice(name, table)
+        try:
+            restorer = find_restorer(frames, expected)
+        except InputError:
+            if _are_indexed(frames):
+                return None  # the palette only displays the ids
+            raise
+        restored = list(map(restorer.restore, frames))
+        name = _table_of_colors(restored, {**expected, restorer.name: restorer.table}) or restorer.name
+        table = expected.get(name) or labels.named(name)
+        is_exact = not restorer.mistake.parts and can_read(table, frames)  # but for a few blended pixels
+        return _Choice(name, table, None if is_exact else replace(restorer, name=name, table=table))
+
+    def _by_ids(self, frames: Sequence[Frame], where: str, *, fits: bool) -> _Choice | None:
+        """None for the model's own ids.
+
+        Raises:
+            InputError: several tables are possible, and the model's is none of them.
+        """
+        has_own_ids = self._own.values is not None and is_street(self._own.names)
+        if is_street(self._own.names) and (ids := _ids_of(frames[0])) is not None and are_ids_blended(ids):
+            problem = "holds ids that were resized smoothly or compressed, which made other ids of their outlines"
+            raise LossyLabelsError(f"{where}: {problem}", hint=EXPORT_IDS_AGAIN)
+        ranked = _rank_tables_of_ids(frames, {OWN_TABLE: self._own} if has_own_ids else {})
+        own = ranked.readings.get(OWN_TABLE)
+        if ranked.best is None:
+            if fits and own is not None:
+                why = own.objection or "its classes have unusual places and sizes"
+                log.warning("%s: read as the model's own ids, but then %s; if they are other ids, set a label encoding", where, why)
+            return None
+        best = ranked.readings[ranked.best]
+        if fits and own is not None and not own.objection and own.evidence + _OWN_NATS + _CLEAR_NATS > best.evidence:
+            if own.evidence + _OWN_NATS < best.evidence and own.disagreement(best) > _SLIGHT:
+                other = f"if they are those of the table {ranked.best}, set that label encoding"
+                log.warning("%s: read as the model's own ids; %s", where, other)
+            return None
+        if ranked.best == OWN_TABLE:
+            return None
+        if ranked.rivals:
+            names = [name if name != OWN_TABLE else "ids" for name in (ranked.best, *ranked.rivals)]
+            raise InputError(
+                f"{where}: its ids show a street by the tables {paths.few(names)} alike",
+                hint=f"say which it is, as in `label_encoding` {names[0]}, or give a table file",
+            )
+        return _Choice(ranked.best, labels.named(ranked.best))
+
+    def _mapping(self, choice: _Choice, frames: Sequence[Frame], where: str) -> np.ndarray | None:
+        """The model's class for each class of a table, and last for none; None if they are the same. Says what becomes of them."""
+        own, table = self._own, choice.table
+        if table.names == own.names:
+            if self._stated is not None and choice.name != _GIVEN and table.values != own.values:
+                log.info("%s: read as %s", where, choice.name)
+            return None
+        pairs = nearest_classes(table.names, own.names)
+        if self._stated is not None and _is_positional(self._stated, own, pairs):
+            return None
+        maps = [self._read_or_explain(choice, frame) for frame in frames]
+        counts = np.sum([np.bincount(one.ravel() + 1, minlength=table.num_classes + 1)[1:] for one in maps], axis=0)
         seen = [index for index in np.argsort(-counts, kind="stable").tolist() if counts[index]]
         if 2 * counts[list(pairs)].sum() < counts.sum():
             lost = paths.few([table.names[index] for index in seen if index not in pairs])
             raise InputError(
-                f"{where}: by {title}, it mostly shows {lost}; the model has no such classes, but {paths.few(own.names, 12)}",
+                f"{where}: by {choice.name}, it mostly shows {lost}; the model has no such classes, but {paths.few(own.names, 12)}",
                 hint="give a table file that has the model's names for these values as `label_encoding`",
             )
         rest = nearest_classes([UNLABELED], own.names).get(0, IGNORED)
@@ -203,6 +344,21 @@ class LabelReader:
             if (target := (*own.names, "no class")[classes[index]]) != table.names[index]:
                 groups.setdefault(target, []).append(table.names[index])
         changes = "".join(f"; {', '.join(names)} -> {target}" for target, names in groups.items())
-        log.info("%s: read as %s and mapped to the model's classes by name%s", where, title, changes)
-        self._table, self._classes = table, classes
-        return table
+        log.info("%s: read as %s and mapped to the model's classes by name%s", where, choice.name, changes)
+        return classes
+
+
+def _are_indexed(frames: Sequence[Frame]) -> bool:
+    """Whether label maps are indexed images whose indices may be ids."""
+    return all(frame.palette is not None and len(np.unique(frame.pixels)) <= _MOST_INDICES for frame in frames)
+
+
+def _is_positional(stated: _Choice, own: LabelTable, pairs: dict[int, int]) -> bool:
+    """Whether a user's table lists the model's classes in their order, under names that do not identify them all."""
+    table = stated.table
+    if stated.name != _GIVEN and table.colors != own.colors:
+        return False  # a table beside the maps was not chosen for this model, unless it is the model's under other names
+    if not pairs:
+        return table.num_classes <= own.num_classes
+    is_included = table in map(labels.named, (*labels.NAMES, *labels.PALETTES))
+    return not is_included and len(set(pairs.values())) < table.num_classes == own.num_classes

@@ -14,21 +14,37 @@ from functools import cached_property, lru_cache
 from pathlib import Path
 from typing import Any
 
+import cv2
 import numpy as np
 
 from vidgen import file_types
 from vidgen.errors import InputError
+from vidgen.imaging.masks import nearest_filled
 from vidgen.media import label_files, paths
+from vidgen.media.conversion import log_once
 from vidgen.media.frames import Frame
 from vidgen.media.images import GRAY_LEVELS
-from vidgen.media.label_images import MAX_CLASSES, SAME_COLOR_DISTANCE, Census, FoundClasses, channels, codes_of, packed, strips
+from vidgen.media.label_images import (
+    MAX_CLASSES,
+    SAME_COLOR_DISTANCE,
+    Census,
+    FoundClasses,
+    channels,
+    codes_of,
+    ids_in_channels,
+    packed,
+    strips,
+)
 
 log = logging.getLogger(__name__)
 
 Color = label_files.Color
 
 IGNORED = -1
-_UNKNOWN = -2
+UNKNOWN = -2
+"""In place of a class, for a value that a table lacks."""
+_MOST_BLENDED, _LEAST_SHADES = 0.001, 3
+"""Unknown colors are blends if they cover at most this share of a map, in at least so many shades, and fill no area."""
 _MAX_SHADES = 4096
 _MAX_CODES = 65536
 _MAX_TABLE_BYTES = 16 << 20
@@ -38,7 +54,9 @@ _LEAST_SHARE = 0.005
 _GOLDEN_RATIO = 0.618033988749895
 _FOLDER = Path(__file__).with_name("label_tables")
 _PALETTE = "palette:"
-_WITHOUT_COLORS = ("coco_stuff",)
+_WITHOUT_COLORS = ("coco_stuff", "synthia")
+_BORROWED = ("palette:synthia_video", "palette:carla_8")
+"""Palettes that took most of their colors from better-known ones, which are suggested first."""
 
 NAMES = (
     "cityscapes",
@@ -54,12 +72,18 @@ NAMES = (
     "voc",
     "street",
     "mapillary",
+    "carla_8",
+    "ade20k_train_ids",
+    "synthia",
+    "synthia_video",
 )
 """The tables that come with vidgen, for files of ids. Sources: Cordts et al., Cityscapes, 2016; Brostow et al., CamVid, 2009, in
 the order of its label_colors.txt (32 classes) or as grouped by Badrinarayanan et al., SegNet, 2017 (12, or 11 and one ignored);
-Zhou et al., ADE20K, 2017 (SceneParse150: 1..150, and 0 ignored); Caesar et al., COCO-Stuff, 2018 (pixel maps of the 171 classes
-in use); Everingham et al., Pascal VOC, 2012; Neuhold et al., Mapillary Vistas, 2017 (version 1.2); Dosovitskiy et al.,
-CARLA, 2017 (13 tags up to 0.9.9, where the sky has tag 0; 23 up to 0.9.13); the procedural street."""
+Zhou et al., ADE20K, 2017 (SceneParse150: 1..150, and 0 ignored; networks count from 0); Caesar et al., COCO-Stuff, 2018 (pixel maps
+of the 171 classes in use); Ros et al., SYNTHIA, 2016 (RAND-CITYSCAPES, and the video sequences);
+Everingham et al., Pascal VOC, 2012; Neuhold et al., Mapillary Vistas, 2017 (version 1.2); Dosovitskiy et al.,
+CARLA, 2017 (13 tags up to 0.9.9, where the sky has tag 0; 23 up to 0.9.13; the colors of the Python client of 0.8);
+the procedural street."""
 
 PALETTES = tuple(_PALETTE + name for name in NAMES if name not in _WITHOUT_COLORS)
 """The tables for files that hold the colors of those classes."""
@@ -142,7 +166,7 @@ class LabelTable:
         if self.nearest:
             middles = (codes[1:] + codes[:-1]) // 2
             return classes[np.searchsorted(middles, np.arange(65536), side="left")]
-        known = np.full(65536, _UNKNOWN, dtype=np.int64)
+        known = np.full(65536, UNKNOWN, dtype=np.int64)
         known[codes] = classes
         return known
 
@@ -153,6 +177,15 @@ class LabelTable:
             return self
         black = (0,) if self.ignore and (0, 0, 0) not in self.colors else ()
         return LabelTable(self.names, self.colors, None, black, shares_colors=True)
+
+    @cached_property
+    def palette(self) -> np.ndarray:
+        """The different colors that color-coded files may hold, uint8 [N,3]."""
+        return channels(np.unique(self.by_color._lookup[0])).astype(np.uint8)
+
+    def classes_of(self, codes: np.ndarray) -> np.ndarray:
+        """The class of each id, or of each color as 0xRRGGBB if files hold colors; `IGNORED` or `UNKNOWN` where it has none."""
+        return self._classes_of_colors(codes) if self.values is None else self._class_of_id[codes]
 
     def has_colors(self, codes: np.ndarray) -> bool:
         """Whether it knows all of these colors, 0xRRGGBB."""
@@ -170,12 +203,9 @@ class LabelTable:
         """The ids or the colors of a label frame, whichever this table uses; see `vidgen.media.label_images`."""
         pixels, palette = frame.pixels, frame.palette
         if pixels.ndim == 3:
-            levels = pixels[:, :, 0]
-            if self.values is None:
-                return pixels
-            if not pixels[:, :, 1:].any():  # CARLA writes ids to the red channel
-                return levels if self._class_of_id[levels].min() >= 0 else pixels
-            return levels if (pixels == levels[:, :, None]).all() and self._class_of_id[levels].min() != _UNKNOWN else pixels
+            ids = None if self.values is None else ids_in_channels(pixels)
+            lowest = IGNORED if pixels[:, :, 1:].any() else 0  # pure red is a color, although 255 is an ignored id
+            return ids if ids is not None and self._class_of_id[ids].min() >= lowest else pixels
         if palette is None or (palette is GRAY_LEVELS and self.values is not None):
             return pixels
         used = np.unique(pixels)
@@ -221,7 +251,8 @@ class LabelTable:
             classes = np.empty(pixels.shape[:2], dtype=np.int64)
             for rows in strips(pixels):
                 classes[rows] = self._classes_of_colors(packed(pixels[rows]))
-        if classes.min(initial=0) == _UNKNOWN:
+            classes = _without_blends(classes, pixels)
+        if classes.min(initial=0) == UNKNOWN:
             self._check_no_photo(pixels, where)
             fitting = matching_palettes(pixels) if pixels.ndim == 3 else []
             raise self._unknown(packed(pixels), classes, where, fitting)
@@ -247,7 +278,7 @@ class LabelTable:
             mapped: np.ndarray = classes[np.concatenate(nearest)][places].reshape(stored.shape)
             return mapped
         positions = np.searchsorted(codes, stored).clip(max=len(codes) - 1)
-        return np.where(codes[positions] == stored, classes[positions], _UNKNOWN)
+        return np.where(codes[positions] == stored, classes[positions], UNKNOWN)
 
     def colorize(self, classes: np.ndarray) -> np.ndarray:
         """An image of classes: int [H,W] to uint8 [H,W,3]; ignored pixels are black."""
@@ -343,7 +374,7 @@ class LabelTable:
         return f"id {code}" if self.values is not None else f"color ({code >> 16}, {code >> 8 & 255}, {code & 255})"
 
     def _unknown(self, stored: np.ndarray, classes: np.ndarray, where: str, fitting: Sequence[str]) -> InputError:
-        unknown = classes == _UNKNOWN
+        unknown = classes == UNKNOWN
         row, column = np.argwhere(unknown)[0]
         code = int(stored[row, column])
         count = int((stored == code).sum())
@@ -364,6 +395,19 @@ class LabelTable:
             return f"{codes[0]}..{codes[-1]}"
         listed = ", ".join(self._describe(code).split(" ", 1)[1] for code in codes[:12])
         return listed + (f" and {len(codes) - 12} more" if len(codes) > 12 else "")
+
+
+def _without_blends(classes: np.ndarray, colors: np.ndarray) -> np.ndarray:
+    """Classes in which a few blended pixels, such as a smooth brush leaves, have the class next to them."""
+    if classes.min(initial=0) != UNKNOWN:
+        return classes
+    unknown = classes == UNKNOWN
+    if unknown.mean() > _MOST_BLENDED or len(np.unique(codes_of(colors[unknown]))) < _LEAST_SHADES:
+        return classes
+    if not cv2.morphologyEx(colors, cv2.MORPH_GRADIENT, np.ones((3, 3), np.uint8))[unknown].any(1).all():
+        return classes
+    log_once(logging.INFO, "a few pixels of the label maps have blended colors; they get the class next to them")
+    return nearest_filled(classes, ~unknown)
 
 
 def instance_ids(pixels: np.ndarray, where: str) -> np.ndarray:
@@ -539,8 +583,8 @@ def matching_palettes(pixels: np.ndarray) -> list[str]:
     if len(codes) > MAX_CLASSES:
         return []
     tables = [(name, named(name)) for name in PALETTES]
-    fitting = [(table.num_classes, name) for name, table in tables if table.has_colors(codes)]
-    return [name for _, name in sorted(fitting)]
+    fitting = [(name in _BORROWED, table.num_classes, name) for name, table in tables if table.has_colors(codes)]
+    return [name for *_, name in sorted(fitting)]
 
 
 def _of_list(found: label_files.ClassList, *, shares_colors: bool = False) -> LabelTable:

@@ -18,7 +18,7 @@ from pathlib import Path
 import numpy as np
 
 from vidgen import durable
-from vidgen.errors import DamagedVideoError, InputError
+from vidgen.errors import DamagedVideoError, InputError, LossyLabelsError
 from vidgen.media import images, paths, tracks, video
 from vidgen.media.color import SRGB, Color
 from vidgen.media.video import FrameKind
@@ -287,7 +287,9 @@ class AnimationSource(_FileSource):
     def __init__(self, path: Path, kind: FrameKind, cut: paths.Cut) -> None:
         self.path, self.kind, self.name, self.paths = path, kind, paths.display(path), (path,)
         if kind == "labels":
-            raise InputError(f"{self.name}: animations do not hold exact ids", hint="keep labels as FFV1 in .mkv or as PNG files")
+            raise LossyLabelsError(
+                f"{self.name}: animations do not hold exact ids", hint="keep labels as FFV1 in .mkv or as PNG files"
+            )
         self.size = images.read_size(path)
         self._durations = images.read_durations(path)
         times = np.concatenate([[0], np.cumsum(self._durations)]).astype(np.int64)
@@ -449,6 +451,17 @@ class StandardInput(VideoSource):
             raise durable.describe_write_failure(error, path) from error
         super().__init__(path, kind, cut, allow_truncated)
         self.name, self.paths = "standard input", ()
+
+    def as_labels(self) -> StandardInput:
+        """The same frames as exact label maps, since standard input cannot be opened again.
+
+        Raises:
+            LossyLabelsError: the codec is lossy.
+        """
+        video.probe(self.path, kind="labels")
+        other = copy.copy(self)
+        other.kind = "labels"
+        return other
 
 
 def _result_names(files: Sequence[Path]) -> tuple[str, ...]:

@@ -47,7 +47,7 @@ class Component:
         return mask
 
 
-def components(mask: np.ndarray, min_pixels: int = 1) -> list[Component]:
+def components(mask: np.ndarray, min_pixels: float = 1) -> list[Component]:
     """The areas of a mask that are connected by sides or corners, roughly from top to bottom."""
     x, y, columns, rows = cv2.boundingRect(mask.view(np.uint8))
     if not rows:

@@ -1,6 +1,7 @@
 """Rules that tell the faults of a video from what real footage does, given the `Changes` [T,h,w] of one shot.
 
-Levels are gray levels of 255, and pixels are those of `vidgen.metrics.changes`. tools/sensitivity.py measures the rules.
+Levels are gray levels of 255, pixels are those of `vidgen.metrics.changes`, speeds are pixels per frame, and areas are shares of
+the frame. Each rule has its numbers above it. tools/sensitivity.py measures the rules.
 """
 
 from __future__ import annotations
@@ -12,50 +13,25 @@ import cv2
 import numpy as np
 from numpy.lib.stride_tricks import sliding_window_view
 
+from vidgen.imaging.cuts import CutRule
+from vidgen.imaging.masks import components
 from vidgen.metrics.changes import CELL, LAG, NOISE, Changes
 
 WINDOW = 11
 """Frames over which a lasting fault is judged: about half a second."""
 MIN_AREA = 0.08
-"""Share of the frame that a lasting fault must cover; logos, reflections and limbs are smaller."""
+"""That a lasting fault must cover; logos, reflections and limbs are smaller."""
 WIDE_AREA = 0.35
-"""Share of the image from which water, glints and passing shadows are unlikely causes."""
+"""From which water, glints and passing shadows are unlikely causes."""
 MIN_SPEED, MAX_SPEED = 0.5, 12.0
-"""Pixels per frame; ratios of slower motion are mostly errors of the flow, and it often loses faster motion."""
-TRACKED, UNRELATED = 0.9, 0.75
-"""Correlation along the flow of a cell that shows the same thing in both frames, and the most that flow makes of two scenes."""
-STILL, ABRUPT = 5.0, 0.15
-"""Levels by which compression changes a repeated frame; and a share of the change before it, since real things slow down first."""
-DRAWN = 0.3
-"""Share of flat pixels in what moves; compressed footage has about 0.1."""
-BRIGHTNESS_FLICKER, COLOR_FLICKER = 1.3, 1.0
-"""Levels per frame that are taken back; automatic exposure and compression stay below."""
-GRADUAL = 0.2
-"""Autocorrelation of changes that keep their direction for five frames or more, as in a dip to black."""
-BOILING, BOILING_SHARE = 1.2, 0.2
-"""Levels of texture that lasts one frame, above sensor noise; and its share of the fine variance, above aliasing."""
-STICKING = 0.1
-"""Correlation by which fine texture outlasts coarse structure. In real motion, it is the first to go."""
-FIXED = 0.98
-"""Correlation of coarse structure that has moved less than a pixel."""
-SKIP = 1.7
-"""Times the motion of both neighboring frames; one dropped frame makes it 2."""
-POP, POP_RATIO = 12.0, 3.0
-"""Levels of change that motion does not explain, and times what happens nearby just before and after."""
-MIN_FOLLOWED, MAX_MOTION_ERROR = 0.5, 0.7
-"""Shares of the expected motion; estimates of right motion differ by up to a third."""
-EXPANDING, CREEP = 0.7, 0.05
-"""Share of the variance of the flow that a zoom explains while the camera travels ahead; and the share of that zoom
-which the flow lends to a thing that travels along."""
-WARPED_AREA = 0.25
-"""Share of the frame; a real subject that bends slowly reaches half of it."""
-SWAY, INTACT = 0.03, 0.5
-"""Pixels per frame, averaged over a window, above the noise of the flow; and the share of its contrast by which texture changes
-when it is only bent. Leaves, water and limbs change more."""
-BLUR_DRIFT, COLOR_DRIFT, STEADY_TREND = 0.15, 4.0, 0.85
-"""Share of the detail lost, and levels of color gained, over a shot; and the correlation with time that makes it a drift."""
-FADED = 0.6
-"""Share of the contrast that is left at the end of a shot that fades; blur leaves more."""
+"""Ratios of slower motion are mostly errors of the flow, and it often loses faster motion."""
+TRACKED = 0.9
+"""Correlation along the flow of a cell that shows the same thing in both frames."""
+TEXTURE_LEVELS = 2 * NOISE
+"""Fine contrast from which motion can be seen."""
+BLACK_LEVELS = 4.0
+"""A darker cell belongs to a bar."""
+_TINY = 1e-6
 
 
 class Evidence(NamedTuple):
@@ -75,72 +51,152 @@ class Evidence(NamedTuple):
 
 def has_texture(changes: Changes) -> np.ndarray:
     """The cells in which motion can be seen."""
-    return changes.fine > 2 * NOISE
+    return changes.fine > TEXTURE_LEVELS
+
+
+def is_tracked(changes: Changes) -> np.ndarray:
+    """The cells whose flow is no guess."""
+    return (changes.fine > NOISE) & (changes.match > TRACKED)
 
 
 def trusted_flow(frame: Changes) -> np.ndarray:
     """Its flow, with NaN where that is a guess."""
-    return np.where(((frame.fine > NOISE) & (frame.match > TRACKED))[..., None], frame.flow, np.nan)
+    return np.where(is_tracked(frame)[..., None], frame.flow, np.nan)
+
+
+# -- single frames: repeats and cuts ----------------------------------------------------------------------------------------------
+
+EQUAL_LEVELS = 2 * NOISE
+"""By which rounding alone changes a frame."""
+REPEAT_LEVELS = 5.0
+"""By which compression changes a repeated frame."""
+ABRUPT_SHARE = 0.15
+"""Of the change before it, which a repeated frame has at most; real things slow down first."""
+MIN_MOVED_CELLS = 2
+OUTLINE_LEVELS = 2.5
+"""Fine contrast of a cell with a drawn line."""
+DRAWN_SHARE, DRAWING_SHARE = 0.3, 0.6
+"""Of flat pixels in what moves, where compressed footage has about 0.1; and in the whole of a drawing."""
+CUT = CutRule(suddenness=1.7)
+"""For the mean change along the flow, against that of the last frame."""
+CUT_LEVELS = 10.0
+"""By which a cut changes a cell."""
+UNRELATED = 0.75
+"""The most correlation that flow makes of two scenes."""
 
 
 def is_still(frame: Changes) -> bool:
     """Whether a frame equals the one before it."""
-    return bool(frame.difference.max() < 2 * NOISE)
+    return bool(frame.difference.max() < EQUAL_LEVELS)
 
 
 def is_repeated(frame: Changes, last: Changes) -> bool:
     """Whether motion stops at once; `last` is the last frame that was not repeated."""
-    if frame.difference.max() >= min(STILL, ABRUPT * last.difference.max()):
+    last_change = last.difference.max()
+    if frame.difference.max() >= min(REPEAT_LEVELS, ABRUPT_SHARE * last_change):
         return False
-    moved = (last.difference > max(STILL, last.difference.max() / 2)) & (_unexplained(last) < last.difference / 2)
-    return bool(moved.sum() >= 2 or (last.flat.mean() > 2 * DRAWN and is_drawn(last)))  # drawings also change without moving
+    changed = last.difference > max(REPEAT_LEVELS, last_change / 2)
+    moved = changed & (_unexplained(last) < last.difference / 2)
+    is_drawing = last.flat.mean() > DRAWING_SHARE and is_drawn(last)  # which also changes without moving
+    return bool(moved.sum() >= MIN_MOVED_CELLS or is_drawing)
 
 
 def is_drawn(frame: Changes) -> bool:
     """Whether what changes has sharp outlines and flat colors."""
-    weights = frame.difference**2 * (frame.fine > STILL / 2)
-    return bool(weights.any() and np.average(frame.flat, weights=weights) > DRAWN)
+    weights = frame.difference**2 * (frame.fine > OUTLINE_LEVELS)
+    return bool(weights.any() and np.average(frame.flat, weights=weights) > DRAWN_SHARE)
 
 
 def is_cut(frame: Changes, last: Changes | None) -> bool:
     """Whether much of the image changes in a way that no motion explains; and at once, unlike in a fade or a whip pan."""
-    changed = frame.difference > 2 * STILL
-    is_abrupt = last is None or _unexplained(frame).mean() > SKIP * _unexplained(last).mean()
-    return bool(
-        is_abrupt
-        and changed.mean() > max(MIN_AREA, WIDE_AREA * _is_lit(frame).mean())
-        and np.median(frame.match[changed]) < UNRELATED
-    )
+    if last is not None and not CUT.holds(_unexplained(frame).mean(), usual=_unexplained(last).mean()):
+        return False
+    changed = frame.difference > CUT_LEVELS
+    return bool(changed.mean() > _wide_area(_is_lit(frame)) and np.median(frame.match[changed]) < UNRELATED)
+
+
+# -- flicker ----------------------------------------------------------------------------------------------------------------------
+
+BRIGHTNESS_FLICKER, COLOR_FLICKER = 1.3, 1.0
+"""Levels per frame that are taken back; automatic exposure and compression stay below."""
+LOCAL_FLICKER = 3.0
+"""Times those limits, from which flicker counts although it is not widespread."""
+MAX_UNEVENNESS = 3.0
+"""Residual over shift. Occlusions and bad flow change a cell less evenly than light does."""
+GRADUAL = 0.2
+"""Autocorrelation of changes that keep their direction for five frames or more, as in a dip to black."""
 
 
 def flicker(changes: Changes) -> Iterator[Evidence]:
     """Brightness or color that goes back and forth along the motion; fades and switched lights go one way."""
-    is_even = _length(changes.shift) > changes.residual / 3  # occlusions and bad flow change a cell unevenly
-    is_even &= (changes.match > TRACKED) | (_length(changes.flow).mean(axis=(1, 2), keepdims=True) < MAX_SPEED)
+    is_even = _length(changes.shift) > changes.residual / MAX_UNEVENNESS
+    is_followed = (changes.match > TRACKED) | (_frame_means(_length(changes.flow)) < MAX_SPEED)
     shifts = _windows(changes.shift)
-    even = _windows(changes.shift * is_even[..., None])
-    swing = np.minimum(*(np.abs(each).mean(axis=-1) - np.abs(each.mean(axis=-1)) for each in (shifts, even)))
-    power, next_one, next_but_one = ((shifts * np.roll(shifts, lag, axis=-1))[..., lag:].sum(axis=-1) for lag in range(3))
-    swing *= np.minimum(next_one, next_but_one) < GRADUAL * power
-    brightness, color = swing[..., 0], _length(swing[..., 1:])
+    even_shifts = _windows(changes.shift * (is_even & is_followed)[..., None])
+    swings = np.minimum(swing(shifts), swing(even_shifts)) * turns_quickly(shifts)
+    brightness = swings[..., 0]
+    color = _length(swings[..., 1:])
     color *= color > brightness / 2  # exposure scales colors too
     for kind, levels, limit in (("brightness_flicker", brightness, BRIGHTNESS_FLICKER), ("color_flicker", color, COLOR_FLICKER)):
-        where = _widespread(levels > limit, changes) | _regions(levels > 3 * limit, MIN_AREA)
+        where = _widespread(levels > limit, changes) | _regions(levels > LOCAL_FLICKER * limit, MIN_AREA)
         yield _evidence(kind, levels, where)
+
+
+def swing(steps: np.ndarray) -> np.ndarray:
+    """How much of some steps [...,N] is taken back: mean |step| - |mean step|."""
+    return np.abs(steps).mean(axis=-1) - np.abs(steps.mean(axis=-1))
+
+
+def turns_quickly(steps: np.ndarray) -> np.ndarray:
+    """Whether steps [...,N] have little autocorrelation, one or two frames apart."""
+
+    def products(lag: int) -> np.ndarray:
+        return (steps * np.roll(steps, lag, axis=-1))[..., lag:].sum(axis=-1)
+
+    return np.minimum(products(1), products(2)) < GRADUAL * products(0)
+
+
+# -- texture ----------------------------------------------------------------------------------------------------------------------
+
+STICKING = 0.1
+"""Correlation by which fine texture outlasts coarse structure. In real motion, it is the first to go."""
+FIXED = 0.98
+"""Correlation of coarse structure that has moved less than a pixel."""
+STILL_CAMERA_AREA = 0.35
+"""If this much is fixed, things only pass before a still camera."""
+BOILING_LEVELS, BOILING_SHARE = 1.2, 0.2
+"""Of texture that lasts one frame, above sensor noise; and its share of the fine variance, above aliasing."""
+MAX_BOILING_SPEED = 1.0
+"""Of a part of the frame that boils. Water is faster, and so is a road that the flow cannot follow."""
 
 
 def texture(changes: Changes) -> Iterator[Evidence]:
     """Texture that stays on the screen while the scene moves behind it, or else is new in every frame."""
-    stays, scene_stays = (_averaged(values) for values in (changes.fine_stays, changes.coarse_stays))
+    stays = _averaged(changes.fine_stays)
+    scene_stays = _averaged(changes.coarse_stays)
     sticks = (stays > scene_stays.clip(0) + STICKING) & has_texture(changes) & (len(stays) > LAG)
-    sticks &= (scene_stays > FIXED).mean(axis=(1, 2), keepdims=True) < WIDE_AREA  # else things pass before a still camera
-    sticks &= sticks.mean(axis=(1, 2), keepdims=True) >= MIN_AREA
+    sticks &= _frame_means(scene_stays > FIXED) < STILL_CAMERA_AREA
+    sticks &= _frame_means(sticks) >= MIN_AREA
     yield _evidence("sticking", changes.fine * np.sqrt(stays.clip(0)), sticks)
+
     variance = np.median(_windows(changes.transient), axis=-1)
-    boils = variance > BOILING**2 + BOILING_SHARE * np.median(_windows(changes.fine), axis=-1) ** 2
-    boils &= ~_windows(sticks.any(axis=(1, 2), keepdims=True)).any(axis=-1)
-    is_slow = _length(_averaged(changes.flow)) < 2 * MIN_SPEED  # unlike water, or a road too fast for the flow
+    fine_variance = np.median(_windows(changes.fine), axis=-1) ** 2
+    boils = variance > BOILING_LEVELS**2 + BOILING_SHARE * fine_variance
+    boils &= _averaged(_frame_means(sticks)) == 0
+    is_slow = _length(_averaged(changes.flow)) < MAX_BOILING_SPEED
     yield _evidence("boiling", np.sqrt(variance.clip(0)), _widespread(boils, changes) | _regions(boils & is_slow, MIN_AREA))
+
+
+# -- jumps ------------------------------------------------------------------------------------------------------------------------
+
+SKIP = 1.7
+"""Times the motion of both neighboring frames; one dropped frame makes it 2."""
+MIN_SKIP_AREA = 0.04
+POP_LEVELS, POP_RATIO = 12.0, 3.0
+"""Of change that motion does not explain; and times what happens nearby just before and after."""
+UNEVEN_POP_LEVELS = 4.0
+"""The residual of a pop. An even change is light."""
+MIN_POP_CELLS = 2.5
 
 
 def jumps(changes: Changes, is_consecutive: np.ndarray) -> Iterator[Evidence]:
@@ -149,24 +205,67 @@ def jumps(changes: Changes, is_consecutive: np.ndarray) -> Iterator[Evidence]:
     Args:
         is_consecutive: bool [T], false next to repeated frames, where a jump is to be expected.
     """
-    before, after = _neighbors(changes.flow, 1)
-    usual = np.maximum(_length(before), _length(after))
-    moves = (usual > MIN_SPEED) & (_length(before - after) < usual) & has_texture(changes)
-    onward = (changes.flow * (before + after)).sum(axis=-1) / (_length(before + after) * usual).clip(1e-6)
-    goes_on = np.multiply(*_neighbors(changes.flow, 2)).sum(axis=-1) > 0  # unlike after a knock, or in a shake
-    skips = moves & goes_on & (onward > SKIP)
-    is_skip = skips.mean(axis=(1, 2)) > np.maximum(moves.mean(axis=(1, 2)) / 2, MIN_AREA / 2)
-    yield _evidence("dropped_frames", onward, skips & (is_skip & is_consecutive)[:, None, None])
+    onward, skips = _skips(changes)
+    yield _evidence("dropped_frames", onward, skips & is_consecutive[:, None, None])
+    unexplained, pops = _pops(changes)
+    yield _evidence("popping", unexplained, pops & (is_consecutive & ~skips.any(axis=(1, 2)))[:, None, None])
 
+
+def _usual_speed(changes: Changes) -> np.ndarray:
+    """The higher speed of the two neighboring frames."""
+    return np.maximum(*_neighbors(_length(changes.flow), 1))
+
+
+def _skips(changes: Changes) -> tuple[np.ndarray, np.ndarray]:
+    """Each cell's step along its usual direction, in usual steps; and where that is too far, in frames where it mostly is."""
+    before, after = _neighbors(changes.flow, 1)
+    usual = _usual_speed(changes)
+    moves = (usual > MIN_SPEED) & (_length(before - after) < usual) & has_texture(changes)
+    onward = _dot(changes.flow, before + after) / (_length(before + after) * usual).clip(_TINY)
+    goes_on = _dot(*_neighbors(changes.flow, 2)) > 0  # unlike after a knock, or in a shake
+    skips = moves & goes_on & (onward > SKIP)
+    return onward, skips & (_frame_means(skips) > np.maximum(_frame_means(moves) / 2, MIN_SKIP_AREA))
+
+
+def _pops(changes: Changes) -> tuple[np.ndarray, np.ndarray]:
+    """The levels of change that neither motion nor the light of the whole frame explains; and where they stand out in time."""
     local_shift = changes.shift - np.median(changes.shift, axis=(1, 2), keepdims=True)
     unexplained = np.minimum(np.hypot(changes.residual, _length(local_shift)), changes.difference)
-    nearby = np.stack([cv2.blur(each, (3, 3)) for each in unexplained])
-    busy = np.maximum(unexplained, nearby)
-    pops = (unexplained > POP) & (unexplained > POP_RATIO * np.max([*_neighbors(busy, 1), *_neighbors(busy, 2)], axis=0))
-    pops &= changes.residual > POP / 3  # an even change is light
-    pops &= np.maximum(usual, np.median(_length(changes.flow), axis=(1, 2), keepdims=True)) < MAX_SPEED
+    nearby = np.maximum(unexplained, np.stack([cv2.blur(frame, (3, 3)) for frame in unexplained]))
+    usual = np.max([*_neighbors(nearby, 1), *_neighbors(nearby, 2)], axis=0)
+    pops = (unexplained > POP_LEVELS) & (unexplained > POP_RATIO * usual) & (changes.residual > UNEVEN_POP_LEVELS)
+    frame_speed = np.median(_length(changes.flow), axis=(1, 2), keepdims=True)
+    pops &= np.maximum(_usual_speed(changes), frame_speed) < MAX_SPEED
     pops[:, [0, -1]] = pops[:, :, [0, -1]] = False  # things enter and leave here
-    yield _evidence("popping", unexplained, _regions(pops, 2.5 / pops[0].size) & (is_consecutive & ~is_skip)[:, None, None])
+    return unexplained, _regions(pops, MIN_POP_CELLS / pops[0].size)
+
+
+# -- motion against what is expected ----------------------------------------------------------------------------------------------
+
+MIN_FOLLOWED, MAX_MISSING_SPEED = 0.5, 0.7
+"""Shares of the expected motion, along its direction and in any. Below both, motion is missing."""
+MAX_MOTION_ERROR = 0.7
+"""Share of the expected motion; estimates of right motion differ by up to a third."""
+MIN_CLASS_AREA = 0.04
+MIN_KNOWN_SHARE = 0.5
+"""Of a window's frames, in which the motion of a cell must be known."""
+
+
+class _MotionSums(NamedTuple):
+    """Means over a window, of a cell or of the frame, in which unknown cells count as 0. v is the flow, and e the expected one.
+
+    Attributes:
+        known: 1.
+        speed, expected_speed, error: |v|, |e| and |v - e|.
+        product, expected_square: v.e and e.e; their ratio is the least-squares factor from e to v.
+    """
+
+    known: np.ndarray
+    speed: np.ndarray
+    expected_speed: np.ndarray
+    error: np.ndarray
+    product: np.ndarray
+    expected_square: np.ndarray
 
 
 def motion(changes: Changes, expected: np.ndarray, classes: np.ndarray, names: Sequence[str]) -> Iterator[Evidence]:
@@ -177,22 +276,59 @@ def motion(changes: Changes, expected: np.ndarray, classes: np.ndarray, names: S
         classes: [T,h,w], indices of `names`.
     """
     known = np.isfinite(expected[..., 0]) & (changes.fine > NOISE)
-    own, wanted = (np.where(known[..., None], flow, 0) for flow in (changes.flow, expected))
+    own = np.where(known[..., None], changes.flow, 0)
+    wanted = np.where(known[..., None], expected, 0)
     error = _length(own - wanted)
-    sums = np.stack([known, _length(own), _length(wanted), error, (own * wanted).sum(axis=-1), _length(wanted) ** 2], axis=-1)
+    terms = np.stack(_MotionSums(known, _length(own), _length(wanted), error, _dot(own, wanted), _length(wanted) ** 2), axis=-1)
     parts = {names[index]: known & (classes == index) for index in np.unique(classes) if index >= 0}
     for label, cells in parts.items() or [(None, known)]:
-        pooled = sums if label is None else (sums * cells[..., None]).mean(axis=(1, 2), keepdims=True)
-        area, speed, wanted_speed, off, product, square = np.moveaxis(_averaged(pooled), -1, 0)
-        followed, share_off = product / square.clip(1e-6), off / np.maximum(wanted_speed, MIN_SPEED * area).clip(1e-6)
-        differs = cells & (off > MIN_SPEED * area) & (area > (0.5 if label is None else MIN_AREA / 2))
-        stays = (followed < MIN_FOLLOWED) & (speed < MAX_MOTION_ERROR * wanted_speed)
-        for kind, values, holds in (
-            ("missing_motion", followed, stays),
-            ("wrong_motion", share_off, ~stays & (share_off > MAX_MOTION_ERROR)),
-        ):
-            where = differs & holds if label else _regions(differs & holds, MIN_AREA)
+        pooled = terms if label is None else _frame_means(terms * cells[..., None])
+        sums = _MotionSums(*np.moveaxis(_averaged(pooled), -1, 0))
+        is_judged = cells & (sums.known > (MIN_KNOWN_SHARE if label is None else MIN_CLASS_AREA))
+        for kind, values, holds in _motion_faults(sums):
+            where = is_judged & holds if label else _regions(is_judged & holds, MIN_AREA)
             yield _evidence(kind, values, where)._replace(heat=error * where, label=label)
+
+
+def _motion_faults(sums: _MotionSums) -> Iterator[tuple[str, np.ndarray, np.ndarray]]:
+    """Each kind, with its amount and where it holds."""
+    slowest = MIN_SPEED * sums.known
+    differs = sums.error > slowest
+    followed = sums.product / sums.expected_square.clip(_TINY)
+    is_missing = (followed < MIN_FOLLOWED) & (sums.speed < MAX_MISSING_SPEED * sums.expected_speed)
+    yield "missing_motion", followed, differs & is_missing
+    relative_error = sums.error / np.maximum(sums.expected_speed, slowest).clip(_TINY)
+    yield "wrong_motion", relative_error, differs & ~is_missing & (relative_error > MAX_MOTION_ERROR)
+
+
+# -- ground -----------------------------------------------------------------------------------------------------------------------
+
+EXPANDING = 0.7
+"""Share of the variance of the flow that a zoom explains while the camera travels ahead."""
+MIN_ZOOM_AREA = 0.08
+"""Of tracked scenery, from which a zoom is fitted."""
+LAGGING, CREEP = 0.5, 0.05
+"""Shares of that zoom: below which ground lags, and which the flow lends even to a thing that travels along."""
+
+
+class Zoom(NamedTuple):
+    """The flow pan + rate * (place - center) that is nearest to another one.
+
+    Attributes:
+        rate: pixels per frame, for each cell from the center.
+        flow: [h,w,2].
+    """
+
+    rate: float
+    flow: np.ndarray
+
+    @classmethod
+    def fitted(cls, flow: np.ndarray, cells: np.ndarray) -> Zoom:
+        """By least squares, to some cells of a flow [h,w,2]."""
+        places = np.indices(flow.shape[1::-1]).T
+        offsets = places - places[cells].mean(axis=0)
+        rate = (offsets * flow)[cells].sum() / (offsets[cells] ** 2).sum()
+        return cls(rate, flow[cells].mean(axis=0) + rate * offsets)
 
 
 def ground(changes: Changes) -> Evidence:
@@ -201,82 +337,164 @@ def ground(changes: Changes) -> Evidence:
     The upper half of the frame then expands like a zoom. The ground is nearer, so it must move at least as fast as that zoom says.
     A hood, a caption or a followed subject comes no closer at all, and mostly leaves a row of ground in view that does.
     """
-    flows, tracked = _averaged(changes.flow), _averaged(np.isfinite(trusted_flow(changes)[..., 0])) > 0.5
-    places = np.indices(flows.shape[2:0:-1]).T
-    is_low = places[..., 1] >= len(places) // 2
-    followed, lag, num_traveling = np.full(len(flows), np.nan), np.zeros(tracked.shape), 0
+    flows = _averaged(changes.flow)
+    tracked = _averaged(is_tracked(changes)) > 0.5
+    is_low = np.indices(tracked.shape[1:])[0] >= tracked.shape[1] // 2
+    followed = np.full(len(flows), np.nan)
+    lag = np.zeros(tracked.shape)
+    num_traveling = 0
     for index, (flow, known) in enumerate(zip(flows, tracked, strict=True)):
-        if (scene := known & ~is_low).mean() < MIN_AREA:
+        if (zoom := _travel(flow, known & ~is_low)) is None:
             continue
-        offsets, pan = places - places[scene].mean(axis=0), flow[scene].mean(axis=0)
-        rate = (offsets * flow)[scene].sum() / (offsets[scene] ** 2).sum()
-        zoom = pan + rate * offsets
-        own, least = np.sign(rate) * flow[..., 1], np.sign(rate) * zoom[..., 1]
-        below = is_low & (least > abs(rate))  # by a cell, from the focus of expansion
+        # Vertical speeds, positive in the direction in which the ground should move.
+        own = np.sign(zoom.rate) * flow[..., 1]
+        least = np.sign(zoom.rate) * zoom.flow[..., 1]
+        below = is_low & (least > abs(zoom.rate))  # by a cell, from the focus of expansion
         near = below & (least > MIN_SPEED)
-        if near.mean() < MIN_AREA or zoom[scene].var(axis=0).sum() < EXPANDING * flow[scene].var(axis=0).sum():
+        if near.mean() < MIN_AREA:
             continue
         num_traveling += 1
-        stays = near & known & (np.abs(own) < MIN_FOLLOWED * least)
-        if stays.sum() > near.sum() / 2 and (below & (own > least)).mean(axis=1).max() < 0.5:
-            followed[index], lag[index] = np.median(own[stays] / least[stays]), (least - own) * stays
+        lags = near & known & (np.abs(own) < LAGGING * least)
+        has_moving_row = (below & (own > least)).mean(axis=1).max() >= 0.5
+        if lags.sum() > near.sum() / 2 and not has_moving_row:
+            followed[index] = np.median(own[lags] / least[lags])
+            lag[index] = (least - own) * lags
     lasts = np.isfinite(followed).sum() > max(WINDOW, num_traveling / 2) and np.nanmedian(followed) > CREEP
     return Evidence("still_ground", np.where(lasts, followed, np.nan), lag)
 
 
+def _travel(flow: np.ndarray, scenery: np.ndarray) -> Zoom | None:
+    """The zoom of the scenery, if there is enough of it and a zoom explains its flow."""
+    if scenery.mean() < MIN_ZOOM_AREA:
+        return None
+    zoom = Zoom.fitted(flow, scenery)
+    return zoom if zoom.flow[scenery].var(axis=0).sum() >= EXPANDING * flow[scenery].var(axis=0).sum() else None
+
+
+# -- warping ----------------------------------------------------------------------------------------------------------------------
+
+WARPED_AREA = 0.25
+"""A real subject that bends slowly reaches half of it."""
+SWAY_SPEED, SWAY_SHARE = 0.03, 1 / 3
+"""Averaged over a window: above the noise of the flow, and above what that adds to faster motion."""
+INTACT = 0.5
+"""Share of its contrast by which texture changes when it is only bent. Leaves, water and limbs change more."""
+
+
 def warping(changes: Changes) -> Evidence:
     """Intact texture that sways all over the frame, each part in its own way. Rivers and clouds keep their direction instead."""
-    flows = _averaged(changes.flow)
     is_intact = (has_texture(changes) & (changes.match > TRACKED)).all(axis=0)  # nothing passes before it
     is_intact &= changes.residual.mean(axis=0) < INTACT * changes.fine.mean(axis=0)
-    y, x = np.nonzero(is_intact)
-    basis = np.linalg.qr(np.c_[x**0, x, y, x * x, x * y, y * y])[0]  # a camera or a large subject makes about a quadratic flow
-    rest = flows[:, y, x] - basis @ (basis.T @ flows[:, y, x])
-    bent = np.zeros_like(changes.fine)
-    bent[:, y, x] = np.minimum(_length(rest - rest.mean(axis=0)), _length(flows[:, y, x]))
-    warps = bent > np.maximum(SWAY, _averaged(_length(changes.flow)) / 3)
-    where = warps & (warps.mean(axis=(1, 2), keepdims=True) > WARPED_AREA * _is_lit(changes).mean())
-    lasts = where.any(axis=(1, 2)).sum() > max(WINDOW, len(where) / 2)
-    return _evidence("warping", bent * WINDOW / (CELL * bent.shape[1]), where & lasts)
+    rows, columns = np.nonzero(is_intact)
+    flows = _averaged(changes.flow)[:, rows, columns]
+    local = without_quadratic(flows, columns, rows)
+    sway = np.zeros_like(changes.fine)
+    sway[:, rows, columns] = np.minimum(_length(local - local.mean(axis=0)), _length(flows))
+    warps = sway > np.maximum(SWAY_SPEED, SWAY_SHARE * _averaged(_length(changes.flow)))
+    warps &= _frame_means(warps) > WARPED_AREA * _is_lit(changes).mean()
+    lasts = warps.any(axis=(1, 2)).sum() > max(WINDOW, len(warps) / 2)
+    height_pixels = CELL * sway.shape[1]
+    return _evidence("warping", sway * WINDOW / height_pixels, warps & lasts)
 
 
-def appearance(frame: Changes) -> list[float]:
-    """What `drift` needs of a frame: contrast and speed; log detail, Cr, Cb and saturation; and how these change along the flow."""
+def without_quadratic(flows: np.ndarray, x: np.ndarray, y: np.ndarray) -> np.ndarray:
+    """Flows [T,N,2] at N places without their least-squares quadratic, which is about what a camera or a large subject makes."""
+    basis, _ = np.linalg.qr(np.column_stack([np.ones_like(x), x, y, x * x, x * y, y * y]))
+    return flows - basis @ (basis.T @ flows)
+
+
+# -- drift ------------------------------------------------------------------------------------------------------------------------
+
+BLUR_DRIFT, COLOR_DRIFT_LEVELS = 0.15, 4.0
+"""Share of the detail that is lost over a shot, and color that is gained."""
+STEADY_TREND = 0.85
+"""The correlation with time that makes a change a drift."""
+FADED = 0.6
+"""Share of the contrast that is left at the end of a shot that fades; blur leaves more."""
+END_SHARE, MIN_END_FRAMES = 1 / 8, 3
+"""Of a shot, which stand for its beginning and for its end."""
+BLURRING_FACTOR, BLURRING_SPEED = 2.0, 1.0
+"""Motion blurs a shot whose last speed is above factor * (first speed + this speed)."""
+
+
+class Appearance(NamedTuple):
+    """What `drift` needs of a frame: means over its cells. A step is the change from the frame before, along the flow."""
+
+    contrast: float
+    speed: float
+    log_detail: float
+    cr: float
+    cb: float
+    saturation: float
+    log_detail_step: float
+    cr_step: float
+    cb_step: float
+    saturation_step: float
+
+
+def appearance(frame: Changes) -> Appearance:
+    """That of a frame, without its black bars."""
     cells = _is_lit(frame) if _is_lit(frame).any() else np.ones_like(frame.fine, bool)
-    now, before = (
-        np.c_[np.log(fine[cells] + NOISE), color[cells, 1:], _length(color[cells, 1:])]
-        for fine, color in ((frame.fine, frame.color), (frame.fine_before, frame.color - frame.shift))
-    )
-    tracked = np.average(now - before, axis=0, weights=1 / (1 + frame.residual[cells]))
-    return [frame.coarse[cells].mean() + NOISE, _length(frame.flow[cells]).mean(), *now.mean(axis=0), *tracked]
+
+    def looks(fine: np.ndarray, color: np.ndarray) -> np.ndarray:
+        chroma = color[cells, 1:]
+        return np.column_stack([np.log(fine[cells] + NOISE), chroma, _length(chroma)])
+
+    now = looks(frame.fine, frame.color)
+    before = looks(frame.fine_before, frame.color - frame.shift)
+    steps = np.average(now - before, axis=0, weights=1 / (1 + frame.residual[cells]))
+    return Appearance(frame.coarse[cells].mean() + NOISE, _length(frame.flow[cells]).mean(), *now.mean(axis=0), *steps)
 
 
 def drift(appearances: Sequence[float]) -> Iterator[tuple[str, float]]:
-    """Kind and amount of what changes steadily over a shot, from the `appearance` of one frame after another.
+    """Kind and amount of what changes steadily over a shot, from the numbers of one `Appearance` after another.
 
     New scenery changes the means of a frame, and errors add up along the flow; only a drift shows in both.
     """
-    looks = np.array(appearances).reshape(-1, 10)
-    looks[:, 6:] = looks[:, 6:].cumsum(axis=0)
-    count = max(len(looks) // 8, 3)
-    first, last = np.median(looks[:count], axis=0), np.median(looks[-count:], axis=0)
-    contrast = last[0] / first[0]
-    if len(looks) < WINDOW or not FADED < contrast < 1 / FADED:
+    shot = np.array(appearances, np.float32).view([(name, np.float32) for name in Appearance._fields])
+    first_contrast, last_contrast = _ends(shot["contrast"])
+    contrast = last_contrast / first_contrast
+    if len(shot) < WINDOW or not FADED < contrast < 1 / FADED:
         return
-    overall, tracked = (last - first)[2:].reshape(2, 4)
-    agreed = np.median([overall, tracked, np.zeros(4)], axis=0)
-    lost, color = 1 - np.exp(agreed[0]) / min(contrast, 1), agreed[1:]
-    is_motion_blur = last[1] > 2 * (first[1] + 2 * MIN_SPEED)
-    if lost > BLUR_DRIFT and not is_motion_blur and _trend(-looks[:, 6]) > STEADY_TREND:
-        yield "blur_drift", lost
-    levels = max(np.hypot(*color[:2]), abs(color[2]))
-    if levels > COLOR_DRIFT and _length(color) > _length(overall[1:]) / 2 and _trend(looks[:, 7:] @ color) > STEADY_TREND:
+
+    tracked_detail = shot["log_detail_step"].cumsum()
+    lost = 1 - np.exp(agreed_change(shot["log_detail"], tracked_detail)) / min(contrast, 1)
+    first_speed, last_speed = _ends(shot["speed"])
+    is_motion_blur = last_speed > BLURRING_FACTOR * (first_speed + BLURRING_SPEED)
+    if lost > BLUR_DRIFT and not is_motion_blur and trend(-tracked_detail) > STEADY_TREND:
+        yield "blur_drift", float(lost)
+
+    colors = np.column_stack([shot["cr"], shot["cb"], shot["saturation"]])
+    tracked_colors = np.column_stack([shot["cr_step"], shot["cb_step"], shot["saturation_step"]]).cumsum(axis=0)
+    gained = cr, cb, saturation = agreed_change(colors, tracked_colors)
+    levels = max(np.hypot(cr, cb), abs(saturation))
+    is_most_of_change = _length(gained) > _length(_change(colors)) / 2
+    if levels > COLOR_DRIFT_LEVELS and is_most_of_change and trend(tracked_colors @ gained) > STEADY_TREND:
         yield "color_drift", levels
 
 
-def _trend(values: np.ndarray) -> float:
+def agreed_change(first: np.ndarray, second: np.ndarray) -> np.ndarray:
+    """The smaller of the changes over a shot that two series [T,...] show; 0 if they differ in sign."""
+    return np.median([_change(first), _change(second), np.zeros(first.shape[1:])], axis=0)
+
+
+def trend(values: np.ndarray) -> float:
     """Spearman's correlation with time."""
     return float(np.corrcoef(values.argsort(kind="stable"), np.arange(len(values)))[0, 1])
+
+
+def _ends(series: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+    """The medians of the beginning and of the end of a shot."""
+    count = max(int(END_SHARE * len(series)), MIN_END_FRAMES)
+    return np.median(series[:count], axis=0), np.median(series[-count:], axis=0)
+
+
+def _change(series: np.ndarray) -> np.ndarray:
+    first, last = _ends(series)
+    return last - first
+
+
+# -- what the rules share ---------------------------------------------------------------------------------------------------------
 
 
 def _unexplained(changes: Changes) -> np.ndarray:
@@ -286,17 +504,27 @@ def _unexplained(changes: Changes) -> np.ndarray:
 
 def _is_lit(changes: Changes) -> np.ndarray:
     """The cells outside black bars."""
-    return changes.color[..., 0] > 8 * NOISE
+    return changes.color[..., 0] > BLACK_LEVELS
 
 
 def _length(vectors: np.ndarray) -> np.ndarray:
     return np.linalg.norm(vectors, axis=-1)
 
 
+def _dot(first: np.ndarray, second: np.ndarray) -> np.ndarray:
+    return (first * second).sum(axis=-1)
+
+
+def _frame_means(values: np.ndarray) -> np.ndarray:
+    """[T,h,w,...] -> [T,1,1,...]."""
+    return values.mean(axis=(1, 2), keepdims=True)
+
+
 def _windows(values: np.ndarray) -> np.ndarray:
     """[T,...] -> [T,...,WINDOW]: the frames around each, or the first or last ones."""
     size = min(WINDOW, len(values))
-    return sliding_window_view(values, size, axis=0)[(np.arange(len(values)) - size // 2).clip(0, len(values) - size)]
+    starts = (np.arange(len(values)) - size // 2).clip(0, len(values) - size)
+    return sliding_window_view(values, size, axis=0)[starts]
 
 
 def _averaged(values: np.ndarray) -> np.ndarray:
@@ -309,20 +537,26 @@ def _neighbors(values: np.ndarray, distance: int) -> tuple[np.ndarray, np.ndarra
     return values.take(frames - distance, axis=0, mode="clip"), values.take(frames + distance, axis=0, mode="clip")
 
 
+def _wide_area(is_lit: np.ndarray) -> float:
+    """`WIDE_AREA` of the image within its black bars."""
+    return max(MIN_AREA, WIDE_AREA * is_lit.mean())
+
+
 def _widespread(cells: np.ndarray, changes: Changes) -> np.ndarray:
     """bool [T,h,w], in the frames where they cover much of the image."""
-    return cells & (cells.mean(axis=(1, 2), keepdims=True) > max(MIN_AREA, WIDE_AREA * _is_lit(changes).any(axis=0).mean()))
+    return cells & (_frame_means(cells) > _wide_area(_is_lit(changes).any(axis=0)))
 
 
 def _regions(cells: np.ndarray, min_area: float) -> np.ndarray:
     """bool [T,h,w] without the connected regions that cover less than a share of the frame."""
     kept = np.zeros_like(cells)
-    for index in np.flatnonzero(cells.any(axis=(1, 2))):
-        regions = cv2.connectedComponents(cells[index].astype(np.uint8))[1]
-        kept[index] = cells[index] & (np.bincount(regions.ravel()) >= min_area * regions.size)[regions]
+    for index, frame in enumerate(cells):
+        for region in components(frame, min_pixels=min_area * frame.size):
+            kept[index][region.window] |= region.mask
     return kept
 
 
 def _evidence(kind: str, values: np.ndarray, where: np.ndarray) -> Evidence:
-    heat, count = values * where, where.sum(axis=(1, 2))
+    heat = values * where
+    count = where.sum(axis=(1, 2))
     return Evidence(kind, np.where(count, heat.sum(axis=(1, 2)) / count.clip(1), np.nan), heat)

@@ -19,7 +19,7 @@ from vidgen.media import images
 from vidgen.media.frames import open_source
 from vidgen.single_image.cinemagraph.detection import CLASSES, find_regions, has_clouds, refined
 from vidgen.single_image.cinemagraph.motion import Arrow, estimate_motion
-from vidgen.single_image.cinemagraph.regions import Kind, read_regions, to_colors, within
+from vidgen.single_image.cinemagraph.regions import RegionKind, read_regions, to_colors, within
 from vidgen.single_image.cinemagraph.rendering import render_loop
 from vidgen.single_image.cinemagraph.steering import Steering, largest_side
 from vidgen.single_image.clips import loop_gap
@@ -33,7 +33,7 @@ PHOTO = (128 + 30 * GRAIN / GRAIN.std()).clip(0, 255).astype(np.uint8)[..., None
 def regions_of(**boxes):
     regions = np.zeros(SIZE, np.uint8)
     for name, box in boxes.items():
-        regions[box] = Kind[name.upper()]
+        regions[box] = RegionKind[name.upper()]
     return regions
 
 
@@ -117,9 +117,9 @@ def test_outlines_follow_the_photo_and_leave_out_masts_and_the_sun():
     photo[10:84, 60] -= 30
     cv2.circle(photo, (180, 30), 6, (255, 255, 240), cv2.FILLED)
     probabilities = np.zeros((16, 24, len(CLASSES)), np.float32)
-    probabilities[..., Kind.SKY] = np.interp(range(16), (5, 10), (0.95, 0.05))[:, None]
-    probabilities[..., Kind.STILL] = 1 - probabilities[..., Kind.SKY]
-    sky = refined(probabilities, photo) == Kind.SKY
+    probabilities[..., RegionKind.SKY] = np.interp(range(16), (5, 10), (0.95, 0.05))[:, None]
+    probabilities[..., RegionKind.STILL] = 1 - probabilities[..., RegionKind.SKY]
+    sky = refined(probabilities, photo) == RegionKind.SKY
     assert sky[:83, 63:160].all()
     assert sky[84:].sum() + sky[10:, 60].sum() + sky[24:37, 174:187].sum() == 0
     assert has_clouds(PHOTO, sky)
@@ -130,13 +130,13 @@ def test_a_branch_that_the_head_takes_for_sky_is_still():
     photo = PHOTO // 16 + np.uint8([110, 150, 240])
     photo[40:45] = 20
     probabilities = np.zeros((16, 24, len(CLASSES)), np.float32)
-    probabilities[..., Kind.SKY] = 1
-    sky = refined(probabilities, photo) == Kind.SKY
+    probabilities[..., RegionKind.SKY] = 1
+    sky = refined(probabilities, photo) == RegionKind.SKY
     assert not sky[40:45].any()
     assert sky[48:].all()
 
 
-@pytest.mark.parametrize("kind", list(Kind)[1:])
+@pytest.mark.parametrize("kind", list(RegionKind)[1:])
 @pytest.mark.parametrize("box", [np.s_[:], np.s_[80, 80], np.s_[-1], np.s_[:, 0]])
 def test_regions_of_any_shape_render(kind, box):
     regions = regions_of(**{kind.name: box})
@@ -187,8 +187,8 @@ def test_the_command_follows_corrections_and_says_what_moves(files, capsys):
     corrections = "--only water --arrow 9,150:-1,0 --freeze mask.png --save-mask saved.png"
     result = run(f"animate a.png --mask kinds.png {corrections} --num-frames 4 -o frames/", capsys)
     assert (result["description"], result["fps"]) == ("water flows left; the rest is still", 24)
-    moves = (LANDSCAPE == Kind.LAKE) & ~MASK
-    assert np.array_equal(read_regions("saved.png", PHOTO), moves * Kind.RIVER)
+    moves = (LANDSCAPE == RegionKind.LAKE) & ~MASK
+    assert np.array_equal(read_regions("saved.png", PHOTO), moves * RegionKind.RIVER)
     changes = np.ptp([frame.pixels for frame in open_source("frames")], axis=0)
     assert changes[~moves].max() == 0 < np.median(changes[moves])
 
@@ -205,7 +205,7 @@ def test_without_the_network_all_moves_but_what_is_frozen(caplog):
 def test_the_head_finds_what_the_example_mask_shows_and_nothing_in_a_portrait(real_weights):
     photo = images.read_image(EXAMPLES / "lake.jpg")
     found = find_regions(photo)
-    assert found[[60, 380, 650], 300].tolist() == [Kind.SKY, Kind.STILL, Kind.LAKE]
+    assert found[[60, 380, 650], 300].tolist() == [RegionKind.SKY, RegionKind.STILL, RegionKind.LAKE]
     assert (found == read_regions(EXAMPLES / "lake-mask.png", photo)).mean() > 0.97
-    assert (find_regions(np.tile(photo[::4, ::4], (1, 6, 1)))[:30] == Kind.SKY).mean() > 0.8  # a panorama
+    assert (find_regions(np.tile(photo[::4, ::4], (1, 6, 1)))[:30] == RegionKind.SKY).mean() > 0.8  # a panorama
     assert not find_regions(skimage.data.astronaut()).any()

@@ -20,9 +20,9 @@ import cv2
 import numpy as np
 from fluid_head import label, points
 
+from vidgen.imaging.masks import distance_to
 from vidgen.media import images
 from vidgen.media.frames import open_source
-from vidgen.single_image.cinemagraph.grids import distance_to
 from vidgen.single_image.images import resize_mask
 
 PHOTOS = {

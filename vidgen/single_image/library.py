@@ -28,7 +28,7 @@ from vidgen.networks import patches
 from vidgen.single_image import training
 from vidgen.single_image.budget import TrainingPlan
 from vidgen.single_image.cinemagraph import rendering
-from vidgen.single_image.cinemagraph.motion import Motion
+from vidgen.single_image.cinemagraph.motion import PhotoMotion
 from vidgen.single_image.cinemagraph.steering import NothingFoundError, Steering, largest_side, steered_motion
 from vidgen.single_image.clips import at_side, clip_variation
 from vidgen.single_image.images import MAX_SIDE, InputImage, check_size, difference_mask, frozen, read_image, size_text
@@ -62,7 +62,7 @@ class Animation:
     frame_rate: Fraction
     original: Sequence[np.ndarray]
     num_frames: int | None = None
-    motion: Motion | None = None
+    motion: PhotoMotion | None = None
 
     def save(self, path: str | Path, *, quality: Quality = "good", overwrite: bool = False) -> Path:
         """Generate the frames and write them: .mp4 .webm .mkv .gif .apng .webp, or a folder of PNG files.

@@ -1,11 +1,17 @@
-"""Smooth maps over a photo, which are computed on coarser grids."""
+"""Smooth maps over a photo, which are computed on coarser grids.
+
+Lengths are in *extents*, so that they hold at any resolution. A grid is given by its *cells* along one extent.
+"""
 
 from __future__ import annotations
 
 import cv2
 import numpy as np
 
+from vidgen.imaging.masks import blurred
 from vidgen.single_image.images import Size
+
+_MIN_SIGMA_PIXELS = 0.3
 
 
 def grid_size(size: tuple[int, ...], side: int) -> Size:
@@ -24,25 +30,14 @@ def coordinates(size: tuple[int, ...]) -> np.ndarray:
     return np.dstack(np.meshgrid(np.arange(size[1], dtype=np.float32), np.arange(size[0], dtype=np.float32)))
 
 
-def blurred(values: np.ndarray, sigma: float) -> np.ndarray:
-    """A Gaussian blur of [H,W] or [H,W,C] in float32; `sigma` is a share of the extent."""
-    return cv2.GaussianBlur(values.astype(np.float32, copy=False), (0, 0), max(0.3, sigma * extent(values.shape)))
+def smoothed(values: np.ndarray, sigma_extents: float) -> np.ndarray:
+    """`blurred` by the same share of the photo on any grid."""
+    return blurred(values, max(_MIN_SIGMA_PIXELS, sigma_extents * extent(values.shape)))
 
 
 def gradient(values: np.ndarray) -> np.ndarray:
     """Change of float32 [H,W] per pixel to the right and down, [H,W,2]."""
     return np.dstack(np.gradient(values)[::-1])
-
-
-def distance_to(mask: np.ndarray) -> np.ndarray:
-    """Pixels to the nearest pixel of a mask, float32 [H,W]; very many if it is empty."""
-    return cv2.distanceTransform((~mask).view(np.uint8), cv2.DIST_L2, 5).clip(max=1e5)
-
-
-def nearest(values: np.ndarray, known: np.ndarray) -> np.ndarray:
-    """[H,W,...] with the value of the nearest known pixel everywhere."""
-    _, labels = cv2.distanceTransformWithLabels((~known).view(np.uint8), cv2.DIST_L2, 5, labelType=cv2.DIST_LABEL_PIXEL)
-    return values[known][labels - 1]
 
 
 def sampled(values: np.ndarray, places: np.ndarray, border: int = cv2.BORDER_REFLECT) -> np.ndarray:

@@ -13,27 +13,57 @@ import numpy as np
 from vidgen.errors import ConfigError, InputError
 from vidgen.imaging.areas import connected_to
 from vidgen.imaging.conditions import resize_image
-from vidgen.single_image.cinemagraph.grids import blurred, coordinates, distance_to, extent, gradient, grid_size, nearest
-from vidgen.single_image.cinemagraph.regions import Kind, resize_regions
+from vidgen.imaging.masks import components, distance_to, nearest_filled
+from vidgen.single_image.cinemagraph.grids import coordinates, extent, gradient, grid_size, smoothed
+from vidgen.single_image.cinemagraph.regions import RegionKind, resize_regions
 from vidgen.single_image.images import resize_mask, size_text
 
-LAYERS = ([Kind.SKY], [Kind.SMOKE], [Kind.SEA, Kind.RIVER, Kind.FALL], [Kind.PAINTED])
+LAYERS = ([RegionKind.SKY], [RegionKind.SMOKE], [RegionKind.SEA, RegionKind.RIVER, RegionKind.FALL], [RegionKind.PAINTED])
 """Kinds that flow into one another. Lakes do not flow."""
-_SPEEDS = {Kind.SKY: 0.6, Kind.SEA: 1.2, Kind.RIVER: 2.0, Kind.FALL: 5.0, Kind.SMOKE: 1.0, Kind.PAINTED: 1.5}
+_SPEEDS = {
+    RegionKind.SKY: 0.6,
+    RegionKind.SEA: 1.2,
+    RegionKind.RIVER: 2.0,
+    RegionKind.FALL: 5.0,
+    RegionKind.SMOKE: 1.0,
+    RegionKind.PAINTED: 1.5,
+}
 """In the foreground, in thousandths of the extent per frame: about pixels per frame at 1280x720."""
 _PHRASES = {
-    Kind.SKY: "sky drifts",
-    Kind.SMOKE: "smoke drifts",
-    Kind.FALL: "water falls",
-    Kind.RIVER: "water flows",
-    Kind.SEA: "waves roll",
-    Kind.LAKE: "water ripples",
-    Kind.PAINTED: "the painted part flows",
+    RegionKind.SKY: "sky drifts",
+    RegionKind.SMOKE: "smoke drifts",
+    RegionKind.FALL: "water falls",
+    RegionKind.RIVER: "water flows",
+    RegionKind.SEA: "waves roll",
+    RegionKind.LAKE: "water ripples",
+    RegionKind.PAINTED: "the painted part flows",
 }
 _MIN_CROSSING = 16
 """Frames that crossing the photo takes at least; faster motion only flickers."""
 _GUIDANCE = 6.0
 """How much harder it is for water to cross a clear streak or bank than to follow it."""
+
+_FIELD_CELLS = 160
+_FIELD_BLUR_EXTENTS = 0.015
+_FAR_SIZE = 0.2
+"""Of things at the far end of level ground, against those at the bottom of the photo."""
+_MIN_GROUND_SHARE = 1 / 3
+"""Of the photo's height. Ground that takes less does not come all the way to the camera."""
+_SMOKE_DIRECTION = (0.4, -0.9)
+_SEA_ACROSS, _SEA_TOWARD = (0.4, 0.9), 0.5
+"""Waves roll to the side by at least and at most this, and toward the viewer by that: foreshortening halves motion in depth."""
+_FULL_SHORE_SHARE = 0.1
+"""Of the photo's height. A shore that is so much longer on one side turns the waves fully."""
+_RIVER_TOWARD = 0.3
+"""Added to the axis of a river, toward the viewer."""
+_DOWN_OR_RIGHT = (0.05, 1)
+"""Tells the downstream end of that axis."""
+_BANK_BLUR_EXTENTS, _BANK_NOISE = 0.015, 0.005
+_STREAK_CELLS, _STREAK_BLUR_EXTENTS, _STREAK_NOISE_LEVELS = 480, 0.002, 0.5
+_ORIENTATION_EXTENTS = 0.02
+"""Over this distance, streaks and banks have one direction."""
+_ARROW_REACH_CELLS = 2
+"""An arrow this near to a region is on it."""
 
 
 class Arrow(NamedTuple):
@@ -46,11 +76,11 @@ class Arrow(NamedTuple):
 
 
 @dataclass(frozen=True)
-class Motion:
+class PhotoMotion:
     """What moves in a photo, and how.
 
     Attributes:
-        regions: the `Kind` of each pixel, uint8 [H,W].
+        regions: the `RegionKind` of each pixel, uint8 [H,W].
         velocity: pixels per frame to the right and down, float32 [H,W,2].
         ripple: relative height of the ripples on lakes.
     """
@@ -67,11 +97,11 @@ class Motion:
             if (mask := self.regions == kind).any():
                 dx, dy = cv2.mean(self.velocity, mask.view(np.uint8))[:2]
                 way = ("right", "down", "left", "up")[round(2 * math.atan2(dy, dx) / math.pi)]
-                parts.append(phrase if kind == Kind.LAKE or (kind, way) == (Kind.FALL, "down") else f"{phrase} {way}")
+                parts.append(phrase if kind == RegionKind.LAKE or (kind, way) == (RegionKind.FALL, "down") else f"{phrase} {way}")
         return ", ".join(parts) + ("" if self.regions.all() else "; the rest is still")
 
 
-def estimate_motion(photo: np.ndarray, regions: np.ndarray, arrows: Sequence[Arrow] = (), speed: float = 1.0) -> Motion:
+def estimate_motion(photo: np.ndarray, regions: np.ndarray, arrows: Sequence[Arrow] = (), speed: float = 1.0) -> PhotoMotion:
     """The motion that suits the regions of a photo, uint8 [H,W,3]. An arrow steers the kind nearest to it; lakes then flow.
 
     Raises:
@@ -83,21 +113,24 @@ def estimate_motion(photo: np.ndarray, regions: np.ndarray, arrows: Sequence[Arr
     size = regions.shape[0], regions.shape[1]
     check_arrows(arrows, size, speed)
     regions, steered = _assigned(regions, arrows)
-    kinds = resize_regions(regions, grid_size(size, 160))
+    kinds = resize_regions(regions, grid_size(size, _FIELD_CELLS))
     streaks = _streaks(photo, regions, kinds.shape)
+
+    def field_of(kind: RegionKind, body: np.ndarray) -> np.ndarray:
+        if kind in steered:
+            return along_arrows(steered[kind], body, size)
+        return _natural(kind, body, kinds, streaks) * (_SPEEDS[kind] * extent(size) / 1000)
+
     velocity = np.zeros((*size, 2), np.float32)
     for layer in LAYERS:
-        field, known = np.zeros((*kinds.shape, 2), np.float32), np.isin(kinds, layer)
-        for kind in layer:
-            for body in _bodies(kinds, kind):
-                if kind in steered:
-                    field[body] = _along_arrows(steered[kind], body, size)[body]
-                else:
-                    field[body] = _natural(kind, body, kinds, streaks)[body] * (_SPEEDS[kind] * extent(size) / 1000)
-        if known.any():
-            field = speed * blurred(nearest(field, known), 0.015)
+        if (known := np.isin(kinds, layer)).any():
+            field = np.zeros((*kinds.shape, 2), np.float32)
+            for kind in layer:
+                for body in _bodies(kinds, kind):
+                    field[body] = field_of(kind, body)[body]
+            field = speed * smoothed(nearest_filled(field, known), _FIELD_BLUR_EXTENTS)
             np.copyto(velocity, resize_mask(field, size), where=np.isin(regions, layer)[..., None])
-    return Motion(regions, velocity, speed)
+    return PhotoMotion(regions, velocity, speed)
 
 
 def check_arrows(arrows: Sequence[Arrow], size: tuple[int, ...], speed: float) -> None:
@@ -109,7 +142,7 @@ def check_arrows(arrows: Sequence[Arrow], size: tuple[int, ...], speed: float) -
     for arrow in arrows:
         if not (0 <= arrow.x < size[1] and 0 <= arrow.y < size[0]):
             raise ConfigError(f"`arrow`: {arrow.x:g},{arrow.y:g} is outside the image of {size_text(size)}")
-        check_speed(speed * np.array(arrow[2:]), size, "arrow")
+        check_speed(speed * np.array([arrow.dx, arrow.dy]), size, "arrow")
 
 
 def check_speed(velocity: np.ndarray, size: tuple[int, ...], name: str) -> None:
@@ -127,28 +160,35 @@ def check_speed(velocity: np.ndarray, size: tuple[int, ...], name: str) -> None:
 
 
 def nearness(plane: np.ndarray) -> np.ndarray:
-    """Apparent size of things on level ground, bool [H,W], for each row, [H,1]: 0.2 at its far end, up to 1 at the bottom."""
-    far = int(plane.any(1).argmax())
+    """Apparent size of things on level ground, bool [H,W], for each row, [H,1]. It grows linearly, up to 1 at the bottom."""
+    far_row = int(plane.any(1).argmax())
     rows = np.arange(len(plane), dtype=np.float32)[:, None]
-    return 0.2 + 0.8 * (rows - far).clip(0) / max(len(plane) - far, len(plane) / 3)
+    depth_rows = max(len(plane) - far_row, _MIN_GROUND_SHARE * len(plane))
+    return _FAR_SIZE + (1 - _FAR_SIZE) * (rows - far_row).clip(0) / depth_rows
 
 
-def _natural(kind: Kind, body: np.ndarray, kinds: np.ndarray, streaks: np.ndarray) -> np.ndarray:
+def _natural(kind: RegionKind, body: np.ndarray, kinds: np.ndarray, streaks: np.ndarray) -> np.ndarray:
     """Velocity of a connected region relative to the speed of its kind, [h,w,2]."""
     everywhere = np.ones((*body.shape, 1), np.float32)
-    if kind == Kind.SKY:  # the root of the true perspective, which would shear tall clouds
+    if kind == RegionKind.SKY:  # level ground upside down, with the root of the true perspective, which would shear tall clouds
         return everywhere * (1, 0) * np.sqrt(nearness(body[::-1]))[::-1, None]
-    if kind == Kind.SMOKE:
-        return everywhere * (0.4, -0.9)
-    banks = gradient(blurred(kinds == Kind.STILL, 0.015))
-    if kind == Kind.SEA:  # toward the viewer and the side with more shore; foreshortening halves motion in depth
-        shore = banks[body, 0].sum() / (0.1 * len(body))
-        return everywhere * (math.copysign(np.clip(abs(shore), 0.4, 0.9), shore), 0.5) * nearness(body)[..., None]
-    resistance = np.eye(2) + _GUIDANCE * (streaks + _orientation(banks, 0.005)).reshape(*body.shape, 2, 2)
-    downstream = everywhere * (0, 1) if kind == Kind.FALL else _downstream(body, kinds == Kind.FALL)
-    direction = _unit(np.linalg.solve(resistance, downstream[..., None])[..., 0])
-    # Falling water gains speed on its way down, as near water seems to.
-    return direction * (np.sqrt(nearness(body)) if kind == Kind.FALL else nearness(kinds == kind))[..., None]
+    if kind == RegionKind.SMOKE:
+        return everywhere * _SMOKE_DIRECTION
+    banks = gradient(smoothed(kinds == RegionKind.STILL, _BANK_BLUR_EXTENTS))
+    if kind == RegionKind.SEA:
+        shore_on_right = banks[body, 0].sum() / (_FULL_SHORE_SHARE * len(body))
+        across = math.copysign(np.clip(abs(shore_on_right), *_SEA_ACROSS), shore_on_right)
+        return everywhere * (across, _SEA_TOWARD) * nearness(body)[..., None]
+    guides = streaks + structure_tensor(banks, _BANK_NOISE)
+    if kind == RegionKind.FALL:  # falling water gains speed on its way down, as near water seems to
+        return guided(everywhere * (0, 1), guides) * np.sqrt(nearness(body))[..., None]
+    return guided(_downstream(body, kinds == RegionKind.FALL), guides) * nearness(kinds == kind)[..., None]
+
+
+def guided(direction: np.ndarray, guides: np.ndarray) -> np.ndarray:
+    """Unit vectors [h,w,2] that turn from a rough direction d along the lines of a `structure_tensor` J: (I + guidance J)^-1 d."""
+    resistance = np.eye(2) + _GUIDANCE * guides.reshape(*guides.shape[:2], 2, 2)
+    return _unit(np.linalg.solve(resistance, direction[..., None])[..., 0])
 
 
 def _downstream(body: np.ndarray, falls: np.ndarray) -> np.ndarray:
@@ -156,49 +196,63 @@ def _downstream(body: np.ndarray, falls: np.ndarray) -> np.ndarray:
     places = coordinates(body.shape)
     if (falls := falls & connected_to(body, body | falls)).any():
         away = places - places[falls].mean(0)
-        return _unit(away * np.where(away[..., 1:] < 0, -1, 1))
-    axis = np.linalg.eigh(np.cov(places[body].T, bias=True))[1][:, 1]
-    return np.ones_like(places) * (axis * np.sign(axis @ (0.05, 1)) + (0, 0.3))
+        is_above = away[..., 1:] < 0
+        return _unit(away * np.where(is_above, -1, 1))
+    _, axes = np.linalg.eigh(np.cov(places[body].T, bias=True))
+    longest = axes[:, 1]
+    return np.ones_like(places) * (longest * np.sign(longest @ _DOWN_OR_RIGHT) + (0, _RIVER_TOWARD))
 
 
 def _streaks(photo: np.ndarray, regions: np.ndarray, size: tuple[int, ...]) -> np.ndarray:
-    """`_orientation` of the texture inside the regions, at `size`."""
-    gray = cv2.cvtColor(resize_image(photo, grid_size(photo.shape, 480)), cv2.COLOR_RGB2GRAY)
-    slopes = gradient(blurred(gray, 0.002)) * (resize_regions(regions, gray.shape) > 0)[..., None]
-    return resize_mask(_orientation(slopes, 0.5), (size[0], size[1]))
+    """The `structure_tensor` of the texture inside the regions, at `size`."""
+    gray = cv2.cvtColor(resize_image(photo, grid_size(photo.shape, _STREAK_CELLS)), cv2.COLOR_RGB2GRAY)
+    is_moving = resize_regions(regions, gray.shape) > 0
+    slopes = gradient(smoothed(gray, _STREAK_BLUR_EXTENTS)) * is_moving[..., None]
+    return resize_mask(structure_tensor(slopes, _STREAK_NOISE_LEVELS), (size[0], size[1]))
 
 
-def _orientation(slopes: np.ndarray, noise: float) -> np.ndarray:
-    """The structure tensor of slopes [h,w,2], as [h,w,4]; its trace is 1 where they are well above the noise."""
-    tensor = blurred(slopes[..., [0, 0, 1, 1]] * slopes[..., [0, 1, 0, 1]], 0.02)
-    return tensor / (tensor[..., :1] + tensor[..., 3:] + noise**2)
+def structure_tensor(slopes: np.ndarray, noise: float) -> np.ndarray:
+    """J / (trace J + noise^2), with J the local mean of g g^T of slopes g [h,w,2]; [h,w,4] as (xx, xy, yx, yy)."""
+    x, y = cv2.split(slopes)
+    tensor = smoothed(cv2.merge([x * x, x * y, y * x, y * y]), _ORIENTATION_EXTENTS)
+    trace = tensor[..., :1] + tensor[..., 3:]
+    return tensor / (trace + noise**2)
 
 
 def _assigned(regions: np.ndarray, arrows: Sequence[Arrow]) -> tuple[np.ndarray, dict[int, list[Arrow]]]:
     """The regions, with a river for a lake that has an arrow, and the arrows of each kind."""
     steered: dict[int, list[Arrow]] = {}
-    closest = nearest(regions, regions > 0) if arrows else regions
+    closest = nearest_filled(regions, regions > 0) if arrows else regions
     for arrow in arrows:
-        if (kind := int(closest[int(arrow.y), int(arrow.x)])) == Kind.LAKE:
-            kind, regions = Kind.RIVER, np.where(regions == Kind.LAKE, np.uint8(Kind.RIVER), regions)
+        kind = int(closest[int(arrow.y), int(arrow.x)])
+        if kind == RegionKind.LAKE:
+            kind = RegionKind.RIVER
+            regions = np.where(regions == RegionKind.LAKE, np.uint8(kind), regions)
         steered.setdefault(kind, []).append(arrow)
     return regions, steered
 
 
-def _along_arrows(arrows: Sequence[Arrow], body: np.ndarray, size: tuple[int, ...]) -> np.ndarray:
-    """Shepard's interpolation, [h,w,2], of the arrows on a region, or of all if it has none."""
-    starts, steps = np.hsplit(np.array(arrows, float), 2)
-    starts = starts * body.shape[::-1] / size[::-1]
-    own = distance_to(body)[tuple(starts.astype(int).T[::-1])] < 2
-    weights = (own if own.any() else 1) / (1 + np.square(coordinates(body.shape)[:, :, None] - starts).sum(3)) ** 2
+def along_arrows(arrows: Sequence[Arrow], body: np.ndarray, size: tuple[int, ...]) -> np.ndarray:
+    """The mean [h,w,2] of the arrows on a region, or of all if it has none, in a photo of (height, width).
+
+    Source: Shepard's interpolation, with the weights 1 / (1 + distance^2)^2.
+    """
+    starts = np.array([(arrow.x, arrow.y) for arrow in arrows], float) * body.shape[::-1] / size[::-1]
+    steps = np.array([(arrow.dx, arrow.dy) for arrow in arrows], float)
+    columns, rows = starts.astype(int).T
+    is_own = distance_to(body)[rows, columns] < _ARROW_REACH_CELLS
+    squared_distances = np.square(coordinates(body.shape)[:, :, None] - starts).sum(3)
+    weights = (is_own if is_own.any() else 1) / (1 + squared_distances) ** 2
     return weights @ steps / weights.sum(2, keepdims=True)
 
 
-def _bodies(kinds: np.ndarray, kind: Kind) -> Iterator[np.ndarray]:
+def _bodies(kinds: np.ndarray, kind: RegionKind) -> Iterator[np.ndarray]:
     """The connected regions of a kind; sky and sea go on behind whatever divides them."""
-    mask = (kinds == kind).view(np.uint8)
-    bodies = mask if kind in (Kind.SKY, Kind.SEA) else cv2.connectedComponents(mask)[1]
-    return (bodies == index for index in range(1, int(bodies.max()) + 1))
+    mask = kinds == kind
+    if kind not in (RegionKind.SKY, RegionKind.SEA):
+        yield from (body.in_frame(mask.shape) for body in components(mask))
+    elif mask.any():
+        yield mask
 
 
 def _unit(vectors: np.ndarray) -> np.ndarray:

@@ -9,12 +9,13 @@ import cv2
 import numpy as np
 
 from vidgen.imaging.areas import connected_to
+from vidgen.imaging.masks import distance_to, nearest_filled
 from vidgen.media import images
 from vidgen.media.masks import read_mask
-from vidgen.single_image.cinemagraph.grids import distance_to, extent, nearest
+from vidgen.single_image.cinemagraph.grids import extent
 
 
-class Kind(IntEnum):
+class RegionKind(IntEnum):
     """What a pixel shows. SMOKE includes steam and fire; PAINTED is whatever a user marks that was not recognized."""
 
     STILL = 0
@@ -27,20 +28,24 @@ class Kind(IntEnum):
     PAINTED = 7
 
 
-SUBSTANCES = {"sky": [Kind.SKY], "water": [Kind.LAKE, Kind.SEA, Kind.RIVER, Kind.FALL], "smoke": [Kind.SMOKE]}
+SUBSTANCES = {
+    "sky": [RegionKind.SKY],
+    "water": [RegionKind.LAKE, RegionKind.SEA, RegionKind.RIVER, RegionKind.FALL],
+    "smoke": [RegionKind.SMOKE],
+}
 _COLORS = np.frombuffer(bytes.fromhex("000000 87ceeb 20b2aa 4169e1 32cd32 da70d6 ff8c00 ffffff"), np.uint8).reshape(-1, 3)
 """Of each kind in saved masks. None is a primary color, with which people paint masks that mean no kind."""
-_TOUCH_UP = 0.08
-"""Share of the extent. Paint that stays this close to a found region corrects its outline; other paint is a new region."""
+_TOUCH_UP_EXTENTS = 0.08
+"""Paint that stays this close to a found region corrects its outline; other paint is a new region."""
 
 
 def within(found: np.ndarray, mask: np.ndarray) -> np.ndarray:
     """Regions in which exactly the mask, bool [H,W], moves, with the kinds that were found there."""
     known = mask & (found > 0)
     if not known.any():
-        return mask * np.uint8(Kind.PAINTED)
-    is_new = connected_to(distance_to(known) > _TOUCH_UP * extent(mask.shape), mask & ~known)
-    return np.where(is_new, np.uint8(Kind.PAINTED), nearest(found, known) * mask)
+        return mask * np.uint8(RegionKind.PAINTED)
+    is_new = connected_to(distance_to(known) > _TOUCH_UP_EXTENTS * extent(mask.shape), mask & ~known)
+    return np.where(is_new, np.uint8(RegionKind.PAINTED), nearest_filled(found, known) * mask)
 
 
 def resize_regions(regions: np.ndarray, size: tuple[int, ...]) -> np.ndarray:

@@ -2,47 +2,80 @@
 
 from __future__ import annotations
 
+import functools
 import math
 from collections.abc import Iterator
+from typing import NamedTuple
 
 import cv2
 import numpy as np
 
 from vidgen.imaging.areas import box_of
-from vidgen.single_image.cinemagraph.grids import blurred, coordinates, distance_to, extent, grid_size, nearest, sampled
-from vidgen.single_image.cinemagraph.motion import LAYERS, Motion, nearness
-from vidgen.single_image.cinemagraph.regions import Kind
+from vidgen.imaging.masks import blurred, distance_to, nearest_filled
+from vidgen.single_image.cinemagraph.grids import coordinates, extent, grid_size, sampled, smoothed
+from vidgen.single_image.cinemagraph.motion import LAYERS, PhotoMotion, nearness
+from vidgen.single_image.cinemagraph.regions import RegionKind
 from vidgen.single_image.images import resize_mask
 
 FRAME_RATE, NUM_FRAMES = 24, 72
 
-_TRAVEL = 0.06
-"""Share of the extent that things flow in a cycle. More distorts them, less makes the repetition obvious."""
-_MIN_CYCLE = 12
-"""Frames; a shorter cycle flickers."""
-_DISSOLVE = 0.35
-"""Share of a cycle in which a place changes from one copy to the other."""
-_MARGIN, _FADE = 0.004, 0.025
-"""Shares of the extent inside an outline: where colors may belong to still things, and where motion fades without an edge."""
-_EDGE = 40
-"""Levels of 255 across an outline that make it the edge of a thing in front."""
-_GRID, _NUM_STEPS = 240, 16
-"""Resolution of smooth maps: cells along the extent, and steps along a cycle."""
-_WAVES = ((0.05, 36), (0.025, 24), (0.014, 18))
-"""Ripples in the foreground: wavelength as a share of the extent, and period in frames, which grows with its root."""
+_CELLS = 240
+"""The resolution of smooth maps."""
+_MARGIN_EXTENTS, _FADE_EXTENTS = 0.004, 0.025
+"""Inside an outline: where colors may belong to still things, and where motion fades if the photo has no edge there."""
+_EDGE_LEVELS = 40
+"""Across an outline, which make it the edge of a thing in front."""
+_EDGE_REACH_EXTENTS = 0.0125
+
+_TRAVEL_EXTENTS = 0.06
+"""How far things flow in a cycle. More distorts them, less makes the repetition obvious."""
+_SPEED_PERCENTILE = 90
+_MIN_CYCLE_FRAMES = 12
+"""A shorter cycle flickers."""
+_NUM_STEPS = 16
+"""Along a cycle."""
+_FIELD_BLUR_CELLS = 1.5
+_DISSOLVE_CYCLES = 0.35
+"""In which a place changes from one copy to the other."""
+_CROSSFADE_SHARE = 0.05
+"""Of a plain crossfade in that change. No copy then has the weight 0 within a cycle, so that confidence can decide."""
+_PATCH_TRAVELS, _GRAIN_TRAVELS = 1 / 2, 1 / 20
+"""The size of the patches that change copies together, and of the finest texture that their outlines follow."""
+_TEXTURE_WEIGHT = 0.5
+"""Against chance, in the order of those patches."""
+_TRUSTED_EXTENTS, _UNTRUSTED_SHARE = 0.025, 0.3
+"""Confidence in a copy rises over this distance inside the outline, after this share of it."""
+_MIN_CONFIDENCE = 0.02
+_WEIGHT_GAIN = 1e4
+"""OpenCV adds 1e-5 to the sum of weights, which would darken places with little confidence."""
+_BROAD_EXTENTS = 0.06
+"""Wider things in a current stay in their place."""
+
+_RIPPLE_CELLS = 960
+_RIPPLES = ((0.05, 36), (0.025, 24), (0.014, 18))
+"""In the foreground: the wavelength in extents, and the period in frames, which grows with its root."""
+_RIPPLE_ASPECT = 5
+"""Seen at a low angle, waves look this many times as wide as high."""
+_STEEPNESS = 0.045
+"""Displacement over wavelength."""
+_SHORE_EXTENTS = 0.01
+"""Over this distance, ripples die down."""
+_NUM_WAVES = 12
+_WAVE_RADIANS, _WAVE_LENGTHS = (-1, 1), (0.7, 1.4)
+"""The ranges of their directions, from that toward the viewer, and of their relative lengths."""
 
 
 def render_loop(
-    photo: np.ndarray, motion: Motion, num_frames: int = NUM_FRAMES, *, step: int = 1, seed: int = 0
+    photo: np.ndarray, motion: PhotoMotion, num_frames: int = NUM_FRAMES, *, step: int = 1, seed: int = 0
 ) -> Iterator[np.ndarray]:
     """Every `step`-th frame of the loop, uint8 [H,W,3] like the photo."""
     random = np.random.default_rng(seed)
     layers: list[_Layer] = []
     for kinds in LAYERS:
         if (mask := np.isin(motion.regions, kinds)).any():
-            layer_type = _Current if Kind.RIVER in kinds else _Advection
+            layer_type = _Current if RegionKind.RIVER in kinds else _Advection
             layers.append(layer_type(photo, mask, motion.velocity, num_frames, random))
-    if (mask := motion.regions == Kind.LAKE).any():
+    if (mask := motion.regions == RegionKind.LAKE).any():
         layers.append(_Ripples(photo, mask, motion.ripple, num_frames, random))
     for index in range(0, num_frames, step):
         frame = photo.copy()
@@ -55,16 +88,20 @@ class _Layer:
     """A region as a texture that goes on behind the still things around it. All maps cover the box around the region."""
 
     def __init__(self, photo: np.ndarray, mask: np.ndarray) -> None:
-        self.box, self.extent = box_of(mask) or np.s_[:, :], extent(mask.shape)
+        self.box = box_of(mask) or np.s_[:, :]
+        self.extent = extent(mask.shape)
         self.depth = distance_to(~mask)[self.box]
         self.size = self.depth.shape[0], self.depth.shape[1]
-        margin, fade = np.minimum(self.extent * np.array([_MARGIN, _FADE]), (1 + self.depth.max()) / 2).tolist()
-        self.texture = self.moving_part(nearest(photo[self.box], self.depth >= margin))
+        half_depth = float(1 + self.depth.max()) / 2  # a narrow region moves too
+        margin = min(_MARGIN_EXTENTS * self.extent, half_depth)
+        fade = min(_FADE_EXTENTS * self.extent, half_depth)
+        self.texture = self.moving_part(nearest_filled(photo[self.box], self.depth >= margin))
         hardness = resize_mask(_hardness(photo, mask), mask.shape)[self.box]
-        self.alpha = (self.depth / (fade + hardness * (margin - fade))).clip(0, 1)
+        self._alpha = (self.depth / (fade + hardness * (margin - fade))).clip(0, 1)
+        self._rest = 1 - self._alpha
         # Bilinear samples of a doubled texture with four channels are about as sharp as bicubic ones, and several times as fast.
         self._doubled = cv2.resize(cv2.cvtColor(self.texture, cv2.COLOR_RGB2RGBA), None, fx=2, fy=2, interpolation=cv2.INTER_CUBIC)
-        self._rest, self._places = 1 - self.alpha, 2 * coordinates(self.size) + 0.5
+        self._places = 2 * coordinates(self.size) + 0.5
 
     def grid(self, side: int) -> tuple[int, int]:
         """The size of the box if the extent of the photo were at most `side`."""
@@ -84,7 +121,7 @@ class _Layer:
 
     def draw(self, frame: np.ndarray, time: float) -> None:
         """Add the change of the texture, which keeps the soft edges of still things as they are."""
-        moved = cv2.blendLinear(self.at(time), self.texture, self.alpha, self._rest)
+        moved = cv2.blendLinear(self.at(time), self.texture, self._alpha, self._rest)
         frame[self.box] = cv2.add(frame[self.box], cv2.subtract(moved, self.texture, dtype=cv2.CV_16S), dtype=cv2.CV_8U)
 
 
@@ -101,50 +138,81 @@ class _Advection(_Layer):
         self, photo: np.ndarray, mask: np.ndarray, velocity: np.ndarray, num_frames: int, random: np.random.Generator
     ) -> None:
         super().__init__(photo, mask)
-        grid, inside, velocity = self.grid(_GRID), mask[self.box], velocity[self.box]
-        speed = float(np.percentile(np.hypot(*velocity[inside].T), 90))
-        self._num_cycles = max(1, min(num_frames // _MIN_CYCLE, round(num_frames * speed / (_TRAVEL * self.extent))))
-        self._cells, self._cell = coordinates(grid), np.divide(self.size, grid, dtype=np.float32)[::-1]
-        field = cv2.GaussianBlur(resize_mask(nearest(velocity, inside), grid), (0, 0), 1.5) / self._cell
-        self._paths = [self._streamlines(sign * field * (num_frames / self._num_cycles)) for sign in (-1, 1)]
+        grid = self.grid(_CELLS)
+        inside = mask[self.box]
+        velocity = velocity[self.box]
+        self._cells = coordinates(grid)
+        self._pixels_per_cell = np.divide(self.size, grid, dtype=np.float32)[::-1]
+
+        travel_pixels = _TRAVEL_EXTENTS * self.extent
+        speed = float(np.percentile(np.hypot(*velocity[inside].T), _SPEED_PERCENTILE))
+        self._num_cycles = max(1, min(num_frames // _MIN_CYCLE_FRAMES, round(num_frames * speed / travel_pixels)))
+        field = blurred(resize_mask(nearest_filled(velocity, inside), grid), _FIELD_BLUR_CELLS) / self._pixels_per_cell
+        cells_per_cycle = field * (num_frames / self._num_cycles)
+        self._upstream = Streamlines(-cells_per_cycle)
+        self._downstream = Streamlines(cells_per_cycle)
+
         depth = distance_to(~np.pad(inside, 1))[1:-1, 1:-1]  # the border of the photo counts too
-        self._confidence = 0.02 + resize_mask((depth / (_FADE * self.extent) - 0.3).clip(0, 1), grid)
-        self._starts = (1 - _DISSOLVE) * self._order(_TRAVEL * self.extent / extent(self.size), random)
+        trust = (depth / (_TRUSTED_EXTENTS * self.extent) - _UNTRUSTED_SHARE).clip(0, 1)
+        self._confidence = _MIN_CONFIDENCE + resize_mask(trust, grid)
+        self._starts = (1 - _DISSOLVE_CYCLES) * self._order(travel_pixels / extent(self.size), random)
 
-    def _streamlines(self, field: np.ndarray) -> list[np.ndarray]:
-        """Offsets of each cell after equal parts of a cycle, by Euler's method."""
-        offsets = [np.zeros_like(field)]
-        for _ in range(_NUM_STEPS):
-            offsets.append(offsets[-1] + sampled(field, self._cells + offsets[-1]) / _NUM_STEPS)
-        return offsets
-
-    def _order(self, travel: float, random: np.random.Generator) -> np.ndarray:
+    def _order(self, travel_extents: float, random: np.random.Generator) -> np.ndarray:
         """When each cell changes copies, uniform in 0..1: in random patches whose outlines follow those in the texture."""
         gray = resize_mask(self.texture, self._cells.shape[:2]).mean(2, dtype=np.float32)
-        both = gray + sampled(gray, self._cells + self._paths[1][-1])
-        noise = blurred(random.standard_normal(gray.shape), travel / 2)
-        detail = blurred(both, travel / 20) - blurred(both, travel / 2)
-        order = noise / (noise.std() + 1e-9) + 0.5 * np.tanh(detail / (detail.std() + 1))
-        return order.ravel().argsort().argsort().reshape(order.shape).astype(np.float32) / order.size
+        both_copies = gray + sampled(gray, self._cells + self._downstream.steps[-1])
+        patch_extents = _PATCH_TRAVELS * travel_extents
+        noise = smoothed(random.standard_normal(gray.shape), patch_extents)
+        detail = smoothed(both_copies, _GRAIN_TRAVELS * travel_extents) - smoothed(both_copies, patch_extents)
+        order = noise / (noise.std() + 1e-9) + _TEXTURE_WEIGHT * np.tanh(detail / (detail.std() + 1))
+        ranks = order.ravel().argsort().argsort().reshape(order.shape)
+        return ranks.astype(np.float32) / order.size
 
     def at(self, time: float) -> np.ndarray:
         phase = time * self._num_cycles % 1
-        leaving, arriving = _interpolated(self._paths[0], phase), _interpolated(self._paths[1], 1 - phase)
-        share = ((phase - sampled(self._starts, self._cells + leaving)) / _DISSOLVE).clip(0, 1)
-        share = share * share * (3 - 2 * share)
-        share += 0.05 * (phase - share)  # never 0 within a cycle, so that confidence can decide
-        weights = [
-            resize_mask(part * sampled(self._confidence, self._cells + offsets, cv2.BORDER_REPLICATE) ** 2 * 1e4, self.size)
-            for part, offsets in ((1 - share, leaving), (share, arriving))
-        ]
-        return cv2.blendLinear(self.warped(leaving * self._cell), self.warped(arriving * self._cell), *weights)
+        leaving = self._upstream.at(phase)
+        arriving = self._downstream.at(1 - phase)
+        share = dissolved(phase, starts=sampled(self._starts, self._cells + leaving))
+        copies = [self.warped(offsets * self._pixels_per_cell) for offsets in (leaving, arriving)]
+        return cv2.blendLinear(copies[0], copies[1], self._weight(1 - share, leaving), self._weight(share, arriving))
+
+    def _weight(self, share: np.ndarray, offsets: np.ndarray) -> np.ndarray:
+        """Of a copy, at full size: share * confidence^2 of the place that it comes from."""
+        confidence = sampled(self._confidence, self._cells + offsets, cv2.BORDER_REPLICATE)
+        return resize_mask(share * confidence**2 * _WEIGHT_GAIN, self.size)
+
+
+class Streamlines:
+    """Where a steady field, float32 [h,w,2] in cells per cycle, takes each cell; by Euler's method.
+
+    Attributes:
+        steps: the offsets [h,w,2] after equal parts of a cycle.
+    """
+
+    def __init__(self, field: np.ndarray) -> None:
+        cells = coordinates(field.shape)
+        self.steps = [np.zeros_like(field)]
+        for _ in range(_NUM_STEPS):
+            self.steps.append(self.steps[-1] + sampled(field, cells + self.steps[-1]) / _NUM_STEPS)
+
+    def at(self, phase: float) -> np.ndarray:
+        """The offsets after any share of a cycle."""
+        step = min(int(phase * _NUM_STEPS), _NUM_STEPS - 1)
+        return self.steps[step] + (phase * _NUM_STEPS - step) * (self.steps[step + 1] - self.steps[step])
+
+
+def dissolved(phase: float, starts: np.ndarray) -> np.ndarray:
+    """The share of the arriving copy at a phase of the cycle: a smoothstep from each place's own start."""
+    progress = ((phase - starts) / _DISSOLVE_CYCLES).clip(0, 1)
+    share = progress * progress * (3 - 2 * progress)
+    return share + _CROSSFADE_SHARE * (phase - share)
 
 
 class _Current(_Advection):
     """Flowing water. Only its detail moves: shadows, reflections and the outline of foam stay while the water passes through."""
 
     def moving_part(self, colors: np.ndarray) -> np.ndarray:
-        broad = cv2.medianBlur(resize_mask(colors, self.grid(_GRID)), 2 * round(_TRAVEL * _GRID / 2) + 1)
+        broad = cv2.medianBlur(resize_mask(colors, self.grid(_CELLS)), 2 * round(_BROAD_EXTENTS * _CELLS / 2) + 1)
         return cv2.addWeighted(colors, 1, resize_mask(broad, self.size), -1, 128)
 
 
@@ -156,46 +224,54 @@ class _Ripples(_Layer):
 
     def __init__(self, photo: np.ndarray, mask: np.ndarray, height: float, num_frames: int, random: np.random.Generator) -> None:
         super().__init__(photo, mask)
-        grid = self.grid(960)
+        grid = self.grid(_RIPPLE_CELLS)
         scale = resize_mask(np.sqrt(nearness(mask))[self.box[0]], grid)
-        cell = self.size[0] / grid[0] / self.extent
-        # Places on the water; seen at a low angle, waves look five times as wide as high.
-        places = cell * np.dstack([(coordinates(grid)[..., 0] - grid[1] / 2) / scale / 5, np.cumsum(scale**-2, 0)])
-        amplitude = height * scale**2 * resize_mask((self.depth / (0.01 * self.extent)).clip(0, 1), grid)
-        self._waves = [
-            (
-                max(1, round(num_frames / period)),
-                _waves(places / length, random) * (0.045 * length * self.extent * amplitude)[..., None],
-            )
-            for length, period in _WAVES
-        ]
+        # Places on the water, in extents: perspective shrinks widths by the scale, and depths by its square.
+        across = (coordinates(grid)[..., 0] - grid[1] / 2) / scale / _RIPPLE_ASPECT
+        toward = np.cumsum(scale**-2, axis=0)
+        extents_per_cell = self.size[0] / grid[0] / self.extent
+        places = extents_per_cell * np.dstack([across, toward])
+        amplitude = height * scale**2 * resize_mask((self.depth / (_SHORE_EXTENTS * self.extent)).clip(0, 1), grid)
+        self._trains = []
+        for length_extents, period_frames in _RIPPLES:
+            pixels = _STEEPNESS * length_extents * self.extent * amplitude
+            parts = random_waves(places / length_extents, random) * pixels[..., None]
+            self._trains.append(_WaveTrain(max(1, round(num_frames / period_frames)), parts))
 
     def at(self, time: float) -> np.ndarray:
-        offsets = np.zeros_like(self._waves[0][1])
-        for num_periods, waves in self._waves:
-            cosine, sine = math.cos(math.tau * num_periods * time), math.sin(math.tau * num_periods * time)
-            offsets += cv2.transform(waves, np.array([[-sine, cosine], [cosine, sine]]))
-        return self.warped(offsets)
+        return self.warped(functools.reduce(np.add, (train.at(time) for train in self._trains)))
+
+
+class _WaveTrain(NamedTuple):
+    """Waves of about one length, as `random_waves` in pixels. They have a whole number of periods, so that the loop closes."""
+
+    num_periods: int
+    parts: np.ndarray
+
+    def at(self, time: float) -> np.ndarray:
+        """The offsets (sin(phase - wt), cos(phase - wt)), [h,w,2]: water moves in circles."""
+        angle = math.tau * self.num_periods * time
+        cosine, sine = math.cos(angle), math.sin(angle)
+        return cv2.transform(self.parts, np.array([[-sine, cosine], [cosine, sine]]))
+
+
+def random_waves(places: np.ndarray, random: np.random.Generator) -> np.ndarray:
+    """Cosine and sine parts, [h,w,2], of a sum of plane waves about 1 long at places [h,w,2]; each has a variance of 1."""
+    total = np.zeros(places.shape, np.float32)
+    for _ in range(_NUM_WAVES):
+        angle = random.uniform(*_WAVE_RADIANS)
+        length = random.uniform(*_WAVE_LENGTHS)
+        start = random.uniform()
+        phase = math.tau * cv2.transform(places, np.array([[math.sin(angle) / length, math.cos(angle) / length, start]]))
+        total += cv2.merge([np.cos(phase), np.sin(phase)])
+    return total * math.sqrt(2 / _NUM_WAVES)
 
 
 def _hardness(photo: np.ndarray, mask: np.ndarray) -> np.ndarray:
     """How clearly the outline of a mask nearby is an edge in the photo, 0..1 on a coarse grid."""
-    grid, square = grid_size(mask.shape, _GRID), np.ones((3, 3), np.uint8)
-    edges, outline = (
-        cv2.morphologyEx(resize_mask(part, grid), cv2.MORPH_GRADIENT, square) for part in (photo, mask.view(np.uint8))
-    )
-    return blurred(outline * (edges.max(2) / _EDGE).clip(max=1), _FADE / 2) / (blurred(outline, _FADE / 2) + 1e-6)
-
-
-def _waves(places: np.ndarray, random: np.random.Generator, count: int = 12) -> np.ndarray:
-    """Cosine and sine parts, [h,w,2], of a sum of plane waves about 1 long at places [h,w,2]; each has a variance of 1."""
-    total = np.zeros(places.shape, np.float32)
-    for angle, length, start in random.uniform((-1, 0.7, 0), (1, 1.4, 1), (count, 3)):
-        phase = math.tau * cv2.transform(places, np.array([[math.sin(angle) / length, math.cos(angle) / length, start]]))
-        total += cv2.merge([np.cos(phase), np.sin(phase)])
-    return total * math.sqrt(2 / count)
-
-
-def _interpolated(offsets: list[np.ndarray], phase: float) -> np.ndarray:
-    step = min(int(phase * _NUM_STEPS), _NUM_STEPS - 1)
-    return offsets[step] + (phase * _NUM_STEPS - step) * (offsets[step + 1] - offsets[step])
+    grid = grid_size(mask.shape, _CELLS)
+    square = np.ones((3, 3), np.uint8)
+    edges = cv2.morphologyEx(resize_mask(photo, grid), cv2.MORPH_GRADIENT, square).max(2)
+    outline = cv2.morphologyEx(resize_mask(mask.view(np.uint8), grid), cv2.MORPH_GRADIENT, square)
+    hard_outline = outline * (edges / _EDGE_LEVELS).clip(max=1)
+    return smoothed(hard_outline, _EDGE_REACH_EXTENTS) / (smoothed(outline, _EDGE_REACH_EXTENTS) + 1e-6)

@@ -16,8 +16,8 @@ from vidgen.media import paths
 from vidgen.media.masks import read_mask
 from vidgen.single_image.cinemagraph.detection import find_regions, has_clouds
 from vidgen.single_image.cinemagraph.grids import extent
-from vidgen.single_image.cinemagraph.motion import Arrow, Motion, check_arrows, check_speed, estimate_motion
-from vidgen.single_image.cinemagraph.regions import SUBSTANCES, Kind, read_regions, resize_regions, within
+from vidgen.single_image.cinemagraph.motion import Arrow, PhotoMotion, check_arrows, check_speed, estimate_motion
+from vidgen.single_image.cinemagraph.regions import SUBSTANCES, RegionKind, read_regions, resize_regions, within
 from vidgen.single_image.images import InputImage, Size, resize_mask, size_text
 from vidgen.weights.hub import OfflineError
 
@@ -71,7 +71,7 @@ def largest_side(size: Size) -> int:
     return min(max(_LARGEST), math.floor(max(size) * extent(_LARGEST) / extent(size)))
 
 
-def steered_motion(original: InputImage, photo: InputImage, steering: Steering, speed: float) -> Motion:
+def steered_motion(original: InputImage, photo: InputImage, steering: Steering, speed: float) -> PhotoMotion:
     """The motion of a photo; masks, arrows and velocities refer to the original, which may be larger.
 
     Raises:
@@ -89,25 +89,25 @@ def steered_motion(original: InputImage, photo: InputImage, steering: Steering, 
         return estimate_motion(photo.pixels, regions, [Arrow(*arrow * np.tile(scale, 2)) for arrow in steering.arrows], speed)
     is_file = isinstance(steering.velocity, Path | str)
     velocity = resize_mask(_velocity(steering.velocity, original.size), photo.size) * speed
-    regions[regions == Kind.LAKE] = Kind.RIVER
+    regions[regions == RegionKind.LAKE] = RegionKind.RIVER
     regions *= velocity.any(2)
     if not regions.any():
         raise InputError("nothing moves: the velocity is 0 wherever something could move")
     check_speed(velocity[regions > 0], original.size, "flow" if is_file else "direction")
-    return Motion(regions, velocity * scale)
+    return PhotoMotion(regions, velocity * scale)
 
 
 def _regions(original: InputImage, photo: InputImage, steering: Steering) -> np.ndarray:
     if steering.mask is not None:
         regions = resize_regions(read_regions(steering.mask, original.pixels), photo.size)
         needs_kinds = steering.only or (not steering.arrows and steering.velocity is None)
-        if needs_kinds and np.isin(regions, (Kind.STILL, Kind.PAINTED)).all():
+        if needs_kinds and np.isin(regions, (RegionKind.STILL, RegionKind.PAINTED)).all():
             try:
                 regions = within(_found(photo), regions > 0)
             except NothingFoundError as error:
                 log.info("%s; the painted part flows like a river", error)
     elif isinstance(steering.velocity, Path | str) and not steering.only:
-        regions = np.full(photo.size, Kind.PAINTED, np.uint8)
+        regions = np.full(photo.size, RegionKind.PAINTED, np.uint8)
     else:
         regions = _found(photo)
     if steering.only:
@@ -127,7 +127,7 @@ def _found(photo: InputImage) -> np.ndarray:
         raise NothingFoundError(f"{photo.name}: cannot look for sky and water ({error})", hint=hint) from error
     if not regions.any():
         raise NothingFoundError(f"{photo.name}: found no drifting sky, water or smoke", hint=hint)
-    if regions.max() == Kind.SKY and not has_clouds(photo.pixels, regions > 0):
+    if regions.max() == RegionKind.SKY and not has_clouds(photo.pixels, regions > 0):
         log.warning("%s: found only a clear sky, so little will move; the method patch moves the whole image", photo.name)
     return regions
 

@@ -15,14 +15,15 @@ import numpy as np
 
 from vidgen import file_types, progress
 from vidgen.data import shards
-from vidgen.data.layouts import CLASS_LISTS, SPLITS, STREETS, read_split, split_of, table_of, words_of
+from vidgen.data.layouts import CLASS_LISTS, SPLITS, STREETS, one_camera, read_split, split_of, table_of, words_of
 from vidgen.data.sequences import Sequence, find_table, survey
 from vidgen.data.settings import ConditionSettings, DataSettings, FileInput, LabelSettings, source_settings
 from vidgen.data.stills import match_names
 from vidgen.errors import InputError, VidgenError
 from vidgen.media import images, labels, masks_beside, paths, video
-from vidgen.media.frames import Frame, FrameSource, list_sources
-from vidgen.media.label_images import Census, Palettes
+from vidgen.media.frames import Frame, FrameSource, list_sources, open_source
+from vidgen.media.label_images import Census, Palettes, has_regions
+from vidgen.media.label_recognition import sample_frames
 from vidgen.media.labels import LabelTable
 
 _TARGETS = {"image", "img", "frame", "photo", "rgb", "target", "picture", "real", "video", "leftimg8bit"}
@@ -82,7 +83,7 @@ def downloaded(root: Path) -> DataSettings | None:
 
 
 def guess(root: Path, *, skip: str | None = None) -> list[DataSettings]:
-    """Settings for a data set without a configuration, from the names of its folders; one for each split but `skip`.
+    """Settings for a data set without a configuration, from the names and contents of its folders; one for each split but `skip`.
 
     Raises:
         InputError: it is not a folder, or contains nothing usable.
@@ -198,20 +199,57 @@ def _settings_of(root: Path, held: Listed[str]) -> DataSettings:
         by_kind.setdefault(_kind_by_name(name.partition("/")[0]), []).append(name)
     label_names, unknown = sorted(by_kind.get("labels", []), key=_is_not_plain), by_kind.get(None, [])
     targets = by_kind.get("target", [])
+    if not label_names and len(held) > 1:
+        label_names = _label_maps_among(root, [*unknown, *(targets if len(targets) > 1 else ())])
+        targets, unknown = ([name for name in names if not _covers(name, label_names)] for names in (targets, unknown))
     if not targets and unknown:
         targets, unknown = unknown[-1:], unknown[:-1]
     if not label_names and len(unknown) == 1 and words_of(unknown[0])[-1:] == ["a"] and _holds_ids(root / unknown[0]):
         label_names, unknown = unknown, []
+    if targets and label_names:
+        photos, maps = one_camera(root, targets, label_names)
+        targets, label_names = [photos, *(name for name in targets if name != photos)], [maps]
     target = targets[0] if targets else label_names[0] if label_names else held[0]
     instances = next(iter(by_kind.get("instances", [])), None)
     condition = ConditionSettings(
-        labels=LabelSettings(folder=label_names[0], table=_table_beside(root)) if label_names else None,
+        labels=LabelSettings(folder=label_names[0], table=_table_of(root, label_names[0])) if label_names else None,
         pictures=tuple(name for name in (*targets[1:], *unknown) if name != target),
         instances=instances if instances != target else None,
     )
     is_of_stills = _differ_in_size(root / target) or _are_named_apart([root / name for name in (target, *label_names, *unknown)])
     pairs = "stills" if is_of_stills else "sequences"
     return DataSettings.model_validate({"root": root, "target": target, "condition": condition, "pairs": pairs})
+
+
+def _label_maps_among(root: Path, names: Listed[str]) -> list[str]:
+    """The folders whose files are label maps, whatever they are called; or their subfolder for labels, as in v1.2/labels."""
+    found = []
+    for name in names:
+        inner = [entry.name for entry in paths.list_folder(root / name) if entry.is_dir()] if (root / name).is_dir() else []
+        place = next((f"{name}/{entry}" for entry in inner if _kind_by_name(entry) == "labels"), name)
+        if _holds_label_maps(root / place):
+            found.append(place)
+    return found
+
+
+def _covers(name: str, places: Listed[str]) -> bool:
+    return any(Path(place).is_relative_to(name) for place in places)
+
+
+def _holds_label_maps(place: Path) -> bool:
+    """Whether the first frames at a place are lossless, and consist of regions in a few values; drawings and masks have two."""
+    try:
+        clip = list_sources(place)[0]
+        frames = sample_frames(open_source(next(iter(_images_of(clip)), clip), kind="labels"))
+    except InputError:
+        return False
+    return any(has_regions(frame.pixels) for frame in frames)
+
+
+def _table_of(root: Path, folder: str) -> str:
+    """The table for a folder of label maps. Mapillary Vistas keeps that of SPLIT/v2.0/labels in config_v2.0.json."""
+    listed = Path("..", f"config_{Path(folder).parts[0]}.json")
+    return listed.as_posix() if (root / listed).is_file() else _table_beside(root)
 
 
 def _holds_ids(folder: Path) -> bool:

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import itertools
+import logging
 import os
 import re
 import shutil
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
@@ -19,6 +21,7 @@ from vidgen.data.stills import find_stills
 from vidgen.errors import InputError
 from vidgen.imaging.drawings import draw_pose
 from vidgen.media import images, labels, paths, video
+from vidgen.media.conversion import log_once
 from vidgen.media.frames import open_source
 from vidgen.media.keypoints import OPENPOSE_SUFFIX, PointFrame, fitted, read_points
 from vidgen.media.label_recognition import recognize
@@ -132,6 +135,15 @@ _MAX_LIST_BYTES = 16 << 20
 _NUM_INSPECTED = 8
 _CARLA_SENSORS = (r"^(?!.*se[gm]).*rgb", r"^(?!.*(instance|lidar)).*se[gm]")
 """Usual names of the folders of the camera and of the semantic camera; recording scripts choose them freely."""
+
+_DIRECTIONS = {
+    **dict.fromkeys(("front", "forward", "center", "central"), "front"),
+    **dict.fromkeys(("back", "rear"), "back"),
+    **dict.fromkeys(("top", "topdown", "bev"), "top"),
+    "left": "left",
+    "right": "right",
+}
+_FRONT = frozenset({"front"})
 
 _CITYSCAPES_FILES = {"labelIds": "cityscapes", "labelTrainIds": "cityscapes_train_ids", "color": "palette:cityscapes"}
 """Endings of label maps in order of preference, with their tables."""
@@ -248,12 +260,33 @@ def _carla(folder: Path, split: str) -> Part | None:
     roles: dict[str, dict[str, Path]] = {"images": {}, "labels": {}}
     for recording in _nested(folder, split):
         place = recording.relative_to(folder)
-        sensors = [[entry for entry in _folders(recording) if re.search(words, entry.name.lower())] for words in _CARLA_SENSORS]
+        sensors = [
+            [entry.name for entry in _folders(recording) if re.search(words, entry.name.lower())] for words in _CARLA_SENSORS
+        ]
         if all(sensors) and next(filter(None, map(split_of, place.parts)), "train") == split:
-            for found, (sensor, *_) in zip(roles.values(), sensors, strict=True):
-                found.update({(place / name).as_posix(): path for name, path in find_stills(sensor).items()})
+            photos, maps = (find_stills(recording / name) for name in one_camera(recording, *sensors))
+            if not photos.keys() & maps.keys():
+                photos, maps = _by_number(photos), _by_number(maps)
+            for role, found in {"images": photos, "labels": maps}.items():
+                roles[role].update({(place / name).as_posix(): path for name, path in found.items()})
+    roles["images"] = _of_front_camera(roles["images"])
     table = table_of(roles["labels"])
     return _part(split, roles, table) if table else None
+
+
+def _by_number(stills: Mapping[str, Path]) -> dict[str, Path]:
+    """Stills without the sensor in their names: rgb_0001 and 0001_semseg become 0001. Unchanged if they would not stay apart."""
+    numbered = {}
+    for name, path in stills.items():
+        number = "_".join(re.findall(r"[0-9]+", path.stem))
+        numbered[Path(name).with_name(number or path.stem).as_posix()] = path
+    return numbered if len(numbered) == len(stills) else dict(stills)
+
+
+def _of_front_camera(stills: Mapping[str, Path]) -> dict[str, Path]:
+    """Stills without those in the folders of other cameras, such as back/1.png, if there are some of the front camera."""
+    cameras = {name: _camera_of(name.rpartition("/")[0].replace("/", "_")) for name in stills}
+    return {name: path for name, path in stills.items() if _FRONT not in cameras.values() or cameras[name] in (_FRONT, frozenset())}
 
 
 def _splits(kind: str, folder: Path, names: Iterable[str] = ("test", "train", "train_extra", "val")) -> Iterator[Part]:
@@ -444,7 +477,7 @@ _EXPECTED = {
     "camvid": "701_StillsRaw_full and LabeledApproved_full, or train and trainannot (or train_labels)",
     "kitti": "training/image_2 and training/semantic",
     "bdd100k": "images/10k/SPLIT and labels/sem_seg/masks/SPLIT",
-    "carla": "folders such as rgb and semantic_segmentation, with equal file names",
+    "carla": "folders such as rgb and semantic_segmentation, with equal numbers in their file names",
     "ade20k": "images/SPLIT/*.jpg and annotations/SPLIT/*.png",
     "coco_stuff": "images/SPLIT/*.jpg and stuffthingmaps/SPLIT/*.png (or annotations/SPLIT), or SPLIT_img and SPLIT_label",
     "voc": "JPEGImages and SegmentationClass",
@@ -470,6 +503,34 @@ def words_of(name: str) -> list[str]:
 def split_of(name: str) -> str | None:
     """The split of a folder by its name, such as train_img, test_label and trainA."""
     return next((SPLITS[word] for word in words_of(name) if word in SPLITS), None)
+
+
+def one_camera(where: Path, photos: Sequence[str], maps: Sequence[str]) -> tuple[str, str]:
+    """Of folders of photos and of label maps, two that belong to one camera, if possible the front one; else the first.
+
+    Raises:
+        InputError: their names state different cameras.
+    """
+
+    def rank(pair: tuple[str, str]) -> tuple[bool, ...]:
+        first, second = map(_camera_of, pair)
+        camera = first or second
+        numbers_differ = len({tuple(re.findall(r"[0-9]+", name)) for name in pair} - {()}) > 1
+        return camera not in (_FRONT, frozenset()), first != second, "left" not in camera, numbers_differ
+
+    pairs = [pair for pair in itertools.product(photos, maps) if len(set(map(_camera_of, pair)) - {frozenset()}) < 2]
+    if not pairs:
+        folders = f"the photos in {paths.few(photos)} and the label maps in {paths.few(maps)}"
+        raise InputError(f"{paths.display(where)}: {folders} are of different cameras")
+    best = min(pairs, key=rank)
+    if any(_camera_of(name) != _camera_of(best[0]) for name in photos):
+        log_once(logging.INFO, f"of several cameras, {paths.display(best[0])} and {paths.display(best[1])} are read")
+    return best
+
+
+def _camera_of(name: str) -> frozenset[str]:
+    """Where the camera of a folder looks, by its name: front and left for rgb_front_left; nothing if it does not say."""
+    return frozenset(_DIRECTIONS[word] for word in words_of(name.replace(".", "_").partition("/")[0]) if word in _DIRECTIONS)
 
 
 def _below(folder: Path, name: str) -> Path | None:

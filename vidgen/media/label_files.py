@@ -8,6 +8,7 @@ import re
 import unicodedata
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from typing import Any
 
 from vidgen.errors import InputError
 from vidgen.media import paths, tables
@@ -157,6 +158,20 @@ def _colored_line(form: re.Pattern[str], line: str, number: int) -> tuple[str, C
         raise InputError(f"line {number}: {paths.display(line)!r} states no color")
     red, green, blue = (_number(part, "a color", number, 255) for part in parts)
     return clean_name(match["name"]), (red, green, blue)
+
+
+def from_mapillary(config: Mapping[str, Any]) -> ClassList:
+    """The classes of a `config.json` of Mapillary Vistas, for files that hold the ids 0, 1, ...
+
+    Raises:
+        InputError: it is not such a list.
+    """
+    try:
+        names = tuple(clean_name(label["readable"]) for label in config["labels"])
+        colors = tuple((int(red), int(green), int(blue)) for red, green, blue in (label["color"] for label in config["labels"]))
+    except (KeyError, TypeError, ValueError, OverflowError) as error:
+        raise InputError("expected names and colors, or labels with a readable name and a color each") from error
+    return ClassList(names, colors, tuple(range(len(names))))
 
 
 def voc_color(index: int) -> Color:

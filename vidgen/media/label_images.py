@@ -26,10 +26,13 @@ SAME_COLOR_DISTANCE = 48
 _MAX_SHADES = 1 << 16
 _HIGHEST_COUNTED = 128
 """Highest id that numbers a class; if blends have higher ones, values are gray levels."""
-_HIGHEST_TAG, _LEAST_TAGS, _LEAST_FLAT = 31, 4, 0.75
-"""Of CARLA's instance camera: the range of red, its number of levels, and the share of pixels that equal their neighbor."""
+_HIGHEST_TAG, _LEAST_TAGS = 31, 4
+"""Of CARLA's instance camera: the range of red, and its number of levels."""
+_LEAST_FLAT = 0.75
+"""Share of the pixels of a label map that equal their neighbor."""
 _LEAST_OUTLINE_PIXELS, _MOST_RAMPS = 200, 0.09
 """Share of the outline that lies between its neighbors' ids: below 0.05 in real maps, above 0.11 after bilinear resizing."""
+_LEAST_REGIONS, _MOST_VALUES, _SAMPLED_ROWS = 3, 64, 128
 _BLENDED = 0.75
 _MOST_BLENDED = 0.25
 _LEAST_SHARE = 0.005
@@ -75,6 +78,15 @@ def ids_in_channels(pixels: np.ndarray) -> np.ndarray | None:
         return red
     has_tags = red.max() <= _HIGHEST_TAG and len(np.unique(red)) >= _LEAST_TAGS
     return red if has_tags and (pixels[:, 1:] == pixels[:, :-1]).all(2).mean() > _LEAST_FLAT else None
+
+
+def has_regions(pixels: np.ndarray) -> bool:
+    """Whether an image consists of flat regions, in more values than a drawing and fewer than a photo."""
+    codes = packed(pixels[:: max(1, len(pixels) // _SAMPLED_ROWS)])
+    inside = codes[:, 1:][codes[:, 1:] == codes[:, :-1]]
+    _, counts = np.unique(inside, return_counts=True)
+    num_regions = np.count_nonzero(counts >= _LEAST_SHARE * codes.size)
+    return inside.size > _LEAST_FLAT * codes.size and num_regions >= _LEAST_REGIONS and len(np.unique(codes)) <= _MOST_VALUES
 
 
 def are_ids_blended(ids: np.ndarray) -> bool:

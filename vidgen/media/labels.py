@@ -364,7 +364,8 @@ class LabelTable:
             if describes_label_maps(path):
                 hint = f"their label table is {paths.display(path.with_suffix('.table.json').name)}"
                 raise InputError("describes label maps, but is not a label table", hint=hint)
-            return LabelTable.from_dict(json.loads(text))
+            content = json.loads(text)
+            return _of_list(label_files.from_mapillary(content)) if "labels" in content else LabelTable.from_dict(content)
         except (ValueError, AttributeError, TypeError, RecursionError, csv.Error) as error:
             raise InputError(f"{name}: not a label table in JSON or CSV ({error})") from error
         except InputError as error:

@@ -16,7 +16,10 @@ from vidgen.media import images, paths
 
 log = logging.getLogger(__name__)
 
-_MASK_WORDS = "masks?|msk|seg|segmentations?|segm|labels?|labelids|lbl|gt|groundtruth|annotations?|annot|matte|lesion|l"
+_MASK_WORDS = (
+    "masks?|msk|semantic[ _-]segmentation|semantic|semseg|sem|seg|segmentations?|segm|labels?|labelids|lbl|gt|groundtruth"
+    "|annotations?|annot|matte|lesion|l"
+)
 _PHOTO_WORDS = "images?|img|photos?|pictures?|pic|rgb|sat|original|input|color"
 _FOR_PHOTOS = (".jpg", ".jpeg", ".webp")
 _MOST_CLASSES = 64

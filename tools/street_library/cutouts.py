@@ -1,0 +1,117 @@
+"""Vehicles, people and street furniture, each rendered alone from several sides, amid the panorama of a street."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
+from functools import partial
+
+import bpy
+import numpy as np
+from mathutils import Matrix
+
+from street_library import people, signs, vehicles
+from street_library.assets import Assets
+from street_library.classes import Label
+from street_library.mesh import Material, Mesh, gray
+from street_library.stage import CAMERA_HEIGHT_M, Stage, View, points_of
+
+CAR_HEADINGS = (0, 12, 25, 40, 60, 90, 120, 145, 165, 180)
+_TRUCK_HEADINGS = (0, 12, 30, 90, 150, 168, 180)
+_BICYCLE_HEADINGS = (0, 20, 50, 90, 130, 160, 180)
+_PERSON_HEADINGS = (0, 45, 90, 135, 180)
+_GAP_M = 10.0
+"""From the camera to the nearest point of an object."""
+_MAX_WIDTH_PX = 600
+_MARGIN_PX = 2
+
+
+@dataclass(frozen=True)
+class Subject:
+    """One identity. `build` puts it on the origin of a stage."""
+
+    name: str
+    label: Label
+    build: Callable[[Stage], None]
+    headings: tuple[int, ...]
+    height_px: int
+    is_mounted: bool = False
+
+
+def subjects(assets: Assets) -> Iterator[Subject]:
+    """Everything that the library has cutouts of."""
+    for number, (model, paint) in enumerate(vehicles.FLEET):
+        build = partial(vehicles.add_vehicle, model, paint, assets=assets, rng=np.random.default_rng(number))
+        headings = {Label.CAR: CAR_HEADINGS, Label.TRUCK: _TRUCK_HEADINGS, Label.BUS: _TRUCK_HEADINGS}
+        height_px = 210 if model.label in headings else 150
+        yield Subject(
+            f"{model.label.class_name}{number}", model.label, build, headings.get(model.label, _BICYCLE_HEADINGS), height_px
+        )
+    yield Subject("tram", Label.TRAIN, vehicles.add_tram, _TRUCK_HEADINGS, 200)
+
+    for number, person in enumerate(people.PEDESTRIANS):
+        build = partial(people.add_person, person, assets=assets)
+        yield Subject(f"pedestrian{number}", Label.PEDESTRIAN, build, _PERSON_HEADINGS, 200)
+    for number, person in enumerate(people.RIDERS):
+        build = partial(people.add_person, person, assets=assets)
+        yield Subject(f"rider{number}", Label.CYCLIST, build, _BICYCLE_HEADINGS, 180)
+        yield Subject(
+            f"cyclist{number}", Label.CYCLIST, partial(_add_cyclist, person, assets), _BICYCLE_HEADINGS, 200, is_mounted=True
+        )
+
+    rng = np.random.default_rng(0)
+    for number, mesh in enumerate(signs.signs(assets, rng)):
+        yield Subject(f"sign{number}", Label.SIGN, partial(_add_mesh, mesh), (0, 180) if number % 3 == 0 else (180,), 112)
+    black, green, yellow = (0.014, 0.014, 0.014), (0.02, 0.035, 0.028), (0.45, 0.27, 0.02)
+    heads = (("red", black, False), ("green", black, False), ("red", green, True), ("green", green, True), ("red", yellow, False))
+    for number, head in enumerate(heads):
+        yield Subject(f"light{number}", Label.TRAFFIC_LIGHT, partial(_add_mesh, signs.traffic_light(*head)), (0, 90, 150, 180), 128)
+    zinc, slate, wood = (0.27, 0.28, 0.28), (0.1, 0.11, 0.115), (0.11, 0.08, 0.055)
+    poles = ((3, 0.04, zinc), (4, 0.07, zinc), (4, 0.07, slate), (6, 0.1, zinc), (4, 0.06, green), (6, 0.13, wood))
+    for number, pole in enumerate(poles):
+        yield Subject(f"pole{number}", Label.POLE, partial(_add_mesh, signs.pole(*pole, rng)), (180,), 480)
+
+
+def _add_mesh(mesh: Mesh, stage: Stage) -> None:
+    stage.place(stage.convert(mesh))
+
+
+def _add_cyclist(person: people.Person, assets: Assets, stage: Stage) -> None:
+    vehicles.add_vehicle(vehicles.BICYCLE, "black", stage, assets, np.random.default_rng(0))
+    people.add_person(person, stage, assets)
+
+
+def render_views(subject: Subject, stage: Stage, num_samples: int) -> dict[str, np.ndarray]:
+    """The premultiplied linear colors [H,W,4] of each heading, by its number, and the subject's "height_m"."""
+    subject.build(stage)
+    bpy.context.view_layer.update()
+    parts = [(thing, thing.matrix_world.copy()) for thing in bpy.data.objects if thing.type == "MESH"]
+    points = np.concatenate([_transformed(matrix, points_of(thing.data)) for thing, matrix in parts])
+
+    road = Mesh()  # unseen, but it keeps the light from the underside
+    road.floor(Material(Label.ROAD), (-4, 4), (-12, 12), 0, gray(0.1))
+    stage.place(stage.convert(road)).visible_camera = False
+
+    views = {"height_m": np.ptp(points[:, 2])}
+    for heading in subject.headings:
+        turn = Matrix.Rotation(np.radians(180 - heading), 4, "Z")
+        for thing, matrix in parts:
+            thing.matrix_world = turn @ matrix
+        view = _framing(_transformed(turn, points), subject.height_px)
+        views[str(heading)] = stage.render(view, num_samples, trusts_guides=False)["color"]
+    return views
+
+
+def _transformed(matrix: Matrix, points: np.ndarray) -> np.ndarray:
+    affine = np.array(matrix)
+    return points @ affine[:3, :3].T + affine[:3, 3]
+
+
+def _framing(points: np.ndarray, height_px: int) -> View:
+    """The view that points [N,3] just fill."""
+    camera_y = points[:, 1].min() - max(_GAP_M, np.ptp(points[:, 0]))
+    rays = np.stack([points[:, 0], CAMERA_HEIGHT_M - points[:, 2]], axis=1) / (points[:, 1:2] - camera_y)
+    extent = np.ptp(rays, axis=0)
+    focal_px = min(height_px / extent[1], _MAX_WIDTH_PX / extent[0])
+    width, height = np.ceil(focal_px * extent).astype(int) + 2 * _MARGIN_PX
+    return View(int(width), int(height), focal_px, tuple(_MARGIN_PX - focal_px * rays.min(axis=0)), y_m=camera_y)

@@ -1,0 +1,118 @@
+"""Node graphs of Blender's materials."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import bpy
+import numpy as np
+
+from street_library.mesh import Color, Material
+
+Socket = bpy.types.NodeSocket
+
+_DUST = (0.075, 0.068, 0.058)
+_DUST_HEIGHT_M = 0.65
+
+
+class Graph:
+    """The emptied nodes of a material or a world."""
+
+    def __init__(self, owner: bpy.types.Material | bpy.types.World) -> None:
+        owner.use_nodes = True
+        self._tree = owner.node_tree
+        self._tree.nodes.clear()
+
+    def node(self, kind: str, inputs: dict[str | int, Any] | None = None, output: str | int = 0, **properties: Any) -> Socket:
+        """Add a node whose inputs are values or sockets, and return one of its outputs."""
+        node = self._tree.nodes.new(f"ShaderNode{kind}")
+        for name, value in properties.items():
+            setattr(node, name, value)
+        for name, value in (inputs or {}).items():
+            if isinstance(value, Socket):
+                self._tree.links.new(value, node.inputs[name])
+            else:
+                node.inputs[name].default_value = (*value, 1) if node.inputs[name].type == "RGBA" else value
+        return node.outputs[output]
+
+    def finish(self, shader: Socket, kind: str = "Material") -> None:
+        """Make a shader the result."""
+        self._tree.links.new(shader, self._tree.nodes.new(f"ShaderNodeOutput{kind}").inputs[0])
+
+    def product(self, first: Socket | Color, second: Socket | Color) -> Socket:
+        """The product of two colors."""
+        return self.node("MixRGB", {0: 1, 1: first, 2: second}, blend_type="MULTIPLY")
+
+    def mirrored(self, shader: Socket, gloss: float, roughness: float) -> Socket:
+        """A shader under a clear layer that reflects gloss + (1 - gloss) (1 - cos angle)^5, by Schlick's approximation."""
+        grazing = self.node("Math", {0: self.node("LayerWeight", output="Facing"), 1: 5}, operation="POWER")
+        share = self.node("Math", {0: grazing, 1: (1 - gloss) * (1 - roughness) ** 2, 2: gloss}, operation="MULTIPLY_ADD")
+        mirror = self.node("BsdfAnisotropic", {"Color": (1, 1, 1), "Roughness": roughness})
+        return self.node("MixShader", {0: share, 1: shader, 2: mirror})
+
+
+def image(colors: np.ndarray) -> bpy.types.Image:
+    """Linear colors [H,W,3], from the top row down, as an image of Blender."""
+    height, width = colors.shape[:2]
+    pixels = np.ones((height, width, 4), np.float32)
+    pixels[..., :3] = colors[::-1]
+    result = bpy.data.images.new("texture", width, height, float_buffer=True)
+    result.pixels.foreach_set(pixels.ravel())
+    return result
+
+
+def surface(material: Material, images: dict[int, bpy.types.Image]) -> bpy.types.Material:
+    """Blender's material for faces of a `Mesh`. `images` holds the textures that were converted before, by their id."""
+    result = bpy.data.materials.new("surface")
+    result.pass_index = material.label
+    result.cycles.emission_sampling = "NONE"
+    graph = Graph(result)
+    color = graph.node("Attribute", attribute_name="face_color")
+    for layer, colors in (("texture", material.texture), ("stains", material.stains)):
+        if colors is not None:
+            if id(colors) not in images:
+                images[id(colors)] = image(colors)
+            coordinates = graph.node("UVMap", uv_map=layer)
+            color = graph.product(color, graph.node("TexImage", {0: coordinates}, image=images[id(colors)]))
+    if material.glow:
+        shader = graph.node("Emission", {"Color": color, "Strength": material.glow})
+    else:
+        shader = graph.node("BsdfDiffuse", {"Color": color})
+    if material.translucency:
+        shader = graph.node("MixShader", {0: material.translucency, 1: shader, 2: graph.node("BsdfTranslucent", {"Color": color})})
+    if material.gloss:
+        shader = graph.mirrored(shader, material.gloss, material.roughness)
+    graph.finish(shader)
+    return result
+
+
+def make_paint(material: bpy.types.Material, color: Color, metallic: float, texture: bpy.types.Image | None) -> None:
+    """Turn a material into clear-coated paint that is dusty near the road. A texture gives it seams."""
+    graph = Graph(material)
+    if texture is not None:
+        brightness = graph.node("RGBToBW", {0: graph.node("TexImage", image=texture)})
+        color = graph.product(graph.node("MapRange", {0: brightness, "From Max": 0.4}), color)
+    height = graph.node("SeparateXYZ", {0: graph.node("NewGeometry", output="Position")}, output="Z")
+    dust = graph.node("MapRange", {0: height, "From Min": 0.1, "From Max": _DUST_HEIGHT_M, "To Min": 0.55, "To Max": 0})
+    base = graph.node("BsdfDiffuse", {"Color": color})
+    flakes = graph.node("BsdfAnisotropic", {"Color": color, "Roughness": 0.33})
+    paint = graph.mirrored(graph.node("MixShader", {0: metallic, 1: base, 2: flakes}), gloss=0.045, roughness=0.04)
+    graph.finish(graph.node("MixShader", {0: dust, 1: paint, 2: graph.node("BsdfDiffuse", {"Color": _DUST})}))
+
+
+def make_glass(material: bpy.types.Material, tint: Color) -> None:
+    """Turn a material into a pane. It refracts, if only nominally, so that the cutout is opaque and shows a street behind it."""
+    graph = Graph(material)
+    # At this index roughness blurs nothing, but it makes the denoiser take its guides from the pane, where they are free of noise.
+    pane = graph.node("BsdfRefraction", {"Color": tint, "IOR": 1.01, "Roughness": 0.3})
+    graph.finish(graph.mirrored(pane, gloss=0.055, roughness=0.02))
+
+
+def texture_of(material: bpy.types.Material) -> bpy.types.Image | None:
+    """The texture of an imported material."""
+    return next((node.image for node in material.node_tree.nodes if node.type == "TEX_IMAGE"), None)
+
+
+def color_of(material: bpy.types.Material) -> tuple[float, ...]:
+    """The plain color of an imported material."""
+    return tuple(material.node_tree.nodes["Principled BSDF"].inputs["Base Color"].default_value)[:3]

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import json
 import time
-from collections.abc import Collection, Iterator, Mapping, Sequence
-from contextlib import ExitStack
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Protocol
@@ -32,7 +32,7 @@ class LabeledFrame:
     Attributes:
         index: number of the frame in the clip.
         pixels: the frame itself, uint8 [H,W,3].
-        classes: int64 [H,W], classes of the table.
+        classes: int [H,W], classes of the table.
         confidence: float32 [H,W], 0..1.
         pts, duration: those of the frame.
         flow: float32 [2,h,w], from this frame into the previous one, in pixels at its own size; None for the first of a scene.
@@ -74,6 +74,42 @@ def overlay(pixels: np.ndarray, classes: np.ndarray, table: LabelTable, opacity:
     return cv2.addWeighted(table.colorize(classes), opacity, pixels, 1 - opacity, 0)
 
 
+@contextmanager
+def label_files(
+    source: FrameSource,
+    table: LabelTable,
+    out: str | Path,
+    confidence: str | None,
+    overlay_video: str | None,
+    instances: str | None,
+    claim: durable.Claim,
+) -> Iterator[Callable[[LabeledFrame, np.ndarray, np.ndarray | None], None]]:
+    """Open the files of `save`, which appear with their table when the context ends well.
+
+    Yields:
+        a function that writes a frame, the ids of its classes, and its instance map if there is a file for those.
+    """
+    with ExitStack() as stack:
+
+        def sink(path: str | Path | None, kind: FrameKind) -> Any:
+            return None if path is None else stack.enter_context(sink_like(source, path, kind=kind, claim=claim))
+
+        maps, doubts, objects = sink(out, "labels"), sink(confidence, "labels"), sink(instances, "labels")
+        views = sink(overlay_video, "pictures")
+
+        def write(frame: LabeledFrame, ids: np.ndarray, instance_map: np.ndarray | None) -> None:
+            maps.write(ids, frame.pts, frame.duration)
+            if doubts is not None:
+                doubts.write(np.rint(frame.confidence * 255).astype(np.uint8), frame.pts, frame.duration)
+            if views is not None:
+                views.write(overlay(frame.pixels, frame.classes, table), frame.pts, frame.duration)
+            if objects is not None:
+                objects.write(instance_map, frame.pts, frame.duration)
+
+        yield write
+        durable.write_bytes(table_path(out), (json.dumps(table.to_dict(), indent=2) + "\n").encode())
+
+
 def save(
     labeling: LabeledClip,
     out: str | Path,
@@ -109,24 +145,11 @@ def save(
     tracker = None if instances is None else InstanceTracker(labeling.table, _numbers(labeling, counted))
     starts = {part.start for part in labeling.parts}
 
-    with ExitStack() as stack:
-
-        def sink(path: str | Path | None, kind: FrameKind) -> Any:
-            return None if path is None else stack.enter_context(sink_like(source, path, kind=kind, claim=claim))
-
-        maps, doubts, objects = sink(out, "labels"), sink(confidence, "labels"), sink(instances, "labels")
-        views = sink(overlay_video, "pictures")
+    with label_files(source, labeling.table, out, confidence, overlay_video, instances, claim) as write:
         for frame in progress.follow(labeling, f"labeling {source.name}", source.num_frames):
-            maps.write(labeling.values(frame.classes), frame.pts, frame.duration)
-            if doubts is not None:
-                doubts.write(np.rint(frame.confidence * 255).astype(np.uint8), frame.pts, frame.duration)
-            if views is not None:
-                views.write(overlay(frame.pixels, frame.classes, labeling.table), frame.pts, frame.duration)
-            if tracker is not None:
-                if frame.index in starts:
-                    tracker.reset()
-                objects.write(tracker(frame.classes, frame.flow), frame.pts, frame.duration)
-        durable.write_bytes(table_path(out), (json.dumps(labeling.table.to_dict(), indent=2) + "\n").encode())
+            if tracker is not None and frame.index in starts:
+                tracker.reset()
+            write(frame, labeling.values(frame.classes), None if tracker is None else tracker(frame.classes, frame.flow))
         labeling.head.save(head_path(out))
     seconds = time.monotonic() - began
     details = {

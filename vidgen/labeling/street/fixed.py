@@ -27,6 +27,8 @@ _MOST_LASTING = 0.35
 _MARGIN = 0.14
 """Share of the height, at the top and at the bottom, in which cameras write."""
 _CORNER_LEVELS = 4.0
+_LEAST_ROUNDNESS = 0.2
+"""The smaller eigenvalue of a corner by its larger one; the stairs of a slanted line have less."""
 _LETTER_PIXELS = 7
 _WORD_GAP_PIXELS = 31
 _DARK_LEVELS = 50
@@ -112,7 +114,8 @@ def _writing(gradient: np.ndarray) -> np.ndarray:
     """
     dx, dy = gradient[..., 0], gradient[..., 1]
     xx, xy, yy = (blurred(product, _LETTER_PIXELS / 3) for product in (dx * dx, dx * dy, dy * dy))
-    corners = (xx + yy) / 2 - np.hypot((xx - yy) / 2, xy) > _CORNER_LEVELS**2
+    mean, spread = (xx + yy) / 2, np.hypot((xx - yy) / 2, xy)
+    corners = mean - spread > np.maximum(_CORNER_LEVELS**2, _LEAST_ROUNDNESS * (mean + spread))
     margin = round(_MARGIN * len(corners))
     corners[margin : len(corners) - margin] = False
     lines = cv2.morphologyEx(corners.view(np.uint8), cv2.MORPH_CLOSE, np.ones((1, _WORD_GAP_PIXELS), np.uint8)) > 0

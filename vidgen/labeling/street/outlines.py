@@ -22,9 +22,7 @@ _MAX_PIXELS = 1920 * 1080
 _WINDOW = np.arange(-1, 3)
 """The 4x4 cells around a pixel, from the one to its upper left."""
 _SIGMA_CELLS = 1.0
-_SIGMA_LEVELS = 20.0
-_LEAST_LIKENESS = 0.02
-"""A pixel that looks like none of the cells around it goes by their distance."""
+_SIGMA_LEVELS = 12.0
 _OBJECT_MARGIN_CELLS = 4
 _PIXELS_AT_ONCE = 8192
 
@@ -62,7 +60,8 @@ def upsampled(shares: np.ndarray, image: np.ndarray) -> tuple[np.ndarray, np.nda
     """The likeliest channel of shares [h,w,S] at each pixel of an image, uint8 [H,W,3], and its share; [H,W] each.
 
     Near outlines, a pixel p has the mean of the shares of the cells q around it, with the weights
-    exp(-|p - q|² / 2 sigma_cells²) * (exp(-|color(p) - color(q)|² / 2 sigma_levels²) + least likeness).
+    exp(-|p - q|² / 2 sigma_cells²) / (1 + |color(p) - color(q)|² / sigma_levels²).
+    The second factor falls slowly, because no cell has the pure color of a pole that is thinner than a cell.
     """
     size, grid = (image.shape[0], image.shape[1]), (shares.shape[0], shares.shape[1])
     likeliest = shares.argmax(axis=2).astype(np.uint16)
@@ -81,7 +80,7 @@ def upsampled(shares: np.ndarray, image: np.ndarray) -> tuple[np.ndarray, np.nda
         nearness = torch.from_numpy(row_weights[y][:, :, None] * column_weights[x][:, None]).flatten(1)
         differences = F.embedding(cells, cell_colors) - torch.from_numpy(image[y, x])[:, None]
         squared_distances = differences.square() @ torch.ones(3)
-        weights = nearness * ((squared_distances / (-2 * _SIGMA_LEVELS**2)).clamp(min=-20).exp() + _LEAST_LIKENESS)
+        weights = nearness / (1 + squared_distances / _SIGMA_LEVELS**2)
         mean = F.embedding_bag(cells, cell_shares, per_sample_weights=weights / weights.sum(1, keepdim=True), mode="sum")
         best = mean.max(dim=1)
         channels[y, x] = best.indices.numpy()

@@ -1,4 +1,4 @@
-"""`vidgen label`: label a whole clip from a click, a box or a painted frame."""
+"""`vidgen label`: label a whole clip from a click, a box or a painted frame, or a drive by itself."""
 
 from __future__ import annotations
 
@@ -23,13 +23,28 @@ from vidgen.media.places import guesses_beside, labels_beside, table_path
 from vidgen.system.platforms import quoted
 from vidgen.tasks import ENCODINGS, Argument, Clips, ClipTask, Cut, ImageRate, Open, Option, Seed, Source, Threads
 
+_NOT_FOR_STREETS = (
+    "click",
+    "not_",
+    "box",
+    "method",
+    "names",
+    "at",
+    "apply",
+    "label_encoding",
+    "suggest",
+    "count",
+    "weights",
+    "teacher",
+)
+
 
 class Label(Cut, ClipTask):
     """Label a whole clip from a click, a box or a painted frame.
 
     Click an object, or paint over some frames with one color for each class (or ids, with 255 for unknown pixels) and save them by
-    frame number. Without either, the first frame to paint is written next to the clip. With --apply, CLIP may be many clips: a
-    folder, a quoted glob, or @list.txt.
+    frame number. Without either, the first frame to paint is written next to the clip. A drive needs only --street. With --street
+    or --apply, CLIP may be many clips: a folder, a quoted glob, or @list.txt.
     """
 
     examples = (
@@ -57,6 +72,8 @@ class Label(Cut, ClipTask):
     """A point that is not on that object; repeatable."""
     box: Annotated[tuple[str, ...], Option("NAME:L,T,R,B@TIME", several="never")] = ()
     """A box around an object: left, top, right, bottom; repeatable."""
+    street: bool = False
+    """Label a drive without a prompt: Cityscapes' classes, lane markings and the hood. --instances numbers vehicles and people."""
     method: Method = "auto"
     """sam tracks objects, dinov2 learns scenes, head needs no download."""
     names: Annotated[str | None, Option("NAME=COLOR,...")] = None
@@ -93,6 +110,8 @@ class Label(Cut, ClipTask):
     def check(self) -> None:
         """Check that there is something to learn from."""
         super().check()
+        if self.street:
+            self._check_street()
         if self._only_offers and self.out is not None:
             raise ConfigError(
                 "no painted frame was given", hint="`click` an object, paint a frame, or give a saved head with `apply`"
@@ -103,6 +122,19 @@ class Label(Cut, ClipTask):
             raise ConfigError("`at` is the time of a painted frame", hint="a click has its own, as in car:410,220@1.5s")
         if self.count is not None and self.instances is None:
             raise ConfigError("`count` has no effect without instance maps", hint="`instances` objects/")
+
+    def _check_street(self) -> None:
+        if self.painted:
+            raise ConfigError(
+                f"`street` takes no painted frames, found {self.painted[0]}",
+                hint="give several drives as a folder or a quoted glob",
+            )
+        for name in _NOT_FOR_STREETS:
+            if getattr(self, name) != self._default(name):
+                raise ConfigError(
+                    f"`{name.removesuffix('_')}` has no effect with `street`, which has its own classes",
+                    hint="leave out one of them",
+                )
 
     def placed(self) -> Label:
         """Set the default output, next to the clip; unchanged earlier results may be replaced."""
@@ -115,13 +147,14 @@ class Label(Cut, ClipTask):
 
     @property
     def _only_offers(self) -> bool:
-        return self.apply is None and not (self.painted or self.click or self.not_ or self.box)
+        return self.apply is None and not (self.street or self.painted or self.click or self.not_ or self.box)
 
     def places(self) -> list[durable.Output]:
         """Label maps, their companion files, and additional outputs."""
         if self._only_offers:
             return []
-        return output_places(self.output, confidence=self.confidence, overlay=self.overlay, instances=self.instances)
+        extras = {"confidence": self.confidence, "overlay": self.overlay, "instances": self.instances}
+        return output_places(self.output, **extras, has_head=not self.street)
 
     def reads(self) -> list[Path]:
         """Painted frames and the head."""
@@ -131,6 +164,8 @@ class Label(Cut, ClipTask):
         """Label a clip; see `vidgen.labeling.clips.label`. Without painted frames, write a frame to paint."""
         if self._only_offers:
             return _offer(self.clip)
+        if self.street:
+            return self._label_drive(claim)
         table = _table(self.label_encoding, self.painted)
         cut: dict[str, Any] = {"start": self.start, "end": self.end, "frame_rate": folder_rate(self.fps)}
         if self.apply is None:  # errors in painted frames are reported before torch is loaded
@@ -164,6 +199,17 @@ class Label(Cut, ClipTask):
             num_suggestions=self.suggest or int(is_beside and bool(self.painted)),
             guesses=guesses_beside(Path(self.clip)) if is_beside else None,
             claim=claim,
+        )
+
+    def _label_drive(self, claim: durable.Claim) -> dict[str, Any]:
+        source = open_source(self.clip, start=self.start, end=self.end, frame_rate=folder_rate(self.fps))
+        from vidgen.labeling.street import StreetLabeler, drives
+        from vidgen.runtime import limit_threads
+
+        limit_threads(self.threads)
+        drive = drives.Drive(source, StreetLabeler())
+        return drives.save(
+            drive, self.output, confidence=self.confidence, overlay_video=self.overlay, instances=self.instances, claim=claim
         )
 
     def to_text(self, result: dict[str, Any]) -> str | None:

@@ -10,13 +10,19 @@ from vidgen.media.places import head_path, table_path
 
 
 def output_places(
-    out: str | Path, *, confidence: str | None = None, overlay: str | None = None, instances: str | None = None
+    out: str | Path,
+    *,
+    confidence: str | None = None,
+    overlay: str | None = None,
+    instances: str | None = None,
+    has_head: bool = True,
 ) -> list[durable.Output]:
     """All outputs of `save`, so that they can be claimed.
 
     Raises:
         InputError: a file type cannot be written, or would blur labels.
     """
-    places = [output_place(out, kind="labels"), sidecar_place(out), durable.Output(table_path(out)), durable.Output(head_path(out))]
+    places = [output_place(out, kind="labels"), sidecar_place(out), durable.Output(table_path(out))]
+    places += [durable.Output(head_path(out))] if has_head else []
     places += [output_place(name, kind="labels") for name in (confidence, instances) if name is not None]
     return places if overlay is None else [*places, output_place(overlay)]

@@ -7,12 +7,11 @@ well the flow explains the colors. All of this happens on cells of 4 pixels; the
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from itertools import pairwise
 
 import numpy as np
-import torch
 
 from vidgen.errors import InputError
 from vidgen.imaging.conditions import resize_labels
@@ -20,7 +19,7 @@ from vidgen.imaging.motion import warp
 from vidgen.labeling.street.classes import EGO_VEHICLE, KNOWN
 from vidgen.labeling.street.labels import StreetLabels
 from vidgen.labeling.street.motion import View, chained, moved_numbers
-from vidgen.labeling.street.network import Backbones, StreetHead
+from vidgen.labeling.street.network import StreetNetwork
 from vidgen.labeling.street.objects import Objects, ObjectTracker
 from vidgen.labeling.street.outlines import outlined
 
@@ -32,6 +31,7 @@ _LEAST_MEAN_TRUST = 0.55
 """Below this the flow has failed, as at a cut or in a time lapse, and the frames on both sides are key frames."""
 _LEAST_TRUST = 0.01
 """Where neither key frame is trusted, the nearer one counts more."""
+_LEAST_SHARE = 1e-12
 
 
 @dataclass(frozen=True, eq=False)
@@ -48,15 +48,14 @@ class StreetLabeler:
     """Labels images of streets, uint8 [H,W,3], of any size. It keeps nothing between calls.
 
     Args:
-        head: by default the one that comes with vidgen.
+        network: a `StreetNetwork`; by default with the head that comes with vidgen.
 
     Raises:
         CheckpointError: DINOv2 is not on this machine, and cannot be downloaded.
     """
 
-    def __init__(self, head: StreetHead | None = None) -> None:
-        self._backbones = Backbones()
-        self._head = head or StreetHead.load()
+    def __init__(self, network: Callable[[np.ndarray], tuple[np.ndarray, np.ndarray]] | None = None) -> None:
+        self._network = network or StreetNetwork()
 
     def still(self, image: np.ndarray) -> StreetLabels:
         """The labels of one image.
@@ -92,7 +91,9 @@ class StreetLabeler:
 
     def _key(self, view: View, fixed: np.ndarray | None, tracker: ObjectTracker, past: tuple[_Key, np.ndarray] | None) -> _Key:
         """A key frame; `past` is the one before, and the flow into it."""
-        shares, reach = self._cells(view, fixed)
+        shares, reach = self._network(view.work)
+        if fixed is not None:
+            shares = _without_ego(shares, ~resize_labels(fixed, (shares.shape[0], shares.shape[1])))
         if past is None:
             return _Key(view, shares, reach, tracker(shares, reach))
         earlier, flow = past
@@ -101,14 +102,13 @@ class StreetLabeler:
         reach += memory * (warp(earlier.reach, flow) - reach)
         return _Key(view, shares, reach, tracker(shares, reach, moved_numbers(tracker.places, flow)))
 
-    @torch.no_grad()
-    def _cells(self, view: View, fixed: np.ndarray | None) -> tuple[np.ndarray, np.ndarray]:
-        """The network's shares and reach."""
-        logits, reach = self._head(self._backbones.with_edges(self._backbones.patches(view.work), view.work))
-        if fixed is not None:
-            is_ego = torch.tensor(KNOWN)[:, None, None] == EGO_VEHICLE
-            logits = logits.masked_fill(is_ego & ~torch.from_numpy(resize_labels(fixed, logits.shape[-2:])), -torch.inf)
-        return logits[0].permute(1, 2, 0).softmax(2).contiguous().numpy(), reach[0].permute(1, 2, 0).contiguous().numpy()
+
+def _without_ego(shares: np.ndarray, where: np.ndarray) -> np.ndarray:
+    """Shares [h,w,C] in which the other classes take the place of `ego vehicle` in a mask, bool [h,w]."""
+    shares = shares + _LEAST_SHARE
+    shares[where, KNOWN.index(EGO_VEHICLE)] = 0
+    normalized: np.ndarray = shares / shares.sum(axis=2, keepdims=True)
+    return normalized
 
 
 def _checked(images: Iterable[np.ndarray], fixed: np.ndarray | None) -> Iterator[np.ndarray]:

@@ -142,3 +142,21 @@ class StreetHead(nn.Module):
         logits = _enlarged(self.coarse_classes(coarse), 4) + self.fine_classes(fine)
         log_reach = self.coarse_reach(self.context(coarse)) + self.middle_reach(middle)
         return logits, _TYPICAL_REACH_CELLS * _enlarged(log_reach, 2).clamp(max=_MAX_LOG_REACH).exp()
+
+
+class StreetNetwork:
+    """The backbones with a head; by default the one that comes with vidgen.
+
+    Raises:
+        CheckpointError: DINOv2 is not on this machine, and cannot be downloaded.
+    """
+
+    def __init__(self, head: StreetHead | None = None) -> None:
+        self._backbones = Backbones()
+        self._head = head or StreetHead.load()
+
+    @torch.no_grad()
+    def __call__(self, image: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+        """The shares of the classes [h,w,C] and the reach of objects [h,w,4] in the cells of an image at the work size."""
+        logits, reach = self._head(self._backbones.with_edges(self._backbones.patches(image), image))
+        return logits[0].permute(1, 2, 0).softmax(2).contiguous().numpy(), reach[0].permute(1, 2, 0).contiguous().numpy()

@@ -141,15 +141,17 @@ class ObjectTracker:
         association = associate(overlaps, _SAME_OBJECT)
 
         classes = {}
-        for (family, mask), row in zip(found, association.previous, strict=True):
-            number = self._new_number() if row is None else known[row]
-            votes = shares[mask][:, channels_of(family)].sum(axis=0) + (0 if row is None else self._tracks[number].votes)
+        for (family, mask), previous in zip(found, association.previous, strict=True):
+            number = self._new_number() if previous is None else known[previous]
+            votes = shares[mask][:, channels_of(family)].sum(axis=0)
+            if previous is not None:
+                votes += self._tracks[number].votes
             self._tracks[number] = _Track(family, votes)
             numbers[mask] = number
-            classes[number] = family[votes.argmax()]
+            classes[number] = family[int(votes.argmax())]
 
         self.places = numbers.copy()
-        for number in (known[row] for row in association.lost):
+        for number in (known[index] for index in association.lost):
             self._tracks[number].num_missed += 1
             if self._tracks[number].num_missed <= _PATIENCE:
                 self.places[(expected == number) & (numbers == 0)] = number

@@ -10,7 +10,7 @@ import av
 import cv2
 import numpy as np
 import pytest
-from PIL import ExifTags, Image, ImageCms
+from PIL import ExifTags, Image, ImageCms, PngImagePlugin
 
 from tests.media_clips import smooth_frames, write_clip
 from vidgen.errors import InputError
@@ -367,3 +367,20 @@ def test_a_camera_without_a_new_frame_is_asked_again():
             raise av.BlockingIOError(11, "try again")
 
     assert list(cameras._packets(SimpleNamespace(demux=demux), None, threading.Event())) == [1, 2]
+
+
+@pytest.mark.parametrize(("gamma", "shown"), [(1.0, 188), (1.8, 146), (2.2, 128), (0.45, 128)])
+def test_the_gamma_of_a_png_is_applied_to_colors_but_not_to_masks(tmp_path, gamma, shown):
+    chunks = PngImagePlugin.PngInfo()
+    chunks.add(b"gAMA", round(100_000 / gamma).to_bytes(4, "big"))
+    for mode, expected in {"RGB": shown, "L": 128}.items():
+        Image.new("L", (8, 8), 128).convert(mode).save(tmp_path / "a.png", pnginfo=chunks)
+        assert np.abs(images.read_image(tmp_path / "a.png").astype(int) - expected).max() <= 1
+
+
+@pytest.mark.parametrize("color", [Color(P3), Color(BT2020), Color(transfer=LINEAR)], ids=str)
+def test_programs_that_know_only_profiles_see_the_colors_of_our_png(color):
+    pixels = RAMP.astype(np.uint8)
+    with Image.open(io.BytesIO(images.encode_png(pixels, color=color))) as image:
+        seen = ImageCms.profileToProfile(image, io.BytesIO(image.info["icc_profile"]), ImageCms.createProfile("sRGB"))
+    assert np.abs(np.array(seen) - color.to_srgb(pixels)).max() <= 2

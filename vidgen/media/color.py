@@ -9,6 +9,7 @@ Source: ITU-T H.273 (codes and primaries), BT.2100 (PQ and HLG), BT.2408 (refere
 from __future__ import annotations
 
 import io
+import struct
 from dataclasses import dataclass, replace
 from functools import lru_cache
 from typing import Any
@@ -46,6 +47,8 @@ _SHOULDER = 1 / (1 - _KNEE) - 1 / (_PEAK_NITS / _WHITE_NITS - _KNEE)
 """Makes the peak sRGB's white."""
 _TABLE_STEPS = 235
 """Entries for each level in a table of 16 bits, which then reaches video's highest signal, 109 %."""
+_ICC_DATE, _ICC_TAGS, _ICC_ONE = slice(24, 36), 132, 1 << 16
+"""In an ICC profile: the bytes of its date, the start of its tags, and 1.0 as it stores numbers."""
 _STRIP_PIXELS = 1 << 15
 """Pixels converted at a time, which stay in the CPU's cache."""
 _REPLACED_LEVELS = 16
@@ -238,6 +241,31 @@ def _gamut_matrix(primaries: int) -> np.ndarray:
         return columns[:, :3] * np.linalg.solve(columns[:, :3], columns[:, 3])
 
     return np.linalg.solve(to_xyz(_SRGB_PRIMARIES), to_xyz(_WIDE_PRIMARIES.get(primaries, _SRGB_PRIMARIES)))
+
+
+@lru_cache(maxsize=16)
+def make_profile(primaries: int = BT709, gamma: float | None = None) -> bytes:
+    """An ICC profile: that of sRGB with other primaries, and with light = signal ** gamma in place of its curve.
+
+    Source: ICC.1:2010, sections 7.2 (header), 7.3 (tag table), 10.16 (parametric curves) and 10.31 (XYZ numbers).
+    """
+    profile = bytearray(ImageCms.ImageCmsProfile(ImageCms.createProfile("sRGB")).tobytes())
+    profile[_ICC_DATE] = struct.pack(">6H", 2000, 1, 1, 0, 0, 0)  # so that equal images are equal files
+    num_tags = int.from_bytes(profile[_ICC_TAGS - 4 : _ICC_TAGS], "big")
+    starts = {name: start for name, start, _ in struct.iter_unpack(">4sII", profile[_ICC_TAGS : _ICC_TAGS + 12 * num_tags])}
+
+    def numbers(tag: bytes, offset: int, count: int) -> np.ndarray:
+        return np.frombuffer(profile, ">i4", count, starts[tag] + offset)
+
+    colorants = [numbers(tag, 8, 3) for tag in (b"rXYZ", b"gXYZ", b"bXYZ")]
+    for colorant, xyz in zip(colorants, (np.transpose(colorants) @ _gamut_matrix(primaries)).T, strict=True):
+        colorant[:] = np.rint(xyz)
+    if b"chrm" in starts:
+        numbers(b"chrm", 12, 6)[:] = np.rint(_ICC_ONE * np.ravel(_WIDE_PRIMARIES.get(primaries, _SRGB_PRIMARIES)))
+    if gamma is not None:
+        for tag in (b"rTRC", b"gTRC", b"bTRC"):
+            numbers(tag, 12, 5)[:] = round(_ICC_ONE * gamma), _ICC_ONE, 0, 0, 0
+    return bytes(profile).replace("sRGB built-in".encode("utf-16-be"), "RGB of vidgen".encode("utf-16-be"))
 
 
 @lru_cache(maxsize=16)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import io
 import itertools
 import logging
+import math
 import warnings
 import zlib
 from collections.abc import Iterator, Sequence
@@ -22,11 +23,15 @@ from vidgen import durable, file_types
 from vidgen.errors import InputError, LossyLabelsError
 from vidgen.media import integrity, paths
 from vidgen.media.color import (
+    HLG,
+    LINEAR,
+    PQ,
     PROFILE_ERRORS,
     SRGB,
     Color,
     NativeImage,
     is_srgb_profile,
+    make_profile,
     profile_transform,
     to_uint8,
     without_opaque_alpha,
@@ -54,6 +59,9 @@ _TIFF_BITS, _TIFF_PHOTOMETRIC = 258, 262
 _FEW_LEVELS = 32
 _TIFF_MIN_IS_WHITE, _TIFF_MIN_IS_BLACK = 0, 1
 _PNG_HEADER_BYTES = 33
+_SRGB_GAMMA, _SAME_GAMMA = 2.2, 0.05
+_LEAST_GAMMA, _MOST_GAMMA = 0.9, 3.0
+"""Others are mistakes, such as the reciprocal that some programs write."""
 _MAX_FILE_BYTES = 1 << 30
 _SIXTEEN_BIT_MODES = ("I;16", "I;16L", "I;16B", "I;16N", "I")
 
@@ -219,6 +227,8 @@ def read_native(path: Path, *, deep: bool = True) -> NativeImage:
         native = _in_rgb(path, upright, image.info.get("icc_profile"))
         if image.format == "PNG" and (codes := _png_color_codes(path)):
             native = replace(native, color=Color(codes[0], codes[1]))
+        elif image.format == "PNG" and (color := _color_of_gamma(image)):
+            native = replace(native, color=color)
         if (deep or not native.color.is_srgb) and _has_deep_colors(path, image):
             return _deepened(path, str(image.format), native, orientation)
         return native
@@ -269,6 +279,20 @@ def _png_color_codes(path: Path) -> bytes | None:
                 return file.read(2)
             file.seek(int.from_bytes(header[:4], "big") + 4, io.SEEK_CUR)
     return None
+
+
+def _color_of_gamma(image: Image.Image) -> Color | None:
+    """The color that the chunk gAMA states, unless it is about sRGB's, or another chunk outranks it.
+
+    Gray images are left alone: masks and depth maps are often marked as linear, but their levels are meant as they are.
+    """
+    stated = image.info.get("gamma")
+    if not stated or image.mode in ("1", "L", "LA") or "srgb" in image.info or image.info.get("icc_profile"):
+        return None
+    gamma = 1 / stated
+    if math.isclose(gamma, _SRGB_GAMMA, rel_tol=_SAME_GAMMA) or not _LEAST_GAMMA <= gamma <= _MOST_GAMMA:
+        return None
+    return Color(transfer=LINEAR) if math.isclose(gamma, 1, rel_tol=_SAME_GAMMA) else Color(profile=make_profile(gamma=gamma))
 
 
 def read_layer(path: Path) -> np.ndarray:
@@ -369,13 +393,24 @@ def encode_png(pixels: np.ndarray, *, fast: bool = False, color: Color = SRGB) -
         content = buffer.getvalue()
     if color.is_srgb:
         return content
-    chunk = (
-        b"iCCPprofile\0\0" + zlib.compress(color.profile)
-        if color.profile
-        else b"cICP" + bytes([color.primaries, color.transfer, 0, 1])
-    )
-    framed = (len(chunk) - 4).to_bytes(4, "big") + chunk + zlib.crc32(chunk).to_bytes(4, "big")
-    return content[:_PNG_HEADER_BYTES] + framed + content[_PNG_HEADER_BYTES:]
+    chunks = b"".join(map(_framed, _color_chunks(color)))
+    return content[:_PNG_HEADER_BYTES] + chunks + content[_PNG_HEADER_BYTES:]
+
+
+def _color_chunks(color: Color) -> Iterator[bytes]:
+    """The chunks of a PNG that state a color. Few programs read cICP, so a profile says the same where it can."""
+    profile = color.profile
+    if profile is None:
+        yield b"cICP" + bytes([color.primaries, color.transfer, 0, 1])
+        if color.transfer in (PQ, HLG):
+            log_once(logging.INFO, "images in high dynamic range look flat in programs that do not read the PNG chunk cICP")
+            return
+        profile = make_profile(color.primaries, 1.0 if color.transfer == LINEAR else None)
+    yield b"iCCPprofile\0\0" + zlib.compress(profile)
+
+
+def _framed(chunk: bytes) -> bytes:
+    return (len(chunk) - 4).to_bytes(4, "big") + chunk + zlib.crc32(chunk).to_bytes(4, "big")
 
 
 def encode_jpeg(pixels: np.ndarray, quality: int = 85) -> bytes:

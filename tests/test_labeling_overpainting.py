@@ -1,5 +1,7 @@
 """People paint on the frame itself, and seldom cover all of it."""
 
+from pathlib import Path
+
 import cv2
 import numpy as np
 import pytest
@@ -155,3 +157,25 @@ def test_colors_go_by_their_everyday_names():
     for text, reason in (("car=blue", "nothing is painted"), ("car=green,bus=lime", "both name")):
         with pytest.raises(InputError, match=reason):
             with_names(table, text)
+
+
+@pytest.mark.parametrize("name", ["mine.png", "mine.gif"])
+@pytest.mark.parametrize("palette", ["adaptive", "dithered", "web"])
+def test_a_painted_frame_may_be_exported_with_a_palette(tmp_path, name, palette):
+    source = open_source(Path(vidgen.__file__).parent / "data/drive/drive.mp4", end="6f")
+    pixels = source.read(3, 4)[0].pixels.copy()
+    disc = cv2.circle(np.zeros(source.size, np.uint8), (150, 100), 40, 1, cv2.FILLED) > 0
+    pixels[disc] = 230, 30, 40
+    picture = Image.fromarray(pixels)
+    dithered = picture.quantize(palette=picture.quantize())
+    {"adaptive": picture.quantize(), "dithered": dithered, "web": picture.convert("P")}[palette].save(tmp_path / name)
+    (painted,), table = read_painted([tmp_path / name], source)
+    assert (painted.index, table.num_classes) == (3, 2)
+    assert overlap(painted.classes == painted.classes[100, 150], disc) > 0.98
+
+
+def test_the_transparent_part_of_a_gif_is_not_painted(clip, tmp_path):
+    layer = cv2.circle(np.zeros((*scene(0)[1].shape, 4), np.uint8), (20, 34), 14, (*RED, 255), cv2.FILLED)
+    Image.fromarray(layer).save(tmp_path / "f000.gif")
+    (painted,), table = read_painted([tmp_path / "f000.gif"], open_source(clip))
+    assert names(painted, table, (34, 20), (5, 80)) == ["color 255,0,0", "background"]

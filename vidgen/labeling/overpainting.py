@@ -12,9 +12,9 @@ import numpy as np
 
 from vidgen import progress
 from vidgen.errors import InputError
-from vidgen.imaging.areas import connected_to
+from vidgen.imaging.areas import connected_to, values_of
 from vidgen.media.frames import Frame, FrameSource
-from vidgen.media.label_images import MAX_CLASSES, SAME_COLOR_DISTANCE, channels, codes_of
+from vidgen.media.label_images import MAX_CLASSES, SAME_COLOR_DISTANCE, channels, codes_of, is_dithered
 from vidgen.media.labels import Color, LabelTable
 from vidgen.media.masks import difference
 
@@ -35,6 +35,10 @@ _DETAIL = 8
 _STRAY = 0.01
 """Share of the paint that may belong to no color."""
 _MAX_SOFT_COLORS = 16
+_FIXED_LEVELS, _DITHER_SIGMA_PIXELS = 8, 1.0
+"""The levels of a channel in a fixed palette, and the blur that undoes its dithering."""
+_MOST_QUANTIZATION_ERROR = 128
+"""RGB distance; rare colors of a frame end up this far from their entry in a palette."""
 _STROKE, _GAPS = 4, 0.25
 """A stroke is this many times as long as it is wide. Up to the second share of a frame, unpainted places are just gaps."""
 _SQUARE = np.ones((3, 3), np.uint8)
@@ -98,7 +102,7 @@ def overpaintings(layers: Mapping[int, Frame], source: FrameSource, table: Label
     Raises:
         InputError: the paint of one has too many colors.
     """
-    colors = {key: np.ascontiguousarray(item.pixels[..., :3]) for key, item in layers.items()}
+    colors = {key: _undithered(np.ascontiguousarray(item.pixels[..., :3])) for key, item in layers.items()}
     opaque = {key: item.pixels[..., 3] > item.pixels[..., 3].max() // 2 for key, item in layers.items()}
     details = {key: _detail(pixels) for key, pixels in colors.items()}
     shown = {key: opaque[key] & ~_is_flat(pixels) for key, pixels in colors.items()}
@@ -113,7 +117,7 @@ def overpaintings(layers: Mapping[int, Frame], source: FrameSource, table: Label
     for key, item in layers.items():
         if key in best and opaque[key].all():
             real = _color_matched(best[key][2], colors[key], shown[key])
-            paint = difference(colors[key], real)
+            paint = difference(_dequantized(colors[key], real), real)
             areas = _flat_colors(colors[key], paint, opaque[key]) or _soft_colors(item.name, colors[key], paint, real, known)
             shown[key] &= ~_grown(paint, 2)
         elif key in best:
@@ -202,6 +206,26 @@ def _color_matched(frame: np.ndarray, painting: np.ndarray, shown: np.ndarray) -
         kept = errors <= 3 * np.quantile(errors, 0.25)
         weights = np.linalg.lstsq(given[kept], wanted[kept], rcond=1e-3)[0]
     return np.rint(frame + terms @ weights).clip(0, 255).astype(np.uint8)
+
+
+def _undithered(pixels: np.ndarray) -> np.ndarray:
+    """An image without the pattern of a fixed palette, such as that of the web, which hides the detail of the frame."""
+    is_fixed = all(len(values_of(channel)) <= _FIXED_LEVELS for channel in cv2.split(pixels))
+    return cv2.GaussianBlur(pixels, (0, 0), _DITHER_SIGMA_PIXELS) if is_fixed and is_dithered(pixels) else pixels
+
+
+def _dequantized(painting: np.ndarray, frame: np.ndarray) -> np.ndarray:
+    """A painting with a palette, in which the frame shows in its true colors.
+
+    An entry that stands for parts of the frame is about their mean, however much each of them differs. Paint is not.
+    """
+    codes, entries = np.unique(codes_of(painting).ravel(), return_inverse=True)
+    if len(codes) > MAX_CLASSES:
+        return painting
+    sums = np.stack([np.bincount(entries, channel.ravel()) for channel in cv2.split(frame)], axis=1)
+    is_mean = np.linalg.norm(sums / np.bincount(entries)[:, None] - channels(codes), axis=1) < SAME_COLOR_DISTANCE
+    is_close = np.linalg.norm(cv2.absdiff(painting, frame), axis=2) < _MOST_QUANTIZATION_ERROR
+    return np.where((is_mean[entries].reshape(is_close.shape) & is_close)[..., None], frame, painting)
 
 
 def _flat_colors(pixels: np.ndarray, paint: np.ndarray, opaque: np.ndarray) -> Areas:

@@ -19,6 +19,7 @@ from vidgen.errors import InputError
 from vidgen.labeling.overpainting import BACKGROUND, Overpainting, background_color, overpaintings, with_background
 from vidgen.media import images, paths
 from vidgen.media.frames import Frame, FrameSource, open_source
+from vidgen.media.label_recognition import can_read, has_voc_palette
 from vidgen.media.labels import IGNORED, Color, LabelTable, discover
 
 log = logging.getLogger(__name__)
@@ -118,7 +119,7 @@ def _read_all(
     for key, file in enumerate(files):
         with contextlib.suppress(InputError):  # JPEG or transparency; raised below unless it is an overpainting
             maps[key] = read_map(file)
-        if key not in maps or maps[key].pixels.ndim == 3:
+        if key not in maps or _may_be_overpainting(maps[key], table):
             layers[key] = Frame(images.read_layer(file), 0, paths.display(file))
         _check_size(layers.get(key) or maps[key], source)
     found = overpaintings(layers, source, table)
@@ -132,6 +133,15 @@ def _read_all(
         log.info("%s: has no paint on it, and is skipped", found[key].name)
     content = [layers[key] if key in found else maps.get(key) or read_map(files[key]) for key in kept]
     return [files[key] for key in kept], content, {kept.index(key): found[key] for key in kept if key in found}
+
+
+def _may_be_overpainting(stored: Frame, table: LabelTable | None) -> bool:
+    """Whether a file may hold a picture or a layer. The indices of a PNG-8 or GIF are then no ids."""
+    if stored.palette is None or stored.palette is images.GRAY_LEVELS:
+        return stored.pixels.ndim == 3
+    if has_voc_palette(stored):
+        return False
+    return table is None or table.values is None or not can_read(table, [stored])
 
 
 def stated_indices(files: Sequence[Path], fits: Sequence[Fit], source: FrameSource, at: Sequence[str]) -> list[int | None]:

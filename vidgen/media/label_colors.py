@@ -18,7 +18,7 @@ from vidgen.errors import InputError, LossyLabelsError
 from vidgen.media import labels
 from vidgen.media.color import BT601, BT709, ycbcr_matrix
 from vidgen.media.frames import Frame
-from vidgen.media.label_images import MAX_CLASSES, SAME_COLOR_DISTANCE, channels, codes_of, colors_of, in_words
+from vidgen.media.label_images import SAME_COLOR_DISTANCE, channels, codes_of, colors_of, in_words, is_dithered
 from vidgen.media.labels import LabelTable
 
 EXPORT_IDS_AGAIN = "export the ids again at their own size, as PNG files or as FFV1 in .mkv; converting these cannot help"
@@ -40,8 +40,8 @@ _MISTAKE_COST, _ORDER_COST = 4.0, 0.5
 """In squared levels: what a mistake must gain, and what a table must gain over an earlier one."""
 _FEW_COLORS = 64
 """Maps with no more colors were not compressed, so each solid color in them is meant."""
-_DITHER_SIGMA_PIXELS, _DITHERED = 1.3, 0.25
-"""The blur that undoes dithering; and the share of pixels that differ from their neighbor in a dithered map."""
+_DITHER_SIGMA_PIXELS = 1.3
+"""The blur that undoes dithering."""
 _CHROMA_WEIGHT = 0.4
 """Relative to luma, on outlines: codecs store chroma at half the resolution."""
 _SEED, _REACH = np.ones((3, 3), np.uint8), np.ones((9, 9), np.uint8)
@@ -219,8 +219,8 @@ def find_restorer(frames: Sequence[Frame], expected: Mapping[str, LabelTable], *
     """
     tables = {name: table.by_color for name, table in expected.items()}
     tables |= {name: labels.named(name) for name in labels.PALETTES if or_included}
-    is_dithered = any(_is_dithered(colors_of(frame)) for frame in frames)
-    solid = _SolidColors.of(frames, is_dithered=is_dithered)
+    are_dithered = any(is_dithered(colors_of(frame)) for frame in frames)
+    solid = _SolidColors.of(frames, is_dithered=are_dithered)
     if solid.may_be_ids:
         tables = {name: table for name, table in tables.items() if solid.has_contrast and _has_distant_grays(table)}
     weights = np.sqrt(solid.shares) / np.sqrt(solid.shares).sum()  # small classes tell as much about a palette as large ones
@@ -231,7 +231,7 @@ def find_restorer(frames: Sequence[Frame], expected: Mapping[str, LabelTable], *
             cost = weights @ distances.min(1).clip(max=2 * _TOLERANCE) ** 2 + _MISTAKE_COST * len(mistake.parts)
             needed = 1 if name in expected and not mistake.parts else _LEAST_MATCHES
             if cost < least_cost - _ORDER_COST and solid.are_explained(distances, needed):
-                best, least_cost = Restorer(name, table, mistake, is_dithered, solid.colors), cost
+                best, least_cost = Restorer(name, table, mistake, are_dithered, solid.colors), cost
     if best is None:
         raise _refusal(frames[0], solid, " or ".join([*expected, *(["any included table"] if or_included else [])]))
     best.check(solid)
@@ -334,11 +334,6 @@ def _distances(colors: np.ndarray, others: np.ndarray) -> np.ndarray:
     first, second = colors.astype(float), others.astype(float)
     squares = np.square(first).sum(1)[:, None] - 2 * first @ second.T + np.square(second).sum(1)
     return np.sqrt(squares.clip(0))
-
-
-def _is_dithered(pixels: np.ndarray) -> bool:
-    codes = codes_of(pixels[::4])
-    return bool((codes[:, 1:] != codes[:, :-1]).mean() > _DITHERED and len(np.unique(codes)) <= MAX_CLASSES)
 
 
 def _undithered(pixels: np.ndarray) -> np.ndarray:

@@ -89,6 +89,13 @@ def has_regions(pixels: np.ndarray) -> bool:
     return inside.size > _LEAST_FLAT * codes.size and num_regions >= _LEAST_REGIONS and len(np.unique(codes)) <= _MOST_VALUES
 
 
+def is_dithered(pixels: np.ndarray) -> bool:
+    """Whether an image [H,W,3] has no more colors than a palette, but no flat regions."""
+    codes = codes_of(pixels[::4])
+    num_changes = np.count_nonzero(codes[:, 1:] != codes[:, :-1])
+    return bool(num_changes > (1 - _LEAST_FLAT) * codes.size and len(np.unique(codes)) <= MAX_CLASSES)
+
+
 def are_ids_blended(ids: np.ndarray) -> bool:
     """Whether the outlines of a map [H,W] are ramps from one id to the other, instead of steps."""
     left, middle, right = (ids[:, start : ids.shape[1] - 2 + start].astype(np.int32) for start in range(3))

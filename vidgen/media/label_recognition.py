@@ -102,18 +102,21 @@ def _ids_of(frame: Frame) -> np.ndarray | None:
     return frame.pixels if frame.pixels.ndim == 2 else ids_in_channels(frame.pixels)
 
 
+def has_voc_palette(frame: Frame) -> bool:
+    """Whether an indexed image has the colors that annotation tools give to any ids."""
+    used = np.unique(frame.pixels)
+    return frame.palette is not None and np.array_equal(frame.palette[used], list(map(label_files.voc_color, used.tolist())))
+
+
 def _may_hold_colors(frames: Sequence[Frame]) -> bool:
-    """Whether label maps have colors that may mean classes. Annotation tools give the colors of VOC to any ids."""
-    for frame in map(_subsampled, frames):
+    """Whether label maps have colors that may mean classes."""
+
+    def has_colors(frame: Frame) -> bool:
         if frame.palette is None:
-            if _ids_of(frame) is None:
-                return True
-            continue
-        used = np.unique(frame.pixels)
-        colors = frame.palette[used]
-        if np.ptp(colors, axis=1).any() and not np.array_equal(colors, list(map(label_files.voc_color, used.tolist()))):
-            return True
-    return False
+            return _ids_of(frame) is None
+        return bool(np.ptp(colors_of(frame), axis=2).any()) and not has_voc_palette(frame)
+
+    return any(has_colors(_subsampled(frame)) for frame in frames)
 
 
 def _table_of_colors(frames: Sequence[Frame], expected: Mapping[str, LabelTable]) -> str | None:

@@ -50,7 +50,18 @@ def test_the_clip_and_its_painted_frame_come_with_vidgen(tmp_path: Path) -> None
         (tmp_path / name).write_bytes(demo.asset(name))
     found, table = read_painted([tmp_path / demo.PAINTED], open_source(tmp_path / demo.CLIP))
     assert found[0].index == 60
-    assert with_names(table, demo.NAMES).names[table.colors.index((200, 40, 60))] == "car"
+    names = with_names(table, demo.NAMES).names
+    assert names[table.colors.index((200, 40, 60))] == "car"
+    edited = [text for _, options in demo.EDITS.values() for texts in options.values() for text in texts]
+    assert {name for text in edited for name in text.split(":")} <= set(names)
+
+
+def test_the_demo_of_an_earlier_release_can_be_overwritten(tmp_path: Path) -> None:
+    for name in ("drive.mp4", "car.mp4", "mountains.mp4", "mountains.labels.mkv"):
+        (tmp_path / name).touch()
+    with pytest.raises(OutputExistsError, match="contains an earlier demo"):
+        demo.check_place(tmp_path, overwrite=False)
+    demo.check_place(tmp_path, overwrite=True)
 
 
 @pytest.mark.long

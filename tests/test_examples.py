@@ -48,7 +48,7 @@ SUBSTITUTIONS = (
     (r"--time-limit \d+[hm]", "--time-limit 2s"),
     (r"^(vidgen demo --street(?!.*--time-limit).*)", r"\1 --time-limit 2s"),
     (r"car:410,220", "car:40,40"),
-    (r"car:7,94,47,118", "car:7,20,30,40"),
+    (r"car:136,87,160,109", "car:7,20,30,40"),
     (r"^(vidgen train drive.mp4.*)", r"\1 --set data.width=64 --set data.height=32"),
     (r"^(vidgen train vid2vid/.*)", r"\1 " + " ".join(f"--set '{text}'" for text in SMALL_MODEL)),
     (r"^(vidgen train vid2vid/camvid_small .*)", r"\1 --set train.init=null"),  # what it starts from is larger

@@ -1,4 +1,4 @@
-"""The demo command, and its demo of a real clip: labeled from one painted frame, learned, and rendered from edited label maps."""
+"""The demo command, and its demo of a clip: labeled from one painted frame, learned, and rendered from edited label maps."""
 
 from __future__ import annotations
 
@@ -25,24 +25,26 @@ from vidgen.tasks import Duration, Option, Overwrite, Seed, Task
 log = logging.getLogger(__name__)
 
 CLIP, PAINTED = "drive.mp4", "60.png"
-NAMES = "sky=#78b4e6,hills=#5a6e96,tree=#286e32,grass=#dcb464,wall=#96826e,road=#5a5a64,lane marking=#ffffff,car=#c8283c"
+NAMES = (
+    "sky=#78b4e6,building=#96826e,pole=#f0c850,road=#5a5a64,sidewalk=#c8bea0,tree=#286e32,lane marking=#ffffff,car=#c8283c,"
+    "person=#9650c8"
+)
 CROP = (224, 128)
 MAX_VIDEO_BYTES = 12e6
 
-_MOUNTAINS = "hills:polygon:60,88,95,66,112,58,134,40,150,36,163,47,181,60,196,64,214,88"
-_CAR = "car:polygon:146,128,145,116,151,107,169,107,175,116,174,128"
-_TREES = "tree:polygon:0,92,0,30,9,22,20,24,28,34,36,36,43,48,48,62,57,70,62,90"
 EDITS: dict[str, tuple[str, dict[str, Any]]] = {
-    "empty.mp4": ("without its cars", {"remove": ["car"]}),
-    "car.mp4": ("a painted car, and bushes on the bank", {"paints": [_CAR], "set_class": ["grass:tree"]}),
-    "mountains.mp4": ("mountains, and taller trees", {"paints": [_MOUNTAINS, _TREES]}),
+    "empty.mp4": ("without cars and people", {"remove": ["car", "person"]}),
+    "hedges.mp4": ("hedges on its sidewalks", {"set_class": ["sidewalk:tree"]}),
+    "avenue.mp4": ("trees in place of its houses", {"set_class": ["building:tree"]}),
 }
 """The rendered edits: captions and options."""
+_EARLIER_EDITS = ("car.mp4", "mountains.mp4")
+"""Those that earlier releases wrote; a folder that has them is still a demo."""
 
 _OF_LABELS = {f"drive.labels.mkv{ending}" for ending in ("", ".json", ".table.json", ".head.safetensors")}
 _OF_EDITS = {
     name.replace(".mp4", ending)
-    for name in EDITS
+    for name in (*EDITS, *_EARLIER_EDITS)
     for ending in (".mp4", ".mp4.json", ".labels.mkv", ".labels.mkv.json", ".labels.mkv.table.json")
 }
 _OTHERS = {CLIP, PAINTED, "LICENSE", "drive.paint", "again.mp4", "again.mp4.json", "index.html", "preview.png", "run"}
@@ -64,7 +66,7 @@ class Demo(Task):
     time_limit: Duration | None = None
     """Training time for --own-clip, which it implies, or for --street: 90s, 5m, 1h30m. Default: 4m."""
     own_clip: bool = False
-    """Label a real clip from one painted frame instead, train on it, and render edits."""
+    """Label an included clip from one painted frame instead, train on it, and render edits."""
     street: bool = False
     """Train on procedurally generated streets instead, and measure on an unseen one."""
     seed: Seed = 0
@@ -166,8 +168,7 @@ def _write_page(out: Path, trained: dict[str, Any]) -> None:
         intro=f"One frame of the clip was painted. vidgen used it to label all {count} frames, and trained a model for"
         f" {trained['minutes']:.1f} minutes on this machine. The other videos were made by that model from label maps,"
         " the original ones and edited ones. It keeps the frames of the clip, uses their pixels wherever a label map agrees with"
-        " them, and draws the rest."
-        " The clip is by Udacity (MIT license).",
+        " them, and draws the rest. The clip itself is a rendered street.",
         videos=[{"name": caption, "color": None, "uri": clips.uri(caption)} for caption in clips.videos],
         payload={"players": {"main": {"times": clips.times, "cuts": []}}},
         scores=[],
@@ -175,8 +176,8 @@ def _write_page(out: Path, trained: dict[str, Any]) -> None:
             "vidgen label mine/clip.mp4 # writes a frame to paint\n"
             "vidgen label mine/clip.mp4 mine/clip.paint/NUMBER.png\n"
             "vidgen train mine/clip.mp4\n"
-            f"vidgen edit-labels {quoted(out / 'run')} {quoted(labels_beside(out / CLIP))} --set-class tree:wall"
-            f" -o {quoted(out / 'walls.mp4')}"
+            f"vidgen edit-labels {quoted(out / 'run')} {quoted(labels_beside(out / CLIP))} --set-class building:sky"
+            f" -o {quoted(out / 'open.mp4')}"
         ),
     )
     durable.write_text(out / "index.html", page)

@@ -1,9 +1,9 @@
 """Record a session with the studio as a moving image.
 
-    python tools/record_studio.py highway.mp4 -o docs/studio.webp
+    python tools/record_studio.py vidgen/data/drive/drive.mp4 -o docs/studio.webp
 
-An object is clicked, tracked and dragged, and the video is saved. The default places suit the clip in the docs, a highway
-by Udacity (MIT license). Waiting times are cut, so the speed of the machine does not show.
+An object is clicked, tracked and dragged, and the video is saved. The default places suit the red car of the included clip.
+Waiting times are cut, so the speed of the machine does not show.
 """
 
 from __future__ import annotations
@@ -114,8 +114,8 @@ def main(arguments: Sequence[str] | None = None) -> None:
     """Write the moving image."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("clip", type=Path, help="a video, or the folder of `vidgen demo --own-clip`")
-    parser.add_argument("--at", type=float, nargs=2, default=(0.685, 0.65), help="the object, in fractions of width and height")
-    parser.add_argument("--to", type=float, nargs=2, default=(0.52, 0.7), help="where it is dragged")
+    parser.add_argument("--at", type=float, nargs=2, default=(0.461, 0.548), help="the object, in fractions of width and height")
+    parser.add_argument("--to", type=float, nargs=2, default=(0.33, 0.6), help="where it is dragged")
     parser.add_argument("-o", "--out", type=Path, default=Path("docs/studio.webp"))
     parser.add_argument("--width", type=int, default=1080, help="of the moving image")
     options = parser.parse_args(arguments)

@@ -99,5 +99,6 @@ nav:
       - Glossary: glossary.md
       - Benchmarks: benchmarks.md
       - Reliability: reliability.md
+      - Images, clips and models: credits.md
       - Changelog: changelog.md
       - Upgrading: upgrading.md

@@ -13,11 +13,12 @@ from PIL import Image
 
 from tests.media_clips import write_clip
 from tests.test_label_names import FINE
+from vidgen.data.street import Street
 from vidgen.errors import InputError, LossyLabelsError
 from vidgen.media import images, labels
-from vidgen.media.frames import Frame, open_source
+from vidgen.media.frames import Frame, list_sources, open_source
 from vidgen.media.label_names import nearest_classes
-from vidgen.media.label_recognition import LabelReader
+from vidgen.media.label_recognition import LabelReader, sample_frames
 from vidgen.media.label_restoration import open_label_maps
 
 MODEL = labels.LabelTable(FINE, labels.CAMVID.colors + labels.distinct_colors(10), tuple(range(len(FINE))))
@@ -149,6 +150,46 @@ def is_right(found: np.ndarray) -> bool:
     return bool((found == TRUTH).mean() >= 0.99)
 
 
+@pytest.mark.parametrize("name", STREET_TABLES)
+def test_ids_that_a_model_of_many_classes_also_has_are_not_taken_for_its_own(name, caplog):
+    reader = LabelReader(MODEL)
+    assert is_right(np.array([reader.read(Frame(ids, 0, "map")) for ids in stored_as(name, MAPS)]))
+    assert not caplog.messages
+
+
+@pytest.mark.parametrize("seed", range(4))
+def test_the_procedural_street_is_not_taken_for_the_models_ids(seed):
+    frame = Frame(next(iter(Street(seed, 96, 160).frames(1))).labels, 0, "map")
+    assert np.array_equal(LabelReader(MODEL).read(frame), LabelReader(MODEL, labels.STREET).read(frame))
+
+
+@pytest.mark.parametrize("name", ["cityscapes_train_ids", "carla_13", "carla", "ade20k_train_ids", "camvid"])
+def test_real_drives_are_recognized_in_other_tables(data_root, tmp_path, name):
+    table = labels.named(name)
+    values = np.array([*table.values, *table.ignore], np.uint8)
+    for own, place in {"camvid": "camvid_stills/testannot", "cityscapes": "stuttgart/labels"}.items():
+        converter = LabelReader(table, labels.named(own))
+        frames = sample_frames(open_source(list_sources(data_root / place)[0], kind="labels"))
+        where = folder(tmp_path / own, [values[converter.read(frame)][::4, ::4] for frame in frames])
+        assert (read(where) == read(where, table)).mean() >= 0.99
+
+
+def test_the_maps_of_the_labeler_of_drives_are_recognized_without_their_table():
+    ids = stored_as("cityscapes", MAPS)[0]
+    ids[150:, 150:160] = 35
+    assert (LabelReader(MODEL).read(Frame(ids, 0, "map"))[150:, 150:160] == FINE.index("lane marking")).all()
+
+
+def test_a_palette_with_the_models_colors_in_another_order_is_read_by_color(tmp_path):
+    palette = np.array([*(MODEL.colors[FINE.index(name)] for name in OUTLINES), (1, 2, 3)], np.uint8)
+
+    def indexed(image):
+        image.putpalette(palette.tobytes())
+        return image
+
+    assert is_right(read(folder(tmp_path / "a", MAPS, change=indexed)))
+
+
 def test_the_palette_tells_the_matrix_and_the_range_and_the_warning_names_them(tmp_path, caplog):
     assert is_right(read(video(tmp_path / "a", COLORS[..., ::-1], matrix="709", color_range="full", tagged=False)))
     (line,) = caplog.messages
@@ -156,7 +197,9 @@ def test_the_palette_tells_the_matrix_and_the_range_and_the_warning_names_them(t
 
 
 def test_a_black_first_frame_decides_nothing(tmp_path):
-    assert is_right(read(video(tmp_path / "a", np.concatenate([0 * COLORS[:1], COLORS])))[1:])
+    for name, colors in {"with": COLORS, "without black": stored_as("palette:street", MAPS)}.items():
+        found = read(video(tmp_path / name, np.concatenate([0 * colors[:1], colors])))
+        assert (found[1:] == read(folder(tmp_path / name, colors))).mean() >= 0.99
     reader, ids = LabelReader(MODEL), stored_as("cityscapes_train_ids", MAPS)
     assert is_right(np.array([reader.read(Frame(one, 0, "map")) for one in (0 * ids[0], *ids)])[1:])
 

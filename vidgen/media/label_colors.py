@@ -19,6 +19,7 @@ from vidgen.media import labels
 from vidgen.media.color import BT601, BT709, ycbcr_matrix
 from vidgen.media.frames import Frame
 from vidgen.media.label_images import SAME_COLOR_DISTANCE, channels, codes_of, colors_of, in_words, is_dithered
+from vidgen.media.label_names import family
 from vidgen.media.labels import LabelTable
 
 EXPORT_IDS_AGAIN = "export the ids again at their own size, as PNG files or as FFV1 in .mkv; converting these cannot help"
@@ -48,6 +49,8 @@ _SEED, _REACH = np.ones((3, 3), np.uint8), np.ones((9, 9), np.uint8)
 """A class is present where it fills the first, since blends are thinner, and may then claim blends within the second."""
 _FAR_LEVELS = 48
 """How much closer to a pixel the color of a class must be that is not within that reach."""
+_TIE_LEVELS = 2
+"""A wrong range clips, which can make two colors of a table equal. Within this distance, a class of streets is preferred."""
 _CELL_LEVELS = 4
 """Side of a cell in the lookup table of colors."""
 _SAMPLED_PIXELS = 1 << 16
@@ -195,7 +198,9 @@ class Restorer:
         side = 256 // _CELL_LEVELS
         centers = (np.arange(side, dtype=np.float32) + 0.5) * _CELL_LEVELS - 0.5
         nearest, least = np.full((side,) * 3, -1, np.int32), np.full((side,) * 3, np.inf)
-        seen = _distances(self.seen, self._shifted).argmin(1)
+        classes = self.table.classes_of(codes_of(self.table.palette))
+        is_foreign = np.array([index >= 0 and family(self.table.names[index]) is None for index in classes])
+        seen = (_distances(self.seen, self._shifted) + _TIE_LEVELS * is_foreign).argmin(1)
         for index, color in enumerate(self._shifted):
             near = np.ix_(*(np.abs(centers - level) <= _TOLERANCE for level in color))
             squares = sum((centers[cells] - level) ** 2 for cells, level in zip(near, color, strict=True))

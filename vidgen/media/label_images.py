@@ -86,7 +86,8 @@ def has_regions(pixels: np.ndarray) -> bool:
     inside = codes[:, 1:][codes[:, 1:] == codes[:, :-1]]
     _, counts = np.unique(inside, return_counts=True)
     num_regions = np.count_nonzero(counts >= _LEAST_SHARE * codes.size)
-    return inside.size > _LEAST_FLAT * codes.size and num_regions >= _LEAST_REGIONS and len(np.unique(codes)) <= _MOST_VALUES
+    has_few_values = bool(num_regions >= _LEAST_REGIONS) and len(np.unique(codes)) <= _MOST_VALUES
+    return has_few_values and inside.size > _LEAST_FLAT * codes.size
 
 
 def is_dithered(pixels: np.ndarray) -> bool:
@@ -100,7 +101,7 @@ def are_ids_blended(ids: np.ndarray) -> bool:
     """Whether the outlines of a map [H,W] are ramps from one id to the other, instead of steps."""
     left, middle, right = (ids[:, start : ids.shape[1] - 2 + start].astype(np.int32) for start in range(3))
     num_outline, num_ramp = np.count_nonzero(left != right), np.count_nonzero((middle - left) * (right - middle) > 0)
-    return _LEAST_OUTLINE_PIXELS <= num_outline <= (1 - _LEAST_FLAT) * middle.size and num_ramp > _MOST_RAMPS * num_outline
+    return bool(_LEAST_OUTLINE_PIXELS <= num_outline <= (1 - _LEAST_FLAT) * middle.size and num_ramp > _MOST_RAMPS * num_outline)
 
 
 @dataclass(frozen=True)

@@ -263,7 +263,9 @@ class LabelReader:
         if not fits and not is_street(own.names) and can_read(own.by_color, frames):
             return _Choice(OWN_TABLE, own.by_color)
         if choice := self._by_colors(frames):
-            return _Choice(OWN_TABLE, own) if fits and choice == _Choice(OWN_TABLE, own.by_color) else choice
+            # Indices that agree with the colors also tell apart classes of one color.
+            are_ids = fits and all(np.array_equal(own.colorize(own.read(frame)), colors_of(frame)) for frame in frames)
+            return _Choice(OWN_TABLE, own) if are_ids and choice.name == OWN_TABLE else choice
         if choice := self._by_ids(frames, where, fits=fits):
             return choice
         return _Choice(OWN_TABLE, own.by_color if not fits and can_read(own.by_color, frames) else own)
@@ -310,6 +312,8 @@ class LabelReader:
             if own.evidence + _OWN_NATS < best.evidence and own.disagreement(best) > _SLIGHT:
                 other = f"if they are those of the table {ranked.best}, set that label encoding"
                 log.warning("%s: read as the model's own ids; %s", where, other)
+            else:
+                log.info("%s: read as the model's own ids", where)
             return None
         if ranked.best == OWN_TABLE:
             return None

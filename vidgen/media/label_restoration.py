@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Mapping
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -17,6 +18,9 @@ from vidgen.media.labels import LabelTable
 from vidgen.media.sources import StandardInput
 
 log = logging.getLogger(__name__)
+
+_BLACK_LEVELS = 20
+"""Black is 16 if the range of a video was misread."""
 
 
 def open_label_maps(where: str | Path, expected: LabelTable | None = None, **opening: Any) -> FrameSource:
@@ -67,6 +71,8 @@ class _Restored(MappedSource):
         return self._changed(Frame(pixels, 0, self.name)).pixels
 
     def _changed(self, frame: Frame) -> Frame:
+        if frame.pixels.max() < _BLACK_LEVELS:  # not every table has black
+            return replace(frame, pixels=np.zeros_like(frame.pixels))
         try:
             return self._restorer.restore(frame)
         except UnknownColorError:  # the sampled frames may have had only colors that several tables share

@@ -55,7 +55,7 @@ _GOLDEN_RATIO = 0.618033988749895
 _FOLDER = Path(__file__).with_name("label_tables")
 _PALETTE = "palette:"
 _WITHOUT_COLORS = ("coco_stuff", "synthia")
-_BORROWED = ("palette:synthia_video", "palette:carla_8")
+_BORROWED = ("palette:synthia_video", "palette:carla_8", "palette:cityscapes_lanes")
 """Palettes that took most of their colors from better-known ones, which are suggested first."""
 
 NAMES = (
@@ -76,6 +76,7 @@ NAMES = (
     "ade20k_train_ids",
     "synthia",
     "synthia_video",
+    "cityscapes_lanes",
 )
 """The tables that come with vidgen, for files of ids. Sources: Cordts et al., Cityscapes, 2016; Brostow et al., CamVid, 2009, in
 the order of its label_colors.txt (32 classes) or as grouped by Badrinarayanan et al., SegNet, 2017 (12, or 11 and one ignored);
@@ -83,7 +84,7 @@ Zhou et al., ADE20K, 2017 (SceneParse150: 1..150, and 0 ignored; networks count 
 of the 171 classes in use); Ros et al., SYNTHIA, 2016 (RAND-CITYSCAPES, and the video sequences);
 Everingham et al., Pascal VOC, 2012; Neuhold et al., Mapillary Vistas, 2017 (version 1.2); Dosovitskiy et al.,
 CARLA, 2017 (13 tags up to 0.9.9, where the sky has tag 0; 23 up to 0.9.13; the colors of the Python client of 0.8);
-the procedural street."""
+the procedural street; Cityscapes with lane markings, as the labeler of drives writes it."""
 
 PALETTES = tuple(_PALETTE + name for name in NAMES if name not in _WITHOUT_COLORS)
 """The tables for files that hold the colors of those classes."""

@@ -170,9 +170,9 @@ class Scenes:
         draw = _draw_noise if kind < 0.6 else _draw_cells if kind < 0.9 else _draw_stripes
         return _Look(draw(random), random)
 
-    def _draw_motion(self, random: np.random.Generator, share: float, strength: float) -> _Motion:
+    def _draw_motion(self, random: np.random.Generator, share: float, strength: float) -> _Deformation:
         scale = share * self.motion_scale * self.height / 160
-        return _Motion.draw(random, scale, 0.45 * min(self.height, self.width), strength)
+        return _Deformation.draw(random, scale, 0.45 * min(self.height, self.width), strength)
 
 
 def read_textures(folder: Path | str) -> list[Texture]:
@@ -257,7 +257,7 @@ class _Shape:
 
 
 @dataclass(frozen=True)
-class _Motion:
+class _Deformation:
     """An affine motion plus a smooth bend."""
 
     matrix: np.ndarray
@@ -265,7 +265,7 @@ class _Motion:
     bend: np.ndarray | None
 
     @classmethod
-    def draw(cls, random: np.random.Generator, scale: float, limit: float, strength: float = 1.0) -> _Motion:
+    def draw(cls, random: np.random.Generator, scale: float, limit: float, strength: float = 1.0) -> _Deformation:
         """A motion of typically `scale` and at most `limit` pixels, times `strength`; all parts have heavy tails."""
         angle = strength * np.radians(4) * np.clip(random.standard_t(3), -10, 10)
         zoom = np.clip(np.exp(0.05 * random.standard_t(3)), 0.7, 1.4) ** strength

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 
-class Kind(NamedTuple):
+class FileKind(NamedTuple):
     """The type of files with a suffix.
 
     Attributes:
@@ -23,33 +23,33 @@ class Kind(NamedTuple):
 
 
 _KINDS = {
-    ".mp4": Kind("a video", "mov", "mp4"),
-    ".mov": Kind("a video", "mov", "mov"),
-    ".mkv": Kind("a video", "matroska", "matroska"),
-    ".webm": Kind("a video", "matroska", "webm"),
-    ".gif": Kind("a video", "gif", "gif"),
-    **dict.fromkeys((".m4v", ".3gp", ".3g2", ".f4v", ".qt", ".lrv", ".insv"), Kind("a video", "mov")),
-    **dict.fromkeys((".ts", ".mts", ".m2ts"), Kind("a video", "mpegts")),
-    **dict.fromkeys((".mpg", ".mpeg", ".vob"), Kind("a video", "mpeg")),
-    **dict.fromkeys((".wmv", ".asf"), Kind("a video", "asf")),
-    **dict.fromkeys((".avi", ".divx"), Kind("a video", "avi")),
-    ".y4m": Kind("a video", "yuv4mpegpipe"),
-    ".flv": Kind("a video", "flv"),
-    ".ogv": Kind("a video", "ogg"),
-    ".mxf": Kind("a video", "mxf"),
-    ".apng": Kind("an image", "PNG", "PNG"),
-    ".webp": Kind("an image", "WEBP", "WEBP"),
-    ".png": Kind("an image", "PNG", "PNG"),
-    **dict.fromkeys((".jpg", ".jpeg"), Kind("an image", "JPEG")),
-    **dict.fromkeys((".tif", ".tiff"), Kind("an image", "TIFF")),
-    **dict.fromkeys((".ppm", ".pgm"), Kind("an image", "PPM")),
-    ".bmp": Kind("an image", "BMP"),
-    **dict.fromkeys((".yaml", ".yml"), Kind("a configuration file")),
-    **dict.fromkeys((".safetensors", ".pth", ".pt", ".ckpt"), Kind("a weights file")),
-    **dict.fromkeys((".flo", ".pfm"), Kind("a flow file")),
-    ".json": Kind("a JSON file"),
-    ".csv": Kind("a table"),
-    ".html": Kind("a page"),
+    ".mp4": FileKind("a video", "mov", "mp4"),
+    ".mov": FileKind("a video", "mov", "mov"),
+    ".mkv": FileKind("a video", "matroska", "matroska"),
+    ".webm": FileKind("a video", "matroska", "webm"),
+    ".gif": FileKind("a video", "gif", "gif"),
+    **dict.fromkeys((".m4v", ".3gp", ".3g2", ".f4v", ".qt", ".lrv", ".insv"), FileKind("a video", "mov")),
+    **dict.fromkeys((".ts", ".mts", ".m2ts"), FileKind("a video", "mpegts")),
+    **dict.fromkeys((".mpg", ".mpeg", ".vob"), FileKind("a video", "mpeg")),
+    **dict.fromkeys((".wmv", ".asf"), FileKind("a video", "asf")),
+    **dict.fromkeys((".avi", ".divx"), FileKind("a video", "avi")),
+    ".y4m": FileKind("a video", "yuv4mpegpipe"),
+    ".flv": FileKind("a video", "flv"),
+    ".ogv": FileKind("a video", "ogg"),
+    ".mxf": FileKind("a video", "mxf"),
+    ".apng": FileKind("an image", "PNG", "PNG"),
+    ".webp": FileKind("an image", "WEBP", "WEBP"),
+    ".png": FileKind("an image", "PNG", "PNG"),
+    **dict.fromkeys((".jpg", ".jpeg"), FileKind("an image", "JPEG")),
+    **dict.fromkeys((".tif", ".tiff"), FileKind("an image", "TIFF")),
+    **dict.fromkeys((".ppm", ".pgm"), FileKind("an image", "PPM")),
+    ".bmp": FileKind("an image", "BMP"),
+    **dict.fromkeys((".yaml", ".yml"), FileKind("a configuration file")),
+    **dict.fromkeys((".safetensors", ".pth", ".pt", ".ckpt"), FileKind("a weights file")),
+    **dict.fromkeys((".flo", ".pfm"), FileKind("a flow file")),
+    ".json": FileKind("a JSON file"),
+    ".csv": FileKind("a table"),
+    ".html": FileKind("a page"),
 }
 VIDEOS = {suffix: kind for suffix, kind in _KINDS.items() if kind.name == "a video"}
 IMAGES = {suffix: kind for suffix, kind in _KINDS.items() if kind.name == "an image"}
@@ -70,7 +70,7 @@ def kind_of(path: str | Path) -> str:
             return "neither a file nor a folder"
     except (OSError, ValueError):
         return "nothing"
-    return _KINDS.get(path.suffix.lower(), Kind("a file")).name
+    return _KINDS.get(path.suffix.lower(), FileKind("a file")).name
 
 
 def _kind_of_folder(path: Path) -> str:

@@ -9,6 +9,7 @@ import scipy.ndimage
 
 from vidgen.imaging import edge_maps
 from vidgen.imaging.edge_maps import EdgeMapOptions
+from vidgen.imaging.masks import without_small
 
 SQUARE = (60, 60, 120, 140)
 
@@ -89,7 +90,7 @@ def test_small_components_and_ends_are_counted_in_pixels() -> None:
     mask = np.zeros((20, 40), bool)
     mask[2, 3:8] = True  # five
     mask[6, 3:7] = True  # four
-    assert edge_maps.without_small(mask, 5).sum() == 5
+    assert without_small(mask, 5).sum() == 5
     line = np.zeros((5, 40), bool)
     line[2, 3:37] = True
     assert [edge_maps.without_ends(line).sum(), edge_maps.without_ends(edge_maps.without_ends(line)).sum()] == [32, 30]

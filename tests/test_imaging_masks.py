@@ -22,6 +22,8 @@ def test_components_have_their_box_and_only_their_own_pixels():
     assert np.array_equal(second.in_frame(dot.shape), dot)
     assert len(masks.components(corner | dot, min_pixels=5)) == 1
     assert masks.components(_mask()) == []
+    assert np.array_equal(masks.without_small(corner | dot, 5), corner)
+    assert masks.Component.of(dot | _mask((1, 2, 2, 3))).box.tolist() == [1, 2, 10, 11]
 
 
 def test_each_component_has_its_own_share():

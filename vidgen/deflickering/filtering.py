@@ -16,6 +16,7 @@ import numpy as np
 
 from vidgen.deflickering.exposure import Exposure, Tone
 from vidgen.deflickering.overlays import keep_overlays
+from vidgen.imaging.masks import blurred
 from vidgen.imaging.motion import FlowField, flow_both_ways, reduced, structure, warp
 from vidgen.media.color import to_uint8
 from vidgen.media.frames import Frame
@@ -106,7 +107,7 @@ def _steady(window: Sequence[_Tracked], place: int, strength: float) -> tuple[np
         wrong = warp(window[place + distance].small, motion.flow) - now.small
         # At the start or end of a scene, all neighbors are on one side; in a fade, all of them are lighter, or all are darker.
         wrong -= (lopsided * np.median(wrong[::4, ::4], (0, 1))).astype(np.float32)
-        fine = _blur(np.abs(wrong - _blur(wrong, _AREA)).mean(2), 1.0)
+        fine = blurred(np.abs(wrong - blurred(wrong, _AREA)).mean(2), 1.0)
         seen = motion.confidence > 0.5
         usual = float(np.median(fine[seen])) if seen.any() else 0.0
         redrawn.append(usual)
@@ -121,11 +122,11 @@ def _steady(window: Sequence[_Tracked], place: int, strength: float) -> tuple[np
         caused += np.einsum("ijk,ijk->ij", weighted, wrong)
         energy += np.einsum("ijk,ijk->ij", weighted, added)
     # By least squares, the share of the exposure correction that causes change instead of removing it, as in an inset or a window.
-    needless = _blur(caused, _AREA) / (_blur(energy, _AREA) + _LEAST_TOLERANCE**2)
+    needless = blurred(caused, _AREA) / (blurred(energy, _AREA) + _LEAST_TOLERANCE**2)
     needless = (2 * needless - 0.5).clip(0, 1)[..., None]  # below a quarter and above three, the rest is noise
     change -= needless * pumping
     confidence = 1 - 1 / total
-    areas = _blur(change * (confidence / total)[..., None], _AREA) / (_blur(confidence, _AREA) + 0.02)[..., None]
+    areas = blurred(change * (confidence / total)[..., None], _AREA) / (blurred(confidence, _AREA) + 0.02)[..., None]
     height, width = now.pixels.shape[:2]
     result = now.pixels + cv2.resize(strength * areas - needless * now.correction, (width, height))
     share = (float(np.median(redrawn)) - _STEADY_DETAIL) / (_REDRAWN_DETAIL - _STEADY_DETAIL)
@@ -147,21 +148,17 @@ def _detail_change(now: _Tracked, others: dict[int, np.ndarray], shares: dict[in
         scale = np.array([size[0] / flow.shape[1], size[1] / flow.shape[0]], np.float32)
         moved = warp(other, cv2.resize(flow, size) * scale, cv2.INTER_CUBIC)
         change += cv2.resize(shares[distance], size)[..., None] * cv2.subtract(moved, pixels, dtype=cv2.CV_32F)
-    change -= cv2.resize(_blur(reduced(change, HEIGHT), _AREA), size)
+    change -= cv2.resize(blurred(reduced(change, HEIGHT), _AREA), size)
     return change
 
 
 def _as_sharp(result: np.ndarray, own: np.ndarray) -> np.ndarray:
     """Restore the amount of fine detail of the frame itself, since averaging loses some of it."""
-    fine = result - _blur(result, _FINE)
+    fine = result - blurred(result, _FINE)
     had, has, adds = (float(np.abs(_detail(each)).mean()) for each in (own.astype(np.float32), result, fine))
     sharper: np.ndarray = result + min(_MOST_SHARPENING, max(0.0, had - has) / max(adds, 1e-3)) * fine
     return sharper
 
 
 def _detail(pixels: np.ndarray) -> np.ndarray:
-    return cv2.Laplacian(_blur(cv2.cvtColor(pixels, cv2.COLOR_RGB2GRAY), 0.7), cv2.CV_32F)
-
-
-def _blur(values: np.ndarray, deviation: float) -> np.ndarray:
-    return cv2.GaussianBlur(values, (0, 0), deviation)
+    return cv2.Laplacian(cv2.GaussianBlur(cv2.cvtColor(pixels, cv2.COLOR_RGB2GRAY), (0, 0), 0.7), cv2.CV_32F)

@@ -13,6 +13,8 @@ from typing import Literal
 import cv2
 import numpy as np
 
+from vidgen.imaging.masks import without_small
+
 DetectorName = Literal["canny", "sobel"]
 Detector = Callable[[np.ndarray], np.ndarray]
 """An image uint8 [H,W,3] -> the strength of its edges, float32 [H,W] in 0..1: the interface of a trained network."""
@@ -150,15 +152,6 @@ def thin(mask: np.ndarray) -> np.ndarray:
 def without_isolated(mask: np.ndarray) -> np.ndarray:
     """Without pixels that have no neighbor."""
     result: np.ndarray = mask & np.logical_or.reduce(_around(mask))
-    return result
-
-
-def without_small(mask: np.ndarray, min_pixels: int) -> np.ndarray:
-    """Without components (8 neighbors) of fewer pixels."""
-    _, labels, statistics, _ = cv2.connectedComponentsWithStats(mask.astype(np.uint8), connectivity=8)
-    keeps = statistics[:, cv2.CC_STAT_AREA] >= min_pixels
-    keeps[0] = False
-    result: np.ndarray = keeps[labels]
     return result
 
 

@@ -47,7 +47,7 @@ class Component:
         return mask
 
 
-def components(mask: np.ndarray, min_pixels: float = 1) -> list[Component]:
+def components(mask: np.ndarray, min_pixels: int = 1) -> list[Component]:
     """The areas of a mask that are connected by sides or corners, roughly from top to bottom."""
     x, y, columns, rows = cv2.boundingRect(mask.view(np.uint8))
     if not rows:
@@ -59,6 +59,14 @@ def components(mask: np.ndarray, min_pixels: float = 1) -> list[Component]:
             box = np.array([x + left, y + top, x + left + width, y + top + height])
             found.append(Component(box, numbers[top : top + height, left : left + width] == number))
     return found
+
+
+def without_small(mask: np.ndarray, min_pixels: float) -> np.ndarray:
+    """A mask without its `components` of fewer pixels."""
+    _, numbers, statistics, _ = cv2.connectedComponentsWithStats(mask.astype(np.uint8))
+    is_kept = statistics[:, cv2.CC_STAT_AREA] >= min_pixels
+    is_kept[0] = False
+    return is_kept[numbers]
 
 
 def share_by_component(mask: np.ndarray, part: np.ndarray) -> np.ndarray:

@@ -21,6 +21,7 @@ import numpy as np
 
 from vidgen import durable
 from vidgen.errors import CheckpointError, MissingExtraError, install_hint
+from vidgen.imaging.association import box_overlaps
 from vidgen.imaging.drawings import NUM_BODY, NUM_FACE, NUM_HAND, Person
 from vidgen.media import paths
 from vidgen.media.keypoints import NUM_LANDMARKS, PointFrame
@@ -448,11 +449,9 @@ def _around(center: np.ndarray, edge: np.ndarray) -> _Region:
 
 
 def _overlap(one: np.ndarray, other: np.ndarray) -> float:
-    """Intersection over union of boxes (x, y, width, height)."""
-    low = np.maximum(one[:2] - one[2:] / 2, other[:2] - other[2:] / 2)
-    high = np.minimum(one[:2] + one[2:] / 2, other[:2] + other[2:] / 2)
-    common = float(np.prod((high - low).clip(min=0)))
-    return common / max(1e-9, float(np.prod(one[2:]) + np.prod(other[2:])) - common)
+    """Intersection over union of boxes, each given by its center, width and height."""
+    first, second = (np.concatenate([box[:2] - box[2:] / 2, box[:2] + box[2:] / 2]) for box in (one, other))
+    return float(box_overlaps(first, second)[0, 0])
 
 
 def _sigmoid(values: Any) -> Any:

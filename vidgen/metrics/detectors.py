@@ -14,7 +14,7 @@ import numpy as np
 from numpy.lib.stride_tricks import sliding_window_view
 
 from vidgen.imaging.cuts import CutRule
-from vidgen.imaging.masks import components
+from vidgen.imaging.masks import without_small
 from vidgen.metrics.changes import CELL, LAG, NOISE, Changes
 
 WINDOW = 11
@@ -112,7 +112,7 @@ def is_cut(frame: Changes, last: Changes | None) -> bool:
     if last is not None and not CUT.holds(_unexplained(frame).mean(), usual=_unexplained(last).mean()):
         return False
     changed = frame.difference > CUT_LEVELS
-    return bool(changed.mean() > _wide_area(_is_lit(frame)) and np.median(frame.match[changed]) < UNRELATED)
+    return bool(changed.mean() > _wide_area(_is_lit(frame).mean()) and np.median(frame.match[changed]) < UNRELATED)
 
 
 # -- flicker ----------------------------------------------------------------------------------------------------------------------
@@ -537,23 +537,19 @@ def _neighbors(values: np.ndarray, distance: int) -> tuple[np.ndarray, np.ndarra
     return values.take(frames - distance, axis=0, mode="clip"), values.take(frames + distance, axis=0, mode="clip")
 
 
-def _wide_area(is_lit: np.ndarray) -> float:
+def _wide_area(lit_share: float) -> float:
     """`WIDE_AREA` of the image within its black bars."""
-    return max(MIN_AREA, WIDE_AREA * is_lit.mean())
+    return max(MIN_AREA, WIDE_AREA * lit_share)
 
 
 def _widespread(cells: np.ndarray, changes: Changes) -> np.ndarray:
     """bool [T,h,w], in the frames where they cover much of the image."""
-    return cells & (_frame_means(cells) > _wide_area(_is_lit(changes).any(axis=0)))
+    return cells & (_frame_means(cells) > _wide_area(_is_lit(changes).any(axis=0).mean()))
 
 
 def _regions(cells: np.ndarray, min_area: float) -> np.ndarray:
     """bool [T,h,w] without the connected regions that cover less than a share of the frame."""
-    kept = np.zeros_like(cells)
-    for index, frame in enumerate(cells):
-        for region in components(frame, min_pixels=min_area * frame.size):
-            kept[index][region.window] |= region.mask
-    return kept
+    return np.stack([without_small(frame, min_area * frame.size) for frame in cells])
 
 
 def _evidence(kind: str, values: np.ndarray, where: np.ndarray) -> Evidence:

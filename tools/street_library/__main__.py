@@ -109,7 +109,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(prog="sh tools/street_library/build", description=__doc__)
     parser.add_argument("output", type=Path, help="folder of the library")
     parser.add_argument("work", type=Path, help="folder of the assets and renderings")
-    parser.add_argument("--stills", type=int, default=36, help="how many streets to render")
+    parser.add_argument("--stills", type=int, default=24, help="how many streets to render")
     parser.add_argument("--only", choices=("objects", "stills"), help="leave the other part as it is")
     parser.add_argument("--threads", type=int, help="default: one for each CPU")
     options = parser.parse_args()

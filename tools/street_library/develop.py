@@ -16,40 +16,44 @@ _CONTRAST = 1.2
 _MIDDLE_GRAY = 0.18
 _SHOULDER = 1.8
 _FLARE = 0.003
+"""Stray light that keeps shadows from being black, as a share of white."""
 _VISIBILITY_M = 3500.0
 _LENS_BLUR_PX = 0.5
 _SHARPENING = 0.4
 _GRAIN = 1.1
 """The deviation of the sensor's noise, in levels of 255."""
 _HUE_CORRECTION = 0.4
-_CUTOUT_GAIN = 1.25
+"""The share of a class's error in hue that grading removes."""
+_CUTOUT_GAIN = 1.1
 _MIN_ALPHA = 0.1
 _SATURATION = 0.85
 _LUMA = np.array([0.2126, 0.7152, 0.0722], np.float32)
 
 MEDIANS = {
-    Label.BUILDING: (98, 96, 91),
-    Label.ROAD: (92, 93, 95),
-    Label.PAVEMENT: (100, 98, 95),
-    Label.TREE: (44, 51, 36),
-    Label.TERRAIN: (78, 90, 54),
+    Label.BUILDING: (82, 80, 77),
+    Label.ROAD: (81, 81, 82),
+    Label.PAVEMENT: (83, 82, 79),
+    Label.TREE: (39, 45, 34),
+    Label.TERRAIN: (66, 76, 50),
+    Label.WALL: (64, 63, 61),
 }
-"""The median sRGB color of classes in real footage."""
+"""The median sRGB color of classes. Building, road and pavement are as bright as in 23 model-labelled dash-camera clips of JAAD,
+without their red cast. The others were set by eye: those clips show few, and their trees are mixed with sky."""
 
 
 def tone_curve(radiance: np.ndarray) -> np.ndarray:
-    """sRGB values in 0..255 of x / (1 + x^p)^(1/p), where x is the exposure and p the shoulder."""
+    """sRGB values in 0..255 of x / (1 + x^p)^(1/p), where p is the shoulder and x the exposure, steepened around middle gray."""
     exposure = _MIDDLE_GRAY * (_EXPOSURE * radiance.clip(min=0) / _MIDDLE_GRAY) ** _CONTRAST + _FLARE
     values = exposure / (1 + exposure**_SHOULDER) ** (1 / _SHOULDER)
     return 255 * np.where(values < 0.0031308, 12.92 * values, 1.055 * values ** (1 / 2.4) - 0.055)
 
 
 def still_labels(passes: Mapping[str, np.ndarray]) -> np.ndarray:
-    """The label map of a still. As in the maps of data sets, small gaps in foliage and between bars belong to tree and fence."""
+    """The label map of a still. As in the maps of data sets, litter and the gaps between leaves or bars take the class around."""
     labels = passes["label"].copy()
-    for label, gap_px in ((Label.TREE, 7), (Label.FENCE, 15)):
+    for label, gap_px in ((Label.ROAD, 5), (Label.TREE, 7), (Label.FENCE, 15)):
         disc = cv2.getStructuringElement(cv2.MORPH_ELLIPSE, (gap_px, gap_px))
-        labels[cv2.morphologyEx((labels == label).view(np.uint8), cv2.MORPH_CLOSE, disc) > 0] = label
+        labels[cv2.morphologyEx((passes["label"] == label).view(np.uint8), cv2.MORPH_CLOSE, disc) > 0] = label
     return labels
 
 

@@ -103,14 +103,15 @@ def hedge(size_m: tuple[float, float, float], supplies: Supplies, rng: np.random
 
 def grass(x: Span, end_m: float, color: np.ndarray, rng: np.random.Generator) -> Mesh:
     """Tufts on a strip of lawn that runs along y up to `end_m`, most of them where the camera can tell them apart."""
-    num_tufts, per_tuft = round(350 * (x[1] - x[0])), 10
-    distances = (5 + rng.exponential(9, num_tufts)) % end_m
+    num_tufts, per_tuft = round(260 * (x[1] - x[0])), 10
+    distances = (3.8 + rng.exponential(9, num_tufts)) % end_m
     tufts = np.column_stack([rng.uniform(*x, num_tufts), distances, np.zeros(num_tufts)])
     feet = np.repeat(tufts, per_tuft, axis=0) + rng.normal(0, 0.05, (num_tufts * per_tuft, 3)) * [1, 1, 0]
-    heights = np.repeat(rng.lognormal(-2.9, 0.4, (num_tufts, 1)), per_tuft, axis=0)
+    heights = np.repeat(rng.lognormal(-2.7, 0.5, (num_tufts, 1)), per_tuft, axis=0)
     tips = feet + heights * (_UP + rng.normal(0, 0.4, feet.shape))
-    half_width = np.array([0.007, 0, 0])
+    half_width = np.array([0.009, 0, 0])
     corners = np.stack([feet - half_width, feet + half_width, tips + half_width / 4, tips - half_width / 4], axis=1)
     mesh = Mesh()
-    mesh.quads(Material(Label.TERRAIN, translucency=0.4), corners, 1.7 * color * _shades(rng, len(feet), 0.25))
+    shades = np.repeat(_shades(rng, num_tufts, 0.4), per_tuft, axis=0) * _shades(rng, len(feet), 0.25)
+    mesh.quads(Material(Label.TERRAIN, translucency=0.4), corners, 1.6 * color * shades)
     return mesh

@@ -61,6 +61,9 @@ _SIGNS = (
     _Sign(_RECTANGLE, (0.9, 0.3), _WHITE, 0.07, _BLUE, "← Station", _WHITE, 0.5),
     _Sign(_RECTANGLE, (1.5, 1.1), _BLACK, 0.03, _YELLOW, "↑ Nordring\n← Altdorf\nHafen →", _BLACK, 0.2),
     _Sign(_RECTANGLE, (1.2, 1.5), _BLACK, 0.03, _WHITE, "↑ Centrum\nMuseum\n← Station\nCampus →", _BLACK, 0.125),
+    _Sign(_RECTANGLE, (2.6, 1.7), _WHITE, 0.03, _BLUE, "↑ Airport 12\n↑ Neustadt 7\nRing Ost →", _WHITE, 0.18),
+    _Sign(_RECTANGLE, (2.2, 2.2), _BLACK, 0.02, _YELLOW, "↑ Bergheim\nLindau\n← Westend\nMesse →", _BLACK, 0.14),
+    _Sign(_RECTANGLE, (2.8, 1.4), _WHITE, 0.03, "#1c5a3c", "Main Street\nDowntown ↗", _WHITE, 0.26),
 )
 
 

@@ -31,12 +31,13 @@ _LAWN = np.array([0.075, 0.115, 0.032])
 
 @dataclass(frozen=True)
 class Plan:
-    """What lines the left and the right side and stands at the end, each a method of `Street`; and the distance to that end."""
+    """What lines the left and the right side and stands at the end, each a method of `Street`; and distances from the camera."""
 
     left: str
     right: str
     end: str
     length_m: float
+    right_curb_m: Span = (1.7, 4.6)
 
 
 PLANS = (
@@ -54,6 +55,8 @@ PLANS = (
     Plan("blocks", "blocks", "woods", 170),
     Plan("terrace", "gardens", "terrace", 50),
     Plan("walled", "fenced", "woods", 60),
+    Plan("meadow", "terrace", "woods", 80),
+    Plan("woods", "meadow", "blocks", 90, right_curb_m=(1.2, 1.2)),
 )
 SURROUNDINGS = Plan("avenue", "blocks", "terrace", 70)
 """The street around the cutouts."""
@@ -72,7 +75,7 @@ class Street:
         self._supplies = supplies
         self._rng = rng
         self._plant = functools.cache(self._grow)
-        lane_m = rng.uniform(1.7, 4.6)
+        lane_m = rng.uniform(*plan.right_curb_m)
         self._curbs = (lane_m - max(rng.uniform(6.5, 12.5), lane_m + 3.5), lane_m)
 
     def build(self) -> None:
@@ -149,6 +152,12 @@ class Street:
         self._scatter(side, "tree", (width + 3, width + 9), spacing_m=15)
         self._thicket(side, width + 9)
 
+    def meadow(self, side: _Side) -> None:
+        """A lawn that begins at the curb and is open for a long way."""
+        self._sidewalk(side, 0.2)
+        self._lawn(side, 0.2)
+        self._thicket(side, 22)
+
     def woods(self, side: _Side) -> None:
         """Bushes and trees right behind a sidewalk."""
         width = self._rng.uniform(1.8, 3.2)
@@ -181,7 +190,7 @@ class Street:
         stains = ground_stains(rng, 0.13, (0.02, 0.01, -0.02))
         paving = textures[rng.choice(["slabs", "slabs", "pavers", "pavers", "asphalt", "setts"])]
         stone = Material(Label.PAVEMENT, *textures["asphalt"], stains, (9, 3))
-        gutter = Material(Label.ROAD, *textures["pavers"], stains, (9, 3))
+        gutter = Material(Label.PAVEMENT, *textures["pavers"], stains, (9, 3))
         mesh = Mesh()
         mesh.box(
             Material(Label.PAVEMENT, *paving, stains, (22, 9)),
@@ -207,11 +216,11 @@ class Street:
         side.add(mesh, 0, 0, z=0)
 
     def _lawn(self, side: _Side, start: float) -> None:
-        stains = ground_stains(self._rng, 0.16, (0.14, 0.02, 0.06))
+        stains = ground_stains(self._rng, 0.3, (0.1, 0.01, 0.06))
         color = _LAWN * self._rng.uniform(0.85, 1.15)
         mesh = Mesh()
         mesh.box(
-            Material(Label.TERRAIN, *self._supplies.textures["grass"], stains, (20, 12)),
+            Material(Label.TERRAIN, *self._supplies.textures["grass"], stains, (24, 7)),
             side.along,
             (start, 90),
             (0, _CURB_M + 0.01),
@@ -219,7 +228,7 @@ class Street:
         )
         side.add(mesh, 0, 0, z=0)
         if side.turn:
-            x = np.sort(side.origin[0] - np.sign(side.turn) * np.array([start - 0.03, start + 5]))
+            x = np.sort(side.origin[0] - np.sign(side.turn) * np.array([start - 0.03, start + 8]))
             blades = plants.grass(tuple(x), self._plan.length_m - _CROSS_STREET_M, color, self._rng)
             self._stage.place(self._stage.convert(blades), (0, 0, _CURB_M))
 

@@ -59,7 +59,6 @@ MINIVAN = Model("Scopia/renault-scenic", Label.CAR, plates_m=(0.47, 0.6), roof_m
 SUV = Model("Scopia/suv", Label.CAR)
 WAGON = Model("Scopia/suv", Label.CAR, (2.0, 4.7, 1.44))
 VAN = Model("Scopia/van", Label.CAR)
-SMALL_VAN = Model("Scopia/van", Label.CAR, (2.15, 5.0, 2.0))
 CITY_CAR = Model("Scopia/smart-car", Label.CAR)
 BOX_TRUCK = Model("Scopia/truck", Label.TRUCK)
 SEMI_TRAILER = Model("BlendSwap-CC-BY/dafTruck", Label.TRUCK)
@@ -81,7 +80,7 @@ FLEET = (
     (WAGON, "dark blue"),
     (HATCHBACK, "red"),
     (MINIVAN, "silver"),
-    (SMALL_VAN, "gray"),
+    (HATCHBACK, "white"),
     (CITY_CAR, "black"),
     (BOX_TRUCK, "white"),
     (SEMI_TRAILER, "white"),

@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-from pathlib import Path
+from vidgen.media import labels
 
-from vidgen.media.labels import LabelTable
-
-TABLE = LabelTable.from_file(Path(__file__).with_name("classes.csv"))
+TABLE = labels.named("cityscapes_lanes")
 """Cityscapes' 35 classes with their ids and colors, and `lane marking`. The index of a class is also its id."""
 
 

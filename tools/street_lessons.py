@@ -8,7 +8,8 @@ from __future__ import annotations
 
 import functools
 import hashlib
-from collections.abc import Callable, Iterator
+import itertools
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -17,8 +18,9 @@ import cv2
 import numpy as np
 import torch
 
-from vidgen.imaging.areas import FIRST_OBJECT
+from vidgen.imaging.areas import FIRST_OBJECT, connected_to
 from vidgen.imaging.conditions import resize_image, resize_labels
+from vidgen.imaging.masks import blurred, grown
 from vidgen.labeling.street.classes import KNOWN, TABLE, channels_of, ids_of
 from vidgen.labeling.street.markings import paint_contrast
 from vidgen.labeling.street.network import work_size
@@ -36,11 +38,12 @@ def any_of(*names: str) -> int:
 ANYTHING = (1 << len(KNOWN)) - 1
 EGO, ASPHALT, PAINT = any_of("ego vehicle"), any_of("road"), any_of("lane marking")
 ROAD = ASPHALT | PAINT
+SKY = any_of("sky")
 VEHICLE, CYCLIST = any_of("car", "truck", "bus"), any_of("rider", "bicycle", "motorcycle")
 SIGNAL = any_of("traffic light", "traffic sign")
 COUNTED = VEHICLE | CYCLIST | any_of("person")
 CAMVID = (
-    any_of("sky"),
+    SKY,
     any_of("building", "wall"),
     any_of("pole"),
     ROAD,
@@ -63,11 +66,25 @@ DETECTED = {
     "traffic light": any_of("traffic light"),
     "stop sign": any_of("traffic sign"),
 }
+EGO_REGIONS = ("hood", "mirror")
+REGIONS = {
+    "road": ROAD,
+    "asphalt": ASPHALT,
+    "sign": any_of("traffic sign"),
+    "building": any_of("building", "pole"),
+    "vegetation": any_of("vegetation", "pole"),
+}
+"""The regions of `street_head.txt` that are not simply the class of their name."""
 DETECTOR, DETECTOR_REVISION = "facebook/detr-resnet-50", "1d5f47bd3bdd2c4bbfa585418ffe6da5028b4c0b"
 POSSIBLE_SCORE, SURE_SCORE = 0.3, 0.85
 PAINT_CONTRAST, ASPHALT_CONTRAST = 0.35, 0.18
 """Road with more contrast than the first is paint, and with less than the second is not."""
-HOOD_DOUBT_PIXELS = 6
+PAINT_BRIGHTNESS = 1.15
+"""Times the mean of the road around it; between two shadows, plain asphalt has contrast too."""
+HOOD_DOUBT_PIXELS, SKY_DOUBT_PIXELS, LARGE_VEHICLE_DOUBT_PIXELS = 5, 6, 30
+SAME_SKY_LEVELS, SKY_EDGE_LEVELS = 12, 6
+LOWEST_SKY = 0.62
+"""Share of the height."""
 CAMVID_STEP = 3
 FEWER_PATCHES = 24 * 32
 """For CamVid, which has no more pixels, and for images without a street."""
@@ -95,11 +112,9 @@ class Lesson:
     allowed: np.ndarray
     objects: np.ndarray
 
-    def narrow(self, where: np.ndarray, classes: int) -> np.ndarray:
-        """Allow only some classes in an area, where that contradicts nothing; returns those pixels."""
-        agrees: np.ndarray = where & (self.allowed & classes > 0)
-        self.allowed[agrees] &= classes
-        return agrees
+    def narrow(self, where: np.ndarray, classes: int) -> None:
+        """Allow only some classes in an area, where that contradicts nothing."""
+        self.allowed[where & (self.allowed & classes > 0)] &= classes
 
 
 @dataclass(frozen=True)
@@ -166,13 +181,11 @@ def outlines(image: np.ndarray, found: list[Detection], cache: Path) -> np.ndarr
     return np.array([mask & one.area(image.shape, 1) for mask, one in zip(masks, found, strict=True)])
 
 
-def add_objects(lesson: Lesson, found: list[Detection], masks: np.ndarray) -> None:
+def add_objects(lesson: Lesson, found: list[Detection], masks: Iterable[np.ndarray]) -> None:
     """Give outlined objects their class and number; near ones hide far ones."""
     before = lesson.allowed.copy()
     for number, (one, mask) in enumerate(zip(found, masks, strict=True), 1):
         classes = DETECTED[one.name]
-        if one.name == "truck" and np.ptp(one.box[1::2]) > 0.8 * np.ptp(one.box[::2]) and one.score > 0.95:
-            classes = any_of("truck", "car", "bus")
         if one.name == "person" and lesson.source != "camvid":
             rides = any(other.name in ("bicycle", "motorcycle") and (other.area(mask.shape) & mask).any() for other in found)
             classes = classes if rides else any_of("person")
@@ -187,6 +200,9 @@ def add_markings(lesson: Lesson) -> None:
     contrast, road = paint_contrast(lesson.image), lesson.allowed == ROAD
     inner = cv2.erode(road.view(np.uint8), np.ones((5, 5), np.uint8)) > 0
     brightest_near = cv2.dilate(contrast, np.ones((7, 7), np.uint8))
+    brightness = lesson.image[..., :2].mean(axis=2)
+    road_around = blurred(brightness * road, len(road) / 12) / blurred(road, len(road) / 12).clip(min=1e-6)
+    lesson.narrow(road & (brightness < PAINT_BRIGHTNESS * road_around), ASPHALT)
     lesson.narrow(inner & (contrast > PAINT_CONTRAST) & (contrast > brightest_near / 2), PAINT)
     lesson.narrow(road & (contrast < np.maximum(ASPHALT_CONTRAST, brightest_near / 3)), ASPHALT)
 
@@ -231,7 +247,7 @@ def camvid_lessons(folder: Path, split: str, step: int, cache: Path) -> Iterator
         lesson = Lesson("camvid", resize_image(image, size), np.array(CAMVID, np.int32)[classes], np.zeros(size, np.int32))
         found = [one for one in detect(lesson.image, cache) if one.score > SURE_SCORE]
         labeled = lesson.allowed != ANYTHING
-        add_objects(lesson, found, np.array([one.area(size, 2) & labeled for one in found]))
+        add_objects(lesson, found, [one.area(size, 2) & labeled for one in found])
         add_markings(lesson)
         if number % 3 == 0 and split == "train":
             cover(lesson, np.random.default_rng(number))
@@ -282,42 +298,63 @@ def region_mask(name: str, corners: np.ndarray, size: tuple[int, int]) -> np.nda
 
 
 def road_lessons(folder: Path, cache: Path) -> Iterator[Lesson]:
-    """Frames of dash cameras, with their regions and objects. Later frames of a clip are mirrored."""
+    """Frames of dash cameras. A later frame of a clip is mirrored, and keeps the regions that stay: the car, and unchanged sky."""
     for name, indices, regions in read_regions():
         source = open_source(folder / name)
-        for index in indices:
-            image = source.read(index, index + 1)[0].pixels
-            if name.startswith("country"):
-                image = image[: image.shape[1] * 9 // 16]
-            size = work_size(image.shape)
-            view = np.s_[:, :: 1 if index == indices[0] else -1]
-            shown = [(kind, region_mask(kind, corners, size)[view]) for kind, corners in regions]
-            shown = [(kind, mask) for kind, mask in shown if index == indices[0] or kind in ("hood", "mirror")]
-            yield road_lesson(resize_image(image[view].copy(), size), shown, cache)
+        frames = [source.read(index, index + 1)[0].pixels for index in indices]
+        if name.startswith("country"):
+            frames = [frame[: frame.shape[1] * 9 // 16] for frame in frames]
+        size = work_size(frames[0].shape)
+        first, masks = resize_image(frames[0].copy(), size), [(kind, region_mask(kind, corners, size)) for kind, corners in regions]
+        yield road_lesson(first, [(kind, mask) for kind, mask in masks if kind != "later-truck"], cache)
+        for frame in frames[1:]:
+            mirrored = resize_image(frame[:, ::-1].copy(), size)
+            unchanged = grown(cv2.absdiff(mirrored[:, ::-1].copy(), first).max(axis=2) < SAME_SKY_LEVELS, -SKY_DOUBT_PIXELS)
+            staying = [(kind, mask) for kind, mask in masks if kind in EGO_REGIONS]
+            staying += [(kind, mask & unchanged) for kind, mask in masks if kind == "sky"]
+            staying += [("truck", mask) for kind, mask in masks if kind == "later-truck"]
+            yield road_lesson(mirrored, [(kind, mask[:, ::-1]) for kind, mask in staying], cache)
 
 
-def road_lesson(image: np.ndarray, regions: list[tuple[str, np.ndarray]], cache: Path) -> Lesson:
-    """One frame of a dash camera."""
+def union(masks: Iterable[np.ndarray], size: tuple[int, ...]) -> np.ndarray:
+    """The pixels that are in any of some masks."""
+    return np.any([np.zeros(size, bool), *masks], axis=0)
+
+
+def road_lesson(image: np.ndarray, regions: list[Region], cache: Path) -> Lesson:
+    """One frame of a dash camera, from the masks of its regions and from its objects."""
     size = image.shape[:2]
     lesson = Lesson("roads", image, np.full(size, ANYTHING, np.int32), np.zeros(size, np.int32))
-    ego = np.any([np.zeros(size, bool), *(mask for kind, mask in regions if kind in ("hood", "mirror"))], axis=0)
-    doubt = np.ones((2 * HOOD_DOUBT_PIXELS + 1,) * 2, np.uint8)
-    lesson.narrow(cv2.erode(ego.view(np.uint8), doubt) > 0, EGO)
-    lesson.narrow(cv2.dilate(ego.view(np.uint8), doubt) == 0, ANYTHING & ~EGO)
+    ego = union((mask for kind, mask in regions if kind in EGO_REGIONS), size)
+    lesson.narrow(grown(ego, -HOOD_DOUBT_PIXELS), EGO)
+    lesson.narrow(~grown(ego, HOOD_DOUBT_PIXELS), ANYTHING & ~EGO)
+
     possible = [one for one in detect(image, cache) if ego[one.area(size, 1)].mean() < 0.5]
     found = [one for one in possible if one.score > SURE_SCORE]
-    unexplained = np.any([np.zeros(size, bool), *(one.area(size, 3) for one in possible)], axis=0)
+    masks = outlines(image, found, cache) if found else []
+    maybe_objects = union([*masks, *(one.area(size, 1) for one in possible if one.score <= SURE_SCORE)], size)
     for kind, mask in regions:
         if kind in ("truck", "bus"):
-            lesson.narrow(mask, any_of(kind))
-        elif kind not in ("hood", "mirror"):
-            classes = {"road": ROAD, "asphalt": ASPHALT, "sign": any_of("traffic sign")}.get(kind) or any_of(kind)
-            lesson.narrow(mask & ~unexplained, classes | (any_of("pole") if kind in ("sky", "building", "vegetation") else 0))
-    lesson.narrow(~unexplained, ANYTHING & ~COUNTED)
-    if found:
-        add_objects(lesson, found, outlines(image, found, cache))
+            is_inside = [one.name == kind and outline[mask].mean() > 0.5 for one, outline in zip(found, masks, strict=True)]
+            lesson.narrow(union([mask, *itertools.compress(masks, is_inside)], size), any_of(kind))
+            maybe_objects |= grown(mask, LARGE_VEHICLE_DOUBT_PIXELS)
+        elif kind not in EGO_REGIONS:
+            lesson.narrow(mask & ~maybe_objects, REGIONS.get(kind) or any_of(kind))
+    lesson.narrow(~maybe_objects, ANYTHING & ~COUNTED)
+    add_objects(lesson, found, masks)
+    extend_sky(lesson)
     add_markings(lesson)
     return lesson
+
+
+def extend_sky(lesson: Lesson) -> None:
+    """Let the sky flow from its regions down to the skyline, through pixels without an edge."""
+    change = cv2.morphologyEx(cv2.GaussianBlur(lesson.image, (0, 0), 0.6), cv2.MORPH_GRADIENT, np.ones((3, 3), np.uint8))
+    smooth = change.max(axis=2) < SKY_EDGE_LEVELS
+    smooth[round(LOWEST_SKY * len(smooth)) :] = False
+    # Narrow passages are closed, so that it does not leak through a gap in the skyline.
+    reached = connected_to(lesson.allowed == SKY, grown(smooth & (lesson.allowed & SKY > 0), -2))
+    lesson.narrow(grown(reached, 3), SKY)
 
 
 def other_lessons(data: Path) -> Iterator[Lesson]:

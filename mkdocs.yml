@@ -58,6 +58,7 @@ nav:
       - Tutorial: tutorial.md
   - Streets:
       - Streets from label maps: recipes/streets.md
+      - Label a drive: recipes/label-drives.md
       - Data sets and label tables: labels.md
   - Photos:
       - Animate a photo: recipes/photos.md

@@ -44,6 +44,7 @@ SMALL_MODEL = (
 )
 SLOW = ("vidgen demo", "vidgen flow table", "vidgen flow train", "vidgen bench")
 LONG = ("vidgen export", "vidgen sample", "vidgen label", "vidgen keyframes", "vidgen animate", "vidgen live")
+NEED_DOWNLOADS = re.compile(r"^vidgen label .*--street")
 SUBSTITUTIONS = (
     (r"--time-limit \d+[hm]", "--time-limit 2s"),
     (r"^(vidgen demo --street(?!.*--time-limit).*)", r"\1 --time-limit 2s"),
@@ -93,6 +94,12 @@ def _expanded(word: str, line: str) -> list[str]:
     """A word as a shell passes it on: a pattern without quotes becomes its files."""
     is_pattern = "*" in word and word in line.split()
     return (sorted(map(str, Path().glob(word))) if is_pattern else []) or [word]
+
+
+def provide_downloads(lines: list[str], request: pytest.FixtureRequest) -> None:
+    """Give the real pretrained networks to commands that cannot do without them; all others run as if offline."""
+    if any(map(NEED_DOWNLOADS.search, lines)):
+        request.getfixturevalue("real_weights")
 
 
 def type_line(line: str, capsys: pytest.CaptureFixture[str]) -> str:
@@ -316,6 +323,7 @@ def test_an_example_of_a_help_text_runs(
         capsys.readouterr()
     if "--write-labels" in line:
         Path("classes.json").unlink(missing_ok=True)  # another example wrote it
+    provide_downloads([line], request)
     printed = type_line(line, capsys)
     assert printed.strip() or " > " in line
     assert output is None or output.exists()
@@ -387,13 +395,19 @@ def _write_inputs_of(page: str) -> None:
 @pytest.mark.long
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: page.stem)
 def test_the_commands_of_a_page_can_be_typed_in_order(
-    page: Path, workshop: Path, tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+    page: Path,
+    workshop: Path,
+    tmp_path: Path,
+    request: pytest.FixtureRequest,
+    capsys: pytest.CaptureFixture[str],
+    monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     if not commands_of(page)[0].startswith("vidgen demo"):  # which makes all that the page needs
         shutil.copytree(workshop, tmp_path, dirs_exist_ok=True)
     monkeypatch.chdir(tmp_path)
     _shrink_demo(monkeypatch)
     _write_inputs_of(page.stem)
+    provide_downloads(commands_of(page), request)
     for line in commands_of(page):
         (words := shlex.split(line)).append("-o")
         output = Path([*words, "none"][words.index("-o") + 1])

@@ -50,6 +50,7 @@ class Label(Cut, ClipTask):
     examples = (
         "vidgen label drive.mp4 --click car:40,40@0f -o car.mkv\n"
         "vidgen label drive.mp4 painted/3.png --overlay overlay.mp4\n"
+        "vidgen label drive.mp4 --street --instances objects.mkv\n"
         "vidgen label street.mp4 --apply labels.head.safetensors -o more/"
     )
     former: ClassVar = {

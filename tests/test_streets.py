@@ -17,7 +17,8 @@ from vidgen.data.street import Street
 from vidgen.errors import CheckpointError, ConfigError
 from vidgen.media import images, labels
 from vidgen.streets.canvas import Canvas
-from vidgen.streets.egomotion import EgoMotion, grid, sample
+from vidgen.streets.coordinates import grid, sample
+from vidgen.streets.egomotion import EgoMotion
 from vidgen.streets.library import Library, components, pack
 from vidgen.streets.outlines import OutlineFilter
 from vidgen.streets.roles import Role, role_of

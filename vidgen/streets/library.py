@@ -17,7 +17,8 @@ from safetensors.numpy import load, save
 from vidgen.errors import CheckpointError
 from vidgen.media import images
 from vidgen.media.label_names import nearest_classes
-from vidgen.streets.egomotion import grid, sample, vanishing_point
+from vidgen.streets.coordinates import grid, sample
+from vidgen.streets.depth import vanishing_point
 from vidgen.streets.roles import OBJECTS, Role, classes_in, is_kind_of, roles_of
 from vidgen.streets.settings import STREET
 

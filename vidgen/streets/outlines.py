@@ -5,7 +5,8 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from vidgen.streets.egomotion import Geometry, grid, sample
+from vidgen.streets.coordinates import grid, sample
+from vidgen.streets.egomotion import Geometry
 from vidgen.streets.settings import STREET
 
 

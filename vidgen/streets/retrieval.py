@@ -8,7 +8,8 @@ from collections.abc import Sequence
 
 import numpy as np
 
-from vidgen.streets.egomotion import Geometry, grid
+from vidgen.streets.coordinates import grid
+from vidgen.streets.egomotion import Geometry
 from vidgen.streets.figures import figure
 from vidgen.streets.library import Library, cut_sides
 from vidgen.streets.placement import log_aspect, overlaps, proposals

@@ -9,7 +9,6 @@ import cv2
 import numpy as np
 
 from vidgen.media.label_names import UNLABELED, lineage
-from vidgen.streets.settings import STREET
 
 
 class Role(IntEnum):
@@ -26,7 +25,12 @@ class Role(IntEnum):
     VOID = 8
 
 
+PASSED = (Role.GROUND, Role.WALL, Role.FOLIAGE)
+"""Surfaces that the camera passes."""
+STANDING = (*PASSED, Role.POLE, Role.SIGN)
+"""What has a depth, and moves only with the camera."""
 OBJECTS = (Role.POLE, Role.SIGN, Role.TRAFFIC)
+UPRIGHT = (Role.WALL, Role.FOLIAGE, *OBJECTS)
 
 _ROLES = {
     **dict.fromkeys(("road", "sidewalk", "terrain"), Role.GROUND),
@@ -70,31 +74,3 @@ def has_geometry(names: Sequence[str]) -> bool:
 def classes_in(labels: np.ndarray) -> list[int]:
     """The ids in a label map, uint8."""
     return np.flatnonzero(cv2.calcHist([labels], [0], None, [256], [0, 256])).tolist()
-
-
-def cleaned(labels: np.ndarray, roles: np.ndarray) -> np.ndarray:
-    """A label map as uint8 without stray pixels. Unlabeled ones join the nearest surface, so that objects keep their outlines."""
-    labels = labels.astype(np.uint8)
-    neighbors = np.lib.stride_tricks.sliding_window_view(np.pad(labels, 1, constant_values=255), labels.shape)
-    labels = np.where(
-        sum((one == labels).view(np.uint8) for row in neighbors for one in row) < 3, cv2.medianBlur(labels, 3), labels
-    )
-    role = cv2.LUT(labels, roles)
-    strip = role[int((1 - STREET.hood) * len(role)) :]
-    _, areas = cv2.connectedComponents(((strip != Role.GROUND) & (strip != Role.HOOD)).view(np.uint8))
-    strip[(areas > 0) & ~np.isin(areas, areas[0])] = Role.VOID
-    is_void, is_upright = role == Role.VOID, (role == Role.WALL) | (role == Role.FOLIAGE)
-    if is_void.any():
-        is_ground = role == Role.GROUND
-        foot = (is_ground | (role == Role.TRAFFIC)).argmax(axis=0)
-        is_large = cv2.morphologyEx(is_void.view(np.uint8), cv2.MORPH_OPEN, np.ones((5, 5), np.uint8)) > 0
-        is_large &= np.arange(len(labels))[:, None] < foot * is_upright.any()  # something stands on the ground
-        _fill(labels, is_large, is_upright)
-        _fill(labels, is_void & ~is_large, is_upright | is_large | is_ground | (role == Role.SKY))
-    return labels
-
-
-def _fill(labels: np.ndarray, holes: np.ndarray, known: np.ndarray) -> None:
-    if holes.any() and known.any():
-        _, nearest = cv2.distanceTransformWithLabels((~known).view(np.uint8), cv2.DIST_L2, 3, labelType=cv2.DIST_LABEL_PIXEL)
-        labels[holes] = labels[known][nearest[holes] - 1]

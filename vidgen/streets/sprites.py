@@ -11,12 +11,13 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from vidgen.streets.egomotion import Geometry, grid
+from vidgen.streets.coordinates import grid, scaling, warped
+from vidgen.streets.egomotion import Geometry
 from vidgen.streets.library import components
 from vidgen.streets.retrieval import Retrieval
 from vidgen.streets.roles import Role
 from vidgen.streets.settings import STREET
-from vidgen.streets.textures import Texture, scaling, tiled, warped
+from vidgen.streets.textures import Texture, tiled
 from vidgen.streets.tracking import SLACK, Track
 
 _CROSS = cv2.getStructuringElement(cv2.MORPH_CROSS, (3, 3))
@@ -55,7 +56,7 @@ class _Sprite:
         region, mask = (one[top : top + height, left : left + width] for one in (canvas[window], mask))
         corner = [window[1].start + left, window[0].start + top] - self.track.box[:2]
         for texture, opacity in zip(self.textures, (1, self.age / STREET.fade_frames), strict=False):
-            density = texture.size / self.track.size
+            density = texture.size_px / self.track.size
             pixels = texture.view(scaling(density, density * corner), mask.shape)
             np.copyto(region, cv2.addWeighted(pixels, opacity, region, 1 - opacity, 0), where=mask[..., None])
 
@@ -64,7 +65,7 @@ class _Sprite:
         is_wrong = own & (distance > SLACK) | background & (distance < -SLACK)
         misfit = float(np.count_nonzero(is_wrong) / np.count_nonzero(own | (distance < 0)))
         self.least_misfit, growth = min(self.least_misfit, misfit), self.track.growth
-        is_blurred = growth.min() > STREET.max_distortion and (self.track.size / self.textures[-1].size).min() > STREET.max_zoom
+        is_blurred = growth.min() > STREET.max_distortion and (self.track.size / self.textures[-1].size_px).min() > STREET.max_zoom
         is_distorted = growth.max() > STREET.max_distortion * growth.min()
         return len(self.textures) == 1 and (is_blurred or is_distorted or misfit > self.least_misfit + STREET.max_misfit)
 

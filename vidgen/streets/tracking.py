@@ -5,9 +5,9 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from vidgen.streets.egomotion import signed_distance
+from vidgen.imaging.masks import signed_distance
+from vidgen.streets.coordinates import scaling
 from vidgen.streets.settings import STREET
-from vidgen.streets.textures import scaling
 
 SLACK = 2
 """Pixels by which outlines are uncertain."""

@@ -1,0 +1,108 @@
+"""Cards: the textured planes that cover a surface, each cut from one photo.
+
+The ground is covered by horizontal bands, and upright classes by vertical strips. A card moves by the homography of its plane. It
+is textured for its *close-up*, the view in which it will reach the edge of the frame, so it keeps its windows from far to near,
+and arrives sharp. Compare Mallya et al., "World-Consistent Video-to-Video Synthesis", ECCV 2020.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+import cv2
+import numpy as np
+
+from vidgen.streets.coordinates import scaling, transformed
+from vidgen.streets.textures import Texture
+
+X, Y = 0, 1
+"""The axes of a position. Depth changes along Y on the ground, and along X on what stands upright."""
+CELL_PX = 4
+"""Cards are laid out on cells of this side."""
+CLOSE_UP_EXTENT = (-0.5, 1.5)
+"""Frame widths. Textures cover no more of a close-up than this."""
+_UNNOTICED_MIRRORING = 0.1
+"""Share of its size by which a texture may be mirrored at its edges before that shows."""
+_TRANSLUCENT_DISTANCE = 100.0
+"""Frame widths; beyond any gap, so that a card that is still fading in never fills one."""
+
+
+@dataclass
+class Card:
+    """A textured plane.
+
+    Attributes:
+        photo: the number of the one that it is cut from.
+        close_up, first_close_up: the homography from the frame into the close-up, now and when the card was chosen.
+        into_texture_px: from there into the texture.
+        box: its extent in the frame, as the positions (left, top) and (right, bottom).
+        cells: the positions at which the frame shows it, [N,2].
+    """
+
+    photo: int
+    texture: Texture
+    close_up: np.ndarray
+    first_close_up: np.ndarray
+    into_texture_px: np.ndarray
+    box: np.ndarray
+    cells: np.ndarray
+    opacity: float
+    frames_hidden: int = 0
+
+    def inset(self, positions: np.ndarray) -> np.ndarray:
+        """How far positions [N,2] lie inside its box; negative outside."""
+        x, y = positions.T
+        (left, top), (right, bottom) = self.box
+        return np.minimum(np.minimum(x - left, right - x), np.minimum(y - top, bottom - y))
+
+    def has_texture(self, positions: np.ndarray) -> np.ndarray:
+        """Whether positions lie on its texture, or so near that its mirror image does not show."""
+        in_close_up = transformed(self.close_up, positions).clip(*CLOSE_UP_EXTENT)
+        shares = transformed(self.into_texture_px, in_close_up) / self.texture.size_px
+        return np.maximum(*np.abs(shares - 0.5).T) < 0.5 + _UNNOTICED_MIRRORING
+
+    def move(self, into_previous: np.ndarray, depth_axis: int) -> None:
+        """Follow the homography of its plane. An end beyond the frame moves as the visible end does."""
+        self.close_up = self.close_up @ into_previous
+        visible = self.cells[:, depth_axis]
+        ends = np.tile(self.cells[len(self.cells) // 2], (2, 1))
+        ends[:, depth_axis] = self.box[:, depth_axis].clip(visible.min(), visible.max())
+        # Two fixed-point steps invert the homography; its exact inverse would fling a near end behind the camera.
+        moved = 2 * ends - transformed(into_previous, ends)
+        self.box[:, depth_axis] += (moved - transformed(into_previous, moved))[:, depth_axis]
+
+    def paint(self, canvas: np.ndarray, cell_alpha: np.ndarray, mask: np.ndarray) -> None:
+        """Blend it into the pixels of a mask, uint8 [H,W]."""
+        width = mask.shape[1]
+        left, top = (self.cells.min(axis=0) * width / CELL_PX - 1).clip(min=0).astype(int)
+        right, bottom = (self.cells.max(axis=0) * width / CELL_PX + 2).astype(int)
+        window = np.s_[CELL_PX * top : CELL_PX * bottom, CELL_PX * left : CELL_PX * right]
+        rows, columns = mask[window].shape
+        from_window_px = scaling(1 / width, CELL_PX * np.array([left, top]) / width)
+        pixels = self.texture.view(self.into_texture_px @ self.close_up @ from_window_px, (rows, columns))
+        alpha = cv2.resize(cell_alpha[top:bottom, left:right], None, fx=CELL_PX, fy=CELL_PX)[:rows, :columns] * mask[window]
+        canvas[window] = cv2.blendLinear(pixels, canvas[window], alpha, 1 - alpha)
+
+
+def zoom_of(homography: np.ndarray, positions: np.ndarray, depth_axis: int) -> np.ndarray:
+    """By how much a homography enlarges lengths across the axis of depth; negative behind the camera."""
+    across = 1 - depth_axis
+    return homography[across, across] / (positions @ homography[2, :2] + homography[2, 2] + 1e-9)
+
+
+def shares_of(cards: Sequence[Card], positions: np.ndarray, seam: float) -> np.ndarray:
+    """The share of each card at each position, float32 [cards,N]. Later cards lie on top, and the nearest one goes on into gaps.
+
+    Args:
+        seam: the width over which cards blend, in frame widths.
+    """
+    insets = np.stack([card.inset(positions) for card in cards])
+    opacities = np.array([[card.opacity] for card in cards])
+    shares = opacities * (insets / seam).clip(0, 1)
+    uncovered = np.cumprod(1 - shares[::-1], axis=0)[::-1]  # by a card and all above it
+    shares[:-1] *= uncovered[1:]
+
+    nearness = insets - _TRANSLUCENT_DISTANCE * (opacities < 1)
+    fills_gap = (1 + (nearness - nearness.max(axis=0)) / seam).clip(min=0)
+    return (shares + uncovered[0] * fills_gap / fills_gap.sum(axis=0)).astype(np.float32)

@@ -1,0 +1,152 @@
+"""Divides a surface into pieces, and foresees the view in which each will leave the frame.
+
+Driving ahead by a enlarges a point of disparity d by 1 / (1 - a d). For the points of a plane, that is the homography
+I - a v plane^T, where v is the vanishing point. A piece reaches from its nearest point as far as one such view keeps it sharp.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+import numpy as np
+
+from vidgen.streets.cards import CELL_PX, X, Y, zoom_of
+from vidgen.streets.depth import MIN_DISPARITY
+from vidgen.streets.egomotion import Geometry
+from vidgen.streets.roles import PASSED, Role
+
+MAX_ZOOM = 3.0
+"""A far surface is textured as it will look up to this many times larger, so that it gains detail as it nears."""
+DEPTH_SPAN = 1.6
+"""A card's far end is this many times as far as its near end. More gives fewer seams, but blurs what passes the camera."""
+_TOP_LEAD = {Role.WALL: 1.6, Role.FOLIAGE: 1.6**0.5}
+"""How much a surface may grow after its top has left the frame; the floors of a house repeat better than a crown."""
+_MIN_HORIZON = 0.04
+"""Frame widths; stands in for a horizon at or above the top of the frame."""
+_MIN_PIECE = 0.04
+"""Frame widths. Narrower pieces would make stripes near the vanishing point."""
+_FRONTAL_OFFSET = 0.04
+"""Frame widths. A wall this close to the vanishing point faces the camera."""
+_MIN_MIDDLE_SHARE = 0.1
+"""Ground with less of its area ahead of the car lies on both sides, like sidewalks."""
+_AT_THE_EDGE = 1.05
+"""A point that can grow by less than this touches the edge of the frame."""
+_MIN_OVERHANG = 0.25
+"""Frame widths by which a piece goes on beyond the frame, for turns and for reversing."""
+_EVERYWHERE = 9.0
+"""Frame widths; far beyond the frame."""
+
+
+@dataclass(frozen=True)
+class Piece:
+    """The part of a surface that one card is to cover; see `Card`.
+
+    Attributes:
+        is_taken: which of the surface's cells it has, bool [N].
+    """
+
+    close_up: np.ndarray
+    box: np.ndarray
+    is_taken: np.ndarray
+
+
+def depth_axis_of(role: Role) -> int:
+    """The axis along which the depth of a surface changes."""
+    return Y if role == Role.GROUND else X
+
+
+def plane_of(label: int, role: Role, frame: Geometry, positions: np.ndarray) -> np.ndarray:
+    """The plane (a, b, c) through some positions of a class. Walls may run along the street; foliage faces the camera."""
+    if role == Role.GROUND:
+        return frame.camera.ground
+    if label not in frame.stixels:
+        return np.zeros(3)  # infinitely far
+    by_column = frame.stixels[label]
+    x = positions[:, X]
+    disparity = by_column.take((x * len(by_column)).astype(int), mode="clip")
+    middle = float(x.mean())
+    offset = middle - frame.camera.vanishing_point[X]
+    slope = 0.0
+    if role == Role.WALL and abs(offset) > _FRONTAL_OFFSET:
+        fitted = np.mean((x - middle) * disparity) / (x.var() + 1e-9)
+        along_the_street = disparity.mean() / offset
+        slope = np.clip(fitted, min(0, along_the_street), max(0, along_the_street))
+    return np.array([slope, 0, disparity.mean() - slope * middle])
+
+
+def remaining_zoom(role: Role, frame: Geometry, cells: np.ndarray) -> np.ndarray:
+    """How much each cell [N,2] can grow before its row or column leaves the frame, 1 to `MAX_ZOOM`."""
+    if role not in PASSED:
+        return np.ones(len(cells))
+    height, width = frame.labels.shape
+    middle, horizon = frame.camera.vanishing_point
+    x, y = cells.T
+    if role == Role.GROUND:
+        way_out = (y - horizon) / (height / width - horizon)
+    else:
+        to_the_side = np.maximum((x - middle) / (1 - middle), (middle - x) / middle)
+        to_the_top = (horizon - y) / max(horizon, _MIN_HORIZON)
+        way_out = np.maximum(to_the_side, to_the_top / _TOP_LEAD[role])
+    lines = (cells[:, depth_axis_of(role)] * width / CELL_PX).astype(int)
+    farthest_out = np.zeros(lines.max() + 1)
+    np.maximum.at(farthest_out, lines, way_out)
+    return 1 / farthest_out[lines].clip(1 / MAX_ZOOM, 1)
+
+
+def next_piece(
+    label: int, role: Role, frame: Geometry, cells: np.ndarray, zooms: np.ndarray, is_open: np.ndarray, seam: float
+) -> Piece:
+    """The piece that begins at the nearest open cell.
+
+    Args:
+        zooms: the `remaining_zoom` of the cells.
+        is_open: which cells have no sharp card yet.
+        seam: the width by which pieces overlap, in frame widths.
+    """
+    box = np.array([[-_EVERYWHERE] * 2, [_EVERYWHERE] * 2])
+    if role not in PASSED:
+        return Piece(np.eye(3), box, np.ones(len(cells), bool))
+    axis, center = depth_axis_of(role), frame.camera.vanishing_point
+    offsets = cells - center
+    first = int(np.argmax(np.where(is_open, offsets[:, Y] if axis == Y else np.abs(offsets[:, X]), -np.inf)))
+    side = 1 if offsets[first, X] > 0 else -1
+    outward = side if axis == X else 1
+    nearness = outward * offsets[:, axis]
+
+    is_taken = nearness <= nearness[first]
+    if axis == Y and _lies_on_both_sides(offsets):
+        is_taken &= side * offsets[:, X] >= 0
+        box[_end_toward(-side), X] = center[X]
+
+    is_near = is_taken & (nearness >= nearness[first] / DEPTH_SPAN)
+    plane = plane_of(label, role, frame, cells[is_near])
+    disparity = cells @ plane[:2] + plane[2]
+    close_up = close_up_of(plane, center, zooms[is_near & is_open].min(initial=zooms[first]), plane @ [*cells[first], 1])
+
+    stays_blurred = zooms > DEPTH_SPAN * zoom_of(close_up, cells, axis)
+    is_covered = ~is_open & (nearness < nearness[is_open].min())
+    is_too_far = DEPTH_SPAN * disparity < plane @ [*cells[first], 1]
+    far_end = nearness[is_taken & (stays_blurred | is_covered | is_too_far)].max(initial=0)
+    is_taken &= nearness > min(far_end, nearness[first] - _MIN_PIECE)
+
+    box[0, axis] = cells[is_taken, axis].min() - seam / 2
+    box[1, axis] = cells[is_taken, axis].max() + seam / 2
+    if zooms[first] < _AT_THE_EDGE:
+        box[_end_toward(outward), axis] += outward * max(np.ptp(box[:, axis]), _MIN_OVERHANG)
+    return Piece(close_up, box, is_taken)
+
+
+def close_up_of(plane: np.ndarray, vanishing_point: np.ndarray, zoom: float, disparity: float) -> np.ndarray:
+    """The homography of a plane after driving so far that its points of some disparity have grown by `zoom`."""
+    advance = (1 - 1 / zoom) / max(disparity, MIN_DISPARITY)
+    return np.eye(3) - advance * np.outer([*vanishing_point, 1], plane)
+
+
+def _lies_on_both_sides(offsets: np.ndarray) -> bool:
+    is_ahead = np.abs(offsets[:, X]) < offsets[:, Y] / 2
+    return bool(is_ahead.mean() < _MIN_MIDDLE_SHARE)
+
+
+def _end_toward(direction: int) -> int:
+    """The row of a box for its end in a direction along an axis."""
+    return 1 if direction > 0 else 0

@@ -1,0 +1,72 @@
+"""The horizon and coarse depth of a single label map.
+
+The ground is a plane, and upright things stand on it: each column of a class has the disparity of the ground at its foot.
+Source: Badino et al., "The Stixel World", DAGM 2009.
+"""
+
+from __future__ import annotations
+
+import numpy as np
+
+from vidgen.streets.coordinates import grid
+from vidgen.streets.roles import UPRIGHT, Role, classes_in
+
+MIN_DISPARITY = 0.02
+"""Frame widths. The farthest ground that label maps show lies this far below the horizon."""
+_FAR_GROUND_PERCENT = 1
+"""The far end of the ground is this much of its area."""
+
+Stixels = dict[int, np.ndarray]
+"""The disparity of each upright class in each column."""
+
+
+def vanishing_point(roles: np.ndarray) -> np.ndarray:
+    """A position, from a map of roles: just above the far end of the ground, and halfway to the middle, since roads bend."""
+    height, width = roles.shape
+    rows, columns = np.nonzero(roles == Role.GROUND)  # from the top down
+    num_far = len(rows) * _FAR_GROUND_PERCENT // 100
+    if not num_far:
+        return np.array([0.5, height / width / 2])
+    far_x = np.median(columns[:num_far]) / width
+    horizon = rows[num_far // 2] / width - MIN_DISPARITY
+    traffic = roles == Role.TRAFFIC
+    if traffic.any():  # it hides the far ground, but roofs and heads are about as high as the camera
+        tops = traffic.argmax(axis=0)[traffic.any(axis=0)] / width
+        horizon = np.clip(np.median(tops), horizon - MIN_DISPARITY, horizon)
+    return np.array([(far_x + 0.5) / 2, horizon])
+
+
+def stixels_of(labels: np.ndarray, roles_by_label: np.ndarray, horizon: float) -> Stixels:
+    """The disparity of the first ground below each upright class. A foot that traffic hides is in the middle of the hidden part."""
+    height, width = labels.shape
+    columns = np.arange(width)
+    roles = roles_by_label[labels]
+    next_ground = _next_row_of(roles == Role.GROUND)
+    next_traffic = _next_row_of(roles == Role.TRAFFIC)
+    stixels = {}
+    for label in classes_in(labels):
+        if roles_by_label[label] not in UPRIGHT:
+            continue
+        mask = labels == label
+        is_shown = mask.any(axis=0)
+        lowest_row = height - 1 - mask[::-1].argmax(axis=0)
+        nearest_foot_px = next_ground[lowest_row, columns]
+        farthest_foot_px = np.minimum(nearest_foot_px, next_traffic[lowest_row, columns])
+        foot_px = np.interp(columns, columns[is_shown], (nearest_foot_px + farthest_foot_px)[is_shown] / 2)
+        stixels[label] = np.maximum(foot_px / width - horizon, MIN_DISPARITY)
+    return stixels
+
+
+def disparity_of(labels: np.ndarray, roles: np.ndarray, stixels: Stixels, horizon: float) -> np.ndarray:
+    """The disparity of each pixel, float32 [H,W]; 0 in the sky."""
+    below_horizon = (grid(*labels.shape)[..., 1] - np.float64(horizon)).clip(min=0)
+    disparity = (below_horizon * (roles == Role.GROUND)).astype(np.float32)
+    for label, by_column in stixels.items():
+        np.copyto(disparity, by_column, where=labels == label)
+    return disparity
+
+
+def _next_row_of(mask: np.ndarray) -> np.ndarray:
+    """For each pixel, the first row of a mask at or below it; the height if there is none."""
+    rows = np.arange(len(mask), dtype=np.int16)[:, None]
+    return np.minimum.accumulate(np.where(mask, rows, len(mask))[::-1], axis=0)[::-1]

@@ -29,7 +29,9 @@ def _check(value: Tensor | None, name: str, dims: int, floating: bool) -> None:
         raise ValueError(f"{name}: expected {'floating point' if floating else 'int64'}, got {value.dtype}")
 
 
-InputKind = Literal["labels", "instances", "picture", "lines", "edges", "sketch", "class_id", "style_picture", "styles", "noise"]
+InputKind = Literal[
+    "labels", "instances", "picture", "lines", "edges", "sketch", "class_id", "style_picture", "styles", "noise", "flow"
+]
 
 
 @dataclass(frozen=True)
@@ -74,6 +76,7 @@ class Condition:
     - labels: int64 [B,T,H,W], class ids; -1 marks ignored pixels (an all-zero one-hot).
     - frames: float [B,T,C,H,W], -1..1 (edge maps, pose drawings, images).
     - instances: int64 [B,T,H,W], object ids; only their boundaries are used.
+    - camera_flow: float [B,T,2,H,W], pixels, the flow into the previous frame that the camera predicts.
     - reference: float [B,T,3,H,W], -1..1, images of the scene with the desired style.
     - styles: float [B,T,C,H,W], -1..1, a style for every pixel, for generators with a feature encoder.
     - noise: int64 [B], seed of a generator's noise, the same for all frames of a video.
@@ -94,6 +97,7 @@ class Condition:
         "labels": (4, False),
         "frames": (5, True),
         "instances": (4, False),
+        "camera_flow": (5, True),
         "reference": (5, True),
         "styles": (5, True),
     }

@@ -7,6 +7,7 @@ one frame, paired by name, or contains the image and its condition side by side.
 
 from __future__ import annotations
 
+import itertools
 import threading
 from collections import OrderedDict
 from collections.abc import Callable, Iterable
@@ -16,12 +17,15 @@ import numpy as np
 import torch
 from torch import Tensor
 
+from flow.engines import create_engine
 from flow.warp import warp
 from vidgen.data import augment
+from vidgen.data.camera_flow import CameraFlows
 from vidgen.data.canvases import Canvases
 from vidgen.data.conditions import ConditionBuilder, distances, sketch_layer
 from vidgen.data.people import PeopleVariation
 from vidgen.data.reference_flow import CachedFlow, FlowFiles
+from vidgen.data.rough_copies import Roughness, imprecise_flow, rough_copy
 from vidgen.data.sequences import Sequence, class_name, find_classes, find_sequences
 from vidgen.data.settings import DataSettings, Size, source_settings
 from vidgen.data.style_images import StyleView, as_style, draw_recoloring, recolor
@@ -62,6 +66,11 @@ class _Cut:
         top, bottom = (2 * edge / height - 1 for edge in (self.top, self.top + rows))
         return torch.tensor([[-right, top, -left, bottom] if self.mirrored else [left, top, right, bottom]])
 
+    def of_flow(self, whole: Tensor) -> Tensor:
+        """The flow of a whole frame, [...,2,H,W], cropped and mirrored like the clip."""
+        part = whole[..., self.top : self.top + self.crop_size[0], self.left : self.left + self.crop_size[1]]
+        return part.flip(-1) * torch.tensor([-1.0, 1.0])[:, None, None] if self.mirrored else part
+
 
 class Clips:
     """Random access to training batches by (step, index).
@@ -98,7 +107,9 @@ class Clips:
         self._classes = settings.condition.classes.names if settings.condition.classes is not None else ()
         self._seed = seed
         self._multiple = size_multiple
-        self._flow = flow
+        self._has_rough_copies = settings.condition.has_rough_copies
+        self._flow = create_engine("dis") if flow is None and self._has_rough_copies else flow
+        self._camera_flows = CameraFlows(sequences, table) if settings.condition.camera_flow else None
         self._cache = _Cache(settings.cache_mb << 20)
         self._check_sides()
         self._sizes = [self._load_size(sequence) for sequence in sequences]
@@ -111,7 +122,8 @@ class Clips:
 
     def for_validation(self, settings: DataSettings, sequences: list[Sequence]) -> Clips:
         """Other data, prepared for the same model."""
-        sequences = sequences if self.canvases is None else self.canvases.validation_pairs(sequences)
+        if self.canvases is not None and not self._has_rough_copies:
+            sequences = self.canvases.validation_pairs(sequences)
         return Clips(settings, sequences, self.table, seed=0, size_multiple=self._multiple, flow=None)
 
     def _load_size(self, sequence: Sequence) -> Size:
@@ -303,12 +315,40 @@ class Clips:
             condition = condition.with_tensors(place=cut.place)
         images = np.stack([arrays["target"] for arrays in cropped])
         target = torch.from_numpy(pixels.normalize(images))[None]
-        if self._flow is None or not with_flow:
+        if self._camera_flows is not None and not self._has_rough_copies:
+            condition = condition.with_tensors(camera_flow=self._camera_flow(self._camera_flows, cut))
+        if self._flow is None or not (with_flow or self._has_rough_copies):
             return Batch(condition, target, primer_frames=primer_frames)
         pairs = [self._reference_flow(cut, index, target) for index in range(target.shape[1])]
         flows = torch.stack([pair[0] for pair in pairs])[None]
         confidence = torch.stack([pair[1] for pair in pairs])[None]
+        if self._has_rough_copies:
+            condition = condition.with_tensors(**self._rough_copies(cut, cropped, flows))
         return Batch(condition, target, flows, confidence, primer_frames)
+
+    def _camera_flow(self, camera_flows: CameraFlows, cut: _Cut) -> Tensor:
+        """The flow that the camera predicts for each frame of a clip, [1,T,2,H,W]; zeros at the first."""
+        if cut.positions is not None:
+            raise ConfigError("data.condition.camera_flow: cannot be used with the deformations of data.augment")
+        flows = [torch.zeros(2, *cut.crop_size)]
+        for earlier, later in itertools.pairwise(cut.frames):
+            whole = camera_flows.between(cut.sequence, later, earlier, cut.load_size)
+            flows.append(cut.of_flow(torch.from_numpy(whole).permute(2, 0, 1)))
+        return torch.stack(flows)[None]
+
+    def _rough_copies(self, cut: _Cut, frames: list[dict[str, np.ndarray]], flows: Tensor) -> dict[str, Tensor]:
+        """The condition that a canvas would be for the real frames of a clip, whose flows are [1,T,2,H,W]."""
+        random = np.random.default_rng([self._seed, 8, cut.sample or 0])
+        roughness = Roughness.draw(random)
+        images = (np.ascontiguousarray(frame["target"].transpose(1, 2, 0)) for frame in frames)
+        copies = [rough_copy(image, frame["labels"], roughness, random) for image, frame in zip(images, frames, strict=True)]
+        canvases, labels = (np.stack(part) for part in zip(*copies, strict=True))
+        camera_flows = np.stack([imprecise_flow(flow, random) for flow in flows[0].permute(0, 2, 3, 1).contiguous().numpy()])
+        return {
+            "labels": torch.from_numpy(labels).long()[None],
+            "frames": torch.from_numpy(pixels.normalize(canvases.transpose(0, 3, 1, 2)))[None],
+            "camera_flow": torch.from_numpy(camera_flows).permute(0, 3, 1, 2).contiguous()[None],
+        }
 
     def _layers(self, cut: _Cut, frame: int) -> dict[str, np.ndarray]:
         """The layers of one time step, with any deformation; "target" is uint8 [3,H,W]."""
@@ -388,8 +428,7 @@ class Clips:
             whole = self._flow(*(torch.from_numpy(pixels.normalize(image))[None] for image in images))
         else:
             return self._flow(current, previous)
-        part = whole[..., cut.top : cut.top + cut.crop_size[0], cut.left : cut.left + cut.crop_size[1]]
-        return part.flip(-1) * torch.tensor([-1.0, 1.0])[:, None, None] if cut.mirrored else part
+        return cut.of_flow(whole)
 
 
 def _under(real: Batch, shown: Batch) -> Batch:

@@ -200,7 +200,7 @@ class CanvasSettings(Settings):
     num_photos: Annotated[int, Field(ge=1, le=5000)] = 400
     """How many training photos the model keeps to cut segments from."""
     num_pairs: Annotated[int, Field(ge=1)] = 96
-    """For how many of them a canvas is composed to train on; each takes about half a second."""
+    """For how many of them sims gets a canvas to train on; each takes about half a second."""
 
 
 class ConditionSettings(Settings):
@@ -223,7 +223,14 @@ class ConditionSettings(Settings):
     style: StyleSettings | None = None
     """A style image for the whole video, for models with this input."""
     canvas: CanvasSettings | None = None
-    """Three channels that are composed from the label map, for the translator sims."""
+    """Three channels that are composed from the label map, for vid2vid's canvas generator and for sims."""
+    camera_flow: bool = False
+    """For vid2vid on streets: the flow that the camera predicts from the label maps. The generator learns only the rest."""
+
+    @property
+    def has_rough_copies(self) -> bool:
+        """Whether training takes rough copies of real clips for canvases, as a sequential generator needs it."""
+        return self.canvas is not None and self.camera_flow
 
     @property
     def num_image_channels(self) -> int:

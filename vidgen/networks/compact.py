@@ -41,6 +41,7 @@ from vidgen.networks.compact_layers import (
 from vidgen.networks.compact_layers import space_to_depth as space_to_depth
 from vidgen.networks.composite import Composition
 from vidgen.networks.fast_convolution import convolved
+from vidgen.networks.guidance import GUIDED_FLOW_GAIN, reduced_flow, stabilized
 from vidgen.networks.layers import beside, is_plain_inference
 from vidgen.networks.warps import warp_bicubic, warp_nearest
 
@@ -266,6 +267,7 @@ class CompactGenerator(nn.Module):
         place: Tensor | None = None,
         still: Tensor | None = None,
         with_features: bool = True,
+        camera_flow: Tensor | None = None,
     ) -> Composition:
         """One frame per sample.
 
@@ -284,11 +286,12 @@ class CompactGenerator(nn.Module):
             place: [N,4], left, top, right and bottom of what is drawn, -1..1 being the whole frame; None draws all of it.
             still: [N,2,H,W], 1 where the last two conditions show what only moves with the camera.
             with_features: return the features that the tail reads. Without, they have no channels, and inference is faster.
+            camera_flow: [N,2,H,W], pixels; the flow branch then sees only the rest of the motion, and adds that.
         """
         present = self.embedding.present_for_kernels(condition) if self.lean else self.embedding.present(condition)
         prior = None
         if past is not None and self.num_past_frames:
-            prior = self._warp_past(condition, past, raw_only, anchor, place, still)
+            prior = self._warp_past(condition, past, raw_only, anchor, place, still, camera_flow)
         drawn = self._draw(condition, present, prior, noise_shift, place, with_features)
         frame, raw, mask, after = drawn.raw, drawn.raw, None, None
         if prior is not None and prior.flow is not None:
@@ -309,6 +312,7 @@ class CompactGenerator(nn.Module):
         anchor: Anchor | None,
         place: Tensor | None,
         still: Tensor | None,
+        camera_flow: Tensor | None,
     ) -> _WarpedPast:
         """Warp the visible parts of the previous frame to their present positions."""
         known = torch.ones_like(past[:, :1]) if raw_only is None else (~raw_only).to(past).expand(-1, 1, *past.shape[-2:])
@@ -328,13 +332,10 @@ class CompactGenerator(nn.Module):
                 empty if self.has_anchor else None,
             )
         window = self.embedding.pooled(condition, self.flow_branch.stride)
-        flow, logit, boost = self.flow_branch(window, past, place)
-        if self.num_condition_frames > 1:
-            before, now = self.embedding.frames(window)[:, -2:].unbind(1)
-            flow = flow + correction(flow, before, now, self.flow_branch.stride)
-            if still is not None:
-                of_camera = self._camera_motion(before, now, still)
-                flow = torch.lerp(flow, of_camera, still[:, 1:])
+        if camera_flow is None:
+            flow, logit, boost = self._learned_motion(window, past, place, still)
+        else:
+            flow, logit, boost = self._guided_motion(window, past, place, camera_flow)
         is_bounded = self.max_generated < 1
         confidence = self.agreement(condition, flow.detach()) if self.has_anchor or is_bounded else torch.zeros_like(flow[:, :1])
         if self.has_anchor:
@@ -351,6 +352,30 @@ class CompactGenerator(nn.Module):
             crisp = torch.exp(-anchor.enlargement / math.log(self.past_enlargement))
             known = known * crisp
         return _WarpedPast(warped, _with_known(warped, known), flow, logit, confidence, crisp, anchor)
+
+    def _learned_motion(
+        self, window: Tensor, past: Tensor, place: Tensor | None, still: Tensor | None
+    ) -> tuple[Tensor, Tensor, Tensor]:
+        """The results of the flow branch, with its flow corrected by the motion of the pooled conditions."""
+        flow, logit, boost = self.flow_branch(window, past, place)
+        if self.num_condition_frames > 1:
+            before, now = self.embedding.frames(window)[:, -2:].unbind(1)
+            flow = flow + correction(flow, before, now, self.flow_branch.stride)
+            if still is not None:
+                of_camera = self._camera_motion(before, now, still)
+                flow = torch.lerp(flow, of_camera, still[:, 1:])
+        return flow, logit, boost
+
+    def _guided_motion(
+        self, window: Tensor, past: Tensor, place: Tensor | None, camera_flow: Tensor
+    ) -> tuple[Tensor, Tensor, Tensor]:
+        """The same with the camera's flow, which is first taken out of the conditions and the past."""
+        frames = self.embedding.frames(window).float()
+        earlier = stabilized(frames[:, :-1], reduced_flow(camera_flow, self.flow_branch.stride))
+        window = torch.cat([earlier, frames[:, -1:]], dim=1).flatten(1, 2)
+        past = stabilized(past.unflatten(1, (-1, 3)), camera_flow).flatten(1, 2)
+        rest, logit, boost = self.flow_branch(window, past, place)
+        return camera_flow + GUIDED_FLOW_GAIN * rest, logit, boost
 
     def _camera_motion(self, before: Tensor, now: Tensor, still: Tensor) -> Tensor:
         """Flow [N,2,H,W] by the borders between things that stand still, away from what moves in front of them."""

@@ -17,6 +17,7 @@ from vidgen.networks.anchor import Anchor
 from vidgen.networks.choices import NormKind, Upsampling
 from vidgen.networks.encoding import IdWindow
 from vidgen.networks.fast_convolution import convolve_window
+from vidgen.networks.guidance import GUIDED_FLOW_GAIN, Guide
 from vidgen.networks.layers import ConvBlock, ResidualBlock, UpBlock, down, head, stem
 
 FLOW_SCALE = 20.0
@@ -72,6 +73,7 @@ class _Blending(nn.Module):
         raw_only: Tensor | None = None,
         foreground_mask: Tensor | None = None,
         coarse: Composition | None = None,
+        guide: Guide | None = None,
     ) -> Composition:
         """One frame per sample.
 
@@ -81,6 +83,7 @@ class _Blending(nn.Module):
             raw_only: bool [N,1,1,1]; True ignores the warped past.
             foreground_mask: [N,1,H,W], 0..1.
             coarse: the result of the next coarser scale at half the size; None at the coarsest.
+            guide: the flow of the camera; the flow head then adds the rest.
         """
         encoded = _encoded(self.condition_down, condition)
         if self.past_down is not None:
@@ -93,7 +96,7 @@ class _Blending(nn.Module):
         if self.use_foreground:
             foreground = _plus(_encoded(self.foreground_down, condition), coarse.foreground_features if coarse else None)
             foreground_features = self.foreground_up(self.foreground_blocks(foreground))
-        return self._compose(image_features, flow_features, foreground_features, past, raw_only, foreground_mask)
+        return self._compose(image_features, flow_features, foreground_features, past, raw_only, foreground_mask, guide)
 
     def _compose(
         self,
@@ -103,13 +106,19 @@ class _Blending(nn.Module):
         past: Tensor | None,
         raw_only: Tensor | None,
         foreground_mask: Tensor | None,
+        guide: Guide | None,
     ) -> Composition:
         raw = torch.tanh(self.image_head(image_features).float())
         frame, flow, mask = raw, None, None
         if flow_features is not None:
             assert past is not None
-            flow = self.flow_head(flow_features).float() * self.flow_scale
+            flow = self.flow_head(flow_features).float()
             mask = torch.sigmoid(self.mask_head(flow_features).float())
+            if guide is None:
+                flow = flow * self.flow_scale
+            else:
+                flow = guide.flow + flow * self.flow_scale * GUIDED_FLOW_GAIN
+                mask = guide.max_mask * mask
             if raw_only is not None:
                 mask = torch.where(raw_only, torch.ones_like(mask), mask)
             frame = raw * mask + warp(past[:, -3:].float(), flow) * (1 - mask)

@@ -41,8 +41,10 @@ def follow_data(settings: RunSettings, table: LabelTable | None, size: tuple[int
     if settings.data.unpaired and settings.model.needs_pairs:
         raise ConfigError(f"data.unpaired: {settings.model.kind} needs pairs; the configuration cut/unpaired does not")
     condition = settings.data.condition
-    if condition.canvas is not None and settings.model.kind != "sims":
-        raise ConfigError(f"data.condition.canvas: {settings.model.kind} reads none; the configuration sims/street does")
+    if condition.canvas is not None and settings.model.kind not in ("sims", "vid2vid"):
+        raise ConfigError(f"data.condition.canvas: {settings.model.kind} reads none; vid2vid/street_canvas and sims/street do")
+    if condition.camera_flow and settings.model.kind != "vid2vid":
+        raise ConfigError(f"data.condition.camera_flow: {settings.model.kind} does not warp earlier frames; vid2vid does")
     facts = DataFacts(
         num_labels=table.num_classes if table else 0,
         condition_channels=condition.num_image_channels,
@@ -50,6 +52,8 @@ def follow_data(settings: RunSettings, table: LabelTable | None, size: tuple[int
         size=size,
         has_style=condition.style is not None,
         num_classes=len(condition.classes.names) if condition.classes is not None else 0,
+        has_canvas=condition.canvas is not None,
+        has_camera_flow=condition.camera_flow,
     )
     return settings.model_copy(update={"model": settings.model.following(facts)})
 

@@ -190,7 +190,7 @@ def train(
     canvases = None
     if settings.data.condition.canvas is not None and not dry_run:
         canvases = Canvases(settings.data.condition.canvas, sequences, table, size)
-        sequences = canvases.training_pairs()
+        sequences = sequences if settings.data.condition.has_rough_copies else canvases.training_pairs()
     elif settings.data.max_kept_frames is not None and not dry_run:
         largest = (round(size[0] * settings.data.enlarge), round(size[1] * settings.data.enlarge))
         sequences = excerpts(sequences, largest, max_frames=settings.data.max_kept_frames)

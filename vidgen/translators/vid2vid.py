@@ -20,10 +20,12 @@ from torch import Tensor, nn
 from vidgen.errors import ConfigError
 from vidgen.networks import compact, composite, discriminators
 from vidgen.networks.anchor import Anchor
+from vidgen.networks.canvas_generator import CanvasGenerator
 from vidgen.networks.compact import ADAM_BETAS, CompactGenerator, LabelWindow, default_blocks, default_widths, draw_noise_shift
 from vidgen.networks.composite import CompositeGenerator, Composition, LocalCompositeGenerator
 from vidgen.networks.discriminators import MultiscaleDiscriminator
 from vidgen.networks.encoding import IdWindow, encode, fold_time
+from vidgen.networks.guidance import Guide
 from vidgen.networks.layers import initialize, is_plain_inference, pyramid
 from vidgen.networks.references import KeptFootage, ReferenceFrames
 from vidgen.translators.base import Networks, Translator
@@ -145,10 +147,11 @@ class Vid2Vid(Translator[Vid2VidCarry]):
         self.register_buffer("active_scales", torch.tensor(shape.num_scales))
         self.size_multiple = 2 ** (shape.num_downsamplings + shape.num_scales - 1)
         initialize(self)
-        if shape.kind == "compact":  # this and the discriminator on features begin with weights of their own
-            generator = _compact(config)
+        if shape.kind != "published":  # these and the discriminator on features begin with weights of their own
+            generator = _compact(config) if shape.kind == "compact" else _of_canvases(config)
             self.generator.append(generator)
             self.size_multiple = generator.size_multiple
+        self.library = KeptFootage(0) if shape.kind == "canvas" else None
         self.references = ReferenceFrames(config.num_labels) if shape.num_references else None
         self.footage = KeptFootage(shape.num_footage_frames) if shape.num_footage_frames else None
         self.features = feature_adversary(config.features, config.channels_per_frame, config.num_labels, has_clips=True)
@@ -169,7 +172,7 @@ class Vid2Vid(Translator[Vid2VidCarry]):
         return Vid2VidCarry(self._fill_past(encoded), tuple(scales), frames.shape[1], None)
 
     def translate(self, condition: Condition, carry: Vid2VidCarry | None = None) -> tuple[Output, Vid2VidCarry]:
-        return self._generate(self._encode_for_generator(condition), carry, self.num_active_scales)
+        return self._generate(self._encode_for_generator(condition), _camera_flow(condition), carry, self.num_active_scales)
 
     def first_state(self, size: tuple[int, int]) -> dict[str, Tensor]:
         """The last K conditions as they were read, the last K frames of every scale, and how many frames there have been."""
@@ -208,7 +211,8 @@ class Vid2Vid(Translator[Vid2VidCarry]):
             seen, fresh = torch.where(begins.unsqueeze(1), retrieved, seen), None
             before = [torch.where(begins.unsqueeze(1), one, other) for one, other in zip(real, past, strict=True)]
         before = self._refreshed(before, seen[:, -2], anchor)
-        generated = self._generate_frame(seen, before, 1, None, fresh, anchor)
+        camera_flow = _at(_camera_flow(condition), 0)
+        generated = self._generate_frame(seen, before, 1, None, fresh, anchor, camera_flow)
         if generated[-1].anchor is not None:
             after |= {f"anchor_{name}": part for name, part in generated[-1].anchor._asdict().items()}
         for scale, frames in enumerate(past):
@@ -225,7 +229,7 @@ class Vid2Vid(Translator[Vid2VidCarry]):
         if shift is None and self.config.generator.moving_noise:
             shift = draw_noise_shift()
         training = _Training(step.stage, self.config.past, self._draw_fresh(batch), place, shift)
-        output, after = self._generate(encoded, carry, step.stage.num_active_scales, training)
+        output, after = self._generate(encoded, _camera_flow(batch.window_condition), carry, step.stage.num_active_scales, training)
         if training.fresh is not None:
             output.extras["fresh"] = training.fresh
         frames = output.frames.detach()
@@ -240,7 +244,12 @@ class Vid2Vid(Translator[Vid2VidCarry]):
         return torch.rand(len(batch.target), 1, 1, 1, device=batch.target.device) < share
 
     def _generate(
-        self, encoded: Tensor, carry: Vid2VidCarry | None, num_scales: int, training: _Training | None = None
+        self,
+        encoded: Tensor,
+        camera_flow: Tensor | None,
+        carry: Vid2VidCarry | None,
+        num_scales: int,
+        training: _Training | None = None,
     ) -> tuple[Output, Vid2VidCarry]:
         retrieves = carry is None and training is None and self._has_references
         carry = carry or self._start(encoded, num_scales)
@@ -259,11 +268,11 @@ class Vid2Vid(Translator[Vid2VidCarry]):
             previous.append((past[-1][:, -1] if self.num_past_frames else torch.zeros_like(encoded[:, 0, :3])).detach())
             begins = fresh if time == 0 else None
             if retrieves and time == 0:
-                generated = self._generate_frame(*self._retrieved(seen[:, -1]), 1, None, None, None)
+                generated = self._generate_frame(*self._retrieved(seen[:, -1]), 1, None, None, None, _at(camera_flow, time))
             else:
                 if training is None and anchor is not None:
                     past = self._refreshed(past, seen[:, -2], anchor)
-                generated = self._generate_frame(seen, past, num_frames, training, begins, anchor)
+                generated = self._generate_frame(seen, past, num_frames, training, begins, anchor, _at(camera_flow, time))
             compositions.append(generated[-1])
             anchor = generated[-1].anchor
             if self.num_past_frames:
@@ -288,6 +297,7 @@ class Vid2Vid(Translator[Vid2VidCarry]):
         training: _Training | None,
         fresh: Tensor | None,
         anchor: Anchor | None,
+        camera_flow: Tensor | None,
     ) -> list[Composition]:
         """One frame at every active scale, coarsest first. `seen` is the condition window [B,K+1,C,H,W], as it was encoded for
         the generator.
@@ -299,35 +309,41 @@ class Vid2Vid(Translator[Vid2VidCarry]):
         if fresh is not None:
             raw_only = fresh if raw_only is None else fresh | raw_only
         hidden = raw_only if self.config.generator.kind == "published" else None  # the compact one learns flow from it all the same
+        guide = self._guide(seen, camera_flow)
         generated: list[Composition] = []
         for scale in range(active):
             before = _corrupt(past[scale], hidden, training).flatten(1, 2) if self.num_past_frames else None
             network = self.generator[scale]
-            further: dict[str, Any] = {}
-            if isinstance(network, CompactGenerator):
-                further = {"anchor": anchor, "with_features": False}
+            further: dict[str, Any]
+            if isinstance(network, CanvasGenerator):
+                further = {"camera_flow": camera_flow}
+            elif isinstance(network, CompactGenerator):
+                further = {"anchor": anchor, "with_features": False, "camera_flow": camera_flow}
                 if training is None and self.references is not None and self._has_references:
                     further["still"] = self.references.standing(seen[:, -2:, 0])
                 if training is not None:
                     further |= {"noise_shift": training.noise_shift or draw_noise_shift(), "place": training.place}
+            else:
+                coarse = generated[-1] if generated else None
+                further = {"coarse": coarse, "guide": guide and guide.reduced(2 ** (active - 1 - scale))}
             learning = (parameter.requires_grad for parameter in network.parameters())
             with torch.set_grad_enabled(torch.is_grad_enabled() and (bool(generated) or any(learning))):
-                step = network(
-                    windows[scale],
-                    before,
-                    raw_only=raw_only,
-                    foreground_mask=masks[scale],
-                    coarse=generated[-1] if generated else None,
-                    **further,
-                )
+                step = network(windows[scale], before, raw_only=raw_only, foreground_mask=masks[scale], **further)
             generated.append(step)
         return generated
+
+    def _guide(self, seen: Tensor, camera_flow: Tensor | None) -> Guide | None:
+        """For the published generator, whose mask has no bounds of its own."""
+        if camera_flow is None or self.config.generator.kind != "published":
+            return None
+        labels = seen[:, -2:, 0] if self._has_ids else seen[:, -2:, : self.config.num_labels].argmax(2)
+        return Guide.of(camera_flow, labels, self.config.generator.max_generated)
 
     def _windows(self, seen: Tensor, num_scales: int) -> Sequence[Tensor | LabelWindow | IdWindow]:
         """The condition window of each scale, in the form that its generator takes."""
         if not self._has_ids:
             return pyramid(seen.flatten(1, 2), num_scales)
-        if self.config.generator.kind == "compact":
+        if self.config.generator.kind != "published":
             return [LabelWindow(seen[:, :, 0].long(), seen[:, :, 1:].flatten(1, 2) if self._extras else None)]
         window = IdWindow(seen.flatten(1, 2), seen.shape[1], self.config.num_labels)
         return [window] if num_scales == 1 and is_plain_inference() else pyramid(window.expanded(), num_scales)
@@ -433,7 +449,8 @@ class Vid2Vid(Translator[Vid2VidCarry]):
 
     @property
     def per_class_parameters(self) -> frozenset[str]:
-        return compact.per_class_parameters(self)
+        is_of_canvases = self.config.generator.kind == "canvas"
+        return frozenset({"generator.0.classes"}) if is_of_canvases else compact.per_class_parameters(self)
 
     def phases(self, stage: Stage) -> tuple[Phase, ...]:
         generators = list(self.generator)[: stage.num_active_scales]
@@ -492,7 +509,7 @@ class Vid2Vid(Translator[Vid2VidCarry]):
 
     @property
     def _generator_betas(self) -> tuple[float, float] | None:
-        return ADAM_BETAS if self.config.generator.kind == "compact" else None
+        return None if self.config.generator.kind == "published" else ADAM_BETAS
 
 
 def _published_scales(config: Config) -> list[nn.Module]:
@@ -534,6 +551,20 @@ def _compact(config: Config) -> CompactGenerator:
         moving_noise=shape.moving_noise,
         anchor_forgets=shape.anchor_forgets,
     )
+
+
+def _of_canvases(config: Config) -> CanvasGenerator:
+    shape = config.generator
+    use_foreground = bool(shape.foreground_labels)
+    return CanvasGenerator(config.num_labels, width=shape.width, num_levels=shape.num_levels, use_foreground=use_foreground)
+
+
+def _camera_flow(condition: Condition) -> Tensor | None:
+    return condition.tensors.get("camera_flow")
+
+
+def _at(values: Tensor | None, time: int) -> Tensor | None:
+    return None if values is None else values[:, time]
 
 
 def _stacked(values: Sequence[Tensor | None]) -> Tensor | None:

@@ -35,6 +35,7 @@ class DataFacts:
         size: (height, width) of the ground truth.
         has_style: whether a style image for the whole video is given.
         num_classes: classes of whole images; 0 for none.
+        has_canvas, has_camera_flow: whether these are made from the label maps.
     """
 
     num_labels: int
@@ -43,6 +44,8 @@ class DataFacts:
     size: tuple[int, int]
     has_style: bool = False
     num_classes: int = 0
+    has_canvas: bool = False
+    has_camera_flow: bool = False
 
 
 class ModelConfig(Settings):

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Annotated, ClassVar, Literal
+from typing import Annotated, ClassVar, Literal, Self
 
 from pydantic import Field, model_validator
 
 from vidgen.config import Settings
+from vidgen.errors import ConfigError
 from vidgen.networks.choices import GanObjective, NormKind, Upsampling
-from vidgen.translators.settings import ConditionalConfig, Count, FeatureSettings, ScaleSchedule, Weight
+from vidgen.translators.settings import ConditionalConfig, Count, DataFacts, FeatureSettings, ScaleSchedule, Weight
 from vidgen.types import Input, Pretrained
 
 SIZES = {
@@ -24,11 +25,12 @@ class Generator(Settings):
 
     size: Annotated[Literal["small", "medium", "large"] | None, Field(exclude=True)] = None
     """A size of the compact generator. It stands for kind, width and lean, unless they are set too; runs store those."""
-    kind: Literal["published", "compact"] = "published"
+    kind: Literal["published", "compact", "canvas"] = "published"
     """published: the paper's networks. compact: wide layers at a quarter of the size and below, modulated by the labels; it draws
     more detail in the same time on a CPU. Of the settings below, it only uses flow, foreground_labels, num_references,
     num_footage_frames, num_levels, width, lean, max_generated, anchor_frames, anchor_forgets, past_tolerance, past_enlargement and
-    moving_noise."""
+    moving_noise. canvas: a small U-Net that finishes the canvases of streets; it only uses foreground_labels, num_levels and
+    width."""
     num_levels: Annotated[int, Field(ge=3, le=6)] = 4
     """Compact generator: number of times the size is halved; 4 up to 512x256, and one more for each doubling."""
     width: Annotated[float, Field(ge=0.25, le=4)] = 1.0
@@ -37,7 +39,8 @@ class Generator(Settings):
     """Compact generator: fewer layers at the fine levels, and none at full size. Frames take about half the time.
     max_generated is then the exact share, not a limit."""
     max_generated: Annotated[float, Field(ge=0, le=1)] = 0.25
-    """Compact generator: largest newly generated share of a pixel if the labels, moved along the flow, agree."""
+    """Compact generator, and the published one with the camera's flow: largest newly generated share of a pixel if the labels,
+    moved along the flow, agree."""
     anchor_frames: Count = 1
     """Compact generator: number of frames whose known surfaces are warped from one earlier frame, along composed flows. 1 warps
     every frame from the previous one, which is best if the labels describe every detail. 8 keeps the texture of photographs from
@@ -194,6 +197,8 @@ class Config(ConditionalConfig):
     """Condition frames seen at a time; one less past frame. 1 generates every frame on its own."""
     first_frame: Literal["real", "zeros"] = "real"
     """Training clips start from real frames, or from zeros (as published for poses)."""
+    use_camera_flow: bool = False
+    """Start from the flow that the camera predicts; `data.condition.camera_flow` sets it."""
     generator: Generator = Generator()
     discriminators: Discriminators = Discriminators()
     losses: LossWeights = LossWeights()
@@ -217,7 +222,25 @@ class Config(ConditionalConfig):
             raise ValueError(f"schedules has {len(self.schedules)} entries for {self.generator.num_scales} scales")
         if self.generator.kind == "compact" and self.generator.num_scales > 1:
             raise ValueError("generator.kind: compact has one scale; set num_levels for larger frames")
+        if self.generator.kind == "canvas":
+            self._check_canvas_generator()
         return self
+
+    def _check_canvas_generator(self) -> None:
+        shape = self.generator
+        if self.num_input_frames != 2 or self.first_frame != "zeros":
+            raise ValueError("generator.kind: canvas needs num_input_frames: 2 and first_frame: zeros")
+        if shape.num_scales > 1 or shape.flow != "learned" or shape.num_references or shape.num_footage_frames:
+            raise ValueError("generator.kind: canvas has one scale and learned flow, and keeps neither references nor footage")
+
+    def following(self, facts: DataFacts) -> Self:
+        if facts.has_canvas != (self.generator.kind == "canvas"):
+            raise ConfigError("data.condition.canvas: goes with model.generator.kind: canvas, as in vid2vid/street_canvas")
+        if facts.has_canvas and (facts.condition_channels != 3 or facts.has_instances or not facts.has_camera_flow):
+            raise ConfigError("data.condition: the canvas generator reads labels, canvas and camera_flow, and nothing else")
+        if facts.has_camera_flow and self.generator.flow == "none":
+            raise ConfigError("data.condition.camera_flow: guides the generator's flow, but model.generator.flow is none")
+        return super().following(facts)._filled(use_camera_flow=facts.has_camera_flow)
 
     def for_use(self) -> Config:
         discriminators = self.discriminators.model_copy(update={"patch": False, "num_temporal_scales": 0, "region": None})
@@ -226,7 +249,7 @@ class Config(ConditionalConfig):
 
 def inputs(config: Config) -> tuple[Input, ...]:
     """The inputs of each frame."""
-    return config.frame_inputs()
+    return (*config.frame_inputs(), *[Input("camera_flow", "flow", 2)] * config.use_camera_flow)
 
 
 def pretrained(config: Config) -> tuple[Pretrained, ...]:

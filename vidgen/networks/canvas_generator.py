@@ -1,0 +1,156 @@
+"""A vid2vid generator that makes a filmed frame of a canvas: a collage that already has the right things in the right places.
+
+With the occlusion mask m, the foreground's share f, and the flow w = camera flow + learned flow, a frame is
+
+    m * (f * foreground + (1 - f) * background) + (1 - m) * warp(previous frame, w)
+
+Foreground and background are drawn as changes to the canvas, so the network only has to learn what a collage lacks: soft outlines,
+a camera's grain, and steadiness. Like temporal anti-aliasing, it keeps the past wherever the canvas has merely trembled.
+
+Source: Wang et al., "Video-to-Video Synthesis", NeurIPS 2018, equation 9; Yang et al., "A Survey of Temporal Antialiasing
+Techniques", 2020.
+"""
+
+from __future__ import annotations
+
+import torch
+from torch import Tensor, nn
+from torch.nn import functional as F
+
+from flow.warp import in_frame
+from vidgen.networks.compact_embedding import LabelWindow
+from vidgen.networks.composite import Composition
+from vidgen.networks.guidance import same_class
+from vidgen.networks.light import SLOPE, LightUNet, changed_image, convolution, subpixel_head
+from vidgen.networks.warps import warp_bicubic, warp_bilinear
+
+_NUM_INPUTS = 9
+"""The canvas, the warped past's difference from it, and where the canvas, its classes and its neighbors' classes have changed."""
+_DIFFERENCE_GAIN = 4.0
+"""Differences between frames are small; this brings them to the range of colors."""
+_FLOW_STRIDE, _FLOW_CHANNELS = 8, 24
+_MIN_CONTRAST = 1e-3
+"""Squared gradient below which a window does not tell its motion."""
+
+
+class CanvasGenerator(nn.Module):
+    """One frame from the labels and canvases of two frames, the previous frame, and the camera's flow.
+
+    Args:
+        width, num_levels: see `LightUNet`.
+        use_foreground: draw the foreground classes with layers of their own.
+    """
+
+    def __init__(self, num_labels: int, *, width: float, num_levels: int, use_foreground: bool) -> None:
+        super().__init__()
+        self.size_multiple = max(2**num_levels, _FLOW_STRIDE)
+        self.unet = LightUNet(_NUM_INPUTS, width=width, num_levels=num_levels, is_residual=True)
+        channels = self.unet.head.in_channels
+        self.classes = nn.Parameter(torch.randn(channels, num_labels + 1) / 4)  # the last is for pixels without a class
+        self.flow_head = FlowHead()
+        self.mask_head = subpixel_head(channels, 1, gain=0.1)
+        self.foreground = None
+        if use_foreground:
+            self.foreground = nn.Sequential(
+                convolution(channels, channels // 2), nn.LeakyReLU(SLOPE), subpixel_head(channels // 2, 3, gain=0.02)
+            )
+
+    def forward(
+        self, condition: LabelWindow, past: Tensor, *, camera_flow: Tensor, raw_only: Tensor | None, foreground_mask: Tensor | None
+    ) -> Composition:
+        """One frame per sample.
+
+        Args:
+            condition: the previous frame and the present one; its extras are their canvases.
+            past: the previous frame, [N,3,H,W] in -1..1.
+            camera_flow: [N,2,H,W], pixels.
+            raw_only: bool [N,1,1,1]; True where there is no past.
+            foreground_mask: [N,1,H,W], 0..1.
+        """
+        assert condition.extras is not None
+        previous_canvas, canvas = condition.extras.float().split(3, dim=1)
+        labels = condition.labels[:, -1]
+
+        # What the camera's flow leaves unexplained tells the rest of the motion, and what is new.
+        brightness = canvas.mean(1, keepdim=True)
+        brightness_before = warp_bilinear(previous_canvas.mean(1, keepdim=True), camera_flow)
+        new_class = 1 - same_class(condition.labels, camera_flow)
+        flow = camera_flow + self.flow_head(torch.cat([brightness, new_class], dim=1), brightness_before)
+        warped = warp_bicubic(past, flow)
+        has_past = in_frame(flow) if raw_only is None else in_frame(flow) & ~raw_only
+
+        changes = torch.cat([warped - canvas, brightness_before - brightness], dim=1) * (_DIFFERENCE_GAIN * has_past)
+        seen = torch.cat([canvas, changes, torch.where(has_past, new_class, 1.0), _outlines(labels)], dim=1)
+        classes = F.embedding(labels[:, ::2, ::2] % self.classes.shape[1], self.classes.t()).movedim(-1, 1)
+        features = self.unet.features(seen, beside=classes)
+
+        change = _pixels(self.unet.head, features)
+        if self.foreground is not None:
+            assert foreground_mask is not None
+            change = torch.lerp(change, _pixels(self.foreground, features), foreground_mask)
+        raw = changed_image(canvas, change)
+        mask = occlusion_mask(_pixels(self.mask_head, features), has_past)
+        return Composition(torch.lerp(warped, raw, mask), raw, flow, mask, features, None, None)
+
+
+class FlowHead(nn.Module):
+    """The motion that the camera's flow leaves: a Lucas-Kanade step, as far as a small network trusts it, and an offset."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        num_inputs = 5  # the step, the contrast that it rests on, the change of brightness, and that of classes
+        self.layers = nn.Sequential(
+            convolution(num_inputs, _FLOW_CHANNELS),
+            nn.LeakyReLU(SLOPE),
+            convolution(_FLOW_CHANNELS, _FLOW_CHANNELS),
+            nn.LeakyReLU(SLOPE),
+            convolution(_FLOW_CHANNELS, 3, gain=0.02),
+        )
+
+    def forward(self, now: Tensor, before: Tensor) -> Tensor:
+        """Flow [N,2,H,W] in pixels.
+
+        Args:
+            now: the brightness of the canvas, and where its classes are new: [N,2,H,W].
+            before: the brightness of the previous canvas, moved along the camera's flow: [N,1,H,W].
+        """
+        brightness, new_class = F.avg_pool2d(now, 2).split(1, dim=1)
+        before = F.avg_pool2d(before, 2)
+        side = _FLOW_STRIDE // 2
+        step, contrast = lucas_kanade(brightness, before, side)
+        changes = F.avg_pool2d(torch.cat([_DIFFERENCE_GAIN * (before - brightness).abs(), new_class], dim=1), side)
+        trust, offset = self.layers(torch.cat([step, _DIFFERENCE_GAIN * contrast, changes], dim=1)).float().split([1, 2], dim=1)
+        flow = 2 * torch.sigmoid(trust) * step + offset  # the step is in pixels of half the size
+        return F.interpolate(flow, scale_factor=float(_FLOW_STRIDE), mode="bilinear", align_corners=False)
+
+
+def lucas_kanade(now: Tensor, before: Tensor, side: int) -> tuple[Tensor, Tensor]:
+    """The small shift u with before(p + u) = now(p) around each tile, and the contrast there: [N,2,h,w] and [N,1,h,w].
+
+    With the gradient g, it solves (mean(g g^T) + e I) u = mean(g (now - before)) over 3x3 tiles of images [N,1,H,W].
+    """
+    padded = F.pad((now + before) / 2, (1, 1, 1, 1), mode="replicate")
+    across = (padded[..., 1:-1, 2:] - padded[..., 1:-1, :-2]) / 2
+    down = (padded[..., 2:, 1:-1] - padded[..., :-2, 1:-1]) / 2
+    change = now - before
+    products = torch.cat([across * across, across * down, down * down, across * change, down * change], dim=1)
+    xx, xy, yy, xt, yt = F.avg_pool2d(F.avg_pool2d(products, side), 3, 1, 1).split(1, dim=1)
+    xx, yy = xx + _MIN_CONTRAST, yy + _MIN_CONTRAST
+    shift = torch.cat([yy * xt - xy * yt, xx * yt - xy * xt], dim=1) / (xx * yy - xy * xy)
+    return shift, (xx + yy).sqrt()
+
+
+def occlusion_mask(logit: Tensor, has_past: Tensor) -> Tensor:
+    """The share of each pixel that is drawn anew: all of it where there is no past."""
+    return torch.where(has_past, torch.sigmoid(logit), 1.0)
+
+
+def _pixels(head: nn.Module, features: Tensor) -> Tensor:
+    return F.pixel_shuffle(head(features).float(), 2)
+
+
+def _outlines(labels: Tensor) -> Tensor:
+    """1 where the pixel to the right or below has another class, for ids [N,H,W]; float [N,1,H,W]."""
+    right = F.pad(labels[..., 1:] != labels[..., :-1], (0, 1))
+    below = F.pad(labels[..., 1:, :] != labels[..., :-1, :], (0, 0, 0, 1))
+    return (right | below).float().unsqueeze(1)

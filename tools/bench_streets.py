@@ -1,160 +1,180 @@
 """Measure street models on drives that they never saw.
 
-    python tools/bench_streets.py runs/camvid --drive data/camvid --stills CamVid/test CamVid/testannot --ablate
-    python tools/bench_streets.py street --drive data/camvid --drive data/roads/held_out --sheets out/streets
+    python tools/bench_streets.py data/cityscapes_drives --before CHECKOUT --ablate --like town/0053.mp4 --sheets out/streets
+    python tools/bench_streets.py data/camvid --model runs/camvid --scores motion
 
-A drive is a folder with images/ and labels/. "Follows" is the share of the real video's motion, sum(a . b) / sum(b . b) over the
-pixels of a class, with DIS flow. --ablate switches each stage off in turn. --before adds the model of another checkout.
+DRIVES has images/, labels/ and perhaps instances/, each with a folder of frames for every drive. Without images/, only sheets are
+made. The score "objects" needs the package timm.
 """
 
 from __future__ import annotations
 
 import argparse
 import inspect
-import itertools
 import os
 import subprocess
 import sys
 import tempfile
 import time
-from contextlib import nullcontext
-from dataclasses import replace
+from collections.abc import Callable, Iterator
+from contextlib import AbstractContextManager, nullcontext
+from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from unittest.mock import patch
 
 import cv2
 import numpy as np
 import torch
+from street_scores import Measured, motion_scores, objects_found, similarity
 
 import vidgen
-from vidgen.imaging.conditions import resize_image, resize_labels
-from vidgen.imaging.pixels import to_tensor
 from vidgen.media import images, labels
 from vidgen.media.frames import open_source
-from vidgen.media.label_names import nearest_classes
 from vidgen.media.label_recognition import LabelReader
-from vidgen.streets.settings import STREET
-from vidgen.weights import hub
 
-ROWS, NUM_FRAMES, CLASSES = 360, 60, ("road", "pavement", "building", "tree")
-SCORES = ("tof", "warp_ratio_target", "sharpness_ratio", "kernel_distance/16")
+MAX_FRAMES = 60
+SCORES = ("motion", "similarity", "objects")
+TABLE = labels.named("cityscapes")
+
+Result = tuple[np.ndarray, float]
+"""Frames, and the CPU seconds of one."""
+
+
+def _without(part: str, replacement: Callable[..., object]) -> Callable[[], AbstractContextManager[object]]:
+    return partial(patch, part, replacement)
+
+
 ABLATIONS = {
-    "no camera": patch("vidgen.streets.egomotion.EgoMotion._fit", lambda *_: None),
-    "no close-ups": patch("vidgen.streets.surfaces.STREET", replace(STREET, max_zoom=1.0)),
-    "no shading": patch("vidgen.streets.canvas.shade", lambda *_: None),
-    "no network": patch("vidgen.translators.sims._Generator.forward", lambda _, stacked: stacked[:, :3]),
-    "no outline filter": patch("vidgen.streets.outlines.OutlineFilter.step", lambda _, image, frame: image),
+    "generator": _without("vidgen.inference.streets.StreetSession._generated", lambda _, painting: painting.image),
+    "learned flow": _without("vidgen.networks.canvas_generator.FlowHead.forward", lambda _, now, before: 0 * now[:, :2]),
+    "mask": _without("vidgen.networks.canvas_generator.occlusion_mask", lambda logit, has_past: torch.ones_like(logit)),
+    "instances": _without("vidgen.inference.streets.StreetSession._instances_of", lambda *_: None),
+    "camera": _without("vidgen.streets.odometry.Odometry.fit", lambda _, match, last: last),
 }
 
 
-def translated(model: str, videos: np.ndarray, seed: int) -> tuple[np.ndarray, float]:
-    """The frames of label videos [N,T,H,W], and the CPU seconds of one. Its source also runs in the other checkout."""
-    loaded = vidgen.Model.load(model, threads=1)
-    loaded.session(videos.shape[2:]).step(videos[0, 0])
-    started, frames = time.process_time(), []
-    for video in videos:
-        session = loaded.session(videos.shape[2:], seed=seed)
-        frames += [session.step(classes) for classes in video]
+@dataclass(frozen=True)
+class Drive:
+    """The maps of a drive, as Cityscapes' ids [T,H,W], and its real frames, if it has any."""
+
+    name: str
+    classes: np.ndarray
+    instances: np.ndarray | None
+    real: Measured | None
+
+
+def drives_in(root: Path) -> Iterator[Drive]:
+    """The first frames of each drive."""
+    for folder in [path for path in sorted((root / "labels").iterdir()) if path.is_dir()] or [root / "labels"]:
+        name = folder.relative_to(root / "labels")
+        source, reader = open_source(folder, kind="labels"), LabelReader(TABLE)
+        reader.inspect(source)
+        classes = np.stack([reader.read(frame).clip(min=0) for frame in source.read(0, min(MAX_FRAMES, source.count()))])
+        instances = _frames(root / "instances" / name, len(classes), kind="labels")
+        real = _frames(root / "images" / name, len(classes))
+        yield Drive(name.name or root.name, classes.astype(np.uint8), instances, None if real is None else Measured(real))
+
+
+def _frames(folder: Path, count: int, **opening: str) -> np.ndarray | None:
+    return np.stack([frame.pixels for frame in open_source(folder, **opening).read(0, count)]) if folder.is_dir() else None
+
+
+def translated(model: vidgen.Model, classes: np.ndarray, instances: np.ndarray | None, seed: int) -> Result:
+    """Translate a drive. The source of this function also runs in the other checkout."""
+    table = vidgen.media.labels.named("cityscapes")
+    model.session(classes.shape[1:], table=table).step(classes[0])  # kernels are compiled on first use
+    session, started = model.session(classes.shape[1:], seed=seed, table=table), time.process_time()
+    further = [{} if instances is None else {"instances": instances[index]} for index in range(len(classes))]
+    frames = [session.step(one, **more) for one, more in zip(classes, further, strict=True)]
     return np.stack(frames), (time.process_time() - started) / len(frames)
 
 
-def translated_by(checkout: str, model: str, videos: np.ndarray) -> tuple[np.ndarray, float]:
-    """`translated` with another version of vidgen."""
-    call = "np.savez('out.npz', *translated(sys.argv[1], np.load('in.npy'), 0))"
-    program = f"import sys, time, vidgen, numpy as np\n{inspect.getsource(translated)}\n{call}"
+def translated_by(checkout: Path, drive: Drive, seed: int) -> Result:
+    """`translated` by the included model of another version of vidgen, which may not read instances."""
+    program = (
+        "from __future__ import annotations\nimport time, vidgen, numpy as np\n"
+        f"{inspect.getsource(translated)}\n"
+        f"np.savez('out.npz', *translated(vidgen.Model.load('street', threads=1), np.load('in.npy'), None, {seed}))"
+    )
     with tempfile.TemporaryDirectory() as folder:
-        np.save(Path(folder, "in.npy"), videos)
-        environment = os.environ | {"PYTHONPATH": os.path.abspath(checkout)}
-        subprocess.run([sys.executable, "-c", program, os.path.abspath(model)], cwd=folder, env=environment, check=True)
+        np.save(Path(folder, "in.npy"), drive.classes)
+        subprocess.run(
+            [sys.executable, "-c", program], cwd=folder, env=os.environ | {"PYTHONPATH": str(checkout.resolve())}, check=True
+        )
         with np.load(Path(folder, "out.npz")) as result:
             return result["arr_0"], float(result["arr_1"])
 
 
-def read(photos: Path, maps: Path, table: labels.LabelTable) -> tuple[np.ndarray, np.ndarray]:
-    """The real frames and the classes of a clip, or of the first one in a folder of clips."""
-    photos, maps = (min(folder.iterdir()) if min(folder.iterdir()).is_dir() else folder for folder in (photos, maps))
-    source, classes, reader = open_source(photos), open_source(maps, kind="labels"), LabelReader(table)
-    reader.inspect(classes)
-    size, count = (ROWS, ROWS * source.size[1] // source.size[0]), min(NUM_FRAMES, source.count())
-    real = np.stack([resize_image(frame.pixels, size) for frame in source.read(0, count)])
-    return real, np.stack([resize_labels(reader.read(frame), size) for frame in classes.read(0, count)]).astype(np.uint8)
+def variants(options: argparse.Namespace) -> dict[str, Callable[[Drive], Result]]:
+    """The rows of the table."""
+
+    def run(model: vidgen.Model, ablation: Callable[[], AbstractContextManager[object]], drive: Drive) -> Result:
+        with ablation():
+            takes_instances = model.library is not None or any(item.name == "instances" for item in model.inputs)
+            return translated(model, drive.classes, drive.instances if takes_instances else None, options.seed)
+
+    models = {name: vidgen.Model.load(name, threads=1) for name in options.model or ["street"]}
+    first = next(iter(models.values()))
+    rows = {Path(name).stem: partial(run, model, nullcontext) for name, model in models.items()}
+    for name in () if options.ablate is None else options.ablate or ABLATIONS:
+        rows[f"without the {name}"] = partial(run, first, ABLATIONS[name])
+    for footage in options.like:
+        rows[f"like {footage.stem}"] = partial(run, vidgen.street_like(footage, model=first), nullcontext)
+    if options.before:
+        rows["before"] = partial(translated_by, options.before, seed=options.seed)
+    return rows
 
 
-def flows(video: np.ndarray) -> np.ndarray:
-    """From each frame into the previous one."""
-    search, gray = (
-        cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_MEDIUM),
-        [cv2.cvtColor(one, cv2.COLOR_RGB2GRAY) for one in video],
-    )
-    return np.stack([search.calc(now, before, None) for before, now in itertools.pairwise(gray)])
+def scores_of(frames: np.ndarray, drive: Drive, wanted: list[str]) -> dict[str, float]:
+    """A row of the table."""
+    if drive.real is None:
+        return {}
+    result = Measured(frames)
+    scores = motion_scores(result, drive.real, drive.classes, TABLE.names) if "motion" in wanted else {}
+    if "similarity" in wanted:
+        scores["similarity"] = similarity(result, drive.real)
+    if "objects" in wanted:
+        scores["objects"] = objects_found(result, drive.real)
+    return scores
 
 
-def of_drive(result: np.ndarray, real: np.ndarray, classes: np.ndarray, table: labels.LabelTable) -> list[float]:
-    """How far `CLASSES` follow the motion, and the `SCORES`."""
-    ours, true = flows(result), flows(real)
-    along, whole = (np.bincount(classes[1:].ravel(), np.einsum("...i,...i", flow, true).ravel(), 256) for flow in (ours, true))
-    follows = [along[label] / (whole[label] or np.nan) for label in nearest_classes(CLASSES, table.names).values()]
-    report = vidgen.evaluate(
-        result, target=real, strides=(1,), eval_height=352, metrics=[name.partition("/")[0] for name in SCORES]
-    )
-    return follows + [report[name] for name in SCORES]
+def sheet(frames: np.ndarray) -> np.ndarray:
+    """Four frames at full size; below them slices through time of a road's column and a facade's row."""
+    count, height, width, _ = frames.shape
+    stills = frames[np.linspace(0, count - 1, 4).astype(int)]
+    slices = (frames[:, :, width * 3 // 5].swapaxes(0, 1), frames[:, height // 3])
+    last_row = [cv2.resize(np.ascontiguousarray(one), (width, height // 2)) for one in slices]
+    return np.vstack([np.hstack(stills[:2]), np.hstack(stills[2:]), np.hstack(last_row)])
 
 
-def similarity(result: np.ndarray, real: np.ndarray) -> float:
-    """The mean cosine between DINOv2's patch features at 336x252."""
-    network = hub.load(hub.DINOV2)
-    ours, true = (torch.cat([network(to_tensor(resize_image(one, (252, 336)))[None]) for one in side]) for side in (result, real))
-    return float(torch.cosine_similarity(ours, true).mean())
-
-
-def sheet(result: np.ndarray, real: np.ndarray) -> np.ndarray:
-    """Six frames; below them slices through time of a road's column and a facade's row, of the result and of the real video."""
-    count, height, width, _ = result.shape
-    cuts = [cut for video in (result, real) for cut in (video[:, :, width * 3 // 5].swapaxes(0, 1), video[:, height // 3])]
-    frames = result[np.linspace(0, count - 1, 6).astype(int)]
-    slices = cv2.resize(np.hstack([cv2.resize(cut, (width, height)) for cut in cuts]), (3 * width, height * 2 // 3))
-    return np.vstack([np.hstack(frames[:3]), np.hstack(frames[3:]), slices])
+def show(variant: str, drive: str, scores: dict[str, float]) -> None:
+    """Print a row."""
+    print(variant, drive, *(f"{name} {value:.3f}" for name, value in scores.items()), sep=" | ", flush=True)
 
 
 def main() -> None:
-    """Print the tables."""
+    """Print the table."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("model")
-    parser.add_argument("--drive", type=Path, action="append", default=[])
-    parser.add_argument("--stills", type=Path, nargs=2, metavar=("IMAGES", "LABELS"))
-    parser.add_argument("--before", nargs=2, metavar=("CHECKOUT", "MODEL"))
-    parser.add_argument("--ablate", nargs="*", choices=ABLATIONS)
+    parser.add_argument("drives", type=Path)
+    parser.add_argument("--model", action="append", help="repeatable; by default the included one")
+    parser.add_argument("--like", type=Path, action="append", default=[], help="a row with the look of this drive")
+    parser.add_argument("--before", type=Path, metavar="CHECKOUT", help="a row for the included model of another version")
+    parser.add_argument("--ablate", nargs="*", choices=ABLATIONS, help="a row without each of these parts")
+    parser.add_argument("--scores", nargs="*", choices=SCORES, default=SCORES)
     parser.add_argument("--seed", type=int, default=0)
     parser.add_argument("--sheets", type=Path)
     options = parser.parse_args()
-    table = vidgen.load(options.model).table
-    variants = ["model", *(() if options.ablate is None else options.ablate or ABLATIONS), *["before"] * bool(options.before)]
-
-    def run(variant: str, videos: np.ndarray) -> tuple[np.ndarray, float]:
-        with ABLATIONS.get(variant, nullcontext()):
-            return (
-                translated_by(*options.before, videos) if variant == "before" else translated(options.model, videos, options.seed)
-            )
-
-    print("drive", "variant", *CLASSES, *SCORES, "CPU s a frame", sep=" | ")
-    for drive in options.drive:
-        real, classes = read(drive / "images", drive / "labels", table)
-        for variant in variants:
-            result, seconds = run(variant, classes[None])
-            print(
-                drive.name,
-                variant,
-                *(f"{x:.3f}" for x in [*of_drive(result, real, classes, table), seconds]),
-                sep=" | ",
-                flush=True,
-            )
+    drives = list(drives_in(options.drives))
+    for variant, run in variants(options).items():
+        rows = []
+        for drive in drives:
+            frames, seconds = run(drive)
+            rows.append(scores_of(frames, drive, options.scores) | {"CPU s a frame": seconds})
+            show(variant, drive.name, rows[-1])
             if options.sheets:
-                images.write_png(options.sheets / f"{drive.name} {variant}.png", sheet(result, real))
-    if options.stills:
-        real, classes = read(*options.stills, table)
-        print(f"stills | the next real still | DINOv2 similarity {similarity(real[1:], real[:-1]):.3f}")
-        for variant in (name for name in variants if name in ("model", "no network", "before")):
-            print(f"stills | {variant} | DINOv2 similarity {similarity(run(variant, classes[:, None])[0], real):.3f}", flush=True)
+                images.write_png(options.sheets / f"{drive.name} {variant}.png", sheet(frames))
+        show(variant, "mean", {name: float(np.nanmean([row[name] for row in rows])) for name in rows[0]})
 
 
 if __name__ == "__main__":

@@ -85,10 +85,10 @@ class Sims(Translator[Carry]):
             if phase.name == "feature_discriminator":
                 return self.features.discriminator_losses(*compared)
             losses = self.features.generator_losses(*compared, factor=step.between(step.stage.adversarial))
-        return losses | {
-            "l1": self.config.l1_weight * (margins * (fake - real).abs()).mean(),
-            "canvas": self.config.canvas_weight * F.avg_pool2d((1 - margins) * (fake - canvas), 2).abs().mean(),
-        }
+        if self.config.l1_weight:
+            losses["l1"] = self.config.l1_weight * (margins * (fake - real).abs()).mean()
+        losses["canvas"] = self.config.canvas_weight * F.avg_pool2d((1 - margins) * (fake - canvas), 2).abs().mean()
+        return losses
 
 
 def _stacked(condition: Condition) -> Tensor:

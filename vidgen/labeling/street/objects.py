@@ -120,7 +120,7 @@ class ObjectTracker:
     def __init__(self, first_number: int = 1) -> None:
         self._tracks: dict[int, _Track] = {}
         self._last_number = first_number - 1
-        self.places = np.zeros((0, 0), np.int32)
+        self.places: np.ndarray = np.zeros((0, 0), np.int32)
         """The number of the object in each cell of the last key frame, with those that were just lost."""
 
     def __call__(self, shares: np.ndarray, reach: np.ndarray, expected: np.ndarray | None = None) -> Objects:

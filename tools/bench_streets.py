@@ -48,7 +48,7 @@ def _without(part: str, replacement: Callable[..., object]) -> Callable[[], Abst
 ABLATIONS = {
     "generator": _without("vidgen.inference.streets.StreetSession._generated", lambda _, painting: painting.image),
     "learned flow": _without("vidgen.networks.canvas_generator.FlowHead.forward", lambda _, now, before: 0 * now[:, :2]),
-    "mask": _without("vidgen.networks.canvas_generator.occlusion_mask", lambda logit, has_past: torch.ones_like(logit)),
+    "mask": _without("vidgen.networks.canvas_generator.occlusion_mask", lambda logit, *_: torch.ones_like(logit)),
     "instances": _without("vidgen.inference.streets.StreetSession._instances_of", lambda *_: None),
     "camera": _without("vidgen.streets.odometry.Odometry.fit", lambda _, match, last: last),
 }

@@ -8,7 +8,7 @@ model:
     kind: canvas
     num_levels: 4
     width: 0.75
-    foreground_labels: [19, 20, 24, 25, 26, 27, 28, 31, 32, 33]  # traffic lights, signs, people and vehicles
+    foreground_labels: [17, 19, 20, 24, 25, 26, 27, 28, 31, 32, 33]  # poles, traffic lights, signs, people and vehicles
   discriminators:
     patch: false  # frames are judged on pretrained features instead
     base_channels: 12
@@ -33,10 +33,10 @@ model:
       adversarial_from_epoch: 1000
       adversarial_ramp_epochs: 300
       learning_rate: 1.2e-3
-      clip_frames: 4
-      max_clip_frames: 4
-      window_frames: 4
-      max_window_frames: 4
+      clip_frames: 3
+      max_clip_frames: 3
+      window_frames: 3
+      max_window_frames: 3
       grow_every_epochs: 10000
 data:
   root: data/town
@@ -54,8 +54,8 @@ data:
 train:
   optimizer: muon
   steps_per_epoch: 1
-  batch_size: 2
-  micro_batch_size: 2
+  batch_size: 3
+  micro_batch_size: 3
   ema_decay: 0.995
   max_grad_norm: 50
   sample_every_steps: 1000

@@ -28,6 +28,8 @@ _NUM_INPUTS = 9
 """The canvas, the warped past's difference from it, and where the canvas, its classes and its neighbors' classes have changed."""
 _DIFFERENCE_GAIN = 4.0
 """Differences between frames are small; this brings them to the range of colors."""
+_MIN_MASK, _MIN_FOREGROUND_MASK = 0.15, 0.6
+"""Least new share of a pixel, so that no fault stays. Objects move by themselves, and would fade or leave trails with less."""
 _FLOW_STRIDE, _FLOW_CHANNELS = 8, 24
 _MIN_CONTRAST = 1e-3
 """Squared gradient below which a window does not tell its motion."""
@@ -65,7 +67,7 @@ class CanvasGenerator(nn.Module):
             past: the previous frame, [N,3,H,W] in -1..1.
             camera_flow: [N,2,H,W], pixels.
             raw_only: bool [N,1,1,1]; True where there is no past.
-            foreground_mask: [N,1,H,W], 0..1.
+            foreground_mask: of both frames, [N,2,H,W] in 0..1.
         """
         assert condition.extras is not None
         previous_canvas, canvas = condition.extras.float().split(3, dim=1)
@@ -85,11 +87,15 @@ class CanvasGenerator(nn.Module):
         features = self.unet.features(seen, beside=classes)
 
         change = _pixels(self.unet.head, features)
+        min_mask = torch.full_like(brightness, _MIN_MASK)
         if self.foreground is not None:
             assert foreground_mask is not None
-            change = torch.lerp(change, _pixels(self.foreground, features), foreground_mask)
+            was_foreground, is_foreground = foreground_mask.split(1, dim=1)
+            change = torch.lerp(change, _pixels(self.foreground, features), is_foreground)
+            near_objects = torch.maximum(is_foreground, warp_bilinear(was_foreground, camera_flow))
+            min_mask = min_mask + (_MIN_FOREGROUND_MASK - _MIN_MASK) * near_objects
         raw = changed_image(canvas, change)
-        mask = occlusion_mask(_pixels(self.mask_head, features), has_past)
+        mask = occlusion_mask(_pixels(self.mask_head, features), min_mask, has_past)
         return Composition(torch.lerp(warped, raw, mask), raw, flow, mask, features, None, None)
 
 
@@ -140,9 +146,9 @@ def lucas_kanade(now: Tensor, before: Tensor, side: int) -> tuple[Tensor, Tensor
     return shift, (xx + yy).sqrt()
 
 
-def occlusion_mask(logit: Tensor, has_past: Tensor) -> Tensor:
+def occlusion_mask(logit: Tensor, min_mask: Tensor, has_past: Tensor) -> Tensor:
     """The share of each pixel that is drawn anew: all of it where there is no past."""
-    return torch.where(has_past, torch.sigmoid(logit), 1.0)
+    return torch.where(has_past, min_mask + (1 - min_mask) * torch.sigmoid(logit), 1.0)
 
 
 def _pixels(head: nn.Module, features: Tensor) -> Tensor:

@@ -304,7 +304,7 @@ class Vid2Vid(Translator[Vid2VidCarry]):
         """
         active = len(past) if self.num_past_frames else (training.stage.num_active_scales if training else self.num_active_scales)
         windows = self._windows(seen, active)
-        masks = pyramid(self._foreground_mask(seen[:, -1]), active) if self.config.generator.foreground_labels else [None] * active
+        masks = self._foreground_masks(seen, active)
         raw_only = _raw_only(len(seen), num_frames, seen.device, training)
         if fresh is not None:
             raw_only = fresh if raw_only is None else fresh | raw_only
@@ -402,6 +402,13 @@ class Vid2Vid(Translator[Vid2VidCarry]):
         The real frames in the files of a published generator are stored with one-hot channels.
         """
         return self.config.num_labels > 0 and (self.config.generator.kind == "compact" or self.references is None)
+
+    def _foreground_masks(self, seen: Tensor, num_scales: int) -> Sequence[Tensor | None]:
+        """For each scale, that of the present frame; for the canvas generator, that of the previous one before it."""
+        if not self.config.generator.foreground_labels:
+            return [None] * num_scales
+        frames = seen.unbind(1) if self.config.generator.kind == "canvas" else (seen[:, -1],)
+        return pyramid(torch.cat([self._foreground_mask(frame) for frame in frames], dim=1), num_scales)
 
     def _foreground_mask(self, encoded: Tensor) -> Tensor:
         if self._has_ids:

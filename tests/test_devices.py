@@ -46,6 +46,16 @@ RECIPES = {
     "vid2vid/camvid_lean": ([*STREET, *CROPS, "data.frames=0:12", "data.held_out=12:14"], LABELS),
     "vid2vid/camvid_full": ([*STREET, *CROPS], LABELS),
     "vid2vid/street_2k": ([*PUBLISHED, *SCALES, "model.discriminators.num_scales=2"], CONTINUED),
+    "vid2vid/street_canvas": (
+        [
+            "data.condition.labels={table: cityscapes}",
+            "data.condition.canvas.num_photos=2",
+            "data.width=64",
+            "data.height=64",
+            *CROPS,
+        ],
+        LABELS,
+    ),
     "sims/street": (["data.condition.labels={table: street}", "data.condition.canvas.num_pairs=2", *CROPS], LABELS),
     "pix2pixhd/street_2048": (PUBLISHED, INSTANCES),
     "pix2pixhd/cityscapes_small": (["data.condition.instances=labels"], INSTANCES),

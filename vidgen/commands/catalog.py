@@ -17,6 +17,7 @@ _FIRST = (
     "street",
     "street-world",
     "sims/street",
+    "vid2vid/street_canvas",
     "vid2vid/one_clip_lean",
     "vid2vid/one_clip",
     "pix2pixhd/stills",

@@ -17,7 +17,8 @@ from vidgen.media.frames import Frame, FrameSource
 from vidgen.media.labels import LabelTable
 from vidgen.media.sources import ArraySource
 from vidgen.streets.canvas import Canvas
-from vidgen.streets.library import Library, pack
+from vidgen.streets.library import Library
+from vidgen.streets.library_file import Photo, pack
 from vidgen.streets.roles import has_geometry
 
 T = TypeVar("T")
@@ -41,7 +42,7 @@ class Canvases:
         self._stills = _evenly(_stills(sequences), settings.num_photos)
         detail = float(np.clip(sequences[0].target.size[1] / size[1], 1, _MAX_DETAIL))
         kept_size = round(detail * size[0]), round(detail * size[1])
-        frames = (self._arrays(sequence.read(index), kept_size) for sequence, index in self._stills)
+        frames = (Photo(*self._arrays(sequence.read(index), kept_size)) for sequence, index in self._stills)
         content = pack(progress.follow(frames, "indexing photos", len(self._stills)), table.names)
         self.library = Library(content, table.names, sequences[0].target.name)
 
@@ -62,7 +63,7 @@ class Canvases:
     def _pair(self, still: _Still, own: int | None) -> Sequence:
         sequence, index = still
         photo, labels = self._arrays(frames := sequence.read(index), self._size)
-        canvas, _ = Canvas(self.library, own or 0, own).step(labels)
+        canvas = Canvas(self.library, own or 0, own).step(labels).image
 
         def source(like: str, pixels: np.ndarray) -> FrameSource:
             return ArraySource([replace(frames[like], pixels=pixels)], name=frames[like].name)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
@@ -93,7 +93,7 @@ def load_parts(
                     file,
                     sha256,
                     None,
-                    *_kept(whole, graph.card.facts),
+                    *_kept(partial(_bytes_in_file, whole), whole, graph.card.facts),
                 )
             log.warning("%s is not used: %s; using torch instead", TITLES[engine], why)
     return _of_weights(
@@ -147,17 +147,21 @@ def _of_weights(
         file,
         durable.fingerprint(file).sha256,
         TorchParts(translator, card, runtime),
-        *_kept(find_files(path, weights)[0], facts),
+        *_kept(lambda name: found.tensors[name].numpy().tobytes() if name in found.tensors else b"", file, facts),
     )
 
 
-def _kept(path: Path, facts: Facts) -> tuple[Footage | None, Library | None]:
-    """The real frames in a weights file, read without torch: a clip, or photos of streets."""
-    name = _FOOTAGE if facts.condition.canvas is None else _LIBRARY
-    content = bytes(dict(safetensors.deserialize(path.read_bytes()))[name]["data"]) if has_tensor(path, name) else b""
-    if name == _LIBRARY and facts.table is not None:
-        return None, Library(content, facts.table.names, str(path))
+def _kept(read: Callable[[str], bytes], path: Path, facts: Facts) -> tuple[Footage | None, Library | None]:
+    """The real frames of a model: a clip, or photos of streets. `read` gives the bytes of a tensor, or none."""
+    if facts.condition.canvas is not None and facts.table is not None:
+        return None, Library(read(_LIBRARY), facts.table.names, str(path))
+    content = read(_FOOTAGE)
     return Footage(content, str(path)) if content else None, None
+
+
+def _bytes_in_file(path: Path, name: str) -> bytes:
+    """A tensor of a weights file, read without torch."""
+    return bytes(dict(safetensors.deserialize(path.read_bytes()))[name]["data"]) if has_tensor(path, name) else b""
 
 
 def _graph(path: Path, weights: Prefer, sha256: str) -> Path:

@@ -5,11 +5,12 @@ A model runs on torch, or as an exported graph. torch is only imported when need
 
 from __future__ import annotations
 
+import copy
 import time
 from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from fractions import Fraction
-from functools import partial
+from functools import cached_property, partial
 from pathlib import Path
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any, Literal
@@ -30,7 +31,7 @@ from vidgen.inference.inputs import Inputs, check_further, only_frame, open_inpu
 from vidgen.inference.loading import Prefer, TorchParts, load_parts
 from vidgen.inference.session import UNEDITED, Arrays, Backend, Session, WorkSize, fit, image_array, regions, working_size
 from vidgen.inference.streaming import Translated, generate, write_frames
-from vidgen.inference.streets import StreetSession
+from vidgen.inference.streets import INSTANCES, StreetNetwork, StreetParts, StreetSession
 from vidgen.inference.styles import ObjectFeatures, StyleAssignment, object_features
 from vidgen.media.frames import (
     FOLDER_FRAME_RATE,
@@ -45,7 +46,9 @@ from vidgen.media.frames import (
 from vidgen.media.label_recognition import LabelReader
 from vidgen.media.labels import LabelTable
 from vidgen.scene.footage import Footage
+from vidgen.streets.daylight import DAYLIGHTS
 from vidgen.streets.library import Library
+from vidgen.weights.checkpoints import shipped
 
 if TYPE_CHECKING:
     from torch import Tensor
@@ -68,6 +71,7 @@ class Options:
         class_name: what the video shows, for models of several classes.
         inverted: whether sketches are light on dark.
         use_footage: whether to take texture from the real frames that the model keeps, if it keeps any.
+        light: of a street: day, overcast, dusk or night; by default that of its photos.
     """
 
     seed: int = 0
@@ -78,7 +82,11 @@ class Options:
     class_name: str | None = None
     inverted: bool = False
     use_footage: bool = True
+    light: str | None = None
 
+
+STREET = "street"
+"""The included model whose library and generator complete every street model."""
 
 _OPTIONS_OF_0_1 = {"steady": "smoothing", "work_size": "work_size", "look": "style", "table": "table"}
 """Keywords that `Model.translate` accepted before `Options` existed, and their options."""
@@ -238,6 +246,7 @@ class Model:
         Args:
             where: a video, folder, pattern or image of the model's main input; or its frames: arrays [H,W] of labels, or [H,W,3].
             instances: the same for instance maps, if the model reads them; by default, each connected area of a class is an object.
+                A street model takes them to tell touching objects apart.
             further: the same for all other inputs, by name; see `inputs`. Of those for the whole video, such as a style image,
                 the first frame is used.
             inverted: invert the main input, an image whose lines are light on dark.
@@ -253,7 +262,9 @@ class Model:
         rate = frame_rate or FOLDER_FRAME_RATE
         main: FrameSource = open_input(where, first, self.table, start=start, end=end, frame_rate=rate)
         named = {**(further or {}), **({} if instances is None else {"instances": instances})}
-        check_further(self.inputs, main.name, named)
+        if self.library is not None and INSTANCES in named:
+            others.append(FileInput(INSTANCES, "instances", None))
+        check_further((first, *others) if self.inputs else (), main.name, named)
         if inverted:
             if first.reading != "pictures":
                 raise InputError(f"{main.name}: is read as {first.description}, which cannot be inverted")
@@ -287,6 +298,7 @@ class Model:
         class_name: str | None = None,
         inverted: bool = False,
         use_footage: bool = True,
+        light: str | None = None,
     ) -> Session:
         """Start a video with inputs of `size` (height, width): one frame in, one frame out.
 
@@ -298,8 +310,10 @@ class Model:
             class_name: what the video shows, for models of several classes.
             inverted: whether sketches are light on dark.
             use_footage: whether to take texture from the real frames that the model keeps, if it keeps any.
+            light: of a street: day, overcast, dusk or night; by default that of its photos.
 
         Raises:
+            ConfigError: an option does not apply to the model.
             InputError: the size is too small for the model, or it does not know the class.
         """
         if self.condition.canvas is not None and self.library is None:
@@ -307,10 +321,13 @@ class Model:
                 f"{self.path}: a graph lacks the photos that streets are made of", hint="use the model it was exported from"
             )
         if self.library is not None and not use_footage:
-            raise ConfigError(
-                f"{self.path}: a street model cannot do without its footage, since its network only joins real segments"
-            )
-        return (Session if self.library is None else partial(StreetSession, self.library))(
+            raise ConfigError(f"{self.path}: a street model cannot do without its footage, since its canvas is made of it")
+        if light is not None and self.library is None:
+            raise ConfigError(f"`light`: is for street models, and {self.path} is none")
+        if light is not None and light not in DAYLIGHTS:
+            raise ConfigError(f"`light` {light}: expected one of {', '.join(DAYLIGHTS)}")
+        daylight = None if light is None else DAYLIGHTS[light]
+        return (Session if self.library is None else partial(StreetSession, self._street, daylight=daylight))(
             self,
             self.backend,
             size,
@@ -322,6 +339,32 @@ class Model:
             inverted=inverted,
             footage=self.footage if use_footage else None,
         )
+
+    def with_library(self, library: Library) -> Model:
+        """This street model with other photos; see `vidgen.street_like`."""
+        other = copy.copy(self)
+        other.library = library
+        vars(other).pop("_street", None)
+        return other
+
+    @cached_property
+    def _street(self) -> StreetParts:
+        """The included model supplies what its photos lack, and a sequential generator if it has none."""
+        assert self.library is not None
+        own = StreetNetwork(self.facts, self.backend)
+        path = shipped()[STREET]
+        if self.library.where == str(path):
+            return StreetParts(self.library, own)
+        included = Model.load(path, device=str(self._parts.runtime.device) if self._parts else "cpu", precision=self._precision)
+        assert included.library is not None
+        if self.facts.num_past_frames:
+            return StreetParts(self.library.backed_by(included.library), own)
+        library = self.library.backed_by(included.library, trusts_objects=True)
+        return StreetParts(library, StreetNetwork(included.facts, included.backend), retoucher=own)
+
+    @property
+    def _precision(self) -> Precision:
+        return "bf16" if self.choice.precision == "bf16" else "fp32"
 
     def stream(self, inputs: Inputs, options: Options | None = None) -> Generator[Translated, None, None]:
         """Generate the frames one after the other; inputs are read ahead in another thread.
@@ -524,6 +567,8 @@ class Translation:
             **{name: frame.name for name, frame in self.inputs.whole_video.items()},
             "smoothing": self.options.smoothing,
             **({} if self.options.class_name is None else {"class": self.options.class_name}),
+            **({} if model.library is None or model.library.where == str(model.path) else {"like": model.library.where}),
+            **({} if self.options.light is None else {"light": self.options.light}),
             "footage": model.footage is not None and self.options.use_footage,
             "side_by_side": side_by_side,
             "runtime": model.backend.describe(),

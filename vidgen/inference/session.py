@@ -24,6 +24,7 @@ from vidgen.media.label_recognition import LabelReader
 from vidgen.media.labels import LabelTable
 from vidgen.scene.footage import Footage
 from vidgen.scene.texturing import Texturer
+from vidgen.streets.egomotion import EgoMotion
 
 Arrays = Mapping[str, np.ndarray]
 """The condition of one moment, by the names of `vidgen.types.Condition`: [1,1,...] each, int64 or float32 in -1..1; [1,...] for
@@ -113,6 +114,7 @@ class Session:
         self._state: Any = None
         self._whole_video: dict[str, Frame] = {}
         self._texturer = Texturer.of(footage, size, model.facts.table)
+        self._camera = self._new_camera()
         self.size = size
         self.work_size = model.working_size(size, work_size)
 
@@ -123,6 +125,11 @@ class Session:
         return inputs[0].name if inputs else "pictures"
 
     @property
+    def optional_inputs(self) -> tuple[str, ...]:
+        """Names of the further inputs that it takes besides those that the model needs."""
+        return (UNEDITED,)
+
+    @property
     def uses_footage(self) -> bool:
         """Whether its frames get real texture."""
         return self._texturer is not None
@@ -131,6 +138,7 @@ class Session:
         """Start another video."""
         self._state = None
         self._texturer = self._texturer and self._texturer.restarted()
+        self._camera = self._new_camera()
         self._whole_video.clear()
 
     def keep_scenery_of(self, other: Session) -> None:
@@ -155,6 +163,8 @@ class Session:
         padded = {name: conditions.pad_to_multiple(array, multiple) for name, array in arrays.items()}
         if self._style is not None:
             padded["styles"] = self._style.features(*regions(padded, self._model.facts))
+        if self._model.facts.condition.camera_flow:  # blank, since it depends on earlier frames; `draw` has it
+            padded["camera_flow"] = np.zeros((2, *padded["labels"].shape), np.float32)
         if self._class is not None:
             whole["class_id"] = np.array([self._class])
         if self._texturer is not None and self._table is not None and (unedited := frames.get(UNEDITED)):
@@ -176,7 +186,7 @@ class Session:
 
     def draw(self, arrays: Arrays) -> np.ndarray:
         """The first half of `step`: the frame of the network, uint8 [H,W,3]."""
-        frame, self._state = self._backend.step(_condition(arrays), self._state, self._seed)
+        frame, self._state = self._backend.step(self._condition(arrays), self._state, self._seed)
         return fit(pixels.quantize(frame).transpose(1, 2, 0), self.work_size, self.size)
 
     def finish(self, picture: np.ndarray, arrays: Arrays) -> np.ndarray:
@@ -192,12 +202,12 @@ class Session:
         arrays = main if isinstance(main, Mapping) else self.build(self._frames(main, further))
         multiple = self._model.facts.size_multiple
         frames = np.stack([image_array(image, self.work_size, multiple) for image in known])
-        self._state = self._backend.prime(_condition(arrays), frames)
+        self._state = self._backend.prime(self._condition(arrays), frames)
         return conditions.resize_image(known[-1], self.size)
 
     def _frames(self, main: np.ndarray | Frame, further: Mapping[str, np.ndarray | Frame]) -> dict[str, Frame]:
         names = [item.name for item in self._builder.settings.file_inputs]
-        unknown = sorted(further.keys() - {*names[1:], UNEDITED})
+        unknown = sorted(further.keys() - {*names[1:], *self.optional_inputs})
         if unknown:
             raise InputError(f"{unknown[0]}: this model has no such further input; it reads {', '.join(names)}")
         frame = as_frame(main, "the input")
@@ -206,9 +216,17 @@ class Session:
             raise InputError(f"{frame.name}: is {width}x{height}, but this session expects {self.size[1]}x{self.size[0]}")
         return {self.main_input: frame, **{name: as_frame(value, name) for name, value in further.items()}}
 
+    def _new_camera(self) -> EgoMotion | None:
+        facts = self._model.facts
+        return EgoMotion.of(facts.table.names) if facts.condition.camera_flow and facts.table is not None else None
 
-def _condition(arrays: Arrays) -> Arrays:
-    return {name: array for name, array in arrays.items() if name != UNEDITED}
+    def _condition(self, arrays: Arrays) -> Arrays:
+        """What the network reads of the next frame."""
+        condition = {name: array for name, array in arrays.items() if name != UNEDITED}
+        if self._camera is not None:
+            geometry = self._camera.step(arrays["labels"][0, 0, : self.work_size[0], : self.work_size[1]])
+            condition["camera_flow"] = flow_array(geometry.flow, self._model.facts.size_multiple)[None, None]
+        return condition
 
 
 def class_number(condition: ConditionSettings, name: str | None) -> int | None:
@@ -256,6 +274,11 @@ def image_array(image: np.ndarray, size: Size, multiple: int) -> np.ndarray:
     """uint8 [H,W,3] -> float32 [3,h,w] in -1..1 at the working size, padded to the multiple."""
     resized = conditions.resize_image(image, size).transpose(2, 0, 1)
     return pixels.normalize(conditions.pad_to_multiple(resized, multiple))
+
+
+def flow_array(flow: np.ndarray, multiple: int) -> np.ndarray:
+    """float32 [H,W,2] -> [2,h,w], padded to the multiple."""
+    return conditions.pad_to_multiple(np.stack(cv2.split(flow)), multiple)
 
 
 def working_size(

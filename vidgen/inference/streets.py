@@ -1,36 +1,112 @@
-"""The session of a street model: canvas, network, and steady outlines."""
+"""The session of a street model: a canvas is painted for each label map, and a vid2vid generator makes the frame of it."""
 
 from __future__ import annotations
 
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
 from typing import Any
 
 import numpy as np
 
+from vidgen.errors import InputError
 from vidgen.imaging import pixels
-from vidgen.inference.session import Arrays, Session, fit, image_array
-from vidgen.streets.canvas import Canvas
+from vidgen.imaging.conditions import pad_to_multiple, resize_image, resize_labels
+from vidgen.inference.facts import Facts
+from vidgen.inference.session import Arrays, Backend, Session, fit, flow_array, image_array
+from vidgen.media.frames import Frame
+from vidgen.media.label_names import nearest_classes
+from vidgen.media.labels import IGNORED, LabelTable, instance_ids
+from vidgen.streets.canvas import Canvas, Painting
+from vidgen.streets.daylight import Daylight
 from vidgen.streets.library import Library
-from vidgen.streets.outlines import OutlineFilter
+
+INSTANCES = "instances"
+"""A further input that any street model may be given."""
+
+
+@dataclass(frozen=True)
+class StreetNetwork:
+    """A network that reads canvases."""
+
+    facts: Facts
+    backend: Backend
+
+    def step(self, painting: Painting, table: LabelTable, state: Any) -> tuple[np.ndarray, Any]:
+        """Its frame uint8 [H,W,3] for a painting with the classes of `table`, and its next state."""
+        size, multiple = (painting.labels.shape[0], painting.labels.shape[1]), self.facts.size_multiple
+        condition = {
+            "labels": pad_to_multiple(self._own_classes(table)[painting.labels], multiple),
+            "frames": image_array(painting.image, size, multiple),
+        }
+        if self.facts.condition.camera_flow:
+            condition["camera_flow"] = flow_array(painting.flow, multiple)
+        frame, state = self.backend.step({name: array[None, None] for name, array in condition.items()}, state, 0)
+        return fit(pixels.quantize(frame).transpose(1, 2, 0), size, size), state
+
+    def _own_classes(self, table: LabelTable) -> np.ndarray:
+        assert self.facts.table is not None
+        nearest = nearest_classes(table.names, self.facts.table.names)
+        return np.array([nearest.get(label, IGNORED) for label in range(256)])
+
+
+@dataclass(frozen=True)
+class StreetParts:
+    """What a street is made with.
+
+    Attributes:
+        generator: the sequential one.
+        retoucher: that of a `sims` model, which sees each canvas alone before the generator does.
+    """
+
+    library: Library
+    generator: StreetNetwork
+    retoucher: StreetNetwork | None = None
 
 
 class StreetSession(Session):
     """A `Session` whose network reads a canvas from a library of photos."""
 
-    def __init__(self, library: Library, *arguments: Any, **options: Any) -> None:
+    def __init__(self, parts: StreetParts, *arguments: Any, daylight: Daylight | None = None, **options: Any) -> None:
         super().__init__(*arguments, **options)
-        self._library = library
+        self._parts = parts
+        self._daylight = daylight
         self.reset()
+
+    @property
+    def optional_inputs(self) -> tuple[str, ...]:
+        return (*super().optional_inputs, INSTANCES)
 
     def reset(self) -> None:
         super().reset()
-        self._canvas, self._outlines = Canvas(self._library, self._seed), OutlineFilter()
+        self._canvas = Canvas(self._parts.library, self._seed, daylight=self._daylight)
+
+    def build(self, frames: Mapping[str, Frame]) -> Arrays:
+        arrays = super().build(frames)
+        if INSTANCES not in frames:
+            return arrays
+        instances, labels = frames[INSTANCES], frames[self.main_input]
+        if instances.pixels.shape[:2] != labels.pixels.shape[:2]:
+            raise InputError(f"{instances.name}: differs in size from {labels.name}; matching frames must have equal sizes")
+        ids = instance_ids(resize_labels(instances.pixels, self.work_size), instances.name)
+        return {**arrays, INSTANCES: ids[None, None]}
 
     def draw(self, arrays: Arrays) -> np.ndarray:
-        work, labels = self.work_size, arrays["labels"].copy()
-        unpadded = labels[0, 0, : work[0], : work[1]]
-        canvas, geometry = self._canvas.step(unpadded)
-        np.copyto(unpadded, geometry.labels, where=geometry.static)
-        condition = {"labels": labels, "frames": image_array(canvas, work, self._model.facts.size_multiple)[None, None]}
-        frame, self._state = self._backend.step(condition, self._state, self._seed)
-        joined = fit(pixels.quantize(frame).transpose(1, 2, 0), work, work)
-        return fit(self._outlines.step(joined, geometry), work, self.size)
+        height, width = self.work_size
+        painting = self._canvas.step(arrays["labels"][0, 0, :height, :width], self._instances_of(arrays))
+        return fit(self._generated(painting), self.work_size, self.size)
+
+    def prime(self, main: np.ndarray | Frame | Arrays, known: Sequence[np.ndarray], /, **further: np.ndarray | Frame) -> np.ndarray:
+        """Show the last known frame. The street does not continue it, since it is made of other photos."""
+        return resize_image(known[-1], self.size)
+
+    def _instances_of(self, arrays: Arrays) -> np.ndarray | None:
+        return arrays[INSTANCES][0, 0] if INSTANCES in arrays else None
+
+    def _generated(self, painting: Painting) -> np.ndarray:
+        table = self._model.facts.table
+        assert table is not None
+        if self._parts.retoucher is not None:
+            retouched, _ = self._parts.retoucher.step(painting, table, None)
+            painting = replace(painting, image=retouched)
+        frame, self._state = self._parts.generator.step(painting, table, None if painting.is_cut else self._state)
+        return frame

@@ -38,6 +38,7 @@ class Card:
         into_texture_px: from there into the texture.
         box: its extent in the frame, as the positions (left, top) and (right, bottom).
         cells: the positions at which the frame shows it, [N,2].
+        last_step: the homography into the previous frame; None while it is new.
     """
 
     photo: int
@@ -49,6 +50,7 @@ class Card:
     cells: np.ndarray
     opacity: float
     frames_hidden: int = 0
+    last_step: np.ndarray | None = None
 
     def inset(self, positions: np.ndarray) -> np.ndarray:
         """How far positions [N,2] lie inside its box; negative outside."""
@@ -64,6 +66,7 @@ class Card:
 
     def move(self, into_previous: np.ndarray, depth_axis: int) -> None:
         """Follow the homography of its plane. An end beyond the frame moves as the visible end does."""
+        self.last_step = into_previous
         self.close_up = self.close_up @ into_previous
         visible = self.cells[:, depth_axis]
         ends = np.tile(self.cells[len(self.cells) // 2], (2, 1))
@@ -71,6 +74,11 @@ class Card:
         # Two fixed-point steps invert the homography; its exact inverse would fling a near end behind the camera.
         moved = 2 * ends - transformed(into_previous, ends)
         self.box[:, depth_axis] += (moved - transformed(into_previous, moved))[:, depth_axis]
+
+    def flow_at(self, positions: np.ndarray) -> np.ndarray:
+        """How far positions [N,2] lie from where they were, in frame widths."""
+        assert self.last_step is not None
+        return transformed(self.last_step, positions) - positions if len(positions) else positions
 
     def paint(self, canvas: np.ndarray, cell_alpha: np.ndarray, mask: np.ndarray) -> None:
         """Blend it into the pixels of a mask, uint8 [H,W]."""

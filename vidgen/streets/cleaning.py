@@ -20,7 +20,7 @@ def cleaned(labels: np.ndarray, roles_by_label: np.ndarray) -> np.ndarray:
     """A label map as uint8 without stray pixels. Unlabeled ones join the nearest surface, so that objects keep their outlines."""
     labels = without_stray_pixels(labels.astype(np.uint8))
     roles = cv2.LUT(labels, roles_by_label)
-    roles[specks_on_the_hood(roles)] = Role.VOID
+    roles[specks_on_the_hood((roles != Role.GROUND) & (roles != Role.HOOD))] = Role.VOID
     return with_void_filled(labels, roles)
 
 
@@ -31,14 +31,13 @@ def without_stray_pixels(labels: np.ndarray) -> np.ndarray:
     return np.where(num_neighbors < _MIN_NEIGHBORS, cv2.medianBlur(labels, 3), labels)
 
 
-def specks_on_the_hood(roles: np.ndarray) -> np.ndarray:
-    """Where segmenters have taken the hood or its ornament for something else, bool [H,W]."""
-    top = int((1 - _HOOD_SHARE) * len(roles))
-    strip = roles[top:]
-    _, areas = cv2.connectedComponents(((strip != Role.GROUND) & (strip != Role.HOOD)).view(np.uint8))
-    is_enclosed = np.ones(areas.max() + 1, bool)
+def specks_on_the_hood(is_suspect: np.ndarray) -> np.ndarray:
+    """The areas of a mask that lie entirely in the strip at the bottom, where segmenters take the hood for something else."""
+    top = int((1 - _HOOD_SHARE) * len(is_suspect))
+    count, areas = cv2.connectedComponents(is_suspect[top:].view(np.uint8))
+    is_enclosed = np.ones(count, bool)
     is_enclosed[0] = is_enclosed[areas[0]] = False
-    specks = np.zeros(roles.shape, bool)
+    specks = np.zeros(is_suspect.shape, bool)
     specks[top:] = is_enclosed[areas]
     return specks
 

@@ -54,6 +54,10 @@ class Geometry:
         """Where things move only with the camera, bool [H,W]."""
         return self.roles <= Role.SKY
 
+    def offset_of(self, box_px: np.ndarray) -> float:
+        """How many frame widths the middle of a box lies to the right of the vanishing point."""
+        return float(box_px[::2].mean() / self.labels.shape[1] - self.camera.vanishing_point[0])
+
     @functools.cached_property
     def objects(self) -> np.ndarray:
         """Where poles, signs and traffic are, bool [H,W]."""
@@ -80,6 +84,13 @@ class EgoMotion:
         self._roles = roles
         self._start_shot()
 
+    def _start_shot(self) -> None:
+        self._outlines: Outlines | None = None
+        self._camera = CameraStep(np.zeros(2))
+        self._odometry = Odometry()
+        self._num_frames = 0
+        self._mismatch = _CUT_MISMATCH / 2
+
     @classmethod
     def of(cls, class_names: Sequence[str]) -> EgoMotion | None:
         """One for a label table; None if that does not describe streets."""
@@ -101,13 +112,6 @@ class EgoMotion:
             self._start_shot()
             return self.step(labels)
         return Geometry(self._camera, labels, cv2.LUT(labels, self._roles), stixels, disparity, is_cut=previous is None)
-
-    def _start_shot(self) -> None:
-        self._outlines: Outlines | None = None
-        self._camera = CameraStep(np.zeros(2))
-        self._odometry = Odometry()
-        self._num_frames = 0
-        self._mismatch = _CUT_MISMATCH / 2
 
     def _follow_horizon(self, roles: np.ndarray) -> None:
         self._num_frames += 1

@@ -1,4 +1,4 @@
-"""The photos that a street model keeps, with their label maps and an index of their layouts, colors and objects.
+"""The photos and objects that streets are made of.
 
 It is the memory bank of Qi et al., "Semi-parametric Image Synthesis", CVPR 2018. Every photo also counts as its mirror image: photo
 2n is the stored photo n, and 2n + 1 its mirror image. Objects are numbered in the same way.
@@ -7,162 +7,217 @@ It is the memory bank of Qi et al., "Semi-parametric Image Synthesis", CVPR 2018
 from __future__ import annotations
 
 import functools
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
 
 import cv2
 import numpy as np
-from safetensors import SafetensorError
-from safetensors.numpy import load, save
 
-from vidgen.errors import CheckpointError
-from vidgen.media import images
-from vidgen.media.label_names import nearest_classes
-from vidgen.streets.coordinates import grid, sample
-from vidgen.streets.depth import vanishing_point
-from vidgen.streets.roles import OBJECTS, Role, classes_in, is_kind_of, roles_of
-from vidgen.streets.settings import STREET
+from vidgen.imaging.masks import blurred, nearest_filled
+from vidgen.media.label_names import lineage, nearest_classes
+from vidgen.streets.depth import MIN_DISPARITY
+from vidgen.streets.index import LAYOUT_CELLS, LAYOUT_EXTENT, NO_PHOTO, OUTSIDE, ObjectIndex, PhotoIndex
+from vidgen.streets.library_file import LibraryFile, Photo
+from vidgen.streets.roles import OBJECTS, Role, is_kind_of, roles_of
 
-FORMAT = 1
-_LAYOUT, _EXTENT = 96, 1.5
-"""A layout is a square of this many labels and frame widths, around the vanishing point."""
-_SILHOUETTE = (16, 16)
-_OUTSIDE = 255
+_NO_CLASS = 255
+_MIN_LABELED_SHARE = 2 / 3
+_OUTLINE_BLUR_PX = 0.7
+_DECODED_PHOTOS, _DECODED_OBJECTS = 32, 256
+"""How many are kept in memory."""
 
 
-def pack(frames: Iterable[tuple[np.ndarray, np.ndarray]], class_names: Sequence[str]) -> bytes:
-    """The content of a `Library`, from photos uint8 [H,W,3] and their label maps uint8 [H,W]."""
-    roles, arrays = roles_of(class_names), {"format": np.array([FORMAT])}
-    points, layouts, colors, clutter, objects, silhouettes = [], [], [], [], [], []
-    for number, (photo, labels) in enumerate(frames):
-        arrays[f"photo {number}"] = np.frombuffer(images.encode_jpeg(photo, 92), np.uint8)
-        arrays[f"labels {number}"] = np.frombuffer(images.encode_png(labels), np.uint8)
-        points.append(vanishing_point(roles[labels]))
-        places = points[-1] + _EXTENT * (grid(_LAYOUT, _LAYOUT) - 0.5)
-        is_inside = ((places > 0) & (places < [1, len(labels) / labels.shape[1]])).all(axis=-1)
-        layouts.append(np.where(is_inside, sample(labels, places, cv2.INTER_NEAREST), _OUTSIDE))
-        masks, edges = [(labels == label).view(np.uint8) for label in range(len(class_names))], _crossing_edges(photo, points[-1])
-        colors.append([cv2.mean(photo, mask)[:3] if mask.any() else [np.nan] * 3 for mask in masks])
-        clutter.append([cv2.mean(edges, cv2.erode(mask, np.ones((7, 7), np.uint8)))[0] ** 0.5 for mask in masks])
-        for label, box, mask in objects_in(labels, roles):
-            if mask.sum() >= (STREET.min_object * labels.shape[1]) ** 2:
-                color = np.log1p(photo[box[1] : box[3], box[0] : box[2]][mask].mean(axis=0))
-                objects.append([number, label, *box / labels.shape[1], mask.size**0.5, *cut_sides(box, labels.shape), *color])
-                silhouettes.append(silhouette(mask))
-    arrays |= {"points": np.array(points), "layouts": np.array(layouts, np.uint8), "colors": np.array(colors, np.float32)}
-    arrays["clutter"] = np.array(clutter, np.float32)
-    return save(arrays | {"objects": np.array(objects, np.float32), "silhouettes": np.array(silhouettes, np.uint8)})
+@dataclass(frozen=True)
+class _Shelf:
+    """One file of a library.
 
+    Attributes:
+        relabeling: the library's class for each of the file's, uint8 [256].
+        objects: the numbers of its objects that the library has a class for.
+    """
 
-def _crossing_edges(photo: np.ndarray, point: np.ndarray) -> np.ndarray:
-    """The squared change of log brightness toward the vanishing point: high at shadows and crosswalks, but not at lane lines."""
-    gray = cv2.GaussianBlur(np.log(cv2.cvtColor(photo, cv2.COLOR_RGB2GRAY) + np.float32(10)), (0, 0), 1.5)
-    return np.square(gray - sample(gray, 0.97 * grid(*gray.shape) + 0.03 * point))
-
-
-def objects_in(labels: np.ndarray, roles: np.ndarray) -> Iterator[tuple[int, np.ndarray, np.ndarray]]:
-    """The class, box and mask of each object in a label map."""
-    for label in classes_in(labels):
-        if roles[label] in OBJECTS:
-            yield from ((label, box, mask) for box, mask in components(labels == label))
-
-
-def components(mask: np.ndarray) -> Iterator[tuple[np.ndarray, np.ndarray]]:
-    """The box (left, top, right, bottom) in pixels of each connected area, and its mask within the box."""
-    x, y, columns, rows = cv2.boundingRect(mask.view(np.uint8))
-    if not rows:
-        return
-    _, numbers, boxes, _ = cv2.connectedComponentsWithStats(mask[y : y + rows, x : x + columns].view(np.uint8))
-    for number, (left, top, width, height, _) in enumerate(boxes[1:].tolist(), 1):
-        yield (
-            np.add([left, top, left + width, top + height], [x, y, x, y]),
-            numbers[top : top + height, left : left + width] == number,
-        )
-
-
-def cut_sides(box: np.ndarray, size: tuple[int, ...]) -> np.ndarray:
-    """Which sides of a box lie on the edge of the frame, bool [4]."""
-    return np.abs(box - [0, 0, size[1], size[0]]) < 2
-
-
-def silhouette(mask: np.ndarray) -> np.ndarray:
-    """A mask as a small square, uint8 0..255."""
-    return cv2.resize(mask.view(np.uint8) * np.uint8(255), _SILHOUETTE, interpolation=cv2.INTER_AREA)
+    file: LibraryFile
+    relabeling: np.ndarray
+    objects: np.ndarray
 
 
 class Library:
-    """The result of `pack`, ready for retrieval.
+    """The result of `library_file.pack`, ready for retrieval.
+
+    Args:
+        fallback: a library, of any classes, for what this one lacks or shows badly.
+        trusts_objects: take no object from the fallback if this one has any of its class, as for a labeled data set.
 
     Attributes:
-        points: the vanishing point of each photo, [N,2].
-        colors: the logarithm of the mean color of each class in each photo, [N,classes,3]; NaN where it is missing.
+        photos, objects: their indices, with those of the fallback last.
+        is_fallback_photo, is_fallback_object: bool [N] and [M].
+        roles: see `roles_of`.
         candidates: the objects of each class that has any.
         substitutes: what each class is drawn as, uint8 [256]: a related one, if no photo shows it.
-        clutter: the strength of edges across the direction of travel, [N,classes].
-        owners, classes, boxes, sides, cuts, silhouettes, paints: each object's photo, class, box in frame widths, mean side in
-            pixels, `cut_sides`, `silhouette` and log mean color.
 
     Raises:
         CheckpointError: the content is damaged, or of a later format.
     """
 
-    def __init__(self, content: bytes, class_names: Sequence[str], where: str) -> None:
-        self.content, self.roles, self._where = content, roles_of(class_names), where
-        self.is_raised, self.is_person = is_kind_of(class_names, "sidewalk", "terrain"), is_kind_of(class_names, "person")
-        try:
-            self._arrays = arrays = load(content)
-            if (found := int(arrays["format"][0])) > FORMAT:
-                raise CheckpointError(f"{where}: its photos have format {found}; this version of vidgen reads up to {FORMAT}")
-            self.points = _interleaved(arrays["points"], arrays["points"] * [-1, 1] + [1, 0])
-            self.colors = np.log1p(arrays["colors"]).repeat(2, axis=0)
-            self.clutter = arrays["clutter"].repeat(2, axis=0)
-            self._layouts = np.ascontiguousarray(_interleaved(arrays["layouts"], arrays["layouts"][..., ::-1]).transpose(1, 2, 0))
-            numbers, boxes, sides, cuts, paints = np.split(arrays["objects"].reshape(-1, 14), [2, 6, 7, 11], axis=1)
-            silhouettes = arrays["silhouettes"].reshape(-1, *_SILHOUETTE)
-        except (SafetensorError, KeyError, ValueError, IndexError) as error:
-            raise CheckpointError(f"{where}: its photos are damaged ({error})") from error
-        self.owners, self.classes = _interleaved(numbers * [2, 1], numbers * [2, 1] + [1, 0]).astype(int).T
-        self.boxes = _interleaved(boxes, boxes[:, [2, 1, 0, 3]] * [-1, 1, -1, 1] + [1, 0, 1, 0])
-        self.sides, self.cuts = sides.repeat(2), _interleaved(cuts, cuts[:, [2, 1, 0, 3]]) > 0
-        self.silhouettes, self.paints = _interleaved(silhouettes, silhouettes[..., ::-1]), paints.repeat(2, axis=0)
-        self.candidates = {label: np.flatnonzero(self.classes == label) for label in np.unique(self.classes).tolist()}
-        surfaces = np.isfinite(self.colors).any(axis=(0, 2)) & ~np.isin(self.roles[: self.colors.shape[1]], OBJECTS)
-        shown, self.substitutes = [*self.candidates, *np.flatnonzero(surfaces)], np.arange(256, dtype=np.uint8)
-        for label, relative in nearest_classes(class_names, [class_names[label] for label in shown]).items():
-            if self.roles[label] == self.roles[shown[relative]]:
-                self.substitutes[label] = shown[relative]
-        self.photo = functools.lru_cache(32)(self._photo)
+    def __init__(
+        self,
+        content: bytes,
+        class_names: Sequence[str],
+        where: str,
+        fallback: Library | None = None,
+        *,
+        trusts_objects: bool = False,
+    ) -> None:
+        self.content = content
+        self.class_names = tuple(class_names)
+        self.where = where
+        self.roles = roles_of(class_names)
+        self.file = LibraryFile(content, len(class_names), where)
+        self._shelves = [_Shelf(self.file, np.arange(256, dtype=np.uint8), np.arange(len(self.file.objects)))]
+        photos, objects = self.file.photos, self.file.objects
+        if fallback is not None:
+            photos, objects = self._with_fallback(fallback, trusts_objects)
+        self.photos = photos.interleaved(photos.mirrored())
+        self.objects = _in_photos(objects, 0).interleaved(_in_photos(objects.mirrored(), 1))
+        self.is_fallback_photo = np.arange(len(self.photos)) >= 2 * len(self.file.photos)
+        self.is_fallback_object = np.arange(len(self.objects)) >= 2 * len(self.file.objects)
+        self.candidates = {label: np.flatnonzero(self.objects.labels == label) for label in np.unique(objects.labels).tolist()}
+        self.substitutes = self._substitutes()
+        self._layouts_by_cell = np.ascontiguousarray(self.photos.layouts.transpose(1, 2, 0))
+        self._decoded_photo = functools.lru_cache(_DECODED_PHOTOS)(self._decode_photo)
+        self.cutout = functools.lru_cache(_DECODED_OBJECTS)(self._decode_cutout)
 
     def __len__(self) -> int:
-        return len(self.points)
+        return len(self.photos)
 
-    def _photo(self, number: int) -> tuple[np.ndarray, np.ndarray]:
-        photo, labels = (
-            images.decode(self._arrays[f"{kind} {number // 2}"].tobytes(), self._where) for kind in ("photo", "labels")
-        )
-        return (cv2.flip(photo, 1), cv2.flip(labels, 1)) if number % 2 else (photo, labels)
+    def backed_by(self, fallback: Library, *, trusts_objects: bool = False) -> Library:
+        """The same with a fallback."""
+        return Library(self.content, self.class_names, self.where, fallback, trusts_objects=trusts_objects)
+
+    def is_kind_of(self, *kinds: str) -> np.ndarray:
+        """Whether each class is one of these, or a special case of one: bool [256]."""
+        return is_kind_of(self.class_names, *kinds)
+
+    def photo(self, number: int) -> tuple[np.ndarray, np.ndarray]:
+        """An image uint8 [H,W,3] and its labels."""
+        photo = self._decoded_photo(number // 2)
+        return (cv2.flip(photo.image, 1), cv2.flip(photo.labels, 1)) if number % 2 else (photo.image, photo.labels)
 
     def agreement(self, offsets: np.ndarray, labels: np.ndarray) -> np.ndarray:
         """The share of points at which each photo has the given classes, [...,N].
 
         Args:
-            offsets: from the vanishing point, [...,P,2].
+            offsets: from the vanishing point, in frame widths, [...,P,2].
             labels: uint8 [P].
         """
-        cells = ((offsets / _EXTENT + 0.5) * _LAYOUT).clip(0, _LAYOUT - 1).astype(int)
-        return (self._layouts[cells[..., 1], cells[..., 0]] == labels[:, None]).sum(axis=-2, dtype=np.uint16) / max(1, len(labels))
+        cells = _layout_cells(offsets)
+        agrees = self._layouts_by_cell[cells[..., 1], cells[..., 0]] == labels[:, None]
+        return agrees.sum(axis=-2, dtype=np.uint16) / max(1, len(labels))
+
+    def foot_disparities(self, offsets_x: np.ndarray) -> np.ndarray:
+        """The disparity of walls and trees in each photo at horizontal offsets [...] from the vanishing point, [...,N]."""
+        return self._feet_by_column[_layout_cells(offsets_x)]
 
     @functools.cached_property
+    def _feet_by_column(self) -> np.ndarray:
+        below_horizon = self.roles[self._layouts_by_cell[LAYOUT_CELLS // 2 :]]
+        is_upright = (below_horizon == Role.WALL) | (below_horizon == Role.FOLIAGE)
+        return np.maximum(is_upright.sum(axis=0) * LAYOUT_EXTENT / LAYOUT_CELLS, MIN_DISPARITY)
+
+    @functools.cached_property
+    def shares(self) -> np.ndarray:
+        """The share of each photo that each class covers, [N,256]."""
+        counts = np.stack([np.bincount(layout.ravel(), minlength=256) for layout in self.photos.layouts])
+        counts[:, OUTSIDE] = 0
+        return counts / counts.sum(axis=1, keepdims=True).clip(min=1)
+
+    @property
     def is_labeled(self) -> np.ndarray:
-        """Whether at least two thirds of each photo have a class, bool [N]."""
-        return 3 * (self.roles[self._layouts] != Role.VOID).sum(axis=(0, 1)) >= 2 * (self._layouts != _OUTSIDE).sum(axis=(0, 1))
+        """Whether most of each photo has a class, bool [N]."""
+        return self.shares[:, self.roles != Role.VOID].sum(axis=1) >= _MIN_LABELED_SHARE
 
-    @functools.cached_property
-    def lights(self) -> np.ndarray:
-        """The light of each photo: how the `colors` of its surfaces differ from their means, [N,surfaces,3]."""
-        colors = np.ma.masked_invalid(self.colors[:, np.isin(self.roles[: self.colors.shape[1]], [*range(Role.POLE), Role.SKY])])
-        offsets = colors - colors.mean(axis=0)
-        return np.where(np.ma.getmaskarray(offsets), offsets.mean(axis=1, keepdims=True).filled(0), offsets.data)
+    def _with_fallback(self, fallback: Library, trusts_objects: bool) -> tuple[PhotoIndex, ObjectIndex]:
+        relabeling = _relabeling(fallback.class_names, self.class_names)
+        theirs = fallback.file
+        unwanted = [_NO_CLASS, *(np.unique(self.file.objects.labels) if trusts_objects else ())]
+        usable = np.flatnonzero(~np.isin(relabeling[theirs.objects.labels], unwanted))
+        self._shelves.append(_Shelf(theirs, relabeling, usable))
+        objects = theirs.objects.rows(usable)
+        objects = replace(
+            objects,
+            labels=relabeling[objects.labels],
+            photos=np.where(objects.photos == NO_PHOTO, NO_PHOTO, objects.photos + len(self.file.photos)),
+            identities=objects.identities + self.file.objects.identities.max(initial=0) + 1,
+        )
+        photos = _relabeled(theirs.photos, relabeling, len(self.class_names))
+        return PhotoIndex.joined([self.file.photos, photos]), ObjectIndex.joined([self.file.objects, objects])
+
+    def _substitutes(self) -> np.ndarray:
+        num_classes = len(self.class_names)
+        is_surface = np.isfinite(self.photos.colors).any(axis=(0, 2)) & ~np.isin(self.roles[:num_classes], OBJECTS)
+        shown = [*self.candidates, *np.flatnonzero(is_surface).tolist()]
+        substitutes = np.arange(256, dtype=np.uint8)
+        for label, relative in nearest_classes(self.class_names, [self.class_names[label] for label in shown]).items():
+            if self.roles[label] == self.roles[shown[relative]]:
+                substitutes[label] = shown[relative]
+        is_missing_hood = (self.roles == Role.HOOD) & ~np.isin(np.arange(256), shown)
+        substitutes[is_missing_hood] = _NO_CLASS  # the street goes on behind it
+        is_marking = self.is_kind_of("lane marking")
+        substitutes[is_marking] = np.flatnonzero(is_marking)  # they are painted, not cut out
+        return substitutes
+
+    def _decode_photo(self, stored: int) -> Photo:
+        num_own = len(self.file.photos)
+        shelf, number = (self._shelves[0], stored) if stored < num_own else (self._shelves[1], stored - num_own)
+        photo = shelf.file.photo(number)
+        return replace(photo, labels=shelf.relabeling[photo.labels.astype(np.uint8)])
+
+    def _decode_cutout(self, number: int) -> np.ndarray:
+        """An object as uint8 [h,w,4], whose colors go on beyond its outline."""
+        if number % 2:
+            return cv2.flip(self.cutout(number - 1), 1)
+        if self.objects.photos[number] != NO_PHOTO:
+            return self._cut_from_photo(number)
+        stored, num_own = number // 2, len(self.file.objects)
+        shelf, row = (self._shelves[0], stored) if stored < num_own else (self._shelves[1], stored - num_own)
+        return shelf.file.cutout(int(shelf.objects[row]))
+
+    def _cut_from_photo(self, number: int) -> np.ndarray:
+        photo = self._decoded_photo(int(self.objects.photos[number]) // 2)
+        height, width = photo.labels.shape
+        corners_px = np.rint(self.objects.boxes[number].reshape(2, 2) * width).astype(int)
+        left, top = corners_px[0].clip(0, [width - 1, height - 1])
+        right, bottom = corners_px[1].clip([left + 1, top + 1], None)
+        window = np.s_[top:bottom, left:right]
+        mask = photo.labels[window] == self.objects.labels[number]
+        if photo.instances is not None:
+            mask &= photo.instances[window] == self.objects.instances[number]
+        inside = cv2.erode(mask.view(np.uint8), np.ones((3, 3), np.uint8)).view(bool)  # its rim has the background's color
+        colors = nearest_filled(photo.image[window], inside if inside.any() else mask)
+        return np.dstack([colors, cv2.convertScaleAbs(blurred(mask, _OUTLINE_BLUR_PX), alpha=255)])
 
 
-def _interleaved(stored: np.ndarray, mirrored: np.ndarray) -> np.ndarray:
-    return np.stack([stored, mirrored], axis=1).reshape(-1, *stored.shape[1:])
+def _layout_cells(offsets: np.ndarray) -> np.ndarray:
+    return ((offsets / LAYOUT_EXTENT + 0.5) * LAYOUT_CELLS).clip(0, LAYOUT_CELLS - 1).astype(int)
+
+
+def _in_photos(objects: ObjectIndex, parity: int) -> ObjectIndex:
+    """With the numbers that their photos have once mirror images count too."""
+    return replace(objects, photos=np.where(objects.photos == NO_PHOTO, NO_PHOTO, 2 * objects.photos + parity))
+
+
+def _relabeling(theirs: Sequence[str], ours: Sequence[str]) -> np.ndarray:
+    """Our class for each of theirs, uint8 [256]: the one that means the same, since a sign is no stand-in for a traffic light."""
+    by_meaning = {lineage(name)[0]: label for label, name in reversed(list(enumerate(ours)))}
+    relabeling = np.full(256, _NO_CLASS, np.uint8)
+    relabeling[: len(theirs)] = [by_meaning.get(lineage(name)[0], _NO_CLASS) for name in theirs]
+    return relabeling
+
+
+def _relabeled(photos: PhotoIndex, relabeling: np.ndarray, num_classes: int) -> PhotoIndex:
+    theirs = np.flatnonzero(relabeling != _NO_CLASS)
+    colors = np.full((len(photos), num_classes, 3), np.nan, np.float32)
+    colors[:, relabeling[theirs]] = photos.colors[:, theirs]
+    clutter = np.zeros((len(photos), num_classes), np.float32)
+    clutter[:, relabeling[theirs]] = photos.clutter[:, theirs]
+    return replace(photos, layouts=relabeling[photos.layouts], colors=colors, clutter=clutter)

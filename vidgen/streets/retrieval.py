@@ -1,31 +1,56 @@
-"""Chooses photos and objects from a library by shape, place and light."""
+"""Chooses the photo for each piece of a surface, by the classes in and around it, and by light.
+
+All costs are relative to 1 for a photo that has the piece's class nowhere on it.
+"""
 
 from __future__ import annotations
 
 import itertools
-from collections import defaultdict, deque
 from collections.abc import Sequence
 
 import numpy as np
 
 from vidgen.streets.coordinates import grid
+from vidgen.streets.depth import MIN_DISPARITY
 from vidgen.streets.egomotion import Geometry
-from vidgen.streets.figures import figure
-from vidgen.streets.library import Library, cut_sides
-from vidgen.streets.placement import log_aspect, overlaps, proposals
+from vidgen.streets.library import Library
+from vidgen.streets.light import Light, casts_of, unusualness
 from vidgen.streets.roles import Role
-from vidgen.streets.settings import STREET
-from vidgen.streets.textures import tiled
 
-_NUM_POINTS, _NEIGHBORS, _SHORTLIST = 64, 2, 256
+_CONTEXT_WEIGHT = 0.5
+"""Gain for matching the classes around a piece."""
+_LIGHT_COST = 0.3
+"""Of a photo whose colors differ from the video's by a factor of e."""
+_RESIZE_COST = 0.2
+"""Of enlarging a photo's area by a factor of e, or of shifting it by half its width."""
+_SCALE_COST = 0.4
+"""Of a house whose floors are too high or too low for its distance by a factor of e."""
+_REPEAT_COST = 0.15
+"""Of a photo that is in view already. On the ground it is a gain, since the paving should go on."""
+_MIRROR_COST = 0.2
+"""Of the mirror image of a house, whose lettering would give it away."""
+_CLUTTER_COST = 4.0
+"""Of edges across the ground: a crosswalk or a shadow would be repeated all along the road."""
+_FALLBACK_WALL_COST, _FALLBACK_COST = 0.35, 2.0
+"""Of the fallback's photos. Any patch of ground, leaves or sky can be repeated, but a scrap of a house cannot."""
+_MIN_SHOWN_SHARE = 0.01
+"""Of a photo. A class that covers less in all of them comes from the fallback."""
+_EXCLUDED_COST = 10.0
+_VARIETY = 0.02
+"""Deviation of the seeded noise on all costs."""
+_NUM_POINTS = 64
+"""At which the classes of a piece, and of its surroundings, are compared."""
+_NEIGHBORS = 2
+"""Photos this close in a data set show the same things."""
+
 # Affine maps around the vanishing point that are tried. Those of the ground keep the horizon; a shear is a step to the side.
-_UPRIGHT = np.array(
+_UPRIGHT_MAPS = np.array(
     [
         [[scale, 0, right], [0, scale, down]]
-        for scale, right, down in itertools.product((0.5, 0.7, 1, 1.3), np.linspace(-0.42, 0.42, 15), (-0.03, 0, 0.03))
+        for scale, right, down in itertools.product((0.6, 0.8, 1, 1.4, 2), np.linspace(-0.42, 0.42, 15), (-0.03, 0, 0.03))
     ]
 )
-_GROUND = np.array(
+_GROUND_MAPS = np.array(
     [
         [[scale * width, scale * shear, 0], [0, scale, 0]]
         for scale, width, shear in itertools.product((0.7, 0.85, 1), (0.7, 1, 1.3), np.linspace(-0.9, 0.9, 7))
@@ -34,118 +59,95 @@ _GROUND = np.array(
 
 
 class Retrieval:
-    """The choices for one video, all in the light of one photo.
+    """The choices for one video.
 
     Args:
         first: the video's first frame.
         own: in training, the photo that shows it. That one gives the light, but neither it nor its neighbors are chosen.
+
+    Attributes:
+        photo_costs: of the light of each photo, [N].
     """
 
     def __init__(self, library: Library, first: Geometry, seed: int, own: int | None = None) -> None:
-        self.library, self._random = library, np.random.default_rng(seed % 2**64)
-        self._recent: dict[int, deque[int]] = defaultdict(lambda: deque(maxlen=3))
-        lights = library.lights
-        if own is None:
-            offsets, labels = grid(*first.labels.shape)[::8, ::8] - first.camera.vanishing_point, first.labels[::8, ::8]
-            unusual = np.abs(lights - np.quantile(lights, 0.7, axis=0)).mean(axis=(1, 2))  # the usual light is daylight
-            fit = library.agreement(offsets.reshape(-1, 2), labels.ravel()) - STREET.light_weight * unusual
-        light = lights[own if own is not None else np.argmax(fit + self._noise(len(library)))]
-        distances = np.abs(lights - light).mean(axis=(1, 2))
-        self._costs, self._exposures = STREET.light_weight * distances, (light - lights).mean(axis=1)
+        self.library = library
+        self.random = np.random.default_rng(seed % 2**64)
+        casts = casts_of(library)
+        self.light = Light(library, casts, self._photo_like(first, casts) if own is None else own)
+        self.photo_costs = _LIGHT_COST * self.light.distances
         if own is not None:
-            self._costs[np.abs(np.arange(len(library)) // 2 - own // 2) <= _NEIGHBORS] += 10
-        weights = (distances[:, None, None] + 0.1) ** -4 * np.isfinite(library.colors) + 1e-9
-        self._colors = np.expm1(np.average(np.nan_to_num(library.colors, nan=np.log(50)), axis=0, weights=weights))
+            self.photo_costs += _EXCLUDED_COST * are_neighbors(np.arange(len(library)), own)
 
-    def _noise(self, count: int) -> np.ndarray:
-        return self._random.normal(0, STREET.variety, count)
-
-    def color(self, label: int) -> np.ndarray:
-        """The mean color of a class in the video's light, 0..255; dark gray if no photo shows it."""
-        return self._colors[label]
-
-    def cutout(self, exemplar: int | None) -> tuple[np.ndarray, np.ndarray]:
-        """An object in the video's light, float32 [H,W,3] and filled to the corners, and its mask. None gives a `figure`."""
-        if exemplar is None:
-            return (pixels := figure(self._random)), np.ones(pixels.shape[:2], bool)
-        library, photo = self.library, int(self.library.owners[exemplar])
-        image, labels = library.photo(photo)
-        left, top, right, bottom = np.rint(library.boxes[exemplar] * image.shape[1]).astype(int)
-        inside = labels[top:bottom, left:right] == library.classes[exemplar]
-        pixels = tiled(image[top:bottom, left:right].astype(np.float32), inside, (), 2)
-        return pixels * np.exp(STREET.relighting * self._exposures[photo]), inside
-
-    def surface(self, label: int, offsets: np.ndarray, labels: np.ndarray, in_view: Sequence[int]) -> tuple[int, np.ndarray]:
+    def surface(
+        self, label: int, offsets: np.ndarray, labels: np.ndarray, disparity: float, in_view: Sequence[int]
+    ) -> tuple[int, np.ndarray]:
         """The photo for a piece of a surface, and the affine map [3,3] from offsets to positions in it.
 
         Args:
             offsets, labels: points on and around the piece, from the vanishing point [P,2], and their classes [P].
+            disparity: of the middle of the piece.
             in_view: the photos of the other pieces.
         """
-        library, is_ground = self.library, self.library.roles[label] == Role.GROUND
-        maps = _GROUND if is_ground else _UPRIGHT
-        change = np.abs(np.log(np.linalg.det(maps[..., :2]))) + 2 * np.abs(maps[..., 2]).sum(axis=1) + np.abs(maps[:, 0, 1]) / 4
-        costs = self._costs + self._noise(len(library)) + np.isnan(library.colors[:, label, 0])
-        if is_ground:
-            costs += STREET.clutter_weight * library.clutter[:, label]
-            costs[list(in_view)] -= STREET.repeat_weight
-        else:
-            costs += STREET.repeat_weight * np.bincount(np.array(in_view, int) // 2, minlength=len(library) // 2).repeat(2)
-        costs = costs + STREET.resize_weight * change[:, None]
-        is_context = (labels != label) & (library.roles[labels] <= Role.SKY)
-        for points, weight in ((labels == label, 1), (is_context, STREET.context_weight)):
-            some = self._random.permutation(np.flatnonzero(points))[:_NUM_POINTS]
-            costs -= weight * library.agreement(offsets[some] @ maps[..., :2].swapaxes(1, 2) + maps[:, None, :, 2], labels[some])
-        best, photo = divmod(int(costs.argmin()), len(library))
-        affine = np.vstack([maps[best], [0, 0, 1]])
-        affine[:2, 2] += library.points[photo]
+        maps = _GROUND_MAPS if self.library.roles[label] == Role.GROUND else _UPRIGHT_MAPS
+        is_own_class = labels == label
+        is_context = ~is_own_class & (self.library.roles[labels] <= Role.SKY)
+        costs = self._costs_for(label, in_view) + _RESIZE_COST * distortion_of(maps)[:, None]
+        costs -= self._agreement(maps, offsets[is_own_class], labels[is_own_class])
+        costs -= _CONTEXT_WEIGHT * self._agreement(maps, offsets[is_context], labels[is_context])
+        if self.library.roles[label] == Role.WALL and is_own_class.any():
+            costs += _SCALE_COST * self._scale_errors(maps, float(offsets[is_own_class, 0].mean()), disparity)
+        best_map, photo = divmod(int(costs.argmin()), len(self.library))
+        affine = np.vstack([maps[best_map], [0, 0, 1]])
+        affine[:2, 2] += self.library.photos.vanishing_points[photo]
         return photo, affine
 
-    def exemplar(
-        self, label: int, box: np.ndarray, mask: np.ndarray, frame: Geometry, replaced: int | None = None
-    ) -> tuple[int | None, np.ndarray]:
-        """The object of the library for a mask in a box of pixels, if it has any of the class, and the box to draw it in.
+    def _photo_like(self, first: Geometry, casts: np.ndarray) -> int:
+        """One of the library's own photos with the layout of a frame, in a usual light."""
+        some = np.s_[::8, ::8]
+        offsets = grid(*first.labels.shape)[some] - first.camera.vanishing_point
+        agreement = self.library.agreement(offsets.reshape(-1, 2), first.labels[some].ravel())[: len(casts)]
+        return int(np.argmin(_LIGHT_COST * unusualness(casts) - agreement + self._noise(len(casts))))
 
-        For traffic, that is the nearest object in the mask, including its hidden parts.
-
-        Args:
-            replaced: an object whose color it should have. That one is kept unless another is clearly better.
-        """
-        library, width, (middle, horizon) = self.library, frame.labels.shape[1], frame.camera.vanishing_point
-        if label not in library.candidates:
-            return None, box
-        found, costs = self._shortlist(label, box, mask, frame, replaced)
-        usual = STREET.aspects[int(library.is_person[label])]
-        places = proposals(box, mask, usual, horizon * width) if library.roles[label] == Role.TRAFFIC else box[None]
-        boxes, aside = library.boxes[found], places[:, ::2].mean(axis=1) / width - middle
-        bearing = boxes[:, ::2].mean(axis=1) - library.points[library.owners[found], 0] - aside[:, None]
-        stretch = log_aspect(boxes) - log_aspect(places)[:, None]
-        # Traffic is about as high as the camera, and mostly points along the road: the farther aside, the wider it looks.
-        too_low = (places[:, 1] - horizon * width).clip(min=0) / (places[:, 3] - places[:, 1])
-        unusual = 2 * (log_aspect(places) - np.log(usual) - np.abs(aside)) ** 2 + too_low / 2
-        costs = costs + STREET.resize_weight * (2 * np.abs(stretch) + 3 * np.abs(bearing) + unusual[:, None])
-        costs -= overlaps(library.silhouettes[found], places, box, mask, ~frame.objects)
-        place, best = divmod(int(costs.argmin()), len(found))
-        self._recent[label].append(library.owners[found[best]] // 2)
-        return int(found[best]), places[place]
-
-    def _shortlist(
-        self, label: int, box: np.ndarray, mask: np.ndarray, frame: Geometry, replaced: int | None
-    ) -> tuple[np.ndarray, np.ndarray]:
-        """The candidates that are worth fitting to a mask, and their costs for light, resolution and wholeness."""
-        library, size, found = self.library, frame.labels.shape, self.library.candidates[label]
-        is_traffic, owners = library.roles[label] == Role.TRAFFIC, library.owners[found]
-        blur = np.log(STREET.max_zoom * (mask.sum() ** 0.5 + STREET.min_card * size[1]) / library.sides[found]).clip(min=0)
-        cuts = (library.cuts[found] != (cut_sides(box, size) & ~is_traffic)).sum(axis=1)
-        costs = self._costs[owners] / 2 + STREET.resize_weight * (0.75 * blur + cuts) + self._noise(len(found))
-        if replaced is None:  # neighboring photos show the same objects
-            costs += STREET.repeat_weight * (np.abs(owners[:, None] // 2 - list(self._recent[label])) <= _NEIGHBORS).any(axis=1)
+    def _costs_for(self, label: int, in_view: Sequence[int]) -> np.ndarray:
+        """The cost of each photo for a class, wherever the piece lies."""
+        library, role = self.library, self.library.roles[label]
+        lacks_class = np.isnan(library.photos.colors[:, label, 0])
+        costs = self.photo_costs + self._noise(len(library)) + lacks_class
+        if library.shares[~library.is_fallback_photo, label].max() >= _MIN_SHOWN_SHARE:
+            costs += library.is_fallback_photo * (_FALLBACK_WALL_COST if role == Role.WALL else _FALLBACK_COST)
+        if role == Role.WALL:
+            costs[1::2] += _MIRROR_COST
+        if role == Role.GROUND:
+            costs += _CLUTTER_COST * library.photos.clutter[:, label]
+            costs[list(in_view)] -= _REPEAT_COST
         else:
-            costs += np.abs(library.paints[found] - library.paints[replaced]).mean(axis=1)
-            costs -= STREET.repeat_weight * (found == replaced)
-        if not is_traffic:
-            return found, costs + (library.roles[label] == Role.SIGN) * (found % 2)  # lettering must not be mirrored
-        shapes = library.silhouettes[found] > 127
-        costs += (shapes != (shapes.mean(axis=0) > 0.5)).mean(axis=(1, 2))  # odd ones are groups, or half hidden
-        best = costs.argsort()[:_SHORTLIST]
-        return found[best], costs[best]
+            uses = np.bincount(np.array(in_view, int) // 2, minlength=len(library) // 2)
+            costs += _REPEAT_COST * uses.repeat(2)
+        return costs
+
+    def _scale_errors(self, maps: np.ndarray, offset_x: float, disparity: float) -> np.ndarray:
+        """|log| of the size that each photo's house gets under each map, relative to a house at that disparity: [maps,N]."""
+        scales, shifts = maps[:, 0, 0], maps[:, 0, 2]
+        drawn = self.library.foot_disparities(scales * offset_x + shifts) / scales[:, None]
+        return np.abs(np.log(drawn / max(disparity, MIN_DISPARITY)))
+
+    def _agreement(self, maps: np.ndarray, offsets: np.ndarray, labels: np.ndarray) -> np.ndarray:
+        """`Library.agreement` under each map, [maps,N], at some of the points."""
+        some = self.random.permutation(len(labels))[:_NUM_POINTS]
+        mapped = offsets[some] @ maps[..., :2].swapaxes(1, 2) + maps[:, None, :, 2]
+        return self.library.agreement(mapped, labels[some])
+
+    def _noise(self, count: int) -> np.ndarray:
+        return self.random.normal(0, _VARIETY, count)
+
+
+def are_neighbors(photos: np.ndarray, others: np.ndarray | int) -> np.ndarray:
+    """Whether photos, or their mirror images, were taken right after one another."""
+    return np.abs(photos // 2 - others // 2) <= _NEIGHBORS
+
+
+def distortion_of(maps: np.ndarray) -> np.ndarray:
+    """How much affine maps [N,2,3] change a photo: |log of the area's factor| + 2 |shift| + |shear| / 4."""
+    log_area = np.log(np.linalg.det(maps[..., :2]))
+    shift = np.abs(maps[..., 2]).sum(axis=1)
+    return np.abs(log_area) + 2 * shift + np.abs(maps[:, 0, 1]) / 4

@@ -34,7 +34,7 @@ _STEP_TO_THE_FOOT = -0.15
 def cut_out(
     photo: np.ndarray, segment: np.ndarray, role: Role, into_photo_px: np.ndarray, size: tuple[int, int]
 ) -> tuple[np.ndarray, np.ndarray]:
-    """A view of a photo, float32 [H,W,3], and where it shows the segment, bool [H,W].
+    """A view of a photo, uint8 [H,W,3], and where it shows the segment, bool [H,W].
 
     If the view misses the segment, it is moved to where that is thickest.
     """
@@ -47,7 +47,7 @@ def cut_out(
         middle_px = transformed(into_photo_px, np.divide(size[::-1], 2))
         into_photo_px = scaling(1, thickest_px - middle_px) @ into_photo_px
         known = warped(inside, into_photo_px, size, cv2.INTER_NEAREST, border) > 0
-    return Texture(photo).view(into_photo_px, size).astype(np.float32), known
+    return Texture(photo).view(into_photo_px, size), known
 
 
 def completed(
@@ -63,15 +63,16 @@ def completed(
     if not known.any():
         return np.full(pixels.shape, color, np.uint8)
     if role not in PASSED:
-        without_wires = cv2.medianBlur(pixels.astype(np.uint8), 3 | int(_WIRE * frame_width_px)).astype(np.float32)
-        return cv2.convertScaleAbs(tiled(without_wires, known, (), 1 + int(_SKY_SEAM * frame_width_px)))
+        without_wires = cv2.medianBlur(pixels, 3 | int(_WIRE * frame_width_px))
+        return tiled(without_wires, known, (), 1 + int(_SKY_SEAM * frame_width_px))
     if role == Role.GROUND:  # haze would come toward the camera as stripes
-        gain = (color + 1) / (local_mean(pixels, known, _HAZE_RADIUS * frame_width_px) + 1)
+        gains = (color + 1) / (local_mean(pixels, known, _HAZE_RADIUS * frame_width_px) + 1)
+        recolored = cv2.multiply(pixels, gains, dtype=cv2.CV_8U)
     else:
-        own_color = np.array(cv2.mean(pixels, known.view(np.uint8))[:3], np.float32)
-        gain = ((color + 1) / (own_color + 1)) ** _OWN_COLOR_POWER
+        own_color = np.array(cv2.mean(pixels, known.view(np.uint8))[:3])
+        recolored = cv2.transform(pixels, np.diag(((color + 1) / (own_color + 1)) ** _OWN_COLOR_POWER))
     feather_px = 2 + round(seam * frame_width_px / 4)
-    return cv2.convertScaleAbs(tiled(pixels * gain, known, repetitions(known, plane_px, depth_axis_of(role)), feather_px))
+    return tiled(recolored, known, repetitions(known, plane_px, depth_axis_of(role)), feather_px)
 
 
 def repetitions(known: np.ndarray, plane_px: np.ndarray, depth_axis: int) -> list[np.ndarray]:

@@ -1,196 +1,170 @@
-"""Cars, people, poles and signs as real cutouts, each tracked so that it keeps its look.
+"""The objects of one class: cars, people, traffic lights or signs, each tracked so that it keeps its look.
 
-A label map shows a row of parked cars as one area. It is explained front to back, by whole silhouettes that hide one another.
+In each frame, the sprites first follow their outlines. What they leave unexplained gets new sprites, nearest first, as whole
+silhouettes that hide one another: so a row of parked cars is drawn as several cars, also without instances. Then each
+becomes a layer.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import replace
 
 import cv2
 import numpy as np
 
-from vidgen.streets.coordinates import grid, scaling, warped
+from vidgen.imaging.masks import Component, blurred, components, feathered, grown
+from vidgen.streets.casting import Casting
 from vidgen.streets.egomotion import Geometry
-from vidgen.streets.library import components
+from vidgen.streets.following import Follower
+from vidgen.streets.ownership import Ownership
+from vidgen.streets.pieces import Piece, pieces_of, shifted
 from vidgen.streets.retrieval import Retrieval
-from vidgen.streets.roles import Role
-from vidgen.streets.settings import STREET
-from vidgen.streets.textures import Texture, tiled
-from vidgen.streets.tracking import SLACK, Track
+from vidgen.streets.sprite import Layer, Reach, Sprite, Tier
+from vidgen.streets.tracking import SLACK_PX, Track
 
-_CROSS = cv2.getStructuringElement(cv2.MORPH_CROSS, (3, 3))
-
-
-@dataclass(eq=False)
-class _Sprite:
-    """An object.
-
-    Attributes:
-        textures: that of its exemplar, after the one that is fading out, if any.
-        least_misfit: the best that its silhouette has fitted so far.
-        num_pixels: how many it has drawn lately.
-    """
-
-    track: Track
-    exemplar: int | None
-    textures: list[Texture]
-    least_misfit: float = 2 * STREET.max_misfit
-    num_pixels: float = 0
-    age: int = 0
-    frames_hidden: int = 0
-
-    def reach(self, size: tuple[int, ...]) -> tuple[tuple[slice, slice], np.ndarray]:
-        """A window of the frame around it, and each pixel's distance from its silhouette; infinite if it is too far to belong."""
-        limit = 2 * SLACK + min(STREET.max_misfit * self.track.size.prod() ** 0.5, 2 * STREET.min_card * size[1])
-        left, top = (self.track.box[:2] - limit).astype(int).clip(0, np.subtract(size[::-1], 1))
-        right, bottom = (self.track.box[2:] + limit).astype(int).clip([left, top], None) + 1
-        window = np.s_[top:bottom, left:right]
-        distance = self.track.distance(grid(*size)[window] * size[1])[..., 0]
-        return window, np.where(distance < limit, distance, np.inf)
-
-    def paint(self, canvas: np.ndarray, window: tuple[slice, slice], mask: np.ndarray) -> None:
-        """Draw it into the masked pixels of a window."""
-        left, top, width, height = cv2.boundingRect(mask.view(np.uint8))
-        region, mask = (one[top : top + height, left : left + width] for one in (canvas[window], mask))
-        corner = [window[1].start + left, window[0].start + top] - self.track.box[:2]
-        for texture, opacity in zip(self.textures, (1, self.age / STREET.fade_frames), strict=False):
-            density = texture.size_px / self.track.size
-            pixels = texture.view(scaling(density, density * corner), mask.shape)
-            np.copyto(region, cv2.addWeighted(pixels, opacity, region, 1 - opacity, 0), where=mask[..., None])
-
-    def is_outgrown(self, distance: np.ndarray, own: np.ndarray, background: np.ndarray) -> bool:
-        """Whether its exemplar has become blurred or distorted, or fits its `own` pixels much worse than it did."""
-        is_wrong = own & (distance > SLACK) | background & (distance < -SLACK)
-        misfit = float(np.count_nonzero(is_wrong) / np.count_nonzero(own | (distance < 0)))
-        self.least_misfit, growth = min(self.least_misfit, misfit), self.track.growth
-        is_blurred = growth.min() > STREET.max_distortion and (self.track.size / self.textures[-1].size_px).min() > STREET.max_zoom
-        is_distorted = growth.max() > STREET.max_distortion * growth.min()
-        return len(self.textures) == 1 and (is_blurred or is_distorted or misfit > self.least_misfit + STREET.max_misfit)
+_MIN_OBJECT = 0.006
+"""Frame widths. A speck with less area than a square of this side gets no sprite."""
+_KEEP_FRAMES = 3
+"""A hidden sprite is kept for this many frames."""
+_SETTLING_FRAMES = 4
+"""A younger vehicle may still be coming out from behind another."""
+_FIRST_STEPS = 8
+"""Of fitting traffic when it appears."""
+_PIXEL_MEMORY = 0.85
+_WALKING_HEIGHTS = (0.06, 0.07)
+"""Frame widths. Between these, a person goes from the picture's own outline to that of the label map, whose legs move."""
+_OUTLINE_BLUR_PX = 0.7
 
 
 class Sprites:
     """The objects of one class in one shot."""
 
     def __init__(self, label: int, retrieval: Retrieval) -> None:
-        self._label, self._retrieval = label, retrieval
-        self._is_traffic = retrieval.library.roles[label] == Role.TRAFFIC
-        self._sprites: list[_Sprite] = []  # front to back
-        self._mask = np.zeros(0, bool)
+        self._casting = Casting(label, retrieval)
+        self._follower = Follower(self._casting)
+        self._sprites: list[Sprite] = []  # from near to far
+        self._mask: np.ndarray = np.zeros((0, 0), bool)
 
-    def draw(self, canvas: np.ndarray, frame: Geometry) -> None:
-        """Move on to the next frame, and paint the pixels of the class."""
-        library, mask = self._retrieval.library, frame.labels == self._label
-        self._sprites = [sprite for sprite in self._sprites if sprite.frames_hidden < 3]
+    def step(self, frame: Geometry, instances: np.ndarray | None) -> list[Layer]:
+        """Move on to the next frame."""
+        previous_mask = self._mask
+        self._mask = frame.labels == self._casting.label
+        self._sprites = [sprite for sprite in self._sprites if sprite.frames_hidden < _KEEP_FRAMES]
         for sprite in self._sprites:
-            sprite.age, sprite.frames_hidden = sprite.age + 1, sprite.frames_hidden + 1
-            if sprite.age >= STREET.fade_frames:
-                del sprite.textures[:-1]
-        if self._sprites and not np.array_equal(mask, self._mask):
-            self._merge()
-            self._follow(mask, frame)
-        self._mask = mask
-        if not mask.any():
-            return
-        canvas[mask] = self._retrieval.color(self._label)
-        if self._label not in library.candidates and not library.is_person[self._label]:
-            return
-        reaches = [sprite.reach(mask.shape) for sprite in self._sprites]
-        owners, distances = _nearest(reaches, mask.shape)
-        if found := list(self._explain(mask & (distances > SLACK), mask & (owners < 0), frame)):
-            self._sprites += found
-            reaches += [sprite.reach(mask.shape) for sprite in found]
-            owners, _ = _nearest(reaches, mask.shape)
-        for number, (sprite, (window, distance)) in enumerate(zip(list(self._sprites), reaches, strict=True)):
-            if (own := mask[window] & (owners[window] == number)).any():
-                sprite.frames_hidden, sprite.num_pixels = 0, STREET.memory * sprite.num_pixels + np.count_nonzero(own)
-                sprite.paint(canvas, window, own)
-                if sprite.is_outgrown(distance, own, ~frame.objects[window]):
-                    self._replace(sprite, mask & (owners == number), canvas, frame)
+            sprite.grow_older()
+        pieces = pieces_of(self._mask, instances if self._casting.is_traffic else None, ~frame.objects)
+        if self._sprites and not np.array_equal(self._mask, previous_mask):
+            self._drop_collisions()
+            self._sprites = self._follower.follow(self._sprites, self._mask, pieces, frame)
+        if not pieces:
+            return []
+        ownership = Ownership(self._mask.shape, self._sprites)
+        for piece in reversed(pieces):
+            self._sprites += self._newcomers(piece, ownership, frame, is_instance=len(pieces) > 1)
+        return self._layers(ownership, frame)
 
-    def _follow(self, mask: np.ndarray, frame: Geometry) -> None:
-        """Move the sprites with the scenery and by their own velocity, and fit each to the nearest part of the outline."""
-        width, stixels = mask.shape[1], frame.stixels.get(self._label, np.zeros(1))
-        tracks = [sprite.track for sprite in self._sprites]
-        corners = np.reshape([track.box for track in tracks], (-1, 2, 2)) / width
-        disparity = stixels.take((corners[..., :1].mean(axis=1) * len(stixels)).astype(int), mode="clip")
-        if self._is_traffic:
-            disparity = (corners[:, 1, 1:] - frame.camera.vanishing_point[1]).clip(min=0)
-        for track, step in zip(tracks, width * (corners - frame.camera.previous(corners, disparity)), strict=True):
-            track.box = track.box + step.ravel() + track.velocity
-        if len(outline := _outline(mask, frame)):
-            distances = np.stack([track.distance(outline[None])[0, :, 0] for track in tracks])
-            nearest = distances.argmin(axis=0)
-            for number, (sprite, track) in enumerate(zip(self._sprites, tracks, strict=True)):
-                is_new = not track.velocity.any() and sprite.age == 1
-                num_steps = (6 if is_new else 3) if self._is_traffic else 1
-                points = outline[(nearest == number) & (distances[number] < track.size.mean() / 2)]
-                change = track.fit(points, num_steps) * self._is_traffic * (1 if is_new else STREET.tracking_gain)
-                track.velocity = (track.velocity + change) * min(1, len(points) / track.size.sum() / 2)  # hidden ones coast to rest
-        order = np.argsort([2 * SLACK * rank - track.box[3] for rank, track in enumerate(tracks)])  # near equals do not swap
-        self._sprites = [self._sprites[number] for number in order]
+    def _drop_collisions(self) -> None:
+        """Of two vehicles in one place, keep the one that has been seen more."""
+        if not self._casting.is_vehicle:
+            return
+        shown = [sprite for sprite in self._sprites if sprite.frames_hidden <= 1]
+        for sprite in shown:
+            rivals = (other for other in shown if other.num_pixels > sprite.num_pixels and other.track.collides(sprite.track))
+            if sprite.age >= _SETTLING_FRAMES and any(rivals):
+                self._sprites.remove(sprite)
 
-    def _explain(self, free: np.ndarray, needed: np.ndarray, frame: Geometry, replaced: int | None = None) -> Iterator[_Sprite]:
-        """New sprites, nearest first, that are fitted to the `free` pixels until they reach the `needed` ones, but for specks."""
-        least = max(1, (STREET.min_object * free.shape[1] / 2) ** 2)
-        areas = list(components(free)) if np.count_nonzero(needed) >= least else []
+    # -- new sprites --------------------------------------------------------------------------------------------------
+
+    def _newcomers(self, piece: Piece, ownership: Ownership, frame: Geometry, *, is_instance: bool) -> list[Sprite]:
+        """Sprites for what none reaches, and for an instance that is mostly uncovered."""
+        distances_px = ownership.distances_px[piece.area.window][piece.area.mask]
+        is_new_object = is_instance and np.mean(distances_px > SLACK_PX) > 0.5
+        if not is_new_object and np.count_nonzero(np.isinf(distances_px)) < self._min_pixels:
+            return []
+        areas = piece.parts_in(ownership.distances_px > SLACK_PX, self._min_pixels)
+        sprites = []
+        if is_new_object and areas:
+            largest = max(areas, key=lambda area: area.num_pixels)
+            areas.remove(largest)
+            sprites.append(self._new_sprite(largest, piece, ownership, frame))
+        return sprites + self._explain(areas, piece, ownership, frame)
+
+    def _explain(
+        self, areas: list[Component], piece: Piece, ownership: Ownership, frame: Geometry, replaced: int | None = None
+    ) -> list[Sprite]:
+        """New sprites, nearest first, until they reach all of some areas of a piece but for specks."""
+        sprites = []
         while areas:
-            box, area = areas.pop()
-            within = np.s_[box[1] : box[3], box[0] : box[2]]
-            if np.count_nonzero(area & needed[within]) < least:
+            area = areas.pop()
+            if np.count_nonzero(area.mask & np.isinf(ownership.distances_px[area.window])) < self._min_pixels:
                 continue
-            exemplar, place = self._retrieval.exemplar(self._label, box, area, frame, replaced)
-            pixels, silhouette = self._retrieval.cutout(exemplar)
-            is_whole = self._is_traffic and exemplar is not None
-            sprite = _Sprite(Track(silhouette if is_whole else area, place), exemplar, [Texture(cv2.convertScaleAbs(pixels))])
-            if is_whole:
-                outline = _outline(free, frame)
-                outline = outline[((outline > box[:2] - 1) & (outline < box[2:] + 1)).all(axis=1)]
-                for _ in range(8):
-                    sprite.track.fit(outline, num_steps=1)
-                _, distances = _nearest([sprite.reach(free.shape)], free.shape)
-                needed, rest = needed & np.isinf(distances), area & (distances[within] > SLACK + STREET.shape_noise * len(area))
-                if rest.sum() < area.sum():
-                    areas += [(part + np.tile(box[:2], 2), piece) for part, piece in components(rest)]
-            yield sprite
+            sprites.append(self._new_sprite(area, piece, ownership, frame, replaced))
+            rest = area.mask & (ownership.distances_px[area.window] > sprites[-1].track.tolerance_px)
+            if self._casting.is_traffic and np.count_nonzero(rest) < area.num_pixels:
+                areas += shifted(components(rest, self._min_pixels), area.box)
+        return sprites
 
-    def _merge(self) -> None:
-        """Of two vehicles in one place, keep the one that has been seen more. A new one may still be coming out from behind it."""
-        if self._is_traffic and not self._retrieval.library.is_person[self._label]:
-            shown = [sprite for sprite in self._sprites if sprite.frames_hidden <= 1]
-            for sprite in shown:
-                rivals = (one for one in shown if one.num_pixels > sprite.num_pixels and one.track.collides(sprite.track))
-                if sprite.age >= STREET.fade_frames / 2 and any(rivals):
-                    self._sprites.remove(sprite)
+    def _new_sprite(
+        self, area: Component, piece: Piece, ownership: Ownership, frame: Geometry, replaced: int | None = None
+    ) -> Sprite:
+        """A sprite for the nearest object in an area; it is added to `ownership`."""
+        is_oncoming = self._follower.is_in_the_oncoming_lane(area.box, frame)
+        view, box_px = self._casting.choose(area, frame, is_oncoming, replaced)
+        if self._casting.is_traffic:
+            width_px, height_px = view.texture.size_px
+            track = Track(view.silhouette, box_px, known_aspect=width_px / height_px if self._casting.walks else None)
+            is_around_area = ((piece.outline_px > area.box[:2] - 1) & (piece.outline_px < area.box[2:] + 1)).all(axis=1)
+            for _ in range(_FIRST_STEPS):
+                track.fit(piece.outline_px[is_around_area], num_steps=1)
+        else:
+            track = Track(area.mask, box_px)
+        sprite = Sprite(track, view, self._casting.views_of(view.number), is_oncoming, view.heading)
+        ownership.add(sprite)
+        return sprite
 
-    def _replace(self, old: _Sprite, own: np.ndarray, canvas: np.ndarray, frame: Geometry) -> None:
-        """Explain the pixels of a sprite anew. Its successors resemble it, go on with its velocity, and fade in."""
-        index = self._sprites.index(old)
-        self._sprites[index : index + 1] = successors = list(self._explain(own, own, frame, old.exemplar))
+    def _replace(self, old: Sprite, reach: Reach, own: np.ndarray, frame: Geometry) -> None:
+        """Explain the pixels of a sprite anew. Its successors resemble it and go on with its motion, and the first fades in."""
+        mask = np.zeros_like(self._mask)
+        mask[reach.window] = own
+        (piece,) = pieces_of(mask, None, ~frame.objects)
+        successors = self._explain(piece.parts_in(mask, self._min_pixels), piece, Ownership(mask.shape), frame, old.view.number)
         for sprite in successors:
-            sprite.track.velocity, size = old.track.velocity, tuple(sprite.track.size[::-1])
-            shown, known = (
-                warped(one, scaling(1, sprite.track.box[:2]), size, cv2.INTER_NEAREST, cv2.BORDER_CONSTANT)
-                for one in (canvas, own.view(np.uint8))
-            )
-            sprite.textures.insert(0, Texture(cv2.convertScaleAbs(tiled(shown.astype(np.float32), known > 0, (), 1))))
-            if old.exemplar is None:  # a figure keeps its clothes
-                sprite.textures[-1] = old.textures[-1]
+            sprite.track.velocity_px = old.track.velocity_px
+            sprite.travel = replace(old.travel)
+            sprite.age = old.age
+        if successors:
+            successors[0].fade_from(old.view)
+        place = self._sprites.index(old)
+        self._sprites[place : place + 1] = successors
 
+    @property
+    def _min_pixels(self) -> int:
+        return max(1, round((_MIN_OBJECT * self._mask.shape[1]) ** 2))
 
-def _nearest(reaches: list[tuple[tuple[slice, slice], np.ndarray]], size: tuple[int, ...]) -> tuple[np.ndarray, np.ndarray]:
-    """For each pixel the first sprite that covers it, or else the nearest, or -1; and its distance."""
-    owners, distances = np.full(size, -1, np.int16), np.full(size, np.inf, np.float32)
-    for number, (window, distance) in enumerate(reaches):
-        owners[window][distance.clip(min=0) < distances[window]] = number
-        distances[window] = np.minimum(distances[window], distance.clip(min=0))
-    return owners, distances
+    # -- drawing ------------------------------------------------------------------------------------------------------
 
+    def _layers(self, ownership: Ownership, frame: Geometry) -> list[Layer]:
+        """The sprites that own any pixels. Those that no longer fit are replaced from the next frame on."""
+        layers = []
+        for number, (sprite, reach) in enumerate(zip(list(self._sprites), ownership.reaches, strict=True)):
+            own = self._mask[reach.window] & (ownership.owners[reach.window] == number)
+            if not own.any():
+                continue
+            sprite.frames_hidden = 0
+            sprite.num_pixels = _PIXEL_MEMORY * sprite.num_pixels + np.count_nonzero(own)
+            layers.append(self._layer(sprite, reach, own))
+            if sprite.is_outgrown(reach, own, ~frame.objects[reach.window]):
+                self._replace(sprite, reach, own, frame)
+        return layers
 
-def _outline(mask: np.ndarray, frame: Geometry) -> np.ndarray:
-    """Points float32 [N,2] on both sides of the border between a mask and the scenery. Other borders may be occlusions."""
-    near_mask, near_scenery = (cv2.dilate(one.view(np.uint8), _CROSS).view(bool) for one in (mask, ~frame.objects))
-    found = np.flatnonzero(mask & near_scenery | ~frame.objects & near_mask)
-    rows, columns = np.divmod(found[:: 1 + len(found) // 30_000], mask.shape[1])  # OpenCV samples no more at once
-    return np.stack([columns, rows], axis=1).astype(np.float32) + 0.5
+    def _layer(self, sprite: Sprite, reach: Reach, own: np.ndarray) -> Layer:
+        """It has the crisp and steady outline of its picture, as far as the labels allow. A near person has that of the labels."""
+        track, picture = sprite.track, sprite.picture(reach.window)
+        allowed = feathered(grown(self._mask[reach.window], track.tolerance_px), track.tolerance_px)
+        alpha = allowed * picture[..., 3] / np.float32(255)
+        if self._casting.walks:
+            nearness = float(np.interp(track.size_px[1] / self._mask.shape[1], _WALKING_HEIGHTS, (0, 1)))
+            alpha += nearness * (blurred(own, _OUTLINE_BLUR_PX) - alpha)
+        colors = cv2.cvtColor(picture, cv2.COLOR_RGBA2RGB)
+        tier = Tier.VEHICLES if self._casting.is_vehicle else Tier.PEOPLE_AND_SIGNS
+        return Layer(self._casting.label, reach.window, colors, alpha, sprite.into_previous_px, (tier, track.box_px[3]))

@@ -45,10 +45,10 @@ class Surface:
         self._seam = _SEAMS.get(self._role, _SOFT_SEAM)
         self._cards: list[Card] = []
 
-    def draw(self, canvas: np.ndarray, frame: Geometry) -> None:
-        """Move on to the next frame, and paint the pixels of the class."""
+    def draw(self, canvas: np.ndarray, cell_flow: np.ndarray, labels: np.ndarray, frame: Geometry) -> None:
+        """Move on to the next frame, paint where `labels` have the class, and enter the motion of its cells in pixels."""
         self._advance(frame)
-        mask = (frame.labels == self._label).view(np.uint8)
+        mask = (labels == self._label).view(np.uint8)
         if not mask.any():
             return
         is_shown = cv2.dilate(mask, np.ones((3 * CELL_PX, 3 * CELL_PX), np.uint8))[::CELL_PX, ::CELL_PX] > 0
@@ -64,6 +64,9 @@ class Surface:
             cell_alpha = np.zeros(is_shown.shape, np.float32)
             cell_alpha[is_shown] = np.divide(share, painted, out=np.ones_like(painted), where=painted > 0)
             card.paint(canvas, cell_alpha, mask)
+            if card.last_step is not None:
+                is_on_top = (cell_alpha > 0.5) & (mask[::CELL_PX, ::CELL_PX] > 0)
+                cell_flow[is_on_top] = card.flow_at(cells[is_on_top[is_shown]]) * mask.shape[1]
 
     def _plane(self, frame: Geometry, cells: np.ndarray) -> np.ndarray:
         return close_ups.plane_of(self._label, self._role, frame, cells)
@@ -104,7 +107,10 @@ class Surface:
     def _new_card(self, frame: Geometry, piece: Piece, cells: np.ndarray, opacity: float) -> Card:
         width = frame.labels.shape[1]
         offsets, labels = self._surroundings(frame, piece.close_up, cells)
-        photo, into_photo = self._retrieval.surface(self._label, offsets, labels, [card.photo for card in self._cards])
+        plane = self._plane(frame, cells)
+        middle = cells.mean(axis=0, keepdims=True)
+        disparity = plane @ [*middle[0], 1] * zoom_of(piece.close_up, middle, self._depth_axis)[0]
+        photo, into_photo = self._retrieval.surface(self._label, offsets, labels, disparity, [card.photo for card in self._cards])
 
         in_close_up = transformed(piece.close_up, cells).clip(*CLOSE_UP_EXTENT)
         corner_px = np.floor((in_close_up.min(axis=0) - _TEXTURE_MARGIN) * width)
@@ -115,8 +121,9 @@ class Surface:
         image, photo_labels = self._retrieval.library.photo(photo)
         into_photo_px = scaling(image.shape[1]) @ into_photo @ texture_to_offsets
         pixels, known = segments.cut_out(image, photo_labels == self._label, self._role, into_photo_px, (rows, columns))
-        plane_px = self._plane(frame, cells) @ np.linalg.inv(into_texture_px @ piece.close_up)
-        color = self._retrieval.color(self._label).astype(np.float32)
+        plane_px = plane @ np.linalg.inv(into_texture_px @ piece.close_up)
+        light = self._retrieval.light
+        pixels, color = light.relit_surface(pixels, photo), light.color(self._label)
         texture = Texture(segments.completed(pixels, known, self._role, color, plane_px, self._seam, width))
         return Card(photo, texture, piece.close_up, piece.close_up, into_texture_px, piece.box, cells, opacity)
 

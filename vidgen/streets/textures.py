@@ -8,12 +8,15 @@ import cv2
 import numpy as np
 
 from vidgen.imaging.interpolation import interpolated
+from vidgen.imaging.masks import blurred
 from vidgen.streets.coordinates import scaling, transformed, warped
 
 _LEVELS_PER_OCTAVE = 3
 """A texture is reduced anew each time a view has shrunk by this part of a factor of two."""
-_COVERED = 0.9
-"""Opacity at which no further copy is needed."""
+_COVERED = 25
+"""Transparency, of 255, at which no further copy is needed."""
+_FILL_CELL_PX = 4
+"""What no copy covers is interpolated on cells of this side."""
 
 
 class Texture:
@@ -47,26 +50,34 @@ class Texture:
 
 
 def tiled(pixels: np.ndarray, known: np.ndarray, shifts_px: Iterable[np.ndarray], feather_px: int) -> np.ndarray:
-    """Pixels float32 [H,W,3] whose unknown ones are covered by shifted copies, one homography after the other."""
-    alpha = (cv2.distanceTransform(known.view(np.uint8), cv2.DIST_L2, 3) / feather_px).clip(max=1)
-    layer = cv2.merge([pixels * alpha[..., None], alpha])
+    """An image uint8 [H,W,3] whose unknown pixels are covered by shifted copies, one homography after the other."""
+    if known.all():
+        return pixels
+    alpha = cv2.convertScaleAbs(
+        cv2.distanceTransform(known.view(np.uint8), cv2.DIST_L2, 3).clip(max=feather_px), alpha=255 / feather_px
+    )
+    layer = cv2.cvtColor(cv2.merge([pixels, alpha]), cv2.COLOR_RGBA2mRGBA)  # premultiplied
     for shift in shifts_px:
-        if layer[..., 3].min() > _COVERED:
+        transparency = 255 - cv2.extractChannel(layer, 3)
+        if transparency.max() < _COVERED:
             break
         copy = warped(layer, shift, known.shape, cv2.INTER_NEAREST, cv2.BORDER_CONSTANT)
-        layer += cv2.merge([1 - layer[..., 3]] * 4) * copy
-    return _continued(layer)
+        layer = cv2.add(layer, cv2.multiply(copy, cv2.merge([transparency] * 4), scale=1 / 255))
+    transparency = 255 - cv2.extractChannel(layer, 3)
+    colors = cv2.cvtColor(layer, cv2.COLOR_RGBA2RGB)
+    beneath = cv2.resize(cv2.convertScaleAbs(_coarse_colors(layer, _FILL_CELL_PX)), known.shape[::-1])
+    return cv2.add(colors, cv2.multiply(beneath, cv2.merge([transparency] * 3), scale=1 / 255))
 
 
 def local_mean(pixels: np.ndarray, known: np.ndarray, radius_px: float) -> np.ndarray:
-    """The mean of the known pixels float32 [H,W,3] within about a radius."""
-    alpha = known.astype(np.float32)
-    cells = [max(1, round(2 * side / radius_px)) for side in known.shape[::-1]]
-    coarse = cv2.resize(cv2.merge([pixels * alpha[..., None], alpha]), cells, interpolation=cv2.INTER_AREA)
-    return cv2.resize(_continued(cv2.GaussianBlur(coarse, (0, 0), 1.5)), known.shape[::-1])
+    """The mean of the known pixels of an image uint8 [H,W,3] within about a radius; float32."""
+    layer = cv2.cvtColor(cv2.merge([pixels, known * np.uint8(255)]), cv2.COLOR_RGBA2mRGBA)
+    return cv2.resize(_coarse_colors(layer, radius_px / 2, blur_cells=1.5), known.shape[::-1])
 
 
-def _continued(layer: np.ndarray) -> np.ndarray:
-    """The colors of premultiplied [H,W,4], interpolated where it is mostly transparent."""
-    colors = layer[..., :3] / np.maximum(layer[..., 3:], 1e-9)
-    return interpolated(colors, np.minimum(2 * layer[..., 3], 1))
+def _coarse_colors(layer: np.ndarray, cell_px: float, blur_cells: float = 0.5) -> np.ndarray:
+    """The colors of premultiplied uint8 [H,W,4] in square cells, interpolated where it is mostly transparent; float32 [h,w,3]."""
+    cells = [max(1, round(side / cell_px)) for side in layer.shape[1::-1]]
+    coarse = blurred(cv2.resize(layer.astype(np.float32), cells, interpolation=cv2.INTER_AREA), blur_cells)
+    opacity = coarse[..., 3] / 255
+    return interpolated(coarse[..., :3] / np.maximum(opacity[..., None], 1e-9), np.minimum(2 * opacity, 1))

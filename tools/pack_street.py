@@ -1,0 +1,71 @@
+"""Make the included model `street` from a rendered library and a trained generator.
+
+    python tools/pack_street.py data/library runs/street_canvas -o vidgen/weights/shipped/street.safetensors
+
+The library is the result of tools/street_library, and the run one of configs/vid2vid/street_canvas.yaml. Only the run's generator
+is taken; the photos that it learned from are not.
+"""
+
+from __future__ import annotations
+
+import argparse
+import json
+from collections.abc import Iterator
+from dataclasses import replace
+from pathlib import Path
+
+import numpy as np
+
+from vidgen import durable
+from vidgen.media import images, labels
+from vidgen.media.label_names import lineage
+from vidgen.streets.library_file import Cutout, Photo, pack
+from vidgen.weights import files
+from vidgen.weights.model_file import for_use, read_card, start_from
+
+JPEG_QUALITY = 88
+CAMVID, CITYSCAPES = labels.named("camvid"), labels.named("cityscapes")
+ADDED = ("terrain", "traffic light", "truck", "bus", "train", "motorcycle", "bicycle", "wall")
+TABLE = labels.LabelTable(
+    (*CAMVID.names, *ADDED, "lane marking", "ego vehicle"),
+    (*CAMVID.colors, *(CITYSCAPES.colors[CITYSCAPES.names.index(name)] for name in ADDED), (255, 255, 255), (120, 10, 10)),
+    tuple(range(len(CAMVID.names) + len(ADDED) + 2)),
+)
+"""CamVid's classes keep their ids, so that label maps of CamVid need no table."""
+
+
+def photos(library: Path) -> Iterator[Photo]:
+    """The stills that surfaces are cut from."""
+    for path in sorted((library / "stills" / "images").iterdir()):
+        yield Photo(images.read_image(path), images.read_labels(library / "stills" / "labels" / path.name).astype(np.uint8))
+
+
+def cutouts(library: Path) -> Iterator[Cutout]:
+    """The objects, from every side."""
+    for entry in json.loads((library / "objects" / "index.json").read_text()):
+        pixels = images.read_layer(library / "objects" / entry["file"])
+        yield Cutout(pixels, TABLE.names.index(entry["class"]), entry["identity"], entry["heading"])
+
+
+def main() -> None:
+    """Write the model."""
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("library", type=Path)
+    parser.add_argument("run", type=Path)
+    parser.add_argument("-o", "--out", type=Path, required=True)
+    options = parser.parse_args()
+    trained, weights, file = read_card(options.run)
+    in_front = {lineage(trained.table.names[label])[0] for label in trained.model.generator.foreground_labels}
+    foreground = tuple(label for label, name in enumerate(TABLE.names) if lineage(name)[0] in in_front)
+    generator = trained.model.generator.model_copy(update={"foreground_labels": foreground})
+    model = trained.model.model_copy(update={"num_labels": TABLE.num_classes, "generator": generator}).for_use()
+    card = replace(trained, model=model, table=TABLE)
+    translator = card.build()
+    start_from(translator, card, weights, file)
+    translator.library.fill(pack(photos(options.library), TABLE.names, cutouts(options.library), JPEG_QUALITY))
+    slim = for_use(card, files.Weights(translator.state_dict(), {}), options.out)
+    durable.write_bytes(options.out, files.pack(slim.tensors, slim.metadata))
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,137 @@
+"""Moves the sprites of one class on to the next frame: each is predicted, fitted to its part of the outline, and turned."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+import numpy as np
+
+from vidgen.imaging.association import associate
+from vidgen.streets import headings
+from vidgen.streets.casting import Casting
+from vidgen.streets.egomotion import Geometry
+from vidgen.streets.ownership import Ownership
+from vidgen.streets.pieces import Piece
+from vidgen.streets.placement import match_of
+from vidgen.streets.sprite import Sprite
+from vidgen.streets.tracking import SLACK_PX
+
+_SECOND_STEPS, _LATER_STEPS = 6, 3
+"""Of fitting traffic: while its velocity is unknown, and later. What stands still takes one."""
+_VELOCITY_GAIN = 0.4
+"""Share of a box's unforeseen motion that goes into its velocity; outlines jitter."""
+_IN_PLAIN_VIEW = 1.0
+"""A vehicle that is mostly hidden tells nothing of where it goes: its hidden sides are guesses."""
+_ASPECT_GAIN = 0.3
+"""The same for the proportions of a vehicle."""
+_VIEW_HYSTERESIS = 3.0
+"""Degrees by which another view must be better."""
+_CROSSING = 35.0
+"""Degrees. A more oblique car does not follow the road, and keeps pointing its way until it is seen to go the other."""
+_OWN_LANE = 1.3
+"""Camera heights to each side."""
+_HEAD_START_PX = 2 * SLACK_PX
+"""Of the nearer of two sprites, so that two that are almost abreast do not swap in each frame."""
+
+
+class Follower:
+    """Follows one class through one shot, and learns on which side of the road traffic comes toward the camera."""
+
+    def __init__(self, casting: Casting) -> None:
+        self._casting = casting
+        self._votes_for_the_left = 1
+
+    def follow(self, sprites: list[Sprite], mask: np.ndarray, pieces: list[Piece], frame: Geometry) -> list[Sprite]:
+        """Move sprites onto the mask of their class. Returns them from near to far."""
+        if_standing_px = [self._moved_by_camera(sprite.track.box_px, frame) for sprite in sprites]
+        for sprite, box_px in zip(sprites, if_standing_px, strict=True):
+            self._predict(sprite, box_px, mask)
+        shown_shares = {sprite: self._fit(sprite, outline_px) for sprite, outline_px in outlines_of(sprites, pieces, mask.shape)}
+        for sprite, box_px in zip(sprites, if_standing_px, strict=True):
+            if self._casting.is_vehicle and len(sprite.views) and sprite.previous_box_px is not None:
+                if shown_shares.get(sprite, 0) >= _IN_PLAIN_VIEW:
+                    sprite.travel.add(sprite.previous_box_px, box_px, sprite.track.box_px)
+                self._turn(sprite, frame)
+        order = np.argsort([_HEAD_START_PX * rank - sprite.track.box_px[3] for rank, sprite in enumerate(sprites)])
+        return [sprites[number] for number in order]
+
+    def is_in_the_oncoming_lane(self, box_px: np.ndarray, frame: Geometry) -> bool:
+        """A guess for a vehicle that has not moved yet."""
+        disparity = max(0, box_px[3] / frame.labels.shape[1] - frame.camera.horizon)
+        toward_oncoming = -frame.offset_of(box_px) if self._votes_for_the_left >= 0 else frame.offset_of(box_px)
+        return bool(toward_oncoming > _OWN_LANE * disparity)
+
+    def _moved_by_camera(self, box_px: np.ndarray, frame: Geometry) -> np.ndarray:
+        width = frame.labels.shape[1]
+        corners = box_px.reshape(2, 2) / width
+        if self._casting.is_traffic:
+            disparity = max(0, corners[1, 1] - frame.camera.horizon)
+        else:
+            by_column = frame.stixels.get(self._casting.label, np.zeros(1))
+            disparity = by_column.take(int(corners[:, 0].mean() * len(by_column)), mode="clip")
+        return box_px + width * (corners - frame.camera.previous(corners, np.full(2, disparity))).ravel()
+
+    def _predict(self, sprite: Sprite, if_standing_px: np.ndarray, mask: np.ndarray) -> None:
+        """Of new traffic it is not known whether it stands or drives along, so the mask decides."""
+        track = sprite.track
+        if self._casting.is_traffic and sprite.is_new:
+            guesses_px = np.array([if_standing_px, track.box_px])
+            track.velocity_px = guesses_px[match_of(sprite.view.silhouette, guesses_px, mask).argmax()] - if_standing_px
+        track.box_px = if_standing_px + track.velocity_px
+
+    def _fit(self, sprite: Sprite, outline_px: np.ndarray) -> float:
+        """Returns how much of its outline is in view: 1 from about half of it on."""
+        track = sprite.track
+        shown_share = min(1.0, float(len(outline_px) / (2 * track.size_px.sum())))
+        if self._casting.is_traffic:
+            surprise_px = track.fit(outline_px, _SECOND_STEPS if sprite.is_new else _LATER_STEPS)
+            gain = 1 if sprite.is_new else _VELOCITY_GAIN
+            track.velocity_px = shown_share * (track.velocity_px + gain * surprise_px)  # hidden ones coast to rest
+        else:
+            track.fit(outline_px, num_steps=1)
+        return shown_share
+
+    def _turn(self, sprite: Sprite, frame: Geometry) -> None:
+        """Let a vehicle face the way it travels, and show as much of its side as its box has room for."""
+        track, offset = sprite.track, frame.offset_of(sprite.track.box_px)
+        if sprite.travel.is_oncoming is not None and sprite.travel.is_oncoming != sprite.is_oncoming:
+            sprite.is_oncoming = sprite.travel.is_oncoming
+            if sprite.is_oncoming:
+                self._votes_for_the_left += 1 if offset < 0 else -1
+
+        track.aspect += _ASPECT_GAIN * (track.size_px[0] / track.size_px[1] - track.aspect)
+        view_headings, view_aspects = self._casting.shapes_of(sprite.views)
+        obliquity = headings.obliquity_for(track.aspect, view_headings, view_aspects)
+        if obliquity < _CROSSING:
+            points_right = headings.points_right_along_the_road(offset, sprite.is_oncoming)
+        else:
+            points_right = sprite.heading > 0 if sprite.travel.goes_right is None else sprite.travel.goes_right
+        sprite.heading = headings.heading_of(obliquity, sprite.is_oncoming, points_right)
+
+        errors = headings.angle_between(view_headings, sprite.heading)
+        present_error = headings.angle_between(np.array(sprite.view.heading), sprite.heading)
+        if sprite.fading is None and errors.min() < present_error - _VIEW_HYSTERESIS:
+            sprite.fade_from(sprite.view)
+            sprite.view = self._casting.view(int(sprite.views[errors.argmin()]))
+            track.take_shape(sprite.view.silhouette)
+
+
+def outlines_of(sprites: list[Sprite], pieces: list[Piece], size: tuple[int, ...]) -> Iterator[tuple[Sprite, np.ndarray]]:
+    """Each sprite with its part of the outline: of the piece that it overlaps most, the points that are nearest to it."""
+    chosen = associate(_shared_pixels(sprites, pieces, size), may_split=True).previous if len(pieces) > 1 else [0] * len(sprites)
+    for number, piece in enumerate(pieces):
+        members = [sprite for sprite, its_piece in zip(sprites, chosen, strict=True) if its_piece == number]
+        if not members or not len(piece.outline_px):
+            continue
+        distances_px = np.stack([sprite.track.distance(piece.outline_px[None])[0, :, 0] for sprite in members])
+        nearest = distances_px.argmin(axis=0)
+        for member, sprite in enumerate(members):
+            is_near = distances_px[member] < sprite.track.size_px.mean() / 2
+            yield sprite, piece.outline_px[(nearest == member) & is_near]
+
+
+def _shared_pixels(sprites: list[Sprite], pieces: list[Piece], size: tuple[int, ...]) -> np.ndarray:
+    """How many pixels of each piece each sprite owns, [pieces,sprites]."""
+    owners = Ownership(size, sprites).owners
+    counts = [np.bincount(owners[piece.area.window][piece.area.mask] + 1, minlength=len(sprites) + 1) for piece in pieces]
+    return np.stack(counts)[:, 1:]

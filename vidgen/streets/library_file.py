@@ -1,0 +1,206 @@
+"""The stored form of a library: safetensors with encoded images, and a named array for each column of its index.
+
+Format 1 had no instances, cutouts or black levels, and kept its objects in one table of 14 columns.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, fields
+
+import numpy as np
+from safetensors import SafetensorError
+from safetensors.numpy import load, save
+
+from vidgen.errors import CheckpointError, InputError
+from vidgen.imaging.areas import values_of
+from vidgen.imaging.masks import Component, components, nearest_filled
+from vidgen.media import images
+from vidgen.streets.index import LAYOUT_CELLS, NO_PHOTO, SILHOUETTE_CELLS, ObjectIndex, PhotoIndex
+from vidgen.streets.roles import OBJECTS, classes_in, roles_of
+
+FORMAT = 2
+_JPEG_QUALITY = 92
+_MIN_OBJECT = 0.012
+"""Frame widths. An object with less area than a square of this side is not indexed."""
+_OPAQUE = 127
+_PHOTO_COLUMNS = {"vanishing_points": "points", "layouts": "layouts", "colors": "colors", "clutter": "clutter", "blacks": "blacks"}
+_MAX_POSITION, _MAX_SIDE_PX, _MAX_CLUTTER, _MAX_ID = 16.0, 65536.0, 10.0, 2**31 - 1
+_BOX_TOLERANCE = 1e-4
+
+
+@dataclass(frozen=True)
+class Photo:
+    """An image uint8 [H,W,3] with its labels uint8 [H,W], and perhaps ids uint16 [H,W] that tell its objects apart."""
+
+    image: np.ndarray
+    labels: np.ndarray
+    instances: np.ndarray | None = None
+
+
+@dataclass(frozen=True)
+class Cutout:
+    """An object without a background: uint8 [h,w,4], with straight alpha. See `ObjectIndex` for the rest."""
+
+    pixels: np.ndarray
+    label: int
+    identity: int
+    heading: float = np.nan
+
+
+def pack(
+    photos: Iterable[Photo], class_names: Sequence[str], cutouts: Iterable[Cutout] = (), quality: int = _JPEG_QUALITY
+) -> bytes:
+    """The content of a library."""
+    roles = roles_of(class_names)
+    arrays = {"format": np.array([FORMAT])}
+    photo_rows, object_rows = [], []
+    for number, cutout in enumerate(cutouts):
+        colors, alpha = cutout.pixels[..., :3], np.ascontiguousarray(cutout.pixels[..., 3])
+        is_opaque = alpha > _OPAQUE
+        arrays[f"cutout {number}"] = _bytes(images.encode_jpeg(nearest_filled(colors, is_opaque), quality))
+        arrays[f"alpha {number}"] = _bytes(images.encode_png(alpha))
+        object_rows.append(ObjectIndex.of(cutout.label, colors, is_opaque, identity=cutout.identity, heading=cutout.heading))
+    identity = max((int(row.identities[0]) for row in object_rows), default=-1)
+    for number, photo in enumerate(photos):
+        arrays[f"photo {number}"] = _bytes(images.encode_jpeg(photo.image, quality))
+        arrays[f"labels {number}"] = _bytes(images.encode_png(photo.labels))
+        if photo.instances is not None:
+            arrays[f"instances {number}"] = _bytes(images.encode_png(photo.instances))
+        photo_rows.append(PhotoIndex.of(photo.image, photo.labels, roles, len(class_names)))
+        for label, instance, area in _objects_in(photo, roles):
+            identity += 1
+            row = ObjectIndex.of(label, photo.image[area.window], area.mask, identity=identity)
+            object_rows.append(row.in_photo(number, instance, area.box, photo.labels.shape))
+    photo_index, object_index = PhotoIndex.joined(photo_rows), ObjectIndex.joined([ObjectIndex.empty(), *object_rows])
+    arrays |= {key: getattr(photo_index, name) for name, key in _PHOTO_COLUMNS.items()}
+    return save(arrays | {f"object {name}": column for name, column in vars(object_index).items()})
+
+
+def _objects_in(photo: Photo, roles: np.ndarray) -> Iterator[tuple[int, int, Component]]:
+    """The class, instance and area of each object that is large enough."""
+    min_pixels = int(np.ceil((_MIN_OBJECT * photo.labels.shape[1]) ** 2))
+    instances = np.zeros(photo.labels.shape, np.uint8) if photo.instances is None else photo.instances
+    for label in classes_in(photo.labels):
+        if roles[label] not in OBJECTS:
+            continue
+        mask = photo.labels == label
+        for instance in values_of(instances[mask]).tolist():
+            yield from ((label, instance, area) for area in components(mask & (instances == instance), min_pixels))
+
+
+def _bytes(content: bytes) -> np.ndarray:
+    return np.frombuffer(content, np.uint8)
+
+
+class LibraryFile:
+    """The result of `pack`, in any format so far. Its index is checked at once, and each image when it is decoded.
+
+    Raises:
+        CheckpointError: the content is damaged, or of a later format.
+    """
+
+    def __init__(self, content: bytes, num_classes: int, where: str) -> None:
+        self._where = where
+        try:
+            arrays = load(content)
+            found = int(arrays["format"][0])
+            if found > FORMAT:
+                raise CheckpointError(f"{where}: its photos have format {found}; this version of vidgen reads up to {FORMAT}")
+            self._arrays = _from_format_1(arrays) if found == 1 else arrays
+            self.photos = PhotoIndex(**{name: self._arrays[key] for name, key in _PHOTO_COLUMNS.items()})
+            self.objects = ObjectIndex(*(self._arrays[f"object {field.name}"] for field in fields(ObjectIndex)))
+            _check_photos(self.photos, num_classes)
+            _check_objects(self.objects, num_classes, len(self.photos))
+            self._check_images()
+        except KeyError as error:
+            raise self._damaged(f"{error} is missing") from error
+        except (SafetensorError, ValueError, IndexError, TypeError, OverflowError) as error:
+            raise self._damaged(str(error)) from error
+
+    def photo(self, number: int) -> Photo:
+        """Decode a photo."""
+        image = self._decoded(f"photo {number}", channels=(3,))
+        labels = self._decoded(f"labels {number}", like=image)
+        has_instances = f"instances {number}" in self._arrays
+        return Photo(image, labels, self._decoded(f"instances {number}", like=image) if has_instances else None)
+
+    def cutout(self, number: int) -> np.ndarray:
+        """Decode an object that has no photo: uint8 [h,w,4], whose colors go on beyond its outline."""
+        colors = self._decoded(f"cutout {number}", channels=(3,))
+        return np.dstack([colors, self._decoded(f"alpha {number}", like=colors)]).astype(np.uint8)
+
+    def _check_images(self) -> None:
+        keys = [f"{kind} {number}" for number in range(len(self.photos)) for kind in ("photo", "labels")]
+        keys += [f"{kind} {number}" for number in np.flatnonzero(self.objects.photos == NO_PHOTO) for kind in ("cutout", "alpha")]
+        for key in keys:
+            _require(self._arrays[key].size > 0, f"{key} is empty")
+
+    def _decoded(self, key: str, *, channels: tuple[int, ...] = (), like: np.ndarray | None = None) -> np.ndarray:
+        try:
+            pixels = images.decode(self._arrays[key].tobytes(), key)
+        except InputError as error:
+            raise self._damaged(str(error)) from error
+        if pixels.shape[2:] != channels or (like is not None and pixels.shape[:2] != like.shape[:2]):
+            raise self._damaged(f"{key} has the shape {pixels.shape}")
+        return pixels
+
+    def _damaged(self, cause: str) -> CheckpointError:
+        return CheckpointError(f"{self._where}: its photos are damaged ({cause})")
+
+
+def _from_format_1(arrays: Mapping[str, np.ndarray]) -> dict[str, np.ndarray]:
+    table = arrays["objects"].reshape(-1, 14)
+    _require(bool(np.isfinite(table).all()), "objects: expected finite numbers")
+    photos, labels, boxes, sides_px, cut_sides, log_colors = np.split(table, np.cumsum([1, 1, 4, 1, 4]), axis=1)
+    objects = ObjectIndex(
+        labels=labels[:, 0].astype(int),
+        photos=photos[:, 0].astype(int),
+        boxes=boxes,
+        instances=np.zeros(len(table), int),
+        identities=np.arange(len(table)),
+        headings=np.full(len(table), np.nan),
+        sides_px=sides_px[:, 0],
+        cut_sides=cut_sides > 0,
+        silhouettes=arrays["silhouettes"].reshape(-1, SILHOUETTE_CELLS, SILHOUETTE_CELLS),
+        log_colors=log_colors,
+    )
+    added = {"blacks": np.zeros((len(arrays["points"]), 3), np.float32)}
+    return {**arrays, **added, **{f"object {name}": column for name, column in vars(objects).items()}}
+
+
+def _check_photos(photos: PhotoIndex, num_classes: int) -> None:
+    count = len(photos)
+    _require(count > 0, "there are none")
+    _check("points", photos.vanishing_points, "f", (count, 2), -1, _MAX_POSITION)
+    _check("layouts", photos.layouts, "u", (count, LAYOUT_CELLS, LAYOUT_CELLS), 0, 255)
+    _check("colors", np.nan_to_num(photos.colors), "f", (count, num_classes, 3), 0, 255)
+    _check("clutter", photos.clutter, "f", (count, num_classes), 0, _MAX_CLUTTER)
+    _check("blacks", photos.blacks, "f", (count, 3), 0, 255)
+
+
+def _check_objects(objects: ObjectIndex, num_classes: int, num_photos: int) -> None:
+    count = len(objects)
+    _check("object labels", objects.labels, "i", (count,), 0, num_classes - 1)
+    _check("object photos", objects.photos, "i", (count,), NO_PHOTO, num_photos - 1)
+    _check("object boxes", objects.boxes, "f", (count, 4), 0, _MAX_POSITION)
+    _check("object sizes", objects.boxes[:, 2:] - objects.boxes[:, :2], "f", (count, 2), _BOX_TOLERANCE, _MAX_POSITION)
+    _check("object instances", objects.instances, "i", (count,), 0, _MAX_ID)
+    _check("object identities", objects.identities, "i", (count,), 0, _MAX_ID // 2)
+    _check("object headings", np.nan_to_num(objects.headings), "f", (count,), -180, 180)
+    _check("object sides_px", objects.sides_px, "f", (count,), 1, _MAX_SIDE_PX)
+    _check("object cut_sides", objects.cut_sides, "b", (count, 4), 0, 1)
+    _check("object silhouettes", objects.silhouettes, "u", (count, SILHOUETTE_CELLS, SILHOUETTE_CELLS), 0, 255)
+    _check("object log_colors", objects.log_colors, "f", (count, 3), 0, np.log(257))
+
+
+def _check(name: str, values: np.ndarray, kind: str, shape: tuple[int, ...], low: float, high: float) -> None:
+    """Check the kind of NumPy type, the shape and the range of an array."""
+    _require(values.dtype.kind == kind, f"{name}: has the type {values.dtype}")
+    _require(values.shape == shape, f"{name}: expected the shape {shape}, found {values.shape}")
+    _require(bool(((values >= low) & (values <= high)).all()), f"{name}: expected numbers from {low:g} to {high:g}")
+
+
+def _require(holds: bool, otherwise: str) -> None:
+    if not holds:
+        raise ValueError(otherwise)

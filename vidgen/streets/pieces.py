@@ -1,0 +1,98 @@
+"""The pixels of one class of objects in a frame, divided by instance, and the outlines that tracks are fitted to."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+import cv2
+import numpy as np
+
+from vidgen.imaging.areas import box_of, values_of
+from vidgen.imaging.masks import Component, components, distance_to, nearest_filled
+from vidgen.streets.coordinates import MAX_SAMPLES
+from vidgen.streets.tracking import SLACK_PX
+
+_CROSS = cv2.getStructuringElement(cv2.MORPH_CROSS, (3, 3))
+_SQUARE = np.ones((3, 3), np.uint8)
+_MAX_RIM = 0.012
+"""Frame widths by which a class may reach beyond its instance."""
+_PROBE_STRIDE_PX = 8
+_MAX_INSTANCES = 200
+"""Of one class in a frame. A map with more is noise, not objects."""
+
+
+@dataclass(frozen=True)
+class Piece:
+    """An instance, or without instances all pixels of a class.
+
+    Attributes:
+        outline_px: points float32 [N,2] on both sides of its border with what lies behind it. Other borders may be occlusions.
+    """
+
+    area: Component
+    outline_px: np.ndarray
+
+    def parts_in(self, mask: np.ndarray, min_pixels: int) -> list[Component]:
+        """Its connected parts within a mask of the frame."""
+        return shifted(components(self.area.mask & mask[self.area.window], min_pixels), self.area.box)
+
+
+def pieces_of(mask: np.ndarray, instances: np.ndarray | None, scenery: np.ndarray) -> list[Piece]:
+    """The pieces of a class, from far to near. An id need not stay the same from frame to frame."""
+    window = box_of(mask)
+    if window is None:
+        return []
+    corner = np.array([max(0, span.start - 1) for span in window[::-1]])
+    window = np.s_[corner[1] : window[0].stop + 1, corner[0] : window[1].stop + 1]
+    masks = [mask[window]] if instances is None else _instances_in(window, mask, instances, scenery)
+    behind = scenery[window]
+    areas = sorted(map(_area_of, masks), key=lambda area: area.box[3])
+    feet_px = np.where(behind, -np.inf, np.inf).astype(np.float32)
+    for area in areas:
+        feet_px[area.window][area.mask] = area.box[3]
+    return [Piece(shifted([area], corner)[0], _outline(area, feet_px) + corner.astype(np.float32)) for area in areas]
+
+
+def _instances_in(window: tuple[slice, slice], mask: np.ndarray, instances: np.ndarray, scenery: np.ndarray) -> list[np.ndarray]:
+    """The masks of a class's instances within a window.
+
+    Predicted instances do not quite match predicted classes. So slivers, and rims with the background's id, join the nearest one.
+    """
+    mask, ids = mask[window], instances[window]
+    is_amid_equals = cv2.erode(ids.astype(np.float32), _SQUARE) == cv2.dilate(ids.astype(np.float32), _SQUARE)
+    candidates = values_of(ids[mask & is_amid_equals])
+    if len(candidates) > _MAX_INSTANCES:
+        return [mask]
+    some = np.s_[::_PROBE_STRIDE_PX, ::_PROBE_STRIDE_PX]
+    in_scenery = instances[some][scenery[some]]
+    is_object = [
+        np.count_nonzero(ids[mask] == one) > _PROBE_STRIDE_PX**2 * np.count_nonzero(in_scenery == one) for one in candidates
+    ]
+    objects = candidates[np.array(is_object, bool)]
+    is_known = mask & is_amid_equals & np.isin(ids, objects)
+    is_near = mask & (distance_to(is_known) <= SLACK_PX + _MAX_RIM * scenery.shape[1])
+    ids = nearest_filled(ids, is_known, holes=is_near & ~is_known)
+    masks = [*(is_near & (ids == one) for one in objects), mask & ~is_near]
+    return [one for one in masks if one.any()]
+
+
+def shifted(areas: list[Component], corner_px: np.ndarray) -> list[Component]:
+    """Areas of a window in the frame; the window begins at the first two numbers of `corner_px`."""
+    return [Component(area.box + np.tile(corner_px[:2], 2), area.mask) for area in areas]
+
+
+def _area_of(mask: np.ndarray) -> Component:
+    left, top, width, height = cv2.boundingRect(mask.view(np.uint8))
+    return Component(np.array([left, top, left + width, top + height]), mask[top : top + height, left : left + width])
+
+
+def _outline(area: Component, feet_px: np.ndarray) -> np.ndarray:
+    """The border of an area with the pixels that are not in front of it: whose foot lies no lower."""
+    left, top = (area.box[:2] - 1).clip(min=0)
+    window = np.s_[top : area.box[3] + 1, left : area.box[2] + 1]
+    mask = area.in_frame(feet_px.shape)[window]
+    behind = ~mask & (feet_px[window] <= area.box[3] + SLACK_PX)
+    near_mask, near_behind = (cv2.dilate(one.view(np.uint8), _CROSS).view(bool) for one in (mask, behind))
+    rows, columns = np.nonzero(mask & near_behind | behind & near_mask)
+    points_px = np.stack([columns + left, rows + top], axis=1).astype(np.float32) + 0.5
+    return points_px[:: 1 + len(points_px) // MAX_SAMPLES]

@@ -45,6 +45,7 @@ FLOORS = {
     "single_image": 6,
     "jobs": 7,
     "editing": 7,
+    "looks": 7,
     "model": 7,
     "pages": 8,
     "studio": 8,

@@ -37,6 +37,7 @@ SURFACE = {
     "load",
     "paint",
     "sample",
+    "street_like",
     "super_resolve",
     "train",
 }

@@ -44,6 +44,7 @@ _HOMES = {
     "load": "vidgen.inference.model",
     "paint": "vidgen.single_image.library",
     "sample": "vidgen.single_image.library",
+    "street_like": "vidgen.looks",
     "super_resolve": "vidgen.single_image.library",
     "train": "vidgen.training.train",
 }
@@ -76,6 +77,7 @@ __all__ = [
     "load",
     "paint",
     "sample",
+    "street_like",
     "super_resolve",
     "train",
 ]
@@ -88,6 +90,7 @@ if TYPE_CHECKING:
     from vidgen.inference.session import Session
     from vidgen.inference.styles import StyleAssignment
     from vidgen.labeling.clips import Labeling, label
+    from vidgen.looks import street_like
     from vidgen.media.frames import Frame
     from vidgen.media.labels import LabelTable
     from vidgen.single_image.cinemagraph.steering import Steering

@@ -9,12 +9,16 @@ from typing import TYPE_CHECKING, Annotated, Any, ClassVar
 from pydantic import Field
 
 from vidgen import durable
+from vidgen.errors import ConfigError, OutputError, printable
+from vidgen.system.platforms import quoted
 from vidgen.tasks import Argument, Compute, Count, Duration, Option, Overwrite, Sets
 
 if TYPE_CHECKING:
     from vidgen.training.train import train
 
 __all__ = ["Train", "train"]
+
+_ALSO_FOR_STREETS = {"config", "out", "street", "overwrite", "device", "precision", "threads"}
 
 
 class Train(Compute):
@@ -32,6 +36,8 @@ class Train(Compute):
     config: Annotated[Path | None, Argument("[CLIP|FOLDER|CONFIG]")] = None
     out: Annotated[Path | None, Option(also="-o")] = None
     """Run folder.  [default: runs/NAME]"""
+    street: bool = False
+    """Keep the look of a drive, or of a folder of photos, as a street model. It needs no label maps, and takes a minute."""
     set: Sets = ()
     resume: bool = False
     """Continue from the latest checkpoint in the run folder."""
@@ -61,19 +67,58 @@ class Train(Compute):
         """Check the input before torch is loaded."""
         from vidgen.commands.inputs import check_training
 
-        check_training(self.config)
+        if not self.street:
+            return check_training(self.config)
+        if self.config is None:
+            raise ConfigError("`street`: needs a drive, or a folder of photos of streets")
+        for_training = sorted(self.stored().keys() - _ALSO_FOR_STREETS)
+        if for_training:
+            raise ConfigError(f"`{for_training[0]}`: has no effect with `street`, which trains no network")
+        return None
+
+    def places(self) -> list[durable.Output]:
+        """A street model; a training locks its own folder."""
+        return [durable.Output(self._street_file)] if self.street else []
+
+    @property
+    def _street_file(self) -> Path:
+        from vidgen.weights.checkpoints import LOOK
+
+        assert self.config is not None
+        out = self.out or Path("runs") / self.config.resolve().stem
+        return out if out.suffix == ".safetensors" else out / LOOK
 
     def run(self, claim: durable.Claim) -> dict[str, Any]:
         """Train; see `vidgen.training.train`."""
+        if self.street:
+            return self._keep_look()
         from vidgen.training.train import train
 
         former = {new: old for old, new in self.former.items()}
-        return train(**{former.get(name, name): value for name, value in self})
+        return train(**{former.get(name, name): value for name, value in self if name != "street"})
+
+    def _keep_look(self) -> dict[str, Any]:
+        from vidgen import looks
+        from vidgen.commands.inputs import load_model
+        from vidgen.inference.model import STREET
+        from vidgen.weights.checkpoints import LOOK, shipped
+
+        assert self.config is not None
+        file = self._street_file
+        if (file.parent / "checkpoints").exists() and file.name == LOOK:
+            raise OutputError(f"{file.parent}: holds a training run", hint="choose another `out`")
+        model = looks.street_like(self.config, model=load_model(shipped()[STREET], self))
+        assert model.library is not None
+        looks.save_model(model, file)
+        return {"model": str(file.parent if file.name == LOOK else file), "stills": len(model.library.file.photos)}
 
     def to_text(self, result: Mapping[str, Any]) -> str | None:
         """The run, or for a dry run, a line for each value and each stage."""
         from vidgen.commands import answers
 
+        if self.street:
+            model = result["model"]
+            return f"{printable(model)}\nthe look of {result['stills']} stills\nuse it: vidgen translate {quoted(model)} LABELS"
         return answers.plan(result) if "stages" in result else answers.run(result)
 
 

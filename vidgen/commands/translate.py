@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import cached_property
 from importlib.util import find_spec
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Any, ClassVar
+from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Literal
 
 import pydantic
 
@@ -76,6 +76,10 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
     """Video, or folder of frames; for several inputs, a folder with the same structure. PATH.json records how it was made.
     [default: results/ in the run]"""
     open_: Open = False
+    like: Annotated[tuple[Source, ...], Option("DRIVE", several="all")] = ()
+    """For street models: take the town, weather and light of this drive, or folder of photos; repeatable."""
+    light: Literal["day", "overcast", "dusk", "night"] | None = None
+    """For street models: the time of day.  [default: that of the photos]"""
     first_frame: Annotated[Path | None, Option(several="each")] = None
     """Image or video to continue, or an image model that generates the first frame."""
     label_encoding: Annotated[str | None, Option(ENCODINGS)] = None
@@ -155,10 +159,11 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
         return written_video(result)
 
     def reads(self) -> list[Path]:
-        """The weights, to protect them from being overwritten."""
+        """The weights and the footage of a look, to protect them from being overwritten."""
         from vidgen.commands.inputs import files_of_model
+        from vidgen.media.frames import files_read
 
-        return files_of_model(self.model)
+        return [*files_of_model(self.model), *(file for where in self.like for file in files_read(where))]
 
     def decisive(self) -> dict[str, Any]:
         """Include hashes of all weights, so that a batch is not continued with another model."""
@@ -235,6 +240,10 @@ class Translator:
             compiled=task.compile,
             pretrained=files_by_name(task.pretrained, "pretrained"),
         )
+        if task.like:
+            from vidgen.looks import street_like
+
+            self.model = street_like(task.like, model=self.model)
         if task.class_ is not None:
             class_number(self.model.condition, task.class_)
         self._tables = {task.label_encoding: input_table(task.label_encoding, self.model)}
@@ -283,6 +292,7 @@ class Translator:
             task.class_,
             task.invert and reads_sketches,
             use_footage=not task.no_footage,
+            light=task.light,
         )
         translation = self.model.translate(opened, options=chosen)
         with progress.task(f"translating {Path(task.output).name}", translation.inputs.main.num_frames) as report:

@@ -34,6 +34,8 @@ MODEL, EMA, OPTIMIZERS, STATE = "model.safetensors", "ema.safetensors", "optimiz
 MANIFEST = "manifest.json"
 BEST = "best.safetensors"
 """Path in a run folder of the generator with the best result on the held-out frames."""
+LOOK = "street.safetensors"
+"""The only file in the folder of a street model that was made from footage without training."""
 OLD_EMA = "average.safetensors"
 """File name of averaged weights in version 0.1."""
 _FILES = (MODEL, EMA, OLD_EMA, OPTIMIZERS, STATE, MANIFEST)
@@ -296,6 +298,8 @@ def find_files(model: Path, prefer: Literal["auto", "ema", "last", "best"] = "au
         return shipped()[str(model)], None
     if not model.exists():
         raise CheckpointError(f"{model}: no such weights file or run folder")
+    if (model / LOOK).is_file() and not (model / "checkpoints").exists():
+        return model / LOOK, None
     if prefer == "best":
         if not (model / BEST).is_file():
             raise CheckpointError(f"{model}: has no best weights; runs store them if data.held_out is set")

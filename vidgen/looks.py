@@ -1,0 +1,180 @@
+"""The look of a drive: stills of it are labeled, and become the library of a street model. Nothing is trained."""
+
+from __future__ import annotations
+
+import hashlib
+import itertools
+import json
+import logging
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+
+import numpy as np
+
+import vidgen
+from vidgen import durable, progress
+from vidgen.errors import CheckpointError, ConfigError, InputError, OutputError
+from vidgen.imaging.conditions import resize_image
+from vidgen.imaging.masks import grown
+from vidgen.inference.backends.choice import cache_folder
+from vidgen.inference.model import STREET, Model
+from vidgen.media import images, paths
+from vidgen.media.frames import files_read, list_sources, open_source
+from vidgen.media.label_names import nearest_classes
+from vidgen.media.labels import LabelTable
+from vidgen.media.sources import ImageSource
+from vidgen.streets import library_file
+from vidgen.streets.library import Library
+from vidgen.streets.library_file import Photo
+from vidgen.streets.roles import Role, roles_of
+from vidgen.weights.checkpoints import shipped
+
+log = logging.getLogger(__name__)
+
+Footage = str | Path | Sequence[str | Path]
+"""A drive, a photo, a folder of photos or of drives, or several of these."""
+
+_STILLS_PER_CLIP, _MAX_STILLS = 16, 64
+_MAX_PIXELS, _MIN_HEIGHT_PX = 1152 * 648, 144
+_MIN_CONFIDENCE = 0.5
+"""What the labeler is less sure of is not used."""
+_FIXED_MARGIN = 0.04
+"""Share of the height. The rim of a hood, with its reflections, would be repeated all along the road."""
+_NO_CLASS = 255
+_MAX_CACHED = 20
+"""Looks of about 3 MB each."""
+
+
+def street_like(footage: Footage, *, model: Model | None = None) -> Model:
+    """A street model with the town, the weather and the light of some footage.
+
+    The first call labels up to 16 stills of each clip, and keeps them in vidgen's cache folder. What they lack or show badly comes
+    from the included library, in their light.
+
+    Example:
+        >>> vidgen.street_like("drive.mp4").translate("labels.mkv").save("street.mp4")  # doctest: +SKIP
+
+    Args:
+        model: the street model whose generator is used; by default the included one.
+
+    Raises:
+        InputError: some footage cannot be read, or shows no street.
+        ConfigError: the model is no street model.
+        CheckpointError: DINOv2 is not on this machine, and cannot be downloaded.
+    """
+    model = model or Model.load(shipped()[STREET])
+    if model.library is None or model.table is None:
+        raise ConfigError(f"`like`: is for street models, and {model.path} is none", hint="use the included model: street")
+    given = [footage] if isinstance(footage, str | Path) else footage
+    clips = [clip for where in given for clip in list_sources(where)]
+    if not clips:
+        raise InputError("`like`: needs a drive or photos of streets, but got none")
+    name = ", ".join(map(paths.display, given))
+    return model.with_library(_cached_library(clips, model.table, name))
+
+
+def save_model(model: Model, path: Path) -> None:
+    """Write a result of `street_like` as a weights file, with its stills.
+
+    Raises:
+        OutputError: it cannot be written.
+    """
+    from vidgen.networks.references import KeptFootage
+    from vidgen.weights import files
+    from vidgen.weights.model_file import for_use, read_card
+
+    assert model.library is not None
+    card, weights, file = read_card(model.path)
+    stills = KeptFootage(0)
+    stills.fill(model.library.content)
+    slim = for_use(card, files.Weights({**weights.tensors, "library.content": stills.content}, weights.metadata), file)
+    durable.write_bytes(path, files.pack(slim.tensors, slim.metadata))
+
+
+def _cached_library(clips: list[Path], table: LabelTable, name: str) -> Library:
+    place = cache_folder() / "looks" / f"{_key(clips, table)}.safetensors"
+    try:
+        return Library(place.read_bytes(), table.names, name)
+    except (OSError, CheckpointError):  # it is missing or damaged
+        content = library_file.pack(_photos(clips, table), table.names)
+    if all(map(files_read, clips)):  # standard input has nothing to recognize it by
+        _keep(place, content)
+    return Library(content, table.names, name)
+
+
+def _key(clips: list[Path], table: LabelTable) -> str:
+    """Changes with the footage, the labeler and the classes. Hashing an hour of video would take longer than labeling it."""
+    labeler = Path(vidgen.__file__).parent / "labeling" / "street" / "head.safetensors"
+    files = [labeler, *(file for clip in clips for file in files_read(clip))]
+    states = [(str(file.resolve()), file.stat().st_size, file.stat().st_mtime_ns) for file in files]
+    cuts = [clip.name for clip in clips]
+    return hashlib.sha256(json.dumps([vidgen.__version__, library_file.FORMAT, table.names, cuts, states]).encode()).hexdigest()[
+        :32
+    ]
+
+
+def _keep(place: Path, content: bytes) -> None:
+    try:
+        place.parent.mkdir(parents=True, exist_ok=True)
+        durable.write_bytes(place, content)
+        newest_first = sorted(place.parent.glob("*.safetensors"), key=lambda file: -file.stat().st_mtime_ns)
+        for file in newest_first[_MAX_CACHED:]:
+            durable.operations.remove(file)
+    except (OutputError, OSError) as error:
+        log.warning("this look is not kept for the next time: %s", error)
+
+
+def _photos(clips: list[Path], table: LabelTable) -> Iterator[Photo]:
+    """The labeled stills of all clips."""
+    from vidgen.labeling import street
+
+    chosen = [clips[index] for index in _spread(len(clips), _MAX_STILLS)]
+    stills = [(clip, _stills(clip, min(_STILLS_PER_CLIP, _MAX_STILLS // len(chosen)))) for clip in chosen]
+    labeler, classes = street.StreetLabeler(), _usable_classes(street.TABLE, table)
+    for clip, images_of_clip in stills:
+        name = paths.display(clip)
+        labeled = [
+            (image, labeler.still(image)) for image in progress.follow(images_of_clip, f"looking at {name}", len(images_of_clip))
+        ]
+        streets = [(image, labels) for image, labels in labeled if street.shows_street(labels)]
+        if not streets:
+            raise InputError(f"{name}: shows no street; expected a road ahead, as seen from a vehicle")
+        for _, of_one_camera in itertools.groupby(streets, key=lambda pair: pair[0].shape):
+            images_of_camera, labels_of_camera = zip(*of_one_camera, strict=True)
+            fixed = street.find_fixed(images_of_camera, labels_of_camera)
+            fixed = grown(fixed, _FIXED_MARGIN * len(fixed))
+            for image, labels in zip(images_of_camera, labels_of_camera, strict=True):
+                is_usable = ~fixed & (labels.confidence >= _MIN_CONFIDENCE)
+                yield Photo(image, np.where(is_usable, classes[labels.classes], np.uint8(_NO_CLASS)), labels.instance_ids())
+
+
+def _usable_classes(found: LabelTable, wanted: LabelTable) -> np.ndarray:
+    """The model's class for each of the labeler's, uint8 [256]. The hood of the footage is no part of its look."""
+    nearest = nearest_classes(found.names, wanted.names)
+    is_outside = roles_of(found.names) < Role.HOOD
+    return np.array([nearest.get(label, _NO_CLASS) if is_outside[label] else _NO_CLASS for label in range(256)], np.uint8)
+
+
+def _stills(clip: Path, count: int) -> list[np.ndarray]:
+    """Frames from all over a clip, or photos from all over a folder, whose sizes may differ."""
+    source = open_source(clip)
+    chosen = _spread(source.count(), count)
+    if isinstance(source, ImageSource):
+        found = (images.read_image(source.paths[index]) for index in chosen)
+    else:
+        found = (source.read(index, index + 1)[0].pixels for index in chosen)
+    return [_at_useful_size(image, source.name) for image in found]
+
+
+def _at_useful_size(image: np.ndarray, name: str) -> np.ndarray:
+    height, width = image.shape[:2]
+    if height < _MIN_HEIGHT_PX:
+        raise InputError(f"{name}: is {width}x{height}; a street needs stills of at least {_MIN_HEIGHT_PX} rows")
+    factor = (_MAX_PIXELS / (height * width)) ** 0.5
+    return image if factor >= 1 else resize_image(image, (round(factor * height), round(factor * width)))
+
+
+def _spread(total: int, count: int) -> list[int]:
+    """The middles of up to `count` equal parts."""
+    count = min(count, total)
+    return [(2 * part + 1) * total // (2 * count) for part in range(count)]

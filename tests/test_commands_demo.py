@@ -41,7 +41,7 @@ def test_the_demo_shows_the_three_jobs_without_training(tmp_path: Path) -> None:
     assert cli.main(["demo", "-o", str(tmp_path / "demo")]) == 0
     page = (tmp_path / "demo" / "index.html").read_text(encoding="utf-8")
     assert page.count("<video src=") == 3
-    assert len(re.findall(r"the (street|photo) steady\?</h2>\s*<p>(Steady|Not steady)", page)) == 2
+    assert re.findall(r"the (street|photo) steady\?</h2>\s*<p>Steady", page) == ["street", "photo"]
     demo.check_place(tmp_path / "demo", overwrite=True)
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import logging
 from fractions import Fraction
+from functools import partial
 from pathlib import Path
 
 import vidgen
@@ -26,13 +27,10 @@ _EXAMPLES = Path(vidgen.__file__).parent / "data" / "examples"
 def tour(out: Path, seed: int, max_video_bytes: float) -> None:
     """Write the videos and `index.html` into a folder, replacing those of an earlier demo."""
     maps, street, lake = out / "segmentation.mkv", out / "translated.mp4", out / "lake.mp4"
+    instances = out / "instances.mkv"
     log.info("1 of 3: translating the label maps of a drive")
-    table, rate = labels.named("street"), Fraction(DRIVE.fps)
-    durable.write_json(table_path(maps), table.by_color.to_dict())
-    with open_sink(maps, time_base=1 / rate, frame_rate=rate, kind="labels", overwrite=True) as sink:
-        for index, frame in enumerate(DRIVE.frames(NUM_FRAMES)):
-            sink.write(table.colorize(frame.labels), index)
-    translate(Path("street"), [str(maps)], str(street), backend="torch", seed=seed, overwrite=True)
+    _write_maps(maps, instances)
+    translate(Path("street"), [str(maps)], str(street), instances=str(instances), backend="torch", seed=seed, overwrite=True)
     log.info("2 of 3: animating a photo")
     vidgen.animate(_EXAMPLES / "lake.jpg", steering=Steering(mask=_EXAMPLES / "lake-mask.png")).save(lake, overwrite=True)
     log.info("3 of 3: measuring both")
@@ -52,3 +50,14 @@ def tour(out: Path, seed: int, max_video_bytes: float) -> None:
         commands="vidgen translate street LABELS -o drive.mp4\nvidgen animate photo.jpg --loop\nvidgen evaluate drive.mp4",
     )
     durable.write_text(out / "index.html", page)
+
+
+def _write_maps(maps: Path, instances: Path) -> None:
+    """The segmentation video of the drive, and that of its objects."""
+    table, rate = labels.named("street"), Fraction(DRIVE.fps)
+    durable.write_json(table_path(maps), table.by_color.to_dict())
+    opened = partial(open_sink, time_base=1 / rate, frame_rate=rate, kind="labels", overwrite=True)
+    with opened(maps) as classes, opened(instances) as objects:
+        for index, frame in enumerate(DRIVE.frames(NUM_FRAMES)):
+            classes.write(table.colorize(frame.labels), index)
+            objects.write(frame.instances, index)

@@ -96,6 +96,7 @@ nav:
       - Commands: commands.md
       - Python: python.md
       - Configuration: configuration.md
+      - Architecture: architecture.md
       - Concepts: concepts.md
       - Glossary: glossary.md
       - Benchmarks: benchmarks.md

@@ -39,7 +39,7 @@ def place(tmp_path_factory: pytest.TempPathFactory) -> Path:
         ("translate run run -o x.mp4", "run: is a run folder; a video or a folder of images was expected"),
         ("animate run -o x.mp4", "run: is a run folder; a video or a folder of images was expected"),
         ("evaluate tiny.yaml", "tiny.yaml: is a configuration file; a video, an image or a folder of images was expected"),
-        ("translate run photo.png -o x.png", "photo.png: holds 1536 different colors, like a photo; expected a label map"),
+        ("translate run photo.png -o x.png", "photo.png: looks like a photo or ordinary footage; a label map has one id"),
         ("translate tiny.yaml clip.mp4 -o x.mp4", "tiny.yaml: is a configuration file; expected a run folder or a weights file"),
         ("models info clip.mp4", "clip.mp4: is a video; expected a run folder or a weights file"),
         (

@@ -134,7 +134,7 @@ class Canvas:
         return [
             layer
             for label in labels
-            for layer in solids(label, trunks & (frame.labels == label), trees.BARK * retrieval.light.color(label))
+            for layer in solids(label, trunks & (frame.labels == label), trees.BARK * retrieval.light.color(label).mean())
         ]
 
     def _object_layers(self, frame: Geometry, instances: np.ndarray | None, retrieval: Retrieval) -> list[Layer]:

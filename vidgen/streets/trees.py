@@ -16,8 +16,8 @@ _GAP_CONTRAST = 0.35
 """A spot that is darker than its surroundings by this share is a gap all through the rim."""
 _MAX_TRUNK_WIDTH, _MIN_TRUNK_HEIGHT = 0.018, 0.025
 """Frame widths."""
-BARK = np.array([1.0, 0.8, 0.8], np.float32)
-"""The color of a trunk, relative to that of its leaves."""
+BARK = np.array([0.85, 0.72, 0.6], np.float32)
+"""The color of a trunk, relative to the brightness of its leaves."""
 
 
 def depth_into(crowns: np.ndarray, behind: np.ndarray) -> np.ndarray:

@@ -1,10 +1,10 @@
 """Measure street models on drives that they never saw.
 
-    python tools/bench_streets.py data/cityscapes_drives --before CHECKOUT --ablate --like town/0053.mp4 --sheets out/streets
-    python tools/bench_streets.py data/camvid --model runs/camvid --scores motion
+    python tools/bench_streets.py street --drive data/cityscapes_drives --before CHECKOUT --ablate --like town/0053.mp4
+    python tools/bench_streets.py runs/camvid --drive data/camvid --stills CamVid/test CamVid/testannot --sheets out/streets
 
-DRIVES has images/, labels/ and perhaps instances/, each with a folder of frames for every drive. Without images/, only sheets are
-made. The score "objects" needs the package timm.
+--drive has images/, labels/ and perhaps instances/, each with the frames of a drive or with a folder for each of several. Without
+images/, only sheets are made. The score "objects" needs the package timm.
 """
 
 from __future__ import annotations
@@ -41,17 +41,20 @@ Result = tuple[np.ndarray, float]
 """Frames, and the CPU seconds of one."""
 
 
-def _without(part: str, replacement: Callable[..., object]) -> Callable[[], AbstractContextManager[object]]:
+def _without(part: str, replacement: object) -> Callable[[], AbstractContextManager[object]]:
     return partial(patch, part, replacement)
 
 
 ABLATIONS = {
-    "generator": _without("vidgen.inference.streets.StreetSession._generated", lambda _, painting: painting.image),
-    "learned flow": _without("vidgen.networks.canvas_generator.FlowHead.forward", lambda _, now, before: 0 * now[:, :2]),
-    "mask": _without("vidgen.networks.canvas_generator.occlusion_mask", lambda logit, *_: torch.ones_like(logit)),
-    "instances": _without("vidgen.inference.streets.StreetSession._instances_of", lambda *_: None),
-    "camera": _without("vidgen.streets.odometry.Odometry.fit", lambda _, match, last: last),
+    "no generator": _without("vidgen.inference.streets.StreetSession._generated", lambda _, painting: painting.image),
+    "no learned flow": _without("vidgen.networks.canvas_generator.FlowHead.forward", lambda _, now, before: 0 * now[:, :2]),
+    "no mask": _without("vidgen.networks.canvas_generator.occlusion_mask", lambda logit, *_: torch.ones_like(logit)),
+    "no instances": _without("vidgen.inference.streets.StreetSession._instances_of", lambda *_: None),
+    "no camera": _without("vidgen.streets.odometry.Odometry.fit", lambda _, match, last: last),
+    "no close-ups": _without("vidgen.streets.close_ups.MAX_ZOOM", 1.0),
+    "no shading": _without("vidgen.streets.canvas.shade", lambda *_: None),
 }
+EARLIER_NAMES = {"no network": "no generator", "no outline filter": "no mask"}
 
 
 @dataclass(frozen=True)
@@ -68,12 +71,17 @@ def drives_in(root: Path) -> Iterator[Drive]:
     """The first frames of each drive."""
     for folder in [path for path in sorted((root / "labels").iterdir()) if path.is_dir()] or [root / "labels"]:
         name = folder.relative_to(root / "labels")
-        source, reader = open_source(folder, kind="labels"), LabelReader(TABLE)
-        reader.inspect(source)
-        classes = np.stack([reader.read(frame).clip(min=0) for frame in source.read(0, min(MAX_FRAMES, source.count()))])
-        instances = _frames(root / "instances" / name, len(classes), kind="labels")
-        real = _frames(root / "images" / name, len(classes))
-        yield Drive(name.name or root.name, classes.astype(np.uint8), instances, None if real is None else Measured(real))
+        yield read_drive(name.name or root.name, root / "images" / name, folder, root / "instances" / name)
+
+
+def read_drive(name: str, photos: Path, maps: Path, objects: Path | None = None) -> Drive:
+    """Up to `MAX_FRAMES` of some folders."""
+    source, reader = open_source(maps, kind="labels"), LabelReader(TABLE)
+    reader.inspect(source)
+    classes = np.stack([reader.read(frame).clip(min=0) for frame in source.read(0, min(MAX_FRAMES, source.count()))])
+    instances = None if objects is None else _frames(objects, len(classes), kind="labels")
+    real = _frames(photos, len(classes))
+    return Drive(name, classes.astype(np.uint8), instances, None if real is None else Measured(real))
 
 
 def _frames(folder: Path, count: int, **opening: str) -> np.ndarray | None:
@@ -90,17 +98,20 @@ def translated(model: vidgen.Model, classes: np.ndarray, instances: np.ndarray |
     return np.stack(frames), (time.process_time() - started) / len(frames)
 
 
-def translated_by(checkout: Path, drive: Drive, seed: int) -> Result:
-    """`translated` by the included model of another version of vidgen, which may not read instances."""
+def translated_by(checkout: Path, model: str, drive: Drive, seed: int) -> Result:
+    """`translated` by another version of vidgen, which may not read instances."""
     program = (
-        "from __future__ import annotations\nimport time, vidgen, numpy as np\n"
+        "from __future__ import annotations\nimport sys, time, vidgen, numpy as np\n"
         f"{inspect.getsource(translated)}\n"
-        f"np.savez('out.npz', *translated(vidgen.Model.load('street', threads=1), np.load('in.npy'), None, {seed}))"
+        f"np.savez('out.npz', *translated(vidgen.Model.load(sys.argv[1], threads=1), np.load('in.npy'), None, {seed}))"
     )
     with tempfile.TemporaryDirectory() as folder:
         np.save(Path(folder, "in.npy"), drive.classes)
         subprocess.run(
-            [sys.executable, "-c", program], cwd=folder, env=os.environ | {"PYTHONPATH": str(checkout.resolve())}, check=True
+            [sys.executable, "-c", program, os.path.abspath(model) if os.path.exists(model) else model],
+            cwd=folder,
+            env=os.environ | {"PYTHONPATH": str(checkout.resolve())},
+            check=True,
         )
         with np.load(Path(folder, "out.npz")) as result:
             return result["arr_0"], float(result["arr_1"])
@@ -114,15 +125,16 @@ def variants(options: argparse.Namespace) -> dict[str, Callable[[Drive], Result]
             takes_instances = model.library is not None or any(item.name == "instances" for item in model.inputs)
             return translated(model, drive.classes, drive.instances if takes_instances else None, options.seed)
 
-    models = {name: vidgen.Model.load(name, threads=1) for name in options.model or ["street"]}
+    models = {name: vidgen.Model.load(name, threads=1) for name in options.model}
     first = next(iter(models.values()))
     rows = {Path(name).stem: partial(run, model, nullcontext) for name, model in models.items()}
     for name in () if options.ablate is None else options.ablate or ABLATIONS:
-        rows[f"without the {name}"] = partial(run, first, ABLATIONS[name])
+        rows[name] = partial(run, first, ABLATIONS[EARLIER_NAMES.get(name, name)])
     for footage in options.like:
         rows[f"like {footage.stem}"] = partial(run, vidgen.street_like(footage, model=first), nullcontext)
     if options.before:
-        rows["before"] = partial(translated_by, options.before, seed=options.seed)
+        checkout, model, *_ = *options.before, "street"
+        rows["before"] = partial(translated_by, Path(checkout), model, seed=options.seed)
     return rows
 
 
@@ -156,16 +168,18 @@ def show(variant: str, drive: str, scores: dict[str, float]) -> None:
 def main() -> None:
     """Print the table."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("drives", type=Path)
-    parser.add_argument("--model", action="append", help="repeatable; by default the included one")
+    parser.add_argument("model", nargs="+")
+    parser.add_argument("--drive", type=Path, action="append", default=[])
+    parser.add_argument("--stills", type=Path, nargs=2, metavar=("IMAGES", "LABELS"), help="translate each of these maps alone")
     parser.add_argument("--like", type=Path, action="append", default=[], help="a row with the look of this drive")
-    parser.add_argument("--before", type=Path, metavar="CHECKOUT", help="a row for the included model of another version")
-    parser.add_argument("--ablate", nargs="*", choices=ABLATIONS, help="a row without each of these parts")
+    parser.add_argument("--before", nargs="+", metavar=("CHECKOUT", "MODEL"), help="a row for another version of vidgen")
+    parser.add_argument("--ablate", nargs="*", choices=[*ABLATIONS, *EARLIER_NAMES], help="a row without each of these parts")
     parser.add_argument("--scores", nargs="*", choices=SCORES, default=SCORES)
     parser.add_argument("--seed", type=int, default=0)
     parser.add_argument("--sheets", type=Path)
     options = parser.parse_args()
-    drives = list(drives_in(options.drives))
+    drives = [drive for root in options.drive for drive in drives_in(root)]
+    stills = None if options.stills is None else read_drive("stills", *options.stills)
     for variant, run in variants(options).items():
         rows = []
         for drive in drives:
@@ -174,7 +188,11 @@ def main() -> None:
             show(variant, drive.name, rows[-1])
             if options.sheets:
                 images.write_png(options.sheets / f"{drive.name} {variant}.png", sheet(frames))
-        show(variant, "mean", {name: float(np.nanmean([row[name] for row in rows])) for name in rows[0]})
+        if rows:
+            show(variant, "mean", {name: float(np.nanmean([row.get(name, np.nan) for row in rows])) for name in rows[0]})
+        if stills is not None:
+            frames = np.concatenate([run(Drive("still", classes[None], None, None))[0] for classes in stills.classes])
+            show(variant, stills.name, scores_of(frames, stills, ["similarity"]))
 
 
 if __name__ == "__main__":

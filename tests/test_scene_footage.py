@@ -172,9 +172,9 @@ def test_footage_survives_resuming_and_slimming_and_can_be_left_out(tmp_path):
         pairs = zip(open_source(tmp_path / "out"), open_source(tmp_path / "data/images/clip0"), strict=True)
         errors.append(np.mean([cv2.absdiff(made.pixels, real.pixels) for made, real in pairs]))
     assert errors[0] < errors[1] / 2
-    assert np.array_equal(
-        loading._kept(slim, vidgen.load(slim).facts)[0].keyframe(0), vidgen.load(slim).footage.keyframe(0)
-    )  # for the other backends
+    model = vidgen.load(slim)
+    without_torch, _ = loading._kept(lambda name: loading._bytes_in_file(slim, name), slim, model.facts)  # for the other backends
+    assert np.array_equal(without_torch.keyframe(0), model.footage.keyframe(0))
 
 
 @pytest.mark.parametrize("threads", [1, 2])

@@ -108,9 +108,8 @@ def _key(clips: list[Path], table: LabelTable) -> str:
     files = [labeler, *(file for clip in clips for file in files_read(clip))]
     states = [(str(file.resolve()), file.stat().st_size, file.stat().st_mtime_ns) for file in files]
     cuts = [clip.name for clip in clips]
-    return hashlib.sha256(json.dumps([vidgen.__version__, library_file.FORMAT, table.names, cuts, states]).encode()).hexdigest()[
-        :32
-    ]
+    description = json.dumps([vidgen.__version__, library_file.FORMAT, table.names, cuts, states])
+    return hashlib.sha256(description.encode()).hexdigest()[:32]
 
 
 def _keep(place: Path, content: bytes) -> None:
@@ -133,9 +132,8 @@ def _photos(clips: list[Path], table: LabelTable) -> Iterator[Photo]:
     labeler, classes = street.StreetLabeler(), _usable_classes(street.TABLE, table)
     for clip, images_of_clip in stills:
         name = paths.display(clip)
-        labeled = [
-            (image, labeler.still(image)) for image in progress.follow(images_of_clip, f"looking at {name}", len(images_of_clip))
-        ]
+        looked_at = progress.follow(images_of_clip, f"looking at {name}", len(images_of_clip))
+        labeled = [(image, labeler.still(image)) for image in looked_at]
         streets = [(image, labels) for image, labels in labeled if street.shows_street(labels)]
         if not streets:
             raise InputError(f"{name}: shows no street; expected a road ahead, as seen from a vehicle")

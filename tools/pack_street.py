@@ -3,7 +3,7 @@
     python tools/pack_street.py data/library runs/street_canvas -o vidgen/weights/shipped/street.safetensors
 
 The library is the result of tools/street_library, and the run one of configs/vid2vid/street_canvas.yaml. Only the run's generator
-is taken; the photos that it learned from are not.
+is taken; the photos that it learned from are not. An earlier result in place of the library keeps its own, for a new generator.
 """
 
 from __future__ import annotations
@@ -15,6 +15,7 @@ from dataclasses import replace
 from pathlib import Path
 
 import numpy as np
+import torch
 
 from vidgen import durable
 from vidgen.media import images, labels
@@ -47,6 +48,13 @@ def cutouts(library: Path) -> Iterator[Cutout]:
         yield Cutout(pixels, TABLE.names.index(entry["class"]), entry["identity"], entry["heading"])
 
 
+def library_content(library: Path) -> bytes:
+    """That of a folder of renderings, or of a model."""
+    if library.is_file():
+        return files.read_weights(library).tensors["library.content"].numpy().tobytes()
+    return pack(photos(library), TABLE.names, cutouts(library), JPEG_QUALITY)
+
+
 def main() -> None:
     """Write the model."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
@@ -60,9 +68,10 @@ def main() -> None:
     generator = trained.model.generator.model_copy(update={"foreground_labels": foreground})
     model = trained.model.model_copy(update={"num_labels": TABLE.num_classes, "generator": generator}).for_use()
     card = replace(trained, model=model, table=TABLE)
+    torch.manual_seed(0)  # for pixels without a class, whose vector is not taken over
     translator = card.build()
     start_from(translator, card, weights, file)
-    translator.library.fill(pack(photos(options.library), TABLE.names, cutouts(options.library), JPEG_QUALITY))
+    translator.library.fill(library_content(options.library))
     slim = for_use(card, files.Weights(translator.state_dict(), {}), options.out)
     durable.write_bytes(options.out, files.pack(slim.tensors, slim.metadata))
 

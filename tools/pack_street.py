@@ -19,7 +19,7 @@ import torch
 
 from vidgen import durable
 from vidgen.media import images, labels
-from vidgen.media.label_names import lineage
+from vidgen.media.label_names import standard_name
 from vidgen.streets.library_file import Cutout, Photo, pack
 from vidgen.weights import files
 from vidgen.weights.model_file import for_use, read_card, start_from
@@ -63,8 +63,8 @@ def main() -> None:
     parser.add_argument("-o", "--out", type=Path, required=True)
     options = parser.parse_args()
     trained, weights, file = read_card(options.run)
-    in_front = {lineage(trained.table.names[label])[0] for label in trained.model.generator.foreground_labels}
-    foreground = tuple(label for label, name in enumerate(TABLE.names) if lineage(name)[0] in in_front)
+    in_front = {standard_name(trained.table.names[label]) for label in trained.model.generator.foreground_labels}
+    foreground = tuple(label for label, name in enumerate(TABLE.names) if standard_name(name) in in_front)
     generator = trained.model.generator.model_copy(update={"foreground_labels": foreground})
     model = trained.model.model_copy(update={"num_labels": TABLE.num_classes, "generator": generator}).for_use()
     card = replace(trained, model=model, table=TABLE)

@@ -14,7 +14,7 @@ import cv2
 import numpy as np
 
 from vidgen.imaging.masks import blurred, nearest_filled
-from vidgen.media.label_names import lineage, nearest_classes
+from vidgen.media.label_names import nearest_classes, standard_name
 from vidgen.streets.depth import MIN_DISPARITY
 from vidgen.streets.index import LAYOUT_CELLS, LAYOUT_EXTENT, NO_PHOTO, OUTSIDE, ObjectIndex, PhotoIndex
 from vidgen.streets.library_file import LibraryFile, Photo
@@ -208,9 +208,9 @@ def _in_photos(objects: ObjectIndex, parity: int) -> ObjectIndex:
 
 def _relabeling(theirs: Sequence[str], ours: Sequence[str]) -> np.ndarray:
     """Our class for each of theirs, uint8 [256]: the one that means the same, since a sign is no stand-in for a traffic light."""
-    by_meaning = {lineage(name)[0]: label for label, name in reversed(list(enumerate(ours)))}
+    by_meaning = {standard_name(name): label for label, name in reversed(list(enumerate(ours)))}
     relabeling = np.full(256, _NO_CLASS, np.uint8)
-    relabeling[: len(theirs)] = [by_meaning.get(lineage(name)[0], _NO_CLASS) for name in theirs]
+    relabeling[: len(theirs)] = [by_meaning.get(standard_name(name), _NO_CLASS) for name in theirs]
     return relabeling
 
 

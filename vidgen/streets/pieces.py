@@ -46,7 +46,7 @@ def pieces_of(mask: np.ndarray, instances: np.ndarray | None, scenery: np.ndarra
     window = np.s_[corner[1] : window[0].stop + 1, corner[0] : window[1].stop + 1]
     masks = [mask[window]] if instances is None else _instances_in(window, mask, instances, scenery)
     behind = scenery[window]
-    areas = sorted(map(_area_of, masks), key=lambda area: area.box[3])
+    areas = sorted(map(Component.of, masks), key=lambda area: area.box[3])
     feet_px = np.where(behind, -np.inf, np.inf).astype(np.float32)
     for area in areas:
         feet_px[area.window][area.mask] = area.box[3]
@@ -79,11 +79,6 @@ def _instances_in(window: tuple[slice, slice], mask: np.ndarray, instances: np.n
 def shifted(areas: list[Component], corner_px: np.ndarray) -> list[Component]:
     """Areas of a window in the frame; the window begins at the first two numbers of `corner_px`."""
     return [Component(area.box + np.tile(corner_px[:2], 2), area.mask) for area in areas]
-
-
-def _area_of(mask: np.ndarray) -> Component:
-    left, top, width, height = cv2.boundingRect(mask.view(np.uint8))
-    return Component(np.array([left, top, left + width, top + height]), mask[top : top + height, left : left + width])
 
 
 def _outline(area: Component, feet_px: np.ndarray) -> np.ndarray:

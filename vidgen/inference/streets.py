@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
@@ -34,8 +35,10 @@ class StreetNetwork:
     def step(self, painting: Painting, table: LabelTable, state: Any) -> tuple[np.ndarray, Any]:
         """Its frame uint8 [H,W,3] for a painting with the classes of `table`, and its next state."""
         size, multiple = (painting.labels.shape[0], painting.labels.shape[1]), self.facts.size_multiple
+        assert self.facts.table is not None
+        own_classes = _relabeling(table.names, self.facts.table.names)
         condition = {
-            "labels": pad_to_multiple(self._own_classes(table)[painting.labels], multiple),
+            "labels": pad_to_multiple(own_classes[painting.labels], multiple),
             "frames": image_array(painting.image, size, multiple),
         }
         if self.facts.condition.camera_flow:
@@ -43,10 +46,12 @@ class StreetNetwork:
         frame, state = self.backend.step({name: array[None, None] for name, array in condition.items()}, state, 0)
         return fit(pixels.quantize(frame).transpose(1, 2, 0), size, size), state
 
-    def _own_classes(self, table: LabelTable) -> np.ndarray:
-        assert self.facts.table is not None
-        nearest = nearest_classes(table.names, self.facts.table.names)
-        return np.array([nearest.get(label, IGNORED) for label in range(256)])
+
+@functools.lru_cache(8)
+def _relabeling(given: tuple[str, ...], known: tuple[str, ...]) -> np.ndarray:
+    """The known class for each given one, int [256]."""
+    nearest = nearest_classes(given, known)
+    return np.array([nearest.get(label, IGNORED) for label in range(256)])
 
 
 @dataclass(frozen=True)

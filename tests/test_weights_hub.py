@@ -67,6 +67,13 @@ def test_a_network_is_downloaded_once_with_progress(server):
     assert (hub.fetch(NETWORK), server.requests) == (folder, 0)
 
 
+def test_the_size_is_stated_before_a_download(server, caplog):
+    server.file_status = 403
+    with caplog.at_level("INFO"), pytest.raises(hub.OfflineError):
+        hub.fetch(NETWORK)
+    assert "downloading maker/small (2 MB) from 127.0.0.1, once" in caplog.messages
+
+
 def test_a_network_is_checked_and_built_once_whoever_asks(server, monkeypatch):
     random_state = torch.get_rng_state()
     with ThreadPoolExecutor(3) as pool:

@@ -13,7 +13,8 @@ from vidgen.weights import hub
 class Download(Task):
     """Download the pretrained networks, to work offline later.
 
-    They are sam2.1-hiera-tiny (156 MB) and dinov2-small (88 MB), both under the Apache-2.0 license. Prints their folders.
+    They are sam2.1-hiera-tiny (156 MB), dinov2-small (88 MB) and owlvit-base-patch32 (613 MB), all under the Apache-2.0 license.
+    Prints their folders.
     """
 
     examples = "vidgen models download"

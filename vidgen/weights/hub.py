@@ -25,6 +25,8 @@ from vidgen.errors import CheckpointError
 
 if TYPE_CHECKING:
     from vidgen.networks.dinov2 import Dinov2Features
+    from vidgen.networks.named_layers import Layers
+    from vidgen.weights.detector import Detector
     from vidgen.weights.sam import Sam
 
 Built = TypeVar("Built")
@@ -91,6 +93,25 @@ def _build_sam(folder: Path) -> Sam:
     return Sam(folder)
 
 
+def _build_detector(folder: Path) -> Detector:
+    from vidgen.weights.detector import Detector
+
+    return Detector(_layers(folder), folder)
+
+
+def _layers(folder: Path) -> Layers:
+    """The tensors of a network. Their checksum is known, so they are mapped into memory without a further look."""
+    from safetensors import SafetensorError
+    from safetensors.torch import load, load_file
+
+    from vidgen.networks.named_layers import Layers
+
+    try:
+        return Layers(load_file(folder / WEIGHTS))
+    except (OSError, RuntimeError, SafetensorError):  # some network and FUSE mounts cannot map files
+        return Layers(load((folder / WEIGHTS).read_bytes()))
+
+
 SAM = Network(
     "facebook/sam2.1-hiera-tiny",
     "de431c4043854a71d8101e17995dfe596bf101a5",
@@ -106,7 +127,17 @@ DINOV2 = Network(
     {WEIGHTS: "ae1e99fcefd534ed978cdeb8326f08030c96e28b7a81ffcbc98a857c84d14be1"},
     build=load_dinov2,
 )
-NETWORKS: dict[str, Network[Any]] = {network.name: network for network in (SAM, DINOV2)}
+OWL_VIT = Network(
+    "google/owlvit-base-patch32",
+    "cbc355fb364588351c5d51c7f74465e8e7ec6f72",
+    {
+        "vocab.json": "e089ad92ba36837a0d31433e555c8f45fe601ab5c221d4f607ded32d9f7a4349",
+        "merges.txt": "9fd691f7c8039210e0fced15865466c65820d09b63988b0174bfe25de299051a",
+        WEIGHTS: "4dbe0399f0b7d7c8dddf1535a98769cc30743bebc877aea681998c8d984ce52b",
+    },
+    build=_build_detector,
+)
+NETWORKS: dict[str, Network[Any]] = {network.name: network for network in (SAM, DINOV2, OWL_VIT)}
 
 
 def load(network: Network[Built]) -> Built:
@@ -198,7 +229,9 @@ def _download(network: Network[Any], name: str, *, again: bool) -> Path:
     """Download a file into the cache. The library waits for a slow hub, and asks a busy one again."""
     from huggingface_hub import hf_hub_download
 
-    megabytes = (_probe(network, name) or 0) // _MEGABYTE
+    megabytes = round((_probe(network, name) or 0) / _MEGABYTE)
+    if name == WEIGHTS:
+        _log.info("downloading %s%s from %s, once", network.repository, f" ({megabytes} MB)" if megabytes else "", _host())
     with progress.task(f"downloading {network.name} (MB)", megabytes or None) as report:
         options: dict[str, Any] = {"token": _token(), "force_download": again, "tqdm_class": _bar_class(report)}
         try:
@@ -228,7 +261,7 @@ def _bar_class(report: Callable[[int], None]) -> type:
             nonlocal furthest
             self.n += n
             furthest = max(furthest, int(self.n))
-            report(furthest // _MEGABYTE)
+            report(round(furthest / _MEGABYTE))
 
     return Bar
 

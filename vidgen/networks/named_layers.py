@@ -47,6 +47,10 @@ class Layers:
         """This layer as a layer normalization of [...,C]."""
         return F.layer_norm(tokens, self.weight.shape, self.weight, self.bias, eps)
 
+    def norm_channels(self, grid: Tensor, eps: float = 1e-6) -> Tensor:
+        """This layer as a layer normalization of each cell of [B,C,H,W]."""
+        return self.norm(grid.permute(0, 2, 3, 1), eps).permute(0, 3, 1, 2)
+
     def convolve(self, grid: Tensor, *, stride: int = 1, padding: int = 0, groups: int = 1) -> Tensor:
         """This layer as a convolution of [B,C,H,W]."""
         return F.conv2d(grid, self.weight, self.bias, stride, padding, groups=groups)

@@ -90,7 +90,7 @@ def load_dinov2(path: Path) -> Dinov2Features:
 def _build_sam(folder: Path) -> Sam:
     from vidgen.weights.sam import Sam
 
-    return Sam(folder)
+    return Sam(_layers(folder))
 
 
 def _build_detector(folder: Path) -> Detector:

@@ -128,7 +128,7 @@ def test_a_rough_copy_has_hard_edges_where_the_photo_has_soft_ones():
 
 def test_a_rough_copy_trembles_but_shows_the_same_street():
     frame, random = drive()[0], np.random.default_rng(0)
-    roughness = Roughness(flattening=30, sharpening=0, trembling_px=1.5, jitter_px=0.2, noise=1, flicker=0.01)
+    roughness = Roughness(flattening=30, sharpening=0, clarity=0, trembling_px=1.5, jitter_px=0.2, flicker=0.01)
     (first, labels), (_, other_labels) = (rough_copy(frame.image, frame.labels, roughness, random) for _ in range(2))
     assert 0.02 < (labels != other_labels).mean() < 0.3
     assert np.abs(first.astype(int) - frame.image)[labels == ROAD].mean() < 6

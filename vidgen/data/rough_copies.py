@@ -18,13 +18,13 @@ from vidgen.imaging.motion import warp
 
 _MAX_FLATTENING = 45.0
 """Levels of 255. Grain and texture of less contrast are smoothed away."""
-_SHARPENING = (-0.8, 1.2)
+_SHARPENING, _DETAIL_PX = (-0.5, 1.3), 1.0
 """Range of the factor on fine detail that is added: enlarged textures are blurred, and reduced ones are too crisp."""
+_MAX_CLARITY, _CLARITY_PX = 0.35, 3.0
+"""The same for coarser detail. Rendered pictures have more of it than filmed ones, since no lens has scattered their light."""
 _MAX_TREMBLING_PX, _TREMBLING_CELL_PX = 2.5, 12
 """Largest deviation of an outline from frame to frame, and the length over which it goes one way."""
 _MAX_JITTER_PX = 0.3
-_MAX_NOISE = 2.5
-"""Levels of 255."""
 _MAX_FLICKER = 0.02
 """Deviation of the brightness of a class."""
 _SPECK_SHARE, _SPECK_RADII_PX = 0.3, (2, 12)
@@ -40,9 +40,9 @@ class Roughness:
 
     flattening: float
     sharpening: float
+    clarity: float
     trembling_px: float
     jitter_px: float
-    noise: float
     flicker: float
 
     @classmethod
@@ -51,9 +51,9 @@ class Roughness:
         return cls(
             flattening=random.uniform(0, _MAX_FLATTENING),
             sharpening=random.uniform(*_SHARPENING),
+            clarity=random.uniform(0, _MAX_CLARITY),
             trembling_px=random.uniform(0, _MAX_TREMBLING_PX),
             jitter_px=random.uniform(0, _MAX_JITTER_PX),
-            noise=random.uniform(0, _MAX_NOISE),
             flicker=random.uniform(0, _MAX_FLICKER),
         )
 
@@ -62,21 +62,21 @@ def rough_copy(
     image: np.ndarray, labels: np.ndarray, roughness: Roughness, random: np.random.Generator
 ) -> tuple[np.ndarray, np.ndarray]:
     """The canvas uint8 [H,W,3] of a real frame, and the trembling labels [H,W] that it follows."""
-    texture = flattened(image, roughness.flattening, roughness.sharpening)
+    texture = flattened(image, roughness)
     texture = warp(texture, np.full((*labels.shape, 2), random.normal(0, roughness.jitter_px, 2), np.float32), cv2.INTER_CUBIC)
     wanted = with_speck(trembling(labels, roughness.trembling_px, random), random)
     canvas = np.zeros(image.shape, np.float32)
     for label in values_of(wanted):
         is_wanted = wanted == label
         canvas[is_wanted] = continued(texture, labels == label, is_wanted)[is_wanted] * random.normal(1, roughness.flicker)
-    canvas += random.normal(0, roughness.noise, (*labels.shape, 1))
     return np.rint(canvas.clip(0, 255)).astype(np.uint8), wanted
 
 
-def flattened(image: np.ndarray, flattening: float, sharpening: float) -> np.ndarray:
-    """An image without its faint texture, and with sharper or softer edges; float32."""
-    flat = cv2.bilateralFilter(image, 7, flattening + 1, 3).astype(np.float32)
-    return flat + sharpening * (flat - blurred(flat, 1.0))
+def flattened(image: np.ndarray, roughness: Roughness) -> np.ndarray:
+    """An image without its faint texture, and with harder or softer edges; float32."""
+    flat = cv2.bilateralFilter(image, 7, roughness.flattening + 1, 3).astype(np.float32)
+    fine, coarse = (flat - blurred(flat, radius_px) for radius_px in (_DETAIL_PX, _CLARITY_PX))
+    return flat + roughness.sharpening * fine + roughness.clarity * coarse
 
 
 def trembling(labels: np.ndarray, deviation_px: float, random: np.random.Generator) -> np.ndarray:

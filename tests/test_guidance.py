@@ -142,7 +142,8 @@ def clip(tmp_path_factory):
 
 
 @pytest.mark.parametrize("canvas", [None, {}], ids=["from the labels", "of rough copies"])
-def test_training_clips_have_the_flow_of_the_camera_also_when_mirrored(clip, canvas):
+def test_training_clips_have_the_flow_of_the_camera_also_when_mirrored(clip, canvas, monkeypatch):
+    monkeypatch.setattr("vidgen.data.rough_copies._MAX_FLOW_ERROR_PX", 0)
     condition = {"labels": {"table": "street"}, "camera_flow": True, "canvas": canvas}
     settings = config.from_data({"root": str(clip), "condition": condition, "flip": True}, DataSettings, "test")
     sequences = find_sequences(settings)

@@ -10,6 +10,7 @@ import numpy as np
 from vidgen.imaging.areas import box_of, values_of
 from vidgen.imaging.masks import Component, components, distance_to, nearest_filled
 from vidgen.streets.coordinates import MAX_SAMPLES
+from vidgen.streets.crowds import people_in
 from vidgen.streets.tracking import SLACK_PX
 
 _CROSS = cv2.getStructuringElement(cv2.MORPH_CROSS, (3, 3))
@@ -23,7 +24,7 @@ _MAX_INSTANCES = 200
 
 @dataclass(frozen=True)
 class Piece:
-    """An instance, or without instances all pixels of a class.
+    """An instance, a person, or all other pixels of a class.
 
     Attributes:
         outline_px: points float32 [N,2] on both sides of its border with what lies behind it. Other borders may be occlusions.
@@ -37,14 +38,22 @@ class Piece:
         return shifted(components(self.area.mask & mask[self.area.window], min_pixels), self.area.box)
 
 
-def pieces_of(mask: np.ndarray, instances: np.ndarray | None, scenery: np.ndarray) -> list[Piece]:
-    """The pieces of a class, from far to near. An id need not stay the same from frame to frame."""
+def pieces_of(mask: np.ndarray, instances: np.ndarray | None, scenery: np.ndarray, *, are_people: bool = False) -> list[Piece]:
+    """The pieces of a class, from far to near. An id need not stay the same from frame to frame.
+
+    Args:
+        are_people: whether what has no instance is divided by its heads.
+    """
     window = box_of(mask)
     if window is None:
         return []
     corner = np.array([max(0, span.start - 1) for span in window[::-1]])
     window = np.s_[corner[1] : window[0].stop + 1, corner[0] : window[1].stop + 1]
-    masks = [mask[window]] if instances is None else _instances_in(window, mask, instances, scenery)
+    masks = [] if instances is None else _instances_in(window, mask, instances, scenery)
+    rest = mask[window] & ~np.any(masks, axis=0)
+    if rest.any():
+        people = people_in(rest) if are_people else [rest]
+        masks += people if len(people) <= _MAX_INSTANCES else [rest]
     behind = scenery[window]
     areas = sorted(map(Component.of, masks), key=lambda area: area.box[3])
     feet_px = np.where(behind, -np.inf, np.inf).astype(np.float32)
@@ -62,7 +71,7 @@ def _instances_in(window: tuple[slice, slice], mask: np.ndarray, instances: np.n
     is_amid_equals = cv2.erode(ids.astype(np.float32), _SQUARE) == cv2.dilate(ids.astype(np.float32), _SQUARE)
     candidates = values_of(ids[mask & is_amid_equals])
     if len(candidates) > _MAX_INSTANCES:
-        return [mask]
+        return []
     some = np.s_[::_PROBE_STRIDE_PX, ::_PROBE_STRIDE_PX]
     in_scenery = instances[some][scenery[some]]
     is_object = [
@@ -72,7 +81,7 @@ def _instances_in(window: tuple[slice, slice], mask: np.ndarray, instances: np.n
     is_known = mask & is_amid_equals & np.isin(ids, objects)
     is_near = mask & (distance_to(is_known) <= SLACK_PX + _MAX_RIM * scenery.shape[1])
     ids = nearest_filled(ids, is_known, holes=is_near & ~is_known)
-    masks = [*(is_near & (ids == one) for one in objects), mask & ~is_near]
+    masks = [is_near & (ids == one) for one in objects]
     return [one for one in masks if one.any()]
 
 

@@ -14,6 +14,7 @@ import numpy as np
 
 from vidgen.imaging.masks import Component, blurred, components, feathered, grown
 from vidgen.streets.casting import Casting
+from vidgen.streets.crowds import posed
 from vidgen.streets.egomotion import Geometry
 from vidgen.streets.following import Follower
 from vidgen.streets.ownership import Ownership
@@ -52,7 +53,8 @@ class Sprites:
         self._sprites = [sprite for sprite in self._sprites if sprite.frames_hidden < _KEEP_FRAMES]
         for sprite in self._sprites:
             sprite.grow_older()
-        pieces = pieces_of(self._mask, instances if self._casting.is_traffic else None, ~frame.objects)
+        instances = instances if self._casting.is_traffic else None
+        pieces = pieces_of(self._mask, instances, ~frame.objects, are_people=self._casting.walks)
         if self._sprites and not np.array_equal(self._mask, previous_mask):
             self._drop_collisions()
             self._sprites = self._follower.follow(self._sprites, self._mask, pieces, frame)
@@ -160,6 +162,8 @@ class Sprites:
     def _layer(self, sprite: Sprite, reach: Reach, own: np.ndarray) -> Layer:
         """It has the crisp and steady outline of its picture, as far as the labels allow. A near person has that of the labels."""
         track, picture = sprite.track, sprite.picture(reach.window)
+        if self._casting.walks:
+            picture = posed(picture, own)
         allowed = feathered(grown(self._mask[reach.window], track.tolerance_px), track.tolerance_px)
         alpha = allowed * picture[..., 3] / np.float32(255)
         if self._casting.walks:

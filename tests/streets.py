@@ -61,10 +61,10 @@ def gray_photo(level=100):
     return Photo(np.full((*SIZE, 3), level, np.uint8), plain_street())
 
 
-def box_cars():
+def box_cars(length=120):
     """The views of a car that is a box, with a red rear, a green front and blue sides."""
     for heading in (0, 15, 40, 90, 140, 165, 180):
-        end, side = round(50 * abs(np.cos(np.radians(heading)))), round(120 * np.sin(np.radians(heading)))
+        end, side = round(50 * abs(np.cos(np.radians(heading)))), round(length * np.sin(np.radians(heading)))
         columns = [REAR] * end + [SIDE] * side if heading < 90 else [SIDE] * side + [FRONT] * end
         colors = np.tile(np.array(columns, np.uint8), (40, 1, 1))
         yield Cutout(np.dstack([colors, np.full(colors.shape[:2], 255, np.uint8)]), CAR, 0, heading)

@@ -2,17 +2,36 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import numpy as np
 import pytest
 
-from tests.streets import CAR, CLASSES, PEDESTRIAN, ROAD, SIZE, box_cars, canvases, gray_photo, library_of, maps, plain_street
+from tests.streets import (
+    CAR,
+    CLASSES,
+    PEDESTRIAN,
+    ROAD,
+    SIZE,
+    box_cars,
+    canvases,
+    geometries,
+    gray_photo,
+    library_of,
+    maps,
+    plain_street,
+)
 from vidgen.imaging.masks import components
 from vidgen.streets import headings
 from vidgen.streets.canvas import Canvas
+from vidgen.streets.casting import Casting
+from vidgen.streets.following import Follower
 from vidgen.streets.library_file import Cutout, Photo
 from vidgen.streets.pieces import pieces_of
 from vidgen.streets.placement import overlaps, proposals
+from vidgen.streets.retrieval import Retrieval
 from vidgen.streets.solids import solids
+from vidgen.streets.sprite import Sprite
 from vidgen.streets.tracking import Track, geman_mcclure_weights
 
 
@@ -84,6 +103,23 @@ def test_growth_that_the_camera_explains_is_no_oncoming_traffic():
     oncoming.add(small, small, large)
     ahead.add(small, large, small)
     assert (parked.is_oncoming, oncoming.is_oncoming, ahead.is_oncoming) == (None, True, False)
+
+
+def test_a_far_box_that_is_fitted_anew_does_not_turn_the_car_around():
+    travel, far = headings.Travel.none(), np.array([0.4, 0.2, 0.42, 0.22])
+    travel.add(far, far, far - np.array([0, 0, 0.008, 0.008]))
+    assert travel.is_oncoming is None
+
+
+def test_a_short_car_in_the_box_of_a_long_one_still_follows_the_road():
+    lengths = (40, 120, 120)
+    cutouts = [replace(view, identity=number) for number, length in enumerate(lengths) for view in box_cars(length)]
+    frame = geometries([plain_street()])[0]
+    casting = Casting(CAR, Retrieval(library_of([gray_photo()], cutouts), frame, seed=0))
+    view = casting.view(0)
+    sprite = Sprite(Track(view.silhouette, np.array([62, 40, 98, 60])), view, casting.views_of(0), False, 0)
+    Follower(casting)._turn(sprite, frame)
+    assert abs(sprite.heading) == pytest.approx(11, abs=2)  # its own views are never as wide as the box
 
 
 @pytest.mark.parametrize(("direction", "channel"), [(1, 1), (-1, 0)], ids=["oncoming: its front", "leaving: its rear"])

@@ -5,6 +5,7 @@ All costs are relative to 1 for a silhouette that misses the area.
 
 from __future__ import annotations
 
+import functools
 from collections import deque
 from dataclasses import dataclass
 
@@ -37,6 +38,8 @@ _ODD_BOX_COST = 0.4
 """Of a box whose proportions are unusual at its place, by a factor of e."""
 _LOW_ROOF_COST = 0.1
 """Of a roof that is lower than the camera by the object's own height."""
+_AVERTED_COST = 0.1
+"""Of a sign or a traffic light that faces away."""
 _REPEAT_COST = 0.15
 _FALLBACK_COST = 0.1
 _EXCLUDED_COST = 10.0
@@ -96,6 +99,7 @@ class Casting:
             boxes_px = proposals(area, self._usual_aspect, frame.camera.horizon * width)
         else:
             costs += _EXCLUDED_COST * (self._candidates % 2)  # lettering must not be mirrored
+            costs += _AVERTED_COST * (np.abs(self._index.headings[self._candidates]) <= 90)
             boxes_px = area.box[None]
         shortlist = costs.argsort()[:_SHORTLIST]
         shortlist = shortlist[costs[shortlist] < costs.min() + _EXCLUDED_COST / 2]
@@ -121,6 +125,14 @@ class Casting:
     def shapes_of(self, views: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
         """Their headings, and their widths over their heights."""
         return self._index.headings[views], np.exp(log_aspect(self._index.boxes[views]))
+
+    @functools.cached_property
+    def usual_shapes(self) -> tuple[np.ndarray, np.ndarray]:
+        """Like `shapes_of`, for a usual object of the class: the median at each obliquity."""
+        view_headings, aspects = self.shapes_of(self._candidates[np.isfinite(self._index.headings[self._candidates])])
+        obliquities = headings.obliquity_of(view_headings)
+        distinct = np.unique(obliquities)
+        return distinct, np.array([np.median(aspects[obliquities == one]) for one in distinct])
 
     def _costs_of_quality(self, area: Component, frame: Geometry) -> np.ndarray:
         """For light, resolution and wholeness."""

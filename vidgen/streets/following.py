@@ -17,7 +17,7 @@ from vidgen.streets.sprite import Sprite
 from vidgen.streets.tracking import SLACK_PX
 
 _SECOND_STEPS, _LATER_STEPS = 6, 3
-"""Of fitting traffic: while its velocity is unknown, and later. What stands still takes one."""
+"""Of fitting a sprite: while its velocity is unknown, and later."""
 _VELOCITY_GAIN = 0.4
 """Share of a box's unforeseen motion that goes into its velocity; outlines jitter."""
 _IN_PLAIN_VIEW = 1.0
@@ -50,7 +50,7 @@ class Follower:
         for sprite, box_px in zip(sprites, if_standing_px, strict=True):
             if self._casting.is_vehicle and len(sprite.views) and sprite.previous_box_px is not None:
                 if shown_shares.get(sprite, 0) >= _IN_PLAIN_VIEW:
-                    sprite.travel.add(sprite.previous_box_px, box_px, sprite.track.box_px)
+                    sprite.travel.add(*np.array([sprite.previous_box_px, box_px, sprite.track.box_px]) / mask.shape[1])
                 self._turn(sprite, frame)
         order = np.argsort([_HEAD_START_PX * rank - sprite.track.box_px[3] for rank, sprite in enumerate(sprites)])
         return [sprites[number] for number in order]
@@ -83,16 +83,16 @@ class Follower:
         """Returns how much of its outline is in view: 1 from about half of it on."""
         track = sprite.track
         shown_share = min(1.0, float(len(outline_px) / (2 * track.size_px.sum())))
-        if self._casting.is_traffic:
-            surprise_px = track.fit(outline_px, _SECOND_STEPS if sprite.is_new else _LATER_STEPS)
-            gain = 1 if sprite.is_new else _VELOCITY_GAIN
-            track.velocity_px = shown_share * (track.velocity_px + gain * surprise_px)  # hidden ones coast to rest
-        else:
-            track.fit(outline_px, num_steps=1)
+        surprise_px = track.fit(outline_px, _SECOND_STEPS if sprite.is_new else _LATER_STEPS)
+        gain = 1 if sprite.is_new else _VELOCITY_GAIN
+        track.velocity_px = shown_share * (track.velocity_px + gain * surprise_px)  # hidden ones coast to rest
         return shown_share
 
     def _turn(self, sprite: Sprite, frame: Geometry) -> None:
-        """Let a vehicle face the way it travels, and show as much of its side as its box has room for."""
+        """Let a vehicle face the way it travels, and show as much of its side as its box has room for.
+
+        A short car would have to turn across the road to fill the box of a long one. It is stretched instead.
+        """
         track, offset = sprite.track, frame.offset_of(sprite.track.box_px)
         if sprite.travel.is_oncoming is not None and sprite.travel.is_oncoming != sprite.is_oncoming:
             sprite.is_oncoming = sprite.travel.is_oncoming
@@ -101,7 +101,9 @@ class Follower:
 
         track.aspect += _ASPECT_GAIN * (track.size_px[0] / track.size_px[1] - track.aspect)
         view_headings, view_aspects = self._casting.shapes_of(sprite.views)
-        obliquity = headings.obliquity_for(track.aspect, view_headings, view_aspects)
+        own_obliquity = headings.obliquity_for(track.aspect, view_headings, view_aspects)
+        usual_obliquity = headings.obliquity_for(track.aspect, *self._casting.usual_shapes)
+        obliquity = min(own_obliquity, max(usual_obliquity, headings.bearing_of(offset)))
         if obliquity < _CROSSING:
             points_right = headings.points_right_along_the_road(offset, sprite.is_oncoming)
         else:

@@ -11,6 +11,8 @@ from dataclasses import dataclass
 
 import numpy as np
 
+from vidgen.streets.camera import FOCAL_LENGTH
+
 _LENGTH_PER_WIDTH = 2.4
 """Of a car."""
 _MAX_STRETCH = 1.6
@@ -21,6 +23,10 @@ _DEPTH_ERROR = 0.6
 """Share of the motion that the camera explains by which a standing car may seem to move."""
 _CLEAR_SHIFT = 0.4
 """Heights of the object."""
+_MAX_SPEED = 1.5
+"""Of a car, in its own heights a frame. A far box that grows faster than that allows has only been fitted anew."""
+_MIN_HEIGHT = 1e-3
+"""Frame widths."""
 _MEMORY = 0.95
 """Share of the motion so far that still counts a frame later, so that a car may turn."""
 
@@ -42,8 +48,10 @@ class Travel:
         return cls(np.zeros(2), np.zeros(2))
 
     def add(self, before: np.ndarray, if_standing: np.ndarray, now: np.ndarray) -> None:
-        """Count a step, given the box before it, where it would be if the object stood still, and where it is."""
-        self.own = _MEMORY * self.own + _change(if_standing, now)
+        """Count a step, given the box in positions before it, where it would be if the object stood still, and where it is."""
+        shift, growth = _change(if_standing, now)
+        max_growth = _MAX_SPEED * abs(now[3] - now[1]) / FOCAL_LENGTH
+        self.own = _MEMORY * self.own + [shift, np.clip(growth, -max_growth, max_growth)]
         self.from_camera = _MEMORY * self.from_camera + _change(before, if_standing)
 
     @property
@@ -62,7 +70,7 @@ class Travel:
 
 
 def _change(first: np.ndarray, second: np.ndarray) -> np.ndarray:
-    heights = [max(box[3] - box[1], 1) for box in (first, second)]
+    heights = [max(box[3] - box[1], _MIN_HEIGHT) for box in (first, second)]
     shift = (second[::2].mean() - first[::2].mean()) / heights[1]
     return np.array([shift, np.log(heights[1] / heights[0])])
 
@@ -70,6 +78,11 @@ def _change(first: np.ndarray, second: np.ndarray) -> np.ndarray:
 def points_right_along_the_road(offset: float, is_oncoming: bool) -> bool:
     """A car that faces away points at the vanishing point, from which it has this horizontal offset."""
     return (offset < 0) != is_oncoming
+
+
+def bearing_of(offset: float) -> float:
+    """The obliquity of a car that follows the road, at a horizontal offset from the vanishing point."""
+    return float(np.degrees(np.arctan(abs(offset) / FOCAL_LENGTH)))
 
 
 def heading_of(obliquity: float, is_oncoming: bool, points_right: bool) -> float:

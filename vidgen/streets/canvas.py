@@ -24,6 +24,7 @@ from vidgen.streets.solids import solids
 from vidgen.streets.sprite import Layer
 from vidgen.streets.sprites import Sprites
 from vidgen.streets.surfaces import Surface
+from vidgen.streets.wear import Wear
 
 
 @dataclass(frozen=True)
@@ -76,7 +77,10 @@ class Canvas:
 
         image, flow = self._paint_surfaces(scenery, frame.flow, retrieval)
         shown = scenery.labels.copy()
-        paint = self._markings.step(is_marked, _where(scenery.labels, self._is_road), frame.camera)
+        road = _where(scenery.labels, self._is_road)
+        if self._wear is not None:
+            self._wear.step(image, road, frame.camera)
+        paint = self._markings.step(is_marked, road, frame.camera)
         if paint is not None:
             markings.paint(image, paint)
             shown[paint > 0.5] = self._is_marking.argmax()
@@ -97,7 +101,9 @@ class Canvas:
     def _start_shot(self) -> None:
         self._surfaces: dict[int, Surface] = {}
         self._sprites: dict[int, Sprites] = {}
-        self._markings = markings.Markings(adds_lanes=bool(self._is_marking.any()))  # or else the photos' own are part of the road
+        has_bare_roads = bool(self._is_marking.any())  # or else the photos' own markings and wear are part of the road
+        self._wear = Wear(self._seed) if has_bare_roads else None
+        self._markings = markings.Markings(adds_lanes=has_bare_roads)
 
     def _behind(self, frame: Geometry, hidden: np.ndarray) -> Geometry:
         """The frame with its surfaces continued behind some pixels."""

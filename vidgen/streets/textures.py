@@ -20,7 +20,7 @@ _FILL_CELL_PX = 4
 
 
 class Texture:
-    """An image uint8 [H,W,C] that is mirrored at its edges, and reduced along each axis as far as a view needs it.
+    """An image [H,W] or [H,W,C] that is reduced along each axis as far as a view needs it.
 
     Attributes:
         size_px: width and height.
@@ -31,14 +31,14 @@ class Texture:
         self._pixels = pixels
         self._reduced = pixels
 
-    def view(self, into_texture_px: np.ndarray, size: tuple[int, ...]) -> np.ndarray:
-        """See `warped`."""
+    def view(self, into_texture_px: np.ndarray, size: tuple[int, ...], border: int = cv2.BORDER_REFLECT) -> np.ndarray:
+        """See `warped`. By default, the image is mirrored at its edges."""
         middle_px = np.divide(size[1::-1], 2)
         middle, right, below = transformed(into_texture_px, middle_px + np.array([[0, 0], [1, 0], [0, 1]]))
         texels_per_pixel = np.abs([right[0] - middle[0], below[1] - middle[1]])
         reduced = self.reduced(texels_per_pixel)
         into_reduced_px = scaling(reduced.shape[1::-1] / self.size_px) @ into_texture_px
-        return warped(reduced, into_reduced_px, size, cv2.INTER_CUBIC, cv2.BORDER_REFLECT)
+        return warped(reduced, into_reduced_px, size, cv2.INTER_CUBIC, border)
 
     def reduced(self, texels_per_pixel: np.ndarray) -> np.ndarray:
         """The image, made smaller by almost these factors on its width and height."""

@@ -43,11 +43,13 @@ class Piece:
 
     Attributes:
         is_taken: which of the surface's cells it has, bool [N].
+        overhang: how far it goes on beyond the frame along the axis of depth, in frame widths; negative to the left.
     """
 
     close_up: np.ndarray
     box: np.ndarray
     is_taken: np.ndarray
+    overhang: float = 0.0
 
 
 def depth_axis_of(role: Role) -> int:
@@ -131,9 +133,9 @@ def next_piece(
 
     box[0, axis] = cells[is_taken, axis].min() - seam / 2
     box[1, axis] = cells[is_taken, axis].max() + seam / 2
-    if zooms[first] < _AT_THE_EDGE:
-        box[_end_toward(outward), axis] += outward * max(np.ptp(box[:, axis]), _MIN_OVERHANG)
-    return Piece(close_up, box, is_taken)
+    overhang = outward * max(np.ptp(box[:, axis]), _MIN_OVERHANG) if zooms[first] < _AT_THE_EDGE else 0.0
+    box[_end_toward(outward), axis] += overhang
+    return Piece(close_up, box, is_taken, overhang)
 
 
 def close_up_of(plane: np.ndarray, vanishing_point: np.ndarray, zoom: float, disparity: float) -> np.ndarray:

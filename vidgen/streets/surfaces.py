@@ -112,7 +112,10 @@ class Surface:
         disparity = plane @ [*middle[0], 1] * zoom_of(piece.close_up, middle, self._depth_axis)[0]
         photo, into_photo = self._retrieval.surface(self._label, offsets, labels, disparity, [card.photo for card in self._cards])
 
-        in_close_up = transformed(piece.close_up, cells).clip(*CLOSE_UP_EXTENT)
+        in_close_up = transformed(piece.close_up, cells)
+        if self._role == Role.WALL:  # what a turn brings into view would be a mirror image otherwise
+            in_close_up = np.vstack([in_close_up, np.add(in_close_up, (piece.overhang, 0))])
+        in_close_up = in_close_up.clip(*CLOSE_UP_EXTENT)
         corner_px = np.floor((in_close_up.min(axis=0) - _TEXTURE_MARGIN) * width)
         columns, rows = np.ceil((in_close_up.max(axis=0) + _TEXTURE_MARGIN) * width - corner_px).astype(int)
         into_texture_px = scaling(width, -corner_px)

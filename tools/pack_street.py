@@ -20,7 +20,9 @@ import torch
 from vidgen import durable
 from vidgen.media import images, labels
 from vidgen.media.label_names import standard_name
+from vidgen.streets.depth import vanishing_point
 from vidgen.streets.library_file import Cutout, Photo, pack
+from vidgen.streets.roles import roles_of
 from vidgen.weights import files
 from vidgen.weights.model_file import for_use, read_card, start_from
 
@@ -36,9 +38,12 @@ TABLE = labels.LabelTable(
 
 
 def photos(library: Path) -> Iterator[Photo]:
-    """The stills that surfaces are cut from."""
-    for path in sorted((library / "stills" / "images").iterdir()):
-        yield Photo(images.read_image(path), images.read_labels(library / "stills" / "labels" / path.name).astype(np.uint8))
+    """The stills that surfaces are cut from. They are all seen by one camera, and so have one horizon."""
+    paths = sorted((library / "stills" / "images").iterdir())
+    maps = [images.read_labels(library / "stills" / "labels" / path.name).astype(np.uint8) for path in paths]
+    horizon = float(np.median([vanishing_point(roles_of(TABLE.names)[one])[1] for one in maps]))
+    for path, classes in zip(paths, maps, strict=True):
+        yield Photo(images.read_image(path), classes, horizon=horizon)
 
 
 def cutouts(library: Path) -> Iterator[Cutout]:

@@ -67,10 +67,14 @@ class PhotoIndex(_Columns):
     blacks: np.ndarray
 
     @classmethod
-    def of(cls, image: np.ndarray, labels: np.ndarray, roles_by_label: np.ndarray, num_classes: int) -> PhotoIndex:
+    def of(
+        cls, image: np.ndarray, labels: np.ndarray, roles_by_label: np.ndarray, num_classes: int, horizon: float | None = None
+    ) -> PhotoIndex:
         """The row of one photo."""
         roles = roles_by_label[labels]
         point = vanishing_point(roles)
+        if horizon is not None:
+            point[1] = horizon
         masks = [(labels == label).view(np.uint8) for label in range(num_classes)]
         colors = [cv2.mean(image, mask)[:3] if mask.any() else [np.nan] * 3 for mask in masks]
         edges = _crossing_edges(image, point)

@@ -31,11 +31,16 @@ _BOX_TOLERANCE = 1e-4
 
 @dataclass(frozen=True)
 class Photo:
-    """An image uint8 [H,W,3] with its labels uint8 [H,W], and perhaps ids uint16 [H,W] that tell its objects apart."""
+    """An image uint8 [H,W,3] with its labels uint8 [H,W], and perhaps ids uint16 [H,W] that tell its objects apart.
+
+    Attributes:
+        horizon: frame widths below the top, if that is known. One label map does not tell it where a wall closes the street.
+    """
 
     image: np.ndarray
     labels: np.ndarray
     instances: np.ndarray | None = None
+    horizon: float | None = None
 
 
 @dataclass(frozen=True)
@@ -67,7 +72,7 @@ def pack(
         arrays[f"labels {number}"] = _bytes(images.encode_png(photo.labels))
         if photo.instances is not None:
             arrays[f"instances {number}"] = _bytes(images.encode_png(photo.instances))
-        photo_rows.append(PhotoIndex.of(photo.image, photo.labels, roles, len(class_names)))
+        photo_rows.append(PhotoIndex.of(photo.image, photo.labels, roles, len(class_names), photo.horizon))
         for label, instance, area in _objects_in(photo, roles):
             identity += 1
             row = ObjectIndex.of(label, photo.image[area.window], area.mask, identity=identity)

@@ -2,19 +2,34 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from pathlib import Path
 
 import numpy as np
 import pytest
 from safetensors.numpy import load, save
 
-from tests.streets import BUILDING, CAR, CLASSES, ROAD, SIZE, TREE, box_cars, gray_photo, library, library_of, maps, plain_street
+from tests.streets import (
+    BUILDING,
+    CAR,
+    CLASSES,
+    ROAD,
+    SIZE,
+    TREE,
+    box_cars,
+    geometries,
+    gray_photo,
+    library,
+    library_of,
+    maps,
+    plain_street,
+)
 from vidgen.errors import CheckpointError
 from vidgen.streets.canvas import Canvas
 from vidgen.streets.library import Library
 from vidgen.streets.library_file import Photo
 from vidgen.streets.light import Light, casts_of
-from vidgen.streets.retrieval import distortion_of
+from vidgen.streets.retrieval import Retrieval, distortion_of
 
 STORED = Path(__file__).parent / "data" / "streets"
 
@@ -83,6 +98,39 @@ def test_a_fallback_of_other_classes_supplies_only_what_is_missing():
     assert image[25:35, :90].std() < 2
     assert image[15:35, 110:].std() > 8
     assert image[15:35, 110:].mean() == pytest.approx(100, abs=12)
+
+
+def striped_photo(classes):
+    image = np.full((*SIZE, 3), 100, np.uint8)
+    image[:, np.arange(SIZE[1]) % 16 < 8] = 140
+    return Photo(image, classes)
+
+
+def with_trees(columns):
+    classes = plain_street()
+    classes[15:38, :columns] = TREE
+    return classes
+
+
+def test_a_scrap_of_a_class_gives_neither_its_color_nor_its_texture():
+    footage = Photo(np.where(with_trees(3)[..., None] == TREE, 0, gray_photo(120).image), with_trees(3))
+    backed = library_of([footage], fallback=library_of([striped_photo(with_trees(100))]))
+    leaves = Canvas(backed).step(with_trees(60)).image[22:32, 5:50]
+    assert leaves.mean() == pytest.approx(120, abs=15)
+    assert leaves.std() > 8
+
+
+@pytest.mark.parametrize(("is_trusted", "is_own"), [(False, False), (True, True)], ids=["a drive", "a data set"])
+def test_only_a_data_set_keeps_its_own_road(is_trusted, is_own):
+    backed = library_of([gray_photo()]).backed_by(library_of([striped_photo(plain_street())]), is_trusted=is_trusted)
+    offsets = np.array([[0.0, 0.2], [0.1, 0.25]])
+    retrieval = Retrieval(backed, geometries([plain_street()])[0], seed=0)
+    photo, _ = retrieval.surface(ROAD, offsets, np.full(2, ROAD, np.uint8), 0.2, [])
+    assert backed.is_fallback_photo[photo] != is_own
+
+
+def test_a_known_horizon_is_kept():
+    assert library_of([replace(gray_photo(), horizon=0.1)]).photos.vanishing_points[:, 1] == pytest.approx([0.1, 0.1])
 
 
 def test_objects_of_the_fallback_take_the_brightness_hue_and_haze_of_the_footage():

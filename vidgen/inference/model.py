@@ -359,7 +359,7 @@ class Model:
         assert included.library is not None
         if self.facts.num_past_frames:
             return StreetParts(self.library.backed_by(included.library), own)
-        library = self.library.backed_by(included.library, trusts_objects=True)
+        library = self.library.backed_by(included.library, is_trusted=True)
         return StreetParts(library, StreetNetwork(included.facts, included.backend), retoucher=own)
 
     @property

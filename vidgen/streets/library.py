@@ -22,6 +22,7 @@ from vidgen.streets.roles import OBJECTS, Role, is_kind_of, roles_of
 
 _NO_CLASS = 255
 _MIN_LABELED_SHARE = 2 / 3
+_MIN_SHOWN_SHARE = 0.01
 _OUTLINE_BLUR_PX = 0.7
 _DECODED_PHOTOS, _DECODED_OBJECTS = 32, 256
 """How many are kept in memory."""
@@ -46,7 +47,7 @@ class Library:
 
     Args:
         fallback: a library, of any classes, for what this one lacks or shows badly.
-        trusts_objects: take no object from the fallback if this one has any of its class, as for a labeled data set.
+        is_trusted: always use its own road and objects, since they are sharp and well labeled, as in a data set.
 
     Attributes:
         photos, objects: their indices, with those of the fallback last.
@@ -66,17 +67,18 @@ class Library:
         where: str,
         fallback: Library | None = None,
         *,
-        trusts_objects: bool = False,
+        is_trusted: bool = False,
     ) -> None:
         self.content = content
         self.class_names = tuple(class_names)
         self.where = where
+        self.is_trusted = is_trusted
         self.roles = roles_of(class_names)
         self.file = LibraryFile(content, len(class_names), where)
         self._shelves = [_Shelf(self.file, np.arange(256, dtype=np.uint8), np.arange(len(self.file.objects)))]
         photos, objects = self.file.photos, self.file.objects
         if fallback is not None:
-            photos, objects = self._with_fallback(fallback, trusts_objects)
+            photos, objects = self._with_fallback(fallback)
         self.photos = photos.interleaved(photos.mirrored())
         self.objects = _in_photos(objects, 0).interleaved(_in_photos(objects.mirrored(), 1))
         self.is_fallback_photo = np.arange(len(self.photos)) >= 2 * len(self.file.photos)
@@ -90,9 +92,9 @@ class Library:
     def __len__(self) -> int:
         return len(self.photos)
 
-    def backed_by(self, fallback: Library, *, trusts_objects: bool = False) -> Library:
+    def backed_by(self, fallback: Library, *, is_trusted: bool = False) -> Library:
         """The same with a fallback."""
-        return Library(self.content, self.class_names, self.where, fallback, trusts_objects=trusts_objects)
+        return Library(self.content, self.class_names, self.where, fallback, is_trusted=is_trusted)
 
     def is_kind_of(self, *kinds: str) -> np.ndarray:
         """Whether each class is one of these, or a special case of one: bool [256]."""
@@ -131,15 +133,25 @@ class Library:
         counts[:, OUTSIDE] = 0
         return counts / counts.sum(axis=1, keepdims=True).clip(min=1)
 
+    @functools.cached_property
+    def own_shares(self) -> np.ndarray:
+        """The largest share of each class in one of its own photos, [256]."""
+        return self.shares[~self.is_fallback_photo].max(axis=0)
+
+    @property
+    def shows_well(self) -> np.ndarray:
+        """Whether its own photos have more than a scrap of each class, bool [256]."""
+        return self.own_shares >= _MIN_SHOWN_SHARE
+
     @property
     def is_labeled(self) -> np.ndarray:
         """Whether most of each photo has a class, bool [N]."""
         return self.shares[:, self.roles != Role.VOID].sum(axis=1) >= _MIN_LABELED_SHARE
 
-    def _with_fallback(self, fallback: Library, trusts_objects: bool) -> tuple[PhotoIndex, ObjectIndex]:
+    def _with_fallback(self, fallback: Library) -> tuple[PhotoIndex, ObjectIndex]:
         relabeling = _relabeling(fallback.class_names, self.class_names)
         theirs = fallback.file
-        unwanted = [_NO_CLASS, *(np.unique(self.file.objects.labels) if trusts_objects else ())]
+        unwanted = [_NO_CLASS, *(np.unique(self.file.objects.labels) if self.is_trusted else ())]
         usable = np.flatnonzero(~np.isin(relabeling[theirs.objects.labels], unwanted))
         self._shelves.append(_Shelf(theirs, relabeling, usable))
         objects = theirs.objects.rows(usable)

@@ -65,7 +65,8 @@ class Light:
             gain = self._gain_between(self._colors - black, their_colors - their_black)
             offset = black - gain * their_black
             self._from_fallback = np.column_stack([np.diag(gain), offset])
-            self._colors = np.where(np.isnan(self._colors), (gain * their_colors + offset).clip(0, 255), self._colors)
+            is_theirs = np.isnan(self._colors) | (~library.shows_well[: len(their_colors), None] & np.isfinite(their_colors))
+            self._colors = np.where(is_theirs, (gain * their_colors + offset).clip(0, 255), self._colors)
 
     def color(self, label: int) -> np.ndarray:
         """The mean color of a class, float32 [3] in 0..255; dark gray if no photo shows it."""
@@ -87,6 +88,7 @@ class Light:
         """The gain [3] that brings their colors of classes [K,3] to ours."""
         log_ratios = np.log(ours.clip(min=1) / theirs.clip(min=1))
         is_shared = np.isfinite(log_ratios).all(axis=1) & np.isin(self._library.roles[: len(ours)], PASSED)
+        is_shared &= self._library.shows_well[: len(ours)]
         is_road = is_shared & self._library.is_kind_of("road")[: len(ours)]
         brightness = log_ratios[is_shared].mean() if is_shared.any() else 0.0
         hue = log_ratios[is_road].mean(axis=0) if is_road.any() else np.zeros(3)

@@ -31,10 +31,12 @@ _MIRROR_COST = 0.2
 """Of the mirror image of a house, whose lettering would give it away."""
 _CLUTTER_COST = 4.0
 """Of edges across the ground: a crosswalk or a shadow would be repeated all along the road."""
-_FALLBACK_WALL_COST, _FALLBACK_COST = 0.35, 2.0
-"""Of the fallback's photos. Any patch of ground, leaves or sky can be repeated, but a scrap of a house cannot."""
-_MIN_SHOWN_SHARE = 0.01
-"""Of a photo. A class that covers less in all of them comes from the fallback."""
+_SCRAP_COST, _AMPLE_SHARE = 1.0, 0.05
+"""Of a photo that has much less than this share of the class. Its texture would be one flat color."""
+_FALLBACK_COST = 2.0
+"""Of the fallback's photos, for a class that the library's own show."""
+_TOWN_SHARES = (0.03, 0.4)
+"""Of the photo with the most wall, between which that cost sets in. Leaves can be repeated, but a scrap of a house cannot."""
 _EXCLUDED_COST = 10.0
 _VARIETY = 0.02
 """Deviation of the seeded noise on all costs."""
@@ -113,8 +115,8 @@ class Retrieval:
         library, role = self.library, self.library.roles[label]
         lacks_class = np.isnan(library.photos.colors[:, label, 0])
         costs = self.photo_costs + self._noise(len(library)) + lacks_class
-        if library.shares[~library.is_fallback_photo, label].max() >= _MIN_SHOWN_SHARE:
-            costs += library.is_fallback_photo * (_FALLBACK_WALL_COST if role == Role.WALL else _FALLBACK_COST)
+        costs += _SCRAP_COST * (1 - library.shares[:, label] / _AMPLE_SHARE).clip(min=0)
+        costs += self._fallback_cost(label) * library.is_fallback_photo
         if role == Role.WALL:
             costs[1::2] += _MIRROR_COST
         if role == Role.GROUND:
@@ -124,6 +126,14 @@ class Retrieval:
             uses = np.bincount(np.array(in_view, int) // 2, minlength=len(library) // 2)
             costs += _REPEAT_COST * uses.repeat(2)
         return costs
+
+    def _fallback_cost(self, label: int) -> float:
+        library = self.library
+        if library.is_kind_of("road")[label] and not library.is_trusted:
+            return -_FALLBACK_COST  # a dash camera blurs the road, and its stains would be repeated
+        if library.roles[label] == Role.WALL:
+            return float(np.interp(library.own_shares[label], _TOWN_SHARES, (0, _FALLBACK_COST)))
+        return _FALLBACK_COST if library.shows_well[label] else 0.0
 
     def _scale_errors(self, maps: np.ndarray, offset_x: float, disparity: float) -> np.ndarray:
         """|log| of the size that each photo's house gets under each map, relative to a house at that disparity: [maps,N]."""

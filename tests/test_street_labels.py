@@ -274,6 +274,9 @@ def test_while_the_vehicle_stands_only_what_the_head_sees_in_most_stills_is_fixe
 def test_a_street_has_road_below_and_a_horizon() -> None:
     classes = drawn(0, has_hood=True)[1]
     assert shows_street(labels_of(classes))
+    tilted_up = np.full(SIZE, BUILDING)
+    tilted_up[-SIZE[0] // 8 :, : SIZE[1] // 4] = ROAD
+    assert shows_street(labels_of(tilted_up))
     assert not shows_street(labels_of(np.where(classes == ROAD, BUILDING, classes)))
     assert not shows_street(labels_of(np.full(SIZE, ROAD)))
     assert not shows_street(labels_of(np.full(SIZE, EGO_VEHICLE)))
@@ -349,7 +352,8 @@ def test_a_drive_of_cityscapes_is_labeled(data_root: Path, tmp_path: Path, capsy
 @pytest.mark.long
 @pytest.mark.usefixtures("real_weights")
 @pytest.mark.parametrize(
-    ("name", "is_street"), [("video/drive.mp4", True), ("video/cars.mp4", False), ("rivers/00986_00000.mp4", False)]
+    ("name", "is_street"),
+    [("video/drive.mp4", True), ("roads/town/0028.mp4", True), ("video/cars.mp4", False), ("rivers/00986_00000.mp4", False)],
 )
 def test_real_streets_are_told_from_other_footage(name: str, is_street: bool, data_root: Path) -> None:
     assert shows_street(StreetLabeler().still(open_source(data_root / name).read(0, 1)[0].pixels)) == is_street

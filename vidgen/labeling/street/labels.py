@@ -9,8 +9,8 @@ import numpy as np
 from vidgen.imaging.areas import FIRST_OBJECT
 from vidgen.labeling.street.classes import EGO_VEHICLE, LANE_MARKING, ROAD
 
-_LEAST_ROAD = 0.1
-"""Share of the lower half of an image, without the hood, that is road even behind a truck."""
+_LOWEST, _LEAST_ROAD = 0.2, 0.1
+"""Of the lowest fifth of an image without the hood, a tenth is road, even behind a truck or if the camera is tilted up."""
 _MOST_HIGH_ROAD = 0.25
 """Share of the top quarter; there is more if the camera looks down on a road."""
 
@@ -44,6 +44,7 @@ def shows_street(labels: StreetLabels) -> bool:
     """Whether an image shows a street as seen from a vehicle: there is road below, and it ends at a horizon."""
     height = len(labels.classes)
     road = np.isin(labels.classes, (ROAD, LANE_MARKING))
-    below = np.s_[height // 2 :]
-    has_road = road[below].sum() > _LEAST_ROAD * np.count_nonzero(labels.classes[below] != EGO_VEHICLE)
+    outdoors = road[labels.classes != EGO_VEHICLE]  # from the top down
+    lowest = outdoors[int((1 - _LOWEST) * len(outdoors)) :]
+    has_road = lowest.sum() > _LEAST_ROAD * len(lowest)
     return bool(has_road and road[: height // 4 + 1].mean() < _MOST_HIGH_ROAD)

@@ -22,8 +22,10 @@ from vidgen.media import images, paths
 from vidgen.media.frames import files_read, list_sources, open_source
 from vidgen.media.label_names import nearest_classes
 from vidgen.media.labels import LabelTable
+from vidgen.media.sampling import spread_over
 from vidgen.media.sources import ImageSource
 from vidgen.streets import library_file
+from vidgen.streets.leveling import leveled
 from vidgen.streets.library import Library
 from vidgen.streets.library_file import Photo
 from vidgen.streets.roles import Role, roles_of
@@ -127,7 +129,7 @@ def _photos(clips: list[Path], table: LabelTable) -> Iterator[Photo]:
     """The labeled stills of all clips."""
     from vidgen.labeling import street
 
-    chosen = [clips[index] for index in _spread(len(clips), _MAX_STILLS)]
+    chosen = spread_over(clips, _MAX_STILLS)
     stills = [(clip, _stills(clip, min(_STILLS_PER_CLIP, _MAX_STILLS // len(chosen)))) for clip in chosen]
     labeler, classes = street.StreetLabeler(), _usable_classes(street.TABLE, table)
     for clip, images_of_clip in stills:
@@ -156,7 +158,7 @@ def _usable_classes(found: LabelTable, wanted: LabelTable) -> np.ndarray:
 def _stills(clip: Path, count: int) -> list[np.ndarray]:
     """Frames from all over a clip, or photos from all over a folder, whose sizes may differ."""
     source = open_source(clip)
-    chosen = _spread(source.count(), count)
+    chosen = spread_over(range(source.count()), count)
     if isinstance(source, ImageSource):
         found = (images.read_image(source.paths[index]) for index in chosen)
     else:
@@ -170,9 +172,3 @@ def _at_useful_size(image: np.ndarray, name: str) -> np.ndarray:
         raise InputError(f"{name}: is {width}x{height}; a street needs stills of at least {_MIN_HEIGHT_PX} rows")
     factor = (_MAX_PIXELS / (height * width)) ** 0.5
     return image if factor >= 1 else resize_image(image, (round(factor * height), round(factor * width)))
-
-
-def _spread(total: int, count: int) -> list[int]:
-    """The middles of up to `count` equal parts."""
-    count = min(count, total)
-    return [(2 * part + 1) * total // (2 * count) for part in range(count)]

@@ -5,7 +5,7 @@ from __future__ import annotations
 import functools
 import logging
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
@@ -27,6 +27,7 @@ from vidgen.labeling.street.network import work_size
 from vidgen.labeling.writing import LabeledFrame, label_files
 from vidgen.media.frames import FrameSource, sidecar_path
 from vidgen.media.places import table_path
+from vidgen.media.sampling import spread_over
 
 log = logging.getLogger(__name__)
 
@@ -72,14 +73,14 @@ class Drive:
     def _labeled_stills(self, frames: range) -> tuple[list[np.ndarray], list[StreetLabels]]:
         """Stills from all over some frames, at the work size, and their labels."""
         size = work_size(self.source.size)
-        images = [resize_image(self.source.read(index, index + 1)[0].pixels, size) for index in _spread(frames)]
+        images = [resize_image(self.source.read(index, index + 1)[0].pixels, size) for index in spread_over(frames, NUM_STILLS)]
         stills = progress.follow(images, f"looking at stills of {self.source.name}", len(images))
         return images, [self._labeler.still(image) for image in stills]
 
     def _check_is_drive(self) -> None:
         frames = range(self.source.count())
         _, labels = self._stills(frames)
-        others = [index for index, one in zip(_spread(frames), labels, strict=True) if not shows_street(one)]
+        others = [index for index, one in zip(spread_over(frames, NUM_STILLS), labels, strict=True) if not shows_street(one)]
         if len(others) == len(labels):
             raise InputError(
                 f"{self.source.name}: shows no street; expected a road ahead, as seen from a vehicle",
@@ -88,12 +89,6 @@ class Drive:
         if others:
             names = ", ".join(frame_label(self.source, index) for index in others)
             log.warning("%s: no street is seen around frame %s; expect wrong labels there", self.source.name, names)
-
-
-def _spread(frames: range) -> Sequence[int]:
-    """The middles of equal parts; a clip may begin and end in black."""
-    count = min(NUM_STILLS, len(frames))
-    return [frames[(2 * part + 1) * len(frames) // (2 * count)] for part in range(count)]
 
 
 def save(

@@ -8,6 +8,7 @@ import json
 import logging
 from collections.abc import Iterator, Sequence
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import numpy as np
 
@@ -30,6 +31,9 @@ from vidgen.streets.library import Library
 from vidgen.streets.library_file import Photo
 from vidgen.streets.roles import Role, roles_of
 from vidgen.weights.checkpoints import shipped
+
+if TYPE_CHECKING:
+    from vidgen.labeling.street import StreetLabels
 
 log = logging.getLogger(__name__)
 
@@ -140,12 +144,20 @@ def _photos(clips: list[Path], table: LabelTable) -> Iterator[Photo]:
         if not streets:
             raise InputError(f"{name}: shows no street; expected a road ahead, as seen from a vehicle")
         for _, of_one_camera in itertools.groupby(streets, key=lambda pair: pair[0].shape):
-            images_of_camera, labels_of_camera = zip(*of_one_camera, strict=True)
-            fixed = street.find_fixed(images_of_camera, labels_of_camera)
-            fixed = grown(fixed, _FIXED_MARGIN * len(fixed))
-            for image, labels in zip(images_of_camera, labels_of_camera, strict=True):
-                is_usable = ~fixed & (labels.confidence >= _MIN_CONFIDENCE)
-                yield Photo(image, np.where(is_usable, classes[labels.classes], np.uint8(_NO_CLASS)), labels.instance_ids())
+            yield from leveled(_usable_parts(list(of_one_camera), classes), roles_of(table.names))
+
+
+def _usable_parts(stills: list[tuple[np.ndarray, StreetLabels]], classes: np.ndarray) -> list[Photo]:
+    """The stills of one camera, without a class where the labeler is unsure, and on what is fixed to the camera."""
+    from vidgen.labeling.street import find_fixed
+
+    fixed = find_fixed(*zip(*stills, strict=True))
+    fixed = grown(fixed, _FIXED_MARGIN * len(fixed))
+    photos = []
+    for image, labels in stills:
+        is_usable = ~fixed & (labels.confidence >= _MIN_CONFIDENCE)
+        photos.append(Photo(image, np.where(is_usable, classes[labels.classes], np.uint8(_NO_CLASS)), labels.instance_ids()))
+    return photos
 
 
 def _usable_classes(found: LabelTable, wanted: LabelTable) -> np.ndarray:

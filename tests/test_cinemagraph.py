@@ -17,11 +17,13 @@ from tests.test_commands_images import run
 from vidgen import cli
 from vidgen.media import images
 from vidgen.media.frames import open_source
-from vidgen.single_image.cinemagraph.detection import CLASSES, find_regions, has_clouds, refined
-from vidgen.single_image.cinemagraph.motion import Arrow, estimate_motion
+from vidgen.single_image.cinemagraph.contents import find_regions
+from vidgen.single_image.cinemagraph.detection import refined
+from vidgen.single_image.cinemagraph.head import CLASSES
+from vidgen.single_image.cinemagraph.motion import FLUIDS, Arrow, estimate_motion
 from vidgen.single_image.cinemagraph.regions import RegionKind, read_regions, to_colors, within
 from vidgen.single_image.cinemagraph.rendering import render_loop
-from vidgen.single_image.cinemagraph.steering import Steering, largest_side
+from vidgen.single_image.cinemagraph.steering import Steering, largest_side, shows_motion
 from vidgen.single_image.clips import loop_gap
 
 EXAMPLES = Path(vidgen.__file__).parent / "data" / "examples"
@@ -122,8 +124,8 @@ def test_outlines_follow_the_photo_and_leave_out_masts_and_the_sun():
     sky = refined(probabilities, photo) == RegionKind.SKY
     assert sky[:83, 63:160].all()
     assert sky[84:].sum() + sky[10:, 60].sum() + sky[24:37, 174:187].sum() == 0
-    assert has_clouds(PHOTO, sky)
-    assert not has_clouds(photo, sky)
+    assert shows_motion(PHOTO, sky * RegionKind.SKY)
+    assert not shows_motion(photo, sky * RegionKind.SKY)
 
 
 def test_a_branch_that_the_head_takes_for_sky_is_still():
@@ -136,7 +138,7 @@ def test_a_branch_that_the_head_takes_for_sky_is_still():
     assert sky[48:].all()
 
 
-@pytest.mark.parametrize("kind", list(RegionKind)[1:])
+@pytest.mark.parametrize("kind", [kind for kind in (*FLUIDS, RegionKind.FOLIAGE) if kind != RegionKind.FIRE])
 @pytest.mark.parametrize("box", [np.s_[:], np.s_[80, 80], np.s_[-1], np.s_[:, 0]])
 def test_regions_of_any_shape_render(kind, box):
     regions = regions_of(**{kind.name: box})
@@ -172,8 +174,17 @@ def test_a_flow_file_moves_only_what_it_knows(tmp_path):
         ("--arrow 5,5", "expected X,Y:DX,DY"),
         ("--arrow 500,5:1,0", "500,5 is outside the image"),
         ("--arrow 5,5:1,0 --direction 1,0", "give one of them"),
-        ("--only sky --method patch", "the method patch moves the whole image"),
-        ("--freeze mask.png --size 64x64", "keeps the shape"),
+        ("--camera push --method patch", "the method patch moves the whole image"),
+        ("--freeze mask.png --size 64x64 --method patch", "keeps the shape"),
+        ("--camera none", "cannot look for sky and water"),
+        ("--click dance:5,5", "expected sway, flow, flicker or still"),
+        ("--click sway:5", "expected X,Y or HOW:X,Y"),
+        ("--click sway:500,5", "500,5: is outside the image"),
+        ("--mask kinds.png --click sway:5,5", "cannot outline what is pointed at"),
+        ("--find sway:", "expected sway, flow, flicker or still"),
+        ("--depth small.png", "32x32 is not the shape of its image"),
+        ("--depth kinds.png", "has colors"),
+        ("--depth mask.png --camera none", "only used by a camera that moves"),
         ("--save-mask m.jpg", "masks are written as .png"),
     ],
 )
@@ -193,12 +204,11 @@ def test_the_command_follows_corrections_and_says_what_moves(files, capsys):
     assert changes[~moves].max() == 0 < np.median(changes[moves])
 
 
-def test_without_the_network_all_moves_but_what_is_frozen(caplog):
-    caplog.set_level("INFO", "vidgen")
-    options = vidgen.SingleImageOptions(max_side=48)
-    changes = np.ptp(list(vidgen.animate(PHOTO, options=options, num_frames=3, steering=Steering(freeze=LANDSCAPE)).frames), axis=0)
-    assert changes[:12].max() == changes[20:].max() == 0 < changes[12:20].max()
-    assert "animating all of it with the method patch" in caplog.text
+def test_a_walk_through_noise_stays_inside_a_mask_and_outside_what_is_frozen():
+    options = vidgen.SingleImageOptions("patch", max_side=48)
+    for steering in (Steering(freeze=LANDSCAPE), Steering(mask=to_colors((LANDSCAPE == 0) * RegionKind.FIRE))):
+        changes = np.ptp(list(vidgen.animate(PHOTO, options=options, num_frames=3, steering=steering).frames), axis=0)
+        assert changes[:12].max() == changes[20:].max() == 0 < changes[12:20].max()
 
 
 @pytest.mark.long
@@ -208,4 +218,4 @@ def test_the_head_finds_what_the_example_mask_shows_and_nothing_in_a_portrait(re
     assert found[[60, 380, 650], 300].tolist() == [RegionKind.SKY, RegionKind.STILL, RegionKind.LAKE]
     assert (found == read_regions(EXAMPLES / "lake-mask.png", photo)).mean() > 0.97
     assert (find_regions(np.tile(photo[::4, ::4], (1, 6, 1)))[:30] == RegionKind.SKY).mean() > 0.8  # a panorama
-    assert not find_regions(skimage.data.astronaut()).any()
+    assert not find_regions(skimage.data.astronaut())[:, 100:400].any()

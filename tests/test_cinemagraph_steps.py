@@ -4,9 +4,9 @@ import numpy as np
 import pytest
 
 from vidgen.single_image.cinemagraph.detection import snapped
+from vidgen.single_image.cinemagraph.fluids import Streamlines, dissolved, random_waves
 from vidgen.single_image.cinemagraph.grids import coordinates, smoothed
 from vidgen.single_image.cinemagraph.motion import Arrow, along_arrows, guided, nearness, structure_tensor
-from vidgen.single_image.cinemagraph.rendering import Streamlines, dissolved, random_waves
 
 
 def test_smoothing_is_the_same_on_any_grid():

@@ -19,6 +19,8 @@ if TYPE_CHECKING:
     from vidgen.single_image.cinemagraph.steering import Steering
     from vidgen.single_image.options import Purpose
 
+_MOVEMENTS = ("sway", "flow", "flicker", "still")
+
 
 def _pair(text: str, expected: str = "X,Y, such as 2,0 for two pixels to the right in a frame") -> tuple[float, float]:
     try:
@@ -36,15 +38,31 @@ def _arrow(text: str) -> tuple[float, float, float, float]:
     return *_pair(place, expected), *_pair(step, expected)
 
 
+def _word(text: str) -> tuple[str, str]:
+    """What is pointed at, and its movement."""
+    movement, colon, what = text.partition(":")
+    if not colon:
+        movement, what = "auto", text
+    if (colon and movement not in _MOVEMENTS) or not what.strip():
+        raise ValueError(f"expected {', '.join(_MOVEMENTS[:-1])} or {_MOVEMENTS[-1]}, then a colon and what moves so")
+    return what.strip(), movement
+
+
+def _click(text: str) -> tuple[tuple[float, float], str]:
+    place, movement = _word(text)
+    return _pair(place, "X,Y or HOW:X,Y, such as sway:320,200"), movement
+
+
 class Animate(Shaped, OneImage, ClipTask):
     """Animate a still image, or extend a short clip.
 
-    In a photo, sky, water and smoke move in a loop, and the rest does not change. Other images move as a whole, as in SinGAN.
+    In a photo, sky and water flow, plants and flags sway and flames flicker in a loop; if none would show, the camera moves.
     From a clip: a new clip of any length in its style.
     """
 
     examples = (
         "vidgen animate lake.jpg -o lake.mp4 --loop\n"
+        "vidgen animate lake.jpg -o push.mp4 --loop --camera push --aspect 9:16\n"
         "vidgen animate clip.mp4 -o longer.mp4 --num-frames 200"
         "\nvidgen animate painting.png --mask mask.png --direction 1.5,0 -o river.mp4"
     )
@@ -55,15 +73,23 @@ class Animate(Shaped, OneImage, ClipTask):
     """Video (.mp4 .webm .mkv .gif .apng .webp), or folder of PNG files.  [default: an .mp4 next to SOURCE]"""
     open_: Open = False
     num_frames: Annotated[int, Field(ge=1, le=2000)] | None = None
-    """Number of frames.  [default: 72 for sky and water, else 48, or the length of the clip]"""
+    """Number of frames.  [default: 72, or 48 with a --method, or the length of the clip]"""
     fps: Annotated[float, Field(ge=1, le=120)] | None = None
-    """Frame rate for a still image.  [default: 24 for sky and water, else 12]"""
+    """Frame rate for a still image.  [default: 24, or 12 with a --method]"""
     loop: bool = False
-    """Make it loop seamlessly; sky and water always do."""
+    """Make it loop seamlessly; without a --method, a photo always does."""
     method: Literal["auto", "patch", "fast", "consingan", "singan"] = "auto"
-    """auto: move sky and water, else patch; patch: nearest patches; fast: small SinGAN; consingan, singan: as published."""
-    only: tuple[Literal["sky", "water", "smoke"], ...] = ()
+    """auto: only what can move; patch: nearest patches; fast: small SinGAN; consingan, singan: as published."""
+    only: tuple[Literal["sky", "water", "smoke", "fire", "plants", "cloth", "lightning"], ...] = ()
     """Move only this; can be repeated."""
+    camera: Literal["auto", "push", "pan", "orbit", "none"] = "auto"
+    """Move the camera, with parallax; auto: if nothing else would visibly move."""
+    depth: Annotated[Path | None, Option("IMAGE", several="each")] = None
+    """Depth map for the camera, in which near is bright."""
+    click: Annotated[tuple[Annotated[str, AfterValidator(lambda text: _click(text) and text)], ...], Option("[HOW:]X,Y")] = ()
+    """Move what is at X,Y; HOW is sway, flow, flicker or still. Can be repeated."""
+    find: Annotated[tuple[Annotated[str, AfterValidator(lambda text: _word(text) and text)], ...], Option("[HOW:]WORD")] = ()
+    """Move what a word names, such as sway:curtain. Can be repeated."""
     arrow: Annotated[tuple[Annotated[str, AfterValidator(lambda text: _arrow(text) and text)], ...], Option("X,Y:DX,DY")] = ()
     """Move what is at X,Y by DX,DY pixels per frame; can be repeated."""
     mask: Annotated[Path | None, Option("IMAGE", several="each")] = None
@@ -97,17 +123,26 @@ class Animate(Shaped, OneImage, ClipTask):
         directions = [f"`{name}`" for name in ("arrow", "direction", "flow") if getattr(self, name)]
         if len(directions) > 1:
             raise ConfigError(f"{' and '.join(directions)}: give one of them")
-        for name in () if self.method == "auto" or self.direction or self.flow else ("only", "arrow", "mask", "save_mask"):
-            if getattr(self, name):
-                raise ConfigError(f"`{name}`: the method {self.method} moves the whole image", hint="leave out `method`")
-        if self.dry_run and (directions or self.mask or self.only):
+        moves_camera = self.camera not in ("auto", "none")
+        if self.method != "auto" and not (self.direction or self.flow):
+            for name, value in {
+                "arrow": self.arrow,
+                "save_mask": self.save_mask,
+                "camera": moves_camera,
+                "depth": self.depth,
+            }.items():
+                if value:
+                    raise ConfigError(f"`{name}`: the method {self.method} moves the whole image", hint="leave out `method`")
+        if self.dry_run and (directions or self.mask or self.only or self.click or self.find or self.depth or moves_camera):
             raise ConfigError("`dry_run`: nothing is trained for what flows")
 
     def _steering(self) -> Steering:
         from vidgen.single_image.cinemagraph.steering import Steering
 
         velocity = _pair(self.direction) if self.direction else self.flow
-        return Steering(self.only, self.mask, self.freeze, [_arrow(text) for text in self.arrow], velocity)
+        arrows = [_arrow(text) for text in self.arrow]
+        pointers: list[tuple[tuple[float, float] | str, str]] = [*map(_word, self.find), *map(_click, self.click)]
+        return Steering(self.only, self.mask, self.freeze, arrows, velocity, pointers, self.camera, self.depth)
 
     def placed(self) -> Animate:
         """Set the default output, next to the input."""
@@ -181,7 +216,8 @@ class Animate(Shaped, OneImage, ClipTask):
             return values
         if self.save_mask is not None:
             images.write_png(self.save_mask, to_colors(resize_regions(motion.regions, read_image(self.clip).size)))
-        return {**values, "method": "flow", "description": motion.description}
+        camera = "none" if motion.camera is None else motion.camera.path
+        return {**values, "method": "flow", "camera": camera, "description": motion.description}
 
 
 def animate_each(inputs: Sequence[str], out: str | None = None, **options: Any) -> dict[str, Any]:

@@ -55,7 +55,7 @@ class Shaped(Task):
     size: Annotated[Annotated[str, pydantic.AfterValidator(_size)] | None, Option("WxH")] = None
     """Output size (WxH)."""
     aspect: Annotated[Annotated[str, pydantic.AfterValidator(_aspect)] | None, Option("W:H")] = None
-    """Output aspect ratio, keeping the original area."""
+    """Output aspect ratio, keeping the original area; a photo's loop is cropped."""
 
     def shape(self) -> Shape:
         """The options as a `Shape`.

@@ -122,7 +122,8 @@ def read_image(source: Path | str | np.ndarray | InputImage) -> InputImage:
         image = InputImage(*images.read_with_opacity(path), paths.display(path))
     else:
         image = InputImage(open_source(path).read(0, 1)[0].pixels, None, paths.display(path))
-        log.info("%s: using the first frame of the clip", image.name)
+        if not images.is_still(path):
+            log.info("%s: using the first frame of the clip", image.name)
     check_size(image.size, image.name)
     return image
 

@@ -20,7 +20,7 @@ import numpy as np
 
 from vidgen.errors import ConfigError, InputError
 from vidgen.imaging.conditions import resize_image
-from vidgen.media import paths, video
+from vidgen.media import images, paths, video
 from vidgen.media.frames import FrameSource, open_sink, open_source
 from vidgen.media.masks import read_mask
 from vidgen.media.video import Quality
@@ -28,8 +28,11 @@ from vidgen.networks import patches
 from vidgen.single_image import training
 from vidgen.single_image.budget import TrainingPlan
 from vidgen.single_image.cinemagraph import rendering
+from vidgen.single_image.cinemagraph.contents import PhotoContents
+from vidgen.single_image.cinemagraph.framing import Framing, frame_around, largest_crop
 from vidgen.single_image.cinemagraph.motion import PhotoMotion
-from vidgen.single_image.cinemagraph.steering import NothingFoundError, Steering, largest_side, steered_motion
+from vidgen.single_image.cinemagraph.regions import resize_regions
+from vidgen.single_image.cinemagraph.steering import Steering, largest_side, steered_motion, steered_regions
 from vidgen.single_image.clips import at_side, clip_variation
 from vidgen.single_image.images import MAX_SIDE, InputImage, check_size, difference_mask, frozen, read_image, size_text
 from vidgen.single_image.models import Patches, SingleImageModel, Trained
@@ -41,6 +44,8 @@ PictureLike = Path | str | np.ndarray | InputImage
 DEFAULT, DEFAULT_WALK, NO_STEERING = SingleImageOptions(), Walk(), Steering()
 IMAGE_RATE = Fraction(12)
 """Frames per second of a walk through noise."""
+_MIN_WORKING_SIDE = 640
+"""A photo is not made smaller than this for a small loop, or thin things would be lost in it."""
 _CLIP_VOXELS = 1_500_000
 _CLIP_SIDES = (160, 320)
 """Total pixels of all frames when matching clips (about 20 CPU seconds per million), and limits of the longer side."""
@@ -55,7 +60,7 @@ class Animation:
         frame_rate: frames per second.
         original: the source: the image, or the frames of the clip; uint8 [H,W,3] each, at one size.
         num_frames: how many there will be.
-        motion: if sky or water flow: their `regions`, `velocity` and `description`.
+        motion: for the loop of a photo: its `regions`, `velocity`, `camera` and `description`; None for other methods.
     """
 
     frames: Iterator[np.ndarray]
@@ -113,8 +118,8 @@ def animate(
 ) -> Animation:
     """Animate a still image, or make a new clip from a short one.
 
-    Sky, water and smoke flow in a loop, and the rest stays still. Other images get SinGAN's walk through noise, as do all if
-    `options` names a method or `walk` sets its parameters.
+    In a photo, fluids flow, plants and flags sway and flames flicker in a loop, and all else is rigid. If none of that would show,
+    the camera moves. If `options` names a method or `walk` sets its parameters, the image gets SinGAN's walk through noise instead.
 
     Example:
         >>> vidgen.animate("photo.jpg", loop=True).save("photo.gif")  # doctest: +SKIP
@@ -123,7 +128,7 @@ def animate(
         source: an image, or the path of a video or of a folder of frames.
         walk: the motion; for a clip, only length, loop and shape are used.
         loop, num_frames, motion: override those of `walk`.
-        frame_rate: by default 24 for sky and water, and 12 for a walk; a clip keeps its frame rate.
+        frame_rate: by default 24 for the loop of a photo, and 12 for a walk; a clip keeps its frame rate.
         allow_truncated: use the available frames of a truncated clip.
         steering: corrections to what moves in an image, and how.
 
@@ -133,9 +138,7 @@ def animate(
     """
     changes = {"loop": loop, "num_frames": num_frames, "motion": motion}
     walk = replace(walk, **{name: value for name, value in changes.items() if value is not None})  # type: ignore[arg-type]
-    is_steered = steering.needs_flow or steering.freeze is not None
-    if is_steered and walk.shape != Shape():
-        raise ConfigError("`size` and `aspect`: with masks or arrows, an animation keeps the shape of its image")
+    is_steered = steering.needs_flow or steering.chooses_regions or steering.freeze is not None
     if is_clip(source):
         if is_steered:
             raise ConfigError(f"{source} is a clip; only still images flow or have frozen parts")
@@ -150,28 +153,44 @@ def animate(
     image, rate = read_image(source), Fraction(frame_rate or 0).limit_denominator(1001)
     if image.opacity is not None:
         log.info("%s: transparent parts are shown on white", image.name)
-    if steering.needs_flow or (options.method == "auto" and not walk.needs_noise):
-        try:
-            return _cinemagraph(image, walk, options, steering, rate or Fraction(rendering.FRAME_RATE))
-        except NothingFoundError as error:
-            if steering.needs_flow:
-                raise
-            log.info("%s; animating all of it with the method patch", error)
-    still = None if steering.freeze is None else read_mask(steering.freeze, image.pixels, allow_empty=True)
+    is_walk = options.method != "auto" or (walk.needs_noise and not steering.chooses_regions)
+    if steering.needs_flow or not is_walk:
+        return _cinemagraph(image, walk, options, steering, rate or Fraction(rendering.FRAME_RATE))
+    if is_steered and walk.shape != Shape():
+        raise ConfigError("`size` and `aspect`: with masks, a walk through noise keeps the shape of its image")
+    still = _still_in_walk(image, steering)
     model = prepare(image, "animation", options)
     moving = model.animate(walk, seed=options.seed)
     moving = moving if still is None else frozen(moving, image, still)
     return Animation(moving, rate or IMAGE_RATE, [model.original.pixels], walk.length())
 
 
+def _still_in_walk(image: InputImage, steering: Steering) -> np.ndarray | None:
+    """What a walk through noise leaves as it is, bool [H,W]: all that is frozen, or outside the chosen regions."""
+    still = None if steering.freeze is None else read_mask(steering.freeze, image.pixels, allow_empty=True)
+    if not steering.chooses_regions:
+        return still
+    photo = image.downscaled(largest_side(image.size), quiet=True)
+    outside = resize_regions(steered_regions(image, photo, steering, PhotoContents(photo.pixels)), image.size) == 0
+    return outside if still is None else outside | still
+
+
 def _cinemagraph(image: InputImage, walk: Walk, options: SingleImageOptions, steering: Steering, rate: Fraction) -> Animation:
-    photo = image.downscaled(options.max_side or largest_side(image.size), quiet=True)
-    motion = steered_motion(image, photo, steering, walk.motion)
-    if photo is not image:  # only now: if nothing flows, another size is used
-        log.info("%s: downscaled to %s from %s", image.name, size_text(photo.size), size_text(image.size))
+    side = options.max_side or largest_side(image.size)
+    size = walk.shape.of(image.size)
+    if walk.shape.size is not None:
+        height, width = walk.shape.size
+        needed_side = math.ceil(max(image.size) * max(height / image.size[0], width / image.size[1]))
+        side = min(side, max(needed_side, _MIN_WORKING_SIDE))
+    photo = image.downscaled(side, quiet=walk.shape.size is not None)
+    if walk.shape.size is None and walk.shape.aspect is not None:
+        size = largest_crop(photo.size, walk.shape.aspect)
+    contents = PhotoContents(photo.pixels)
+    motion = steered_motion(image, photo, steering, walk.motion, contents)
+    framing = Framing(np.s_[:, :], photo.size) if size is None else frame_around(contents.interest(motion.regions), size)
     num_frames = walk.length(rendering.NUM_FRAMES) if steering.velocity is None else walk.length()
     frames = rendering.render_loop(photo.pixels, motion, num_frames, seed=options.seed)
-    return Animation(frames, rate, [photo.pixels], num_frames, motion)
+    return Animation(map(framing.of, frames), rate, [framing.of(photo.pixels)], num_frames, motion)
 
 
 def sample(
@@ -275,7 +294,7 @@ def plan(source: PictureLike, purpose: Purpose, options: SingleImageOptions = DE
         return Plan("patch", tuple(patches.level_sizes((count, *work), min_frames=patches.CLIP_PATCH_FRAMES)))
     image = _at_work(read_image(source), purpose, options)
     if purpose == "animation" and options.method == "auto":
-        log.info("this plan is used if no sky, water or smoke is found; they need no training either")
+        log.info("this is the plan of the method patch; the loop of a photo needs no training either")
     if not options.trains:
         return Plan("patch", tuple(size[1:] for size in patches.level_sizes((1, *image.size))))
     trained = training.plan_training(image, purpose, options)
@@ -312,7 +331,8 @@ def is_clip(source: PictureLike) -> bool:
     if not isinstance(source, Path | str):
         return False
     path = Path(paths.split_cut(str(source))[0])
-    return video.is_video(path) or path.is_dir()
+    is_gif_of_one_frame = path.suffix.lower() == ".gif" and images.is_still(path)
+    return (video.is_video(path) and not is_gif_of_one_frame) or path.is_dir()
 
 
 def _at_work(image: InputImage, purpose: Purpose, options: SingleImageOptions) -> InputImage:

@@ -37,7 +37,7 @@ class SingleImageOptions:
 
     Attributes:
         method: "patch" uses the image's patches without training; "fast" trains SinGAN in minutes; "consingan" trains
-            ConSinGAN; "singan" trains SinGAN as published. "auto" is "patch", except that it animates sky and water by flow.
+            ConSinGAN; "singan" trains SinGAN as published. "auto" is "patch", except that it animates only what can move.
         budget_seconds: total time, including training, for methods that train; None trains the whole schedule.
         max_side: longer side of the working size in pixels; by default it depends on the method.
         model: run folder of a trained or new model; by default in the user's cache.
@@ -97,7 +97,7 @@ class Shape:
 
     Attributes:
         size: (height, width).
-        aspect: width over height, at the image's area.
+        aspect: width over height, at the image's area; the loop of a photo is cropped to it instead.
     """
 
     size: Size | None = None
@@ -128,7 +128,7 @@ class Walk:
     """A walk through noise around an image, which makes an animation.
 
     Attributes:
-        num_frames: number of frames; None for 48, or 72 if sky and water flow, or the length of a clip.
+        num_frames: number of frames; None for 48, or 72 for the loop of a photo, or the length of a clip.
         loop: whether the first frame follows the last.
         start_scale: the coarsest scale that moves; finer ones move less. None for automatic.
         alpha: how strongly the walk is pulled back to the image.
@@ -147,8 +147,8 @@ class Walk:
 
     @property
     def needs_noise(self) -> bool:
-        """Whether it sets something that flowing sky and water do not have."""
-        return self != Walk(self.num_frames, self.loop, motion=self.motion)
+        """Whether it sets something that only a walk through noise has."""
+        return self != Walk(self.num_frames, self.loop, shape=self.shape, motion=self.motion)
 
     def length(self, own: int = DEFAULT_FRAMES) -> int:
         """Number of frames, `own` by default."""

@@ -15,7 +15,7 @@ from fastapi.responses import Response
 from vidgen import progress
 from vidgen.media import images
 from vidgen.media.frames import open_sink
-from vidgen.single_image.cinemagraph.detection import find_regions
+from vidgen.single_image.cinemagraph.contents import find_regions
 from vidgen.single_image.cinemagraph.motion import Arrow, estimate_motion
 from vidgen.single_image.cinemagraph.regions import resize_regions, to_colors, within
 from vidgen.single_image.cinemagraph.rendering import FRAME_RATE, render_loop
@@ -43,7 +43,7 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
         with progress.shown_on(studio.foreground):
             regions = _regions(project, clip, (photo.shape[0], photo.shape[1]))
         if not regions.any():
-            return Response(headers={"X-Motion": "nothing moves yet; brush over what should, or save to animate the whole texture"})
+            return Response(headers={"X-Motion": "nothing moves yet; brush over what should, or save to move the camera"})
         motion = estimate_motion(photo, regions, _arrows(project, photo.shape[1] / clip.size[1]))
         rate = Fraction(FRAME_RATE, _PREVIEW_STEP)
         with tempfile.TemporaryDirectory() as folder:
@@ -59,7 +59,7 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
 
         def work(job: Job) -> None:
             with project.new_video() as out:
-                options = ["--method=patch"]
+                options = ["--camera=auto"]
                 if (regions := _regions(project, clip, clip.size)).any():
                     images.write_png(mask := out.with_suffix(".mask.png"), to_colors(regions))
                     options = [f"--mask={mask}", *(f"--arrow={a.x:f},{a.y:f}:{a.dx:f},{a.dy:f}" for a in _arrows(project, 1))]

@@ -1,1 +1,5 @@
-"""Loops in which the sky and water of a photo move. `detection` finds what moves, `motion` how, and `rendering` draws it."""
+"""Loops in which a photo comes to life.
+
+head -> contents (with detection, rigid) -> steering (with pointing, depth, motion) -> rendering -> framing
+what each patch shows, outlines             what moves, and how                        fluids, wind, swaying, flames, parallax
+"""

@@ -1,39 +1,25 @@
-"""Find sky, water and smoke: a linear head on the features of DINOv2, with outlines refined at the size of the photo."""
+"""Outline sky, water and smoke: what the head recognizes patch by patch is fitted to the colors of the photo."""
 
 from __future__ import annotations
 
-import math
-from pathlib import Path
-
 import cv2
 import numpy as np
-import safetensors.numpy
-import torch
 
 from vidgen.imaging.areas import connected_to
 from vidgen.imaging.conditions import resize_image
-from vidgen.imaging.masks import components, distance_to, grown
-from vidgen.imaging.pixels import to_tensor
+from vidgen.imaging.masks import components, distance_to, grown, without_small
 from vidgen.single_image.cinemagraph.grids import coordinates, extent, grid_size, sampled, smoothed
-from vidgen.single_image.cinemagraph.regions import SUBSTANCES, RegionKind, resize_regions
+from vidgen.single_image.cinemagraph.head import CLASSES, probability_of
+from vidgen.single_image.cinemagraph.regions import RegionKind, resize_regions
 from vidgen.single_image.images import resize_mask
-from vidgen.weights import hub
 
-CLASSES = ("still", "sky", "lake", "sea", "river", "fall", "smoke", "lightning")
-"""Outputs of the head; all but the last are kinds."""
-_NUM_PATCHES = 32
-"""Along the extent of the photo."""
-_MAX_ASPECT, _MAX_TILES = 3.5, 8
-"""DINOv2 recognizes little in wider images; each tile takes about a second."""
+_WATERS = ("lake", "sea", "river", "fall", "fountain")
+_FLUIDS = {RegionKind.SKY: ("sky",), RegionKind.LAKE: _WATERS, RegionKind.SMOKE: ("smoke",)}
+"""The classes of the head that share one outline."""
 _MIN_AREA = 0.01
 """Share of the photo below which a finding is more likely an error than the subject."""
 _CERTAIN = 0.8
 """Probability that a region must reach somewhere."""
-
-_CLOUD_CELLS = 32
-_CLOUD_LEVELS = 5
-"""Between neighboring cells, from which the sky has a cloud there."""
-_MIN_CLOUD_AREA = 0.01
 
 _OUTLINE_CELLS = 960
 _NUM_COLORS = 48
@@ -57,69 +43,62 @@ _SUN_LEVELS, _SUN_RANGE_LEVELS = 220, 10
 """Its least brightness, and how far it may be below the brightest place."""
 _GLOW_RADII = 2
 
+_SPRAY = 0.55
+"""Probability from which a place is part of a jet."""
+_SPRAY_SATURATIONS = (0.25, 0.5)
+"""Between these, spray becomes too colored for a fountain."""
+
+_MIN_PUDDLE_AREA = 0.002
 _WATER_CELLS = 240
 _WATER_REACH_EXTENTS = 0.04
+_RIVER_PRIOR = 3
+"""The head has seen many lakes and few rivers; its vote for a river counts so many times."""
 _FALL_SHARE = 0.8
-"""Of the probability of water, from which a place is a fall."""
-
-
-def find_regions(photo: np.ndarray) -> np.ndarray:
-    """The `RegionKind` of each pixel of a photo, uint8 [H,W,3] -> uint8 [H,W]. With lightning, all is still: bolts do not drift.
-
-    Raises:
-        CheckpointError: DINOv2 is not in the cache and cannot be downloaded.
-    """
-    head = safetensors.numpy.load(Path(__file__).with_name("head.safetensors").read_bytes())
-    scores = torch.from_numpy(features(photo) @ head["weight"].T + head["bias"])
-    return refined(scores.softmax(2).numpy(), photo)
-
-
-def has_clouds(photo: np.ndarray, sky: np.ndarray) -> bool:
-    """Whether the sky, bool [H,W], has enough contrast from left to right for a drift to show."""
-    size = grid_size(sky.shape, _CLOUD_CELLS)
-    inside = resize_mask(sky.astype(np.float32), size) > 0.999
-    steps = np.abs(np.diff(resize_mask(photo, size).astype(int), axis=1)).max(2)
-    return bool(((steps > _CLOUD_LEVELS) & inside[:, 1:] & inside[:, :-1]).mean() > _MIN_CLOUD_AREA)
-
-
-def features(photo: np.ndarray, num_patches: int = _NUM_PATCHES) -> np.ndarray:
-    """DINOv2's features of a photo, float32 [h,w,384], with about `num_patches` squared for it, or for each tile of a panorama."""
-    network = hub.load(hub.DINOV2)
-    num_tiles = min(_MAX_TILES, math.ceil(photo.shape[1] / photo.shape[0] / _MAX_ASPECT))
-    tiles = np.array_split(photo, num_tiles, axis=1)
-    height, width = (network.patch * max(2, round(side * num_patches / extent(tiles[0].shape))) for side in tiles[0].shape[:2])
-    with torch.inference_mode():
-        found = [network(to_tensor(resize_image(tile, (height, width)))[None])[0] for tile in tiles]
-    return torch.cat(found, 2).permute(1, 2, 0).numpy()
+"""Of the probability of water, from which a place is a fall or a fountain."""
 
 
 def refined(probabilities: np.ndarray, photo: np.ndarray) -> np.ndarray:
-    """Regions at the size of a photo from the probabilities of `CLASSES` on a coarse grid, [h,w,8]."""
+    """Sky, water and smoke at the size of a photo, uint8 [H,W] of `RegionKind`, from the head's probabilities, [h,w,K]."""
     size = photo.shape[0], photo.shape[1]
     regions = np.zeros(size, np.uint8)
-    if (probabilities[..., CLASSES.index("lightning")] > 0.5).mean() > _MIN_AREA:
+    probabilities = _without_colored_spray(_without_wet_rock(probabilities, photo), photo)
+    fluids = np.dstack([probability_of(probabilities, *names) for names in _FLUIDS.values()])
+    if fluids.max() <= _CERTAIN:
         return regions
-    probabilities = _without_wet_rock(probabilities, photo)
-    coarse = np.dstack([probabilities[..., kinds].sum(2) for kinds in ([RegionKind.STILL], *SUBSTANCES.values())])
+    coarse = np.dstack([(1 - fluids.sum(2)).clip(0), fluids])
     small = resize_image(photo, grid_size(size, _OUTLINE_CELLS))
     substances = resize_mask(snapped(coarse, small), size).argmax(2)
-    for index, (name, kinds) in enumerate(SUBSTANCES.items(), 1):
+    for index, kind in enumerate(_FLUIDS, 1):
         mask = connected_to(resize_mask(coarse[..., index], size) > _CERTAIN, substances == index)
-        if name == "sky":
+        if kind == RegionKind.SKY:
             mask &= ~(_thin_things(photo, mask) | _sun(photo, mask))
-        np.copyto(regions, _kinds_of_water(probabilities, mask) if name == "water" else np.uint8(kinds[0]), where=mask)
+        elif kind == RegionKind.LAKE:
+            mask = without_small(mask, _MIN_PUDDLE_AREA * mask.size)
+        np.copyto(regions, _kinds_of_water(probabilities, mask) if kind == RegionKind.LAKE else np.uint8(kind), where=mask)
     return regions * ((regions > 0).mean() > _MIN_AREA)
 
 
 def _without_wet_rock(probabilities: np.ndarray, photo: np.ndarray) -> np.ndarray:
     """To DINOv2, the rock around a fall is part of it. Falling water is white, so what is much darker than the fall is still."""
-    fall = probabilities[..., RegionKind.FALL]
+    fall = probabilities[..., CLASSES.index("fall")]
     light = resize_image(photo, probabilities.shape[:2]).max(2) + 1.0
     light_of_fall = np.average(light, weights=fall**4 + 1e-12)  # where it is surest
-    rock = fall * (1 - light / light_of_fall).clip(0)
+    return _made_still(probabilities, "fall", (1 - light / light_of_fall).clip(0))
+
+
+def _without_colored_spray(probabilities: np.ndarray, photo: np.ndarray) -> np.ndarray:
+    """To DINOv2, drops on a window and glitter are spray too. That of a fountain is white."""
+    colors = resize_image(photo, probabilities.shape[:2])
+    saturation = 1 - colors.min(2) / (colors.max(2) + 1.0)
+    return _made_still(probabilities, "fountain", np.interp(saturation, _SPRAY_SATURATIONS, (0, 1)))
+
+
+def _made_still(probabilities: np.ndarray, name: str, share: np.ndarray) -> np.ndarray:
+    """The probabilities, with a share [h,w] of one class given to "still"."""
     result = probabilities.copy()
-    result[..., RegionKind.FALL] -= rock
-    result[..., RegionKind.STILL] += rock
+    moved = share * probability_of(probabilities, name)
+    result[..., CLASSES.index(name)] -= moved
+    result[..., CLASSES.index("still")] += moved
     return result
 
 
@@ -204,14 +183,23 @@ def _sun(photo: np.ndarray, sky: np.ndarray) -> np.ndarray:
 
 
 def _kinds_of_water(probabilities: np.ndarray, water: np.ndarray) -> np.ndarray:
-    """The kind of each pixel of the water, uint8 [H,W]. A body of water is of one kind, apart from its falls."""
+    """The kind of each pixel of the water, uint8 [H,W]. A body of water is of one kind, apart from its falls or jets."""
     size = grid_size(water.shape, _WATER_CELLS)
-    votes = resize_mask(smoothed(probabilities[..., SUBSTANCES["water"]], _WATER_REACH_EXTENTS), size)
+    votes = {name: resize_mask(smoothed(probability_of(probabilities, name), _WATER_REACH_EXTENTS), size) for name in _WATERS}
     kinds = np.full(size, RegionKind.LAKE, np.uint8)
     for body in components(resize_mask(water.astype(np.float32), size) > 0):
-        lake, sea, river, fall = votes[body.window][body.mask].sum(axis=0, dtype=float)
-        totals = {RegionKind.LAKE: lake, RegionKind.SEA: sea, RegionKind.RIVER: river + fall}
+        total = {name: vote[body.window][body.mask].sum() for name, vote in votes.items()}
+        totals = {
+            RegionKind.LAKE: total["lake"],
+            RegionKind.SEA: total["sea"],
+            RegionKind.RIVER: _RIVER_PRIOR * total["river"] + total["fall"],
+            RegionKind.FOUNTAIN: total["fountain"],
+        }
         kinds[body.window][body.mask] = max(totals, key=totals.__getitem__)
-    falls = votes[..., SUBSTANCES["water"].index(RegionKind.FALL)]
-    kinds[falls > _FALL_SHARE * votes.sum(2)] = RegionKind.FALL
-    return resize_regions(kinds, water.shape)
+    in_the_air = votes["fall"] + votes["fountain"] > _FALL_SHARE * sum(votes.values())
+    is_fountain = votes["fountain"][in_the_air].sum() > votes["fall"][in_the_air].sum()
+    kinds[in_the_air] = RegionKind.FOUNTAIN if is_fountain else RegionKind.FALL
+    kinds = resize_regions(kinds, water.shape)
+    # Spray has no color of its own to fit an outline to.
+    is_spray = resize_mask(probability_of(probabilities, "fountain", "fall"), (water.shape[0], water.shape[1])) > _SPRAY
+    return np.where((kinds == RegionKind.FOUNTAIN) & ~is_spray, np.uint8(RegionKind.STILL), kinds)

@@ -40,6 +40,11 @@ def gradient(values: np.ndarray) -> np.ndarray:
     return np.dstack(np.gradient(values)[::-1])
 
 
-def sampled(values: np.ndarray, places: np.ndarray, border: int = cv2.BORDER_REFLECT) -> np.ndarray:
-    """The values at places (x, y), float32 [h,w,2]. BORDER_REFLECT_101 would hang on a side of one pixel."""
-    return cv2.remap(values, places, None, cv2.INTER_LINEAR, borderMode=border)  # type: ignore[call-overload]
+def sampled(values: np.ndarray, places: np.ndarray, border: int = cv2.BORDER_REFLECT, *, sharp: bool = False) -> np.ndarray:
+    """The values at places (x, y), float32 [h,w,2]. BORDER_REFLECT_101 would hang on a side of one pixel.
+
+    Args:
+        sharp: bicubic, for detail that moves slowly; bilinear samples of it would pulse between sharp and soft.
+    """
+    interpolation = cv2.INTER_CUBIC if sharp else cv2.INTER_LINEAR
+    return cv2.remap(values, places, None, interpolation, borderMode=border)  # type: ignore[call-overload]

@@ -15,17 +15,30 @@ from vidgen.imaging.areas import connected_to
 from vidgen.imaging.conditions import resize_image
 from vidgen.imaging.masks import components, distance_to, nearest_filled
 from vidgen.single_image.cinemagraph.grids import coordinates, extent, gradient, grid_size, smoothed
+from vidgen.single_image.cinemagraph.parallax import CameraMove
 from vidgen.single_image.cinemagraph.regions import RegionKind, resize_regions
+from vidgen.single_image.cinemagraph.swaying import away_from_pole
 from vidgen.single_image.images import resize_mask, size_text
 
-LAYERS = ([RegionKind.SKY], [RegionKind.SMOKE], [RegionKind.SEA, RegionKind.RIVER, RegionKind.FALL], [RegionKind.PAINTED])
-"""Kinds that flow into one another. Lakes do not flow."""
+LAYERS = (
+    [RegionKind.SKY],
+    [RegionKind.SMOKE],
+    [RegionKind.SEA, RegionKind.RIVER, RegionKind.FALL],
+    [RegionKind.FOUNTAIN],
+    [RegionKind.FIRE],
+    [RegionKind.PAINTED],
+)
+"""Kinds that flow into one another."""
+FLUIDS = [RegionKind.LAKE, *(kind for layer in LAYERS for kind in layer)]
+"""Kinds that can be given a direction. A lake only flows then."""
 _SPEEDS = {
     RegionKind.SKY: 0.6,
     RegionKind.SEA: 1.2,
     RegionKind.RIVER: 2.0,
     RegionKind.FALL: 5.0,
-    RegionKind.SMOKE: 1.0,
+    RegionKind.FOUNTAIN: 7.0,
+    RegionKind.SMOKE: 1.6,
+    RegionKind.FIRE: 7.0,
     RegionKind.PAINTED: 1.5,
 }
 """In the foreground, in thousandths of the extent per frame: about pixels per frame at 1280x720."""
@@ -35,8 +48,17 @@ _PHRASES = {
     RegionKind.FALL: "water falls",
     RegionKind.RIVER: "water flows",
     RegionKind.SEA: "waves roll",
-    RegionKind.LAKE: "water ripples",
     RegionKind.PAINTED: "the painted part flows",
+}
+"""Of kinds that have a direction."""
+_PHRASES_IN_PLACE = {
+    RegionKind.LAKE: "water ripples",
+    RegionKind.FOUNTAIN: "a fountain plays",
+    RegionKind.FIRE: "flames flicker",
+    RegionKind.LIGHT: "light flickers",
+    RegionKind.FOLIAGE: "plants sway",
+    RegionKind.PLANT: "a plant sways",
+    RegionKind.CLOTH: "cloth waves",
 }
 _MIN_CROSSING = 16
 """Frames that crossing the photo takes at least; faster motion only flickers."""
@@ -50,12 +72,21 @@ _FAR_SIZE = 0.2
 _MIN_GROUND_SHARE = 1 / 3
 """Of the photo's height. Ground that takes less does not come all the way to the camera."""
 _SMOKE_DIRECTION = (0.4, -0.9)
-_SEA_ACROSS, _SEA_TOWARD = (0.4, 0.9), 0.5
-"""Waves roll to the side by at least and at most this, and toward the viewer by that: foreshortening halves motion in depth."""
+"""In a wind to the right."""
+_EDDY_EXTENTS, _EDDY_SPEED = 0.035, 0.45
+"""The size of the curls of smoke, and their speed against its drift."""
+_JET_CORE = 0.25
+"""Water rises where it is farther from the side of a jet than this share of the way to the middle."""
+_BLAZE_EXTENTS = 0.04
+"""From this half width on, a fire streams at full speed. A candle's flame has no texture to carry."""
+_SEA_ACROSS, _SEA_TOWARD = (0.4, 1.0), 0.3
+"""Waves roll to the side by at least and at most this, and toward the viewer by that: motion in depth is foreshortened."""
 _FULL_SHORE_SHARE = 0.1
 """Of the photo's height. A shore that is so much longer on one side turns the waves fully."""
 _RIVER_TOWARD = 0.3
 """Added to the axis of a river, toward the viewer."""
+_LEVEL_SLOPE = 0.07
+"""A bank that falls by less is level."""
 _DOWN_OR_RIGHT = (0.05, 1)
 """Tells the downstream end of that axis."""
 _BANK_BLUR_EXTENTS, _BANK_NOISE = 0.015, 0.005
@@ -82,12 +113,18 @@ class PhotoMotion:
     Attributes:
         regions: the `RegionKind` of each pixel, uint8 [H,W].
         velocity: pixels per frame to the right and down, float32 [H,W,2].
-        ripple: relative height of the ripples on lakes.
+        strength: relative size of all motion that is not a velocity: ripples, swaying, flames, and the camera's path.
+        wind: 1 if it blows to the right, -1 to the left.
+        camera: None if it stands.
+        frozen: what keeps the pixels of the photo whatever passes over it, bool [H,W]; or None.
     """
 
     regions: np.ndarray
     velocity: np.ndarray
-    ripple: float = 1.0
+    strength: float = 1.0
+    wind: int = 1
+    camera: CameraMove | None = None
+    frozen: np.ndarray | None = None
 
     @property
     def description(self) -> str:
@@ -97,7 +134,10 @@ class PhotoMotion:
             if (mask := self.regions == kind).any():
                 dx, dy = cv2.mean(self.velocity, mask.view(np.uint8))[:2]
                 way = ("right", "down", "left", "up")[round(2 * math.atan2(dy, dx) / math.pi)]
-                parts.append(phrase if kind == RegionKind.LAKE or (kind, way) == (RegionKind.FALL, "down") else f"{phrase} {way}")
+                parts.append(phrase if (kind, way) == (RegionKind.FALL, "down") else f"{phrase} {way}")
+        parts += [phrase for kind, phrase in _PHRASES_IN_PLACE.items() if (self.regions == kind).any()]
+        if self.camera is not None:
+            return ", ".join([*parts, self.camera.description])
         return ", ".join(parts) + ("" if self.regions.all() else "; the rest is still")
 
 
@@ -115,11 +155,12 @@ def estimate_motion(photo: np.ndarray, regions: np.ndarray, arrows: Sequence[Arr
     regions, steered = _assigned(regions, arrows)
     kinds = resize_regions(regions, grid_size(size, _FIELD_CELLS))
     streaks = _streaks(photo, regions, kinds.shape)
+    wind = _wind(photo, regions, steered.get(RegionKind.SKY, []))
 
     def field_of(kind: RegionKind, body: np.ndarray) -> np.ndarray:
         if kind in steered:
             return along_arrows(steered[kind], body, size)
-        return _natural(kind, body, kinds, streaks) * (_SPEEDS[kind] * extent(size) / 1000)
+        return _natural(kind, body, kinds, streaks, wind) * (_SPEEDS[kind] * extent(size) / 1000)
 
     velocity = np.zeros((*size, 2), np.float32)
     for layer in LAYERS:
@@ -128,9 +169,10 @@ def estimate_motion(photo: np.ndarray, regions: np.ndarray, arrows: Sequence[Arr
             for kind in layer:
                 for body in _bodies(kinds, kind):
                     field[body] = field_of(kind, body)[body]
-            field = speed * smoothed(nearest_filled(field, known), _FIELD_BLUR_EXTENTS)
+            blur_extents = _FIELD_BLUR_EXTENTS / (3 if RegionKind.FOUNTAIN in layer else 1)  # a jet is narrow
+            field = speed * smoothed(nearest_filled(field, known), blur_extents)
             np.copyto(velocity, resize_mask(field, size), where=np.isin(regions, layer)[..., None])
-    return PhotoMotion(regions, velocity, speed)
+    return PhotoMotion(regions, velocity, speed, wind)
 
 
 def check_arrows(arrows: Sequence[Arrow], size: tuple[int, ...], speed: float) -> None:
@@ -167,14 +209,27 @@ def nearness(plane: np.ndarray) -> np.ndarray:
     return _FAR_SIZE + (1 - _FAR_SIZE) * (rows - far_row).clip(0) / depth_rows
 
 
-def _natural(kind: RegionKind, body: np.ndarray, kinds: np.ndarray, streaks: np.ndarray) -> np.ndarray:
+def _wind(photo: np.ndarray, regions: np.ndarray, sky_arrows: Sequence[Arrow]) -> int:
+    """1 or -1: the way that arrows on the sky point, or else the way that flags fly; without either, to the right."""
+    if sky_arrows:
+        return -1 if sum(arrow.dx for arrow in sky_arrows) < 0 else 1
+    flags = [away_from_pole(photo, cloth.in_frame(regions.shape)) for cloth in components(regions == RegionKind.CLOTH)]
+    return -1 if sum(outward[0] for outward in flags if outward is not None) < 0 else 1
+
+
+def _natural(kind: RegionKind, body: np.ndarray, kinds: np.ndarray, streaks: np.ndarray, wind: int) -> np.ndarray:
     """Velocity of a connected region relative to the speed of its kind, [h,w,2]."""
     everywhere = np.ones((*body.shape, 1), np.float32)
     if kind == RegionKind.SKY:  # level ground upside down, with the root of the true perspective, which would shear tall clouds
-        return everywhere * (1, 0) * np.sqrt(nearness(body[::-1]))[::-1, None]
+        return everywhere * (wind, 0) * np.sqrt(nearness(body[::-1]))[::-1, None]
     if kind == RegionKind.SMOKE:
-        return everywhere * _SMOKE_DIRECTION
-    banks = gradient(smoothed(kinds == RegionKind.STILL, _BANK_BLUR_EXTENTS))
+        return everywhere * _SMOKE_DIRECTION * (wind, 1) + _EDDY_SPEED * eddies(body.shape)
+    if kind == RegionKind.FIRE:
+        half_width_extents = min(float(distance_to(~body).max()) / extent(body.shape), _BLAZE_EXTENTS)
+        return guided(everywhere * (0, -1), streaks) * (half_width_extents / _BLAZE_EXTENTS) ** 2
+    if kind == RegionKind.FOUNTAIN:
+        return jet(body)
+    banks = gradient(smoothed(~np.isin(kinds, FLUIDS), _BANK_BLUR_EXTENTS))
     if kind == RegionKind.SEA:
         shore_on_right = banks[body, 0].sum() / (_FULL_SHORE_SHARE * len(body))
         across = math.copysign(np.clip(abs(shore_on_right), *_SEA_ACROSS), shore_on_right)
@@ -182,7 +237,26 @@ def _natural(kind: RegionKind, body: np.ndarray, kinds: np.ndarray, streaks: np.
     guides = streaks + structure_tensor(banks, _BANK_NOISE)
     if kind == RegionKind.FALL:  # falling water gains speed on its way down, as near water seems to
         return guided(everywhere * (0, 1), guides) * np.sqrt(nearness(body))[..., None]
-    return guided(_downstream(body, kinds == RegionKind.FALL), guides) * nearness(kinds == kind)[..., None]
+    return guided(_downstream(body, kinds == RegionKind.FALL, wind), guides) * nearness(kinds == kind)[..., None]
+
+
+def eddies(size: tuple[int, ...]) -> np.ndarray:
+    """Whirls without sources or sinks, [h,w,2], of a mean square speed of 1: (dp/dy, -dp/dx) of a smooth random potential p.
+
+    Source: Bridson et al., "Curl-Noise for Procedural Fluid Flow", SIGGRAPH 2007.
+    """
+    potential = smoothed(np.random.default_rng(0).standard_normal(size), _EDDY_EXTENTS)
+    curl = gradient(potential)[..., ::-1] * (1, -1)
+    return curl / np.sqrt(np.square(curl).sum(2).mean())
+
+
+def jet(body: np.ndarray) -> np.ndarray:
+    """A fountain, [h,w,2]: water rises in the middle and falls at the sides, at sqrt(depth below the top) as in free fall."""
+    from_side = np.stack([distance_to(~row[None])[0] for row in np.pad(body, ((0, 0), (1, 1)))])[:, 1:-1]
+    window = np.ones((1, 2 * int(from_side.max()) + 1), np.uint8)
+    centrality = from_side / cv2.dilate(from_side, window).clip(1)
+    upward = ((centrality - _JET_CORE) / _JET_CORE).clip(-1, 1) * np.sqrt(nearness(body))
+    return np.dstack([np.zeros_like(upward), -upward])
 
 
 def guided(direction: np.ndarray, guides: np.ndarray) -> np.ndarray:
@@ -191,13 +265,20 @@ def guided(direction: np.ndarray, guides: np.ndarray) -> np.ndarray:
     return _unit(np.linalg.solve(resistance, direction[..., None])[..., 0])
 
 
-def _downstream(body: np.ndarray, falls: np.ndarray) -> np.ndarray:
-    """Rough direction of a river, [h,w,2]: toward a fall and away from its foot, or else along the river toward the viewer."""
+def _downstream(body: np.ndarray, falls: np.ndarray, wind: int) -> np.ndarray:
+    """Rough direction of a river, [h,w,2]: toward a fall and away from its foot, or else along the river toward the viewer.
+
+    A river that crosses the photo below a level far bank shows no way, and goes with the wind. Its near bank tells nothing: that is
+    the outline of whatever stands before it.
+    """
     places = coordinates(body.shape)
     if (falls := falls & connected_to(body, body | falls)).any():
         away = places - places[falls].mean(0)
         is_above = away[..., 1:] < 0
         return _unit(away * np.where(is_above, -1, 1))
+    far_bank_rows = body.argmax(0)[body.any(0)]
+    if np.ptp(np.percentile(far_bank_rows, (25, 75))) < _LEVEL_SLOPE * len(far_bank_rows) / 2:
+        return np.ones_like(places) * (wind, 0)
     _, axes = np.linalg.eigh(np.cov(places[body].T, bias=True))
     longest = axes[:, 1]
     return np.ones_like(places) * (longest * np.sign(longest @ _DOWN_OR_RIGHT) + (0, _RIVER_TOWARD))
@@ -206,7 +287,7 @@ def _downstream(body: np.ndarray, falls: np.ndarray) -> np.ndarray:
 def _streaks(photo: np.ndarray, regions: np.ndarray, size: tuple[int, ...]) -> np.ndarray:
     """The `structure_tensor` of the texture inside the regions, at `size`."""
     gray = cv2.cvtColor(resize_image(photo, grid_size(photo.shape, _STREAK_CELLS)), cv2.COLOR_RGB2GRAY)
-    is_moving = resize_regions(regions, gray.shape) > 0
+    is_moving = np.isin(resize_regions(regions, gray.shape), FLUIDS)
     slopes = gradient(smoothed(gray, _STREAK_BLUR_EXTENTS)) * is_moving[..., None]
     return resize_mask(structure_tensor(slopes, _STREAK_NOISE_LEVELS), (size[0], size[1]))
 
@@ -222,7 +303,7 @@ def structure_tensor(slopes: np.ndarray, noise: float) -> np.ndarray:
 def _assigned(regions: np.ndarray, arrows: Sequence[Arrow]) -> tuple[np.ndarray, dict[int, list[Arrow]]]:
     """The regions, with a river for a lake that has an arrow, and the arrows of each kind."""
     steered: dict[int, list[Arrow]] = {}
-    closest = nearest_filled(regions, regions > 0) if arrows else regions
+    closest = nearest_filled(regions, np.isin(regions, FLUIDS)) if arrows else regions
     for arrow in arrows:
         kind = int(closest[int(arrow.y), int(arrow.x)])
         if kind == RegionKind.LAKE:

@@ -16,7 +16,11 @@ from vidgen.single_image.cinemagraph.grids import extent
 
 
 class RegionKind(IntEnum):
-    """What a pixel shows. SMOKE includes steam and fire; PAINTED is whatever a user marks that was not recognized."""
+    """What a pixel shows.
+
+    SMOKE includes steam. PAINTED is whatever a user marks that was not recognized. FOLIAGE sways in its place; CLOTH and a PLANT
+    are cut out, and sway before what is behind them. A LIGHT, such as lightning, flickers and keeps its shape.
+    """
 
     STILL = 0
     SKY = 1
@@ -26,14 +30,28 @@ class RegionKind(IntEnum):
     FALL = 5
     SMOKE = 6
     PAINTED = 7
+    FIRE = 8
+    FOUNTAIN = 9
+    FOLIAGE = 10
+    CLOTH = 11
+    PLANT = 12
+    LIGHT = 13
 
 
 SUBSTANCES = {
     "sky": [RegionKind.SKY],
-    "water": [RegionKind.LAKE, RegionKind.SEA, RegionKind.RIVER, RegionKind.FALL],
-    "smoke": [RegionKind.SMOKE],
+    "water": [RegionKind.LAKE, RegionKind.SEA, RegionKind.RIVER, RegionKind.FALL, RegionKind.FOUNTAIN],
+    "smoke": [RegionKind.SMOKE, RegionKind.FIRE],
+    "fire": [RegionKind.FIRE],
+    "plants": [RegionKind.FOLIAGE, RegionKind.PLANT],
+    "cloth": [RegionKind.CLOTH],
+    "lightning": [RegionKind.LIGHT],
 }
-_COLORS = np.frombuffer(bytes.fromhex("000000 87ceeb 20b2aa 4169e1 32cd32 da70d6 ff8c00 ffffff"), np.uint8).reshape(-1, 3)
+"""The kinds that a user means by each word."""
+EYE_CATCHING = [RegionKind[name] for name in ("SMOKE", "FIRE", "LIGHT", "FOUNTAIN", "FALL", "CLOTH", "PLANT")]
+"""Kinds whose motion shows however small they are."""
+_PALETTE = "000000 87ceeb 20b2aa 4169e1 32cd32 da70d6 ff8c00 ffffff dc143c 9370db 9acd32 ff69b4 2e8b57 f0e68c"
+_COLORS = np.frombuffer(bytes.fromhex(_PALETTE), np.uint8).reshape(-1, 3)
 """Of each kind in saved masks. None is a primary color, with which people paint masks that mean no kind."""
 _TOUCH_UP_EXTENTS = 0.08
 """Paint that stays this close to a found region corrects its outline; other paint is a new region."""
@@ -64,12 +82,16 @@ def read_regions(source: Path | str | np.ndarray, photo: np.ndarray) -> np.ndarr
     Raises:
         InputError: as for `read_mask`.
     """
-    mask = read_mask(source, photo)
     pixels = source if isinstance(source, np.ndarray) else images.read_layer(Path(source))
-    found = np.zeros(mask.shape, np.uint8)
-    if pixels.ndim == 3:
+    found = np.zeros(pixels.shape[:2], np.uint8)
+    if pixels.ndim == 3 and pixels.shape[2] >= 3:
         colors = np.ascontiguousarray(pixels[..., :3])
         for kind, color in enumerate(_COLORS):
             found[cv2.inRange(colors, color, color) > 0] = kind
+        has_kinds = not np.isin(found, (RegionKind.STILL, RegionKind.PAINTED)).all()
+        is_opaque = (pixels[..., 3:] == 255).all()
+        if has_kinds and is_opaque and found.shape == photo.shape[:2] and np.array_equal(to_colors(found), colors):
+            return found  # as it was saved; with many kinds and little black, it would be taken for a photo
+    mask = read_mask(source, photo)
     is_palette = 2 * np.count_nonzero(found[mask]) > mask.sum()  # a cut-out has some of the colors by chance
     return within(found * is_palette, mask)

@@ -1,277 +1,73 @@
-"""Draw a seamless loop from a photo and its motion. Still pixels stay the same, bit for bit."""
+"""Draw a seamless loop from a photo and its motion, in this order: fluids, wind, flames, light, and the camera."""
 
 from __future__ import annotations
 
-import functools
-import math
 from collections.abc import Iterator
-from typing import NamedTuple
+from typing import Protocol
 
 import cv2
 import numpy as np
 
-from vidgen.imaging.areas import box_of
-from vidgen.imaging.masks import blurred, distance_to, nearest_filled
-from vidgen.single_image.cinemagraph.grids import coordinates, extent, grid_size, sampled, smoothed
-from vidgen.single_image.cinemagraph.motion import LAYERS, PhotoMotion, nearness
-from vidgen.single_image.cinemagraph.regions import RegionKind
-from vidgen.single_image.images import resize_mask
+from vidgen.imaging.masks import components
+from vidgen.single_image.cinemagraph.flames import Flames, Flicker
+from vidgen.single_image.cinemagraph.fluids import fluid_layers
+from vidgen.single_image.cinemagraph.grids import extent
+from vidgen.single_image.cinemagraph.motion import PhotoMotion
+from vidgen.single_image.cinemagraph.parallax import Parallax
+from vidgen.single_image.cinemagraph.regions import RegionKind, to_colors
+from vidgen.single_image.cinemagraph.swaying import Swaying
+from vidgen.single_image.cinemagraph.wind import Foliage, Wind
 
 FRAME_RATE, NUM_FRAMES = 24, 72
 
-_CELLS = 240
-"""The resolution of smooth maps."""
-_MARGIN_EXTENTS, _FADE_EXTENTS = 0.004, 0.025
-"""Inside an outline: where colors may belong to still things, and where motion fades if the photo has no edge there."""
-_EDGE_LEVELS = 40
-"""Across an outline, which make it the edge of a thing in front."""
-_EDGE_REACH_EXTENTS = 0.0125
+_MIN_CUT_OUT_EXTENTS = 0.01
+"""Smaller pieces of cloth or plants are specks of an outline."""
+_OUTLINE_EXTENTS = 0.003
 
-_TRAVEL_EXTENTS = 0.06
-"""How far things flow in a cycle. More distorts them, less makes the repetition obvious."""
-_SPEED_PERCENTILE = 90
-_MIN_CYCLE_FRAMES = 12
-"""A shorter cycle flickers."""
-_NUM_STEPS = 16
-"""Along a cycle."""
-_FIELD_BLUR_CELLS = 1.5
-_DISSOLVE_CYCLES = 0.35
-"""In which a place changes from one copy to the other."""
-_CROSSFADE_SHARE = 0.05
-"""Of a plain crossfade in that change. No copy then has the weight 0 within a cycle, so that confidence can decide."""
-_PATCH_TRAVELS, _GRAIN_TRAVELS = 1 / 2, 1 / 20
-"""The size of the patches that change copies together, and of the finest texture that their outlines follow."""
-_TEXTURE_WEIGHT = 0.5
-"""Against chance, in the order of those patches."""
-_TRUSTED_EXTENTS, _UNTRUSTED_SHARE = 0.025, 0.3
-"""Confidence in a copy rises over this distance inside the outline, after this share of it."""
-_MIN_CONFIDENCE = 0.02
-_WEIGHT_GAIN = 1e4
-"""OpenCV adds 1e-5 to the sum of weights, which would darken places with little confidence."""
-_BROAD_EXTENTS = 0.06
-"""Wider things in a current stay in their place."""
 
-_RIPPLE_CELLS = 960
-_RIPPLES = ((0.05, 36), (0.025, 24), (0.014, 18))
-"""In the foreground: the wavelength in extents, and the period in frames, which grows with its root."""
-_RIPPLE_ASPECT = 5
-"""Seen at a low angle, waves look this many times as wide as high."""
-_STEEPNESS = 0.045
-"""Displacement over wavelength."""
-_SHORE_EXTENTS = 0.01
-"""Over this distance, ripples die down."""
-_NUM_WAVES = 12
-_WAVE_RADIANS, _WAVE_LENGTHS = (-1, 1), (0.7, 1.4)
-"""The ranges of their directions, from that toward the viewer, and of their relative lengths."""
+class _Layer(Protocol):
+    def draw(self, frame: np.ndarray, time: float) -> None:
+        """Change a frame, uint8 [H,W,3], to a share of the loop."""
 
 
 def render_loop(
     photo: np.ndarray, motion: PhotoMotion, num_frames: int = NUM_FRAMES, *, step: int = 1, seed: int = 0
 ) -> Iterator[np.ndarray]:
-    """Every `step`-th frame of the loop, uint8 [H,W,3] like the photo."""
-    random = np.random.default_rng(seed)
-    layers: list[_Layer] = []
-    for kinds in LAYERS:
-        if (mask := np.isin(motion.regions, kinds)).any():
-            layer_type = _Current if RegionKind.RIVER in kinds else _Advection
-            layers.append(layer_type(photo, mask, motion.velocity, num_frames, random))
-    if (mask := motion.regions == RegionKind.LAKE).any():
-        layers.append(_Ripples(photo, mask, motion.ripple, num_frames, random))
+    """Every `step`-th frame of the loop, uint8 [H,W,3] like the photo. Each is drawn when it is asked for."""
+    layers = list(_layers(photo, motion, num_frames, np.random.default_rng(seed)))
+    camera = None if motion.camera is None else Parallax(photo, motion.camera, motion.strength, motion.frozen)
     for index in range(0, num_frames, step):
+        time = index / num_frames
         frame = photo.copy()
         for layer in layers:
-            layer.draw(frame, index / num_frames)
+            layer.draw(frame, time)
+        if camera is not None:
+            frame = camera.view(frame, time)
+        if motion.frozen is not None:
+            cv2.copyTo(photo, motion.frozen.view(np.uint8), frame)
         yield frame
 
 
-class _Layer:
-    """A region as a texture that goes on behind the still things around it. All maps cover the box around the region."""
-
-    def __init__(self, photo: np.ndarray, mask: np.ndarray) -> None:
-        self.box = box_of(mask) or np.s_[:, :]
-        self.extent = extent(mask.shape)
-        self.depth = distance_to(~mask)[self.box]
-        self.size = self.depth.shape[0], self.depth.shape[1]
-        half_depth = float(1 + self.depth.max()) / 2  # a narrow region moves too
-        margin = min(_MARGIN_EXTENTS * self.extent, half_depth)
-        fade = min(_FADE_EXTENTS * self.extent, half_depth)
-        self.texture = self.moving_part(nearest_filled(photo[self.box], self.depth >= margin))
-        hardness = resize_mask(_hardness(photo, mask), mask.shape)[self.box]
-        self._alpha = (self.depth / (fade + hardness * (margin - fade))).clip(0, 1)
-        self._rest = 1 - self._alpha
-        # Bilinear samples of a doubled texture with four channels are about as sharp as bicubic ones, and several times as fast.
-        self._doubled = cv2.resize(cv2.cvtColor(self.texture, cv2.COLOR_RGB2RGBA), None, fx=2, fy=2, interpolation=cv2.INTER_CUBIC)
-        self._places = 2 * coordinates(self.size) + 0.5
-
-    def grid(self, side: int) -> tuple[int, int]:
-        """The size of the box if the extent of the photo were at most `side`."""
-        return grid_size(self.size, math.ceil(side * extent(self.size) / self.extent))
-
-    def moving_part(self, colors: np.ndarray) -> np.ndarray:
-        """The texture for the colors of the region, both uint8 [H,W,3]."""
-        return colors
-
-    def warped(self, offsets: np.ndarray) -> np.ndarray:
-        """The texture, sampled at offsets in pixels, [h,w,2] on any grid."""
-        return cv2.cvtColor(sampled(self._doubled, resize_mask(2 * offsets, self.size) + self._places), cv2.COLOR_RGBA2RGB)
-
-    def at(self, time: float) -> np.ndarray:
-        """The texture at a share of the loop."""
-        raise NotImplementedError
-
-    def draw(self, frame: np.ndarray, time: float) -> None:
-        """Add the change of the texture, which keeps the soft edges of still things as they are."""
-        moved = cv2.blendLinear(self.at(time), self.texture, self._alpha, self._rest)
-        frame[self.box] = cv2.add(frame[self.box], cv2.subtract(moved, self.texture, dtype=cv2.CV_16S), dtype=cv2.CV_8U)
+def motion_map(photo: np.ndarray, motion: PhotoMotion) -> np.ndarray:
+    """What will move, as an image: the photo with each region in its color, and an outline around each of the camera's subjects."""
+    image = np.where(motion.regions[..., None] > 0, photo // 2 + to_colors(motion.regions) // 2, photo)
+    for card in () if motion.camera is None else motion.camera.layers.cards:
+        outlines, _ = cv2.findContours(card.mask.astype(np.uint8), cv2.RETR_LIST, cv2.CHAIN_APPROX_NONE)
+        cv2.drawContours(image, outlines, -1, (255, 255, 0), max(1, round(_OUTLINE_EXTENTS * extent(photo.shape))))
+    return image
 
 
-class _Advection(_Layer):
-    """A texture carried along a steady field, in two copies: one leaves the photo, and one arrives at it when the cycle ends.
-
-    A crossfade would show everything twice. Instead, each patch of the texture changes copies at a time of its own, so most
-    pixels show only one. Where a copy comes from behind a still thing, the other is preferred.
-
-    Source: Holynski et al., "Animating Pictures with Eulerian Motion Fields", CVPR 2021, with backward warping for splatting.
-    """
-
-    def __init__(
-        self, photo: np.ndarray, mask: np.ndarray, velocity: np.ndarray, num_frames: int, random: np.random.Generator
-    ) -> None:
-        super().__init__(photo, mask)
-        grid = self.grid(_CELLS)
-        inside = mask[self.box]
-        velocity = velocity[self.box]
-        self._cells = coordinates(grid)
-        self._pixels_per_cell = np.divide(self.size, grid, dtype=np.float32)[::-1]
-
-        travel_pixels = _TRAVEL_EXTENTS * self.extent
-        speed = float(np.percentile(np.hypot(*velocity[inside].T), _SPEED_PERCENTILE))
-        self._num_cycles = max(1, min(num_frames // _MIN_CYCLE_FRAMES, round(num_frames * speed / travel_pixels)))
-        field = blurred(resize_mask(nearest_filled(velocity, inside), grid), _FIELD_BLUR_CELLS) / self._pixels_per_cell
-        cells_per_cycle = field * (num_frames / self._num_cycles)
-        self._upstream = Streamlines(-cells_per_cycle)
-        self._downstream = Streamlines(cells_per_cycle)
-
-        depth = distance_to(~np.pad(inside, 1))[1:-1, 1:-1]  # the border of the photo counts too
-        trust = (depth / (_TRUSTED_EXTENTS * self.extent) - _UNTRUSTED_SHARE).clip(0, 1)
-        self._confidence = _MIN_CONFIDENCE + resize_mask(trust, grid)
-        self._starts = (1 - _DISSOLVE_CYCLES) * self._order(travel_pixels / extent(self.size), random)
-
-    def _order(self, travel_extents: float, random: np.random.Generator) -> np.ndarray:
-        """When each cell changes copies, uniform in 0..1: in random patches whose outlines follow those in the texture."""
-        gray = resize_mask(self.texture, self._cells.shape[:2]).mean(2, dtype=np.float32)
-        both_copies = gray + sampled(gray, self._cells + self._downstream.steps[-1])
-        patch_extents = _PATCH_TRAVELS * travel_extents
-        noise = smoothed(random.standard_normal(gray.shape), patch_extents)
-        detail = smoothed(both_copies, _GRAIN_TRAVELS * travel_extents) - smoothed(both_copies, patch_extents)
-        order = noise / (noise.std() + 1e-9) + _TEXTURE_WEIGHT * np.tanh(detail / (detail.std() + 1))
-        ranks = order.ravel().argsort().argsort().reshape(order.shape)
-        return ranks.astype(np.float32) / order.size
-
-    def at(self, time: float) -> np.ndarray:
-        phase = time * self._num_cycles % 1
-        leaving = self._upstream.at(phase)
-        arriving = self._downstream.at(1 - phase)
-        share = dissolved(phase, starts=sampled(self._starts, self._cells + leaving))
-        copies = [self.warped(offsets * self._pixels_per_cell) for offsets in (leaving, arriving)]
-        return cv2.blendLinear(copies[0], copies[1], self._weight(1 - share, leaving), self._weight(share, arriving))
-
-    def _weight(self, share: np.ndarray, offsets: np.ndarray) -> np.ndarray:
-        """Of a copy, at full size: share * confidence^2 of the place that it comes from."""
-        confidence = sampled(self._confidence, self._cells + offsets, cv2.BORDER_REPLICATE)
-        return resize_mask(share * confidence**2 * _WEIGHT_GAIN, self.size)
-
-
-class Streamlines:
-    """Where a steady field, float32 [h,w,2] in cells per cycle, takes each cell; by Euler's method.
-
-    Attributes:
-        steps: the offsets [h,w,2] after equal parts of a cycle.
-    """
-
-    def __init__(self, field: np.ndarray) -> None:
-        cells = coordinates(field.shape)
-        self.steps = [np.zeros_like(field)]
-        for _ in range(_NUM_STEPS):
-            self.steps.append(self.steps[-1] + sampled(field, cells + self.steps[-1]) / _NUM_STEPS)
-
-    def at(self, phase: float) -> np.ndarray:
-        """The offsets after any share of a cycle."""
-        step = min(int(phase * _NUM_STEPS), _NUM_STEPS - 1)
-        return self.steps[step] + (phase * _NUM_STEPS - step) * (self.steps[step + 1] - self.steps[step])
-
-
-def dissolved(phase: float, starts: np.ndarray) -> np.ndarray:
-    """The share of the arriving copy at a phase of the cycle: a smoothstep from each place's own start."""
-    progress = ((phase - starts) / _DISSOLVE_CYCLES).clip(0, 1)
-    share = progress * progress * (3 - 2 * progress)
-    return share + _CROSSFADE_SHARE * (phase - share)
-
-
-class _Current(_Advection):
-    """Flowing water. Only its detail moves: shadows, reflections and the outline of foam stay while the water passes through."""
-
-    def moving_part(self, colors: np.ndarray) -> np.ndarray:
-        broad = cv2.medianBlur(resize_mask(colors, self.grid(_CELLS)), 2 * round(_BROAD_EXTENTS * _CELLS / 2) + 1)
-        return cv2.addWeighted(colors, 1, resize_mask(broad, self.size), -1, 128)
-
-
-class _Ripples(_Layer):
-    """Calm water: random waves run toward the viewer and displace the reflection, which stays in its place.
-
-    Source: Chuang et al., "Animating Pictures with Stochastic Motion Textures", SIGGRAPH 2005.
-    """
-
-    def __init__(self, photo: np.ndarray, mask: np.ndarray, height: float, num_frames: int, random: np.random.Generator) -> None:
-        super().__init__(photo, mask)
-        grid = self.grid(_RIPPLE_CELLS)
-        scale = resize_mask(np.sqrt(nearness(mask))[self.box[0]], grid)
-        # Places on the water, in extents: perspective shrinks widths by the scale, and depths by its square.
-        across = (coordinates(grid)[..., 0] - grid[1] / 2) / scale / _RIPPLE_ASPECT
-        toward = np.cumsum(scale**-2, axis=0)
-        extents_per_cell = self.size[0] / grid[0] / self.extent
-        places = extents_per_cell * np.dstack([across, toward])
-        amplitude = height * scale**2 * resize_mask((self.depth / (_SHORE_EXTENTS * self.extent)).clip(0, 1), grid)
-        self._trains = []
-        for length_extents, period_frames in _RIPPLES:
-            pixels = _STEEPNESS * length_extents * self.extent * amplitude
-            parts = random_waves(places / length_extents, random) * pixels[..., None]
-            self._trains.append(_WaveTrain(max(1, round(num_frames / period_frames)), parts))
-
-    def at(self, time: float) -> np.ndarray:
-        return self.warped(functools.reduce(np.add, (train.at(time) for train in self._trains)))
-
-
-class _WaveTrain(NamedTuple):
-    """Waves of about one length, as `random_waves` in pixels. They have a whole number of periods, so that the loop closes."""
-
-    num_periods: int
-    parts: np.ndarray
-
-    def at(self, time: float) -> np.ndarray:
-        """The offsets (sin(phase - wt), cos(phase - wt)), [h,w,2]: water moves in circles."""
-        angle = math.tau * self.num_periods * time
-        cosine, sine = math.cos(angle), math.sin(angle)
-        return cv2.transform(self.parts, np.array([[-sine, cosine], [cosine, sine]]))
-
-
-def random_waves(places: np.ndarray, random: np.random.Generator) -> np.ndarray:
-    """Cosine and sine parts, [h,w,2], of a sum of plane waves about 1 long at places [h,w,2]; each has a variance of 1."""
-    total = np.zeros(places.shape, np.float32)
-    for _ in range(_NUM_WAVES):
-        angle = random.uniform(*_WAVE_RADIANS)
-        length = random.uniform(*_WAVE_LENGTHS)
-        start = random.uniform()
-        phase = math.tau * cv2.transform(places, np.array([[math.sin(angle) / length, math.cos(angle) / length, start]]))
-        total += cv2.merge([np.cos(phase), np.sin(phase)])
-    return total * math.sqrt(2 / _NUM_WAVES)
-
-
-def _hardness(photo: np.ndarray, mask: np.ndarray) -> np.ndarray:
-    """How clearly the outline of a mask nearby is an edge in the photo, 0..1 on a coarse grid."""
-    grid = grid_size(mask.shape, _CELLS)
-    square = np.ones((3, 3), np.uint8)
-    edges = cv2.morphologyEx(resize_mask(photo, grid), cv2.MORPH_GRADIENT, square).max(2)
-    outline = cv2.morphologyEx(resize_mask(mask.view(np.uint8), grid), cv2.MORPH_GRADIENT, square)
-    hard_outline = outline * (edges / _EDGE_LEVELS).clip(max=1)
-    return smoothed(hard_outline, _EDGE_REACH_EXTENTS) / (smoothed(outline, _EDGE_REACH_EXTENTS) + 1e-6)
+def _layers(photo: np.ndarray, motion: PhotoMotion, num_frames: int, random: np.random.Generator) -> Iterator[_Layer]:
+    regions = motion.regions
+    yield from fluid_layers(photo, motion, num_frames, random)
+    wind = Wind(motion.wind, motion.strength, num_frames, random)
+    if (regions == RegionKind.FOLIAGE).any():
+        yield Foliage(regions, wind, random)
+    for kind in (RegionKind.PLANT, RegionKind.CLOTH):
+        for piece in components(regions == kind, round((_MIN_CUT_OUT_EXTENTS * extent(regions.shape)) ** 2)):
+            yield Swaying(photo, piece.in_frame(regions.shape), wind, random, is_plant=kind == RegionKind.PLANT)
+    if (fire := regions == RegionKind.FIRE).any():
+        yield Flames(photo, fire, motion.strength, num_frames, random)
+        yield Flicker(photo, fire, motion.strength, num_frames, random, flashes=False)
+    if (light := regions == RegionKind.LIGHT).any():
+        yield Flicker(photo, light, motion.strength, num_frames, random, flashes=True)

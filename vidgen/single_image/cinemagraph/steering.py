@@ -5,19 +5,25 @@ from __future__ import annotations
 import logging
 import math
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
+from typing import Literal, get_args
 
 import numpy as np
 
 from flow.files import read_flow
 from vidgen.errors import ConfigError, InputError
+from vidgen.imaging.masks import grown
 from vidgen.media import paths
 from vidgen.media.masks import read_mask
-from vidgen.single_image.cinemagraph.detection import find_regions, has_clouds
+from vidgen.single_image.cinemagraph.contents import PhotoContents
+from vidgen.single_image.cinemagraph.depth import DepthLayers, estimate_layers, layers_of_map, read_disparity
 from vidgen.single_image.cinemagraph.grids import extent
-from vidgen.single_image.cinemagraph.motion import Arrow, PhotoMotion, check_arrows, check_speed, estimate_motion
-from vidgen.single_image.cinemagraph.regions import SUBSTANCES, RegionKind, read_regions, resize_regions, within
+from vidgen.single_image.cinemagraph.motion import FLUIDS, Arrow, PhotoMotion, check_arrows, check_speed, estimate_motion
+from vidgen.single_image.cinemagraph.parallax import CameraMove, CameraPath
+from vidgen.single_image.cinemagraph.pointing import Pointer, check_pointers, pointed
+from vidgen.single_image.cinemagraph.regions import EYE_CATCHING, SUBSTANCES, RegionKind, read_regions, resize_regions, within
+from vidgen.single_image.cinemagraph.rigid import contrast
 from vidgen.single_image.images import InputImage, Size, resize_mask, size_text
 from vidgen.weights.hub import OfflineError
 
@@ -27,10 +33,19 @@ _LARGEST = (2160, 4096)
 """4K: players refuse a longer side or more pixels."""
 _MIN_EXTENT = 96
 """Pixels; in a smaller photo, outlines are guesses."""
+_VISIBLE_LEVELS, _VISIBLE_FOLIAGE_LEVELS = 6, 40
+"""The `contrast` from which motion shows. Swaying covers a much shorter way than drifting."""
+_OUTLINE_EXTENTS = 0.012
+"""So near to its outline, the contrast in a region is that of what stands beside it."""
+_MIN_VISIBLE_AREA, _MIN_AREA_IN_PORTRAIT = 0.05, 0.3
+"""Shares of the photo. In a portrait, the viewer looks at the face."""
+_PAINT_HINT = "paint what moves, and pass it as `mask`"
+
+CameraChoice = Literal["auto", "push", "pan", "orbit", "none"]
 
 
 class NothingFoundError(InputError):
-    """No sky, water or smoke was found in a photo, or they cannot be looked for."""
+    """Nothing that moves was found in a photo, or it cannot be looked for."""
 
 
 @dataclass(frozen=True)
@@ -38,14 +53,18 @@ class Steering:
     """Corrections to what moves in a photo, and how. Masks are files or arrays as large as the photo.
 
     Attributes:
-        only: which of "sky", "water" and "smoke" move; all by default.
+        only: which of "sky", "water", "smoke", "fire", "plants", "cloth" and "lightning" move; all by default.
         mask: what moves, instead of what is found.
         freeze: what stays still, with every method.
         arrows: (x, y, dx, dy) each: what is at this pixel moves by so many pixels per frame, to the right and down.
         velocity: for everything that moves, instead of arrows: (dx, dy) in pixels per frame, or a flow file.
+        pointers: (where, movement) each, in addition to what is found. Where is a pixel (x, y) or a word, such as "flag"; the
+            movement is "sway", "flow", "flicker", "still", or "auto" for what suits it.
+        camera: "push", "pan", "orbit" or "none". With "auto", it moves if nothing else visibly does, or if there is a depth map.
+        depth: a gray image of the photo's shape in which near is bright, instead of the layers that are found.
 
     Raises:
-        ConfigError: an unknown name in `only`, or both arrows and a velocity.
+        ConfigError: an unknown name, both arrows and a velocity, or a depth map without a camera.
     """
 
     only: Sequence[str] = ()
@@ -53,17 +72,29 @@ class Steering:
     freeze: Path | str | np.ndarray | None = None
     arrows: Sequence[tuple[float, float, float, float]] = ()
     velocity: tuple[float, float] | Path | str | None = None
+    pointers: Sequence[tuple[tuple[float, float] | str, str]] = ()
+    camera: CameraChoice = "auto"
+    depth: Path | str | np.ndarray | None = None
 
     def __post_init__(self) -> None:
         if not set(self.only) <= set(SUBSTANCES):
             raise ConfigError(f"`only` {self.only!r}: expected a list of {', '.join(SUBSTANCES)}")
         if self.arrows and self.velocity is not None:
             raise ConfigError("arrows and a velocity: give one of them")
+        if self.camera not in get_args(CameraChoice):
+            raise ConfigError(f"`camera` {self.camera!r}: expected one of {', '.join(get_args(CameraChoice))}")
+        if self.depth is not None and self.camera == "none":
+            raise ConfigError("`depth`: is only used by a camera that moves, but `camera` is none")
 
     @property
     def needs_flow(self) -> bool:
         """Whether no other method can follow it."""
-        return bool(self.only or self.arrows) or self.mask is not None or self.velocity is not None
+        return bool(self.arrows) or self.velocity is not None or self.depth is not None or self.camera not in ("auto", "none")
+
+    @property
+    def chooses_regions(self) -> bool:
+        """Whether it says what moves."""
+        return bool(self.only or self.pointers) or self.mask is not None
 
 
 def largest_side(size: Size) -> int:
@@ -71,65 +102,149 @@ def largest_side(size: Size) -> int:
     return min(max(_LARGEST), math.floor(max(size) * extent(_LARGEST) / extent(size)))
 
 
-def steered_motion(original: InputImage, photo: InputImage, steering: Steering, speed: float) -> PhotoMotion:
-    """The motion of a photo; masks, arrows and velocities refer to the original, which may be larger.
+def steered_motion(
+    original: InputImage, photo: InputImage, steering: Steering, speed: float, contents: PhotoContents | None = None
+) -> PhotoMotion:
+    """The motion of a photo; masks, clicks, arrows and velocities refer to the original, which may be larger.
+
+    Args:
+        contents: of `photo`. Whoever keeps them can try another steering without running the networks again.
 
     Raises:
-        NothingFoundError: there is no mask, and nothing was found.
         InputError: a file cannot be read, sizes differ, or nothing is left to move.
-        ConfigError: an arrow is outside the photo, or the motion is too fast.
+        ConfigError: an arrow or a click is outside the photo, or the motion is too fast.
     """
+    contents = contents or PhotoContents(photo.pixels)
     scale = np.divide(photo.size, original.size, dtype=np.float32)[::-1]
     check_arrows([Arrow(*arrow) for arrow in steering.arrows], original.size, speed)
-    free = np.ones(original.size, bool)
+    disparity = None if steering.depth is None else read_disparity(steering.depth, photo.size)
+    frozen = None
     if steering.freeze is not None:
-        free = ~read_mask(steering.freeze, original.pixels, allow_empty=True)
-    regions = _regions(original, photo, steering) * resize_regions(free.view(np.uint8), photo.size)
-    if steering.velocity is None:
-        return estimate_motion(photo.pixels, regions, [Arrow(*arrow * np.tile(scale, 2)) for arrow in steering.arrows], speed)
-    is_file = isinstance(steering.velocity, Path | str)
-    velocity = resize_mask(_velocity(steering.velocity, original.size), photo.size) * speed
-    regions[regions == RegionKind.LAKE] = RegionKind.RIVER
-    regions *= velocity.any(2)
-    if not regions.any():
-        raise InputError("nothing moves: the velocity is 0 wherever something could move")
-    check_speed(velocity[regions > 0], original.size, "flow" if is_file else "direction")
-    return PhotoMotion(regions, velocity * scale)
+        frozen = resize_regions(read_mask(steering.freeze, original.pixels, allow_empty=True).view(np.uint8), photo.size) > 0
+
+    is_directed = bool(steering.arrows) or steering.velocity is not None
+    is_recognized = True
+    try:
+        regions = steered_regions(original, photo, steering, contents)
+    except NothingFoundError as error:
+        if is_directed or steering.chooses_regions or steering.camera == "none":
+            raise
+        log.warning("%s; only the camera moves", error)
+        regions = np.zeros(photo.size, np.uint8)
+        is_recognized = False
+    if frozen is not None:
+        regions = regions * ~frozen
+
+    if steering.velocity is not None:
+        motion = _with_velocity(regions, steering.velocity, original.size, scale, speed)
+    elif steering.arrows and not np.isin(regions, FLUIDS).any():
+        raise NothingFoundError(f"{photo.name}: found no sky, water or smoke for an arrow to steer", hint=_PAINT_HINT)
+    elif regions.any():
+        motion = estimate_motion(photo.pixels, regions, [Arrow(*arrow * np.tile(scale, 2)) for arrow in steering.arrows], speed)
+    else:
+        motion = PhotoMotion(regions, np.zeros((*photo.size, 2), np.float32), speed)
+
+    camera = None
+    if _wants_camera(steering, contents, motion.regions):
+        layers = _layers(contents if is_recognized else None, photo.size, disparity, frozen)
+        camera = CameraMove(_path(steering.camera, layers), layers)
+        if not contrast(photo.pixels).any():
+            log.warning("%s: is of one color, so no motion will show", photo.name)
+    if (camera is None and not motion.regions.any()) or (frozen is not None and frozen.all()):
+        hint = "move the `camera`, or `click` on what should move" if frozen is None else None
+        raise NothingFoundError(f"{photo.name}: nothing moves: all of it is rigid or frozen", hint=hint)
+    return replace(motion, camera=camera, frozen=frozen)
 
 
-def _regions(original: InputImage, photo: InputImage, steering: Steering) -> np.ndarray:
+def steered_regions(original: InputImage, photo: InputImage, steering: Steering, contents: PhotoContents) -> np.ndarray:
+    """The `RegionKind` of each pixel of the photo, before anything is frozen.
+
+    Raises:
+        NothingFoundError: they cannot be looked for.
+        InputError, ConfigError: a mask or a pointer is wrong.
+    """
+    pointers = [Pointer(*pointer) for pointer in steering.pointers]  # type: ignore[arg-type]
+    check_pointers(pointers, original.size)
     if steering.mask is not None:
         regions = resize_regions(read_regions(steering.mask, original.pixels), photo.size)
         needs_kinds = steering.only or (not steering.arrows and steering.velocity is None)
         if needs_kinds and np.isin(regions, (RegionKind.STILL, RegionKind.PAINTED)).all():
             try:
-                regions = within(_found(photo), regions > 0)
+                regions = within(_found(photo, contents), regions > 0)
             except NothingFoundError as error:
                 log.info("%s; the painted part flows like a river", error)
-    elif isinstance(steering.velocity, Path | str) and not steering.only:
+    elif isinstance(steering.velocity, Path | str) and not steering.chooses_regions:
         regions = np.full(photo.size, RegionKind.PAINTED, np.uint8)
     else:
-        regions = _found(photo)
+        regions = _found(photo, contents)
     if steering.only:
         regions = regions * np.isin(regions, [kind for name in steering.only for kind in SUBSTANCES[name]])
         if not regions.any():
             raise InputError(f"{photo.name}: found no {' or '.join(steering.only)}", hint="replace `only` by `mask`, and paint it")
-    return regions
-
-
-def _found(photo: InputImage) -> np.ndarray:
-    hint = "paint what moves, and pass it as `mask`"
-    if extent(photo.size) < _MIN_EXTENT:
-        raise NothingFoundError(f"{photo.name}: too small to find sky or water in it", hint=hint)
     try:
-        regions = find_regions(photo.pixels)
+        return pointed(regions, contents, pointers, np.divide(photo.size, original.size)[::-1])
     except OfflineError as error:
-        raise NothingFoundError(f"{photo.name}: cannot look for sky and water ({error})", hint=hint) from error
+        raise NothingFoundError(f"{photo.name}: cannot outline what is pointed at ({error})", hint=_PAINT_HINT) from error
+
+
+def _found(photo: InputImage, contents: PhotoContents) -> np.ndarray:
+    if extent(photo.size) < _MIN_EXTENT:
+        raise NothingFoundError(f"{photo.name}: too small to find sky or water in it", hint=_PAINT_HINT)
+    try:
+        return contents.regions
+    except OfflineError as error:
+        raise NothingFoundError(f"{photo.name}: cannot look for sky and water ({error})", hint=_PAINT_HINT) from error
+
+
+def shows_motion(photo: np.ndarray, regions: np.ndarray, min_area: float = _MIN_VISIBLE_AREA) -> bool:
+    """Whether a viewer would notice that these regions move. A clear sky or a blurred hedge looks the same wherever it goes."""
+    if np.isin(regions, EYE_CATCHING).any():
+        return True
+    least_levels = np.where(regions == RegionKind.FOLIAGE, _VISIBLE_FOLIAGE_LEVELS, _VISIBLE_LEVELS)
+    is_inside = grown(regions > 0, -_OUTLINE_EXTENTS * extent(regions.shape))
+    return bool((is_inside & (contrast(photo) > least_levels)).mean() > min_area)
+
+
+def _wants_camera(steering: Steering, contents: PhotoContents, regions: np.ndarray) -> bool:
+    if steering.camera != "auto" or steering.depth is not None:
+        return steering.camera != "none"
+    only_stills = not steering.only and steering.mask is None and all(movement == "still" for _, movement in steering.pointers)
+    min_area = _MIN_AREA_IN_PORTRAIT if contents.is_portrait else _MIN_VISIBLE_AREA
+    return only_stills and not steering.needs_flow and not shows_motion(contents.photo, regions, min_area)
+
+
+def _layers(contents: PhotoContents | None, size: Size, disparity: np.ndarray | None, frozen: np.ndarray | None) -> DepthLayers:
+    """Without DINOv2 nothing is known about people, so the photo stays in one piece, unless the user gives its depth."""
+    subjects: list[np.ndarray] = []
+    try:
+        if contents is not None:
+            subjects = [subject for subject in contents.subjects if frozen is None or not (subject & frozen).any()]
+            if disparity is None:
+                return estimate_layers(subjects, contents.is_level, contents.protected)
+    except OfflineError as error:
+        log.warning("%s; no subject is cut out", error)
+    return DepthLayers.flat(size) if disparity is None else layers_of_map(disparity, subjects)
+
+
+def _path(choice: CameraChoice, layers: DepthLayers) -> CameraPath:
+    """An orbit shows depth best, and a push needs none."""
+    if choice in ("push", "pan", "orbit"):
+        return choice
+    return "orbit" if layers.cards else "push"
+
+
+def _with_velocity(
+    regions: np.ndarray, given: tuple[float, float] | Path | str, original_size: Size, scale: np.ndarray, speed: float
+) -> PhotoMotion:
+    """All fluids follow the user's velocity, and nothing else moves."""
+    velocity = resize_mask(_velocity(given, original_size), (regions.shape[0], regions.shape[1])) * speed
+    regions = np.where(regions == RegionKind.LAKE, np.uint8(RegionKind.RIVER), regions) * (
+        np.isin(regions, FLUIDS) & velocity.any(2)
+    )
     if not regions.any():
-        raise NothingFoundError(f"{photo.name}: found no drifting sky, water or smoke", hint=hint)
-    if regions.max() == RegionKind.SKY and not has_clouds(photo.pixels, regions > 0):
-        log.warning("%s: found only a clear sky, so little will move; the method patch moves the whole image", photo.name)
-    return regions
+        raise InputError("nothing moves: there is no sky, water, smoke or `mask` where the velocity is not 0")
+    check_speed(velocity[regions > 0], original_size, "flow" if isinstance(given, Path | str) else "direction")
+    return PhotoMotion(regions, velocity * scale, speed)
 
 
 def _velocity(given: tuple[float, float] | Path | str, size: Size) -> np.ndarray:

@@ -1,0 +1,131 @@
+"""A photo as layers in depth: subjects are flat cards, and stand on a ground plane that reaches to a flat distance.
+
+Depth is given as disparity, 1 / distance, which is 0 far away and 1 at the main subject. On a plane it is linear in the pixels, so
+straight lines stay straight. The ground begins only below all else in the background, so nothing stands across its fold.
+
+Source: Horry et al., "Tour into the Picture", SIGGRAPH 1997; Hoiem et al., "Automatic Photo Pop-up", SIGGRAPH 2005.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import NamedTuple
+
+import cv2
+import numpy as np
+
+from vidgen.errors import InputError
+from vidgen.imaging.areas import rows_of
+from vidgen.imaging.interpolation import interpolated
+from vidgen.imaging.masks import grown
+from vidgen.media import images, paths
+from vidgen.single_image.cinemagraph.grids import extent, grid_size, smoothed
+from vidgen.single_image.images import Size, resize_mask, size_text
+
+CELLS = 240
+_GROUND_SHARE = 0.85
+"""Of the background in a row, from which the row is ground."""
+_MIN_GROUND_HEIGHTS = 0.15
+"""A lower strip of ground would be sheared too hard."""
+_MAX_DISPARITY = 1.6
+_CUT_OFF_HEIGHTS = 0.02
+"""A subject that ends this near to the bottom of the photo goes on below it."""
+_EDGE_EXTENTS = 0.008
+"""Near things in a depth map are widened by this, so that it is the background that stretches at their edges."""
+_ASPECT_TOLERANCE = 0.02
+_DEPTH_PERCENTILES = (1, 99)
+
+
+class Card(NamedTuple):
+    """A subject, bool [H,W], which moves as a whole."""
+
+    mask: np.ndarray
+    disparity: float
+
+
+@dataclass(frozen=True)
+class DepthLayers:
+    """The depth of a photo.
+
+    Attributes:
+        background: the disparity behind the cards, float32 [h,w] on a coarse grid.
+        cards: from far to near.
+    """
+
+    background: np.ndarray
+    cards: Sequence[Card] = ()
+
+    @classmethod
+    def flat(cls, size: tuple[int, ...]) -> DepthLayers:
+        """All at one distance."""
+        return cls(np.zeros(grid_size(size, CELLS), np.float32))
+
+    @property
+    def main_card(self) -> Card | None:
+        """The largest."""
+        return max(self.cards, key=lambda card: np.count_nonzero(card.mask), default=None)
+
+
+def estimate_layers(subjects: Sequence[np.ndarray], is_level: np.ndarray, protected: np.ndarray) -> DepthLayers:
+    """Layers from masks, bool [H,W] each: of the subjects, of ground and water, and of what must not even be sheared."""
+    height = len(is_level)
+    is_background = ~grown(np.any([np.zeros_like(is_level), *subjects], 0), _EDGE_EXTENTS * extent(is_level.shape))
+    feet = [sum(rows_of(subject)) for subject in subjects]
+    main_foot = feet[int(np.argmax([subject.sum() for subject in subjects]))] if subjects else height
+    is_standing = main_foot < (1 - _CUT_OFF_HEIGHTS) * height
+
+    is_other = (is_level & is_background).sum(1) < _GROUND_SHARE * is_background.sum(1)
+    horizon = _below(is_other)
+    if is_standing and main_foot - horizon < _MIN_GROUND_HEIGHTS * height:
+        horizon = 0  # it stands on something, and must not slide: the whole background becomes one gentle slope
+    horizon = max(horizon, _below((protected & is_background).any(1)))
+    if main_foot - horizon < _MIN_GROUND_HEIGHTS * height:
+        return DepthLayers(DepthLayers.flat(is_level.shape).background, [Card(subject, 1.0) for subject in subjects])
+
+    rows_per_disparity = max(main_foot - horizon, (height - horizon) / _MAX_DISPARITY)
+    of_rows = ((np.arange(height + 1, dtype=np.float32) - horizon) / rows_per_disparity).clip(0)
+    cards = [Card(subject, float(of_rows[foot])) for subject, foot in zip(subjects, feet, strict=True)]
+    return DepthLayers(resize_mask(of_rows[:-1, None], grid_size(is_level.shape, CELLS)), _far_to_near(cards))
+
+
+def layers_of_map(disparity: np.ndarray, subjects: Sequence[np.ndarray]) -> DepthLayers:
+    """Layers from a user's disparity, [H,W] in 0..1. Subjects are still cards, at their median."""
+    grid = grid_size(disparity.shape, CELLS)
+    cards = [Card(subject, float(np.median(disparity[subject]))) for subject in subjects]
+    hidden = grown(np.any([np.zeros(disparity.shape, bool), *subjects], 0), 2 * _EDGE_EXTENTS * extent(disparity.shape))
+    background = interpolated(resize_mask(disparity, grid), resize_mask(hidden.astype(np.float32), grid) == 0)
+    side = 2 * round(2 * _EDGE_EXTENTS * extent(grid)) + 1
+    return DepthLayers(smoothed(cv2.dilate(background, np.ones((side, side), np.uint8)), _EDGE_EXTENTS), _far_to_near(cards))
+
+
+def read_disparity(source: Path | str | np.ndarray, size: Size) -> np.ndarray:
+    """A depth map in which near is bright, of any resolution and range, as float32 in 0..1 at (height, width).
+
+    Raises:
+        InputError: it cannot be read, has colors or another shape, or shows no depth.
+    """
+    name = "`depth`" if isinstance(source, np.ndarray) else paths.display(source)
+    values = (source if isinstance(source, np.ndarray) else images.read_native(Path(source)).pixels).astype(np.float32)
+    if values.ndim == 3:
+        if np.ptp(values[..., :3], axis=2).mean() > 0.02 * np.ptp(values[..., :3]):
+            raise InputError(f"{name}: has colors; expected a gray depth map, in which near is bright")
+        values = values[..., 0]
+    if values.ndim != 2 or not np.isfinite(values).all():
+        raise InputError(f"{name}: expected a finite number for each pixel")
+    if abs(values.shape[1] * size[0] / (values.shape[0] * size[1]) - 1) > _ASPECT_TOLERANCE:
+        raise InputError(f"{name}: {size_text(values.shape)} is not the shape of its image, {size_text(size)}")
+    far, near = np.percentile(values, _DEPTH_PERCENTILES)
+    if far == near:
+        raise InputError(f"{name}: shows no depth; all of it is equally bright")
+    return resize_mask(((values - far) / (near - far)).clip(0, 1).astype(np.float32), size)
+
+
+def _below(rows: np.ndarray) -> int:
+    """The first row below all that are marked."""
+    return int(np.flatnonzero(rows).max(initial=-1)) + 1
+
+
+def _far_to_near(cards: list[Card]) -> list[Card]:
+    return sorted(cards, key=lambda card: card.disparity)

@@ -1,0 +1,58 @@
+"""Outline flames and lightning by their brightness, inside the rough area where the head sees them. Masks are bool [H,W]."""
+
+from __future__ import annotations
+
+import cv2
+import numpy as np
+
+from vidgen.imaging.areas import connected_to
+from vidgen.imaging.masks import Component, grown
+from vidgen.single_image.cinemagraph.grids import extent
+
+_REACH_EXTENTS = 0.03
+"""Beyond the rough area."""
+_BLAZE_SHARE, _SMALL_FLAME_SHARE = 0.35, 0.85
+"""Of the way from the brightness around a fire to its peak, from which a pixel is flame. The wax below a flame is bright too."""
+_DARK_PERCENTILE, _PEAK_PERCENTILE = 10, 98
+_MIN_PEAK_LEVELS, _CANDLE_LEVELS = 150, 225
+_MIN_WARMTH = 0.95
+"""Red over blue; the core of a flame is white."""
+_CANDLE_ASPECT = 1.5
+"""Its least height over its width."""
+_CANDLE_SURROUNDINGS = 0.65
+"""The greatest brightness beside it, over its own."""
+_BOLT_EXTENTS, _BOLT_LEVELS = 0.03, 25
+"""The greatest width of a bolt, and its least contrast."""
+
+
+def blaze_in(photo: np.ndarray, rough: np.ndarray) -> np.ndarray:
+    """A large fire, with its dim red tongues."""
+    return _bright_and_warm(photo, photo[..., 0], rough, _BLAZE_SHARE)
+
+
+def small_flame_in(photo: np.ndarray, rough: np.ndarray) -> np.ndarray:
+    """A single flame, without what it lights."""
+    return _bright_and_warm(photo, cv2.cvtColor(photo, cv2.COLOR_RGB2GRAY), rough, _SMALL_FLAME_SHARE)
+
+
+def is_like_a_candle(photo: np.ndarray, flame: np.ndarray) -> bool:
+    """Whether it is overexposed, slender, upright and alone, which lamps, their blurs and parts of them are not."""
+    height, width = Component.of(flame).mask.shape
+    inside = np.median(photo[flame][:, :2])
+    beside = np.median(photo[grown(flame, width) & ~flame][:, :2])
+    return height > _CANDLE_ASPECT * width and bool(inside > _CANDLE_LEVELS and beside < _CANDLE_SURROUNDINGS * inside)
+
+
+def bolts_in(photo: np.ndarray, rough: np.ndarray) -> np.ndarray:
+    """Lines that are brighter than both their sides."""
+    side = 2 * round(_BOLT_EXTENTS * extent(rough.shape) / 2) + 1
+    ridges = cv2.morphologyEx(cv2.cvtColor(photo, cv2.COLOR_RGB2GRAY), cv2.MORPH_TOPHAT, np.ones((side, side), np.uint8))
+    return connected_to(rough, grown(rough, 2 * _REACH_EXTENTS * extent(rough.shape)) & (ridges > _BOLT_LEVELS))
+
+
+def _bright_and_warm(photo: np.ndarray, light: np.ndarray, rough: np.ndarray, share: float) -> np.ndarray:
+    near = grown(rough, _REACH_EXTENTS * extent(rough.shape))
+    around = np.percentile(light[near], _DARK_PERCENTILE)
+    peak = np.percentile(light[rough], _PEAK_PERCENTILE)
+    is_bright = (light >= around + share * (peak - around)) & (peak > _MIN_PEAK_LEVELS)
+    return connected_to(rough, near & is_bright & (photo[..., 0] >= _MIN_WARMTH * photo[..., 2]))

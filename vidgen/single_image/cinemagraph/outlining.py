@@ -1,0 +1,95 @@
+"""Exact outlines by SAM 2.1: of what a user points at, and of what the head has found roughly.
+
+A cut through a person tears them apart as soon as the camera moves, so a doubtful outline is dropped.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from functools import cached_property
+from typing import NamedTuple
+
+import cv2
+import numpy as np
+
+from vidgen.imaging.conditions import resize_image
+from vidgen.imaging.masks import Component, blurred, distance_to, grown, without_small
+from vidgen.single_image.cinemagraph.detection import snapped
+from vidgen.single_image.cinemagraph.grids import extent, grid_size, smoothed
+from vidgen.single_image.cinemagraph.head import PATCH_EXTENTS
+from vidgen.single_image.images import resize_mask
+from vidgen.weights import hub, sam
+
+_NUM_POINTS = 4
+_LOGIT_BLUR_CELLS = 0.6
+"""Removes the checkerboard that SAM leaves where it is unsure."""
+_FITTING_CELLS, _PRIOR_CELLS = 480, 64
+_MIN_SCORE = 0.85
+"""The overlap that SAM must expect with the true outline."""
+_MIN_COVERED = 0.85
+"""Of what the head is sure of, which must be inside an outline."""
+_MIN_SUSPECTED = 0.75
+"""Of an outline, which must be at or near what the head suspects."""
+
+
+class Outline(NamedTuple):
+    """A mask, bool [H,W], and SAM's confidence in it, 0..1."""
+
+    mask: np.ndarray
+    score: float
+
+
+class Outliner:
+    """SAM on one photo, uint8 [H,W,3], which it embeds at first use. Its methods raise `OfflineError` if SAM is missing."""
+
+    def __init__(self, photo: np.ndarray) -> None:
+        self._photo = photo
+        self._patch_pixels = PATCH_EXTENTS * extent(photo.shape)
+
+    @cached_property
+    def _embedding(self) -> sam.Features:
+        return hub.load(hub.SAM).embed(self._photo)
+
+    def at(self, points: Sequence[Sequence[float]] = (), box: Sequence[float] | None = None) -> Outline:
+        """The best outline for points (x, y) on a thing, and its box (left, top, right, bottom), in pixels."""
+        height, width = self._photo.shape[:2]
+        prompts = [(x + 0.5, y + 0.5, sam.INSIDE) for x, y in points]
+        if box is not None:
+            prompts = [(box[0], box[1], sam.TOP_LEFT), (box[2], box[3], sam.BOTTOM_RIGHT), *prompts]
+        proposals = hub.load(hub.SAM).outline(self._embedding, [(x / width, y / height, kind) for x, y, kind in prompts])
+        best = max(proposals, key=lambda proposal: proposal.score)
+        mask = cv2.resize(blurred(best.logits, _LOGIT_BLUR_CELLS), (width, height), interpolation=cv2.INTER_CUBIC) > 0
+        speck_pixels = min(mask.sum() / 10, self._patch_pixels**2)
+        return Outline(~without_small(~without_small(mask, speck_pixels), speck_pixels), best.score)
+
+    def around(self, likely: np.ndarray, suspected: np.ndarray) -> np.ndarray | None:
+        """The mask of a thing from two rough ones, of which the second contains the first; None if SAM and they disagree.
+
+        The narrow one may lack a gown, and the wide one may add a shelf. SAM is asked about both, and its score decides.
+        """
+        narrow = self.at(self._spread_over(likely))
+        wide = self.at(self._spread_over(suspected), Component.of(suspected).box.tolist())
+        core = grown(likely, -self._patch_pixels)
+        near = grown(suspected, self._patch_pixels)
+        for mask, score in sorted((narrow, wide), key=lambda outline: -outline.score):
+            covers = (mask & core).sum() >= _MIN_COVERED * core.sum()
+            if score >= _MIN_SCORE and covers and (mask & near).sum() > _MIN_SUSPECTED * mask.sum():
+                return self._fitted(mask) | grown(core, -self._patch_pixels / 2)
+        return None
+
+    def _fitted(self, mask: np.ndarray) -> np.ndarray:
+        """A mask with the pixels beside it that have its colors, and not those of its surroundings; SAM's grid is coarse."""
+        size = grid_size(mask.shape, _FITTING_CELLS)
+        inside = resize_mask(mask.astype(np.float32), grid_size(mask.shape, _PRIOR_CELLS))
+        inside = smoothed(inside, PATCH_EXTENTS / 3)
+        belief = snapped(np.dstack([1 - inside, inside]), resize_image(self._photo, size))
+        return mask | (resize_mask(belief[..., 1] - belief[..., 0], (mask.shape[0], mask.shape[1])) > 0)
+
+    def _spread_over(self, mask: np.ndarray) -> list[list[float]]:
+        """Points (x, y) well inside a mask and far from each other, so that SAM takes head, body and clothes together."""
+        depth = distance_to(~np.pad(mask, 1))[1:-1, 1:-1]
+        places = np.argwhere(depth >= min(depth.max() / 2, 1.5 * self._patch_pixels))[:, ::-1]
+        chosen = [places[depth[places[:, 1], places[:, 0]].argmax()]]
+        while len(chosen) < _NUM_POINTS:
+            chosen.append(places[np.min([np.square(places - point).sum(1) for point in chosen], 0).argmax()])
+        return [point.tolist() for point in chosen]

@@ -1,0 +1,181 @@
+"""A camera that moves through the layers of a photo, and returns to where it began.
+
+With places measured from the point that it looks at, a pinhole camera that goes `forward` and by `shift` sees the place p of
+disparity d at
+
+    p' = zoom * ((p + shift * d) / (1 - forward * d) - turn)
+
+For a card, d is one number, so it is only moved and scaled: a subject cannot bend.
+
+Source: Niklaus et al., "3D Ken Burns Effect from a Single Image", SIGGRAPH Asia 2019, with layers for their point cloud.
+"""
+
+from __future__ import annotations
+
+import math
+from dataclasses import dataclass
+from typing import Literal, NamedTuple
+
+import cv2
+import numpy as np
+
+from vidgen.imaging.areas import box_of
+from vidgen.imaging.masks import Component
+from vidgen.single_image.cinemagraph.cutouts import lay_over, matted, plate_behind
+from vidgen.single_image.cinemagraph.depth import DepthLayers
+from vidgen.single_image.cinemagraph.grids import coordinates, extent, sampled
+from vidgen.single_image.images import resize_mask
+
+CameraPath = Literal["push", "pan", "orbit"]
+
+_PUSH_FORWARD, _PUSH_ZOOM = 0.06, 0.045
+"""At the nearest point of a push: the share of the way to the subject, and the gain in focal length."""
+_PAN_EXTENTS, _PAN_TURN_EXTENTS = 0.018, 0.014
+"""To each side: the subject's motion against the distance, and that of the distance."""
+_ORBIT_EXTENTS = np.array([0.018, 0.004])
+_ORBIT_FORWARD = 0.02
+_HEAD_START = 0.035
+"""An orbit or a pan stays this far forward. Subjects then cover most of the place that they were cut from."""
+_MAX_STRENGTH = 3
+"""Beyond this, layers come apart."""
+_NUM_STEPS = 4
+"""Of the search for the place in the background that a pixel shows."""
+_NUM_POSES = 24
+"""That are tried to find the margin."""
+_EYE_LEVEL = 0.15
+"""The camera looks at this share of a subject's height from its top."""
+
+
+@dataclass(frozen=True)
+class CameraMove:
+    """The path of the camera, and the depth of the photo."""
+
+    path: CameraPath
+    layers: DepthLayers
+
+    @property
+    def description(self) -> str:
+        """Such as "the camera pushes in"."""
+        around = "the camera orbits the subject" if self.layers.cards else "the camera orbits"
+        return {"push": "the camera pushes in", "pan": "the camera pans", "orbit": around}[self.path]
+
+
+class Pose(NamedTuple):
+    """The terms of the equation above; `shift` and `turn` are (x, y) in pixels."""
+
+    shift: np.ndarray
+    forward: float
+    turn: np.ndarray
+    zoom: float
+
+    def source(self, places: np.ndarray, disparity: np.ndarray | float) -> np.ndarray:
+        """The equation solved for p."""
+        return (places / self.zoom + self.turn) * (1 - self.forward * disparity) - self.shift * disparity
+
+
+def pose_on(path: CameraPath, time: float, pivot: float, strength: float, pixels_per_extent: float) -> Pose:
+    """The pose at a share of the loop. An orbit keeps things of the disparity `pivot` in their place."""
+    sideways = strength * math.sin(math.tau * time) * pixels_per_extent
+    inward = strength * (1 - math.cos(math.tau * time)) / 2
+    if path == "push":
+        return Pose(np.zeros(2), _PUSH_FORWARD * inward, np.zeros(2), 1 + _PUSH_ZOOM * inward)
+    if path == "pan":
+        return Pose(np.array([_PAN_EXTENTS * sideways, 0]), _HEAD_START, np.array([-_PAN_TURN_EXTENTS * sideways, 0]), 1)
+    shift = _ORBIT_EXTENTS * (sideways, strength * math.cos(math.tau * time) * pixels_per_extent)
+    return Pose(shift, _HEAD_START + _ORBIT_FORWARD * inward, shift * pivot, 1)
+
+
+class Parallax:
+    """Shows frames of a photo from a moving camera.
+
+    Args:
+        frozen: what the caller lays over each frame afterward, bool [H,W]; it is taken out of the background.
+    """
+
+    def __init__(self, photo: np.ndarray, move: CameraMove, strength: float, frozen: np.ndarray | None = None) -> None:
+        self._move = move
+        self._strength = min(strength, _MAX_STRENGTH)
+        self._size = size = photo.shape[0], photo.shape[1]
+        layers = move.layers
+        self._center = (np.array(size[::-1]) - 1) / 2
+        self._pivot = float(layers.background.max()) / 2 or 1.0
+        if (main := layers.main_card) is not None:
+            left, top, right, bottom = Component.of(main.mask).box
+            self._center = np.array([(left + right) / 2, top + _EYE_LEVEL * (bottom - top)])
+            self._pivot = main.disparity
+        self._places = coordinates(size)
+        self._cells_per_pixel = np.divide(layers.background.shape, size)[::-1]
+        self._cells = (coordinates(layers.background.shape) + 0.5) / self._cells_per_pixel - 0.5
+
+        disparities = [float(layers.background.min()), float(layers.background.max()), *(card.disparity for card in layers.cards)]
+        self._margin_zoom = 1.0
+        self._margin_shift = np.zeros(2)
+        corners = np.array([(0, 0), size[::-1]]) - 0.5 - self._center
+        poses = [self._pose(index / _NUM_POSES) for index in range(_NUM_POSES)]
+        offsets = np.array([[pose.source(corners, disparity) - corners for disparity in disparities] for pose in poses])
+        self._crop_to_photo(before=-offsets[:, :, 0].min((0, 1)), after=offsets[:, :, 1].max((0, 1)))
+
+        hidden = np.any([np.zeros(size, bool) if frozen is None else frozen, *(card.mask for card in layers.cards)], 0)
+        plate = plate_behind(photo, hidden) if hidden.any() else photo
+        self._uncovering = cv2.subtract(plate, photo, dtype=cv2.CV_16S)
+        self._cards = [_CutOutCard(photo, matted(photo, plate, card.mask), card.disparity) for card in layers.cards]
+
+    def _crop_to_photo(self, before: np.ndarray, after: np.ndarray) -> None:
+        """Zoom in by just enough that no frame looks beyond the photo, given by how many pixels (x, y) they would.
+
+        Along the side that has room to spare, more is cut off far from the subject than near it.
+        """
+        sides = np.array(self._size[::-1])
+        before = before.clip(0)
+        after = after.clip(0)
+        kept = float((1 - (before + after) / sides).min().clip(0.5))
+        self._margin_zoom = 1 / kept
+        spare = sides * (1 - kept) - before - after
+        first_shown = before + spare * self._center / sides
+        self._margin_shift = first_shown - (self._center + 0.5) * (1 - kept)
+
+    def _pose(self, time: float) -> Pose:
+        pose = pose_on(self._move.path, time, self._pivot, self._strength, extent(self._size))
+        return pose._replace(zoom=pose.zoom * self._margin_zoom, turn=pose.turn + self._margin_shift)
+
+    def view(self, frame: np.ndarray, time: float) -> np.ndarray:
+        """A frame, uint8 [H,W,3], as the camera sees it at a share of the loop."""
+        pose = self._pose(time)
+        background = cv2.add(frame, self._uncovering, dtype=cv2.CV_8U)
+        result = sampled(background, self._places + resize_mask(self._background_offsets(pose), self._size), sharp=True)
+        for card in self._cards:
+            origin, diagonal = pose.source(np.array([(0, 0), (1, 1)]) - self._center, card.disparity) + self._center
+            card.draw(result, frame, origin, scale=float(diagonal[0] - origin[0]))
+        return result
+
+    def _background_offsets(self, pose: Pose) -> np.ndarray:
+        """From each cell to the place that it shows, in pixels. The disparity is that of the place: a fixed-point iteration."""
+        background = self._move.layers.background
+        places = self._cells
+        for _ in range(_NUM_STEPS if background.any() else 1):
+            in_cells = ((places + 0.5) * self._cells_per_pixel - 0.5).astype(np.float32)
+            disparity = sampled(background, in_cells, cv2.BORDER_REPLICATE)[..., None]
+            places = pose.source(self._cells - self._center, disparity) + self._center
+        return (places - self._cells).astype(np.float32)
+
+
+class _CutOutCard:
+    """A card with a soft edge. Its colors come from each frame, so that whatever moves or flickers on it goes on doing so."""
+
+    def __init__(self, photo: np.ndarray, rgba: np.ndarray, disparity: float) -> None:
+        self.disparity = disparity
+        self._alpha = rgba[..., 3].copy()
+        self._unmixing = cv2.subtract(rgba[..., :3], photo, dtype=cv2.CV_16S)
+        rows, columns = box_of(self._alpha > 0) or np.s_[0:1, 0:1]
+        self._corners = np.array([(columns.start - 1, rows.start - 1), (columns.stop + 1, rows.stop + 1)])
+
+    def draw(self, result: np.ndarray, frame: np.ndarray, origin: np.ndarray, scale: float) -> None:
+        """Lay it over a result whose pixel p shows the place origin + scale * p of the frame."""
+        (left, top), (right, bottom) = ((self._corners - origin) / scale).round().astype(int).clip(0, result.shape[1::-1])
+        if left < right and top < bottom:
+            rgba = cv2.merge([cv2.add(frame, self._unmixing, dtype=cv2.CV_8U), self._alpha])
+            x, y = origin + scale * np.array([left, top])
+            matrix = np.array([[scale, 0, x], [0, scale, y]])
+            flags = cv2.INTER_CUBIC | cv2.WARP_INVERSE_MAP
+            moved = cv2.warpAffine(rgba, matrix, (right - left, bottom - top), flags=flags, borderMode=cv2.BORDER_REPLICATE)
+            lay_over(result[top:bottom, left:right], moved)

@@ -1,0 +1,33 @@
+"""Signs in the pixels of a photo that something must not bend, or that nobody would see it bend."""
+
+from __future__ import annotations
+
+import cv2
+import numpy as np
+
+from vidgen.imaging.conditions import resize_image
+from vidgen.single_image.cinemagraph.grids import extent, grid_size
+from vidgen.single_image.images import resize_mask
+
+_LINE_CELLS = 640
+_CONTRAST_CELLS = 240
+
+
+def straight_edges(photo: np.ndarray, min_pixels: float) -> np.ndarray:
+    """The two ends (x, y) of each straight edge of at least this length, [N,2,2] in pixels.
+
+    Source: von Gioi et al., "LSD: a Line Segment Detector", 2012.
+    """
+    gray = cv2.cvtColor(resize_image(photo, grid_size(photo.shape, _LINE_CELLS)), cv2.COLOR_RGB2GRAY)
+    found = cv2.createLineSegmentDetector().detect(gray)[0]
+    if found is None:
+        return np.empty((0, 2, 2))
+    edges = (found.reshape(-1, 2, 2) + 0.5) * extent(photo.shape) / extent(gray.shape) - 0.5
+    return edges[np.linalg.norm(edges[:, 0] - edges[:, 1], axis=1) >= min_pixels]
+
+
+def contrast(photo: np.ndarray) -> np.ndarray:
+    """The range of levels within about a hundredth of the photo's extent, uint8 [H,W]."""
+    small = resize_mask(photo, grid_size(photo.shape, _CONTRAST_CELLS))
+    ranges = cv2.morphologyEx(small, cv2.MORPH_GRADIENT, np.ones((3, 3), np.uint8))
+    return resize_mask(np.maximum.reduce(cv2.split(ranges)), (photo.shape[0], photo.shape[1]))

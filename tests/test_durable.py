@@ -517,3 +517,33 @@ def test_containers_and_copies_of_a_machine_that_share_a_host_name_leave_each_ot
         (tmp_path / f".film.{name}-{2**22 + 1}-0.part.mp4").write_text("half")  # no such process is here
     durable.write_text(tmp_path / "other", "")
     assert {path.name.split(".")[2].split("-")[0] for path in tmp_path.glob(".film.*")} == names - {here}
+
+
+@pytest.mark.parametrize("has_links", [True, False])
+@pytest.mark.parametrize("failing", range(6))
+def test_outputs_that_are_written_together_are_all_old_or_all_new(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, failing: int, has_links: bool
+) -> None:
+    (tmp_path / "folder").mkdir()
+    old = {tmp_path / "a": b"old", tmp_path / "folder" / "b": b"old"}
+    for file, content in old.items():
+        file.write_bytes(content)
+    renames, replace = iter(range(99)), durable.operations.replace
+
+    def refuse(*_: object, **__: object) -> None:
+        raise OSError(errno.EIO, "refused")
+
+    monkeypatch.setattr(durable.operations, "replace", lambda *paths: (refuse if next(renames) == failing else replace)(*paths))
+    if not has_links:
+        monkeypatch.setattr(os, "link", refuse)
+    expected = dict.fromkeys((*old, tmp_path / "c"), b"new")
+    try:
+        with durable.together():
+            durable.write_bytes(tmp_path / "a", b"new")
+            durable.write_bytes(tmp_path / "c", b"new")
+            durable.write_folder(tmp_path / "folder", {"b": b"new"})
+            assert (tmp_path / "a").read_bytes() == b"old"
+    except OutputError:
+        expected = old
+    assert (expected is old) == (failing < (4 if has_links else 5))
+    assert {file: file.read_bytes() for file in tmp_path.rglob("*") if file.is_file()} == expected

@@ -20,6 +20,8 @@ import time
 import zlib
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager, suppress
+from contextvars import ContextVar
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
@@ -64,6 +66,7 @@ __all__ = [
     "remove_if_empty",
     "replacing",
     "replacing_output",
+    "together",
     "write_bytes",
     "write_folder",
     "write_json",
@@ -289,7 +292,7 @@ def _sweep(folder: Path) -> None:
 
 
 def _restore(aside: Path, path: Path) -> None:
-    """Restore a folder whose replacement was interrupted between two renames."""
+    """Restore an output whose replacement was interrupted between two renames."""
     try:
         if path.exists():
             operations.remove(aside)
@@ -308,9 +311,10 @@ def replacing(path: Path) -> Iterator[Path]:
     Raises:
         OutputError: an operation failed (disk full, no permission).
     """
-    with _temporary(path) as temporary:
+    with ExitStack() as held:
+        temporary = held.enter_context(_temporary(path))
         yield temporary
-        _publish(temporary, path)
+        _hand_in(_Finished(temporary, path), held)
 
 
 @contextmanager
@@ -325,7 +329,8 @@ def replacing_output(output: Output) -> Iterator[Path]:
         with replacing(path) as temporary:
             yield temporary
         return
-    with _temporary(path / "numbered" if output.kind == "numbered" else path) as temporary:
+    with ExitStack() as held:
+        temporary = held.enter_context(_temporary(path / "numbered" if output.kind == "numbered" else path))
         yield temporary
         if not temporary.is_dir():
             return
@@ -333,9 +338,106 @@ def replacing_output(output: Output) -> Iterator[Path]:
         names = {file.relative_to(temporary).as_posix(): fingerprint(file) for file in temporary.rglob("*") if file.is_file()}
         if output.kind == "folder":
             _write_manifest(temporary / MANIFEST, names)
-            _publish(temporary, path)
+            _hand_in(_Finished(temporary, path), held)
         else:
-            _publish_numbered(temporary, output, names)
+            _hand_in(_Finished(temporary, path, numbered=(output, names)), held)
+
+
+@dataclass(frozen=True)
+class _Finished:
+    """A complete temporary, and its place. For numbered files, also their output and their fingerprints."""
+
+    temporary: Path
+    path: Path
+    numbered: tuple[Output, Mapping[str, Fingerprint]] | None = None
+
+    def publish(self) -> None:
+        if self.numbered is None:
+            _publish(self.temporary, self.path)
+        else:
+            _publish_numbered(self.temporary, *self.numbered)
+
+
+_waiting: ContextVar[tuple[list[_Finished], ExitStack] | None] = ContextVar("waiting", default=None)
+"""Within `together`: what is finished, and what removes its temporaries."""
+
+
+def _hand_in(finished: _Finished, held: ExitStack) -> None:
+    """Publish now, or leave that and the removal of the temporary to `together`."""
+    if (waiting := _waiting.get()) is None:
+        finished.publish()
+    else:
+        waiting[0].append(finished)
+        waiting[1].enter_context(held.pop_all())
+
+
+@contextmanager
+def together() -> Iterator[None]:
+    """What this thread writes within the context appears at its end: all of it, or after an error or an interrupt, none.
+
+    Until then it cannot be read. Only a kill during the last renames leaves some outputs old and some new.
+
+    Raises:
+        OutputError: an operation failed.
+    """
+    if _waiting.get() is not None:
+        yield
+        return
+    finished: list[_Finished] = []
+    with ExitStack() as held:
+        token = _waiting.set((finished, held))
+        try:
+            yield
+        finally:
+            _waiting.reset(token)
+        _publish_all(finished)
+
+
+def _publish_all(finished: Sequence[_Finished]) -> None:
+    """The old outputs wait aside until all new ones are in place. Numbered files cannot be taken back, so they come last."""
+    whole = [item for item in finished if item.numbered is None]
+    item = None
+    try:
+        for item in whole:
+            _sync_all(item.temporary)
+        with ExitStack() as undo:
+            asides = []
+            for item in whole:
+                if os.path.lexists(item.path):
+                    asides.append(_aside(item.path))
+                    undo.callback(_restore, asides[-1], item.path)
+                    _set_aside(item.path, asides[-1])
+                undo.callback(_put_back, item.path, item.temporary)
+                operations.replace(item.temporary, item.path)
+                operations.sync(item.path.parent)
+            for item in finished:
+                if item.numbered is not None:
+                    item.publish()
+            undo.pop_all()
+    except OSError as error:
+        raise describe_write_failure(error, (item or finished[0]).path) from error
+    for aside in asides:
+        _remove_quietly(aside)
+
+
+def _set_aside(path: Path, aside: Path) -> None:
+    """A file also stays in its place, if the file system has hard links, so that it is never missing."""
+    try:
+        os.link(path, aside, follow_symlinks=False)
+    except (OSError, NotImplementedError):
+        operations.replace(path, aside)
+
+
+def _put_back(source: Path, target: Path) -> None:
+    """Undo the rename of `target` to `source`, if it has happened."""
+    if not os.path.lexists(target):
+        with suppress(OSError):
+            operations.replace(source, target)
+
+
+def _aside(path: Path) -> Path:
+    """A name under which an old output waits. If its process is killed, the next one puts it back; see `_sweep`."""
+    return path.with_name(f".{path.name}.old.{_MACHINE}-{os.getpid()}-{next(_numbers)}{PART}")
 
 
 @contextmanager
@@ -372,7 +474,7 @@ def _sync_all(path: Path) -> None:
 
 def _replace_folder(temporary: Path, path: Path) -> None:
     """Replace a folder by another; the old one is restored if that fails."""
-    aside = path.with_name(f".{path.name}.old.{_MACHINE}-{os.getpid()}-{next(_numbers)}{PART}")
+    aside = _aside(path)
     operations.replace(path, aside)
     try:
         operations.replace(temporary, path)

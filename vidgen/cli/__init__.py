@@ -78,10 +78,12 @@ def _load(words: tuple[str, ...], row: Row | Table) -> click.Command:
 
 
 def run(task: Task) -> Any:
-    """Run a task and return its result."""
+    """Run a task and return its result. With --overwrite, a default output keeps its name instead of getting a number."""
     from vidgen.jobs import driver
+    from vidgen.media.places import overwriting
 
-    return driver.run(task)
+    with overwriting(getattr(task, "overwrite", False)):
+        return driver.run(task)
 
 
 class Group(click.Group):

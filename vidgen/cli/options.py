@@ -224,6 +224,8 @@ def command_for(name: str, kind: type[Task], run: Callable[[Task], Any]) -> Comm
             raise
 
     parameters = [_parameter(kind, word, field) for word, field in fields.items()]
+    if not {"overwrite", "out"} & fields.keys():  # it replaces nothing, and a script may give -y to every command
+        parameters.append(click.Option(["-y", "--overwrite"], is_flag=True, hidden=True, expose_value=False))
     command = Command(name, example=kind.examples, callback=fill_in, help=kind.__doc__, params=parameters)
     command.headings = dict(_headings(kind, fields))
     return command

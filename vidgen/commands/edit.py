@@ -174,7 +174,7 @@ class EditLabels(EditOptions, Conditioning, Styles, Compute):
         edit = parse_edit(self, editor)
         if edit.is_empty:
             return {"classes": editor.class_shares()}
-        maps, video = _outputs(labels, self.out, None if model is None else self.model)
+        maps, video = _outputs(labels, self.out, None if model is None else self.model, self.overwrite)
         count = editor.scene.num_frames
         if model is None:
             editor.write(edit, labels=maps, overwrite=self.overwrite)
@@ -194,7 +194,7 @@ def is_clip(where: str | Path) -> bool:
     return file_types.kind_of(paths.split_cut(paths.expanded(where))[0]) in ("a video", "a folder of images")
 
 
-def _outputs(labels: str, output: Path | None, model: Path | None) -> tuple[Path, Path]:
+def _outputs(labels: str, output: Path | None, model: Path | None, overwrite: bool) -> tuple[Path, Path]:
     """Paths of the edited label maps and the video: by default free names in the run or next to the label maps."""
     if output is not None:
         return (output, output) if model is None else (output.with_name(f"{output.stem}{LABELS_MARK}.mkv"), output)
@@ -203,7 +203,7 @@ def _outputs(labels: str, output: Path | None, model: Path | None) -> tuple[Path
     folder = model / "results" if model is not None and file_types.kind_of(model) == "a run folder" else place.parent
     stems = (f"{name}-edited{'' if number == 1 else f'-{number}'}" for number in itertools.count(1))
     pairs = ((folder / f"{stem}{LABELS_MARK}.mkv", folder / f"{stem}.mp4") for stem in stems)
-    return next(pair for pair in pairs if not any(map(os.path.lexists, pair)))
+    return next(pair for pair in pairs if overwrite or not any(map(os.path.lexists, pair)))
 
 
 def edit_labels(model: Path, labels: str | None = None, output: Path | None = None, **options: Any) -> dict[str, Any]:

@@ -5,12 +5,17 @@ from __future__ import annotations
 import itertools
 import json
 import os
+import re
+from collections.abc import Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
 from pathlib import Path
 
 from vidgen.errors import InputError
 from vidgen.media import paths
 from vidgen.media.frames import sidecar_path
 
+_may_overwrite = ContextVar("may_overwrite", default=False)
 _MAX_REPORT_BYTES = 1 << 20
 LABELS_MARK = ".labels"
 """Endings of label maps stored next to their clips: `clip.labels.mkv` for `clip.mp4`."""
@@ -19,6 +24,16 @@ LABELS_MARK = ".labels"
 def labels_beside(clip: Path) -> Path:
     """The label maps of a clip: `clip.labels.mkv` beside `clip.mp4`, `frames.labels.mkv` beside the folder `frames`."""
     return _beside(clip, f"{LABELS_MARK}.mkv")
+
+
+def named_labels_beside(clip: Path, name: str) -> Path:
+    """Further label maps of a clip, of one named object: `clip.red-car.labels.mkv` beside `clip.mp4`.
+
+    Those of a part of the clip have its cut in their name.
+    """
+    cut = os.fspath(clip).removeprefix(paths.split_cut(os.fspath(clip))[0]).replace(":", " to ")
+    words = re.findall(r"\w+", f"{name} {cut}".lower())
+    return _beside(clip, f".{'-'.join(words)}{LABELS_MARK}.mkv")
 
 
 def guesses_beside(clip: Path) -> Path:
@@ -38,6 +53,12 @@ def head_path(out: str | Path) -> Path:
     return beside.with_name(f"{beside.stem}.head.safetensors")
 
 
+def finds_path(out: str | Path) -> Path:
+    """The picture of what was found by name, beside label maps: `clip.mkv.found.png` beside `clip.mkv`."""
+    beside = sidecar_path(out)
+    return beside.with_name(f"{beside.stem}.found.png")
+
+
 def look_path(out: str | Path) -> Path:
     """The model of a look beside the clip that was painted in it: `clip.look.safetensors` beside `clip.mp4`."""
     beside = Path(sidecar_path(out).with_suffix(""))
@@ -52,15 +73,34 @@ def is_generated(clip: Path) -> bool:
         return False
 
 
+@contextmanager
+def overwriting(is_allowed: bool) -> Iterator[None]:
+    """Within the context, default names count as `free` if that is allowed: the user has asked to replace earlier results."""
+    token = _may_overwrite.set(is_allowed)
+    try:
+        yield
+    finally:
+        _may_overwrite.reset(token)
+
+
 def free(path: Path) -> Path:
-    """The path, or, if it is taken, the first free one of `name-2.mp4`, `name-3.mp4`, ..."""
+    """The path, or, if it is taken, the first free one of `name-2.mp4`, `name-3.mp4`, ...; see also `overwriting`."""
+    if _may_overwrite.get():
+        return path
     names = (path.with_name(f"{path.stem}-{number}{path.suffix}") for number in itertools.count(2))
     return path if not os.path.lexists(path) else next(name for name in names if not os.path.lexists(name))
 
 
 def result_beside(source: str | Path, suffix: str, mark: str = "") -> Path:
     """A free name for a result next to its source: `photo.mp4` beside `photo.jpg`."""
-    return free(_beside(Path(source), f"{mark}{suffix}"))
+    path = _beside(Path(source), f"{mark}{suffix}")
+    if _may_overwrite.get() and path.name.casefold() == _beside(Path(source), _suffix(source)).name.casefold():
+        return path.with_stem(f"{path.stem}-2")  # a result never replaces its source
+    return free(path)
+
+
+def _suffix(source: str | Path) -> str:
+    return Path(paths.split_cut(os.fspath(source))[0]).suffix
 
 
 def _beside(source: Path, ending: str) -> Path:

@@ -2,6 +2,8 @@
 
 import json
 import tracemalloc
+from fractions import Fraction
+from pathlib import Path
 
 import cv2
 import numpy as np
@@ -10,16 +12,17 @@ import pytest
 import vidgen
 from tests.test_labeling import scene, write_scene
 from vidgen import cli
-from vidgen.errors import InputError
+from vidgen.errors import CheckpointError, InputError
 from vidgen.imaging.masks import overlap
-from vidgen.labeling import clips, tracking
+from vidgen.labeling import clips, head, tracking
 from vidgen.labeling.objects import TrackedObjects, outlined
 from vidgen.labeling.outlines import Embedding, Outliner
 from vidgen.labeling.painted import PaintedFrame
 from vidgen.labeling.prompts import Prompt, painted_prompts, typed_prompts, with_classes
 from vidgen.media import labels
-from vidgen.media.frames import open_source
+from vidgen.media.frames import open_sink, open_source
 from vidgen.media.images import write_png
+from vidgen.weights.files import pack, read_weights
 from vidgen.weights.sam import Proposal
 
 TABLE = with_classes(None, list("abcdefgh"))
@@ -34,6 +37,10 @@ class ColorSam:
 
     def remember(self, pixels, mask, pointer=None):
         return np.median(pixels[mask > 0.5], axis=0)
+
+    def outline(self, pixels, points):
+        x, y = np.mean(points, axis=0)[:2] * pixels.shape[1::-1]
+        return [self.find(pixels, pixels[int(y), int(x)], ())]
 
     def find(self, pixels, color, _):
         mask = (pixels == color).all(axis=2)
@@ -82,6 +89,45 @@ def test_calm_motion_takes_fewer_passes_of_sam_than_jumps(tmp_path):
     assert calm.num_embedded <= 5 < 9 <= wild.num_embedded
 
 
+def test_objects_near_each_other_share_the_passes_of_the_encoder(tmp_path):
+    one, two = ColorSam(), ColorSam()
+    source = filmed(tmp_path, [disks(20 + time, 42 + time) for time in range(17)])
+    track(source, {0: disks(20)}, sam=one)
+    track(source, {0: disks(20, 42)}, sam=two)
+    assert two.num_embedded == one.num_embedded
+
+
+def test_a_limb_that_flow_cannot_follow_is_labeled_in_every_frame(tmp_path):
+    maps = [cv2.line(disks(50).astype(np.uint8), (50, 30), (50 + (16, -16, 0)[time % 3], 44), 1, 3) for time in range(12)]
+    for frame, right in zip(track(filmed(tmp_path, maps), {0: maps[0].astype(int)}), maps, strict=True):
+        assert (frame.classes[right > 0] == 1).mean() > 0.95
+
+
+def test_a_head_is_saved_untrained_and_a_damaged_one_is_refused(tmp_path, monkeypatch):
+    filmed(tmp_path / "clip", [disks(20), disks(22)])
+    write_png(tmp_path / "000.png", disks(20).astype(np.uint8))
+    monkeypatch.setattr(Outliner, "load", lambda: Outliner(ColorSam()))
+    monkeypatch.delattr(head, "train_head")
+    labeling = vidgen.label(tmp_path / "clip", [tmp_path / "000.png"])
+    file = Path(labeling.save(tmp_path / "out.mkv")["head"])
+    stored = read_weights(file)
+    assert stored.tensors["frames"].shape == (2, 3, *head.work_size((64, 200)))
+    file.write_bytes(pack(stored.tensors | {"maps": stored.tensors["maps"] + 2}, stored.metadata))
+    with pytest.raises(CheckpointError, match="damaged"):
+        head.TrainedHead.load(file, labeling.features)
+
+
+def test_the_time_of_a_click_counts_from_the_start_of_the_part_and_says_so(tmp_path, caplog):
+    with open_sink(tmp_path / "clip.mkv", time_base=Fraction(1, 10), frame_rate=Fraction(10)) as sink:
+        for index in range(10):
+            sink.write(TABLE.colorize(disks(20)), index)
+    with pytest.raises(InputError, match="count from the start of the part") as caught:
+        typed_prompts(open_source(tmp_path / "clip.mkv", start="6f"), ["5,5@6f"], (), ())
+    assert caught.value.hint.startswith("frame 6 of")
+    assert typed_prompts(open_source(tmp_path / "clip.mkv", start="2f"), ["5,5@3f"], (), ())[0].index == 3
+    assert "this is frame 5 of" in caplog.text
+
+
 def test_a_ball_is_followed_through_a_bounce(tmp_path):
     maps = [disks(20 + 12 * abs(time - 11)) for time in range(20)]
     for frame, right in zip(track(filmed(tmp_path, maps), {0: maps[0]}), maps, strict=True):
@@ -93,7 +139,6 @@ def test_an_object_that_leaves_and_returns_elsewhere_is_reported_and_found_again
     filmed(tmp_path / "clip", maps)
     write_png(tmp_path / "000.png", maps[0].astype(np.uint8))
     monkeypatch.setattr(Outliner, "load", lambda: Outliner(ColorSam()))
-    monkeypatch.setattr(clips, "_HEAD_EFFORT", 0.01)
     monkeypatch.chdir(tmp_path)
     assert cli.main(["label", "clip", "000.png", "--names", "ball=1", "--suggest", "1", "--instances", "i.mkv", "-o", "o.mkv"]) == 0
     assert "ball: probably lost or out of view in frames 5-15\n" in capsys.readouterr().out
@@ -167,9 +212,10 @@ def test_bad_prompts_are_refused(clip, tmp_path, capsys, options, reason):
         (1 - disks(20), "class 1"),
         (np.where(disks(20), 1, -1), "background"),
         (scene(0)[1], None),
+        (np.pad(disks(20, width=60), ((0, 0), (10, 10)), constant_values=((0, 0), (1, 2))), None),
         (disks(*range(12, 230, 25), width=240).clip(max=1), None),
     ],
-    ids=["objects", "black on white", "only the subject", "sky and grass", "a crowd"],
+    ids=["objects", "black on white", "only the subject", "sky and grass", "a wall between a door and a window", "a crowd"],
 )
 def test_objects_are_told_from_scenes(classes, background):
     table, number = clips._with_objects([PaintedFrame(0, classes, "")], labels.plain(3), (), is_asked=False)

@@ -117,6 +117,7 @@ if __name__ == "__main__":
     parser.add_argument("--only", choices=("tracking", "removal"))
     parser.add_argument("--clips", nargs="+", help="names; all by default")
     parser.add_argument("--methods", nargs="+", choices=METHODS, default=METHODS, help="of tracking")
+    parser.add_argument("--frames", type=int, help="track only so many of each clip")
     parser.add_argument("--keep", type=Path, help="folder for the label maps")
     parser.add_argument("--no-shadows", action="store_true", help="look for none, as the textbook method")
     options = parser.parse_args()
@@ -129,6 +130,6 @@ if __name__ == "__main__":
     if not clips:
         parser.error(f"{options.davis}: has no NAME/clip.mp4")
     if options.only != "removal":
-        tracking_table(clips, options.methods, options.keep)
+        tracking_table(clips, options.methods, options.keep, options.frames)
     if options.only != "tracking":
         removal_table(clips, not options.no_shadows)

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
 from vidgen.errors import printable
 from vidgen.progress import duration
 from vidgen.system.platforms import quoted
+
+_MAX_RUNS = 10
 
 
 def written_video(result: Mapping[str, Any]) -> str | None:
@@ -31,14 +33,35 @@ def labels(result: Mapping[str, Any]) -> str | None:
         printable(result["output"]),
         f"{result['frames']} frames, {len(result['classes'])} classes ({printable(', '.join(result['classes']))})",
     ]
-    for name, runs in result.get("lost", {}).items():
-        listed = ", ".join(str(first) if first == last else f"{first}-{last}" for first, last in runs[:10])
-        lines.append(f"{printable(name)}: probably lost or out of view in frames {listed}{', ...' * (len(runs) > 10)}")
+    if "picture" in result:
+        lines.append(f"found {len(result['found'])}, shown in {printable(result['picture'])}")
+    lines += lost_lines(result)
     if "guess" in result:
         lines.append(f"to improve it, correct {printable(result['guess'])} and add it")
     elif "paint_next" in result:
         lines.append(f"frames to paint next: {printable(', '.join(result['paint_next']))}")
     return "\n".join(lines)
+
+
+def lost_lines(result: Mapping[str, Any]) -> list[str]:
+    """A line for each object that the tracker has lost."""
+    lost = result.get("lost", {})
+    return [f"{printable(name)}: probably lost or out of view in frames {listed_runs(runs)}" for name, runs in lost.items()]
+
+
+def runs_of(indices: Iterable[int]) -> list[tuple[int, int]]:
+    """The first and the last of each run of consecutive numbers."""
+    runs: list[tuple[int, int]] = []
+    for index in indices:
+        first = runs.pop()[0] if runs and runs[-1][1] == index - 1 else index
+        runs.append((first, index))
+    return runs
+
+
+def listed_runs(runs: Sequence[Sequence[int]]) -> str:
+    """Such as `3, 7-12`."""
+    listed = ", ".join(str(first) if first == last else f"{first}-{last}" for first, last in runs[:_MAX_RUNS])
+    return listed + ", ..." * (len(runs) > _MAX_RUNS)
 
 
 def run(result: Mapping[str, Any]) -> str | None:

@@ -1,4 +1,4 @@
-"""`vidgen label`: label a whole clip from a click, a box or a painted frame, or a drive by itself."""
+"""`vidgen label`: label a whole clip from a name, a click, a box or a painted frame, or a drive by itself."""
 
 from __future__ import annotations
 
@@ -6,15 +6,18 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Annotated, Any, ClassVar
 
+import numpy as np
 from pydantic import Field
 
 from vidgen import durable
 from vidgen.commands import answers
 from vidgen.commands.functions import call
-from vidgen.errors import ConfigError
+from vidgen.errors import ConfigError, printable
 from vidgen.labeling.painted import find_table, frame_label, read_map, read_painted, with_earlier_names, with_names
 from vidgen.labeling.places import output_places
+from vidgen.labeling.previews import preview, write_preview
 from vidgen.labeling.prompts import Method, typed_prompts, with_classes
+from vidgen.labeling.words import Query
 from vidgen.media import images
 from vidgen.media import labels as tables
 from vidgen.media.frames import files_read, folder_rate, open_source, sidecar_path
@@ -24,6 +27,8 @@ from vidgen.system.platforms import quoted
 from vidgen.tasks import ENCODINGS, Argument, Clips, ClipTask, Cut, ImageRate, Open, Option, Seed, Source, Threads
 
 _NOT_FOR_STREETS = (
+    "find",
+    "preview",
     "click",
     "not_",
     "box",
@@ -40,15 +45,16 @@ _NOT_FOR_STREETS = (
 
 
 class Label(Cut, ClipTask):
-    """Label a whole clip from a click, a box or a painted frame.
+    """Label a whole clip from a name, a click, a box or a painted frame.
 
-    Click an object, or paint over some frames with one color for each class (or ids, with 255 for unknown pixels) and save them by
-    frame number. Without either, the first frame to paint is written next to the clip. A drive needs only --street. With --street
-    or --apply, CLIP may be many clips: a folder, a quoted glob, or @list.txt.
+    Name or click an object, or paint over some frames with one color for each class (or ids, with 255 for unknown pixels) and save
+    them by frame number. Without any of these, the first frame to paint is written next to the clip. A drive needs only --street.
+    With --street or --apply, CLIP may be many clips: a folder, a quoted glob, or @list.txt.
     """
 
     examples = (
         "vidgen label drive.mp4 --click car:40,40@0f -o car.mkv\n"
+        "vidgen label drive.mp4 --preview\n"
         "vidgen label drive.mp4 painted/3.png --overlay overlay.mp4\n"
         "vidgen label drive.mp4 --street --instances objects.mkv\n"
         "vidgen label street.mp4 --apply labels.head.safetensors -o more/"
@@ -67,6 +73,10 @@ class Label(Cut, ClipTask):
     out: Annotated[Source | None, Option("PATH", "-o", several="all", decides=False)] = None
     """Label maps: a folder of PNG files, or .mkv. Also writes PATH.table.json (label table) and PATH.head.safetensors. [default:
     next to the clip, where 'vidgen train' finds them]"""
+    find: Annotated[tuple[str, ...], Option("WORDS")] = ()
+    """An object by its English name: 'dog' is one, 'dogs' and 'all red cars' are every one; repeatable."""
+    preview: Annotated[bool, Option(several="never")] = False
+    """Only write a picture of the first outlines next to the clip, with rulers for clicks; nothing is tracked."""
     click: Annotated[tuple[str, ...], Option("NAME:X,Y@TIME", several="never")] = ()
     """A point on an object, in pixels, such as car:410,220@0f; repeatable."""
     not_: Annotated[tuple[str, ...], Option("NAME:X,Y@TIME", several="never")] = ()
@@ -113,12 +123,16 @@ class Label(Cut, ClipTask):
         super().check()
         if self.street:
             self._check_street()
-        if self._only_offers and self.out is not None:
+        if self._only_offers and self.out is not None and not self.preview:
             raise ConfigError(
-                "no painted frame was given", hint="`click` an object, paint a frame, or give a saved head with `apply`"
+                "no painted frame was given", hint="`find` or `click` an object, paint a frame, or give a saved head with `apply`"
             )
         if self.apply is not None and (self.click or self.not_ or self.box):
             raise ConfigError("a saved head takes no clicks or boxes", hint="leave out `apply`")
+        if self.apply is not None and (self.find or self.preview):
+            raise ConfigError(f"`{'find' if self.find else 'preview'}` has no effect with a saved head", hint="leave out `apply`")
+        for text in self.find:
+            Query.parse(text)
         if self.at and not self.painted and (self.click or self.box):
             raise ConfigError("`at` is the time of a painted frame", hint="a click has its own, as in car:410,220@1.5s")
         if self.count is not None and self.instances is None:
@@ -140,7 +154,7 @@ class Label(Cut, ClipTask):
     def placed(self) -> Label:
         """Set the default output, next to the clip; unchanged earlier results may be replaced."""
         maps = labels_beside(Path(self.clip))
-        return self.changed(out=maps, overwrite=self.overwrite or _is_untouched(maps))
+        return self.changed(out=maps, overwrite=self.overwrite or (_is_untouched(maps) and not self.preview))
 
     def suffix(self, *, picture: bool) -> str:
         """The suffix of lossless label maps."""
@@ -148,14 +162,14 @@ class Label(Cut, ClipTask):
 
     @property
     def _only_offers(self) -> bool:
-        return self.apply is None and not (self.street or self.painted or self.click or self.not_ or self.box)
+        return self.apply is None and not (self.street or self.find or self.painted or self.click or self.not_ or self.box)
 
     def places(self) -> list[durable.Output]:
         """Label maps, their companion files, and additional outputs."""
-        if self._only_offers:
+        if self._only_offers or self.preview:
             return []
         extras = {"confidence": self.confidence, "overlay": self.overlay, "instances": self.instances}
-        return output_places(self.output, **extras, has_head=not self.street)
+        return output_places(self.output, **extras, has_head=not self.street, has_finds=bool(self.find))
 
     def reads(self) -> list[Path]:
         """Painted frames and the head."""
@@ -163,6 +177,8 @@ class Label(Cut, ClipTask):
 
     def run(self, claim: durable.Claim) -> dict[str, Any]:
         """Label a clip; see `vidgen.labeling.clips.label`. Without painted frames, write a frame to paint."""
+        if self._only_offers and self.preview:
+            return self._previewed(preview(open_source(self.clip, start=self.start, end=self.end), {}))
         if self._only_offers:
             return _offer(self.clip)
         if self.street:
@@ -183,9 +199,10 @@ class Label(Cut, ClipTask):
         limit_threads(self.threads)
         if self.apply is None:
             assert table is not None
-            labeling = clips.learn(
-                source, found, table, weights=self.weights, seed=self.seed, teacher=self.teacher, typed=typed, method=self.method
-            )
+            prompts: dict[str, Any] = {"queries": list(map(Query.parse, self.find)), "typed": typed, "method": self.method}
+            if self.preview:
+                return self._previewed(clips.first_outlines(source, painted=found, table=table, **prompts))
+            labeling = clips.learn(source, found, table, weights=self.weights, seed=self.seed, teacher=self.teacher, **prompts)
         else:
             options: dict[str, Any] = {"head": self.apply, "table": table, "weights": self.weights, "at": self.at}
             labeling = clips.label(self.clip, self.painted, **options, **cut)
@@ -202,6 +219,9 @@ class Label(Cut, ClipTask):
             claim=claim,
         )
 
+    def _previewed(self, picture: np.ndarray) -> dict[str, Any]:
+        return {"output": str(write_preview(picture, self.clip, overwrite=self.overwrite))}
+
     def _label_drive(self, claim: durable.Claim) -> dict[str, Any]:
         source = open_source(self.clip, start=self.start, end=self.end, frame_rate=folder_rate(self.fps))
         from vidgen.labeling.street import StreetLabeler, drives
@@ -215,7 +235,7 @@ class Label(Cut, ClipTask):
 
     def to_text(self, result: dict[str, Any]) -> str | None:
         """The label maps, or the frame to paint."""
-        return answers.labels(result)
+        return printable(result["output"]) if self.preview else answers.labels(result)
 
 
 def label_each(inputs: Sequence[str], out: str | None = None, **options: Any) -> dict[str, Any]:

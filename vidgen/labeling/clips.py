@@ -1,4 +1,4 @@
-"""Label maps of a whole clip from clicks, boxes or painted frames.
+"""Label maps of a whole clip from names, clicks, boxes or painted frames.
 
 A few objects are tracked by SAM (`objects`). Scenes of many classes are learned by a small head (`head`, `teacher`, `propagation`),
 and so are objects when SAM is not at hand.
@@ -18,7 +18,8 @@ import numpy as np
 from vidgen import durable
 from vidgen.errors import ConfigError, InputError
 from vidgen.labeling import writing
-from vidgen.labeling.head import FrameFeatures, TrainedHead, train_head
+from vidgen.labeling.finding import Finds, open_search, outline_named, track_named
+from vidgen.labeling.head import DeferredHead, FrameFeatures, Lesson, TrainedHead, train_head
 from vidgen.labeling.objects import TrackedObjects, outlined
 from vidgen.labeling.outlines import Outliner
 from vidgen.labeling.overpainting import BACKGROUND
@@ -32,9 +33,12 @@ from vidgen.labeling.painted import (
 )
 from vidgen.labeling.parts import find_parts
 from vidgen.labeling.places import output_places
+from vidgen.labeling.previews import Masks, preview
 from vidgen.labeling.prompts import Method, Prompt, background_of, shows_objects, typed_prompts, with_classes
 from vidgen.labeling.propagation import SceneLabeler
+from vidgen.labeling.search import Sighting
 from vidgen.labeling.teacher import Teacher
+from vidgen.labeling.words import Query
 from vidgen.labeling.writing import LabeledFrame, overlay
 from vidgen.media.frames import FOLDER_FRAME_RATE, FrameSource, open_source
 from vidgen.media.labels import LabelTable
@@ -47,8 +51,8 @@ log = logging.getLogger(__name__)
 
 _LOST = 0.6
 """Score below which an object counts as lost."""
-_HEAD_FRAMES, _HEAD_EFFORT = 6, 0.3
-"""The head that is saved with tracked objects learns from this many frames, with this share of the usual training."""
+_HEAD_FRAMES = 6
+"""The head that is saved with tracked objects learns from this many frames, besides one for each class."""
 
 
 @dataclass
@@ -68,6 +72,7 @@ class Labeling:
         tracked: the objects, if SAM tracks them in place of the heads.
         lost: for the name of each object, the first and last index of each run of frames in which it is probably lost or out of
             view, among those labeled so far.
+        finds: what was found by name.
     """
 
     source: FrameSource
@@ -83,6 +88,7 @@ class Labeling:
     background: int | None = None
     tracked: TrackedObjects | None = None
     lost: dict[str, list[list[int]]] = field(default_factory=dict)
+    finds: Finds | None = None
 
     def __iter__(self) -> Iterator[LabeledFrame]:
         """Label the clip, frame by frame.
@@ -115,6 +121,11 @@ class Labeling:
     def confidences(self) -> list[float]:
         """Of each frame labeled so far: the mean score of its objects, or in a scene the mean confidence of its pixels."""
         return list(self._confidences)
+
+    @property
+    def picture(self) -> np.ndarray | None:
+        """Of what was found by name, uint8 [h,w,3]."""
+        return None if self.finds is None else self.finds.picture
 
     def values(self, classes: np.ndarray) -> np.ndarray:
         """Classes as their ids in label files, uint8 or uint16."""
@@ -156,7 +167,9 @@ class Labeling:
             raise InputError(f"{self.source.name}: is in no file, so nothing can lie beside it", hint="give a path")
         clip = self.source.paths[0] if len(self.source.paths) == 1 else self.source.paths[0].parent
         out = labels_beside(clip) if path is None else path
-        with durable.claim(output_places(out), inputs=self.source.paths, overwrite=overwrite) as claim:
+        with durable.claim(
+            output_places(out, has_finds=self.finds is not None), inputs=self.source.paths, overwrite=overwrite
+        ) as claim:
             return writing.save(self, out, claim=claim)
 
     def frame_label(self, index: int) -> str:
@@ -173,8 +186,13 @@ class Labeling:
             "confidence": float(np.mean(self._confidences)) if self._confidences else None,
             "method": "sam" if self.tracked else "dinov2" if self.teacher else "head",
             "lost": self.lost,
+            **({"found": [self._described(one) for one in self.finds.sightings]} if self.finds else {}),
             **({"teacher": str(self.teacher)} if self.teacher else {}),
         }
+
+    def _described(self, sighting: Sighting) -> dict[str, Any]:
+        box = [round(side) for side in sighting.box]
+        return {"name": sighting.name, "frame": self.frame_label(sighting.index), "score": round(sighting.score, 2), "box": box}
 
 
 def label(
@@ -194,8 +212,9 @@ def label(
     outside: Sequence[str] = (),
     boxes: Sequence[str] = (),
     method: Method = "auto",
+    find: str | Sequence[str] = (),
 ) -> Labeling:
-    """Label a clip from clicks, boxes or painted frames, or with a saved head; then iterate over the result.
+    """Label a clip from names, clicks, boxes or painted frames, or with a saved head; then iterate over the result.
 
     Args:
         clip: a video or folder of images.
@@ -211,9 +230,10 @@ def label(
         boxes: around an object, such as `car:300,100,620,290@1.5s`.
         method: `sam` tracks objects, `dinov2` teaches a head, and `head` needs no download. `auto` takes the first for objects,
             the second for scenes, and the third offline.
+        find: objects by their English names: `dog` is the most prominent one, `dogs` and `all red cars` are every one.
 
     Raises:
-        InputError: the clip or a painted frame cannot be used.
+        InputError: the clip or a painted frame cannot be used, or a named object is not in the clip.
         ConfigError: EfficientNet-Lite0 is not installed.
         CheckpointError: the file of the head or of the teacher is something else, or a download failed.
 
@@ -222,15 +242,16 @@ def label(
         >>> for frame in labeling:  # doctest: +SKIP
         ...     print(frame.index, labeling.values(frame.classes).shape, frame.confidence.mean())
     """
-    if not (painted or clicks or outside or boxes) and head is None:
+    if not (painted or clicks or outside or boxes or find) and head is None:
         raise InputError(f"{clip}: no painted frame and no head to label it with", hint="click an object, or paint one frame")
     source = open_source(clip, start=start, end=end, frame_rate=frame_rate)
     typed = typed_prompts(source, clicks, outside, boxes)
+    queries = [Query.parse(text) for text in ([find] if isinstance(find, str) else find)]
     if head is None:
         found, known = read_painted(painted, source, table, at=at) if painted else ([], with_classes(table, ()))
-        return learn(source, found, known, weights=weights, seed=seed, teacher=teacher, typed=typed, method=method)
-    if typed:
-        raise ConfigError("a saved head takes no clicks or boxes")
+        return learn(source, found, known, weights=weights, seed=seed, teacher=teacher, typed=typed, method=method, queries=queries)
+    if typed or queries:
+        raise ConfigError("a saved head takes no clicks or boxes, and finds nothing by name")
     features = FrameFeatures.load(weights)
     loaded = TrainedHead.load(Path(head), features)
     found, known = read_painted(painted, source, table or loaded.table, at=at) if painted else ([], table or loaded.table)
@@ -249,6 +270,7 @@ def learn(
     teacher: Path | str | None = None,
     typed: Sequence[Prompt] = (),
     method: Method = "auto",
+    queries: Sequence[Query] = (),
 ) -> Labeling:
     """Like `label`, from painted frames and prompts that have already been read.
 
@@ -257,6 +279,10 @@ def learn(
     """
     if method not in get_args(Method):
         raise ConfigError(f"method: {method!r}; expected one of {', '.join(get_args(Method))}")
+    if queries and method not in ("auto", "sam"):
+        raise ConfigError(f"objects that are found by name are tracked by SAM, not by the method {method}")
+    method = "sam" if queries else method
+    search = open_search(source) if queries else None
     features = features or FrameFeatures.load(weights)
     warn_of_misfits(found, source)
     if head is not None:
@@ -268,10 +294,10 @@ def learn(
         )
     if method == "auto" and teacher is not None and not typed:
         method = "dinov2"
-    known, background = _with_objects(found, known, typed, is_asked=method == "sam")
+    known, background = _with_objects(found, known, [*typed, *queries], is_asked=method == "sam")
     table, complete, sam = output_table(known), [item.index for item in found if item.is_complete], None
     if background is not None:
-        outliner = Outliner.load() if method == "auto" else Outliner(hub.load(hub.SAM) if method == "sam" else None)
+        outliner = _outliner(method)
         found, sam = list(outlined(outliner, source, found, typed, table, background)), outliner.sam
     consulted = None
     if method == "dinov2":
@@ -280,22 +306,53 @@ def learn(
         consulted = Teacher(features)
     parts, tracked, teach = find_parts(source), None, _Trainer(source, table, features, seed, consulted)
     by_part = [[item for item in found if item.index in part] for part in parts]
-    for part in (part for part, own in zip(parts, by_part, strict=True) if not own):
+    for part in (part for part, own in zip(parts, by_part, strict=True) if not own and not queries):
         fate = "it is all background" if sam else "its labels come from what the other scenes show"
         first, last = frame_label(source, part[0]), frame_label(source, part[-1])
         log.warning("%s: no frame of the scene from %s to %s is painted or clicked; %s", source.name, first, last, fate)
+    finds = None
+    head: TrainedHead
     if sam is not None and background is not None:
         tracked = TrackedObjects(sam, source, parts, found, table, background, complete)
-        head = teach.from_tracks(tracked, found, next(part for part in parts if found[0].index in part))
+        finds = None if search is None else track_named(tracked, search, queries, source, parts, table)
+        head = teach.from_tracks(tracked, background, parts)
     else:
         head = teach(found, range(parts[-1].stop))
     heads = [head if tracked or len(own) in (0, len(found)) else teach(own, part) for part, own in zip(parts, by_part, strict=True)]
     given, file = {item.index: item for item in found}, consulted.file if consulted else None
-    return Labeling(source, parts, given, heads, head, table, features, [], known, file, background, tracked)
+    return Labeling(source, parts, given, heads, head, table, features, [], known, file, background, tracked, finds=finds)
+
+
+def first_outlines(
+    source: FrameSource,
+    queries: Sequence[Query] = (),
+    typed: Sequence[Prompt] = (),
+    painted: Sequence[PaintedFrame] = (),
+    table: LabelTable | None = None,
+    method: Method = "auto",
+) -> np.ndarray:
+    """A picture, uint8 [h,w,3], of the outlines from which `learn` would start, with rulers. Nothing is tracked or trained.
+
+    Raises:
+        InputError, CheckpointError: like `label`.
+    """
+    shown: Masks = outline_named(source, queries) if queries else {}
+    if typed or painted:
+        table, background = _with_objects(painted, with_classes(table, ()), typed, is_asked=method == "sam" or bool(queries))
+        if background is not None:
+            painted = list(outlined(_outliner(method), source, painted, typed, table, background))
+        for item in painted:
+            numbers = set(present_classes([item])) - {background}
+            shown.setdefault(item.index, {}).update({table.names[number]: item.classes == number for number in sorted(numbers)})
+    return preview(source, shown)
+
+
+def _outliner(method: Method) -> Outliner:
+    return Outliner.load() if method == "auto" else Outliner(hub.load(hub.SAM) if method == "sam" else None)
 
 
 def _with_objects(
-    painted: Sequence[PaintedFrame], table: LabelTable, typed: Sequence[Prompt], *, is_asked: bool
+    painted: Sequence[PaintedFrame], table: LabelTable, typed: Sequence[Prompt | Query], *, is_asked: bool
 ) -> tuple[LabelTable, int | None]:
     """The table with the classes that objects need, and its background; None if a scene was painted."""
     background, classes = background_of(painted, table), present_classes(painted)
@@ -331,9 +388,15 @@ class _Trainer:
         lessons = self.teacher.lessons(frames, self.source, scene, self.table, self.seed) if self.teacher else ()
         return train_head(list(frames.values()), self.table, self.features, seed=self.seed, lessons=lessons)
 
-    def from_tracks(self, tracked: TrackedObjects, painted: Sequence[PaintedFrame], scene: range) -> TrainedHead:
+    def from_tracks(self, tracked: TrackedObjects, background: int, parts: Sequence[range]) -> DeferredHead:
         """A head for other clips, from some frames in which the objects were tracked."""
-        indices = sorted({*(item.index for item in painted), *scene[:: -max(1, len(scene) // _HEAD_FRAMES)]})
-        frames = (tracked.label(index, self.source.read(index, index + 1)[0]) for index in indices)
-        lessons = [(frame.pixels, frame.classes.astype(np.int16)) for frame in frames]
-        return train_head(lessons, self.table, self.features, seed=self.seed, effort=_HEAD_EFFORT)
+        starts = tracked.first_frames
+        classes = tuple(sorted({background, *starts}))
+        scene = next(part for part in parts if min(starts.values(), default=0) in part)
+        indices = sorted({*starts.values(), *scene[:: -max(1, len(scene) // _HEAD_FRAMES)]})
+
+        def lessons() -> list[Lesson]:
+            frames = (tracked.label(index, self.source.read(index, index + 1)[0]) for index in indices)
+            return [(frame.pixels, np.searchsorted(classes, frame.classes).astype(np.int16)) for frame in frames]
+
+        return DeferredHead(lessons, classes, self.table, self.features, self.seed)

@@ -7,9 +7,10 @@ maps of one scale at once; filtering each channel before mixing them follows Cho
 
 from __future__ import annotations
 
+import functools
 import json
 import math
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -20,6 +21,7 @@ from torch.nn import functional as F
 
 from vidgen import durable, progress
 from vidgen.errors import CheckpointError
+from vidgen.imaging.conditions import resize_image, resize_labels
 from vidgen.imaging.pixels import normalize
 from vidgen.labeling.colors import by_colors
 from vidgen.media.labels import LabelTable
@@ -28,6 +30,7 @@ from vidgen.networks.optimizers import uncompiled
 from vidgen.types import Pretrained
 from vidgen.weights import pretrained
 from vidgen.weights.files import load_into, pack, read_weights
+from vidgen.weights.images import packed
 
 FORMAT = 2
 BACKBONE = "efficientnet_lite0"
@@ -52,6 +55,8 @@ _RATE, _WEIGHT_DECAY, _WARM_UP = 4e-3, 1e-3, 10
 _LEAST_STEPS, _FRAME_STEPS, _MOST_STEPS = 700, 20, 1000
 _LESSON_STEPS = 40
 _IGNORED = -1
+_DEFERRED_EFFORT = 0.3
+"""Share of the usual training for a `DeferredHead`, which has more frames to learn from."""
 
 Lesson = tuple[np.ndarray, np.ndarray]
 """An image uint8 [H,W,3] and its classes int [H,W], -1 where they are unknown."""
@@ -229,7 +234,7 @@ class TrainedHead:
 
     @staticmethod
     def load(path: Path, features: FrameFeatures) -> TrainedHead:
-        """Read a head from its file.
+        """Read a head from its file. One that was saved as a `DeferredHead` learns now.
 
         Raises:
             CheckpointError: the file is missing, damaged, or something else.
@@ -246,14 +251,67 @@ class TrainedHead:
         try:
             classes: tuple[int, ...] = tuple(map(int, json.loads(text["classes"])))
             table = LabelTable.from_dict(json.loads(text["labels"]))
+            seed = int(text.get("seed", 0)) % 2**64
         except (KeyError, ValueError, TypeError, AttributeError, OverflowError, RecursionError) as error:
             raise CheckpointError(f"{path}: its classes or label table cannot be read ({error})") from error
         if not classes or not all(0 <= value < table.num_classes for value in classes):
             raise CheckpointError(f"{path}: its classes are not those of its label table")
+        if text.get("state") == "deferred":
+            lessons = _stored_lessons(weights.tensors, len(classes), path)
+            deferred = DeferredHead(lambda: lessons, classes, table, features, seed)
+            return TrainedHead(deferred.network, classes, table, checks_colors=True)
         network = Head(len(classes), features.channels)
         load_into(network, weights.tensors, str(path))
         network.eval().requires_grad_(False)
         return TrainedHead(network, classes, table, text.get("sizes") == "one", text.get("colors") == "checked")
+
+
+class DeferredHead(TrainedHead):
+    """A head that learns when it is first used. Tracked objects need none, but a later call may apply it to another clip.
+
+    Its file holds the frames that it will learn from.
+
+    Args:
+        lessons: gives those frames. Their classes are places in `classes`.
+    """
+
+    def __init__(
+        self,
+        lessons: Callable[[], Sequence[Lesson]],
+        classes: tuple[int, ...],
+        table: LabelTable,
+        features: FrameFeatures,
+        seed: int,
+    ) -> None:
+        vars(self).update(classes=classes, table=table, checks_colors=True)  # these fields are frozen
+        self._lessons = lessons
+        self._features = features
+        self._seed = seed
+
+    @functools.cached_property
+    def network(self) -> Head:  # type: ignore[override]
+        """The head, which is trained now."""
+        trained = train_head(
+            self._lessons(), self.table, self._features, seed=self._seed, effort=_DEFERRED_EFFORT, num_classes=len(self.classes)
+        )
+        return trained.network
+
+    def save(self, path: Path) -> None:
+        """Write its frames at the work size, without training."""
+        lessons = self._lessons()
+        size = work_size(lessons[0][1].shape)
+        frames = np.stack([resize_image(pixels, size).transpose(2, 0, 1) for pixels, _ in lessons])
+        maps = np.stack([resize_labels(classes.astype(np.uint8), size)[None] for _, classes in lessons])
+        tensors = packed({"frames": torch.from_numpy(frames), "maps": torch.from_numpy(maps)})
+        durable.write_bytes(path, pack(tensors, self.metadata() | {"state": "deferred", "seed": str(self._seed)}))
+
+
+def _stored_lessons(tensors: Mapping[str, Tensor], num_classes: int, path: Path) -> list[Lesson]:
+    frames, maps = (tensors.get(name, torch.empty(0)) for name in ("frames", "maps"))
+    are_images = frames.dtype == maps.dtype == torch.uint8 and frames.ndim == 4 and frames.numel() > 0 and frames.shape[1] == 3
+    if not (are_images and maps.shape == frames[:, :1].shape and int(maps.max()) < num_classes):
+        raise CheckpointError(f"{path}: the frames that this head learns from are damaged", hint="label their clip again")
+    return list(zip(frames.permute(0, 2, 3, 1).numpy(), maps[:, 0].numpy().astype(np.int16), strict=True))
 
 
 # --- training -------------------------------------------------------------------------------------------------------------
@@ -287,6 +345,7 @@ def train_head(
     seed: int = 0,
     lessons: Iterable[Lesson] = (),
     effort: float = 1,
+    num_classes: int | None = None,
 ) -> TrainedHead:
     """Train a head on painted frames. It sees them at several sizes, mirrored, and in other light, so that it recognizes things
     that come closer. Enlarged views are taken equally often around each class, since small things would hardly appear in them
@@ -299,8 +358,10 @@ def train_head(
         seed: the same seed gives the same head.
         lessons: further frames of the clip, labeled by a teacher; each is seen as it is.
         effort: share of the usual views and steps.
+        num_classes: to have scores for all classes below this; by default, for those that the frames show.
     """
-    classes = tuple(sorted({int(value) for _, painted in frames for value in np.unique(painted) if value >= 0}))
+    shown = {int(value) for _, painted in frames for value in np.unique(painted) if value >= 0}
+    classes = tuple(sorted(shown) if num_classes is None else range(num_classes))
     generator = np.random.default_rng(seed)
     numbers = np.full(max(classes) + 2, _IGNORED, np.int64)
     numbers[list(classes)] = np.arange(len(classes))

@@ -4,27 +4,31 @@ from __future__ import annotations
 
 import bisect
 import functools
-import itertools
+import io
 import logging
 import tempfile
 import weakref
 import zlib
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
+from typing import NamedTuple
 
 import cv2
 import numpy as np
 
 from vidgen import progress
 from vidgen.errors import InputError
+from vidgen.imaging.association import box_overlaps
 from vidgen.imaging.motion import reduced, rough_flow
 from vidgen.labeling.colors import by_colors
+from vidgen.labeling.crops import Work, run_together
 from vidgen.labeling.outlines import Embedding, Outliner, points_on
 from vidgen.labeling.overpainting import enclosed
 from vidgen.labeling.painted import PaintedFrame, frame_label
 from vidgen.labeling.prompts import Prompt, painted_prompts
 from vidgen.labeling.refine import refine
-from vidgen.labeling.tracking import CERTAIN, Mask, Tracker, between, sigmoid
+from vidgen.labeling.search import Sighting
+from vidgen.labeling.tracking import CERTAIN, Mask, Tracker, between, mask_in_box, sigmoid
 from vidgen.labeling.writing import LabeledFrame
 from vidgen.media.frames import Frame, FrameSource
 from vidgen.media.labels import LabelTable
@@ -39,6 +43,14 @@ _CHUNK = 32
 _FLOW_HEIGHT = 192
 _LEVELS = 127 / CERTAIN
 """Steps of a stored byte per logit."""
+_KNOWN_SHARE = 0.6
+"""An outline of which this much is tracked already is no new object, but a known one, a part of one, or a group of them."""
+_SAME_BOX_OVERLAP = 0.6
+"""Nor is a detection whose box has this IoU with that of a tracked object."""
+_DUPLICATE_SHARE = 0.9
+"""A track ends where this much of its object is tracked already."""
+_PATIENCE_SECONDS = 0.5
+"""For how long one of many objects is looked for after it vanished within the frame. If it returns, the detector finds it."""
 
 
 def outlined(
@@ -93,13 +105,44 @@ def _under_paint(
         yield prompt.name, prompt.paint if is_part else mask
 
 
+class _Key(NamedTuple):
+    """A key frame of a track: its `Mask` without the logits, and where those are in the file of masks."""
+
+    frame: int
+    score: float
+    bounds: np.ndarray | None
+    offset: int
+    length: int
+
+
 @dataclass
 class _Track:
-    """One object: its class, its frames, and for each key frame its index, score, and offset and length in the file of masks."""
+    """One object: its class, the mask that it starts from, the frames in which it may be, and its key frames in order.
+
+    Attributes:
+        is_one_of_many: whether it ends when its object is gone, since the detector keeps looking for its kind.
+    """
 
     number: int
-    span: range
-    keys: list[tuple[int, float, int, int]] = field(default_factory=list)
+    start: int
+    limits: range
+    is_one_of_many: bool = False
+    keys: list[_Key] = field(default_factory=list)
+
+    @property
+    def span(self) -> range:
+        """The frames through which it was tracked."""
+        return range(self.keys[0].frame, self.keys[-1].frame + 1)
+
+    def around(self, index: int) -> list[_Key]:
+        """The key frame at an index of its span, or the two on either side."""
+        place = bisect.bisect_left(self.keys, index, key=lambda key: key.frame)
+        return self.keys[place - (self.keys[place].frame != index) : place + 1]
+
+    def may_touch(self, index: int, bounds: np.ndarray) -> bool:
+        """Whether its object can be within [[top, left], [bottom, right]] of a frame."""
+        corners = [key.bounds for key in self.around(index) if key.bounds is not None] if index in self.span else []
+        return bool(corners) and bool((np.min(corners, (0, 1)) < bounds[1]).all() and (np.max(corners, (0, 1)) > bounds[0]).all())
 
 
 class TrackedObjects:
@@ -122,22 +165,57 @@ class TrackedObjects:
         background: int,
         complete: Sequence[int] = (),
     ) -> None:
-        self._source, self._parts, self._background = source, parts, background
+        self._sam = sam
+        self._source = source
+        self._parts = parts
+        self._background = background
         self._maps = {item.index: item.classes for item in maps if item.is_complete}
         self._height = round((_WORK_PIXELS * source.size[0] / source.size[1]) ** 0.5)
         self._chunk = functools.lru_cache(2)(self._read_chunk)
-        self._size = self._frame(maps[0].index).shape[:2]
+        self._size = self._frame(maps[0].index if maps else 0).shape[:2]
         self._file = tempfile.TemporaryFile()  # noqa: SIM115
         weakref.finalize(self, self._file.close)
         prompts = [prompt for item in maps for prompt in painted_prompts(item, table, background)]
-        self._tracks = [_Track(table.names.index(prompt.name), _span(prompt, prompts, parts, complete)) for prompt in prompts]
-        with progress.task("tracking", sum(len(track.span) for track in self._tracks)) as report:
-            done = 0
-            for prompt, track in zip(prompts, self._tracks, strict=True):
-                for mask in self._key_frames(sam, prompt, track.span):
-                    self._store(track, mask)
-                    report(done + track.keys[-1][0] - track.keys[0][0] + 1)
-                done += len(track.span)
+        self._tracks: list[_Track] = []
+        new = []
+        for prompt in prompts:
+            new.append(_Track(table.names.index(prompt.name), prompt.index, _span(prompt, prompts, parts, complete)))
+            self._store(new[-1], self._painted_mask(prompt))
+        self._follow(new)
+
+    @property
+    def first_frames(self) -> dict[int, int]:
+        """For each class that is tracked, a frame in which it was pointed out."""
+        return {track.number: track.start for track in reversed(self._tracks)}
+
+    def outline_new(self, number: int, sightings: Sequence[Sighting]) -> list[tuple[Sighting, Mask]]:
+        """The outlines of the sightings of one frame, the best first, without the objects that their class has already."""
+        index = sightings[0].index
+        known = [self._mask(track, index) for track in self._tracks if track.number == number and index in track.span]
+        known_boxes = np.array([mask.bounds.ravel() for mask in known if mask.bounds is not None])
+        scale = self._size[0] / self._source.size[0]
+        masks: dict[Sighting, Mask] = {}
+
+        def outline(sighting: Sighting) -> Work[None]:
+            corners = scale * np.reshape(sighting.box, (2, 2))[:, ::-1]
+            if not (box_overlaps(known_boxes, corners.ravel()) > _SAME_BOX_OVERLAP).any():
+                masks[sighting] = yield from mask_in_box(self._sam, index, corners, self._size)
+
+        run_together(self._sam, self._frame, map(outline, sightings))
+        new = []
+        for sighting in filter(masks.__contains__, sightings):
+            if _covered_share(masks[sighting], known) < _KNOWN_SHARE:
+                known.append(masks[sighting])
+                new.append((sighting, masks[sighting]))
+        return new
+
+    def follow(self, number: int, masks: Sequence[Mask], *, is_plural: bool) -> None:
+        """Track further objects of a class through their scenes; see `outline_new`."""
+        new = []
+        for mask in masks:
+            new.append(_Track(number, mask.index, next(part for part in self._parts if mask.index in part), is_plural))
+            self._store(new[-1], mask)
+        self._follow(new)
 
     def label(self, index: int, frame: Frame) -> LabeledFrame:
         """Label a frame. Small objects lie in front of large ones."""
@@ -163,26 +241,61 @@ class TrackedObjects:
             flow = rough_flow(*(reduced(self._frame(at), _FLOW_HEIGHT) for at in (index, index - 1))).transpose(2, 0, 1)
         return LabeledFrame(index, frame.pixels, classes, confidence, frame.pts, frame.duration, flow, scores)
 
-    def _key_frames(self, sam: Sam, prompt: Prompt, span: range) -> Iterator[Mask]:
+    def _painted_mask(self, prompt: Prompt) -> Mask:
         assert prompt.paint is not None
         cover = cv2.resize(prompt.paint.astype(np.float32), self._size[::-1], interpolation=cv2.INTER_AREA)
-        first = Mask(prompt.index, CERTAIN * (2 * cover - 1), 1)
-        tracker = Tracker(sam, self._frame, first)
-        return itertools.chain([first], tracker.key_frames(span[0]), tracker.key_frames(span[-1]))
+        return Mask(prompt.index, CERTAIN * (2 * cover - 1), 1)
+
+    def _follow(self, new: Sequence[_Track]) -> None:
+        """Track some objects together from their first masks, backward and then forward."""
+        if not new:
+            return
+        trackers = [Tracker(self._sam, self._frame, self._load(track.keys[0])) for track in new]
+        with progress.task("tracking", sum(len(track.limits) for track in new)) as report:
+
+            def keep(track: _Track, mask: Mask) -> bool:
+                goes_on = self._keep(track, mask)
+                report(sum(len(each.span) for each in new))
+                return goes_on
+
+            for backward in (True, False):
+                works = [
+                    tracker.follow(track.limits[0 if backward else -1], functools.partial(keep, track))
+                    for track, tracker in zip(new, trackers, strict=True)
+                ]
+                run_together(self._sam, self._frame, works, backward=backward)
+        self._tracks += new
+
+    def _keep(self, track: _Track, mask: Mask) -> bool:
+        """Store the next key frame of a track, and say whether the track goes on."""
+        if not track.is_one_of_many:
+            self._store(track, mask)
+            return True
+        if mask.bounds is not None:
+            self._store(track, mask)
+            near = [other for other in self._tracks if other.number == track.number and other.may_touch(mask.index, mask.bounds)]
+            return _covered_share(mask, [self._mask(other, mask.index) for other in near]) < _DUPLICATE_SHARE
+        latest_first = track.keys if mask.index < track.start else reversed(track.keys)
+        seen = self._load(next(key for key in latest_first if key.bounds is not None))
+        if seen.touches_border:  # it has left the frame, and is not lost
+            self._store(track, replace(mask, score=1))
+            return False
+        self._store(track, mask)
+        return abs(mask.index - seen.index) < _PATIENCE_SECONDS * self._source.frame_rate
 
     def _store(self, track: _Track, mask: Mask) -> None:
         content = zlib.compress(np.rint(mask.logits * _LEVELS).astype(np.int8).tobytes())
-        bisect.insort(track.keys, (mask.index, mask.score, self._file.tell(), self._file.write(content)))
+        key = _Key(mask.index, mask.score, mask.bounds, self._file.seek(0, io.SEEK_END), self._file.write(content))
+        bisect.insort(track.keys, key, key=lambda key: key.frame)
 
-    def _load(self, index: int, score: float, offset: int, length: int) -> Mask:
-        self._file.seek(offset)
-        stored = np.frombuffer(zlib.decompress(self._file.read(length)), np.int8)
-        return Mask(index, stored.reshape(self._size).astype(np.float32) / _LEVELS, score)
+    def _load(self, key: _Key) -> Mask:
+        self._file.seek(key.offset)
+        stored = np.frombuffer(zlib.decompress(self._file.read(key.length)), np.int8)
+        return Mask(key.frame, stored.reshape(self._size).astype(np.float32) / _LEVELS, key.score)
 
     def _mask(self, track: _Track, index: int) -> Mask:
-        place = bisect.bisect_left(track.keys, (index,))
-        after = self._load(*track.keys[place])
-        return after if after.index == index else between(self._frame, self._load(*track.keys[place - 1]), after, index)
+        first, *others = map(self._load, track.around(index))
+        return between(self._frame, first, others[0], index) if others else first
 
     def _frame(self, index: int) -> np.ndarray:
         return self._chunk(index // _CHUNK)[index % _CHUNK]
@@ -194,6 +307,13 @@ class TrackedObjects:
             source.between(start, stop) if source.frame_names is None else (source.read(at, at + 1)[0] for at in range(start, stop))
         )
         return [reduced(frame.pixels, self._height) for frame in frames]
+
+
+def _covered_share(mask: Mask, others: Sequence[Mask]) -> float:
+    """The share of a mask that lies within some others; 1 if it is empty."""
+    inside = mask.logits > 0
+    covered = np.any([other.logits[inside] > 0 for other in others], axis=0)
+    return np.count_nonzero(covered) / np.count_nonzero(inside) if inside.any() else 1.0
 
 
 def _span(prompt: Prompt, prompts: Sequence[Prompt], parts: Sequence[range], complete: Sequence[int]) -> range:

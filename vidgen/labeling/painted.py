@@ -172,7 +172,15 @@ def index_at(time: str, source: FrameSource) -> int:
     index = int(parsed.value) if parsed.unit == "frames" else source.index_at(parsed.value)
     if index >= length or (parsed.unit == "seconds" and parsed.value > (length + 1) / source.frame_rate):
         seconds = float(length / source.frame_rate)
+        if source.num_before:
+            raise InputError(
+                f"{time}: times count from the start of the part in use, which has {length} frames and ends at {seconds:.2f} s",
+                hint=f"frame {source.num_before} of {source.name} is 0f here",
+            )
         raise InputError(f"{time}: {source.name} has {length} frames and ends at {seconds:.2f} s")
+    if source.num_before and index >= source.num_before:  # it could be a time of the whole file too
+        whole = source.num_before + index
+        log.warning("%s: times count from the start of the part in use, so this is frame %d of %s", time, whole, source.name)
     return index
 
 

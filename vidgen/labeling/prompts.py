@@ -104,7 +104,7 @@ def background_of(painted: Sequence[PaintedFrame], table: LabelTable) -> int | N
     """The class around the objects: the one of that name, or the one along most of the border. Scenes have none."""
     if BACKGROUND in table.names:
         return table.names.index(BACKGROUND)
-    sides = [side.ravel() for item in painted for side in (item.classes[[0, -1]], item.classes[:, [0, -1]])]
+    sides = [_border(item.classes) for item in painted]
     classes, counts = np.unique(np.concatenate(sides or [np.full(1, -1)]), return_counts=True)
     most = int(classes[counts.argmax()])
     return most if most >= 0 and counts.max() > _SURROUNDS * counts.sum() else None
@@ -130,8 +130,19 @@ def painted_prompts(painted: PaintedFrame, table: LabelTable, background: int) -
 
 
 def shows_objects(painted: PaintedFrame, table: LabelTable, background: int) -> bool:
-    """Whether a few objects were painted, and nothing that spans the frame like a road or the sky."""
+    """Whether a few objects were painted, and no scenery.
+
+    Scenery spans the frame, like a road or the sky; or several of its classes share the border, like walls and windows.
+    """
+    border = _border(painted.classes)
+    others = border[~np.isin(border, (-1, background))]
+    if len(others) > (1 - _SURROUNDS) * len(border) and len(np.unique(others)) > 1:
+        return False
     return all(
         count <= MAX_OBJECTS and prompt.paint is not None and not prompt.paint.any(axis=0).all()
         for count, prompt in enumerate(painted_prompts(painted, table, background), 1)
     )
+
+
+def _border(classes: np.ndarray) -> np.ndarray:
+    return np.concatenate([classes[[0, -1]].ravel(), classes[:, [0, -1]].ravel()])

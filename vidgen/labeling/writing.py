@@ -21,7 +21,7 @@ from vidgen.labeling.instances import InstanceTracker
 from vidgen.media import images
 from vidgen.media.frames import FrameSource, open_source, sidecar_path, sink_like
 from vidgen.media.labels import LabelTable
-from vidgen.media.places import head_path, table_path
+from vidgen.media.places import finds_path, head_path, table_path
 from vidgen.media.video import FrameKind
 
 
@@ -62,6 +62,8 @@ class LabeledClip(Protocol):
     def table(self) -> LabelTable: ...
     @property
     def painted_table(self) -> LabelTable | None: ...
+    @property
+    def picture(self) -> np.ndarray | None: ...
     def __iter__(self) -> Iterator[LabeledFrame]: ...
     def values(self, classes: np.ndarray) -> np.ndarray: ...
     def suggestions(self, count: int) -> list[int]: ...
@@ -120,6 +122,7 @@ def save(
     counted: Collection[str] | None = None,
     num_suggestions: int = 0,
     guesses: Path | None = None,
+    has_head: bool = True,
     claim: durable.Claim,
 ) -> dict[str, Any]:
     """Label a clip and write the result, completely or not at all.
@@ -132,6 +135,7 @@ def save(
         counted: names of the classes whose objects are counted; None for all.
         num_suggestions: how many frames to suggest for painting next.
         guesses: a folder for the first of these: its present label map, for correction, and the frame itself.
+        has_head: whether to save the head too.
         claim: holds `output_places`.
 
     Returns:
@@ -145,20 +149,23 @@ def save(
     tracker = None if instances is None else InstanceTracker(labeling.table, _numbers(labeling, counted))
     starts = {part.start for part in labeling.parts}
 
-    with label_files(source, labeling.table, out, confidence, overlay_video, instances, claim) as write:
+    with durable.together(), label_files(source, labeling.table, out, confidence, overlay_video, instances, claim) as write:
         for frame in progress.follow(labeling, f"labeling {source.name}", source.num_frames):
             if tracker is not None and frame.index in starts:
                 tracker.reset()
             write(frame, labeling.values(frame.classes), None if tracker is None else tracker(frame.classes, frame.flow))
-        labeling.head.save(head_path(out))
+        if has_head:
+            labeling.head.save(head_path(out))
+        if labeling.picture is not None:
+            images.write_png(finds_path(out), labeling.picture)
     seconds = time.monotonic() - began
     details = {
         "vidgen": vidgen.__version__,
         "input": source.name,
         **labeling.summary(),
         "table": str(table_path(out)),
-        "head": str(head_path(out)),
-        "backbone": BACKBONE,
+        **({"head": str(head_path(out)), "backbone": BACKBONE} if has_head else {}),
+        **({} if labeling.picture is None else {"picture": str(finds_path(out))}),
         "seconds": round(seconds, 3),
     }
     if num_suggestions:

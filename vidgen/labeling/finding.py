@@ -1,0 +1,98 @@
+"""From names to tracked objects: what the detector sees, SAM outlines and follows."""
+
+from __future__ import annotations
+
+import itertools
+import logging
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+import numpy as np
+
+from vidgen.imaging.conditions import resize_labels
+from vidgen.labeling.objects import TrackedObjects
+from vidgen.labeling.painted import frame_label
+from vidgen.labeling.previews import MAX_FRAMES, Masks, preview
+from vidgen.labeling.prompts import with_classes
+from vidgen.labeling.search import Search, Sighting
+from vidgen.labeling.tracking import Mask
+from vidgen.labeling.words import Query
+from vidgen.media.frames import FrameSource
+from vidgen.media.labels import LabelTable
+from vidgen.weights import hub
+
+log = logging.getLogger(__name__)
+
+
+@dataclass(frozen=True)
+class Finds:
+    """The objects that were found by name, each where it was first seen; and a picture of the first ones, uint8 [h,w,3]."""
+
+    sightings: list[Sighting]
+    picture: np.ndarray
+
+
+def open_search(source: FrameSource) -> Search:
+    """A search with the published detector.
+
+    Raises:
+        OfflineError, CheckpointError: it cannot be downloaded.
+    """
+    try:
+        return Search(hub.load(hub.OWL_VIT), source)
+    except hub.OfflineError as error:
+        hint = error.hint or "finding by name needs this download once; 'vidgen label --click' works without it"
+        raise hub.OfflineError(str(error), hint=hint) from error
+
+
+def track_named(
+    tracked: TrackedObjects,
+    search: Search,
+    queries: Sequence[Query],
+    source: FrameSource,
+    parts: Sequence[range],
+    table: LabelTable,
+) -> Finds:
+    """Add the objects of some queries, whose names are classes of the table, to the tracked ones.
+
+    Raises:
+        NotFoundError: a query means nothing in the clip.
+    """
+    searches = [(query, search.sightings(query, parts)) for query in queries]
+    firsts = [next(groups) for _, groups in searches]  # nobody should wait for one object to learn that another is missing
+    sightings: list[Sighting] = []
+    shown: Masks = {}
+    for (query, groups), first in zip(searches, firsts, strict=True):
+        number = table.names.index(query.name)
+        for group in itertools.chain([first], groups):
+            new = tracked.outline_new(number, group)
+            for sighting, mask in new:
+                _show(sighting, mask, source, shown)
+                sightings.append(sighting)
+            tracked.follow(number, [mask for _, mask in new], is_plural=query.is_plural)
+    return Finds(sightings, preview(source, shown))
+
+
+def outline_named(source: FrameSource, queries: Sequence[Query]) -> Masks:
+    """The first objects that `track_named` would find, without tracking them. It takes the clip for one scene.
+
+    Raises:
+        NotFoundError: a query means nothing in the clip.
+    """
+    search = open_search(source)
+    parts = [range(source.count())]
+    tracked = TrackedObjects(hub.load(hub.SAM), source, parts, (), with_classes(None, ()), background=0)
+    shown: Masks = {}
+    for query in queries:
+        for sighting, mask in tracked.outline_new(1, next(search.sightings(query, parts))):
+            _show(sighting, mask, source, shown)
+    return shown
+
+
+def _show(sighting: Sighting, mask: Mask, source: FrameSource, shown: Masks) -> None:
+    """Say what was found, and keep its mask if the picture has room for it."""
+    where = f"frame {frame_label(source, sighting.index)} of {source.name}"
+    log.info("%s: found from %.0f,%.0f to %.0f,%.0f in %s (score %.2f)", sighting.name, *sighting.box, where, sighting.score)
+    if sighting.index in shown or len(shown) < MAX_FRAMES:
+        masks = shown.setdefault(sighting.index, {})
+        masks[sighting.name] = resize_labels(mask.logits > 0, source.size) | masks.get(sighting.name, False)

@@ -1,5 +1,6 @@
 """`vidgen edit`, from files to files."""
 
+import re
 from fractions import Fraction
 from pathlib import Path
 
@@ -12,8 +13,10 @@ from tests.scenes import clip, error
 from vidgen import cli, durable
 from vidgen.editing.clips import open_editor
 from vidgen.errors import ConfigError, InputError, OutputError
+from vidgen.imaging.masks import overlap
 from vidgen.media.frames import open_sink, open_source
 from vidgen.media.labels import LabelTable
+from vidgen.media.places import overwriting, result_beside
 from vidgen.scene.edits import Edit, Key, ObjectEdit
 
 FRAMES, LABELS, EMPTY = clip(6, speed=8)
@@ -111,6 +114,11 @@ def test_a_model_repaints():
         ({"remove": "car@4f-2f"}, ConfigError, "ends before it starts"),
         ({"remove": "car@0.021-0.03"}, ConfigError, "holds no frame"),
         ({"remove": "bus"}, ConfigError, "no class 'bus'; known are road, car"),
+        ({"remove": "background"}, ConfigError, "nothing lies behind the background"),
+        ({"blur": "background"}, ConfigError, "expected an object"),
+        ({"blur": "car:1"}, ConfigError, "between 2 and 1000 pixels"),
+        ({"pixelate": "car:big"}, ConfigError, "expected OBJECT, OBJECT:PIXELS"),
+        ({"background": "bleu"}, ConfigError, "no such file; expected blur, a color"),
         ({"remove": "1"}, InputError, "is given by number, but there are no instance maps"),
         ({"set_class": "car:road"}, ConfigError, "needs a trained `model`"),
         ({"out": "a.mp4"}, ConfigError, "there is no edit"),
@@ -125,3 +133,97 @@ def test_bad_input_is_named_and_nothing_is_written(options, kind, message):
     with pytest.raises(kind, match=message):
         vidgen.edit("clip.mkv", **options)
     assert set(Path().iterdir()) == before
+
+
+def detail(frames):
+    return np.abs(np.diff(frames.astype(float), axis=-2)).mean()
+
+
+@pytest.mark.parametrize("style", ["blur", "pixelate"])
+def test_an_obscured_object_loses_its_detail_for_a_while_and_the_rest_keeps_its_pixels(style):
+    vidgen.edit("clip.mkv", "out/", **{style: "car:8@0f-3f"})
+    out = read("out")
+    assert detail(out[0, 32:48, 22:38]) < 0.7 * detail(FRAMES[0, 32:48, 22:38])
+    assert (out[:3] != FRAMES[:3]).any(axis=3)[LABELS[:3] > 0].mean() > 0.95
+    assert np.array_equal(out[3:], FRAMES[3:])
+    assert np.array_equal(out[:, :, 80:], FRAMES[:, :, 80:])
+
+
+def test_blocks_are_flat_and_follow_a_moved_object():
+    vidgen.edit("clip.mkv[0:2]", "out/", pixelate="car:10", move="car:60,0")
+    assert np.ptp(read("out")[0, 30:40, 80:90], axis=(0, 1)).max() == 0
+
+
+def test_frames_that_stay_uncovered_are_named(caplog):
+    write("gaps.mkv", LABELS * np.array([1, 0, 0, 1, 0, 1], np.uint8)[:, None, None], kind="labels")
+    vidgen.edit("clip.mkv", "out/", labels="gaps.mkv", blur="1")
+    assert "nothing is covered in frames 1-2, 4;" in caplog.text
+
+
+def test_a_background_becomes_a_color_or_a_repeated_clip():
+    write("back/", [np.full((20, 20, 3), level, np.uint8) for level in (10, 90, 250, 30)])
+    vidgen.edit("clip.mkv", "green/", background="#00b140")
+    vidgen.edit("clip.mkv", "clip/", background="back")
+    assert (read("green")[:, :25] == (0, 177, 64)).all()
+    assert error(read("green")[LABELS > 0], FRAMES[LABELS > 0]) < 4
+    assert read("clip")[:, 0, 0, 0].tolist() == [10, 90, 250, 30, 10, 90]
+
+
+def test_a_blurred_background_has_no_halo_of_the_subject():
+    vidgen.edit("clip.mkv[0:1]", "out/", background="blur")
+    out = read("out")[0]
+    assert detail(out[:, 60:]) < 0.6 * detail(FRAMES[0, :, 60:])
+    assert error(out[32:48, 22:38], FRAMES[0, 32:48, 22:38]) == 0
+    assert abs(np.subtract(out[40:48, 41, 0], out[40:48, 41, 1], dtype=float).mean()) < 4
+
+
+@pytest.mark.parametrize("name", ["matte.mp4", "cutout.mov", "cutout.mkv", "cutout/"])
+def test_a_lossy_matte_and_a_cutout_serve_as_masks(name):
+    vidgen.edit("clip.mkv", **{re.split("[./]", name)[0]: name})
+    editor = open_editor("clip.mkv", name)
+    assert editor.table.names == ("id 0", "id 255")
+    assert all(overlap(editor.scene.maps(index).labels == 1, LABELS[index] == 1) > 0.95 for index in range(6))
+
+
+@pytest.mark.parametrize("levels", [(0, 1), (0, 128), (100, 255)])
+def test_lossy_ids_are_not_taken_for_a_matte(levels):
+    maps = np.array(levels, np.uint8)[LABELS]
+    maps[:, :4, :4] = 255 * (levels[1] > 1)
+    with open_sink("ids.mp4", time_base=Fraction(1, 50), frame_rate=Fraction(50)) as sink:
+        for index, frame in enumerate(maps):
+            sink.write(np.dstack([frame] * 3), index)
+    with pytest.raises(InputError, match="lossless codec, unless it is a matte"):
+        open_editor("clip.mkv", "ids.mp4")
+
+
+@pytest.mark.parametrize("form", ["white on black", "jpeg", "layer", "paint on the frame"])
+def test_one_mask_holds_for_all_frames(form):
+    mask = LABELS[0] * np.uint8(255)
+    painted = np.where(mask[..., None] > 0, np.uint8([255, 0, 255]), FRAMES[0][..., ::-1])
+    name = "mask.jpg" if form == "jpeg" else "mask.png"
+    cv2.imwrite(name, {"layer": np.dstack([painted, mask]), "paint on the frame": painted}.get(form, mask))
+    scene = open_editor("clip.mkv", name).scene
+    assert scene.num_frames == 6
+    assert overlap(scene.maps(5).labels == 1, mask > 0) > 0.95
+
+
+def test_an_interrupt_between_two_outputs_replaces_neither(monkeypatch):
+    vidgen.edit("clip.mkv[0:2]", "out.mkv", blur="car", matte="matte/")
+    before = {file: file.read_bytes() for file in Path().rglob("*") if file.is_file()}
+
+    def interrupt(*_, **__):
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr("vidgen.editing.clips.write_like", interrupt)
+    with pytest.raises(KeyboardInterrupt):
+        vidgen.edit("clip.mkv[2:4]", "out.mkv", blur="car", matte="matte/", overwrite=True)
+    assert {file: file.read_bytes() for file in Path().rglob("*") if file.is_file()} == before
+
+
+def test_y_replaces_the_default_output_and_without_it_a_number_is_added():
+    for flags, expected in (([], 1), (["-y"], 1), ([], 2)):
+        assert cli.main(["edit", "clip.mkv[0:1]", "--blur", "car", *flags]) == 0
+        assert len(list(Path().glob("clip-edited*"))) == expected
+    with overwriting(True):
+        assert result_beside("clip.mkv[0:1]", ".mkv") == Path("clip-2.mkv")
+    assert cli.main(["config", "list", "-y"]) == 0

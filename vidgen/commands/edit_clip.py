@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+import logging
 import os
 import time
+from collections.abc import Sequence
+from contextlib import ExitStack
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any, ClassVar
@@ -11,11 +14,11 @@ from typing import TYPE_CHECKING, Annotated, Any, ClassVar
 import pydantic
 
 from vidgen import durable, file_types
-from vidgen.commands.answers import written_video
+from vidgen.commands.answers import listed_runs, lost_lines, runs_of, written_video
 from vidgen.commands.functions import call
 from vidgen.deprecation import deprecated
-from vidgen.editing.options import EditOptions
-from vidgen.errors import ConfigError, InputError
+from vidgen.editing.options import EditOptions, EffectOptions, object_names
+from vidgen.errors import ConfigError, printable
 from vidgen.system.platforms import quoted
 from vidgen.tasks import (
     Argument,
@@ -34,10 +37,15 @@ from vidgen.tasks import (
 
 if TYPE_CHECKING:
     from vidgen.editing.clips import Editor
+    from vidgen.editing.naming import NamedLabels
+    from vidgen.scene import edits
+
+log = logging.getLogger(__name__)
 
 _IMAGE_SUFFIXES = (".png", ".jpg", ".jpeg", ".webp", ".bmp", ".tif", ".tiff")
 _LAYERS = ("matte", "cutout", "plate")
-_FOR_OBJECTS = (*EditOptions.model_fields, *_LAYERS, "select")
+_FOR_OBJECTS = (*EditOptions.model_fields, *EffectOptions.model_fields, *_LAYERS, "select", "preview")
+_DEFAULT_SUBJECTS = "people"
 
 
 class _Former(Conditioning, Styles):
@@ -53,18 +61,21 @@ class _Former(Conditioning, Styles):
     """See edit-image."""
 
 
-class Edit(EditOptions, Compute, _Former):
-    """Remove, move or copy the objects of a clip.
+class Edit(EditOptions, EffectOptions, Compute, _Former):
+    """Remove, move, blur or cut out the objects of a clip.
 
-    LABELS are the clip's label maps or masks; by default those that 'vidgen label' wrote next to it. An OBJECT is a class, several
-    (horse+rider), or ids of the instance maps. Shadows go with their objects. Everything else keeps the clip's pixels, size,
-    rate, sound and bit depth. Without edits, the classes are listed.
+    An OBJECT is a few English words: 'tennis player' is one, 'people' and 'all red cars' are every one. It is found and tracked,
+    and its label maps are kept next to the clip. A class of the maps there, such as those of 'vidgen label', comes first. LABELS
+    are other maps or masks; an OBJECT is then a class of these, or ids of the instance maps. Join several as in horse+rider.
 
-    Edits are repeatable. @TIME after a value, in seconds or like 45f, makes it a keyframe, with smooth changes in between.
+    Shadows go with their objects. Everything else keeps the clip's pixels, size, rate, sound and bit depth. Without edits, the
+    classes are listed. Edits are repeatable. @TIME after a value, in seconds or like 45f, makes it a keyframe, with smooth changes
+    in between.
     """
 
     examples = (
         "vidgen edit street.mp4 masks.mkv --remove car\n"
+        "vidgen edit street.mp4 masks.mkv --pixelate car --background blur -o hidden.mp4\n"
         "vidgen edit street.mp4 masks.mkv --move car:0,0@0s --move car:40,0@2s -o moved.mp4\n"
         "vidgen edit street.mp4 masks.mkv --select car --cutout car.mov --plate empty.mov"
     )
@@ -74,6 +85,8 @@ class Edit(EditOptions, Compute, _Former):
     out: Annotated[Source | None, Option("PATH", "-o")] = None
     """The edited video.  [default: next to the clip]"""
     open_: Open = False
+    preview: bool = False
+    """Only write a picture of what the objects select, with rulers; nothing is tracked."""
     grow: Annotated[float, pydantic.Field(ge=-100, le=100), Option("PIXELS")] = 0
     """Widen the masks, if traces of an object stay behind; negative values trim a moved object."""
     feather: Annotated[float, pydantic.Field(ge=0, le=100), Option("PIXELS")] = 0
@@ -87,7 +100,8 @@ class Edit(EditOptions, Compute, _Former):
     plate: Annotated[Source | None, Option("PATH")] = None
     """Write the clip without the objects."""
     select: Annotated[tuple[str, ...], Option("OBJECT")] = ()
-    """Put an object into these layers besides the edited ones.  [default without edits: all subjects]"""
+    """Put an object into these layers and in front of --background, besides the edited ones.
+    [default without edits: all subjects]"""
     model: Path | None = None
     """A model that was trained on the clip; only repainting needs one."""
     quality: VideoQuality = "good"
@@ -96,43 +110,128 @@ class Edit(EditOptions, Compute, _Former):
     overwrite: Overwrite = False
 
     def to_text(self, result: dict[str, Any]) -> str | None:
-        """The videos that were written."""
-        text = written_video(result)
-        return text and "\n".join([text, *(f"{name}: {result[name]}" for name in _LAYERS if name in result)])
+        """The videos that were written, and what to check."""
+        if self.preview:
+            return printable(result["output"])
+        if (text := written_video(result)) is None:
+            return None
+        lines = [text, *(f"{name}: {result[name]}" for name in _LAYERS if name in result)]
+        lines += [f"{name}: shown in {report['picture']}" for name, report in result.get("labeled", {}).items()]
+        return "\n".join([*lines, *lost_lines(result)])
 
     def run(self, claim: durable.Claim) -> dict[str, Any]:
         """Write the edited video and the layers."""
-        from vidgen.editing.parsing import parse_edit, parse_object
+        from vidgen.editing import naming
         from vidgen.jobs import driver
-        from vidgen.media.places import result_beside
-        from vidgen.scene.edits import ObjectEdit
+        from vidgen.labeling.previews import write_preview
+        from vidgen.media.frames import folder_rate
 
         if (former := self.today()) is not self:
             return dict(driver.run(former))
-        started, editor = time.monotonic(), self._editor()
-        edit = parse_edit(self, editor)
-        layers = {name: path for name in _LAYERS if (path := getattr(self, name)) is not None}
-        if self.select and not layers:
-            raise ConfigError("`select`: only chooses the objects of `matte`, `cutout` and `plate`")
-        if edit.is_empty and self.out is not None:
-            raise ConfigError(f"{self.out}: there is no edit to write", hint=f"`remove` {quoted(editor.table.names[-1])}")
-        if edit.is_empty and not layers:
+        started = time.monotonic()
+        self._check_options()
+        if self.labels is None and self.background and not self.select and naming.maps_beside(self.clip) is None:
+            return self.changed(select=(_DEFAULT_SUBJECTS,)).run(claim)
+        names = [*object_names(self, self), *self.select]
+        if self.preview:
+            picture = naming.first_outlines(self.clip, names, self.labels, folder_rate(self.fps))
+            return {"output": str(write_preview(picture, self.clip, overwrite=self.overwrite))}
+        with ExitStack() as stack:
+            if self.labels is None:
+                self._check_before_labeling(names)
+                maps = stack.enter_context(naming.labeled(self.clip, names, folder_rate(self.fps)))
+            else:
+                maps = naming.NamedLabels(self.labels)
+            result = self._write(self._editor(maps, names))
+            if "output" in result:
+                result |= {"labeled": maps.found, "lost": naming.lost_frames(maps, names)}
+                result["seconds"] = round(time.monotonic() - started, 1)
+        return result
+
+    @property
+    def _layers(self) -> dict[str, str]:
+        return {name: path for name in _LAYERS if (path := getattr(self, name)) is not None}
+
+    def _check_options(self) -> None:
+        if name := next((name for name in self.stored() if name in _Former.model_fields and name != "instances"), None):
+            raise ConfigError(f"`{name}` has no effect on a clip")
+        if self.model is None and (self.paint or self.set_class):
+            raise ConfigError(f"`{'paint' if self.paint else 'set_class'}`: repainting needs a trained `model`")
+        if self.select and not (self._layers or self.background or self.preview):
+            raise ConfigError("`select`: only chooses the objects of `matte`, `cutout`, `plate` and `background`")
+
+    def _check_before_labeling(self, names: Sequence[str]) -> None:
+        """Tracking takes minutes, so whatever would fail after it fails now."""
+        from vidgen.editing import naming
+        from vidgen.editing.backdrops import open_backdrop
+        from vidgen.editing.clips import table_of
+        from vidgen.editing.parsing import check_syntax
+        from vidgen.media.frames import check_alpha, files_read, folder_rate, open_source, output_place
+
+        clip = open_source(self.clip, frame_rate=folder_rate(self.fps))
+        beside = naming.maps_beside(self.clip)
+        if not names or (beside is not None and not naming.unknown_names(names, table_of(beside).names)):
+            return
+        check_syntax(self, self, clip)
+        if self.background:
+            open_backdrop(self.background, clip)
+        if self.cutout is not None:
+            check_alpha(self.cutout)
+        places = [output_place(out) for out in (self.out, *self._layers.values()) if out is not None]
+        durable.check_places(places, inputs=files_read(self.clip), overwrite=self.overwrite)
+        from vidgen.runtime import limit_threads
+
+        limit_threads(self.threads)
+
+    def _write(self, editor: Editor) -> dict[str, Any]:
+        from vidgen.media.frames import files_read
+        from vidgen.media.places import result_beside
+
+        edit = self._edit(editor)
+        if edit is None:
             return {"classes": editor.class_shares()}
-        out = None if edit.is_empty else self.out or result_beside(self.clip, self._suffix(editor.scene.num_frames), "-edited")
-        objects = [*edit.objects, *(parse_object(name, editor, f"`select` {name}") for name in self.select)]
-        if layers and not objects:
-            if not editor.scene.layout.subjects:
-                raise ConfigError(f"{self.clip}: no class is clearly a subject", hint=f"`select` {quoted(editor.table.names[-1])}")
-            objects = [ObjectEdit(tuple(editor.scene.layout.subjects))]
-        edit = replace(edit, objects=objects, grow=self.grow, feather=self.feather, shadows=not self.no_shadows)
-        editor.write(edit, out, quality=self.quality, overwrite=self.overwrite, **layers)
+        changes_video = bool(object_names(self, self) or self.paint or self.background)
+        out = (self.out or result_beside(self.clip, self._suffix(editor.scene.num_frames), "-edited")) if changes_video else None
+        inputs = files_read(self.background) if self.background else ()
+        editor.write(edit, out, quality=self.quality, overwrite=self.overwrite, inputs=inputs, **self._layers)
         return {
-            "output": str(out or next(iter(layers.values()))),
-            **layers,
+            "output": str(out or next(iter(self._layers.values()))),
+            **self._layers,
             "frames": editor.scene.num_frames,
             "size": list(editor.scene.size),
-            "seconds": round(time.monotonic() - started, 1),
         }
+
+    def _edit(self, editor: Editor) -> edits.Edit | None:
+        """What the options describe; None if they ask for nothing."""
+        from vidgen.editing.backdrops import open_backdrop
+        from vidgen.editing.parsing import parse_edit, parse_object, parse_obscurings
+        from vidgen.scene.edits import Backdrop, ObjectEdit, Selection
+
+        edit = replace(parse_edit(self, editor), obscured=parse_obscurings(self, editor))
+        if edit.is_empty and not self.background:
+            if self.out is not None:
+                raise ConfigError(f"{self.out}: there is no edit to write", hint=f"`remove` {quoted(editor.table.names[-1])}")
+            if not self._layers:
+                return None
+        for text, item in zip((*self.blur, *self.pixelate), edit.obscured, strict=True):
+            if bare := [index for index in editor.frames_without(item.area) if item.times[0] <= index < item.times[1]]:
+                log.warning(
+                    "%s: nothing is covered in frames %s; check that it is out of view there", text, listed_runs(runs_of(bare))
+                )
+        selected = [parse_object(name, editor, f"`select` {name}") for name in self.select]
+        objects = [*edit.objects, *selected]
+        if self._layers and not objects:
+            objects = [ObjectEdit(self._subjects(editor))]
+        if self.background:
+            subjects = Selection.union([*edit.objects, *(selected or [Selection(self._subjects(editor))])])
+            edit = replace(edit, backdrop=Backdrop(subjects, open_backdrop(self.background, editor.timing)))
+        return replace(edit, objects=objects, grow=self.grow, feather=self.feather, shadows=not self.no_shadows)
+
+    def _subjects(self, editor: Editor) -> tuple[int, ...]:
+        if not (subjects := editor.scene.layout.subjects):
+            raise ConfigError(f"{self.clip}: no class is clearly a subject", hint=f"`select` {quoted(editor.table.names[-1])}")
+        log.info("the subjects are: %s", ", ".join(editor.table.names[label] for label in subjects))
+        return tuple(subjects)
 
     def _suffix(self, num_frames: int) -> str:
         """That of the default output: the clip's own container can hold its tracks."""
@@ -141,30 +240,22 @@ class Edit(EditOptions, Compute, _Former):
         suffix = Path(self.clip).suffix.lower()
         return suffix if suffix in (".mov", ".mkv", ".webm") else ".mp4"
 
-    def _editor(self) -> Editor:
+    def _editor(self, maps: NamedLabels, names: Sequence[str]) -> Editor:
         from vidgen.commands.inputs import load_model
-        from vidgen.editing.clips import open_editor, table_of
-        from vidgen.media import paths
+        from vidgen.editing.clips import open_editor
         from vidgen.media.frames import folder_rate, open_source
-        from vidgen.media.places import LABELS_MARK, labels_beside
 
-        if name := next((name for name in self.stored() if name in _Former.model_fields and name != "instances"), None):
-            raise ConfigError(f"`{name}` has no effect on a clip")
-        if self.model is None and (self.paint or self.set_class):
-            raise ConfigError(f"`{'paint' if self.paint else 'set_class'}`: repainting needs a trained `model`")
         open_source(self.clip)
-        labels = self.labels
-        if labels is None:
-            location, beside = paths.split_cut(self.clip)[0], labels_beside(Path(self.clip))
-            if Path(location).stem.endswith(LABELS_MARK):
-                raise InputError(f"{paths.display(location)}: is label maps", hint="give their clip, or use 'vidgen edit-labels'")
-            if not beside.exists():
-                hint = f"click an object first: vidgen label {quoted(location)} --click NAME:X,Y@0f"
-                raise InputError(f"{paths.display(location)}: has no label maps; expected {paths.display(beside)}", hint=hint)
-            labels = f"{beside}{self.clip.removeprefix(location)}"
-        model = None if self.model is None else load_model(self.model, self)
         return open_editor(
-            self.clip, labels, self.instances, table=table_of(labels), model=model, seed=self.seed, frame_rate=folder_rate(self.fps)
+            self.clip,
+            maps.labels,
+            self.instances,
+            model=None if self.model is None else load_model(self.model, self),
+            seed=self.seed,
+            frame_rate=folder_rate(self.fps),
+            has_own_table=True,
+            further=maps.further,
+            names=names,
         )
 
     def today(self) -> Task:
@@ -216,7 +307,7 @@ def edit(clip: str | os.PathLike[str], out: str | os.PathLike[str] | None = None
     """Edit the objects of a clip, as `vidgen edit` does.
 
     Example:
-        >>> vidgen.edit("clip.mp4", "empty.mp4", remove="car")  # doctest: +SKIP
+        >>> vidgen.edit("clip.mp4", "empty.mp4", remove="red car")  # doctest: +SKIP
         >>> vidgen.edit("clip.mp4", labels="masks/", move=["car:0,0@0s", "car:80,0@2s"], cutout="car.mov")  # doctest: +SKIP
 
     Args:

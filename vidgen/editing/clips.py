@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass, replace
 from fractions import Fraction
@@ -14,8 +14,10 @@ import numpy as np
 
 import vidgen
 from vidgen import durable, progress
+from vidgen.editing.overlaps import Overlaps
 from vidgen.errors import ConfigError, InputError
 from vidgen.imaging.conditions import is_same_shape, resize_labels
+from vidgen.labeling.words import class_named
 from vidgen.media import labels as tables
 from vidgen.media import paths
 from vidgen.media.frames import (
@@ -34,8 +36,9 @@ from vidgen.media.frames import (
 )
 from vidgen.media.label_recognition import LabelReader
 from vidgen.media.labels import LabelTable
+from vidgen.media.mattes import open_masks
 from vidgen.media.places import table_path
-from vidgen.scene.edits import Edit, Maps
+from vidgen.scene.edits import Edit, Maps, Selection
 from vidgen.scene.footage import Footage
 from vidgen.scene.matching import identical_frame
 from vidgen.scene.renderer import Generator, Renderer
@@ -89,6 +92,10 @@ class Editor(Renderer):
         labels = self.scene.maps(self.scene.num_frames // 2).labels
         return {name: f"{100 * (labels == index).mean():.1f} %" for index, name in enumerate(self.table.names)}
 
+    def frames_without(self, selection: Selection) -> list[int]:
+        """The frames that do not show an object."""
+        return [index for index in range(self.scene.num_frames) if not selection.mask(self.scene.maps(index)).any()]
+
     def write(
         self,
         edit: Edit,
@@ -100,8 +107,12 @@ class Editor(Renderer):
         plate: Place | None = None,
         quality: Quality = "good",
         overwrite: bool = False,
+        inputs: Sequence[Path] = (),
     ) -> None:
-        """Write the edited video, the edited label maps, and layers; each completely or not at all.
+        """Write the edited video, the edited label maps, and layers; all of them completely, or none.
+
+        Args:
+            inputs: further files that the edit reads.
 
         Raises:
             InputError: the format of the cutout has no alpha channel.
@@ -116,7 +127,7 @@ class Editor(Renderer):
             places += [output_place(out, kind="labels") for out in self._map_paths(labels)]
             places += [sidecar_place(labels), durable.Output(table_path(labels))]
         clip, timing, count = self.sources.clip, self.sources.timing, self.scene.num_frames
-        with durable.claim(places, inputs=self.sources.files, overwrite=overwrite) as claim:
+        with durable.claim(places, inputs=[*self.sources.files, *inputs], overwrite=overwrite) as claim, durable.together():
             for out, render in videos:
                 first = render(0, edit)  # it waits for the background, which must not count toward the time left
                 rendered = (render(index, edit) if index else first for index in range(count))
@@ -159,6 +170,9 @@ def open_editor(
     model: Model | None = None,
     seed: int = 0,
     frame_rate: Fraction = FOLDER_FRAME_RATE,
+    has_own_table: bool = False,
+    further: Mapping[str, Place] | None = None,
+    names: Sequence[str] = (),
 ) -> Editor:
     """Open label maps for editing.
 
@@ -167,6 +181,9 @@ def open_editor(
         table: of the maps; by default the model's, or else their own.
         model: draws what is repainted.
         frame_rate: of a clip that is a folder. Folders of maps take the rate of the clip.
+        has_own_table: whether the maps' own table comes before the model's.
+        further: by name, the masks of objects that the maps lack.
+        names: the objects that the edit names. Those of the maps stay whole where further ones cover them.
 
     Raises:
         InputError: something cannot be read, or the clip and its maps differ in size or length.
@@ -176,18 +193,26 @@ def open_editor(
     if model is not None and model.table is None:
         raise ConfigError(f"{model.path}: this model does not read label maps")
     reader: LabelTable | LabelReader
-    if table is None and model is not None and model.table is not None:
+    if table is None and not has_own_table and model is not None and model.table is not None:
         table, reader = model.table, LabelReader(model.table)
         reader.inspect(sources.labels)
     else:
-        table = reader = table or table_of(labels)
+        table = reader = table or table_of(labels, sources.labels)
     read_labels, read_ids = Cursor(sources.labels), Cursor(sources.instances) if sources.instances else None
+    read_further = [Cursor(_open(clip, where, None, frame_rate).labels) for where in (further or {}).values()]
+    parts = (part.strip() for name in names for part in (name, *name.split("+")))
+    kept = {label for part in parts if (label := class_named(part, table.names)) is not None}
+    overlaps = Overlaps(table, list(further), sorted(kept)) if further else None
+    table = overlaps.table if overlaps else table
 
     def read_maps(index: int) -> Maps:
         ids = read_ids(index) if read_ids else None
         if ids is not None and ids.pixels.ndim != 2:
             raise InputError(f"{ids.name}: an instance map must have one channel of whole numbers, found a color image")
-        return Maps(reader.read(read_labels(index)), None if ids is None else ids.pixels)
+        classes = reader.read(read_labels(index))
+        if overlaps:
+            classes = overlaps.merged(classes, [read(index).pixels > 0 for read in read_further])
+        return Maps(classes, None if ids is None else ids.pixels)
 
     count, size, frames = sources.labels.count(), sources.labels.size, None
     if sources.clip is not None:
@@ -202,15 +227,15 @@ def open_editor(
     return Editor(scene, Repainter(model, scene, table, seed), sources, table)
 
 
-def table_of(labels: Place) -> LabelTable:
+def table_of(labels: Place, opened: FrameSource | None = None) -> LabelTable:
     """The table beside some label maps, or else one of the values that they have."""
     beside = table_path(paths.split_cut(paths.expanded(labels))[0])
-    return LabelTable.from_file(beside) if beside.is_file() else tables.discover([open_source(labels, kind="labels")])
+    return LabelTable.from_file(beside) if beside.is_file() else tables.discover([opened or open_source(labels, kind="labels")])
 
 
 def _open(clip: Place | None, labels: Place, instances: Place | None, frame_rate: Fraction) -> Sources:
     frames = None if clip is None else open_source(clip, frame_rate=frame_rate)
-    maps = open_source(labels, kind="labels", frame_rate=frames.frame_rate if frames else frame_rate)
+    maps = open_source(labels, kind="labels", frame_rate=frame_rate) if frames is None else open_masks(labels, frames)
     ids = None if instances is None else open_source(instances, kind="labels", frame_rate=maps.frame_rate)
     for other in filter(None, (frames, ids)):
         found, wanted = (f"{source.count()} frames of {source.size[1]}x{source.size[0]}" for source in (other, maps))

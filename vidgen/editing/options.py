@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import Annotated, ClassVar
 
 from vidgen.tasks import Option, Task
@@ -28,3 +29,22 @@ class EditOptions(Task):
     """Repaint an object as another class."""
     paint: Annotated[tuple[str, ...], Option("CLASS:X,Y,R")] = ()
     """Repaint a disk, or a stroke through more points; also CLASS:polygon:X,Y,... and CLASS:rectangle:X,Y,X,Y."""
+
+
+class EffectOptions(Task):
+    """Edits that only a clip with its real frames can have."""
+
+    heading: ClassVar[str | None] = "Edits"
+
+    blur: Annotated[tuple[str, ...], Option("OBJECT[:PIXELS][@START-END]")] = ()
+    """Blur an object, such as faces. PIXELS is the size of the details that are lost.  [default: a sixth of the object]"""
+    pixelate: Annotated[tuple[str, ...], Option("OBJECT[:PIXELS][@START-END]")] = ()
+    """Cover an object with blocks."""
+    background: Annotated[str | None, Option("blur|COLOR|FILE")] = None
+    """Blur or replace all but the selected objects.  [default objects: the labeled subjects, or else people]"""
+
+
+def object_names(options: EditOptions, effects: EffectOptions) -> list[str]:
+    """The objects that some options name, as they were typed."""
+    moves = (*options.move, *options.scale, *options.rotate, *options.bend, *options.copy_)
+    return [re.split("[:@]", text)[0] for text in (*options.remove, *moves, *options.set_class, *effects.blur, *effects.pixelate)]

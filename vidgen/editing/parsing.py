@@ -6,17 +6,33 @@ import logging
 import math
 import re
 from dataclasses import replace
-from typing import Protocol
+from typing import Protocol, get_args
 
 import numpy as np
 
 from vidgen.editing import shapes
-from vidgen.editing.options import EditOptions
+from vidgen.editing.options import EditOptions, EffectOptions, object_names
+from vidgen.editing.overlaps import AND, classes_of
 from vidgen.errors import ConfigError, InputError
+from vidgen.labeling.overpainting import BACKGROUND
+from vidgen.labeling.prompts import with_classes
+from vidgen.labeling.words import class_named
 from vidgen.media import paths
 from vidgen.media.frames import FrameSource
 from vidgen.media.labels import LabelTable
-from vidgen.scene.edits import MAX_BEND, MAX_SCALE, Change, ClassChange, Edit, Key, ObjectEdit, Selection
+from vidgen.scene.edits import (
+    MAX_BEND,
+    MAX_SCALE,
+    Change,
+    ClassChange,
+    Edit,
+    Key,
+    Maps,
+    ObjectEdit,
+    Obscuring,
+    ObscuringStyle,
+    Selection,
+)
 from vidgen.scene.store import Scene
 from vidgen.system.platforms import quoted
 
@@ -27,6 +43,7 @@ _FORMS: dict[Change, str] = {"move": "DX,DY", "scale": "FACTOR", "rotate": "DEGR
 _PAINT_FORMS = "CLASS:X,Y,...,RADIUS, CLASS:polygon:X,Y,X,Y,X,Y,... or CLASS:rectangle:X,Y,X,Y"
 _MAX_RADIUS_PIXELS = 10_000
 _MAX_TIME = 1e9
+_MIN_BLOCK_PIXELS, _MAX_BLOCK_PIXELS = 2, 1000
 
 
 class Editable(Protocol):
@@ -73,10 +90,49 @@ def parse_edit(options: EditOptions, editable: Editable) -> Edit:
     return Edit([*parser.copies, *parser.objects.values()], new_classes=parser.new_classes)
 
 
+def parse_obscurings(options: EffectOptions, editable: Editable) -> list[Obscuring]:
+    """The objects to blur and to pixelate.
+
+    Raises:
+        ConfigError, InputError: as for `parse_edit`.
+    """
+    parser = _Parser(editable)
+    return [parser.obscuring(style, text) for style in get_args(ObscuringStyle) for text in getattr(options, style)]
+
+
+def check_syntax(options: EditOptions, effects: EffectOptions, clip: FrameSource) -> None:
+    """Raise the errors of an edit that do not depend on label maps, before anyone waits for those.
+
+    Raises:
+        ConfigError: an option is invalid.
+    """
+    anything = _Anything(clip, with_classes(None, object_names(options, effects)))
+    removals = [text for text in options.remove if ":" not in text]
+    options = options.model_copy(update={"set_class": (), "paint": (), "remove": removals})  # those name classes too
+    parse_edit(options, anything)
+    parse_obscurings(effects, anything)
+
+
 def parse_object(name: str, editable: Editable, where: str) -> ObjectEdit:
     """An object without keys: classes such as `head+beak`, or ids of the instance maps."""
     selection = _Parser(editable).selection(name, where)
     return ObjectEdit(selection.classes, selection.instances)
+
+
+class _Anything:
+    """An `Editable` for a clip without label maps, in whose every frame each class has one pixel."""
+
+    def __init__(self, clip: FrameSource, table: LabelTable) -> None:
+        labels = np.arange(table.num_classes)[None]
+        self.scene = Scene(clip.count(), (1, table.num_classes), lambda _: Maps(labels))
+        self.table = table
+        self.timing = clip
+
+    def report_absent(self, name: str) -> None:
+        """Nothing is absent."""
+
+    def new_instance(self, label: int, num_earlier: int) -> None:
+        """It has no instances."""
 
 
 class _Parser:
@@ -111,6 +167,11 @@ class _Parser:
         match = re.fullmatch(r"(?P<name>[^:@]+)(?::(?P<fill>.+)|@(?P<start>[^-@]+)-(?P<stop>[^-@]+))?", text)
         if match is None:
             raise ConfigError(f"{where}: expected OBJECT, OBJECT:CLASS or OBJECT@START-END, such as bird@1s-2.5s or bird@10f-20f")
+        if match["name"].lower() == BACKGROUND and match["fill"] is None and not self._is_still:
+            raise ConfigError(
+                f"{where}: nothing lies behind the background",
+                hint="'vidgen edit' replaces it with --background COLOR or FILE, and --cutout FILE.mov makes it transparent",
+            )
         span = (0, math.inf) if match["start"] is None else self._span(match["start"], match["stop"], where)
         selection = self.selection(match["name"], where)
         if match["fill"] is not None:
@@ -127,6 +188,19 @@ class _Parser:
         elif any(other.time == key.time for other in item.keys.get(change, ())):
             log.warning("%s: replaces an earlier key at the same time", text)
         self.objects[selection] = _with_key(item, change, key)
+
+    def obscuring(self, style: ObscuringStyle, text: str) -> Obscuring:
+        where = f"`{style}` {text}"
+        match = re.fullmatch(r"(?P<name>[^:@]+)(?::(?P<block>\d{1,9}))?(?:@(?P<start>[^-@]+)-(?P<stop>[^-@]+))?", text)
+        if match is None:
+            raise ConfigError(f"{where}: expected OBJECT, OBJECT:PIXELS or OBJECT@START-END, such as faces:16 or faces@1s-2.5s")
+        if match["name"].lower() == BACKGROUND:
+            raise ConfigError(f"{where}: expected an object", hint="`background` blur keeps the edges of the subjects sharp")
+        block = None if match["block"] is None else int(match["block"])
+        if block is not None and not _MIN_BLOCK_PIXELS <= block <= _MAX_BLOCK_PIXELS:
+            raise ConfigError(f"{where}: expected between {_MIN_BLOCK_PIXELS} and {_MAX_BLOCK_PIXELS} pixels")
+        times = (0, math.inf) if match["start"] is None else self._span(match["start"], match["stop"], where)
+        return Obscuring(self.selection(match["name"], where), style, block, times)
 
     def paint(self, text: str) -> None:
         where = f"`paint` {text}"
@@ -154,7 +228,7 @@ class _Parser:
         names = self._editable.table.names
         parts = [name] if name in names else [part.strip() for part in name.split("+")]
         if not all(part.isdecimal() and (self._is_still or part not in names) for part in parts):
-            return Selection.union([Selection(classes=tuple(self._class(part, where) for part in parts))])
+            return Selection.union(Selection(classes_of(self._class(part, where), names)) for part in parts)
         if self._scene.maps(0).instances is not None:
             return Selection.union([Selection(instances=tuple(map(int, parts)))])
         if all(f"id {part}" in names for part in parts):  # the classes of bare masks have no other names
@@ -168,11 +242,11 @@ class _Parser:
         """The index of a class, by its name or its id."""
         table = self._editable.table
         ids = table.values or range(table.num_classes)
-        if text in table.names:
-            return table.names.index(text)
+        if (label := class_named(text, table.names)) is not None:
+            return label
         if text.isdecimal() and int(text) in ids:
             return ids.index(int(text))
-        raise ConfigError(f"{where}: no class {text!r}; known are {', '.join(table.names)}")
+        raise ConfigError(f"{where}: no class {text!r}; known are {', '.join(name for name in table.names if AND not in name)}")
 
     def _object(self, selection: Selection) -> ObjectEdit:
         return self.objects.get(selection) or ObjectEdit(selection.classes, selection.instances)

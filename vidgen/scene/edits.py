@@ -13,6 +13,7 @@ import numpy as np
 from vidgen.errors import InputError
 
 Change = Literal["move", "scale", "rotate", "bend"]
+ObscuringStyle = Literal["blur", "pixelate"]
 _NEUTRAL: dict[Change, tuple[float, ...]] = {"move": (0.0, 0.0), "scale": (1.0,), "rotate": (0.0,), "bend": (0.0,)}
 MAX_SCALE = 20
 """Factor by which an object can grow or shrink."""
@@ -117,6 +118,33 @@ class ClassChange:
 
 
 @dataclass(frozen=True)
+class Obscuring:
+    """An object that is made unrecognizable, wherever an edit has moved it.
+
+    Attributes:
+        block_pixels: the size of the details that are lost; by default it follows from the size of the object.
+        times: start and stop.
+    """
+
+    area: Selection
+    style: ObscuringStyle = "blur"
+    block_pixels: int | None = None
+    times: tuple[float, float] = (0, math.inf)
+
+
+@dataclass(frozen=True)
+class Backdrop:
+    """Another background behind some subjects.
+
+    Attributes:
+        frames: gives the background of a frame, uint8 [H,W,3]; None blurs the clip's own.
+    """
+
+    subjects: Selection
+    frames: Callable[[int], np.ndarray] | None = None
+
+
+@dataclass(frozen=True)
 class Edit:
     """Everything that changes in a clip.
 
@@ -126,6 +154,7 @@ class Edit:
         new_classes: happen all at once, so two classes can be swapped; where they overlap, the last counts.
         grow, feather: by how much the masks of the objects are widened, and softened.
         shadows: whether shadows go with their objects.
+        obscured, backdrop: are applied to the result of all that.
     """
 
     objects: Sequence[ObjectEdit] = ()
@@ -134,8 +163,10 @@ class Edit:
     grow: float = 0
     feather: float = 0
     shadows: bool = True
+    obscured: Sequence[Obscuring] = ()
+    backdrop: Backdrop | None = None
 
     @property
     def is_empty(self) -> bool:
         """Whether it names nothing to change."""
-        return not (self.objects or self.repaint or self.new_classes)
+        return not (self.objects or self.repaint or self.new_classes or self.obscured or self.backdrop)

@@ -13,6 +13,7 @@ from vidgen.imaging.conditions import resize_labels
 from vidgen.imaging.masks import feathered, grown
 from vidgen.scene.compositing import color_matched, over
 from vidgen.scene.edits import Edit, Maps, Selection
+from vidgen.scene.effects import block_pixels, obscured, with_background
 from vidgen.scene.inpainting import inpainted
 from vidgen.scene.layers import Arrangement, Layer, arrange, arranged_maps, repainted
 from vidgen.scene.matting import cut_out
@@ -42,6 +43,7 @@ class Renderer:
         self.scene = scene
         self._generator = generator
         self._plates = functools.lru_cache(2)(functools.partial(Plate, scene))
+        self._block_pixels = functools.cache(functools.partial(block_pixels, scene))
 
     def frame(self, index: int, edit: Edit) -> np.ndarray:
         """The edited frame.
@@ -58,7 +60,7 @@ class Renderer:
             wanted = repainted(filmed, edit, index)
             if (unfilmed := wanted.labels != filmed.labels).any():
                 frame = with_generated(frame, self._generated(index, wanted, unfilmed), wanted.labels, unfilmed)
-        return frame
+        return self._with_effects(frame, index, edit, arrangement)
 
     def composite(self, index: int, edit: Edit, arrangement: Arrangement) -> np.ndarray:
         """All that was filmed, from back to front: the plate, subjects that were hidden, shadows, and objects."""
@@ -96,6 +98,19 @@ class Renderer:
 
     def _cut_out(self, index: int, edit: Edit, mask: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
         return cut_out(self.scene.frame(index), self._plate(edit).frame(index), grown(mask, edit.grow), edit.feather)
+
+    def _with_effects(self, frame: np.ndarray, index: int, edit: Edit, arrangement: Arrangement) -> np.ndarray:
+        if not edit.obscured and edit.backdrop is None:
+            return frame
+        maps = arranged_maps(self.scene, arrangement, index)
+        for item in edit.obscured:
+            if item.times[0] <= index < item.times[1]:
+                block = item.block_pixels or self._block_pixels(item.area)
+                frame = obscured(frame, grown(item.area.mask(maps), max(0, edit.grow)), item.style, block)
+        if edit.backdrop is not None:
+            new = None if edit.backdrop.frames is None else edit.backdrop.frames(index)
+            frame = with_background(frame, grown(edit.backdrop.subjects.mask(maps), edit.grow), new, edit.feather)
+        return frame
 
     def _with_hidden_parts(self, frame: np.ndarray, index: int, plate: Plate, hole: np.ndarray) -> np.ndarray:
         """Subjects that move are not in the plate, so what a hole uncovers of them is inpainted."""

@@ -1,0 +1,210 @@
+"""Objects by name. Quick tests replace the detector and SAM by a search for colors."""
+
+import json
+from fractions import Fraction
+from pathlib import Path
+
+import numpy as np
+import pytest
+from skimage import data
+
+import vidgen
+from tests.test_labeling_objects import TABLE, ColorSam, disks
+from vidgen import cli
+from vidgen.editing import naming
+from vidgen.editing.clips import open_editor
+from vidgen.editing.parsing import parse_object
+from vidgen.errors import ConfigError, InputError, OutputExistsError
+from vidgen.imaging.masks import Component, overlap
+from vidgen.labeling import tracking
+from vidgen.labeling.words import Query, class_named
+from vidgen.media.frames import open_sink, open_source
+from vidgen.media.images import read_image, write_png
+from vidgen.weights import hub
+from vidgen.weights.detector import Detection
+
+KINDS = {"ball": range(1, 9), "first ball": [1], "second ball": [2], "person": [1]}
+
+
+class ColorDetector:
+    num_looks = 0
+
+    def propose(self, pixels):
+        self.num_looks += 1
+        return pixels
+
+    def select(self, pixels, size, names, min_score):
+        masks = [(pixels == TABLE.colors[number]).all(axis=2) for number in KINDS.get(names[0], ())]
+        return [Detection(names[0], 0.5, tuple(Component.of(mask).box.tolist())) for mask in masks if mask.any()]
+
+
+@pytest.fixture(autouse=True)
+def _in_a_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+@pytest.fixture
+def detector(monkeypatch):
+    networks = {hub.SAM: ColorSam(), hub.OWL_VIT: ColorDetector()}
+    monkeypatch.setattr(hub, "load", networks.__getitem__)
+    monkeypatch.setattr(tracking, "_FLOW_SIDE", 64)
+    return networks[hub.OWL_VIT]
+
+
+def film(maps, name="clip.mkv", **options):
+    with open_sink(name, time_base=Fraction(1, 8), frame_rate=Fraction(8), quality="lossless", **options) as sink:
+        for index, classes in enumerate(maps):
+            sink.write(classes.astype(np.uint8) if options else TABLE.colorize(classes), index)
+    return maps
+
+
+@pytest.mark.parametrize(
+    ("text", "phrase", "is_plural"),
+    [
+        ("Tennis Player", "tennis player", False),
+        ("the bus", "bus", False),
+        ("man with dogs", "man with dogs", False),
+        ("people", "person", True),
+        ("women in red", "woman in red", True),
+        ("all the sheep", "sheep", True),
+        ("every car", "car", True),
+        ("number plates", "number plate", True),
+        ("horses", "horse", True),
+        ("benches", "bench", True),
+        ("puppies", "puppy", True),
+        ("glasses", "glasses", True),
+    ],
+)
+def test_a_plural_means_every_one(text, phrase, is_plural):
+    assert Query.parse(text) == Query(text, phrase, is_plural)
+
+
+@pytest.mark.parametrize("text", ["", "all", "12", "dog,cat", "car:40,40", "background"])
+def test_what_names_no_object_is_refused(text):
+    with pytest.raises(ConfigError):
+        Query.parse(text)
+
+
+def test_a_plural_means_the_class_of_a_scene_but_not_one_tracked_object():
+    assert class_named("all cars", ("road", "car")) == class_named("people", ("road", "person")) == 1
+    assert (class_named("cars", ("background", "car")), class_named("The car", ("background", "car"))) == (None, 1)
+
+
+def test_one_command_finds_and_removes_and_the_next_one_needs_no_search(detector, capsys):
+    maps = film([disks(20 + 9 * time) for time in range(6)])
+    assert cli.main(["edit", "clip.mkv", "--remove", "ball", "-o", "out/"]) == 0
+    said = capsys.readouterr()
+    assert "ball: found from 38,21 to 57,40 in frame 3" in said.err
+    assert "ball: shown in clip.labels.mkv.found.png" in said.out
+    assert max(np.abs(frame.pixels - np.array(TABLE.colors[0])).max() for frame in open_source("out")) < 8
+    for frame, right in zip(open_source("clip.labels.mkv", kind="labels"), maps, strict=True):
+        assert overlap(frame.pixels > 0, right > 0) > 0.9
+    assert vidgen.edit("clip.mkv", blur="the Ball")["labeled"] == {}
+    assert detector.num_looks == 1
+
+
+def test_a_plural_takes_those_that_enter_later_or_return_and_counts_each_once(detector):
+    maps = film([disks(20, 215 - 4 * time, 60 if time < 3 or time > 12 else -50) for time in range(17)])
+    labeling = vidgen.label("clip.mkv", find="balls")
+    assert all(overlap(frame.classes > 0, maps[frame.index] > 0) > 0.85 for frame in labeling)
+    assert [one["frame"] for one in labeling.summary()["found"]] == ["0", "0", "4", "16"]
+
+
+def test_one_of_several_is_taken_with_a_warning(detector, caplog):
+    film([disks(20, 90)] * 2)
+    assert len(vidgen.label("clip.mkv", find="ball").finds.sightings) == 1
+    assert "shows 2; the most prominent one is taken, and 'every ball' takes all" in caplog.text
+
+
+def test_an_object_is_found_although_the_middle_frame_lacks_it_and_bare_frames_are_named(detector, caplog):
+    film([disks(20) if time < 3 else disks() for time in range(16)])
+    assert vidgen.edit("clip.mkv", pixelate="ball")["lost"] == {"ball": [[3, 15]]}
+    assert "nothing is covered in frames 3-15" in caplog.text
+    assert vidgen.edit("clip.mkv[2:6]", pixelate="ball")["lost"] == {"ball": [[1, 3]]}
+
+
+def test_a_further_object_leaves_the_earlier_maps_as_they_are(detector):
+    film([disks(20, 90)] * 2)
+    vidgen.edit("clip.mkv", blur="first ball")
+    earlier = Path("clip.labels.mkv").read_bytes()
+    vidgen.edit("clip.mkv", matte="both/", select="first ball+second ball")
+    assert overlap(read_image(next(Path("both").glob("*.png")))[..., 0] > 127, disks(20, 90) > 0) > 0.9
+    assert (Path("clip.labels.mkv").read_bytes(), Path("clip.second-ball.labels.mkv").exists()) == (earlier, True)
+    assert vidgen.edit("clip.mkv", blur="second ball")["labeled"] == {}
+
+
+def test_objects_that_overlap_are_each_selected_whole():
+    body, face = disks(20) > 0, np.zeros((64, 200), bool)
+    face[20:28, 16:24] = True
+    film([disks(20)])
+    film([body], "body.mkv", kind="labels")
+    film([face], "face.mkv", kind="labels")
+    editor = open_editor("clip.mkv", "body.mkv", further={"face": "face.mkv"}, names=["id 1", "face"])
+    for name, mask in (("id 1", body), ("face", face)):
+        assert np.array_equal(parse_object(name, editor, "").mask(editor.scene.maps(0)), mask)
+
+
+def test_the_maps_of_a_part_are_not_taken_for_those_of_the_clip(detector):
+    film([disks(20)] * 4)
+    vidgen.edit("clip.mkv[1:3]", blur="ball")
+    assert naming.maps_beside("clip.mkv") is None
+    assert vidgen.edit("clip.mkv[1:3]", blur="ball")["labeled"] == {}
+
+
+def test_a_new_background_goes_behind_people(detector):
+    film([disks(20, 90)] * 2)
+    vidgen.edit("clip.mkv", "out/", background="black")
+    assert overlap(next(iter(open_source("out"))).pixels.max(axis=2) > 60, disks(20) > 0) > 0.85
+
+
+def test_a_word_for_nothing_is_an_error_and_nothing_is_written(detector):
+    film([disks(20)] * 2)
+    with pytest.raises(InputError, match=r"found no 'giraffe' in clip\.mkv") as caught:
+        vidgen.edit("clip.mkv", remove="giraffes")
+    assert "English" in caught.value.hint
+    assert [file.name for file in Path().iterdir()] == ["clip.mkv"]
+
+
+@pytest.mark.parametrize(
+    ("options", "kind"),
+    [
+        ({"move": "ball:3"}, ConfigError),
+        ({"remove": "ball@9s-10s"}, ConfigError),
+        ({"remove": "background"}, ConfigError),
+        ({"background": "bleu"}, ConfigError),
+        ({"select": "ball", "cutout": "a.mp4"}, InputError),
+        ({"remove": "ball", "out": "taken.mp4"}, OutputExistsError),
+    ],
+)
+def test_a_bad_option_fails_before_the_search(detector, options, kind):
+    film([disks(20)] * 2)
+    Path("taken.mp4").touch()
+    with pytest.raises(kind):
+        vidgen.edit("clip.mkv", **options)
+    assert detector.num_looks == 0
+
+
+def test_offline_the_error_names_the_download_and_the_way_without_it(capsys):
+    film([disks(20)] * 2)
+    assert cli.main(["edit", "clip.mkv", "--remove", "ball"]) == 1
+    said = capsys.readouterr().err
+    assert "owlvit-base-patch32 is not on this machine" in said
+    assert "--click" in said
+
+
+@pytest.mark.parametrize("line", ["label --find ball", "edit --remove ball", "label --click 20,30 --method head", "label", "edit"])
+def test_a_preview_is_only_a_picture_with_the_outline(detector, capsys, line):
+    film([disks(20)] * 2)
+    assert cli.main([*line.split(), "clip.mkv", "--preview", "--json"]) == 0
+    assert json.loads(capsys.readouterr().out) == {"output": "clip-preview.png"}
+    assert sorted(file.name for file in Path().iterdir()) == ["clip-preview.png", "clip.mkv"]
+    in_the_disk = read_image(Path("clip-preview.png"))[44 + 125, 44 + 110]
+    assert (tuple(in_the_disk) != TABLE.colors[1]) == (" " in line)
+
+
+@pytest.mark.long
+def test_a_real_face_is_pixelated_by_its_name(real_weights):
+    write_png(Path("photo.png"), data.astronaut())
+    changed = (read_image(Path(vidgen.edit("photo.png", pixelate="face")["output"])) != data.astronaut()).any(axis=2)
+    assert changed[90:160, 195:255].mean() > 0.95
+    assert not changed[220:].any()

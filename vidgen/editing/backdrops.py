@@ -1,0 +1,50 @@
+"""What can take the place of a clip's background: a blur of it, a color, an image or another clip."""
+
+from __future__ import annotations
+
+import functools
+import os
+from collections.abc import Callable
+from fractions import Fraction
+
+import numpy as np
+
+from vidgen.errors import ConfigError
+from vidgen.imaging.conditions import resize_image
+from vidgen.media import images, paths
+from vidgen.media.frames import FrameSource, files_read, open_source
+from vidgen.scene.store import Cursor
+
+BLUR = "blur"
+
+
+def open_backdrop(text: str, clip: FrameSource) -> Callable[[int], np.ndarray] | None:
+    """The new background of each frame of a clip, uint8 [H,W,3]; None for `blur`.
+
+    An image or a clip is cropped in its middle to fill the frame. A clip plays at its own speed, and repeats if it is shorter.
+
+    Raises:
+        ConfigError: the text is neither `blur`, nor a color, nor a file.
+        InputError: the file cannot be read.
+    """
+    if text.lower() == BLUR:
+        return None
+    if (color := images.parse_color(text)) is not None:
+        plain = np.full((*clip.size, 3), color, np.uint8)
+        return lambda _: plain
+    if not any(map(os.path.lexists, files_read(text))):
+        raise ConfigError(f"`background` {paths.display(text)}: no such file; expected blur, a color such as #00b140, or a file")
+    source = open_source(text, frame_rate=clip.frame_rate)
+    count = source.count()
+    cursor = Cursor(source)
+    fitted = functools.lru_cache(1)(lambda index: _filling(cursor(index).pixels, clip.size))
+    speed = Fraction(source.frame_rate) / clip.frame_rate
+    return lambda index: fitted(int(index * speed) % count)
+
+
+def _filling(image: np.ndarray, size: tuple[int, int]) -> np.ndarray:
+    scale = min(own / wanted for own, wanted in zip(image.shape[:2], size, strict=True))
+    height, width = (max(1, round(scale * side)) for side in size)
+    top = (image.shape[0] - height) // 2
+    left = (image.shape[1] - width) // 2
+    return resize_image(image[top : top + height, left : left + width], size)

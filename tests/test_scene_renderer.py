@@ -165,3 +165,13 @@ def test_inpainting_continues_stripes():
     hole = np.zeros((120, 150), bool)
     hole[40:80, 50:90] = True
     assert error(inpainted(image * ~hole[..., None], hole, ~hole)[hole], image[hole]) < 15
+
+
+@pytest.mark.parametrize(("rows", "is_removed"), [(slice(36, 42), True), (slice(10, 44), False)], ids=["a tool", "a passer-by"])
+def test_what_hangs_on_an_object_goes_with_it_unless_it_is_large(rows, is_removed):
+    frames, labels, empty = clip(12, pan=0, speed=6)
+    for index, frame in enumerate(frames):
+        frame[rows, 41 + 6 * index : 51 + 6 * index] = 250
+    result = Renderer(scene_of(labels, frames)).frame(5, Edit([ObjectEdit((1,), gone=[(0, 12)])]))
+    place = np.s_[rows, 75:81]
+    assert error(result[place], (empty if is_removed else frames)[5][place]) < 4

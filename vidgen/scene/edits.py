@@ -153,7 +153,7 @@ class Edit:
         repaint: gives the classes that are painted over a frame, [h,w] at any size, or None; see `TRANSPARENT`.
         new_classes: happen all at once, so two classes can be swapped; where they overlap, the last counts.
         grow, feather: by how much the masks of the objects are widened, and softened.
-        shadows: whether shadows go with their objects.
+        shadows: whether shadows go with their objects, and their traces vanish; see `vidgen.scene.traces`.
         obscured, backdrop: are applied to the result of all that.
     """
 

@@ -13,6 +13,7 @@ from vidgen.scene.compositing import resized
 from vidgen.scene.edits import Selection
 from vidgen.scene.shadows import find_shadow
 from vidgen.scene.store import CACHED_FRAMES, Scene
+from vidgen.scene.traces import find_traces
 
 _TRACE_SIDES = 0.006
 """Blur, chroma subsampling and errors of labels leave traces of an object this far outside its mask."""
@@ -27,7 +28,7 @@ _MIN_MOVING_SHARE = 0.5
 
 
 class Foreground:
-    """Each of its masks, bool [h,w], is made from those before it: objects, then motion, then shadow, then cells.
+    """Each of its masks, bool [h,w], is made from those before it: objects, then motion, then shadow, then traces, then cells.
 
     Args:
         grow_pixels, has_shadows: `grow` and `shadows` of an `Edit`.
@@ -37,7 +38,8 @@ class Foreground:
         objects: the cells of a frame that the selection covers.
         motion: of the background around those.
         shadow: the cells that the selection darkens.
-        cells: both, and those of other subjects that move.
+        traces: the cells of what hangs on the objects outside their masks. Without `has_shadows` there are none either.
+        cells: all three, and those of other subjects that move.
     """
 
     def __init__(self, scene: Scene, selection: Selection, grow_pixels: float, has_shadows: bool) -> None:
@@ -48,6 +50,7 @@ class Foreground:
         self.objects = functools.lru_cache(CACHED_FRAMES)(self._objects)
         self.motion = BackgroundMotion(scene, self.objects)
         self.shadow = functools.lru_cache(CACHED_FRAMES)(self._shadow)
+        self.traces = functools.lru_cache(CACHED_FRAMES)(self._traces)
         self.cells = functools.lru_cache(CACHED_FRAMES)(self._cells)
 
     def selected(self, index: int) -> np.ndarray:
@@ -55,8 +58,8 @@ class Foreground:
         return self._selection.mask(self._scene.maps(index))
 
     def removed(self, index: int) -> np.ndarray:
-        """The cells of the objects and of their shadows."""
-        return self.objects(index) | self.shadow(index)
+        """The cells of the objects, their shadows and their traces."""
+        return self.objects(index) | self.shadow(index) | self.traces(index)
 
     def nearest_to(self, index: int, mask: np.ndarray) -> np.ndarray:
         """The cells that are nearer to a mask, bool [H,W], than to the rest of the selection."""
@@ -73,6 +76,12 @@ class Foreground:
         if not self._has_shadows or not objects.any():
             return np.zeros_like(objects)
         return grown(find_shadow(self._scene, self.motion, self.objects, index), _SHADOW_RIM_CELLS)
+
+    def _traces(self, index: int) -> np.ndarray:
+        objects = self.objects(index)
+        if not self._has_shadows or not objects.any():
+            return np.zeros_like(objects)
+        return find_traces(self._scene, self.motion, self.objects, self.shadow(index), index)
 
     def _cells(self, index: int) -> np.ndarray:
         labels = resize_labels(self._scene.maps(index).labels, self._scene.grid)

@@ -6,13 +6,13 @@ Source: Rother et al., "GrabCut: Interactive Foreground Extraction using Iterate
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import cv2
 import numpy as np
 
 from vidgen.imaging.areas import connected_to
-from vidgen.imaging.masks import overlap
+from vidgen.imaging.masks import grown, overlap
 from vidgen.imaging.motion import reduced
 from vidgen.labeling.overpainting import depth, is_stroke
 from vidgen.labeling.painted import alignment
@@ -33,6 +33,8 @@ _DOT = 0.002
 """Paint on less than this share of the frame is a click."""
 _SAME_SHAPE = 0.6
 """IoU of paint and a mask from which the paint is more than a mark on it."""
+_PIECE_GAP = 0.05
+"""Share of the frame's shorter side across which the pieces of a clicked object hang together, as behind a pole."""
 _STROKE_POINTS = 5
 _GRABCUT_HEIGHT, _GRABCUT_ROUNDS = 240, 4
 _CLICK_RADIUS, _CLICK_REACH = 0.02, 0.4
@@ -73,11 +75,17 @@ class Outliner:
             return self._under_paint(frame, prompt.paint, prompt.points)
         if prompt.box is None and not any(is_inside for _, _, is_inside in prompt.points):
             return np.zeros(frame.pixels.shape[:2], bool)
-        return self._masks(frame, prompt)[0]
+        mask = self._masks(frame, prompt)[0]
+        if self.sam is not None and len(prompt.points) + (prompt.box is not None) > 1 and prompt.points[-1][2]:
+            # A further click on the object only adds. SAM itself may take two clicks for the small thing that joins them.
+            mask = mask | self.outline(frame, replace(prompt, points=prompt.points[:-1]))
+        return mask
 
     def _masks(self, frame: Embedding, prompt: Prompt) -> list[np.ndarray]:
         """What a prompt may mean, the largest first: a click on a shirt means the person."""
         masks = [_grab_cut(frame.pixels, prompt)] if self.sam is None else _proposals(self.sam, frame, prompt)
+        if prompt.box is None:
+            masks = [_clicked_pieces(mask, prompt.points) for mask in masks]
         masks = sorted((mask for mask in masks if mask.mean() < _EVERYTHING), key=np.count_nonzero, reverse=True)
         return masks or [np.zeros(frame.pixels.shape[:2], bool)]
 
@@ -103,6 +111,15 @@ def points_on(paint: np.ndarray, count: int = _STROKE_POINTS, *, inside: bool = 
     places = np.argwhere(inward > inward.max() / 2)
     places = places[places[:, np.ptp(places, axis=0).argmax()].argsort()]
     return [(x, y, inside) for y, x in places[(2 * np.arange(count) + 1) * len(places) // (2 * count)].tolist()]
+
+
+def _clicked_pieces(mask: np.ndarray, points: Sequence[Point]) -> np.ndarray:
+    """A mask without the pieces that lie apart from the clicked ones, such as patches of a similar object."""
+    clicked = np.zeros_like(mask)
+    for x, y, is_inside in points:
+        clicked[min(int(y), len(mask) - 1), min(int(x), mask.shape[1] - 1)] |= is_inside
+    pieces = mask & connected_to(clicked, grown(mask, _PIECE_GAP * min(mask.shape) / 2))
+    return pieces if pieces.any() else mask
 
 
 def _proposals(sam: Sam, frame: Embedding, prompt: Prompt) -> list[np.ndarray]:

@@ -12,7 +12,7 @@ from vidgen.labeling.painted import frame_label
 from vidgen.labeling.words import NotFoundError, Query
 from vidgen.media.frames import FrameSource
 from vidgen.networks.owl_vit import Candidates
-from vidgen.weights.detector import MIN_SCORE, Detection, Detector
+from vidgen.weights.detector import MIN_SCORE, Detector
 
 log = logging.getLogger(__name__)
 
@@ -23,6 +23,8 @@ _MIN_LOOKS, _MAX_LOOKS = 3, 15
 _SURE_SCORE = 0.2
 _RIVAL_SHARE = 0.6
 """A detection with this share of the best score may be meant just as well."""
+_SCENE_SHARE = 0.7
+"""Of the frame's area."""
 _CACHED_FRAMES = 64
 
 
@@ -103,8 +105,10 @@ class Search:
         return chosen
 
     def _look(self, query: Query, index: int) -> list[Sighting]:
-        found: list[Detection] = self._detector.select(self._candidates(index), self._source.size, [query.phrase], MIN_SCORE)
-        return [Sighting(query.name, index, one.score, one.box) for one in found]
+        height, width = self._source.size
+        detections = self._detector.select(self._candidates(index), (height, width), [query.phrase], MIN_SCORE)
+        found = [Sighting(query.name, index, one.score, one.box) for one in detections]
+        return [one for place, one in enumerate(found) if not _is_surroundings(one, found[:place], height * width)]
 
     def _propose(self, index: int) -> Candidates:
         return self._detector.propose(self._source.read(index, index + 1)[0].pixels)
@@ -123,6 +127,17 @@ def coarse_to_fine(part: range, spacing: int) -> list[int]:
         indices += [part[len(part) * odd // num_pieces] for odd in range(1, num_pieces, 2)]
         num_pieces *= 2
     return list(dict.fromkeys([*indices, part[0], part[-1]]))
+
+
+def _is_surroundings(one: Sighting, better: Sequence[Sighting], frame_pixels: int) -> bool:
+    """Whether a doubtful box is that of the whole scene, or of a group: a street gets a low score for `car` too.
+
+    SAM would outline the ground in it.
+    """
+    if one.score >= _SURE_SCORE:
+        return False
+    holds_another = any(other.area < one.area and not _are_apart(other, one) for other in better)
+    return holds_another or one.area > _SCENE_SHARE * frame_pixels
 
 
 def _are_apart(one: Sighting, other: Sighting) -> bool:

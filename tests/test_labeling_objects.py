@@ -4,6 +4,7 @@ import json
 import tracemalloc
 from fractions import Fraction
 from pathlib import Path
+from types import SimpleNamespace
 
 import cv2
 import numpy as np
@@ -111,7 +112,7 @@ def test_a_head_is_saved_untrained_and_a_damaged_one_is_refused(tmp_path, monkey
     labeling = vidgen.label(tmp_path / "clip", [tmp_path / "000.png"])
     file = Path(labeling.save(tmp_path / "out.mkv")["head"])
     stored = read_weights(file)
-    assert stored.tensors["frames"].shape == (2, 3, *head.work_size((64, 200)))
+    assert stored.tensors["maps"].shape == (2, 1, 64, 200)
     file.write_bytes(pack(stored.tensors | {"maps": stored.tensors["maps"] + 2}, stored.metadata))
     with pytest.raises(CheckpointError, match="damaged"):
         head.TrainedHead.load(file, labeling.features)
@@ -234,6 +235,18 @@ def test_without_sam_a_click_finds_all_of_a_flat_object_and_nothing_on_a_blank_w
     frame = Embedding(TABLE.colorize(square))
     assert np.array_equal(Outliner(None).outline(frame, Prompt([(51, 57, True)])), square)
     assert not Outliner(None).outline(frame, Prompt([(160, 96, True)])).any()
+
+
+def test_a_click_takes_one_object_and_a_further_one_never_shrinks_it():
+    both = disks(20, 90) > 0
+    tip = disks(-50, 90) > 0
+
+    def outline(_, points):
+        return [Proposal(np.where(both if len(points) == 1 else tip, 8, -8).astype(np.float32), 0.9, None)]
+
+    outliner, frame = Outliner(SimpleNamespace(outline=outline)), Embedding(TABLE.colorize(disks()), features=True)
+    assert np.array_equal(outliner.outline(frame, Prompt([(20, 30, True)])), both & ~tip)
+    assert np.array_equal(outliner.outline(frame, Prompt([(20, 30, True), (90, 30, True)])), both)
 
 
 def test_a_stroke_stands_for_the_object_under_it(clip):

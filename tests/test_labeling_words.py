@@ -110,6 +110,14 @@ def test_a_plural_takes_those_that_enter_later_or_return_and_counts_each_once(de
     assert [one["frame"] for one in labeling.summary()["found"]] == ["0", "0", "4", "16"]
 
 
+@pytest.mark.parametrize("box", [(0, 0, 200, 64), (5, 10, 110, 50)], ids=["the scene", "a group"])
+def test_a_doubtful_box_around_other_things_is_no_object(detector, monkeypatch, box):
+    film([disks(20, 90)] * 2)
+    select = detector.select
+    monkeypatch.setattr(detector, "select", lambda *given: [*select(*given), Detection("ball", 0.13, box)])
+    assert all(overlap(frame.classes > 0, disks(20, 90) > 0) > 0.9 for frame in vidgen.label("clip.mkv", find="balls"))
+
+
 def test_one_of_several_is_taken_with_a_warning(detector, caplog):
     film([disks(20, 90)] * 2)
     assert len(vidgen.label("clip.mkv", find="ball").finds.sightings) == 1
@@ -194,12 +202,12 @@ def test_offline_the_error_names_the_download_and_the_way_without_it(capsys):
 
 @pytest.mark.parametrize("line", ["label --find ball", "edit --remove ball", "label --click 20,30 --method head", "label", "edit"])
 def test_a_preview_is_only_a_picture_with_the_outline(detector, capsys, line):
-    film([disks(20)] * 2)
+    film([disks(-50, 20)] * 2)
     assert cli.main([*line.split(), "clip.mkv", "--preview", "--json"]) == 0
     assert json.loads(capsys.readouterr().out) == {"output": "clip-preview.png"}
     assert sorted(file.name for file in Path().iterdir()) == ["clip-preview.png", "clip.mkv"]
     in_the_disk = read_image(Path("clip-preview.png"))[44 + 125, 44 + 110]
-    assert (tuple(in_the_disk) != TABLE.colors[1]) == (" " in line)
+    assert (tuple(in_the_disk) != TABLE.colors[2]) == (" " in line)
 
 
 @pytest.mark.long

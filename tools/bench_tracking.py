@@ -16,6 +16,7 @@ import time
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import nullcontext
 from pathlib import Path
+from typing import Any
 from unittest import mock
 
 import cv2
@@ -92,6 +93,7 @@ def measure(sam: Sam, folder: Path, method: str, out: Path, num_frames: int | No
     x, y = cv2.minMaxLoc(depth(truth[0]))[3]
     prompts = {"box": {"boxes": [f"{left},{top},{left + width},{top + height}"]}, "click": {"clicks": [f"{x},{y}"]}}
     prompts |= {"every-frame": prompts["box"], "word": {"find": [WORDS.get(folder.name, folder.name)]}}
+    report: dict[str, Any]
     began = time.process_time()
     if method == "sam-alone":
         found, report = dict(sam_alone(sam, clip, truth[0])), {"confidence": np.nan, "lost": {}}

@@ -6,7 +6,7 @@ import logging
 import os
 import time
 from collections.abc import Sequence
-from contextlib import ExitStack
+from contextlib import nullcontext
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any, ClassVar
@@ -92,7 +92,7 @@ class Edit(EditOptions, EffectOptions, Compute, _Former):
     feather: Annotated[float, pydantic.Field(ge=0, le=100), Option("PIXELS")] = 0
     """Soften the edges of moved objects and of layers."""
     no_shadows: bool = False
-    """Leave shadows where they are."""
+    """Leave shadows where they are, and whatever else lies outside the masks."""
     matte: Annotated[Source | None, Option("PATH")] = None
     """Write the alpha of the objects, white on black."""
     cutout: Annotated[Source | None, Option("PATH")] = None
@@ -133,20 +133,22 @@ class Edit(EditOptions, EffectOptions, Compute, _Former):
         if self.labels is None and self.background and not self.select and naming.maps_beside(self.clip) is None:
             return self.changed(select=(_DEFAULT_SUBJECTS,)).run(claim)
         names = [*object_names(self, self), *self.select]
+        if self.labels is None:
+            self._prepare_search(names)
+        frame_rate = folder_rate(self.fps)
         if self.preview:
-            picture = naming.first_outlines(self.clip, names, self.labels, folder_rate(self.fps))
+            picture = naming.first_outlines(self.clip, names, self.labels, frame_rate)
             return {"output": str(write_preview(picture, self.clip, overwrite=self.overwrite))}
-        with ExitStack() as stack:
-            if self.labels is None:
-                self._check_before_labeling(names)
-                maps = stack.enter_context(naming.labeled(self.clip, names, folder_rate(self.fps)))
-            else:
-                maps = naming.NamedLabels(self.labels)
+        with (
+            naming.labeled(self.clip, names, frame_rate)
+            if self.labels is None
+            else nullcontext(naming.NamedLabels(self.labels)) as maps
+        ):
             result = self._write(self._editor(maps, names))
-            if "output" in result:
-                result |= {"labeled": maps.found, "lost": naming.lost_frames(maps, names)}
-                result["seconds"] = round(time.monotonic() - started, 1)
-        return result
+            if "output" not in result:
+                return result
+            lost = naming.lost_frames(maps, names)
+        return result | {"seconds": round(time.monotonic() - started, 1), "labeled": maps.found, "lost": lost}
 
     @property
     def _layers(self) -> dict[str, str]:
@@ -160,25 +162,26 @@ class Edit(EditOptions, EffectOptions, Compute, _Former):
         if self.select and not (self._layers or self.background or self.preview):
             raise ConfigError("`select`: only chooses the objects of `matte`, `cutout`, `plate` and `background`")
 
-    def _check_before_labeling(self, names: Sequence[str]) -> None:
+    def _prepare_search(self, names: Sequence[str]) -> None:
         """Tracking takes minutes, so whatever would fail after it fails now."""
         from vidgen.editing import naming
         from vidgen.editing.backdrops import open_backdrop
-        from vidgen.editing.clips import table_of
         from vidgen.editing.parsing import check_syntax
         from vidgen.media.frames import check_alpha, files_read, folder_rate, open_source, output_place
 
         clip = open_source(self.clip, frame_rate=folder_rate(self.fps))
-        beside = naming.maps_beside(self.clip)
-        if not names or (beside is not None and not naming.unknown_names(names, table_of(beside).names)):
+        needs_search = naming.needs_search(self.clip, names)
+        if names and (needs_search or naming.maps_beside(self.clip) is None):
+            check_syntax(self, self, clip)
+        if not needs_search:
             return
-        check_syntax(self, self, clip)
         if self.background:
             open_backdrop(self.background, clip)
         if self.cutout is not None:
             check_alpha(self.cutout)
-        places = [output_place(out) for out in (self.out, *self._layers.values()) if out is not None]
-        durable.check_places(places, inputs=files_read(self.clip), overwrite=self.overwrite)
+        if not self.preview:
+            places = [output_place(out) for out in (self.out, *self._layers.values()) if out is not None]
+            durable.check_places(places, inputs=files_read(self.clip), overwrite=self.overwrite)
         from vidgen.runtime import limit_threads
 
         limit_threads(self.threads)
@@ -223,7 +226,7 @@ class Edit(EditOptions, EffectOptions, Compute, _Former):
         if self._layers and not objects:
             objects = [ObjectEdit(self._subjects(editor))]
         if self.background:
-            subjects = Selection.union([*edit.objects, *(selected or [Selection(self._subjects(editor))])])
+            subjects = Selection.union([*edit.objects, *(selected or [ObjectEdit(self._subjects(editor))])])
             edit = replace(edit, backdrop=Backdrop(subjects, open_backdrop(self.background, editor.timing)))
         return replace(edit, objects=objects, grow=self.grow, feather=self.feather, shadows=not self.no_shadows)
 

@@ -80,7 +80,7 @@ def labeled(clip: str, names: Sequence[str], frame_rate: Fraction = FOLDER_FRAME
     known = () if labels is None else table_of(labels).names
     missing = [Query.parse(name) for name in unknown_names(names, known)]
     further = {query.name: place for query in missing if (place := _found_earlier(clip, query))}
-    found = {}
+    found: dict[str, Mapping[str, object]] = {}
     with tempfile.TemporaryDirectory(prefix="vidgen-") as scratch:
         for query in (query for query in missing if query.name not in further):
             is_first = labels is None and not found and not paths.split_cut(clip)[1]
@@ -95,6 +95,13 @@ def labeled(clip: str, names: Sequence[str], frame_rate: Fraction = FOLDER_FRAME
             hint = f"name an object, as in `remove` dog; or click it: vidgen label {quoted(clip)} --click NAME:X,Y@0f"
             raise InputError(f"{source.name}: has no label maps; expected {paths.display(labels_beside(Path(clip)))}", hint=hint)
         yield NamedLabels(labels or further.pop(next(iter(further))), further, found)
+
+
+def needs_search(clip: str, names: Sequence[str]) -> bool:
+    """Whether some objects are in none of the label maps beside a clip, so that `labeled` would take long."""
+    labels = maps_beside(clip)
+    missing = unknown_names(names, () if labels is None else table_of(labels).names)
+    return not all(_found_earlier(clip, Query.parse(name)) for name in missing)
 
 
 def unknown_names(names: Sequence[str], known: Sequence[str]) -> list[str]:

@@ -311,7 +311,6 @@ def learn(
         first, last = frame_label(source, part[0]), frame_label(source, part[-1])
         log.warning("%s: no frame of the scene from %s to %s is painted or clicked; %s", source.name, first, last, fate)
     finds = None
-    head: TrainedHead
     if sam is not None and background is not None:
         tracked = TrackedObjects(sam, source, parts, found, table, background, complete)
         finds = None if search is None else track_named(tracked, search, queries, source, parts, table)

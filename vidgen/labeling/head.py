@@ -289,7 +289,7 @@ class DeferredHead(TrainedHead):
         self._seed = seed
 
     @functools.cached_property
-    def network(self) -> Head:  # type: ignore[override]
+    def network(self) -> Head:
         """The head, which is trained now."""
         trained = train_head(
             self._lessons(), self.table, self._features, seed=self._seed, effort=_DEFERRED_EFFORT, num_classes=len(self.classes)
@@ -297,20 +297,23 @@ class DeferredHead(TrainedHead):
         return trained.network
 
     def save(self, path: Path) -> None:
-        """Write its frames at the work size, without training."""
+        """Write its frames, at most at the work size, without training."""
         lessons = self._lessons()
-        size = work_size(lessons[0][1].shape)
+        own_size = lessons[0][0].shape[:2]
+        size = min(own_size, work_size(own_size))
         frames = np.stack([resize_image(pixels, size).transpose(2, 0, 1) for pixels, _ in lessons])
         maps = np.stack([resize_labels(classes.astype(np.uint8), size)[None] for _, classes in lessons])
-        tensors = packed({"frames": torch.from_numpy(frames), "maps": torch.from_numpy(maps)})
+        # Single planes are packed without loss; a head learns the colors along edges, which JPEG smears.
+        tensors = packed({"planes": torch.from_numpy(frames).flatten(0, 1)[:, None], "maps": torch.from_numpy(maps)})
         durable.write_bytes(path, pack(tensors, self.metadata() | {"state": "deferred", "seed": str(self._seed)}))
 
 
 def _stored_lessons(tensors: Mapping[str, Tensor], num_classes: int, path: Path) -> list[Lesson]:
-    frames, maps = (tensors.get(name, torch.empty(0)) for name in ("frames", "maps"))
-    are_images = frames.dtype == maps.dtype == torch.uint8 and frames.ndim == 4 and frames.numel() > 0 and frames.shape[1] == 3
-    if not (are_images and maps.shape == frames[:, :1].shape and int(maps.max()) < num_classes):
+    planes, maps = (tensors.get(name, torch.empty(0)) for name in ("planes", "maps"))
+    are_images = planes.dtype == maps.dtype == torch.uint8 and maps.ndim == 4 and maps.numel() > 0 and maps.shape[1] == 1
+    if not (are_images and planes.shape == (3 * len(maps), *maps.shape[1:]) and int(maps.max()) < num_classes):
         raise CheckpointError(f"{path}: the frames that this head learns from are damaged", hint="label their clip again")
+    frames = planes.reshape(len(maps), 3, *maps.shape[2:])
     return list(zip(frames.permute(0, 2, 3, 1).numpy(), maps[:, 0].numpy().astype(np.int16), strict=True))
 
 

@@ -180,8 +180,8 @@ def _power_of_two(limit: int) -> int:
 
 def _missed_share(carried: np.ndarray, found: np.ndarray) -> float:
     """The share of a mask that lies clear of the one that flow has carried there."""
-    missed = found & ~grown(carried, max(1, _NEAR_SIDES * min(found.shape)))
-    return np.count_nonzero(missed) / max(1, np.count_nonzero(found))
+    missed = ~grown(carried, max(1, _NEAR_SIDES * min(found.shape)))
+    return float(missed[found].mean()) if found.any() else 0.0
 
 
 def _has_swerved(last: Mask, mask: Mask, shift: np.ndarray) -> bool:

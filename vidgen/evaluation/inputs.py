@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import hashlib
 import os
+from array import array
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from fractions import Fraction
 from pathlib import Path
@@ -15,7 +16,8 @@ from torch import Tensor
 
 from vidgen.data.sequences import check_numbers
 from vidgen.errors import InputError
-from vidgen.media.frames import FOLDER_FRAME_RATE, Frame, FrameSource, ImageSource, VideoSource, list_sources, open_source
+from vidgen.media.clock import has_clock, timed
+from vidgen.media.frames import FOLDER_FRAME_RATE, FrameSource, ImageSource, VideoSource, list_sources, open_source
 from vidgen.media.labels import LabelTable
 from vidgen.metrics import quality, temporal
 
@@ -60,6 +62,7 @@ class Inputs:
     Attributes:
         size: (height, width) of the frames compared; (0, 0) before the first.
         num_frames: number of frames read so far.
+        times: seconds at which each of those frames of the output begins, and at which the last of them ends.
 
     Raises:
         InputError: an input cannot be read, or frame rates differ.
@@ -78,6 +81,7 @@ class Inputs:
         self.places = dict(places)
         self.size, self.num_frames = (0, 0), 0
         self._streams = {name: _opened(name, where, allow_truncated) for name, where in places.items()}
+        self.times = array("d", [0.0])
         self._fps, self._height, self._table, self._allow_trim = fps, height, table, allow_trim
         self._contents = {name: hashlib.sha256() for name in places}
         self._assumed_rate = next(filter(None, map(_stated_rate, self._streams.values())), FOLDER_FRAME_RATE)
@@ -120,7 +124,8 @@ class Inputs:
         Raises:
             InputError: inputs differ in length or shape, or are not images.
         """
-        streams = {name: self._decoded(name, self.in_step(stream)) for name, stream in self._streams.items()}
+        frames_of = {name: self.in_step(stream) for name, stream in self._streams.items()} | {"output": self._timed_output()}
+        streams = {name: self._decoded(name, stream) for name, stream in frames_of.items()}
         while True:
             pixels = {name: frame for name, stream in streams.items() if (frame := next(stream, None)) is not None}
             ended = [name for name in streams if name not in pixels]
@@ -138,6 +143,13 @@ class Inputs:
     def in_step(self, stream: Iterable[Any]) -> Iterator[Any]:
         """The frames of a stream at the rate of these inputs."""
         return resampled(stream, self._fps, self._assumed_rate)
+
+    def _timed_output(self) -> Iterator[Any]:
+        stream = self._streams["output"] if self._fps is None else self.in_step(self._streams["output"])
+        for start, end, frame in timed(stream, self.playing_rate):
+            self.times[-1] = float(start)
+            self.times.append(float(end))
+            yield frame
 
     def _decoded(self, name: str, stream: Iterable[Any]) -> Iterator[np.ndarray]:
         if name == "labels" and self._table is not None:
@@ -159,7 +171,7 @@ class Inputs:
         if self.num_frames == 1 and "output" not in ended:
             return "leave the image out: the video alone is enough to check that it is steady"
         for stream in self._streams.values():
-            if self._fps is None and isinstance(stream, VideoSource) and stream.has_variable_rate():
+            if self._fps is None and isinstance(stream, FrameSource) and stream.has_variable_rate():
                 return f"{stream.name} has a variable frame rate; `fps` {float(stream.frame_rate):.5g} aligns frames by time"
         return "`allow_trim` measures the common part"
 
@@ -231,40 +243,18 @@ def resampled(stream: Iterable[Any], fps: Fraction | None, assumed: Fraction = F
     shown, end = None, Fraction(0)
     index = 0
     rate = _stated_rate(stream) or assumed
-    for time, frame in _timed(stream, rate):
+    for time, until, frame in timed(stream, rate):
         while shown is not None and index / fps < time - _ROUNDING:
             yield shown
             index += 1
-        shown, end = frame, time + _duration(stream, frame, rate)
+        shown, end = frame, until
     while shown is not None and index / fps < end - _ROUNDING:
         yield shown
         index += 1
 
 
-def _duration(stream: Iterable[Any], frame: Any, rate: Fraction) -> Fraction:
-    """Seconds that the last frame is shown."""
-    if isinstance(stream, VideoSource) and isinstance(frame, Frame) and frame.duration:
-        return frame.duration * stream.time_base
-    return 1 / rate
-
-
-def _timed(stream: Iterable[Any], rate: Fraction) -> Iterator[tuple[Fraction, Any]]:
-    """Frames with their time in seconds since the first.
-
-    Containers round times, to a millisecond in Matroska. If that explains the deviation from a constant rate, the rate is used.
-    """
-    first = 0
-    for number, frame in enumerate(stream):
-        time = Fraction(number) / rate
-        if isinstance(stream, VideoSource) and isinstance(frame, Frame):
-            first = frame.pts if number == 0 else first
-            stated = (frame.pts - first) * stream.time_base
-            time = time if abs(stated - time) <= stream.time_base else stated
-        yield time, frame
-
-
 def _stated_rate(stream: Iterable[Any]) -> Fraction | None:
-    return stream.frame_rate if isinstance(stream, VideoSource) else None
+    return stream.frame_rate if has_clock(stream) else None
 
 
 def _opened(name: str, where: FramesLike, allow_truncated: bool) -> Iterable[Any]:
@@ -274,7 +264,8 @@ def _opened(name: str, where: FramesLike, allow_truncated: bool) -> Iterable[Any
 
 
 def _check_frame_rates(streams: Mapping[str, Iterable[Any]]) -> None:
-    rates = {name: float(stated) for name, stream in streams.items() if (stated := _stated_rate(stream)) is not None}
+    """Animations are left out: their rates are rounded to milliseconds, and those of joined frames mean little."""
+    rates = {name: float(stream.frame_rate) for name, stream in streams.items() if isinstance(stream, VideoSource)}
     for name, rate in rates.items():
         if abs(rate / next(iter(rates.values())) - 1) > MAX_FRAME_RATE_DIFFERENCE:
             listed = ", ".join(f"the {other} has {value:.5g}" for other, value in rates.items())

@@ -64,6 +64,7 @@ class FrameSource(ABC):
         paths: the files that are read; empty if other code cannot use them.
         single: whether it is a single image.
         frame_names: names for results made from image files, without suffix; None if frames have no names.
+        has_clock: whether the file states when its frames are shown; images only have the rate that they were given.
         damage: what is wrong with the file, when it was read with `allow_truncated` and ended early; None before.
         num_before, num_after: of a part of a video, how many frames of the file come before and after it.
     """
@@ -79,6 +80,7 @@ class FrameSource(ABC):
     paths: tuple[Path, ...] = ()
     single: bool = False
     frame_names: tuple[str, ...] | None = None
+    has_clock: bool = False
     damage: str | None = None
     num_before: int = 0
     num_after: int = 0
@@ -284,6 +286,8 @@ class NegativeSource(MappedSource):
 class AnimationSource(_FileSource):
     """The images of an animated .apng, .png or .webp file, always decoded from the start."""
 
+    has_clock = True
+
     def __init__(self, path: Path, kind: FrameKind, cut: paths.Cut) -> None:
         self.path, self.kind, self.name, self.paths = path, kind, paths.display(path), (path,)
         if kind == "labels":
@@ -308,6 +312,12 @@ class AnimationSource(_FileSource):
         _check_range(self.name, start, stop, self.count())
         return list(self._between(self._first + start, self._first + stop))
 
+    def index_at(self, seconds: Fraction) -> int:
+        return _index_at(self._times[self._first : -1], self.time_base, seconds)
+
+    def has_variable_rate(self) -> bool:
+        return _vary(np.diff(self._times[self._first : self._last]))
+
     def _between(self, first: int, last: int) -> Iterator[Frame]:
         origin = int(self._times[self._first])
         for index, image in enumerate(itertools.islice(images.read_animation(self.path), last)):
@@ -319,6 +329,8 @@ class AnimationSource(_FileSource):
 
 class VideoSource(_FileSource):
     """The frames of a video file; the file is open only while they are read."""
+
+    has_clock = True
 
     def __init__(self, path: Path, kind: FrameKind, cut: paths.Cut, allow_truncated: bool) -> None:
         self.path, self.kind, self.allow_truncated = path, kind, allow_truncated
@@ -348,8 +360,7 @@ class VideoSource(_FileSource):
         return self._color
 
     def has_variable_rate(self) -> bool:
-        steps = np.diff(self._all_times()[slice(*self._range or (None,))])
-        return bool(len(steps) and steps.max() > 1.5 * steps.min())
+        return _vary(np.diff(self._all_times()[slice(*self._range or (None,))]))
 
     def __iter__(self) -> Iterator[Frame]:
         if self._range is not None:
@@ -381,8 +392,7 @@ class VideoSource(_FileSource):
 
     def index_at(self, seconds: Fraction) -> int:
         first = self._range[0] if self._range else 0
-        times = self._all_times()[first:]
-        return int(np.searchsorted(times - times[0], float(seconds / self.time_base) + 1e-3, side="right")) - 1
+        return _index_at(self._all_times()[first:], self.time_base, seconds)
 
     def _between(self, first: int, last: int) -> Iterator[Frame]:
         """Frames by their number in the file; a frame that cannot be decoded repeats the previous one."""
@@ -471,6 +481,15 @@ def _result_names(files: Sequence[Path]) -> tuple[str, ...]:
         if len({name.casefold() for name in names}) == len(names):
             break
     return tuple(names)
+
+
+def _index_at(times: np.ndarray, time_base: Fraction, seconds: Fraction) -> int:
+    """The last frame that begins at most `seconds` after the first."""
+    return int(np.searchsorted(times - times[0], float(seconds / time_base) + 1e-3, side="right")) - 1
+
+
+def _vary(durations: np.ndarray) -> bool:
+    return bool(len(durations) and durations.max() > 1.5 * durations.min())
 
 
 def _cut_range(name: str, times: np.ndarray, time_base: Fraction, cut: paths.Cut) -> tuple[int, int]:

@@ -39,7 +39,8 @@ def kinds(frames, **options) -> list[str]:
 
 @pytest.mark.parametrize("fault", corrupt.FAULTS[:-3], ids=lambda fault: fault.apply.__name__)
 def test_a_plain_fault_is_named_and_nothing_else(fault: corrupt.Fault):
-    assert kinds(fault.apply(pan(), fault.strengths[1])) == [fault.kind]
+    frames = pan(28 if fault.apply is corrupt.blocks else 14)
+    assert kinds(fault.apply(frames, fault.strengths[1])) == [fault.kind]
 
 
 def test_a_steady_video_is_compared_with_its_source():
@@ -155,7 +156,7 @@ def test_the_answer_has_six_lines_at_most_and_no_praise():
     many = [report.findings[0].model_copy(update={"label": f"class\n{index}"}) for index in range(9)]
     report = report.model_copy(update={"findings": many, "verdict": report.verdict.model_copy(update={"reasons": []})})
     lines = "\n".join(answer(report)).splitlines()
-    assert (len(lines), lines[0]) == (6, "Not steady: 9 findings in 8 frames (0.3 s).")
+    assert (len(lines), lines[0]) == (6, f"Not steady: 9 findings in 8 frames (0.3 s). Steadiness {report.steadiness:.0f} of 100.")
     assert "nothing speaks against it" not in report.table()
 
 
@@ -234,7 +235,12 @@ def test_a_road_that_stands_still_is_named_with_and_without_ground_truth(data_ro
     labels = f"{data_root}/camvid/labels/0016E5[0:16]"
     real = np.stack([frame.pixels for frame in islice(open_source(data_root / "camvid/images/0016E5"), 16)])
     is_road = np.stack([frame.pixels == 3 for frame in open_source(labels)])
-    assert kinds(real, source=labels) == []
+    report = inspect(real, source=labels)
+    assert report.findings == []
+    assert "of their outlines' motion" in answer(report)[1]
+    assert "such as the speed of the road" in answer(report)[2]
+    flat = np.stack([40 + 15 * frame.pixels for frame in open_source(labels)])
+    assert "sliding" in kinds(corrupt.overlay(flat, 12), source=labels)
     for target in (None, real):
         report = inspect(np.where(is_road, real[:1], real), source=labels, target=target)
         assert answer(report)[1].startswith("Texture on the road stays in place")

@@ -97,7 +97,7 @@ def test_each_of_several_videos_gets_scores_of_its_own(tmp_path: Path) -> None:
     files = sorted((tmp_path / "scores").rglob("labels.json"))
     assert [str(file.relative_to(tmp_path / "scores")) for file in files] == ["000/labels.json", "001/labels.json"]
     assert all(json.loads(file.read_text())["metrics"]["psnr"]["value"] > 0 for file in files)
-    assert cli.main(["-q", "evaluate", "a.mp4", "b.mp4"]) == 2
+    assert cli.main(["-q", "evaluate", "a.mp4", "b.mp4", "--shard", "1/2"]) == 2
     assert cli.main(["-q", "evaluate", "a.mp4", "--workers", "2"]) == 2
 
 

@@ -102,6 +102,34 @@ def jelly(frames: Frames, percent: float) -> Frames:
     return _stacked(_moved(frames[0], *(np.cos(phase) * fields[:2] + np.sin(phase) * fields[2:])) for phase in phases)
 
 
+def blocks(frames: Frames, levels: float) -> Frames:
+    """Another look in each block of 12 frames, levels"""
+    looks = [
+        np.dstack([_texture(3 * block + channel, frames[0], 5) for channel in range(3)]) for block in range(len(frames) // 12 + 1)
+    ]
+    return _stacked(frame + levels * looks[index // 12] for index, frame in enumerate(frames))
+
+
+def wash(frames: Frames, percent: float) -> Frames:
+    """The first four frames are washed out, % toward white"""
+    shares = percent / 100 * (1 - np.arange(len(frames), dtype=np.float32) / 4).clip(0)
+    return _stacked(frame + share * (255 - frame) for frame, share in zip(frames, shares, strict=True))
+
+
+def blackout(frames: Frames, count: int) -> Frames:
+    """The last frames are black"""
+    return np.concatenate([frames[:-count], np.zeros_like(frames[-count:])])
+
+
+def pieces(frames: Frames, percent: float) -> Frames:
+    """A piece flashes up in every fourth frame, % of the height"""
+    result = frames.copy()
+    for index in range(2, len(frames), 4):
+        disk = _disk(frames[0], 0.25 + 0.5 * index / len(frames), 0.6, percent / 100)
+        result[index] = (1 - disk) * frames[index] + disk * np.float32([230, 190, 160])
+    return result
+
+
 def slide(frames: Frames, percent: float) -> Frames:
     """The lower half slides, % of the height per frame (with the source)"""
     result, half = frames.copy(), frames.shape[1] // 2
@@ -141,6 +169,10 @@ FAULTS = (
     Fault(pop, "popping", (12, 24, 40)),
     Fault(soften, "blur_drift", (0.25, 0.5, 1)),
     Fault(cast, "color_drift", (8, 16, 32)),
+    Fault(blocks, "look_jump", (4, 8, 16)),
+    Fault(wash, "unsettled_start", (10, 20, 40)),
+    Fault(blackout, "blank_frames", (1, 6, 18)),
+    Fault(pieces, "popping", (4, 8, 16)),
     Fault(jelly, "warping", (0.15, 0.5, 1)),
     Fault(slide, "wrong_motion", (0.5, 1.5, 3)),
     Fault(morph, "identity_change", (40, 60, 80)),
@@ -177,14 +209,64 @@ def bars(frames: Frames) -> Frames:
 HARMLESS = (unchanged, shake, cut, fade, bars)
 
 
-def _blurred(frames: Frames) -> Frames:
-    return _stacked(cv2.GaussianBlur(frame, (0, 0), 0.01 * len(frame)) for frame in frames)
+def blur(frames: Frames, percent: float = 0.5) -> Frames:
+    """Blurred"""
+    return _stacked(cv2.GaussianBlur(frame, (0, 0), percent / 100 * len(frame)) for frame in frames)
+
+
+def darken(frames: Frames, gain: float = 0.4) -> Frames:
+    """Darkened"""
+    return _stacked(frames * np.float32(gain))
+
+
+def flatten(frames: Frames, gain: float = 0.4) -> Frames:
+    """Mixed with gray"""
+    return _stacked(128 + gain * (frames - np.float32(128)))
+
+
+def desaturate(frames: Frames) -> Frames:
+    """Without color"""
+    return np.stack([cv2.cvtColor(frame, cv2.COLOR_RGB2GRAY) for frame in frames])[..., None].repeat(3, axis=-1)
+
+
+def halt(frames: Frames) -> Frames:
+    """The second half frozen"""
+    return frames[np.arange(len(frames)).clip(max=len(frames) // 2)]
+
+
+def double(frames: Frames) -> Frames:
+    """Every other frame repeated"""
+    return repeat(frames, 2)
+
+
+CHEATS = (blur, darken, flatten, desaturate, halt, double)
+"""Ways to lower the warping error of a video without mending it."""
+
+
+def shrink(frames: Frames) -> Frames:
+    """Two thirds of the size"""
+    size = tuple(2 * (side // 3) for side in frames.shape[2:0:-1])
+    return np.stack([cv2.resize(frame, size, interpolation=cv2.INTER_AREA) for frame in frames])
+
+
+def thin(frames: Frames) -> Frames:
+    """Half the frame rate"""
+    return frames[::2]
+
+
+def lengthen(frames: Frames) -> Frames:
+    """Twice the length, there and back"""
+    return np.concatenate([frames, frames[-2::-1]])
+
+
+CONVERSIONS = (shrink, thin, lengthen)
+"""Changes after which a video is as steady as it was."""
 
 
 def _checkered(frames: Frames) -> Frames:
     """Blurred, with a checkerboard where there was detail."""
     board = 1.5 - 3 * (np.indices(frames.shape[1:3]).sum(axis=0) % 2)[..., None]
-    pairs = zip(frames, _blurred(frames).astype(np.float32), strict=True)
+    pairs = zip(frames, blur(frames, 1).astype(np.float32), strict=True)
     return _stacked(soft + board * cv2.GaussianBlur(np.abs(frame - soft), (0, 0), 3) for frame, soft in pairs)
 
 
@@ -203,12 +285,12 @@ def _jpeg(frame: np.ndarray) -> np.ndarray:
 CORRUPTIONS: dict[str, Callable[[Frames], Frames]] = {
     "gray": lambda frames: np.full_like(frames, 128),
     "frozen": lambda frames: frames[:1].repeat(len(frames), axis=0),
-    "blur": _blurred,
+    "blur": lambda frames: blur(frames, 1),
     "noise": lambda frames: _stacked(frames + 8 * _normal(0, *frames.shape)),
     "flicker": lambda frames: _stacked(frame + 4.0 * (-1) ** index for index, frame in enumerate(frames)),
     "blotches": lambda frames: blotches(frames, 4),
     "shuffled": lambda frames: np.random.default_rng(2).permutation(frames),
-    "doubled": lambda frames: repeat(frames, 2),
+    "doubled": double,
     "smoothed": lambda frames: _stacked(accumulate(frames, lambda past, frame: 0.7 * past + 0.3 * frame)),
     "jpeg": lambda frames: _stacked(map(_jpeg, frames)),
     "gamma": lambda frames: _stacked(255 * (frame / 255) ** 0.6 for frame in frames),

@@ -6,7 +6,8 @@ import logging
 import re
 import sys
 import webbrowser
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Literal
@@ -16,6 +17,7 @@ import pydantic
 from vidgen import durable
 from vidgen.deprecation import deprecated
 from vidgen.errors import ConfigError, printable
+from vidgen.system.platforms import quoted
 from vidgen.tasks import (
     ENCODINGS,
     AllowTrim,
@@ -33,6 +35,7 @@ from vidgen.tasks import (
 
 if TYPE_CHECKING:
     from vidgen.evaluation.report import Report
+    from vidgen.evaluation.standings import ModelComparison, Standings
     from vidgen.metrics.segmentation import Segmenter
 
 log = logging.getLogger(__name__)
@@ -59,11 +62,14 @@ Rate = Annotated[str, pydantic.AfterValidator(_rate)]
 class Evaluate(ClipTask):
     """Check whether a video is steady, and measure its quality.
 
-    With -o, measure several videos; --source, --target and --label-maps are then folders with one file for each.
+    Several videos, or a folder of them, are ranked by their steadiness. Two folders are compared clip by clip.
+
+    With -o, write the scores of each video; --source, --target and --label-maps are then folders with one file for each.
     """
 
     examples = (
         "vidgen evaluate street.mp4\n"
+        "vidgen evaluate street.mp4 other.mp4\n"
         "vidgen evaluate street.mp4 --source labels.mkv --target real.mp4\n"
         "vidgen evaluate street.mp4 --target real.mp4 --json"
         " --fail-if 'warp_ratio_target>3' --fail-if 'sharpness_ratio<0.65' > scores.json"
@@ -130,7 +136,7 @@ class Evaluate(ClipTask):
     compare: Annotated[tuple[str, ...], Option("NAME=INPUT", several="never")] = ()
     """Evaluate another video too and compare; repeatable."""
     fail_if: Annotated[tuple[str, ...], Option("CONDITION")] = ()
-    """Exit with code 4 if the condition holds; repeatable."""
+    """Exit with code 4 if the condition holds, such as 'steadiness<80'; repeatable."""
     strict: bool = False
     """Exit with code 3 if a metric has no value."""
     threads: Threads = None
@@ -150,14 +156,15 @@ class Evaluate(ClipTask):
         return {**given, "label_maps": None, "label_encoding": given.get("label_encoding") or text}
 
     def check(self) -> None:
-        """Check that several videos have a folder for their scores."""
+        """Check that there is a video, and that a batch has a folder for its scores."""
         if self.out is not None or self.list_metrics or self.schema_:
             return
         names = ("inputs", "shard", "skip_existing", "workers", "address", "gpus_per_worker")
         of_batches = [name for name in names if getattr(self, name)]
-        if len(self.clips) != 1 or of_batches:
-            found = f"{len(self.clips)} videos" if len(self.clips) != 1 else f"`{of_batches[0]}`"
-            raise ConfigError(f"{found}: several videos are evaluated separately", hint="choose a folder for their scores with -o")
+        if of_batches:
+            hint = "choose a folder for their scores with -o"
+            raise ConfigError(f"`{of_batches[0]}`: several videos are evaluated separately", hint=hint)
+        super().check()
 
     def for_terminal(self) -> Evaluate:
         """The answer alone needs no longer strides, which take half the time."""
@@ -166,7 +173,7 @@ class Evaluate(ClipTask):
 
     @property
     def fills_folder(self) -> bool:
-        """Whether there is a folder for scores; without one, a single video is measured and its scores are shown."""
+        """Whether there is a folder for scores; without one, they are shown."""
         return self.out is not None
 
     def suffix(self, *, picture: bool) -> str:
@@ -194,70 +201,111 @@ class Evaluate(ClipTask):
             from vidgen.evaluation.report import json_schema
 
             return json_schema()
+        if self.out is None and self._ranks():
+            standings = self._rank()
+            self._present(standings.reports, standings.reports)
+            return standings
         report = self._measure()
-        if self.open_:
-            self._show(report)
+        self._present({self.clip: report, **report.compared}, {Path(self.clip).stem: report, **report.compared})
         if self.out is None:
             return report
         durable.write_json(Path(self.out), report.to_dict())
         report.enforce(strict=self.strict)
         return {"output": self.out, "video": self.clip}
 
-    def _measure(self) -> Report:
-        from vidgen.evaluation.measure import DEFAULT_CACHE, evaluate
-        from vidgen.evaluation.networks import WeightsFile
-        from vidgen.evaluation.report import frames_csv, scores_csv
-        from vidgen.runtime import limit_threads
+    def _ranks(self) -> bool:
+        """Whether there are several videos, which are not measured together against a reference set or styles."""
+        from vidgen.evaluation.inputs import is_set
 
-        limit_threads(self.threads)
+        return len(self.clips) > 1 or (self.reference_set is None and self.styles is None and is_set(self.clip))
+
+    def _rank(self) -> Standings | ModelComparison:
+        from vidgen.evaluation.inputs import is_set
+        from vidgen.evaluation.standings import compare_models, rank_videos
+
+        for name in self.belongings():
+            if is_set(getattr(self, name)):
+                raise ConfigError(f"`{name}`: holds several clips, but ranked videos share one", hint="use -o to pair them by name")
+        if self.per_frame is not None:
+            raise ConfigError("`per_frame`: takes the values of one video", hint="with -o instead, the JSON of each video has them")
+        others = self._others()
+        places = [*self.clips, *others.values()]
+        if len(places) == 2 and all(map(is_set, places)):
+            comparison = compare_models(*places, **self._options())
+            return replace(comparison, names=(comparison.names[0], *others)) if others else comparison
+        if others:
+            raise ConfigError("`compare`: needs one video, or one folder on either side", hint="list all videos without `compare`")
+        return rank_videos(places, **self._options())
+
+    def _measure(self) -> Report:
+        from vidgen.evaluation.measure import evaluate
+        from vidgen.evaluation.report import frames_csv
+
+        report = evaluate(self.clip, compare=self._others(), **self._options())
+        if self.per_frame is not None:
+            durable.write_text(self.per_frame, frames_csv(report.per_frame))
+        return report
+
+    def _others(self) -> dict[str, str]:
         others: dict[str, str] = {}
         for text in self.compare:
             name, sign, path = text.partition("=")
             if not (name and sign and path) or name in others:
                 raise ConfigError(f"`compare` {text!r}: expected NAME=PATH, each NAME once")
             others[name] = path
-        files = WeightsFile.parse_all(self.pretrained)
-        report = evaluate(
-            self.clip,
-            source=self.source,
-            target=self.target,
-            reference_set=self.reference_set,
-            label_maps=self.label_maps,
-            styles=self.styles,
-            compare=others,
-            metrics=self.metrics,
-            strides=_listed(self.strides),
-            eval_height=self.eval_height,
-            fps=None if self.fps is None else Fraction(self.fps),
-            flow=self.flow,
-            flow_weights=self.flow_weights,
-            flow_from=self.flow_from,
-            fast=self.fast,
-            segmenter=self.segmenter or self._trained_segmenter(files),
-            segmenter_range=self.segmenter_range,
-            segmenter_classes=None if self.segmenter_classes is None else _listed(self.segmenter_classes),
-            labels=self.label_encoding,
-            weights=files,
-            allow_trim=self.allow_trim,
-            allow_truncated=self.allow_truncated,
-            cache=None if self.no_cache else self.cache or DEFAULT_CACHE,
-            fail_if=self.fail_if,
-            findings=self.open_ or None,
-            identity=self.identity,
-            fail_on_findings=self.fail_on_findings,
-        )
-        if self.per_frame is not None:
-            durable.write_text(self.per_frame, frames_csv(report.per_frame))
-        if self.csv is not None:
-            durable.write_text(self.csv, scores_csv({self.clip: report, **report.compared}))
-        return report
+        return others
 
-    def _show(self, report: Report) -> None:
+    def _options(self) -> dict[str, Any]:
+        """Those of `evaluate` that all videos share."""
+        from vidgen.evaluation.measure import DEFAULT_CACHE
+        from vidgen.evaluation.networks import WeightsFile
+        from vidgen.runtime import limit_threads
+
+        limit_threads(self.threads)
+        files = WeightsFile.parse_all(self.pretrained)
+        return {
+            "source": self.source,
+            "target": self.target,
+            "reference_set": self.reference_set,
+            "label_maps": self.label_maps,
+            "styles": self.styles,
+            "metrics": self.metrics,
+            "strides": _listed(self.strides),
+            "eval_height": self.eval_height,
+            "fps": None if self.fps is None else Fraction(self.fps),
+            "flow": self.flow,
+            "flow_weights": self.flow_weights,
+            "flow_from": self.flow_from,
+            "fast": self.fast,
+            "segmenter": self.segmenter or self._trained_segmenter(files),
+            "segmenter_range": self.segmenter_range,
+            "segmenter_classes": None if self.segmenter_classes is None else _listed(self.segmenter_classes),
+            "labels": self.label_encoding,
+            "weights": files,
+            "allow_trim": self.allow_trim,
+            "allow_truncated": self.allow_truncated,
+            "cache": None if self.no_cache else self.cache or DEFAULT_CACHE,
+            "fail_if": self.fail_if,
+            "findings": self.open_ or None,
+            "identity": self.identity,
+            "fail_on_findings": self.fail_on_findings,
+        }
+
+    def _present(self, rows: Mapping[str, Report], cards: Mapping[str, Report]) -> None:
+        """Write the table of scores and open the page, if they are wanted."""
+        from vidgen.evaluation.report import scores_csv
+
+        if self.csv is not None:
+            durable.write_text(self.csv, scores_csv(rows))
+        if self.open_:
+            self._show(cards)
+
+    def _show(self, reports: Mapping[str, Report]) -> None:
         from vidgen.media.places import free
         from vidgen.pages.report import ScoredVideo, write_report
 
-        page, reports = free(Path("report.html")), [(Path(self.clip).stem, report), *report.compared.items()]
-        write_report([ScoredVideo(printable(name), None, each) for name, each in reports], [], page)
+        page = free(Path("report.html"))
+        write_report([ScoredVideo(printable(name), None, each) for name, each in reports.items()], [], page)
         log.info("the findings are shown in %s", page)
         webbrowser.open(page.resolve().as_uri())
 
@@ -286,9 +334,12 @@ class Evaluate(ClipTask):
             return json.dumps(result, indent=2)
         if isinstance(result, dict):
             return None
-        from vidgen.evaluation.sentences import answer
+        from vidgen.evaluation.report import Report
 
-        text = "\n".join(answer(result))
+        if not isinstance(result, Report):
+            tables = [f"\n{printable(name)}\n{report.table(with_verdict=False)}" for name, report in result.reports.items()]
+            return "\n".join([*result.lines(), *(tables if self.table else [])])
+        text = "\n".join(self._answer(result))
         if text and self.table:
             return f"{text}\n\n{result.table(with_verdict=result.provenance.flow_from is not None)}"
         if text and sys.stdout.isatty():
@@ -296,6 +347,18 @@ class Evaluate(ClipTask):
         for line in text.splitlines():
             log.info("%s", line)
         return str(result.table())
+
+    def _answer(self, report: Report) -> list[str]:
+        """The sentences, the command that mends what can be mended, and the ranking if there are other videos."""
+        from vidgen.evaluation.sentences import answer, standings_of
+
+        lines = answer(report)
+        if lines and report.compared:
+            lines[-1:] = standings_of(report).lines()
+        elif mended := [finding for finding in report.findings if finding.remedy]:
+            titles = " and ".join(dict.fromkeys(finding.title for finding in mended))
+            lines.append(f"To reduce the {titles}: vidgen {mended[0].remedy} {printable(quoted(Path(self.clip)))}")
+        return lines
 
     def enforce(self, result: Any) -> None:
         """Fail if a gate was missed or, with --strict, if a metric has no value."""

@@ -9,10 +9,18 @@ if TYPE_CHECKING:
     from vidgen.evaluation.measure import evaluate
     from vidgen.evaluation.report import Report, read_reports
     from vidgen.evaluation.sentences import answer
+    from vidgen.evaluation.standings import compare_models, rank_videos
 
-__all__ = ["Report", "answer", "evaluate", "read_reports"]
+__all__ = ["Report", "answer", "compare_models", "evaluate", "rank_videos", "read_reports"]
 
-_HOMES = {"Report": "report", "answer": "sentences", "evaluate": "measure", "read_reports": "report"}
+_HOMES = {
+    "Report": "report",
+    "answer": "sentences",
+    "compare_models": "standings",
+    "rank_videos": "standings",
+    "evaluate": "measure",
+    "read_reports": "report",
+}
 
 
 def __getattr__(name: str) -> Any:

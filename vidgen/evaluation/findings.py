@@ -5,6 +5,7 @@ from __future__ import annotations
 import logging
 from collections.abc import Iterator
 from pathlib import Path
+from typing import NamedTuple
 
 import cv2
 import numpy as np
@@ -23,6 +24,7 @@ from vidgen.media.places import table_path
 from vidgen.metrics import detectors
 from vidgen.metrics.changes import CELL, cell_means
 from vidgen.metrics.identity import IdentityTracker
+from vidgen.metrics.outlines import OutlineMeter
 from vidgen.metrics.temporal import Frames
 from vidgen.streets.egomotion import EgoMotion
 from vidgen.weights import hub
@@ -31,6 +33,14 @@ log = logging.getLogger(__name__)
 
 MAJORITY = 0.7
 """Share of the pixels that decides what a cell or a frame is."""
+
+
+class Found(NamedTuple):
+    """The fields of a `Report` that come from inspecting its video."""
+
+    steadiness: float | None
+    findings: list[Finding]
+    inspection: Inspection
 
 
 class Finder:
@@ -48,6 +58,8 @@ class Finder:
         self._reference: Inspector | None = None
         self._labels: _LabelMaps | None = None
         self._notes: list[str] = []
+        self._outlines = OutlineMeter()
+        self._num_frames = 0
 
     def _begin(self, first: Frames) -> Inspector:
         options, shape = self._options, first.pixels["output"].shape
@@ -65,42 +77,56 @@ class Finder:
         """Inspect the next frame."""
         self._output = self._output or self._begin(frames)
         expected = self._labels.step(self._output.tracker.size, with_flow=self._reference is None) if self._labels else None
+        seconds = self._inputs.times[self._num_frames]
+        self._num_frames += 1
         if self._reference is not None:
-            flow = detectors.trusted_flow(self._reference.add(frames.pixels[str(self._flow_from)]))
+            flow = detectors.trusted_flow(self._reference.add(frames.pixels[str(self._flow_from)], seconds=seconds))
             expected = Expected(flow, np.full(flow.shape[:2], -1) if expected is None else expected.classes)
-        self._output.add(frames.pixels["output"], expected)
+        changes = self._output.add(frames.pixels["output"], expected, seconds)
+        if self._labels is not None and self._reference is None and self._labels.classes is not None:
+            self._outlines.add(self._labels.classes, self._output.tracker.flow, detectors.has_texture(changes))
 
-    def finish(self) -> tuple[list[Finding], Inspection]:
-        """The findings, and what they rest on."""
+    def finish(self) -> Found:
+        """The steadiness, the findings, and what they rest on."""
         output, notes = self._output, self._notes
         assert output is not None
-        findings = output.finish()
-        theirs = [] if self._reference is None else self._reference.finish()
+        duration = self._inputs.times[self._num_frames]
+        for frame, share, heat in self._outlines.sliding():
+            output.note("sliding", frame, share, heat)
+        findings = output.finish(duration)
+        steadiness = output.steadiness()
+        theirs = [] if self._reference is None else self._reference.finish(duration)
         if inherited := [each for each in findings if any(_explains(other, each) for other in theirs)]:
             titles = ", ".join(dict.fromkeys(KINDS[each.kind].title for each in inherited))
             notes.append(f"Not counted, since the {self._flow_from} has it too: {titles}.")
         if not output.num_inspected:
             notes.append(f"Most checks need a shot of at least {MIN_FRAMES + 1} frames with some texture.")
-        elif not output.num_changing:
+        elif not output.moves:
             notes.append("Nothing moves: every frame shows the same image.")
         if output.num_held_drawings:
             notes.append("It looks like a cartoon, so held frames are not counted.")
         has_camera = self._labels is not None and self._labels.camera is not None
-        return [each for each in findings if each not in inherited], Inspection(
+        inspection = Inspection(
             frame_rate=self._rate,
+            duration=duration,
             num_inspected=output.num_inspected,
             motion_from=self._flow_from if self._reference else "label maps" if has_camera else None,
             identity=self._identity is not None,
             cuts=output.cuts,
             notes=notes,
+            withheld=steadiness.reason,
+            has_color=output.has_color,
+            outlines_followed=self._outlines.followed(),
         )
+        score = None if steadiness.value is None else round(steadiness.value, 1)
+        return Found(score, [each for each in findings if each not in inherited], inspection)
 
 
 def _explains(theirs: Finding, ours: Finding) -> bool:
-    """Whether the reference has the same fault. Flicker counts anyway, since removing it is a job of its own."""
+    """Whether the reference has the same fault. One with a remedy counts anyway, since removing it is a job of its own."""
     overlap = min(theirs.end, ours.end) - max(theirs.start, ours.start)
     is_alike = theirs.kind == ours.kind and theirs.level >= ours.level and overlap > MAJORITY * (ours.end - ours.start)
-    return is_alike and not ours.kind.endswith("flicker")
+    return is_alike and ours.remedy is None
 
 
 def _is_label_map(pixels: np.ndarray) -> bool:
@@ -109,11 +135,16 @@ def _is_label_map(pixels: np.ndarray) -> bool:
 
 
 class _LabelMaps:
-    """Label maps whose classes have names, and the camera that they show if they are of a street."""
+    """Label maps whose classes have names, and the camera that they show if they are of a street.
+
+    Attributes:
+        classes: of the last map, at the size of `step`; None once the maps have ended.
+    """
 
     def __init__(self, frames: Iterator[Frame], table: labels.LabelTable) -> None:
         self._frames, self._table, self._has_ended = frames, table, False
         self.names, self.camera = table.names, EgoMotion.of(table.names)
+        self.classes: np.ndarray | None = None
 
     @staticmethod
     def open(where: FramesLike, options: Options, inputs: Inputs) -> _LabelMaps | None:
@@ -140,8 +171,9 @@ class _LabelMaps:
             if not self._has_ended:
                 log.warning("the rest of the video is inspected without label maps: %s", str(error) or "they end early")
             self._frames, self._has_ended = iter(()), True
+            self.classes = None
             return Expected(flow, classes)
-        small = cv2.resize(pixels.astype(np.int16), size, interpolation=cv2.INTER_NEAREST)
+        small = self.classes = cv2.resize(pixels.astype(np.int16), size, interpolation=cv2.INTER_NEAREST)
         for index in np.unique(small):
             classes[cell_means((small == index).astype(np.float32)) > MAJORITY] = index
         if with_flow and self.camera is not None and not (geometry := self.camera.step(small)).is_cut:

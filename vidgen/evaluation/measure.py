@@ -35,7 +35,6 @@ from vidgen.evaluation.report import Gate, MetricValue, Provenance, Report, Segm
 from vidgen.evaluation.sets import SetSample, VideoAgainstSet
 from vidgen.evaluation.styles import measure_styles
 from vidgen.media import labels as label_tables
-from vidgen.media.frames import VideoSource
 from vidgen.media.labels import LabelTable
 from vidgen.metrics import temporal
 from vidgen.metrics.features import KERNEL_METRICS, MIN_SIDE, FeatureMeter, feature_scores, unit_features
@@ -148,8 +147,8 @@ def evaluate(
         allow_trim: stop with the shortest input instead of raising an error for different lengths.
         allow_truncated: use the readable frames of a video that ends in the middle of its data.
         cache: folder for the motion of the reference, or None.
-        fail_if: conditions for which `Report.enforce` fails, such as "warp_error@1>0.02".
-        findings: whether to look for faults such as flicker; by default, unless `metrics` are chosen by name.
+        fail_if: conditions for which `Report.enforce` fails, such as "steadiness<80" or "warp_error@1>0.02".
+        findings: whether to measure the steadiness and look for faults; by default, unless `metrics` are chosen by name.
         identity: also check that the subject stays the same. This downloads DINOv2 once.
         fail_on_findings: let `Report.enforce` fail if there is a finding, or if the video cannot be judged.
 
@@ -165,17 +164,23 @@ def evaluate(
     reference = evaluator.sample_reference_set()
     report = evaluator.measure(result, reference)
     others = {name: evaluator.measure(other, reference) for name, other in (options.compare or {}).items()}
-    faults = [fault for gate in gates if (fault := gate.fault(report.metrics))]
+    faults = [fault for gate in gates if (fault := gate.fault(report.gated_scores()))]
     if options.fail_on_findings and report.findings:
         faults.append(f"found {report.list_findings()}")
-    elif options.fail_on_findings and not (report.inspection and report.inspection.num_inspected):
+    elif options.fail_on_findings and not report.is_judged:
         faults.append("its steadiness could not be judged")
+    # Without a reference, videos of other lengths are only ranked; their frames cannot be paired.
+    paired = {name: other for name, other in others.items() if options.references or _num_frames(other) == _num_frames(report)}
     return report.compared_with(
         others,
         faults=faults,
-        comparisons={name: compare_reports(report, other, evaluator.summarize) for name, other in others.items()},
+        comparisons={name: compare_reports(report, other, evaluator.summarize) for name, other in paired.items()},
         ranking=rank({name_of(result): report, **others}) if others else None,
     )
+
+
+def _num_frames(report: Report) -> int:
+    return len(report.per_frame.get("sharpness", ()))
 
 
 # --- choosing -------------------------------------------------------------------------------------------------------------
@@ -430,8 +435,7 @@ class _Evaluator:
         scores |= self._style_scores(result)
         remarks = [*_remarks(inputs, scores, blank), *(remark for meter in meters for remark in meter.remarks())]
         report = self._report(scores, reasons, self._provenance(result, inputs=inputs), cuts=cuts, columns=columns, remarks=remarks)
-        findings, inspection = ([], None) if finder is None else finder.finish()
-        return report.model_copy(update={"findings": findings, "inspection": inspection})
+        return report if finder is None else report.model_copy(update=finder.finish()._asdict())
 
     def _meters(self, pool: Executor | None) -> tuple[list[temporal.Meter], Callable[[temporal.Frames], None]]:
         """The meters of a video, and a function that starts the slow work for a frame, whose results meters share."""
@@ -535,7 +539,7 @@ class _Evaluator:
         sample = SetSample.create(height, chosen, self.networks, are_stills=are_stills, seed=int(as_stills))
         with workers():  # which patches are drawn depends on every bit of the frames
             for clip in clips:
-                sample.start_clip(self.options.frame_rate or (clip.frame_rate if isinstance(clip, VideoSource) else None))
+                sample.start_clip(self.options.frame_rate or (clip.frame_rate if clip.has_clock else None))
                 frames = pixels_of(clip if are_stills else resampled(clip, self.options.frame_rate), clip.name)
                 for pixels in progress.follow(frames, f"measuring {clip.name}", clip.num_frames):
                     sample.add(pixels)

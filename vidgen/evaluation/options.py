@@ -10,6 +10,7 @@ from pathlib import Path
 from vidgen.errors import ConfigError
 from vidgen.evaluation.inputs import FramesLike
 from vidgen.evaluation.networks import WeightsFile
+from vidgen.evaluation.report import STEADINESS, Gate
 from vidgen.metrics.segmentation import InputRange, Segmenter
 
 DEFAULT_CACHE = Path("~/.cache/vidgen/flow")
@@ -67,7 +68,8 @@ class Options:
     def inspects(self) -> bool:
         """Whether to look for findings."""
         is_wanted = self.metrics in ("default", "all") if self.findings is None else self.findings
-        return is_wanted or self.identity or self.fail_on_findings
+        gates_steadiness = any(Gate.parse(text).key == STEADINESS for text in self.fail_if)
+        return is_wanted or self.identity or self.fail_on_findings or gates_steadiness
 
     @property
     def references(self) -> dict[str, FramesLike]:

@@ -47,6 +47,7 @@ SCHEMA_VERSION = 1
 SCHEMA_FILE = Path(__file__).with_name("scores.schema.json")
 MAX_FILE_BYTES = 1 << 29
 ROLES = ("output", "source", "target", "labels", "reference_set")
+STEADINESS = "steadiness"
 _GATE = re.compile(r"\s*([\w@/]+)\s*(<=|>=|<|>)\s*(\S+)\s*")
 
 
@@ -82,7 +83,7 @@ class _Part(BaseModel):
         return {
             name: value
             for name, value in serialize(self).items()
-            if value is not None or fields[name].is_required() or name in ("ranking", "reference_set")
+            if value is not None or fields[name].is_required() or name in ("ranking", "reference_set", "steadiness")
         }
 
 
@@ -140,8 +141,12 @@ class Finding(_Part):
     box: list[int] = Field(description="left, top, right and bottom in the worst frame, in its pixels", min_length=4, max_length=4)
     area: float = Field(description="share of the worst frame")
     label: str | None = Field(default=None, description="the class of the label maps that has it")
-    amount: float
+    amount: float = Field(description="where and while it was found")
+    overall: float | None = Field(
+        default=None, description="of flicker and boiling: the RMS over the whole video, which compares between videos"
+    )
     unit: str
+    remedy: str | None = Field(default=None, description="the command of vidgen that mends it")
     heat: list[Annotated[str, Field(pattern="^[0-9]{1,999}$")]] = Field(
         description="rows of a coarse map of the worst frame, from 0 (not here) to 9", min_length=1, max_length=999
     )
@@ -165,12 +170,18 @@ class Finding(_Part):
 class Inspection(_Part):
     """What the findings rest on."""
 
-    frame_rate: float = Field(ge=1e-6, description="frames per second behind their times")
+    frame_rate: float = Field(ge=1e-6, description="frames per second; the mean, if the rate varies")
+    duration: float | None = Field(default=None, gt=0, description="seconds")
     num_inspected: NonNegativeInt = Field(description="frames with texture, in shots that are long enough")
     motion_from: str | None = Field(description="what gave the expected motion: source, target or label maps")
     identity: bool = Field(description="whether the identity of the subject was checked")
     cuts: list[int] = Field(description="frames at which the video itself changes scene")
     notes: list[str]
+    withheld: str | None = Field(default=None, description="why there is no steadiness")
+    has_color: bool = Field(default=True, description="false for shades of one color, in which color cannot flicker")
+    outlines_followed: float | None = Field(
+        default=None, description="share of the motion of the label maps' outlines that the texture beside them makes too"
+    )
 
 
 class Difference(_Part):
@@ -249,6 +260,9 @@ class Report(_Part):
         description="by key: a name of the catalog, with a stride or scale if it has one: psnr, warp_error@3"
     )
     verdict: Verdict
+    steadiness: float | None = Field(
+        default=None, ge=0, le=100, description="from the video alone, 100 at best; null if withheld, or without an inspection"
+    )
     findings: list[Finding] = Field(default_factory=list, description="the most severe first; empty for a clean video")
     inspection: Inspection | None = Field(default=None, description="absent if findings were not looked for")
     cuts: list[int] = Field(default_factory=list, description="frames at which the reference changes scene")
@@ -296,6 +310,11 @@ class Report(_Part):
         return self.verdict.reasons
 
     @property
+    def is_judged(self) -> bool:
+        """Whether the video shows enough for a lack of findings to mean that it is steady."""
+        return self.inspection is not None and self.inspection.num_inspected > 0 and self.inspection.withheld is None
+
+    @property
     def compared(self) -> dict[str, Report]:
         """The reports on the videos that this one was compared with, by name; they are not saved with it."""
         return self._compared
@@ -322,6 +341,14 @@ class Report(_Part):
         """A copy with paths below `folder` relative to it."""
         return self.model_copy(update={"provenance": self.provenance.with_paths(lambda path: _relative(path, folder))})
 
+    def gated_scores(self) -> dict[str, MetricValue]:
+        """What a `Gate` can name: the metrics, and the steadiness."""
+        if self.inspection is None:
+            return self.metrics
+        count, reason = self.inspection.num_inspected, self.inspection.withheld
+        steadiness = MetricValue(value=self.steadiness, unit="0..100", better="high", n=count, skipped=0, reason=reason)
+        return self.metrics | {STEADINESS: steadiness}
+
     def grouped_findings(self) -> list[list[Finding]]:
         """The findings by kind and class, in their order."""
         groups: dict[str, list[Finding]] = {}
@@ -336,14 +363,14 @@ class Report(_Part):
     def table(self, *, with_verdict: bool = True) -> str:
         """The report as text: one metric per line, then comparisons, then the verdict."""
         rows = [(key, _text(entry.value), entry.better, _remark(entry)) for key, entry in self.metrics.items()]
-        lines = _aligned([("metric", "value", "better", "unit, or why there is no value"), *rows])
+        lines = aligned([("metric", "value", "better", "unit, or why there is no value"), *rows])
         for name, differences in self.comparisons.items():
             lines += ["", f"compared with {name} (difference, 95 % interval)"]
-            lines += _aligned(
+            lines += aligned(
                 [(key, *map(_text, (entry.value, entry.difference, entry.low, entry.high))) for key, entry in differences.items()]
             )
         if self.ranking is not None:
-            lines += ["", "ranking, best first", *_aligned([(key, ", ".join(names)) for key, names in self.ranking.order.items()])]
+            lines += ["", "ranking, best first", *aligned([(key, ", ".join(names)) for key, names in self.ranking.order.items()])]
             lines += [f"left out: {name}: {'; '.join(reasons)}" for name, reasons in self.ranking.left_out.items()]
         cuts = [f"cuts before frames {', '.join(map(str, self.cuts))}"] if self.cuts else []
         if not with_verdict:
@@ -381,7 +408,8 @@ def _remark(entry: MetricValue) -> str:
     return entry.unit + spread + (f"; {entry.note}" if entry.note else "")
 
 
-def _aligned(rows: Sequence[Sequence[str]]) -> list[str]:
+def aligned(rows: Sequence[Sequence[str]]) -> list[str]:
+    """Rows as lines of a table."""
     widths = [max(map(len, column), default=0) for column in zip(*rows, strict=True)]
     return ["  ".join(cell.ljust(width) for cell, width in zip(row, widths, strict=True)).rstrip() for row in rows]
 
@@ -418,7 +446,7 @@ class Gate:
             raise ConfigError(
                 f"`fail_if` {text!r}: expected KEY, one of < <= > >=, and a number", hint="`fail_if` 'warp_error@1>0.02'"
             )
-        if base_of(gate.key) not in METRICS:
+        if base_of(gate.key) not in METRICS and gate.key != STEADINESS:
             raise ConfigError(f"`fail_if` {text!r}: no metric is called {gate.key!r}", hint="`list_metrics` shows them all")
         return gate
 
@@ -525,11 +553,12 @@ def frames_csv(columns: Mapping[str, np.ndarray]) -> str:
 
 def scores_csv(reports: Mapping[str, Report]) -> str:
     """One line per video; empty cells for missing scores."""
-    keys = list(dict.fromkeys(key for report in reports.values() for key in report.metrics))
+    keys = list(dict.fromkeys(key for report in reports.values() for key in report.gated_scores()))
     buffer = io.StringIO()
     writer = csv.writer(buffer, lineterminator="\n")
     writer.writerow(["video", *keys])
     for name, report in reports.items():
-        values = map(report.get, keys)
+        scores = report.gated_scores()
+        values = [scores[key].value if key in scores else None for key in keys]
         writer.writerow([name, *("" if value is None else repr(value) for value in values)])
     return buffer.getvalue()

@@ -2,14 +2,20 @@
 
 from __future__ import annotations
 
+from pathlib import Path
+
 import numpy as np
 
 from vidgen.errors import printable
 from vidgen.evaluation.kinds import KINDS
 from vidgen.evaluation.report import Finding, Inspection, Report
+from vidgen.evaluation.standings import Standings, short_names
 
 MAX_LINES = 6
 _PLACES = (("top left", "top", "top right"), ("left", "center", "right"), ("bottom left", "bottom", "bottom right"))
+_ESTIMATED = "against anything but the estimate of the camera that also draws streets"
+_OUTLINES_UNCHECKED = f"motion {_ESTIMATED}, since too few outlines move"
+_BETWEEN_OUTLINES_UNCHECKED = f"motion along outlines, such as the speed of the road, {_ESTIMATED}"
 
 
 def answer(report: Report) -> list[str]:
@@ -18,42 +24,57 @@ def answer(report: Report) -> list[str]:
     if inspection is None:
         return []
     groups = report.grouped_findings()
-    others = "; ".join(f"{printable(name)} has {other.list_findings() or 'no finding'}" for name, other in report.compared.items())
-    closing = [f"In comparison, {others}."] if others else []
+    closing = [standings_of(report).conclusion()] if report.compared else []
     room = MAX_LINES - 1 - len(closing)
     lines = [sentence(group[0], len(group) - 1) for group in groups]
     if len(lines) > room:
         lines[room - 1 :] = [f"Also: {', '.join(group[0].title for group in groups[room - 1 :])}."]
     remarks = [f"Note: {remark}." for remark in report.verdict.remarks]
     lines += [*inspection.notes, *_against_reference(report, inspection), *remarks]
+    if report.steadiness is not None and not inspection.has_color:
+        lines.append("It has no color, so only brightness and texture count.")
     unchecked = [] if inspection.motion_from or report.provenance.source else ["motion against a source"]
+    if inspection.motion_from == "label maps":
+        unchecked += [_OUTLINES_UNCHECKED if inspection.outlines_followed is None else _BETWEEN_OUTLINES_UNCHECKED]
     unchecked += [] if inspection.identity else ["the identity of the subject"]
-    if unchecked and inspection.num_inspected and not groups:
+    if unchecked and report.is_judged and not groups:
         lines.append(f"Not checked: {'; '.join(unchecked)}.")
     return [_conclusion(report, inspection), *lines[:room], *closing]
+
+
+def standings_of(report: Report) -> Standings:
+    """A video among those that it was compared with."""
+    output = report.provenance.output
+    (name,) = short_names([Path(output)])
+    return Standings.of({output if name in report.compared else name: report, **report.compared})
 
 
 def sentence(finding: Finding, num_others: int = 0) -> str:
     """What is wrong, where, how much and when; `num_others` like it are mentioned."""
     what = finding.title
+    num_frames = round(finding.amount) if finding.unit == "frames" else finding.num_frames  # one of a GIF stands for several
     if finding.kind in KINDS:  # a later version may have more
-        frames = _counted(finding.num_frames, "frame")
+        frames = _counted(num_frames, "frame")
         what = KINDS[finding.kind].sentence.format(where=_where(finding), amount=max(finding.amount, 0), frames=frames)
     when = f"at {_time(finding.worst)}"
-    if finding.num_frames > 1:
+    if num_frames > 1:
         when = f"{_time(finding.start)} to {_time(finding.end)}" + ("" if finding.unit == "frames" else f", worst {when}")
     again = f"; {_counted(num_others, 'more time')}" if num_others else ""
-    return f"{what} ({finding.severity}; {when}{again})."
+    overall = "" if finding.overall is None else f"; {finding.overall:.1f} over the whole video"
+    return f"{what} ({finding.severity}; {when}{again}{overall})."
 
 
 def _conclusion(report: Report, inspection: Inspection) -> str:
     num_frames = report.provenance.num_frames
-    length = f"{_counted(num_frames, 'frame')} ({_time(num_frames / inspection.frame_rate)})"
+    length = f"{_counted(num_frames, 'frame')} ({_time(inspection.duration or num_frames / inspection.frame_rate)})"
+    score = "" if report.steadiness is None else f" Steadiness {report.steadiness:.0f} of 100."
+    if inspection.withheld is not None:
+        score = f" No steadiness score, since {inspection.withheld}."
     if report.findings:
-        return f"Not steady: {_counted(len(report.findings), 'finding')} in {length}."
-    if not inspection.num_inspected:
-        return f"Cannot tell from {length}."
-    return f"Steady: no flicker, boiling or sticking texture, stutter, popping or drift found in {length}."
+        return f"Not steady: {_counted(len(report.findings), 'finding')} in {length}.{score}"
+    if not report.is_judged:
+        return f"Cannot tell from {length}.{score}"
+    return f"Steady: no flicker, boiling or sticking texture, stutter, popping or drift found in {length}.{score}"
 
 
 def _against_reference(report: Report, inspection: Inspection) -> list[str]:
@@ -64,8 +85,10 @@ def _against_reference(report: Report, inspection: Inspection) -> list[str]:
     is_footage = name == report.provenance.flow_from
     if is_footage and sharpness is not None and sharpness < 0.8:
         return [f"It has only {sharpness:.0%} of the detail of the {name}, and blur hides unsteadiness."]
-    if report.findings or not inspection.num_inspected:
+    if report.findings or not report.is_judged:
         return []
+    if inspection.outlines_followed is not None:
+        return [f"It moves like the {name}, and its texture follows {inspection.outlines_followed:.0%} of their outlines' motion."]
     if is_footage and sharpness is not None and report.reasons:
         return [f"But {report.reasons[0]}."]
     return [f"It moves like the {name}" + (f" and has {sharpness:.0%} of its detail." if is_footage and sharpness else ".")]

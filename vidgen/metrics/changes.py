@@ -25,6 +25,11 @@ LAG = 6
 """Frames; enough for slow motion to carry fine texture away from its place."""
 NOISE = 0.5
 """Gray levels; what rounding and compression leave in a flat area."""
+REPEAT_LEVELS = 5.0
+"""By which compression changes a repeated frame."""
+ABRUPT_SHARE = 0.15
+"""Of the change before it, which a repeated frame has at most; real things slow down first."""
+GLOWING_LEVELS = 230
 _SEARCH = DisSearch(cv2.DISOPTICAL_FLOW_PRESET_FAST, finest_scale=1)
 
 
@@ -43,6 +48,11 @@ class Changes(NamedTuple):
         transient: variance of the texture that only the previous frame has, and neither of its neighbors.
         fine_stays, coarse_stays: correlation with the same place on the screen, `LAG` frames ago.
         fine_before: `fine` of the same things in the previous frame.
+        sparkle: the part of `transient` that is brighter than its neighbors, minus the part that is darker.
+        blip: RMS of all that only the previous frame has, its light included.
+        glow: mean change along the flow, counting only pixels that are about white in some channel.
+        soft_residual: `residual` of luma without its finest grain, which blur would remove.
+        lasting: variance of the fine texture that both frames share along the flow.
     """
 
     color: np.ndarray
@@ -58,6 +68,11 @@ class Changes(NamedTuple):
     fine_stays: np.ndarray
     coarse_stays: np.ndarray
     fine_before: np.ndarray
+    sparkle: np.ndarray
+    blip: np.ndarray
+    glow: np.ndarray
+    soft_residual: np.ndarray
+    lasting: np.ndarray
 
     @staticmethod
     def stack(frames: Sequence[Changes]) -> Changes:
@@ -70,6 +85,7 @@ class _Bands(NamedTuple):
     planes: np.ndarray
     fine: np.ndarray
     coarse: np.ndarray
+    glows: np.ndarray
 
 
 class ChangeTracker:
@@ -80,6 +96,7 @@ class ChangeTracker:
 
     Attributes:
         size: width and height at which it is measured.
+        flow: of the last step, for each pixel of that size.
     """
 
     def __init__(self, shape: Sequence[int]) -> None:
@@ -87,40 +104,55 @@ class ChangeTracker:
         self.size = CELL * round(math.sqrt(NUM_CELLS * aspect)), CELL * round(math.sqrt(NUM_CELLS / aspect))
         self._grid = np.dstack(np.meshgrid(*(np.arange(side, dtype=np.float32) for side in self.size)))
         self._past: deque[_Bands] = deque(maxlen=LAG)
-        self._novel = np.zeros(self.size[::-1], np.float32)
+        self.flow = np.zeros_like(self._grid)
+        self._luma_change = np.zeros(self.size[::-1], np.float32)
+        self._difference = np.zeros(1)
 
     def step(self, pixels: np.ndarray) -> Changes:
         """The changes up to the next frame, uint8 [H,W,3]."""
         now = self._bands(pixels)
         before, earlier = (self._past[-1], self._past[0]) if self._past else (now, now)
         self._past.append(now)
-        flow = estimate_flow(now.gray, before.gray, _SEARCH)
-        places = self._grid + flow
+        self.flow = estimate_flow(now.gray, before.gray, _SEARCH)
+        places = self._grid + self.flow
 
         def warped(values: np.ndarray, outside: np.ndarray) -> np.ndarray:
-            return cv2.remap(values, places, None, cv2.INTER_LINEAR, outside.copy(), cv2.BORDER_TRANSPARENT)  # type: ignore[call-overload]
+            return cv2.remap(values, places, None, cv2.INTER_LINEAR, outside, cv2.BORDER_TRANSPARENT)  # type: ignore[call-overload]
 
-        change = now.planes - warped(before.planes, now.planes)
+        # One image of four channels is warped as fast as one of a single channel.
+        bands = cv2.merge([before.coarse, before.fine, before.fine**2, self._luma_change])
+        beyond_frame = cv2.merge([before.coarse, now.fine, now.fine**2, np.zeros_like(now.fine)])
+        coarse_before, fine_before, fine_variance_before, last_luma = cv2.split(warped(bands, beyond_frame))
+        change = now.planes - warped(before.planes, now.planes.copy())
         shift = cell_means(change)
         luma = np.ascontiguousarray(change[..., 0])
-        novel = luma - cv2.blur(luma, (9, 9))
+        soft = cv2.GaussianBlur(luma, (0, 0), 1)
+
         # Texture that lasts one frame comes with one change and goes with the next. Water and dust change gradually instead.
-        transient = -cell_means(novel * warped(self._novel, np.zeros_like(novel)))
-        self._novel = novel
+        came = last_luma - cv2.blur(last_luma, (9, 9))
+        transient = -came * (luma - cv2.blur(luma, (9, 9)))
+        difference = np.sqrt(cell_means((now.planes - before.planes) ** 2).sum(axis=-1))
+        if not stops(difference, self._difference):  # repeating a frame does not make its texture last
+            self._luma_change, self._difference = luma, difference
         return Changes(
             color=cell_means(now.planes),
             fine=np.sqrt(cell_means(now.fine**2)),
             coarse=np.sqrt(cell_means(now.coarse**2)),
             flat=cell_means((np.abs(now.fine) < NOISE / 2).astype(np.float32)),
-            difference=np.sqrt(cell_means((now.planes - before.planes) ** 2).sum(axis=-1)),
-            flow=cell_means(flow),
+            difference=difference,
+            flow=cell_means(self.flow),
             shift=shift,
             residual=np.sqrt((cell_means(change**2) - shift**2).sum(axis=-1).clip(0)),
-            match=_correlation(now.coarse, warped(before.coarse, before.coarse)),
-            transient=transient,
+            match=_correlation(now.coarse, coarse_before),
+            transient=cell_means(transient),
             fine_stays=_correlation(now.fine, earlier.fine),
             coarse_stays=_correlation(now.coarse, earlier.coarse),
-            fine_before=np.sqrt(cell_means(warped(before.fine**2, now.fine**2))),
+            fine_before=np.sqrt(cell_means(fine_variance_before)),
+            sparkle=cell_means(np.maximum(transient, 0) * np.sign(came)),
+            blip=np.sqrt(cell_means(np.maximum(-luma * last_luma, 0))),
+            glow=cell_means(np.abs(luma) * now.glows),
+            soft_residual=np.sqrt((cell_means(soft**2) - cell_means(soft) ** 2).clip(0)),
+            lasting=cell_means(fine_before * now.fine),
         )
 
     def _bands(self, pixels: np.ndarray) -> _Bands:
@@ -130,7 +162,13 @@ class ChangeTracker:
         luma = np.ascontiguousarray(planes[..., 0])
         soft = cv2.GaussianBlur(luma, (0, 0), 1)
         softer = cv2.blur(soft, (7, 7))
-        return _Bands(cv2.convertScaleAbs(luma), planes, luma - soft, softer - cv2.blur(softer, (15, 15)))
+        glows = cv2.inRange(small, np.zeros(3), np.full(3, GLOWING_LEVELS - 1.0)) == 0
+        return _Bands(cv2.convertScaleAbs(luma), planes, luma - soft, softer - cv2.blur(softer, (15, 15)), glows)
+
+
+def stops(difference: np.ndarray, last_difference: np.ndarray) -> bool:
+    """Whether all change ends at once, given `Changes.difference` of two steps."""
+    return bool(difference.max() < min(REPEAT_LEVELS, ABRUPT_SHARE * last_difference.max()))
 
 
 def cell_means(values: np.ndarray) -> np.ndarray:

@@ -11,14 +11,23 @@ from typing import NamedTuple
 
 import cv2
 import numpy as np
-from numpy.lib.stride_tricks import sliding_window_view
 
 from vidgen.imaging.cuts import CutRule
-from vidgen.imaging.masks import without_small
-from vidgen.metrics.changes import CELL, LAG, NOISE, Changes
+from vidgen.metrics import nature
+from vidgen.metrics.cells import (
+    WINDOW,
+    averaged,
+    dot,
+    frame_means,
+    frame_medians,
+    largest_nearby,
+    length,
+    neighbors,
+    regions,
+    windows,
+)
+from vidgen.metrics.changes import CELL, LAG, NOISE, REPEAT_LEVELS, Changes, stops
 
-WINDOW = 11
-"""Frames over which a lasting fault is judged: about half a second."""
 MIN_AREA = 0.08
 """That a lasting fault must cover; logos, reflections and limbs are smaller."""
 WIDE_AREA = 0.35
@@ -41,12 +50,16 @@ class Evidence(NamedTuple):
         amount: [T], in the unit of the kind; NaN in frames without the fault.
         heat: [T,h,w], positive where the fault is.
         label: the class that has it.
+        levels: [T,h,w], the fault in every cell, however slight; None if it is not measured everywhere.
+        peak: [T], largest in the worst frame; by default, that is the one with the most heat.
     """
 
     kind: str
     amount: np.ndarray
     heat: np.ndarray
     label: str | None = None
+    levels: np.ndarray | None = None
+    peak: np.ndarray | None = None
 
 
 def has_texture(changes: Changes) -> np.ndarray:
@@ -66,53 +79,74 @@ def trusted_flow(frame: Changes) -> np.ndarray:
 
 # -- single frames: repeats and cuts ----------------------------------------------------------------------------------------------
 
-EQUAL_LEVELS = 2 * NOISE
-"""By which rounding alone changes a frame."""
-REPEAT_LEVELS = 5.0
-"""By which compression changes a repeated frame."""
-ABRUPT_SHARE = 0.15
-"""Of the change before it, which a repeated frame has at most; real things slow down first."""
+BLANK_LEVELS = 4.0
+"""By which the cells of a blank frame differ."""
 MIN_MOVED_CELLS = 2
 OUTLINE_LEVELS = 2.5
 """Fine contrast of a cell with a drawn line."""
 DRAWN_SHARE, DRAWING_SHARE = 0.3, 0.6
 """Of flat pixels in what moves, where compressed footage has about 0.1; and in the whole of a drawing."""
+SHADED_SHARE = 0.2
+"""Of flat pixels in what moves, if the frame is mostly flat and its figures are shaded."""
 CUT = CutRule(suddenness=1.7)
 """For the mean change along the flow, against that of the last frame."""
 CUT_LEVELS = 10.0
 """By which a cut changes a cell."""
 UNRELATED = 0.75
 """The most correlation that flow makes of two scenes."""
+SAME_LAYOUT = 0.6
+"""Correlation of the brightness of all cells, from which two frames show the same things."""
 
 
-def is_still(frame: Changes) -> bool:
-    """Whether a frame equals the one before it."""
-    return bool(frame.difference.max() < EQUAL_LEVELS)
+def is_blank(frame: Changes) -> bool:
+    """Whether a frame shows nothing but one color."""
+    return bool(not has_texture(frame).any() and np.ptp(frame.color, axis=(0, 1)).max() < BLANK_LEVELS)
 
 
 def is_repeated(frame: Changes, last: Changes) -> bool:
     """Whether motion stops at once; `last` is the last frame that was not repeated."""
-    last_change = last.difference.max()
-    if frame.difference.max() >= min(REPEAT_LEVELS, ABRUPT_SHARE * last_change):
-        return False
-    changed = last.difference > max(REPEAT_LEVELS, last_change / 2)
-    moved = changed & (_unexplained(last) < last.difference / 2)
-    is_drawing = last.flat.mean() > DRAWING_SHARE and is_drawn(last)  # which also changes without moving
-    return bool(moved.sum() >= MIN_MOVED_CELLS or is_drawing)
+    return stops(frame.difference, last.difference) and is_in_motion(last)
+
+
+def is_in_motion(frame: Changes) -> bool:
+    """Whether the next frame can be expected to differ."""
+    changed = frame.difference > max(REPEAT_LEVELS, frame.difference.max() / 2)
+    moved = changed & (_unexplained(frame) < frame.difference / 2)
+    return bool(moved.sum() >= MIN_MOVED_CELLS or (is_drawing(frame) and is_drawn(frame)))
+
+
+def is_drawing(frame: Changes) -> bool:
+    """Whether it is a cartoon or a screen, which also change without moving."""
+    return bool(frame.flat.mean() > DRAWING_SHARE and _flat_share_of_change(frame) > SHADED_SHARE)
 
 
 def is_drawn(frame: Changes) -> bool:
     """Whether what changes has sharp outlines and flat colors."""
+    return _flat_share_of_change(frame) > DRAWN_SHARE
+
+
+def _flat_share_of_change(frame: Changes) -> float:
     weights = frame.difference**2 * (frame.fine > OUTLINE_LEVELS)
-    return bool(weights.any() and np.average(frame.flat, weights=weights) > DRAWN_SHARE)
+    return float(np.average(frame.flat, weights=weights)) if weights.any() else 0.0
 
 
 def is_cut(frame: Changes, last: Changes | None) -> bool:
     """Whether much of the image changes in a way that no motion explains; and at once, unlike in a fade or a whip pan."""
-    if last is not None and not CUT.holds(_unexplained(frame).mean(), usual=_unexplained(last).mean()):
+    if last is not None and not is_sudden(frame, last):
         return False
     changed = frame.difference > CUT_LEVELS
     return bool(changed.mean() > _wide_area(_is_lit(frame).mean()) and np.median(frame.match[changed]) < UNRELATED)
+
+
+def is_sudden(frame: Changes, last: Changes) -> bool:
+    """Whether a frame changes much more than the last one did."""
+    return bool(CUT.holds(_unexplained(frame).mean(), usual=_unexplained(last).mean()))
+
+
+def keeps_layout(frame: Changes, last: Changes) -> bool:
+    """Whether a cut only gives the same things another look."""
+    now, before = (each.color[..., 0] - each.color[..., 0].mean() for each in (frame, last))
+    return bool((now * before).sum() > SAME_LAYOUT * np.linalg.norm(now) * np.linalg.norm(before))
 
 
 # -- flicker ----------------------------------------------------------------------------------------------------------------------
@@ -121,6 +155,8 @@ BRIGHTNESS_FLICKER, COLOR_FLICKER = 1.3, 1.0
 """Levels per frame that are taken back; automatic exposure and compression stay below."""
 LOCAL_FLICKER = 3.0
 """Times those limits, from which flicker counts although it is not widespread."""
+FAINT_FLICKER = 0.6
+"""Times those limits, from which it counts if it is widespread on solid things, which have no reason to change."""
 MAX_UNEVENNESS = 3.0
 """Residual over shift. Occlusions and bad flow change a cell less evenly than light does."""
 GRADUAL = 0.2
@@ -129,17 +165,30 @@ GRADUAL = 0.2
 
 def flicker(changes: Changes) -> Iterator[Evidence]:
     """Brightness or color that goes back and forth along the motion; fades and switched lights go one way."""
-    is_even = _length(changes.shift) > changes.residual / MAX_UNEVENNESS
-    is_followed = (changes.match > TRACKED) | (_frame_means(_length(changes.flow)) < MAX_SPEED)
-    shifts = _windows(changes.shift)
-    even_shifts = _windows(changes.shift * (is_even & is_followed)[..., None])
-    swings = np.minimum(swing(shifts), swing(even_shifts)) * turns_quickly(shifts)
-    brightness = swings[..., 0]
-    color = _length(swings[..., 1:])
-    color *= color > brightness / 2  # exposure scales colors too
-    for kind, levels, limit in (("brightness_flicker", brightness, BRIGHTNESS_FLICKER), ("color_flicker", color, COLOR_FLICKER)):
-        where = _widespread(levels > limit, changes) | _regions(levels > LOCAL_FLICKER * limit, MIN_AREA)
-        yield _evidence(kind, levels, where)
+    is_even = length(changes.shift) > changes.residual / MAX_UNEVENNESS
+    is_followed = frame_means(length(changes.flow))[..., None] < MAX_SPEED  # or else only the light of the whole frame is known
+    common = frame_medians(changes.shift)
+    shifts = windows(np.where(is_followed, changes.shift, common))
+    swings = swing(shifts) * turns_quickly(shifts)
+    even_swings = np.minimum(swings, swing(windows(np.where(is_followed, changes.shift * is_even[..., None], common))))
+    is_firelit = nature.is_firelit(changes)
+    for kind, part, limit in (("brightness_flicker", _brightness, BRIGHTNESS_FLICKER), ("color_flicker", _color, COLOR_FLICKER)):
+        levels = part(even_swings)
+        counted = levels * ~(is_firelit | nature.is_fluid(changes, levels, limit))
+        where = _widespread(counted > limit, changes) | regions(counted > LOCAL_FLICKER * limit, MIN_AREA)
+        is_faint = (part(swings) > FAINT_FLICKER * limit) & nature.is_solid(changes) & (counted > 0)
+        where = _or_else(where, _widespread(is_faint, changes))
+        yield _evidence(kind, levels, where)._replace(levels=levels, peak=(part(changes.shift) * where).sum(axis=(1, 2)))
+
+
+def _brightness(levels: np.ndarray) -> np.ndarray:
+    """Of levels [...,3] of Y, Cr and Cb."""
+    return np.abs(levels[..., 0])
+
+
+def _color(levels: np.ndarray) -> np.ndarray:
+    color = length(levels[..., 1:])
+    return color * (color > _brightness(levels) / 2)  # exposure scales colors too
 
 
 def swing(steps: np.ndarray) -> np.ndarray:
@@ -160,31 +209,47 @@ def turns_quickly(steps: np.ndarray) -> np.ndarray:
 
 STICKING = 0.1
 """Correlation by which fine texture outlasts coarse structure. In real motion, it is the first to go."""
+MIN_PASSING_SPEED = 1 / LAG
+"""Of the scene behind it."""
 FIXED = 0.98
 """Correlation of coarse structure that has moved less than a pixel."""
 STILL_CAMERA_AREA = 0.35
 """If this much is fixed, things only pass before a still camera."""
 BOILING_LEVELS, BOILING_SHARE = 1.2, 0.2
 """Of texture that lasts one frame, above sensor noise; and its share of the fine variance, above aliasing."""
+FAINT_BOILING_LEVELS, FAINT_BOILING_SHARE = 0.9, 0.03
+"""The same, if it is widespread on solid things."""
 MAX_BOILING_SPEED = 1.0
-"""Of a part of the frame that boils. Water is faster, and so is a road that the flow cannot follow."""
+"""Of a part of the frame that boils a little. Water is faster, and so is a road that the flow cannot follow."""
+PASSING_BOILING_LEVELS = 5.0
+"""From which a part also boils while it passes by, unless it is too fast for the flow to be exact."""
 
 
 def texture(changes: Changes) -> Iterator[Evidence]:
     """Texture that stays on the screen while the scene moves behind it, or else is new in every frame."""
-    stays = _averaged(changes.fine_stays)
-    scene_stays = _averaged(changes.coarse_stays)
+    stays = averaged(changes.fine_stays)
+    scene_stays = averaged(changes.coarse_stays)
     sticks = (stays > scene_stays.clip(0) + STICKING) & has_texture(changes) & (len(stays) > LAG)
-    sticks &= _frame_means(scene_stays > FIXED) < STILL_CAMERA_AREA
-    sticks &= _frame_means(sticks) >= MIN_AREA
+    match = averaged(changes.match)
+    speeds = length(averaged(changes.flow))
+    sticks &= (match > nature.SHAPELESS) & (speeds > MIN_PASSING_SPEED)  # unlike rain on the ground, or steam before a wall
+    sticks &= frame_means(scene_stays > FIXED) < STILL_CAMERA_AREA
+    sticks &= frame_means(sticks) >= MIN_AREA
     yield _evidence("sticking", changes.fine * np.sqrt(stays.clip(0)), sticks)
 
-    variance = np.median(_windows(changes.transient), axis=-1)
-    fine_variance = np.median(_windows(changes.fine), axis=-1) ** 2
-    boils = variance > BOILING_LEVELS**2 + BOILING_SHARE * fine_variance
-    boils &= _averaged(_frame_means(sticks)) == 0
-    is_slow = _length(_averaged(changes.flow)) < MAX_BOILING_SPEED
-    yield _evidence("boiling", np.sqrt(variance.clip(0)), _widespread(boils, changes) | _regions(boils & is_slow, MIN_AREA))
+    variance = np.median(windows(changes.transient), axis=-1)
+    fine_variance = np.median(windows(changes.fine), axis=-1) ** 2
+    levels = np.sqrt(variance.clip(0))
+    excess = variance - BOILING_SHARE * fine_variance
+    is_filmed = nature.is_firelit(changes) | nature.is_fluid(changes, levels, BOILING_LEVELS) | nature.sparkles(changes)
+    boils = (excess > BOILING_LEVELS**2) & ~is_filmed
+    boils &= averaged(frame_means(sticks)) == 0
+    is_slow = speeds < MAX_BOILING_SPEED
+    is_plain = (excess > PASSING_BOILING_LEVELS**2) & (speeds < MAX_SPEED / 2)
+    where = _widespread(boils, changes) | regions(boils & (is_slow | is_plain), MIN_AREA)
+    boils_faintly = (variance > FAINT_BOILING_LEVELS**2 + FAINT_BOILING_SHARE * fine_variance) & ~is_filmed
+    where = _or_else(where, _widespread(boils_faintly & nature.is_solid(changes), changes))
+    yield _evidence("boiling", levels, where)._replace(levels=levels)
 
 
 # -- jumps ------------------------------------------------------------------------------------------------------------------------
@@ -197,47 +262,121 @@ POP_LEVELS, POP_RATIO = 12.0, 3.0
 UNEVEN_POP_LEVELS = 4.0
 """The residual of a pop. An even change is light."""
 MIN_POP_CELLS = 2.5
+FLASH_LEVELS, FLASH_RATIO = 18.0, 4.0
+"""Of a cell in which something shows for one frame; and times what does so nearby in the frames before and after."""
+FLASH_REACH_CELLS = 3
+"""Within which a fast, real thing is seen again in the next frame."""
+LOOK_JUMP_LEVELS, LOOK_JUMP_RATIO = 3.0, 3.0
+"""Of the change along the flow in half of the frame; and times that of the frames before and after."""
 
 
-def jumps(changes: Changes, is_consecutive: np.ndarray) -> Iterator[Evidence]:
+def jumps(changes: Changes, is_consecutive: np.ndarray, flickers: np.ndarray) -> Iterator[Evidence]:
     """Single steps in which all that moves goes too far, or else something changes that no motion explains.
 
     Args:
         is_consecutive: bool [T], false next to repeated frames, where a jump is to be expected.
+        flickers: bool [T]; the steps of flicker are no fault of their own.
     """
     onward, skips = _skips(changes)
     yield _evidence("dropped_frames", onward, skips & is_consecutive[:, None, None])
     unexplained, pops = _pops(changes)
-    yield _evidence("popping", unexplained, pops & (is_consecutive & ~skips.any(axis=(1, 2)))[:, None, None])
+    is_drawn_frame = np.array([is_drawing(Changes(*frame)) for frame in zip(*changes, strict=True)])
+    is_regular = (is_consecutive & ~skips.any(axis=(1, 2)))[:, None, None]
+    is_judged = is_regular & ~(is_drawn_frame | flickers)[:, None, None] & ~nature.is_firelit(changes)
+    look_jumps = _look_jumps(changes)
+    yield _evidence("look_jump", _unexplained(changes), look_jumps & is_judged)
+    yield _evidence("popping", unexplained, (pops | _flashes(changes)) & is_judged & ~look_jumps.any(axis=(1, 2), keepdims=True))
 
 
 def _usual_speed(changes: Changes) -> np.ndarray:
     """The higher speed of the two neighboring frames."""
-    return np.maximum(*_neighbors(_length(changes.flow), 1))
+    return np.maximum(*neighbors(length(changes.flow), 1))
 
 
 def _skips(changes: Changes) -> tuple[np.ndarray, np.ndarray]:
     """Each cell's step along its usual direction, in usual steps; and where that is too far, in frames where it mostly is."""
-    before, after = _neighbors(changes.flow, 1)
+    before, after = neighbors(changes.flow, 1)
     usual = _usual_speed(changes)
-    moves = (usual > MIN_SPEED) & (_length(before - after) < usual) & has_texture(changes)
-    onward = _dot(changes.flow, before + after) / (_length(before + after) * usual).clip(_TINY)
-    goes_on = _dot(*_neighbors(changes.flow, 2)) > 0  # unlike after a knock, or in a shake
+    moves = (usual > MIN_SPEED) & (length(before - after) < usual) & has_texture(changes)
+    onward = dot(changes.flow, before + after) / (length(before + after) * usual).clip(_TINY)
+    goes_on = dot(*neighbors(changes.flow, 2)) > 0  # unlike after a knock, or in a shake
     skips = moves & goes_on & (onward > SKIP)
-    return onward, skips & (_frame_means(skips) > np.maximum(_frame_means(moves) / 2, MIN_SKIP_AREA))
+    return onward, skips & (frame_means(skips) > np.maximum(frame_means(moves) / 2, MIN_SKIP_AREA))
 
 
 def _pops(changes: Changes) -> tuple[np.ndarray, np.ndarray]:
     """The levels of change that neither motion nor the light of the whole frame explains; and where they stand out in time."""
-    local_shift = changes.shift - np.median(changes.shift, axis=(1, 2), keepdims=True)
-    unexplained = np.minimum(np.hypot(changes.residual, _length(local_shift)), changes.difference)
+    local_shift = changes.shift - frame_medians(changes.shift)
+    unexplained = np.minimum(np.hypot(changes.residual, length(local_shift)), changes.difference)
     nearby = np.maximum(unexplained, np.stack([cv2.blur(frame, (3, 3)) for frame in unexplained]))
-    usual = np.max([*_neighbors(nearby, 1), *_neighbors(nearby, 2)], axis=0)
+    usual = np.max([*neighbors(nearby, 1), *neighbors(nearby, 2)], axis=0)
     pops = (unexplained > POP_LEVELS) & (unexplained > POP_RATIO * usual) & (changes.residual > UNEVEN_POP_LEVELS)
-    frame_speed = np.median(_length(changes.flow), axis=(1, 2), keepdims=True)
+    frame_speed = frame_medians(length(changes.flow))
     pops &= np.maximum(_usual_speed(changes), frame_speed) < MAX_SPEED
     pops[:, [0, -1]] = pops[:, :, [0, -1]] = False  # things enter and leave here
-    return unexplained, _regions(pops, MIN_POP_CELLS / pops[0].size)
+    return unexplained, regions(pops, MIN_POP_CELLS / pops[0].size)
+
+
+def _flashes(changes: Changes) -> np.ndarray:
+    """Where something is there for one frame, such as a piece of a removed object."""
+    blip = neighbors(np.minimum(changes.blip, changes.difference), 1)[1]  # a frame's own shows in the next step
+    usual = np.maximum(*neighbors(largest_nearby(blip, FLASH_REACH_CELLS), 1))
+    flashes = (blip > FLASH_LEVELS) & (blip > FLASH_RATIO * usual) & (changes.residual > UNEVEN_POP_LEVELS)
+    flashes[:, [0, -1]] = flashes[:, :, [0, -1]] = False
+    return flashes & (frame_medians(length(changes.flow)) < MAX_SPEED)
+
+
+def _look_jumps(changes: Changes) -> np.ndarray:
+    """The cells that change in steps in which most of the frame takes another light or another texture."""
+    jumps = np.zeros_like(changes.fine, bool)
+    for along_flow in (length(changes.shift), changes.soft_residual):
+        levels = np.minimum(along_flow, changes.difference)
+        typical = frame_medians(levels, _is_lit(changes))
+        usual = np.max([*neighbors(typical, 1), *neighbors(typical, 2)], axis=0)
+        jumps |= (typical > LOOK_JUMP_LEVELS) & (typical > LOOK_JUMP_RATIO * usual) & (levels > LOOK_JUMP_LEVELS)
+    return jumps
+
+
+# -- the ends of a video ----------------------------------------------------------------------------------------------------------
+
+SETTLING_FRAMES = 8
+"""At most; video models make four or eight frames from their first and last latent."""
+UNSETTLED_LEVELS, UNSETTLED_RATIO = 10.0, 3.0
+"""By which the darker or the brighter half of the frame changes over those; and times the most that it does elsewhere."""
+FADE_CONTRAST = 0.3
+"""Share of the contrast below which an end is that of a fade."""
+
+
+def unsettled_start(changes: Changes) -> np.ndarray:
+    """The levels [N] by which the first N frames of a video differ from those after them; empty if it begins as it goes on."""
+    return _settling(_tone_steps(changes), np.concatenate([changes.fine_before[:1], changes.fine]))
+
+
+def unsettled_end(changes: Changes) -> np.ndarray:
+    """The same for its last frames, from the last one backward."""
+    return _settling(_tone_steps(changes)[::-1], changes.fine[::-1])
+
+
+def _tone_steps(changes: Changes) -> np.ndarray:
+    """[T,2,3]: the median shift of the darker and of the brighter half of each frame, without black bars."""
+    steps = np.zeros((len(changes.shift), 2, 3))
+    for step, shift, color, is_lit in zip(steps, changes.shift, changes.color, _is_lit(changes), strict=True):
+        if is_lit.sum() >= 2:
+            by_brightness = shift[is_lit][color[is_lit, 0].argsort()]
+            step[:] = [np.median(half, axis=0) for half in np.array_split(by_brightness, 2)]
+    return steps
+
+
+def _settling(steps: np.ndarray, contrasts: np.ndarray) -> np.ndarray:
+    """See `unsettled_start`; the `_tone_steps` and the `contrasts` [T,h,w] of the frames lead away from the end."""
+    count = min(SETTLING_FRAMES, len(steps) // 2)
+    tones = np.concatenate([np.zeros_like(steps[:1]), steps.cumsum(axis=0)])
+    levels = length(tones[:count] - tones[count]).max(axis=1)
+    usual = max(length(tones[count + lag :] - tones[count:-lag]).max() for lag in (1, count))
+    is_fade = contrasts[0].mean() < FADE_CONTRAST * contrasts[count].mean()
+    if is_fade or levels[0] < max(UNSETTLED_LEVELS, UNSETTLED_RATIO * usual):
+        return levels[:0]
+    return levels[np.minimum.accumulate(levels) > UNSETTLED_LEVELS / 2]
 
 
 # -- motion against what is expected ----------------------------------------------------------------------------------------------
@@ -278,15 +417,15 @@ def motion(changes: Changes, expected: np.ndarray, classes: np.ndarray, names: S
     known = np.isfinite(expected[..., 0]) & (changes.fine > NOISE)
     own = np.where(known[..., None], changes.flow, 0)
     wanted = np.where(known[..., None], expected, 0)
-    error = _length(own - wanted)
-    terms = np.stack(_MotionSums(known, _length(own), _length(wanted), error, _dot(own, wanted), _length(wanted) ** 2), axis=-1)
+    error = length(own - wanted)
+    terms = np.stack(_MotionSums(known, length(own), length(wanted), error, dot(own, wanted), length(wanted) ** 2), axis=-1)
     parts = {names[index]: known & (classes == index) for index in np.unique(classes) if index >= 0}
     for label, cells in parts.items() or [(None, known)]:
-        pooled = terms if label is None else _frame_means(terms * cells[..., None])
-        sums = _MotionSums(*np.moveaxis(_averaged(pooled), -1, 0))
+        pooled = terms if label is None else frame_means(terms * cells[..., None])
+        sums = _MotionSums(*np.moveaxis(averaged(pooled), -1, 0))
         is_judged = cells & (sums.known > (MIN_KNOWN_SHARE if label is None else MIN_CLASS_AREA))
         for kind, values, holds in _motion_faults(sums):
-            where = is_judged & holds if label else _regions(is_judged & holds, MIN_AREA)
+            where = is_judged & holds if label else regions(is_judged & holds, MIN_AREA)
             yield _evidence(kind, values, where)._replace(heat=error * where, label=label)
 
 
@@ -337,8 +476,8 @@ def ground(changes: Changes) -> Evidence:
     The upper half of the frame then expands like a zoom. The ground is nearer, so it must move at least as fast as that zoom says.
     A hood, a caption or a followed subject comes no closer at all, and mostly leaves a row of ground in view that does.
     """
-    flows = _averaged(changes.flow)
-    tracked = _averaged(is_tracked(changes)) > 0.5
+    flows = averaged(changes.flow)
+    tracked = averaged(is_tracked(changes)) > 0.5
     is_low = np.indices(tracked.shape[1:])[0] >= tracked.shape[1] // 2
     followed = np.full(len(flows), np.nan)
     lag = np.zeros(tracked.shape)
@@ -377,6 +516,8 @@ WARPED_AREA = 0.25
 """A real subject that bends slowly reaches half of it."""
 SWAY_SPEED, SWAY_SHARE = 0.03, 1 / 3
 """Averaged over a window: above the noise of the flow, and above what that adds to faster motion."""
+SUBJECT_SWAY = 3.0
+"""Times the median sway, from which a cell shows a subject that moves. It would distort the fit of the camera."""
 INTACT = 0.5
 """Share of its contrast by which texture changes when it is only bent. Leaves, water and limbs change more."""
 
@@ -385,16 +526,25 @@ def warping(changes: Changes) -> Evidence:
     """Intact texture that sways all over the frame, each part in its own way. Rivers and clouds keep their direction instead."""
     is_intact = (has_texture(changes) & (changes.match > TRACKED)).all(axis=0)  # nothing passes before it
     is_intact &= changes.residual.mean(axis=0) < INTACT * changes.fine.mean(axis=0)
-    rows, columns = np.nonzero(is_intact)
-    flows = _averaged(changes.flow)[:, rows, columns]
-    local = without_quadratic(flows, columns, rows)
-    sway = np.zeros_like(changes.fine)
-    sway[:, rows, columns] = np.minimum(_length(local - local.mean(axis=0)), _length(flows))
-    warps = sway > np.maximum(SWAY_SPEED, SWAY_SHARE * _averaged(_length(changes.flow)))
-    warps &= _frame_means(warps) > WARPED_AREA * _is_lit(changes).mean()
+    flows = averaged(changes.flow)
+    usual_sway = _sway(flows, is_intact).mean(axis=0)
+    is_subject = usual_sway > SUBJECT_SWAY * frame_medians(usual_sway[None], is_intact[None])[0]
+    sway = _sway(flows, is_intact & ~is_subject)
+    warps = sway > np.maximum(SWAY_SPEED, SWAY_SHARE * averaged(length(changes.flow)))
+    warps &= frame_means(warps) > WARPED_AREA * _is_lit(changes).mean()
     lasts = warps.any(axis=(1, 2)).sum() > max(WINDOW, len(warps) / 2)
     height_pixels = CELL * sway.shape[1]
     return _evidence("warping", sway * WINDOW / height_pixels, warps & lasts)
+
+
+def _sway(flows: np.ndarray, cells: np.ndarray) -> np.ndarray:
+    """The speed [T,h,w] of some cells [h,w] that is neither the camera's nor a steady current; 0 in the others."""
+    rows, columns = np.nonzero(cells)
+    own = flows[:, rows, columns]
+    local = without_quadratic(own, columns, rows)
+    sway = np.zeros(flows.shape[:3], np.float32)
+    sway[:, rows, columns] = np.minimum(length(local - local.mean(axis=0)), length(own))
+    return sway
 
 
 def without_quadratic(flows: np.ndarray, x: np.ndarray, y: np.ndarray) -> np.ndarray:
@@ -438,12 +588,12 @@ def appearance(frame: Changes) -> Appearance:
 
     def looks(fine: np.ndarray, color: np.ndarray) -> np.ndarray:
         chroma = color[cells, 1:]
-        return np.column_stack([np.log(fine[cells] + NOISE), chroma, _length(chroma)])
+        return np.column_stack([np.log(fine[cells] + NOISE), chroma, length(chroma)])
 
     now = looks(frame.fine, frame.color)
     before = looks(frame.fine_before, frame.color - frame.shift)
     steps = np.average(now - before, axis=0, weights=1 / (1 + frame.residual[cells]))
-    return Appearance(frame.coarse[cells].mean() + NOISE, _length(frame.flow[cells]).mean(), *now.mean(axis=0), *steps)
+    return Appearance(frame.coarse[cells].mean() + NOISE, length(frame.flow[cells]).mean(), *now.mean(axis=0), *steps)
 
 
 def drift(appearances: Sequence[float]) -> Iterator[tuple[str, float]]:
@@ -468,8 +618,9 @@ def drift(appearances: Sequence[float]) -> Iterator[tuple[str, float]]:
     tracked_colors = np.column_stack([shot["cr_step"], shot["cb_step"], shot["saturation_step"]]).cumsum(axis=0)
     gained = cr, cb, saturation = agreed_change(colors, tracked_colors)
     levels = max(np.hypot(cr, cb), abs(saturation))
-    is_most_of_change = _length(gained) > _length(_change(colors)) / 2
-    if levels > COLOR_DRIFT_LEVELS and is_most_of_change and trend(tracked_colors @ gained) > STEADY_TREND:
+    is_most_of_change = length(gained) > length(_change(colors)) / 2
+    is_followed = shot["speed"].mean() < MAX_SPEED
+    if levels > COLOR_DRIFT_LEVELS and is_most_of_change and is_followed and trend(tracked_colors @ gained) > STEADY_TREND:
         yield "color_drift", levels
 
 
@@ -499,42 +650,12 @@ def _change(series: np.ndarray) -> np.ndarray:
 
 def _unexplained(changes: Changes) -> np.ndarray:
     """RMS change along the flow."""
-    return np.hypot(changes.residual, _length(changes.shift))
+    return np.hypot(changes.residual, length(changes.shift))
 
 
 def _is_lit(changes: Changes) -> np.ndarray:
     """The cells outside black bars."""
     return changes.color[..., 0] > BLACK_LEVELS
-
-
-def _length(vectors: np.ndarray) -> np.ndarray:
-    return np.linalg.norm(vectors, axis=-1)
-
-
-def _dot(first: np.ndarray, second: np.ndarray) -> np.ndarray:
-    return (first * second).sum(axis=-1)
-
-
-def _frame_means(values: np.ndarray) -> np.ndarray:
-    """[T,h,w,...] -> [T,1,1,...]."""
-    return values.mean(axis=(1, 2), keepdims=True)
-
-
-def _windows(values: np.ndarray) -> np.ndarray:
-    """[T,...] -> [T,...,WINDOW]: the frames around each, or the first or last ones."""
-    size = min(WINDOW, len(values))
-    starts = (np.arange(len(values)) - size // 2).clip(0, len(values) - size)
-    return sliding_window_view(values, size, axis=0)[starts]
-
-
-def _averaged(values: np.ndarray) -> np.ndarray:
-    return _windows(values).mean(axis=-1)
-
-
-def _neighbors(values: np.ndarray, distance: int) -> tuple[np.ndarray, np.ndarray]:
-    """The frames before and after each; the first and last stand for those beyond them."""
-    frames = np.arange(len(values))
-    return values.take(frames - distance, axis=0, mode="clip"), values.take(frames + distance, axis=0, mode="clip")
 
 
 def _wide_area(lit_share: float) -> float:
@@ -544,12 +665,12 @@ def _wide_area(lit_share: float) -> float:
 
 def _widespread(cells: np.ndarray, changes: Changes) -> np.ndarray:
     """bool [T,h,w], in the frames where they cover much of the image."""
-    return cells & (_frame_means(cells) > _wide_area(_is_lit(changes).any(axis=0).mean()))
+    return cells & (frame_means(cells) > _wide_area(_is_lit(changes).any(axis=0).mean()))
 
 
-def _regions(cells: np.ndarray, min_area: float) -> np.ndarray:
-    """bool [T,h,w] without the connected regions that cover less than a share of the frame."""
-    return np.stack([without_small(frame, min_area * frame.size) for frame in cells])
+def _or_else(cells: np.ndarray, others: np.ndarray) -> np.ndarray:
+    """bool [T,h,w], with other cells in the frames that have none."""
+    return np.where(cells.any(axis=(1, 2), keepdims=True), cells, others)
 
 
 def _evidence(kind: str, values: np.ndarray, where: np.ndarray) -> Evidence:

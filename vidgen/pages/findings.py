@@ -31,7 +31,7 @@ def draw(report: Report, video: FrameSource) -> dict[str, Any]:
     rate = report.inspection.frame_rate if report.inspection else 1.0
     step = float(video.frame_rate) / rate if provenance.fps and report.inspection else 1.0  # of the file, per measured frame
     num_frames = max(1, round(min(provenance.num_frames * step, 1e9)))
-    duration = num_frames / step / rate
+    duration = (report.inspection and report.inspection.duration) or num_frames / step / rate
     shown = [(int(group[0].worst_frame * step), group[0]) for group in groups[:NUM_HEAT_MAPS]]
     across = _middle_column(groups[0][0]) if groups else 0.5
     frames, columns = {}, []

@@ -1,0 +1,111 @@
+"""One score for how steady a video is, from 0 to 100.
+
+    steadiness = 100 (1 - lost) mean_t 1 / (1 + (u_t / HALF)^2),    u_t = unrest_t / contrast_t
+
+Unrest is the change along the flow that real things do not make (see `unrest` and `jump`), and contrast is that of the structure
+that lasts. Both are in gray levels, so a darker or flatter video has the same ratio. Blur takes more from the contrast than from
+the unrest. `lost` is the share of the video that shows no new image in time, so that freezing it costs too. Nothing is summed over
+time or pixels, and the unrest compares each step with its neighbors, which leaves out the motion that grows as the rate falls.
+"""
+
+from __future__ import annotations
+
+from array import array
+from collections import deque
+
+import numpy as np
+
+from vidgen.metrics.cells import largest_nearby, length
+from vidgen.metrics.changes import NOISE, Changes
+from vidgen.metrics.score import Score
+
+HALF = 0.5
+"""The ratio of unrest to contrast that scores 50."""
+GRADUAL_WEIGHT = 0.2
+"""Of texture that changes at an even pace. Limbs and water do, but so does texture that slides."""
+SHAPE_EXPONENT = 4
+"""Cells count by this power of their correlation along the flow in the steps before and after: flames hardly do."""
+LINGERING_STEPS = 5
+"""Over which u^2 is averaged, since a jump disturbs for longer than its one frame."""
+FULL_WEIGHT_QUANTILE = 0.9
+"""Steps count by how much they change, up to this quantile, so that still frames dilute nothing."""
+MIN_STEPS = 6
+MIN_CONTRAST_LEVELS = 1.0
+"""Below it, rounding and compression decide the ratio."""
+_TINY = 1e-12
+
+
+class SteadinessMeter:
+    """Takes the steps of a video, without cuts and repeated frames, and keeps three numbers of each."""
+
+    def __init__(self) -> None:
+        self._recent: deque[Changes] = deque(maxlen=2)
+        self._rows = array("f")
+
+    def add(self, step: Changes) -> None:
+        """Take the next step; it is measured once the one after it is known."""
+        if self._recent:
+            self._rows.extend(_row(self._recent[0], self._recent[-1], step))
+        self._recent.append(step)
+
+    def score(self, lost_share: float) -> Score:
+        """The steadiness, or the reason why there is none."""
+        last = _row(self._recent[0], self._recent[-1], self._recent[0]) if self._recent else ()
+        unrests, contrasts, changes = np.reshape([*self._rows, *last], (-1, 3)).T
+        if len(changes) < MIN_STEPS:
+            return Score.missing(f"it has fewer than {MIN_STEPS + 1} frames that follow each other")
+        weights = np.minimum(changes, np.quantile(changes, FULL_WEIGHT_QUANTILE)) + _TINY
+        if np.average(contrasts, weights=weights) < MIN_CONTRAST_LEVELS:
+            return Score.missing("it is too dark, flat or blurred")
+        ratios = unrests / (contrasts + _TINY)
+        lingering = _running_sum(weights * ratios**2) / _running_sum(weights)
+        calm = np.average(1 / (1 + lingering / HALF**2), weights=weights)
+        return Score(float(100 * (1 - lost_share) * calm), len(changes))
+
+
+def unrest(before: Changes, step: Changes, after: Changes) -> np.ndarray:
+    """Gray levels [h,w] by which a step changes each cell along the flow, as far as real things do not.
+
+    It is the root of the summed squares of light that changes unevenly in time, texture that lasts one frame, a share of all other
+    change of texture, and the noise of rounding, which makes a darker video a little worse.
+    """
+    bend = (2 * step.shift - before.shift - after.shift) / 3  # 0 in a fade; in random flicker, as large as the steps
+    tint = length(step.shift[..., 1:]) - np.abs(step.shift[..., 0])  # a fade takes colors along
+    light = np.max([np.abs(bend[..., 0]), length(bend[..., 1:]), tint], axis=0)
+    transient = np.mean([each.transient for each in (before, step, after)], axis=0)
+    sparkle = np.mean([each.sparkle for each in (before, step, after)], axis=0)
+    redrawn_variance = (transient - sparkle.clip(0)).clip(0)
+    gradual = GRADUAL_WEIGHT * step.soft_residual
+    return np.sqrt(light**2 + redrawn_variance + gradual**2 + (NOISE / 2) ** 2)
+
+
+def jump(before: Changes, step: Changes, after: Changes) -> np.ndarray:
+    """Gray levels [h,w] by which texture changes more than it does nearby in the steps before and after."""
+    usual = largest_nearby(np.stack([before.soft_residual, after.soft_residual]), 1).max(axis=0)
+    return (step.soft_residual - usual).clip(0)
+
+
+def contrast(step: Changes) -> np.ndarray:
+    """Gray levels [h,w]: the geometric mean of the coarse contrast and of the fine contrast that both frames share."""
+    return np.sqrt(step.coarse * np.sqrt(step.lasting.clip(0)))
+
+
+def _row(before: Changes, step: Changes, after: Changes) -> tuple[float, float, float]:
+    """The unrest and the contrast of a frame, and its largest change. Bars and other flat cells have no weight."""
+    contrasts = contrast(step)
+    weights = contrasts * np.minimum(before.match, after.match).clip(0) ** SHAPE_EXPONENT + _TINY
+    jumped = np.sqrt(np.average(jump(before, step, after) ** 2, weights=weights))  # which strikes the eye even if it is small
+    return (
+        np.hypot(_typical(unrest(before, step, after), weights), jumped),
+        _typical(contrasts, weights),
+        float(step.difference.max()),
+    )
+
+
+def _typical(values: np.ndarray, weights: np.ndarray) -> float:
+    """The power mean of exponent 1/2, in which what is everywhere outweighs what is large in a few cells."""
+    return float(np.average(np.sqrt(values), weights=weights) ** 2)
+
+
+def _running_sum(values: np.ndarray) -> np.ndarray:
+    return np.convolve(values, np.ones(LINGERING_STEPS), mode="same")

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import itertools
+import re
 from fractions import Fraction
 from pathlib import Path
 
@@ -16,6 +17,7 @@ from vidgen.deflickering.exposure import measure_exposure
 from vidgen.deflickering.filtering import steadied
 from vidgen.media.color import Color
 from vidgen.media.frames import Frame, open_sink, open_source
+from vidgen.metrics.changes import ChangeTracker
 
 HEIGHT, WIDTH, NUM_FRAMES, STEP = 48, 80, 10, 2
 
@@ -78,6 +80,38 @@ def test_texture_that_is_drawn_anew_in_every_frame_becomes_steady_and_stays_shar
     given, result = [frame.pixels for frame in frames], steady(frames)
     assert flicker(result) < flicker(given) / 3
     assert sharpness(result) > 0.85 * sharpness(given)
+
+
+def test_a_part_that_boils_becomes_steady_and_the_rest_stays() -> None:
+    rng = np.random.default_rng(3)
+    clean = [np.vstack(parts) for parts in zip(*map(pan, range(3)), strict=True)]
+    strokes = [cv2.GaussianBlur(rng.normal(0, 40, (HEIGHT, WIDTH, 1)).astype(np.float32), (0, 0), 1.2) for _ in clean]
+    frames = as_frames(
+        [np.vstack([each[:HEIGHT] + stroke[..., None], each[HEIGHT:]]) for each, stroke in zip(clean, strokes, strict=True)]
+    )
+    exposure = measure_exposure([frame.pixels for frame in frames])
+    given = np.stack([frame.pixels for frame in frames])
+    result = np.stack([frame.pixels for frame in steadied(frames, exposure, boiling=range(NUM_FRAMES))])
+    assert flicker(list(result[:, :HEIGHT])) < flicker(list(given[:, :HEIGHT])) / 3
+    assert sharpness(list(result[:, :HEIGHT])) > 0.9 * sharpness(list(given[:, :HEIGHT]))
+    assert np.abs(result[:, -HEIGHT:].astype(int) - given[:, -HEIGHT:]).mean() < 0.5
+
+
+@pytest.mark.long
+def test_the_command_halves_real_boiling_and_says_the_score_before_and_after(data_root: Path, tmp_path: Path, capsys) -> None:
+    clip, out = data_root / "steadiness/pairs/medm_sde/flicker.mp4", tmp_path / "out.mp4"
+    assert cli.main(["deflicker", str(clip), "-o", str(out), "--threads", "1"]) == 0
+    before, after = map(int, re.findall(r"\nsteadiness (\d+) before, (\d+) after", capsys.readouterr().out)[0])
+    assert after > before + 20
+    videos = [[frame.pixels for frame in open_source(path)] for path in (clip, out)]
+    given, result = map(boiling_levels, videos)
+    assert result[given > 2.5].mean() < given[given > 2.5].mean() / 2
+    assert sharpness(videos[1]) > 0.9 * sharpness(videos[0])
+
+
+def boiling_levels(frames: list[np.ndarray]) -> np.ndarray:
+    tracker = ChangeTracker(frames[0].shape)
+    return np.sqrt(np.median([tracker.step(frame).transient for frame in frames][2:], axis=0).clip(0))
 
 
 def test_a_steady_clip_stays_as_it_is() -> None:

@@ -4,10 +4,15 @@ from __future__ import annotations
 
 import time
 from collections.abc import Mapping
-from typing import Any
+from fractions import Fraction
+from typing import TYPE_CHECKING, Any
 
 from vidgen import durable
-from vidgen.tasks import ClipTask, Cut, ImageRate, Open, Share, VideoQuality
+from vidgen.tasks import ClipTask, Cut, ImageRate, Open, Share, Threads, VideoQuality
+
+if TYPE_CHECKING:
+    from vidgen.evaluation.report import Finding
+    from vidgen.media.frames import FrameSource
 
 
 class Deflicker(Cut, ClipTask):
@@ -24,6 +29,7 @@ class Deflicker(Cut, ClipTask):
     """How much of the flicker to remove."""
     quality: VideoQuality = "good"
     fps: ImageRate = None
+    threads: Threads = None
 
     def placed(self) -> Deflicker:
         """Set the default output, next to the clip."""
@@ -38,23 +44,46 @@ class Deflicker(Cut, ClipTask):
         return [output_place(self.output)]
 
     def to_text(self, result: Mapping[str, Any]) -> str | None:
-        """The video."""
+        """The video, and how steady it was and is."""
         from vidgen.commands.answers import written_video
 
-        return written_video(result)
+        video = written_video(result)
+        if video is None:
+            return None
+        before, after = ("-" if points is None else f"{points:.0f}" for points in result["steadiness"].values())
+        left = f"; still found: {', '.join(result['left'])}" if result["left"] else ""
+        return f"{video}\nsteadiness {before} before, {after} after{left}"
 
     def run(self, claim: durable.Claim) -> dict[str, Any]:
         """Deflicker the clip."""
         from vidgen.deflickering.clips import deflicker
+        from vidgen.evaluation.inspection import inspect_video
         from vidgen.media.frames import folder_rate, open_source
+        from vidgen.system import cpus
 
+        cpus.limit(self.threads)
         started = time.monotonic()
         source = open_source(self.clip, start=self.start, end=self.end, frame_rate=folder_rate(self.fps))
-        exposure = deflicker(source, self.output, strength=self.strength, quality=self.quality, claim=claim)
+        before, findings = inspect_video(source)
+        boiling = {frame for finding in findings if finding.kind == "boiling" for frame in _frames_of(finding, source)}
+        exposure = deflicker(source, self.output, strength=self.strength, boiling=boiling, quality=self.quality, claim=claim)
+        after, left = inspect_video(open_source(self.output, frame_rate=source.frame_rate))
         return {
             "output": self.output,
             "frames": len(exposure.scenes),
             "size": list(source.size),
             "scenes": exposure.scenes[-1] + 1,
+            "steadiness": {"before": _rounded(before.value), "after": _rounded(after.value)},
+            "left": list(dict.fromkeys(finding.title for finding in left)),
             "seconds": round(time.monotonic() - started, 1),
         }
+
+
+def _frames_of(finding: Finding, source: FrameSource) -> range:
+    """Those of a finding, with the ones before and after, against which it was measured."""
+    first, stop = (source.index_at(Fraction(seconds)) for seconds in (finding.start, finding.end))
+    return range(first - 1, stop + 2)
+
+
+def _rounded(steadiness: float | None) -> float | None:
+    return None if steadiness is None else round(steadiness, 1)

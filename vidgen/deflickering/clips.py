@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Container, Iterator
 from pathlib import Path
 from typing import Any
 
@@ -15,8 +15,13 @@ from vidgen.errors import InputError
 from vidgen.media.frames import FrameSource, write_native
 
 
-def deflicker(source: FrameSource, out: str | Path, *, strength: float = 1.0, **options: Any) -> Exposure:
+def deflicker(
+    source: FrameSource, out: str | Path, *, strength: float = 1.0, boiling: Container[int] = (), **options: Any
+) -> Exposure:
     """Write a clip without its flicker, and return what was measured; `options` are those of `open_sink`.
+
+    Args:
+        strength, boiling: see `steadied`.
 
     Raises:
         InputError: there is one frame only.
@@ -32,6 +37,6 @@ def deflicker(source: FrameSource, out: str | Path, *, strength: float = 1.0, **
     exposure = measure_exposure(colors())
     if len(exposure.scenes) < 2:
         raise InputError(f"{source.name}: holds one frame; flicker shows from one frame to the next")
-    frames = progress.follow(steadied(native, exposure, strength), f"deflickering {source.name}", len(exposure.scenes))
+    frames = progress.follow(steadied(native, exposure, strength, boiling), f"deflickering {source.name}", len(exposure.scenes))
     write_native(source, frames, out, has_alpha=has_alpha, **options)
     return exposure

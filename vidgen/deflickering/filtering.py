@@ -3,12 +3,15 @@
 Each frame first gets the brightness of its scene. Then, light and color become the mean of the surrounding frames, each warped to
 match the frame. Fine detail does not change, unless it differs in every frame, for instance after a filter or a network for single
 images. Then it is averaged as well, and sharpened to its original level.
+
+Where only a part of a frame boils, that part is found by its neighbors in time: both differ from it in the same way. Something that
+comes into view, or is covered, differs from one of them only, and so leaves no ghost.
 """
 
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Container, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 
 import cv2
@@ -34,6 +37,14 @@ _STEADY_DETAIL, _REDRAWN_DETAIL = 2.5, 5.0
 frame."""
 
 _FINE, _MOST_SHARPENING = 1.5, 1.5
+_PART_SHARE = 1 / 24
+"""Of the height: the blur over which boiling and sharpness are measured."""
+_CALM_LEVELS, _BOILING_LEVELS = 1.0, 2.5
+"""Of detail that lasts one frame: from which a part of a frame that boils is averaged a little, and in full."""
+_BOILING_TOLERANCE = 4.0
+"""Times those levels, by which a neighbor may differ and still show the same thing."""
+_BOILING_LENIENCE = 4.0
+"""Times the usual tolerance, which the flow's check gains where texture boils, since that disturbs the search."""
 
 
 @dataclass
@@ -44,18 +55,20 @@ class _Tracked:
     pixels: np.ndarray
     scene: int
     is_outlier: bool
+    boils: bool
     small: np.ndarray
     correction: np.ndarray
     structure: np.ndarray
     motions: dict[int, FlowField] = field(default_factory=dict)
 
 
-def steadied(frames: Iterable[Frame], exposure: Exposure, strength: float = 1.0) -> Iterator[Frame]:
+def steadied(frames: Iterable[Frame], exposure: Exposure, strength: float = 1.0, boiling: Container[int] = ()) -> Iterator[Frame]:
     """The frames of a clip, native pixels, without their flicker.
 
     Args:
         exposure: measured on the same frames.
         strength: 0..1, share of the flicker to remove.
+        boiling: frames in which some texture is known to boil. Snow and spray last one frame too, so this is not guessed.
     """
     waiting: deque[Frame] = deque()
 
@@ -65,7 +78,7 @@ def steadied(frames: Iterable[Frame], exposure: Exposure, strength: float = 1.0)
             colors = np.ascontiguousarray(frame.pixels[..., :3])
             yield colors, _toned(colors, tone, strength)
 
-    for _, colors in keep_overlays(_averaged(keep_overlays(exposed()), exposure, strength)):
+    for _, colors in keep_overlays(_averaged(keep_overlays(exposed()), exposure, strength, boiling)):
         frame = waiting.popleft()
         yield replace(frame, pixels=np.dstack([colors, frame.pixels[..., 3:]]))
 
@@ -76,7 +89,7 @@ def _toned(colors: np.ndarray, tone: Tone, strength: float) -> np.ndarray:
 
 
 def _averaged(
-    pairs: Iterable[tuple[np.ndarray, np.ndarray]], exposure: Exposure, strength: float
+    pairs: Iterable[tuple[np.ndarray, np.ndarray]], exposure: Exposure, strength: float, boiling: Container[int]
 ) -> Iterator[tuple[np.ndarray, np.ndarray]]:
     """Original and corrected frames, the latter averaged along the motion."""
     window: deque[_Tracked] = deque(maxlen=2 * REACH + 1)
@@ -84,7 +97,8 @@ def _averaged(
     for num_read, ((original, pixels), scene) in enumerate(zip(pairs, exposure.scenes, strict=False), 1):
         small, is_outlier = reduced(pixels, HEIGHT), num_read - 1 in exposure.outliers
         correction = cv2.subtract(small, reduced(original, HEIGHT), dtype=cv2.CV_32F)
-        now = _Tracked(original, pixels, scene, is_outlier, small.astype(np.float32), correction, structure(to_uint8(small)))
+        boils = num_read - 1 in boiling
+        now = _Tracked(original, pixels, scene, is_outlier, boils, small.astype(np.float32), correction, structure(to_uint8(small)))
         for distance, before in enumerate(list(window)[: -REACH - 1 : -1], 1):
             if before.scene == scene and not (is_outlier or before.is_outlier):
                 now.motions[-distance], before.motions[distance] = flow_both_ways(now.structure, before.structure)
@@ -102,17 +116,20 @@ def _steady(window: Sequence[_Tracked], place: int, strength: float) -> tuple[np
     total, change = np.ones(now.small.shape[:2], np.float32), np.zeros_like(now.small)
     weights, redrawn, pumping = {}, [], np.zeros_like(change)
     caused, energy = np.zeros_like(total), np.zeros_like(total)
-    lopsided = abs(sum(now.motions)) / sum(map(abs, now.motions))
+    differences = _differences(window, place)
+    details = {distance: wrong - blurred(wrong, _AREA) for distance, wrong in differences.items()}
+    boiling = _boiling_levels(details) if now.boils else np.zeros_like(total)
+    boiling_share = ((boiling - _CALM_LEVELS) / (_BOILING_LEVELS - _CALM_LEVELS)).clip(0, 1)
     for distance, motion in now.motions.items():
-        wrong = warp(window[place + distance].small, motion.flow) - now.small
-        # At the start or end of a scene, all neighbors are on one side; in a fade, all of them are lighter, or all are darker.
-        wrong -= (lopsided * np.median(wrong[::4, ::4], (0, 1))).astype(np.float32)
-        fine = blurred(np.abs(wrong - blurred(wrong, _AREA)).mean(2), 1.0)
+        wrong = differences[distance]
+        fine = blurred(np.abs(details[distance]).mean(2), 1.0)
         seen = motion.confidence > 0.5
         usual = float(np.median(fine[seen])) if seen.any() else 0.0
         redrawn.append(usual)
         # Pixels that differ more than the rest show something else, and would leave a ghost.
-        weight = motion.confidence * np.exp(-np.square(fine / max(_LEAST_TOLERANCE, _TOLERANCE * usual)))
+        tolerance = np.maximum(max(_LEAST_TOLERANCE, _TOLERANCE * usual), _BOILING_TOLERANCE * boiling)
+        trust = motion.confidence ** (1 / (1 + _BOILING_LENIENCE * boiling_share))
+        weight = trust * np.exp(-np.square(fine / tolerance))
         weights[distance] = weight
         total += weight
         change += weight[..., None] * wrong
@@ -129,13 +146,36 @@ def _steady(window: Sequence[_Tracked], place: int, strength: float) -> tuple[np
     areas = blurred(change * (confidence / total)[..., None], _AREA) / (blurred(confidence, _AREA) + 0.02)[..., None]
     height, width = now.pixels.shape[:2]
     result = now.pixels + cv2.resize(strength * areas - needless * now.correction, (width, height))
-    share = (float(np.median(redrawn)) - _STEADY_DETAIL) / (_REDRAWN_DETAIL - _STEADY_DETAIL)
-    if share > 0:
+    frame_share = (float(np.median(redrawn)) - _STEADY_DETAIL) / (_REDRAWN_DETAIL - _STEADY_DETAIL)
+    share = np.maximum(boiling_share, min(1.0, frame_share))
+    if share.any():
         others = {distance: window[place + distance].pixels for distance in weights}
-        shares = {distance: weight / total for distance, weight in weights.items()}
-        result += strength * min(1.0, share) * _detail_change(now, others, shares)
+        shares = {distance: share * weight / total for distance, weight in weights.items()}
+        result += strength * _detail_change(now, others, shares)
         result = _as_sharp(result, now.pixels)
     return now.original, to_uint8(result) if now.pixels.dtype == np.uint8 else result
+
+
+def _differences(window: Sequence[_Tracked], place: int) -> dict[int, np.ndarray]:
+    """By distance: each neighbor of a frame, warped to match it, minus the frame."""
+    now = window[place]
+    # At the start or end of a scene, all neighbors are on one side; in a fade, all of them are lighter, or all are darker.
+    lopsided = abs(sum(now.motions)) / sum(map(abs, now.motions))
+    differences = {}
+    for distance, motion in now.motions.items():
+        wrong = warp(window[place + distance].small, motion.flow) - now.small
+        differences[distance] = wrong - (lopsided * np.median(wrong[::4, ::4], (0, 1))).astype(np.float32)
+    return differences
+
+
+def _boiling_levels(details: dict[int, np.ndarray]) -> np.ndarray:
+    """The typical size [h,w] of the detail that only this frame has, given how that of each neighbor differs [h,w,3].
+
+    It is what the two nearest neighbors agree on. The mean of roots keeps one small, fast thing from counting as an area.
+    """
+    first, second, *_ = [details[distance] for distance in sorted(details, key=abs)] * 2
+    agreed = np.sqrt(blurred((first * second).mean(2), 2.0).clip(0))
+    return blurred(np.sqrt(agreed), _PART_SHARE * len(agreed)) ** 2
 
 
 def _detail_change(now: _Tracked, others: dict[int, np.ndarray], shares: dict[int, np.ndarray]) -> np.ndarray:
@@ -153,10 +193,12 @@ def _detail_change(now: _Tracked, others: dict[int, np.ndarray], shares: dict[in
 
 
 def _as_sharp(result: np.ndarray, own: np.ndarray) -> np.ndarray:
-    """Restore the amount of fine detail of the frame itself, since averaging loses some of it."""
+    """Restore the amount of fine detail of each part of the frame, since averaging loses some of it."""
     fine = result - blurred(result, _FINE)
-    had, has, adds = (float(np.abs(_detail(each)).mean()) for each in (own.astype(np.float32), result, fine))
-    sharper: np.ndarray = result + min(_MOST_SHARPENING, max(0.0, had - has) / max(adds, 1e-3)) * fine
+    details = (reduced(np.abs(_detail(each)), HEIGHT // 4) for each in (own.astype(np.float32), result, fine))
+    had, has, adds = (blurred(detail, _PART_SHARE * len(detail)) for detail in details)
+    gain = ((had - has) / adds.clip(1e-3)).clip(0, _MOST_SHARPENING)
+    sharper: np.ndarray = result + cv2.resize(gain, own.shape[1::-1])[..., None] * fine
     return sharper
 
 

@@ -1,16 +1,19 @@
-"""Apply known faults to real clips, and count how often `vidgen evaluate` names them; prints the tables of docs/sensitivity.md.
+"""Count how often `vidgen evaluate` is right; prints the tables of docs/sensitivity.md.
 
     python tools/sensitivity.py DATA
+    python tools/sensitivity.py DATA --table pairs --table ordinary
     python tools/sensitivity.py CLIP... -o tables.md
 
-DATA holds the clips that `HALVES` lists. Each damaged clip goes through H.264.
+DATA holds the clips that `HALVES` and `FRESH` list, steadiness/pairs/NAME/{flicker,steady}.mp4 and steadiness/clean/NAME.mp4.
+Other clips only get known faults. Each changed clip goes through H.264.
 """
 
 from __future__ import annotations
 
+import functools
+import sys
 import tempfile
-from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from itertools import islice
 from pathlib import Path
 from typing import Any
@@ -18,19 +21,18 @@ from typing import Any
 import av
 import click
 import numpy as np
-from corrupt import FAULTS, HARMLESS, Fault, Frames, morph
+from corrupt import CHEATS, CONVERSIONS, FAULTS, HARMLESS, Fault, Frames, morph
 from rich.console import Console
 from rich.progress import track
 
 from vidgen import durable
 from vidgen.errors import InputError, VidgenError
-from vidgen.evaluation import evaluate
-from vidgen.media.frames import open_source
+from vidgen.evaluation import Report, evaluate
+from vidgen.evaluation.standings import MIN_DIFFERENCE
+from vidgen.media.frames import list_sources, open_source
 from vidgen.pages.players import even_size, fit
 
 RATE = 24
-NUM_DAMAGED = 8
-"""The first clips get faults; the others are only checked as they are."""
 HALVES = {
     "development": [
         *(f"davis/{name}/clip.mp4" for name in ("bmx-trees", "car-shadow", "dog", "horsejump-high", "kite-surf")),
@@ -44,6 +46,11 @@ HALVES = {
         "video/cockatoo/clip.mp4",
     ],
 }
+FRESH = ["video/cars.mp4", "roads/town"]
+"""Ordinary footage that chose no setting; the beginning of every third clip is measured."""
+TIMING = {"frozen", "repeated_frames", "dropped_frames"}
+"""Faults that many ordinary clips really have."""
+TABLES = ("pairs", "ordinary", "cheats", "faults", "harmless")
 
 
 @click.command(help=__doc__)
@@ -51,59 +58,159 @@ HALVES = {
 @click.option("-o", "--output", type=click.Path(path_type=Path), help="Also write the tables to this Markdown file.")
 @click.option("--frames", type=click.IntRange(2), default=36, show_default=True, help="Frames of each clip that get faults.")
 @click.option("--height", default=288, show_default=True, help="They are reduced to this height first.")
+@click.option("--damaged", type=click.IntRange(1), default=8, show_default=True, help="The first so many clips get faults.")
 @click.option("--half", type=click.Choice(list(HALVES)), default="test", help="Which clips of DATA to use.")
 @click.option("--identity", is_flag=True, help="Also check the identity of the subject, with DINOv2.")
-def main(clips: tuple[Path, ...], output: Path | None, frames: int, height: int, half: str, identity: bool) -> None:
+@click.option("--table", "tables", type=click.Choice(TABLES), multiple=True, default=TABLES, help="Only this one; repeatable.")
+def main(
+    clips: tuple[Path, ...],
+    output: Path | None,
+    frames: int,
+    height: int,
+    damaged: int,
+    half: str,
+    identity: bool,
+    tables: tuple[str, ...],
+) -> None:
     """Print the tables; what was missed or wrongly found goes to stderr."""
-    paths = [clips[0] / path for path in HALVES[half]] if (clips[0] / "davis").is_dir() else list(clips)
+    data = clips[0]
+    paths = [data / path for path in HALVES[half]] if (data / "davis").is_dir() else list(clips)
+
+    @functools.cache
+    def beginnings() -> dict[str, Frames]:
+        return {str(path): _beginning(path, frames, height) for path in paths[:damaged]}
+
+    makers = {
+        "faults": lambda: _fault_table(beginnings(), identity),
+        "harmless": lambda: _harmless_table(paths, beginnings(), identity),
+    }
+    if (data / "steadiness").is_dir():
+        pairs = sorted((data / "steadiness/pairs").iterdir())
+        makers["pairs"] = lambda: _pair_table(pairs)
+        makers["ordinary"] = lambda: _ordinary_table(data, frames)
+        makers["cheats"] = lambda: _cheat_table([pair / "flicker.mp4" for pair in pairs], frames, height)
     try:
-        text = "\n".join(_tables(paths, {str(path): _beginning(path, frames, height) for path in paths[:NUM_DAMAGED]}, identity))
-        print(text)
+        lines = []
+        for name in filter(makers.__contains__, tables):
+            for line in makers[name]():
+                print(line, flush=True)
+                lines.append(line)
         if output is not None:
-            durable.write_text(output, text + "\n")
+            durable.write_text(output, "\n".join(lines) + "\n")
     except VidgenError as error:
         raise click.ClickException(str(error)) from error
 
 
-def _tables(paths: list[Path], clips: dict[str, Frames], identity: bool) -> Iterator[str]:
-    yield "| applied | strengths | finding | slight | plain | strong | with another finding |\n" + "|---" * 7 + "|"
-    for fault in track(FAULTS, "applying faults", console=Console(stderr=True)):
+# -- real videos ------------------------------------------------------------------------------------------------------------------
+
+
+def _pair_table(pairs: Sequence[Path]) -> Iterator[str]:
+    """The steadiness of both videos of each pair, and whether it and two plain scores put the steady one first."""
+    yield _heading("pair", "held out", "flickering", "steady", "found", "steadiness", "warping error", "frame difference")
+    totals = np.zeros(4, int)
+    for index, pair in enumerate(pairs):
+        videos = pair / "flicker.mp4", pair / "steady.mp4"
+        flicker, steady = map(_inspected, videos)
+        plain_flicker, plain_steady = map(_plain_scores, videos)
+        is_ordered = None not in (flicker.steadiness, steady.steadiness) and steady.steadiness > flicker.steadiness
+        right = [bool(_kinds(flicker) - TIMING), is_ordered, *np.less(plain_steady, plain_flicker)]
+        totals += right
+        click.echo(f"{pair.name}: {flicker.list_findings()} | {steady.list_findings()}", err=True)
+        yield _line(pair.name, _yes(index % 3 == 1), flicker.steadiness, steady.steadiness, *map(_yes, right))
+    yield _line(f"right, of {len(pairs)}", "", "", "", *totals)
+
+
+def _plain_scores(path: Path) -> tuple[float, float]:
+    """The warping error along the video's own flow (Lai et al., ECCV 2018), and the mean difference of frames."""
+    report = evaluate(path, source=path, metrics="warp_error,frame_diff", eval_height=180, fast=True, cache=None)
+    return report["warp_error@1"], report["frame_diff"]
+
+
+def _ordinary_table(data: Path, num_frames: int) -> Iterator[str]:
+    clean = sorted((data / "steadiness/clean").glob("*.mp4"))
+    fresh = [clip for place in FRESH for clip in list_sources(data / place)][::3]
+    groups = {
+        "development": [path for index, path in enumerate(clean) if index % 3 != 2],
+        "held out": clean[2::3],
+        "fresh": [Path(f"{path}[0:{num_frames}]") for path in fresh],
+    }
+    yield _heading("ordinary clips", "with a finding other than of timing", "severe", "median steadiness", "lowest")
+    for name, paths in groups.items():
+        reports = {path.stem: _inspected(path) for path in paths}
+        wrong = [[each for each in report.findings if each.kind not in TIMING] for report in reports.values()]
+        num_severe = sum(any(each.severity == "severe" for each in findings) for findings in wrong)
+        scores = [report.steadiness for report in reports.values() if report.steadiness is not None]
+        for clip, report in reports.items():
+            click.echo(f"{clip}: {report.steadiness} {report.list_findings()}", err=True)
+        yield _line(name, f"{sum(map(bool, wrong))} of {len(paths)}", num_severe, f"{np.median(scores):.0f}", f"{min(scores):.0f}")
+
+
+def _cheat_table(paths: Sequence[Path], num_frames: int, height: int) -> Iterator[str]:
+    """How the steadiness of flickering videos changes when they are made worse in other ways, or only converted."""
+    clips = {path.parent.name: _read(path, num_frames, height) for path in paths}
+    before = {name: _encoded(clip, 20).steadiness for name, clip in clips.items()}
+    yield _heading("flickering video", "median change", "lowest", "highest", f"raised by {MIN_DIFFERENCE:.0f} or more", "withheld")
+    for change in (*CHEATS, *CONVERSIONS):
+        after = {name: _encoded(change(clip), 20).steadiness for name, clip in clips.items()}
+        gains = {name: round(score - before[name], 1) for name, score in after.items() if None not in (score, before[name])}
+        click.echo(f"{change.__name__}: {gains}", err=True)
+        spread = [f"{gain:+.1f}" for gain in np.quantile(list(gains.values()), [0.5, 0, 1])] if gains else ["-"] * 3
+        yield _line(change.__doc__, *spread, sum(gain >= MIN_DIFFERENCE for gain in gains.values()), len(clips) - len(gains))
+
+
+# -- known faults -----------------------------------------------------------------------------------------------------------------
+
+
+def _fault_table(clips: dict[str, Frames], identity: bool) -> Iterator[str]:
+    yield _heading("applied", "strengths", "finding", "slight", "plain", "strong", "with another finding", "steadiness")
+    for fault in track(FAULTS, "applying faults", console=Console(stderr=True), disable=not sys.stderr.isatty()):
         if fault.apply is not morph or (identity and len(clips) > 1):
-            yield _row(fault, clips)
-    yield "\n| no fault | clips with a finding |\n|---|---|"
-    rows = {"Whole clips as they are": {str(path): _kinds(path, identity=identity) for path in paths}}
+            yield _fault_row(fault, clips)
+
+
+def _harmless_table(paths: list[Path], clips: dict[str, Frames], identity: bool) -> Iterator[str]:
+    yield _heading("no fault", "clips with a finding", "steadiness")
+    rows = {"Whole clips as they are": {str(path): _inspected(path, identity=identity) for path in paths}}
     rows |= {str(change.__doc__): {path: _encoded(change(clip), 28) for path, clip in clips.items()} for change in HARMLESS}
-    for name, found in rows.items():
-        wrong = {path: kinds for path, kinds in found.items() if kinds}
-        yield f"| {name} | {len(wrong)} of {len(found)} |"
+    for name, reports in rows.items():
+        wrong = {path: _kinds(report) for path, report in reports.items() if report.findings}
+        yield _line(name, f"{len(wrong)} of {len(reports)}", _mean_steadiness(list(reports.values())))
         click.echo(f"{name}: {wrong}", err=True)
 
 
-def _row(fault: Fault, clips: dict[str, Frames]) -> str:
-    named: Counter[float] = Counter()
-    num_others = 0
+def _fault_row(fault: Fault, clips: dict[str, Frames]) -> str:
+    reports: dict[float, list[Report]] = {strength: [] for strength in fault.strengths}
     for index, (path, clip) in enumerate(clips.items()):
         others = [list(clips.values())[0 if index else 1]] if fault.apply is morph else []  # these two have a subject
         source = clip if fault.kind == "wrong_motion" else None
         for strength in fault.strengths:
-            kinds = _encoded(fault.apply(clip, *others, strength), 20, source=source, identity=bool(others))
-            named[strength] += fault.kind in kinds
-            num_others += bool(kinds - {fault.kind})
-            if kinds != {fault.kind}:
-                click.echo(f"{fault.apply.__name__} {strength}, {path}: {sorted(kinds)}", err=True)
-    counts = " | ".join(str(named[strength]) for strength in fault.strengths)
-    return f"| {fault.apply.__doc__} | {', '.join(map(str, fault.strengths))} | `{fault.kind}` | {counts} | {num_others} |"
+            report = _encoded(fault.apply(clip, *others, strength), 20, source=source, identity=bool(others))
+            reports[strength].append(report)
+            if _kinds(report) != {fault.kind}:
+                click.echo(f"{fault.apply.__name__} {strength}, {path}: {sorted(_kinds(report))}", err=True)
+    counts = [sum(fault.kind in _kinds(report) for report in column) for column in reports.values()]
+    num_others = sum(bool(_kinds(report) - {fault.kind}) for column in reports.values() for report in column)
+    scores = ", ".join(map(_mean_steadiness, reports.values()))
+    return _line(fault.apply.__doc__, ", ".join(map(str, fault.strengths)), f"`{fault.kind}`", *counts, num_others, scores)
+
+
+# -- what the tables share --------------------------------------------------------------------------------------------------------
 
 
 def _beginning(path: Path, num_frames: int, height: int) -> Frames:
+    frames = _read(path, num_frames, height)
+    if len(frames) < num_frames:
+        raise InputError(f"{path}: has {len(frames)} frames, but {num_frames} are needed")
+    return frames
+
+
+def _read(path: Path, max_frames: int, height: int) -> Frames:
     source = open_source(path)
-    if source.count() < num_frames:
-        raise InputError(f"{path}: has {source.count()} frames, but {num_frames} are needed")
-    return np.stack([fit(frame.pixels, even_size(source.size, height)) for frame in islice(source, num_frames)])
+    return np.stack([fit(frame.pixels, even_size(source.size, height)) for frame in islice(source, max_frames)])
 
 
-def _encoded(frames: Frames, crf: int, **options: Any) -> set[str]:
-    """`_kinds` after compression."""
+def _encoded(frames: Frames, crf: int, **options: Any) -> Report:
+    """`_inspected` after compression."""
     with tempfile.TemporaryDirectory() as folder:
         path = Path(folder) / "clip.mp4"
         with av.open(path, "w") as file:
@@ -111,12 +218,33 @@ def _encoded(frames: Frames, crf: int, **options: Any) -> set[str]:
             stream.height, stream.width = frames.shape[1:3]
             for frame in (*map(av.VideoFrame.from_ndarray, frames), None):
                 file.mux(stream.encode(frame))
-        return _kinds(path, **options)
+        return _inspected(path, **options)
 
 
-def _kinds(path: Path, **options: Any) -> set[str]:
-    """The kinds of the findings, which depend neither on the metrics nor on their height."""
-    return {finding.kind for finding in evaluate(path, metrics="frame_diff", eval_height=32, findings=True, **options).findings}
+def _inspected(path: Path, **options: Any) -> Report:
+    """The steadiness and the findings, which depend neither on the metrics nor on their height."""
+    return evaluate(path, metrics="frame_diff", eval_height=32, findings=True, **options)
+
+
+def _kinds(report: Report) -> set[str]:
+    return {finding.kind for finding in report.findings}
+
+
+def _mean_steadiness(reports: Sequence[Report]) -> str:
+    scores = [report.steadiness for report in reports if report.steadiness is not None]
+    return f"{np.mean(scores):.1f}" if scores else "-"
+
+
+def _heading(*names: str) -> str:
+    return f"\n{_line(*names)}\n{'|---' * len(names)}|"
+
+
+def _line(*cells: object) -> str:
+    return f"| {' | '.join(map(str, cells))} |"
+
+
+def _yes(holds: bool) -> str:
+    return "yes" if holds else "no"
 
 
 if __name__ == "__main__":

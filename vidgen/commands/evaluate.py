@@ -201,11 +201,12 @@ class Evaluate(ClipTask):
             from vidgen.evaluation.report import json_schema
 
             return json_schema()
+        others, options = self._others(), self._options()
         if self.out is None and self._ranks():
-            standings = self._rank()
+            standings = self._rank(others, options)
             self._present(standings.reports, standings.reports)
             return standings
-        report = self._measure()
+        report = self._measure(others, options)
         self._present({self.clip: report, **report.compared}, {Path(self.clip).stem: report, **report.compared})
         if self.out is None:
             return report
@@ -215,11 +216,11 @@ class Evaluate(ClipTask):
 
     def _ranks(self) -> bool:
         """Whether there are several videos, which are not measured together against a reference set or styles."""
-        from vidgen.evaluation.inputs import is_set
+        from vidgen.media.frames import list_sources
 
-        return len(self.clips) > 1 or (self.reference_set is None and self.styles is None and is_set(self.clip))
+        return len(self.clips) > 1 or (self.reference_set is None and self.styles is None and len(list_sources(self.clip)) > 1)
 
-    def _rank(self) -> Standings | ModelComparison:
+    def _rank(self, others: Mapping[str, str], options: Mapping[str, Any]) -> Standings | ModelComparison:
         from vidgen.evaluation.inputs import is_set
         from vidgen.evaluation.standings import compare_models, rank_videos
 
@@ -228,20 +229,19 @@ class Evaluate(ClipTask):
                 raise ConfigError(f"`{name}`: holds several clips, but ranked videos share one", hint="use -o to pair them by name")
         if self.per_frame is not None:
             raise ConfigError("`per_frame`: takes the values of one video", hint="with -o instead, the JSON of each video has them")
-        others = self._others()
         places = [*self.clips, *others.values()]
         if len(places) == 2 and all(map(is_set, places)):
-            comparison = compare_models(*places, **self._options())
-            return replace(comparison, names=(comparison.names[0], *others)) if others else comparison
+            comparison = compare_models(places[0], places[1], **options)
+            return replace(comparison, names=(comparison.names[0], next(iter(others)))) if others else comparison
         if others:
             raise ConfigError("`compare`: needs one video, or one folder on either side", hint="list all videos without `compare`")
-        return rank_videos(places, **self._options())
+        return rank_videos(places, **options)
 
-    def _measure(self) -> Report:
+    def _measure(self, others: Mapping[str, str], options: Mapping[str, Any]) -> Report:
         from vidgen.evaluation.measure import evaluate
         from vidgen.evaluation.report import frames_csv
 
-        report = evaluate(self.clip, compare=self._others(), **self._options())
+        report = evaluate(self.clip, compare=others, **options)
         if self.per_frame is not None:
             durable.write_text(self.per_frame, frames_csv(report.per_frame))
         return report

@@ -18,8 +18,9 @@ from vidgen.errors import InputError
 from vidgen.media import images
 from vidgen.single_image.cinemagraph import head
 from vidgen.single_image.cinemagraph.contents import PhotoContents
-from vidgen.single_image.cinemagraph.depth import Card, DepthLayers, estimate_layers, read_disparity
+from vidgen.single_image.cinemagraph.depth import Card, DepthLayers, estimate_layers, layers_of_map, read_disparity
 from vidgen.single_image.cinemagraph.framing import frame_around
+from vidgen.single_image.cinemagraph.lights import is_like_a_candle
 from vidgen.single_image.cinemagraph.motion import Arrow, PhotoMotion, eddies, estimate_motion, jet
 from vidgen.single_image.cinemagraph.oscillation import Oscillation, traveling
 from vidgen.single_image.cinemagraph.outlining import Outline, Outliner
@@ -209,6 +210,20 @@ def test_a_subject_stands_on_the_ground_which_begins_below_all_else():
     assert not estimate_layers([subject], ground, subject | box((140, 155), (0, 30))).background.any()
 
 
+def test_the_ground_does_not_begin_behind_a_pole(monkeypatch):
+    recognizing(monkeypatch, ground=np.s_[6:])
+    photo = PHOTO // 8 + 100
+    photo[20:110, 50:54] = 0
+    background = vidgen.animate(photo, steering=Steering(camera="pan")).motion.camera.layers.background
+    assert background[:106].max() == 0 < background[120].min()
+
+
+def test_a_depth_map_does_not_bend_what_is_protected():
+    slope = np.tile(np.linspace(0, 1, 240, dtype=np.float32), (160, 1))
+    face = box((50, 100), (100, 140))
+    assert np.ptp(layers_of_map(slope, [], face).background[face]) < 0.01
+
+
 def test_a_depth_map_of_any_size_and_range_moves_near_things_more(tmp_path):
     depth = np.full((80, 120), 1000, np.uint16)
     depth[40:] = 1100
@@ -254,6 +269,15 @@ def test_only_the_bright_warm_part_of_a_fire_is_flame(monkeypatch):
     photo[flame] = (255, 200, 60)
     photo[60:100, 120:130] = (60, 120, 255)
     assert np.array_equal(PhotoContents(photo).regions, flame * RegionKind.FIRE)
+
+
+def test_a_candle_is_told_from_a_round_lamp_and_from_a_slice_of_one():
+    def is_candle(bright, flame):
+        return is_like_a_candle(np.where(bright[..., None], 255, PHOTO // 4), flame)
+
+    slender = box((60, 100), (100, 112))
+    lamp = box((60, 100), (90, 130))
+    assert [is_candle(slender, slender), is_candle(lamp, lamp), is_candle(lamp, slender)] == [True, False, False]
 
 
 def test_a_subject_whose_outline_would_cut_a_person_is_not_cut_out(monkeypatch):

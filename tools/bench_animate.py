@@ -50,7 +50,7 @@ EVERYDAY = {
     "park_bench": "20,22 | 60,52 72,66 | 86,20 97,55 | 90,95 99,100",
     "rain_on_window": "55,40 | 54,42 66,62",
     "schooner": "60,35 | 25,72 80,82",
-    "snow_lamp": "54,30 | 50,36 58,52 | 66,18 92,58",
+    "snow_lamp": "54,30 | 52,28 56,48 | 66,18 92,58",
     "steam_locomotive": "42,12 | 84,30 93,42 | 85,58 92,70",
 }
 """In percent: a point to look at, then boxes that must not bend."""

@@ -36,6 +36,7 @@ _BLUR_LEVELS, _BLUR_REACH_EXTENTS = 14, 0.08
 """A background with less contrast yields to foliage, so far."""
 _POLE_EXTENTS = 0.1
 """No leaf has a straight edge of this length."""
+_UPRIGHT_SLOPE = 0.1
 _POLE_OVERSHOOT = 0.3
 """Of that edge, by which a pole is taken to go on at both ends, where leaves hide it."""
 
@@ -109,8 +110,14 @@ class PhotoContents:
 
     @cached_property
     def is_level(self) -> np.ndarray:
-        """Ground and water."""
-        return self.probability("ground", "lake", "sea", "river") > _SUSPECTED
+        """Ground and water, without the rows that a pole crosses: it would be kinked where the ground begins."""
+        is_level = self.probability("ground", "lake", "sea", "river") > _SUSPECTED
+        on_subjects = grown(np.any([np.zeros(self.size, bool), *self.subjects], 0), self._patch_pixels)
+        for edge in straight_edges(self.photo, _POLE_EXTENTS * self._extent).astype(int).clip(0, np.subtract(self.size[::-1], 1)):
+            columns, rows = edge.T
+            if np.ptp(columns) < _UPRIGHT_SLOPE * np.ptp(rows) and not on_subjects[rows, columns].all():
+                is_level[rows.min() : rows.max()] = False
+        return is_level
 
     @cached_property
     def subjects(self) -> list[np.ndarray]:

@@ -19,7 +19,7 @@ import numpy as np
 from vidgen.errors import InputError
 from vidgen.imaging.areas import rows_of
 from vidgen.imaging.interpolation import interpolated
-from vidgen.imaging.masks import grown
+from vidgen.imaging.masks import components, grown
 from vidgen.media import images, paths
 from vidgen.single_image.cinemagraph.grids import extent, grid_size, smoothed
 from vidgen.single_image.images import Size, resize_mask, size_text
@@ -90,14 +90,17 @@ def estimate_layers(subjects: Sequence[np.ndarray], is_level: np.ndarray, protec
     return DepthLayers(resize_mask(of_rows[:-1, None], grid_size(is_level.shape, CELLS)), _far_to_near(cards))
 
 
-def layers_of_map(disparity: np.ndarray, subjects: Sequence[np.ndarray]) -> DepthLayers:
-    """Layers from a user's disparity, [H,W] in 0..1. Subjects are still cards, at their median."""
+def layers_of_map(disparity: np.ndarray, subjects: Sequence[np.ndarray], protected: np.ndarray) -> DepthLayers:
+    """Layers from a user's disparity, [H,W] in 0..1. Subjects are still cards, and what else is protected is made flat."""
     grid = grid_size(disparity.shape, CELLS)
     cards = [Card(subject, float(np.median(disparity[subject]))) for subject in subjects]
     hidden = grown(np.any([np.zeros(disparity.shape, bool), *subjects], 0), 2 * _EDGE_EXTENTS * extent(disparity.shape))
     background = interpolated(resize_mask(disparity, grid), resize_mask(hidden.astype(np.float32), grid) == 0)
     side = 2 * round(2 * _EDGE_EXTENTS * extent(grid)) + 1
-    return DepthLayers(smoothed(cv2.dilate(background, np.ones((side, side), np.uint8)), _EDGE_EXTENTS), _far_to_near(cards))
+    background = cv2.dilate(background, np.ones((side, side), np.uint8))
+    for part in components(grown(resize_mask((protected & ~hidden).astype(np.float32), grid) > 0, side / 2)):
+        background[part.window][part.mask] = np.median(background[part.window][part.mask])
+    return DepthLayers(smoothed(background, _EDGE_EXTENTS), _far_to_near(cards))
 
 
 def read_disparity(source: Path | str | np.ndarray, size: Size) -> np.ndarray:

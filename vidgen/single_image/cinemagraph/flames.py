@@ -61,7 +61,7 @@ class Flames:
         rise = resize_mask(_height_above_base(mask, tongue_pixels), grid) / tongues
         pixels = strength * tongues * rise.clip(0, 1) ** 1.5
         rows_up = -coordinates(grid)[..., 1] * pixels_per_cell / tongue_pixels
-        eddies = {}
+        eddies: dict[float, np.ndarray] = {}
         for period, (amplitude, count) in _EDDIES.items():
             cells = max(2, tongue_pixels / pixels_per_cell / count / 2)
             columns = np.stack([random_amplitudes((1, grid[1]), cells, random) for _ in _LICK_AXES], 2)

@@ -19,8 +19,8 @@ _MIN_WARMTH = 0.95
 """Red over blue; the core of a flame is white."""
 _CANDLE_ASPECT = 1.5
 """Its least height over its width."""
-_CANDLE_SURROUNDINGS = 0.65
-"""The greatest brightness beside it, over its own."""
+_CANDLE_SURROUNDINGS = 0.8
+"""Of its brightness, below which three quarters of its surroundings must be."""
 _BOLT_EXTENTS, _BOLT_LEVELS = 0.03, 25
 """The greatest width of a bolt, and its least contrast."""
 
@@ -38,9 +38,11 @@ def small_flame_in(photo: np.ndarray, rough: np.ndarray) -> np.ndarray:
 def is_like_a_candle(photo: np.ndarray, flame: np.ndarray) -> bool:
     """Whether it is overexposed, slender, upright and alone, which lamps, their blurs and parts of them are not."""
     height, width = Component.of(flame).mask.shape
+    if height <= _CANDLE_ASPECT * width or flame.all():
+        return False
     inside = np.median(photo[flame][:, :2])
-    beside = np.median(photo[grown(flame, width) & ~flame][:, :2])
-    return height > _CANDLE_ASPECT * width and bool(inside > _CANDLE_LEVELS and beside < _CANDLE_SURROUNDINGS * inside)
+    beside = np.percentile(photo[grown(flame, width) & ~flame][:, :2].mean(1), 75)
+    return bool(inside > _CANDLE_LEVELS and beside < _CANDLE_SURROUNDINGS * inside)
 
 
 def bolts_in(photo: np.ndarray, rough: np.ndarray) -> np.ndarray:
@@ -51,8 +53,10 @@ def bolts_in(photo: np.ndarray, rough: np.ndarray) -> np.ndarray:
 
 
 def _bright_and_warm(photo: np.ndarray, light: np.ndarray, rough: np.ndarray, share: float) -> np.ndarray:
+    peak = np.percentile(light[rough], _PEAK_PERCENTILE)
+    if peak < _MIN_PEAK_LEVELS:
+        return np.zeros_like(rough)
     near = grown(rough, _REACH_EXTENTS * extent(rough.shape))
     around = np.percentile(light[near], _DARK_PERCENTILE)
-    peak = np.percentile(light[rough], _PEAK_PERCENTILE)
-    is_bright = (light >= around + share * (peak - around)) & (peak > _MIN_PEAK_LEVELS)
+    is_bright = light >= around + share * (peak - around)
     return connected_to(rough, near & is_bright & (photo[..., 0] >= _MIN_WARMTH * photo[..., 2]))

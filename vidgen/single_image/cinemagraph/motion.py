@@ -37,7 +37,7 @@ _SPEEDS = {
     RegionKind.RIVER: 2.0,
     RegionKind.FALL: 5.0,
     RegionKind.FOUNTAIN: 7.0,
-    RegionKind.SMOKE: 1.6,
+    RegionKind.SMOKE: 2.2,
     RegionKind.FIRE: 7.0,
     RegionKind.PAINTED: 1.5,
 }

@@ -92,7 +92,7 @@ def _outlines(pointer: Pointer, contents: PhotoContents, scale: np.ndarray) -> l
         outlines = [contents.outliner.at(box=match.box).mask for match in matches if match.score >= _PEER_SCORE * matches[0].score]
         log.info("found %d of %r", len(outlines), pointer.at)
     else:
-        outlines = [contents.outliner.at([(pointer.at * scale).tolist()]).mask]
+        outlines = [contents.outliner.at([np.multiply(pointer.at, scale).tolist()]).mask]
     if not (outlines := [outline for outline in outlines if outline.any()]):
         raise InputError(f"{pointer}: found nothing", hint="`click` on it, or paint it and pass it as `mask`")
     return outlines

@@ -216,14 +216,16 @@ def _wants_camera(steering: Steering, contents: PhotoContents, regions: np.ndarr
 def _layers(contents: PhotoContents | None, size: Size, disparity: np.ndarray | None, frozen: np.ndarray | None) -> DepthLayers:
     """Without DINOv2 nothing is known about people, so the photo stays in one piece, unless the user gives its depth."""
     subjects: list[np.ndarray] = []
+    protected = np.zeros(size, bool)
     try:
         if contents is not None:
             subjects = [subject for subject in contents.subjects if frozen is None or not (subject & frozen).any()]
+            protected = contents.protected
             if disparity is None:
-                return estimate_layers(subjects, contents.is_level, contents.protected)
+                return estimate_layers(subjects, contents.is_level, protected)
     except OfflineError as error:
         log.warning("%s; no subject is cut out", error)
-    return DepthLayers.flat(size) if disparity is None else layers_of_map(disparity, subjects)
+    return DepthLayers.flat(size) if disparity is None else layers_of_map(disparity, subjects, protected)
 
 
 def _path(choice: CameraChoice, layers: DepthLayers) -> CameraPath:

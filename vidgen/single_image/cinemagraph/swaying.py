@@ -102,7 +102,7 @@ class Swaying:
         self._cut_out = matted(photo, plate, mask)[box].copy()
         self._places = coordinates(self._cut_out.shape)
         grid = grid_size(self._cut_out.shape, _CELLS)
-        places = np.add(resize_mask(self._places, grid), (box[1].start, box[0].start))
+        places = resize_mask(coordinates(mask.shape)[box], grid)
         share = ((places @ outward - from_hold.min()) / length).clip(0, 1)
         # At its hold, the photo stays as it is: the fill would erase the pole there.
         is_free = resize_mask(share.astype(np.float32), self._cut_out.shape[:2]) > _TOUCH_SHARE / 2

@@ -11,7 +11,7 @@ import numpy as np
 
 from vidgen.imaging.areas import box_of
 from vidgen.imaging.masks import blurred, distance_to, nearest_filled
-from vidgen.single_image.cinemagraph.grids import coordinates, extent, grid_size, sampled, smoothed
+from vidgen.single_image.cinemagraph.grids import coordinates, doubled, extent, grid_size, sampled, smoothed
 from vidgen.single_image.cinemagraph.motion import LAYERS, PhotoMotion, nearness
 from vidgen.single_image.cinemagraph.regions import RegionKind
 from vidgen.single_image.images import resize_mask
@@ -93,8 +93,7 @@ class FluidLayer:
         hardness = resize_mask(_hardness(photo, mask), mask.shape)[self.box]
         self._alpha = (self.depth / (fade + hardness * (margin - fade))).clip(0, 1)
         self._rest = 1 - self._alpha
-        # Bilinear samples of a doubled texture with four channels are about as sharp as bicubic ones, and several times as fast.
-        self._doubled = cv2.resize(cv2.cvtColor(self.texture, cv2.COLOR_RGB2RGBA), None, fx=2, fy=2, interpolation=cv2.INTER_CUBIC)
+        self._doubled = doubled(self.texture)
         self._places = 2 * coordinates(self.size) + 0.5
 
     def grid(self, side: int) -> tuple[int, int]:

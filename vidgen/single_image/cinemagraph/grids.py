@@ -40,11 +40,22 @@ def gradient(values: np.ndarray) -> np.ndarray:
     return np.dstack(np.gradient(values)[::-1])
 
 
-def sampled(values: np.ndarray, places: np.ndarray, border: int = cv2.BORDER_REFLECT, *, sharp: bool = False) -> np.ndarray:
-    """The values at places (x, y), float32 [h,w,2]. BORDER_REFLECT_101 would hang on a side of one pixel.
+def sampled(values: np.ndarray, places: np.ndarray, border: int = cv2.BORDER_REFLECT) -> np.ndarray:
+    """The values at places (x, y), float32 [h,w,2]. BORDER_REFLECT_101 would hang on a side of one pixel."""
+    return cv2.remap(values, places, None, cv2.INTER_LINEAR, borderMode=border)  # type: ignore[call-overload]
 
-    Args:
-        sharp: bicubic, for detail that moves slowly; bilinear samples of it would pulse between sharp and soft.
+
+def doubled(image: np.ndarray) -> np.ndarray:
+    """An image uint8 [H,W,3 or 4] as [2H,2W,4], in which its pixel p is at 2 p + 0.5.
+
+    Bilinear samples of the image itself would pulse between sharp and soft as it moves. Those of this one are about as sharp as
+    bicubic ones, and several times as fast.
     """
-    interpolation = cv2.INTER_CUBIC if sharp else cv2.INTER_LINEAR
-    return cv2.remap(values, places, None, interpolation, borderMode=border)  # type: ignore[call-overload]
+    rgba = image if image.shape[2] == 4 else cv2.cvtColor(image, cv2.COLOR_RGB2RGBA)
+    return cv2.resize(rgba, None, fx=2, fy=2, interpolation=cv2.INTER_CUBIC)
+
+
+def sampled_sharply(image: np.ndarray, places: np.ndarray, border: int = cv2.BORDER_REFLECT) -> np.ndarray:
+    """`sampled` by way of `doubled`."""
+    rgba = sampled(doubled(image), 2 * places + 0.5, border)
+    return rgba if image.shape[2] == 4 else cv2.cvtColor(rgba, cv2.COLOR_RGBA2RGB)

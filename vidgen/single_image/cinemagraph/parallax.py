@@ -20,10 +20,10 @@ import cv2
 import numpy as np
 
 from vidgen.imaging.areas import box_of
-from vidgen.imaging.masks import Component
+from vidgen.imaging.masks import Component, grown
 from vidgen.single_image.cinemagraph.cutouts import lay_over, matted, plate_behind
 from vidgen.single_image.cinemagraph.depth import DepthLayers
-from vidgen.single_image.cinemagraph.grids import coordinates, extent, sampled
+from vidgen.single_image.cinemagraph.grids import coordinates, doubled, extent, sampled, sampled_sharply
 from vidgen.single_image.images import resize_mask
 
 CameraPath = Literal["push", "pan", "orbit"]
@@ -42,6 +42,8 @@ _NUM_STEPS = 4
 """Of the search for the place in the background that a pixel shows."""
 _NUM_POSES = 24
 """That are tried to find the margin."""
+_CLEAR_PIXELS = 3
+"""Around a card, so that its edge can be interpolated."""
 _EYE_LEVEL = 0.15
 """The camera looks at this share of a subject's height from its top."""
 
@@ -142,7 +144,7 @@ class Parallax:
         """A frame, uint8 [H,W,3], as the camera sees it at a share of the loop."""
         pose = self._pose(time)
         background = cv2.add(frame, self._uncovering, dtype=cv2.CV_8U)
-        result = sampled(background, self._places + resize_mask(self._background_offsets(pose), self._size), sharp=True)
+        result = sampled_sharply(background, self._places + resize_mask(self._background_offsets(pose), self._size))
         for card in self._cards:
             origin, diagonal = pose.source(np.array([(0, 0), (1, 1)]) - self._center, card.disparity) + self._center
             card.draw(result, frame, origin, scale=float(diagonal[0] - origin[0]))
@@ -164,18 +166,19 @@ class _CutOutCard:
 
     def __init__(self, photo: np.ndarray, rgba: np.ndarray, disparity: float) -> None:
         self.disparity = disparity
-        self._alpha = rgba[..., 3].copy()
-        self._unmixing = cv2.subtract(rgba[..., :3], photo, dtype=cv2.CV_16S)
-        rows, columns = box_of(self._alpha > 0) or np.s_[0:1, 0:1]
-        self._corners = np.array([(columns.start - 1, rows.start - 1), (columns.stop + 1, rows.stop + 1)])
+        self._box = box_of(grown(rgba[..., 3] > 0, _CLEAR_PIXELS)) or np.s_[0:1, 0:1]
+        rows, columns = self._box
+        self._corners = np.array([(columns.start, rows.start), (columns.stop, rows.stop)])
+        self._alpha = rgba[self._box][..., 3].copy()
+        self._unmixing = cv2.subtract(rgba[self._box][..., :3], photo[self._box], dtype=cv2.CV_16S)
 
     def draw(self, result: np.ndarray, frame: np.ndarray, origin: np.ndarray, scale: float) -> None:
         """Lay it over a result whose pixel p shows the place origin + scale * p of the frame."""
         (left, top), (right, bottom) = ((self._corners - origin) / scale).round().astype(int).clip(0, result.shape[1::-1])
         if left < right and top < bottom:
-            rgba = cv2.merge([cv2.add(frame, self._unmixing, dtype=cv2.CV_8U), self._alpha])
-            x, y = origin + scale * np.array([left, top])
-            matrix = np.array([[scale, 0, x], [0, scale, y]])
-            flags = cv2.INTER_CUBIC | cv2.WARP_INVERSE_MAP
-            moved = cv2.warpAffine(rgba, matrix, (right - left, bottom - top), flags=flags, borderMode=cv2.BORDER_REPLICATE)
+            texture = doubled(cv2.merge([cv2.add(frame[self._box], self._unmixing, dtype=cv2.CV_8U), self._alpha]))
+            x, y = 2 * (origin + scale * np.array([left, top]) - self._corners[0]) + 0.5
+            matrix = np.array([[2 * scale, 0, x], [0, 2 * scale, y]])
+            flags = cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP
+            moved = cv2.warpAffine(texture, matrix, (right - left, bottom - top), flags=flags, borderMode=cv2.BORDER_REPLICATE)
             lay_over(result[top:bottom, left:right], moved)

@@ -11,7 +11,7 @@ import numpy as np
 from vidgen.imaging.areas import box_of
 from vidgen.imaging.masks import grown
 from vidgen.single_image.cinemagraph.cutouts import lay_over, matted, plate_behind
-from vidgen.single_image.cinemagraph.grids import coordinates, extent, grid_size, sampled
+from vidgen.single_image.cinemagraph.grids import coordinates, extent, grid_size, sampled_sharply
 from vidgen.single_image.cinemagraph.oscillation import Oscillation, random_amplitudes, random_phase, traveling
 from vidgen.single_image.cinemagraph.rigid import straight_edges
 from vidgen.single_image.cinemagraph.wind import Wind, agitation
@@ -128,7 +128,7 @@ class Swaying:
         state = self._waves.at(time) * agitation(gust)
         state[..., :2] += self._lean * gust
         state = resize_mask(state, self._places.shape[:2])
-        moved = sampled(self._cut_out, self._places - state[..., :2], cv2.BORDER_REPLICATE, sharp=True)
+        moved = sampled_sharply(self._cut_out, self._places - state[..., :2], cv2.BORDER_REPLICATE)
         moved[..., :3] = (moved[..., :3] * (1 + state[..., 2:])).clip(0, 255)
         frame[self._box] = cv2.add(frame[self._box], self._uncovering, dtype=cv2.CV_8U)
         lay_over(frame[self._box], moved)

@@ -10,8 +10,8 @@ import cv2
 import numpy as np
 
 from vidgen.imaging.areas import box_of
-from vidgen.imaging.masks import distance_to, feathered
-from vidgen.single_image.cinemagraph.grids import coordinates, extent, grid_size, sampled, smoothed
+from vidgen.imaging.masks import distance_to, feathered, grown
+from vidgen.single_image.cinemagraph.grids import coordinates, extent, grid_size, sampled_sharply, smoothed
 from vidgen.single_image.cinemagraph.oscillation import Oscillation, random_amplitudes, random_phase, traveling
 from vidgen.single_image.cinemagraph.regions import RegionKind
 from vidgen.single_image.images import resize_mask
@@ -93,9 +93,9 @@ class Foliage:
         self._gusts = wind.gusts(np.arange(grid[1]) / cells_per_extent)
         self._size = regions.shape[0], regions.shape[1]
         moves = (resize_mask(reach, self._size) > 0) & ~is_held
-        self._box = box_of(moves) or np.s_[:, :]
+        self._box = box_of(grown(moves, _YIELD_EXTENTS * pixels_per_extent)) or np.s_[:, :]
         self._moves = moves[self._box].astype(np.uint8)
-        self._places = coordinates(self._size)[self._box].copy()
+        self._places = coordinates(self._moves.shape)
 
     def displacement(self, time: float) -> np.ndarray:
         """Pixels to the right and down at a share of the loop, [h,w,2] on a coarse grid."""
@@ -107,7 +107,7 @@ class Foliage:
     def draw(self, frame: np.ndarray, time: float) -> None:
         """Warp the frame."""
         places = self._places - resize_mask(self.displacement(time), self._size)[self._box]
-        cv2.copyTo(sampled(frame, places, sharp=True), self._moves, frame[self._box])
+        cv2.copyTo(sampled_sharply(frame[self._box], places), self._moves, frame[self._box])
 
 
 def _freedom(is_held: np.ndarray, reach_extents: float) -> np.ndarray:

@@ -18,6 +18,7 @@ from vidgen.errors import InputError
 from vidgen.media import images
 from vidgen.single_image.cinemagraph import head
 from vidgen.single_image.cinemagraph.contents import PhotoContents
+from vidgen.single_image.cinemagraph.cutouts import plate_behind
 from vidgen.single_image.cinemagraph.depth import Card, DepthLayers, estimate_layers, layers_of_map, read_disparity
 from vidgen.single_image.cinemagraph.framing import frame_around
 from vidgen.single_image.cinemagraph.lights import is_like_a_candle
@@ -242,6 +243,19 @@ def test_without_any_network_the_photo_moves_in_one_piece(caplog):
     assert animation.motion.description == "the camera pushes in"
     assert "only the camera moves" in caplog.text
     assert unlikeness(frames[0], frames[4], np.s_[50:110, 80:160]) < 2 < np.abs(frames[4].astype(int) - frames[0]).mean()
+
+
+def test_a_black_photo_is_said_to_show_no_motion(caplog):
+    assert vidgen.animate(np.zeros_like(PHOTO)).motion.description == "the camera pushes in"
+    assert "is of one color" in caplog.text
+
+
+def test_planks_go_on_straight_behind_a_round_subject():
+    planks = np.tile(PHOTO[:1], (160, 1, 1))
+    disk = cv2.circle(NOTHING.astype(np.uint8), (120, 80), 50, 1, cv2.FILLED) > 0
+    plate = plate_behind(np.where(disk[..., None], np.uint8(RED), planks), disk)
+    assert np.array_equal(plate[25:36, 116:125], planks[25:36, 116:125])
+    assert np.ptp(plate, axis=2).max() == 0
 
 
 def test_the_camera_moves_only_if_nothing_else_visibly_does(monkeypatch):

@@ -96,6 +96,8 @@ class PhotoContents:
     @cached_property
     def regions(self) -> np.ndarray:
         """The `RegionKind` of each pixel, uint8 [H,W]."""
+        if (self.photo == self.photo[0, 0]).all():  # the head would take it for sky
+            return np.zeros(self.size, np.uint8)
         regions = refined(self._recognized, self.photo)
         if (bolts := self._bolts()).any():
             regions[np.isin(regions, (RegionKind.SKY, RegionKind.SMOKE))] = RegionKind.STILL  # bolts do not drift
@@ -125,7 +127,10 @@ class PhotoContents:
         outlines = self._outlines(["being", "thing"], _MIN_SUBJECT_AREA)
         together = components(np.any([np.zeros(self.size, bool), *outlines], 0), round(_MIN_SUBJECT_AREA * self._area))
         subjects = [part.in_frame(self.size) for part in together]
-        return [subject for subject in subjects if not self._cuts_protected(subject)]
+        subjects = [subject for subject in subjects if not self._cuts_protected(subject)]
+        is_being = self.probability("being") > _LIKELY
+        misses_the_people = self.is_portrait and sum((subject & is_being).sum() for subject in subjects) < is_being.sum() / 2
+        return [] if misses_the_people else subjects
 
     @property
     def is_portrait(self) -> bool:

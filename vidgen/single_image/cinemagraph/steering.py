@@ -147,7 +147,7 @@ def steered_motion(
     camera = None
     if _wants_camera(steering, contents, motion.regions):
         layers = _layers(contents if is_recognized else None, photo.size, disparity, frozen)
-        camera = CameraMove(_path(steering.camera, layers), layers)
+        camera = CameraMove(_path(steering.camera, photo.pixels, layers), layers)
         if not contrast(photo.pixels).any():
             log.warning("%s: is of one color, so no motion will show", photo.name)
     if (camera is None and not motion.regions.any()) or (frozen is not None and frozen.all()):
@@ -228,11 +228,14 @@ def _layers(contents: PhotoContents | None, size: Size, disparity: np.ndarray | 
     return DepthLayers.flat(size) if disparity is None else layers_of_map(disparity, subjects, protected)
 
 
-def _path(choice: CameraChoice, layers: DepthLayers) -> CameraPath:
-    """An orbit shows depth best, and a push needs none."""
+def _path(choice: CameraChoice, photo: np.ndarray, layers: DepthLayers) -> CameraPath:
+    """An orbit shows depth best, but needs a subject, and something to see behind it."""
     if choice in ("push", "pan", "orbit"):
         return choice
-    return "orbit" if layers.cards else "push"
+    if not layers.cards:
+        return "push"
+    is_background = ~np.any([card.mask for card in layers.cards], 0)
+    return "orbit" if shows_motion(photo, is_background * np.uint8(RegionKind.PAINTED)) else "push"
 
 
 def _with_velocity(

@@ -36,9 +36,10 @@ _BLUR_LEVELS, _BLUR_REACH_EXTENTS = 14, 0.08
 """A background with less contrast yields to foliage, so far."""
 _POLE_EXTENTS = 0.1
 """No leaf has a straight edge of this length."""
-_UPRIGHT_SLOPE = 0.1
 _POLE_OVERSHOOT = 0.3
 """Of that edge, by which a pole is taken to go on at both ends, where leaves hide it."""
+_UPRIGHT_SLOPE = 0.1
+"""Pixels across for each one down; a flatter edge may be a line on the ground."""
 
 _BLAZE_AREA = 0.02
 """Share of the photo from which a fire also has dim, red tongues."""
@@ -48,9 +49,12 @@ _MIN_CLOTH_AREA = 0.002
 _MIN_SUBJECT_AREA, _MAX_SUBJECT_AREA = 0.01, 0.8
 """Shares of the photo. What fills it has no background to move against."""
 _PORTRAIT_AREA = 0.07
+"""Share of the photo that people or animals take in a portrait."""
 _MAX_OUTLINES = 4
+_RING_PATCHES = (1, 1.5)
+"""So far around an outline, the head should no longer see what is inside it."""
 _MAX_CUT_SHARE = 0.08
-"""Of an outline, which may run through people or lettering; so much is the head's own imprecision."""
+"""Of that ring, which may show people or lettering; so much is the head's own imprecision."""
 
 _MOTION_INTEREST, _ACCENT_INTEREST, _THING_INTEREST = 0.05, 2.0, 0.5
 """Of a pixel that moves, of one that catches the eye, and of one of a thing; that of a person is 1."""
@@ -152,9 +156,8 @@ class PhotoContents:
     def _outlines(self, names: Sequence[str], min_area: float) -> list[np.ndarray]:
         """The exact outlines of the largest areas of these classes, as far as SAM is there and agrees with the head."""
         parts = components(self._found(*names), round(min_area * self._area))
-        parts = sorted(
-            (part for part in parts if part.num_pixels < _MAX_SUBJECT_AREA * self._area), key=lambda part: -part.num_pixels
-        )
+        parts = [part for part in parts if part.num_pixels < _MAX_SUBJECT_AREA * self._area]
+        parts.sort(key=lambda part: -part.num_pixels)
         if not parts or not self._has_sam:
             return []
         suspected = self.probability(*names) > _SUSPECTED
@@ -168,8 +171,8 @@ class PhotoContents:
 
     def _cuts_protected(self, subject: np.ndarray) -> bool:
         """Whether a part of a person or a word would stay behind."""
-        distance = distance_to(subject) / (self._patch_pixels)
-        ring = (distance > 1) & (distance < 1.5)
+        distance = distance_to(subject) / self._patch_pixels
+        ring = (distance > _RING_PATCHES[0]) & (distance < _RING_PATCHES[1])
         is_left = self.probability("being", "lettering")[ring] > _LIKELY
         return not ring.any() or bool(is_left.mean() > _MAX_CUT_SHARE)
 

@@ -24,6 +24,8 @@ MAX_OBJECTS = 8
 """More painted objects in a frame than this make a scene: each costs as much time as the head takes for all."""
 _SURROUNDS = 0.6
 """Share of the frame's border that a class holds if it is the background."""
+_BORDER_INSET = 0.01
+"""The border is read this share of the shorter side inside the frame: rough paint often stops just short of the edge."""
 _GAP = 0.04
 """Paint of one class that is nearer than this share of the frame's shorter side is one object."""
 _FRAGMENT = 0.25
@@ -145,4 +147,6 @@ def shows_objects(painted: PaintedFrame, table: LabelTable, background: int) -> 
 
 
 def _border(classes: np.ndarray) -> np.ndarray:
-    return np.concatenate([classes[[0, -1]].ravel(), classes[:, [0, -1]].ravel()])
+    inset = int(_BORDER_INSET * min(classes.shape))
+    lines = [inset, -1 - inset]
+    return np.concatenate([classes[lines].ravel(), classes[:, lines].ravel()])

@@ -175,3 +175,12 @@ def test_what_hangs_on_an_object_goes_with_it_unless_it_is_large(rows, is_remove
     result = Renderer(scene_of(labels, frames)).frame(5, Edit([ObjectEdit((1,), gone=[(0, 12)])]))
     place = np.s_[rows, 75:81]
     assert error(result[place], (empty if is_removed else frames)[5][place]) < 4
+
+
+def test_the_shade_beside_an_object_that_slides_along_itself_goes_with_it():
+    frames, labels, empty = clip(24, pan=0, speed=3)
+    for index, frame in enumerate(frames):
+        beside = np.s_[18:30, 20 + 3 * index : 40 + 3 * index]
+        frame[beside] = 0.7 * frame[beside]
+    result = Renderer(scene_of(labels, frames)).frame(12, Edit([ObjectEdit((1,), gone=[(0, 24)])]))
+    assert error(result[20:30, 56:76], empty[12, 20:30, 56:76]) < 4

@@ -1,9 +1,9 @@
 """One score for how steady a video is, from 0 to 100.
 
-    steadiness = 100 (1 - lost) mean_t 1 / (1 + (u_t / HALF)^2),    u_t = unrest_t / contrast_t
+    steadiness = 100 (1 - lost) mean_t 1 / (1 + (u_t / HALF)^2),    u_t = unrest_t / contrast_t (1 + FAINT_LEVELS / contrast_t)
 
 Unrest is the change along the flow that real things do not make (see `unrest` and `jump`), and contrast is that of the structure
-that lasts. Both are in gray levels, so a darker or flatter video has the same ratio. Blur takes more from the contrast than from
+that lasts. Both are in gray levels, so a darker or flatter video has no better ratio. Blur takes more from the contrast than from
 the unrest. `lost` is the share of the video that shows no new image in time, so that freezing it costs too. Nothing is summed over
 time or pixels, and the unrest compares each step with its neighbors, which leaves out the motion that grows as the rate falls.
 """
@@ -29,6 +29,8 @@ LINGERING_STEPS = 5
 """Over which u^2 is averaged, since a jump disturbs for longer than its one frame."""
 FULL_WEIGHT_QUANTILE = 0.9
 """Steps count by how much they change, up to this quantile, so that still frames dilute nothing."""
+FAINT_LEVELS = NOISE
+"""Compression hides some unrest of a faint video, so u grows by (contrast + these levels) / contrast."""
 MIN_STEPS = 6
 MIN_CONTRAST_LEVELS = 1.0
 """Below it, rounding and compression decide the ratio."""
@@ -57,7 +59,7 @@ class SteadinessMeter:
         weights = np.minimum(changes, np.quantile(changes, FULL_WEIGHT_QUANTILE)) + _TINY
         if np.average(contrasts, weights=weights) < MIN_CONTRAST_LEVELS:
             return Score.missing("it is too dark, flat or blurred")
-        ratios = unrests / (contrasts + _TINY)
+        ratios = unrests * (contrasts + FAINT_LEVELS) / (contrasts**2 + _TINY)
         lingering = _running_sum(weights * ratios**2) / _running_sum(weights)
         calm = np.average(1 / (1 + lingering / HALF**2), weights=weights)
         return Score(float(100 * (1 - lost_share) * calm), len(changes))

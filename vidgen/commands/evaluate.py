@@ -17,7 +17,6 @@ import pydantic
 from vidgen import durable
 from vidgen.deprecation import deprecated
 from vidgen.errors import ConfigError, printable
-from vidgen.system.platforms import quoted
 from vidgen.tasks import (
     ENCODINGS,
     AllowTrim,
@@ -350,15 +349,12 @@ class Evaluate(ClipTask):
 
     def _answer(self, report: Report) -> list[str]:
         """The sentences, the command that mends what can be mended, and the ranking if there are other videos."""
-        from vidgen.evaluation.sentences import answer, standings_of
+        from vidgen.evaluation.sentences import answer, remedy, standings_of
 
         lines = answer(report)
         if lines and report.compared:
-            lines[-1:] = standings_of(report).lines()
-        elif mended := [finding for finding in report.findings if finding.remedy]:
-            titles = " and ".join(dict.fromkeys(finding.title for finding in mended))
-            lines.append(f"To reduce the {titles}: vidgen {mended[0].remedy} {printable(quoted(Path(self.clip)))}")
-        return lines
+            return [*lines[:-1], *standings_of(report).lines()]
+        return [*lines, *remedy(report, self.clip)]
 
     def enforce(self, result: Any) -> None:
         """Fail if a gate was missed or, with --strict, if a metric has no value."""

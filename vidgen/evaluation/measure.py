@@ -164,7 +164,7 @@ def evaluate(
     reference = evaluator.sample_reference_set()
     report = evaluator.measure(result, reference)
     others = {name: evaluator.measure(other, reference) for name, other in (options.compare or {}).items()}
-    faults = [fault for gate in gates if (fault := gate.fault(report.gated_scores()))]
+    faults = [fault for gate in gates if (fault := gate.fault(report.all_scores()))]
     if options.fail_on_findings and report.findings:
         faults.append(f"found {report.list_findings()}")
     elif options.fail_on_findings and not report.is_judged:

@@ -297,11 +297,11 @@ class Report(_Part):
         return self
 
     def __getitem__(self, key: str) -> float | None:
-        return self.metrics[key].value
+        return self.all_scores()[key].value
 
     def get(self, key: str) -> float | None:
         """The value of a score; None if it was not measured."""
-        entry = self.metrics.get(key)
+        entry = self.all_scores().get(key)
         return None if entry is None else entry.value
 
     @property
@@ -341,8 +341,8 @@ class Report(_Part):
         """A copy with paths below `folder` relative to it."""
         return self.model_copy(update={"provenance": self.provenance.with_paths(lambda path: _relative(path, folder))})
 
-    def gated_scores(self) -> dict[str, MetricValue]:
-        """What a `Gate` can name: the metrics, and the steadiness."""
+    def all_scores(self) -> dict[str, MetricValue]:
+        """The metrics, and the steadiness if the video was inspected."""
         if self.inspection is None:
             return self.metrics
         count, reason = self.inspection.num_inspected, self.inspection.withheld
@@ -553,12 +553,11 @@ def frames_csv(columns: Mapping[str, np.ndarray]) -> str:
 
 def scores_csv(reports: Mapping[str, Report]) -> str:
     """One line per video; empty cells for missing scores."""
-    keys = list(dict.fromkeys(key for report in reports.values() for key in report.gated_scores()))
+    keys = list(dict.fromkeys(key for report in reports.values() for key in report.all_scores()))
     buffer = io.StringIO()
     writer = csv.writer(buffer, lineterminator="\n")
     writer.writerow(["video", *keys])
     for name, report in reports.items():
-        scores = report.gated_scores()
-        values = [scores[key].value if key in scores else None for key in keys]
+        values = map(report.get, keys)
         writer.writerow([name, *("" if value is None else repr(value) for value in values)])
     return buffer.getvalue()

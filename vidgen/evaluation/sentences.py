@@ -10,6 +10,7 @@ from vidgen.errors import printable
 from vidgen.evaluation.kinds import KINDS
 from vidgen.evaluation.report import Finding, Inspection, Report
 from vidgen.evaluation.standings import Standings, short_names
+from vidgen.system.platforms import quoted
 
 MAX_LINES = 6
 _PLACES = (("top left", "top", "top right"), ("left", "center", "right"), ("bottom left", "bottom", "bottom right"))
@@ -40,6 +41,13 @@ def answer(report: Report) -> list[str]:
     if unchecked and report.is_judged and not groups:
         lines.append(f"Not checked: {'; '.join(unchecked)}.")
     return [_conclusion(report, inspection), *lines[:room], *closing]
+
+
+def remedy(report: Report, video: str) -> list[str]:
+    """A sentence with the command that mends some of the findings; none if no command does."""
+    mended = [finding for finding in report.findings if finding.remedy]
+    titles = " and ".join(dict.fromkeys(finding.title for finding in mended))
+    return [printable(f"To reduce the {titles}: vidgen {mended[0].remedy} {quoted(Path(video))}")] if mended else []
 
 
 def standings_of(report: Report) -> Standings:

@@ -20,8 +20,8 @@ import vidgen
 from vidgen import durable
 from vidgen.errors import ConfigError, InputError
 from vidgen.evaluation.compare import compare_reports, distance_from_best, is_contest
-from vidgen.evaluation.report import Difference, MetricValue, Provenance, Report
-from vidgen.evaluation.sentences import answer
+from vidgen.evaluation.report import STEADINESS, Difference, MetricValue, Provenance, Report
+from vidgen.evaluation.sentences import answer, remedy
 from vidgen.media import images, paths
 from vidgen.media.frames import FOLDER_FRAME_RATE, Frame, FrameSource, ImageSource, open_source
 from vidgen.metrics.score import METRICS, RENAMED, Score, base_of
@@ -95,7 +95,7 @@ def write_report(
     rank_by = RENAMED.get(rank_by, rank_by)
     if base_of(rank_by) in METRICS and METRICS[base_of(rank_by)].better == "context":
         raise ConfigError(f"`rank_by` {rank_by}: qualifies other scores and does not rank outputs")
-    if scored and not any(rank_by in item.report.metrics for item in scored) and rank_by != DEFAULT_RANK_KEY:
+    if scored and not any(rank_by in item.report.all_scores() for item in scored) and rank_by != DEFAULT_RANK_KEY:
         raise ConfigError(f"`rank_by` {rank_by}: not found in the scores")
     with durable.claim([out], inputs=[item.file for item in scored if item.file], overwrite=overwrite):
         budget = max_megabytes * 1e6 * _SHARE_OF_VIDEOS * 3 / 4 / (len(runs) + bool(scored))
@@ -167,8 +167,9 @@ class _Measured:
     @staticmethod
     def of(scored: Sequence[ScoredVideo], notes: list[str], rank_by: str, allow_paths: Sequence[Path]) -> _Measured:
         differences = _differences(scored)
-        if not any(rank_by in item.report.metrics for item in scored):
-            rank_by = next(iter(key for item in scored for key in item.report.metrics), rank_by)
+        if not any(rank_by in item.report.all_scores() for item in scored):
+            has_steadiness = all(item.report.steadiness is not None for item in scored)
+            rank_by = STEADINESS if has_steadiness else next(iter(key for item in scored for key in item.report.metrics), rank_by)
         if not differences:
             scored = sorted(scored, key=lambda item: _rank_key(item, rank_by))
         return _Measured(list(scored), differences, rank_by, notes, allow_paths)
@@ -196,7 +197,11 @@ class _Measured:
 
     def _card(self, item: ScoredVideo) -> dict[str, Any]:
         lines = answer(item.report) or ["Only scores were measured; faults were not looked for."]
-        return {"name": item.name, "answer": lines, "report": item.report}
+        return {
+            "name": item.name,
+            "answer": [*lines, *remedy(item.report, Path(item.provenance.output).name)],
+            "report": item.report,
+        }
 
     def _ranking(self) -> list[dict[str, Any]]:
         best = self.scored[0]
@@ -397,7 +402,7 @@ def _differences(scored: Sequence[ScoredVideo]) -> list[str]:
 
 
 def _rank_key(item: ScoredVideo, key: str) -> tuple[bool, bool, float]:
-    entry = item.report.metrics.get(key, _NOT_MEASURED)
+    entry = item.report.all_scores().get(key, _NOT_MEASURED)
     distance = math.inf if entry.value is None else distance_from_best(entry.value, entry.better)
     return not item.report.verdict.rankable, entry.value is None, distance
 

@@ -78,3 +78,10 @@ def test_texture_must_move_with_an_outline_on_one_side(share: float, num_sliding
 @pytest.mark.parametrize("name", ["fire_pot", "boiling_water", "night_snow_lamp", "rain_ground", "fountain_walker"])
 def test_real_flames_water_and_snow_have_no_finding(data_root: Path, name: str):
     assert kinds(data_root / f"steadiness/clean/{name}.mp4") == []
+
+
+@pytest.mark.long
+def test_flames_that_fill_the_frame_have_no_score_and_only_the_stutter_of_their_file(data_root: Path):
+    report = inspect(data_root / "steadiness/clean/flames.mp4")
+    assert [finding.kind for finding in report.findings] == ["repeated_frames"]
+    assert report.inspection.withheld == "it shows little but flames"

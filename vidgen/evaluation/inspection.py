@@ -335,7 +335,7 @@ def _whole_span(first: int, stop: int) -> _Span:
 
 
 def _lost_frames(kind: str, span: _Span) -> float:
-    """How many frames a fault of timing or shape takes from the steadiness. The flow follows those, so they cause no unrest."""
+    """How many frames a fault of timing or motion takes from the steadiness. The flow follows those, so unrest misses them."""
     match kind:
         case "frozen" | "blank_frames" | "broken_frames":
             return span.total
@@ -343,6 +343,8 @@ def _lost_frames(kind: str, span: _Span) -> float:
             return STUTTER_LOSS * span.total
         case "dropped_frames":
             return STUTTER_LOSS * (span.total - span.count)
+        case "sticking" if span.heat is not None:
+            return span.count * float((span.heat > 0).mean())
         case "warping":
             return span.total / (span.total / span.count + HALF_LOST_WARPING)
     return 0.0

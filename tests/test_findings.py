@@ -239,8 +239,8 @@ def test_a_road_that_stands_still_is_named_with_and_without_ground_truth(data_ro
     assert report.findings == []
     assert "of their outlines' motion" in answer(report)[1]
     assert "such as the speed of the road" in answer(report)[2]
-    flat = np.stack([40 + 15 * frame.pixels for frame in open_source(labels)])
-    assert "sliding" in kinds(corrupt.overlay(flat, 12), source=labels)
+    flat = np.stack([40 + 4 * frame.pixels for frame in open_source(labels)])
+    assert "sliding" in kinds(corrupt.overlay(flat, 20), source=labels)
     for target in (None, real):
         report = inspect(np.where(is_road, real[:1], real), source=labels, target=target)
         assert answer(report)[1].startswith("Texture on the road stays in place")

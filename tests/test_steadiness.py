@@ -73,9 +73,8 @@ def test_a_video_that_wins_without_color_is_said_to_have_none():
 def test_the_score_means_the_same_at_any_size_length_and_rate():
     frames, report = unsteady()
     assert score(frames.repeat(3, axis=1).repeat(3, axis=2)) == pytest.approx(report.steadiness, abs=MIN_DIFFERENCE)
-    assert score(corrupt.lengthen(frames)) == pytest.approx(report.steadiness, abs=MIN_DIFFERENCE)
     boiling = corrupt.noise(pan(24), 5)
-    assert score(corrupt.thin(boiling)) == pytest.approx(score(boiling), abs=MIN_DIFFERENCE)
+    assert [score(boiling[:12]), score(corrupt.thin(boiling))] == pytest.approx([score(boiling)] * 2, abs=MIN_DIFFERENCE)
 
 
 def scored(steadiness: float | None) -> Report:

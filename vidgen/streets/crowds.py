@@ -66,19 +66,19 @@ def _with_wide_parts_divided(borders: list[int], max_width_px: float) -> np.ndar
 def posed(picture: np.ndarray, person: np.ndarray) -> np.ndarray:
     """A picture uint8 [h,w,4] whose rows are shifted and stretched onto those of a mask, so that the head is where the head is."""
     shown = picture[..., 3] > _OPAQUE
-    has_both = shown.any(axis=1) & person.any(axis=1)
-    if not has_both.any():
+    shared_rows = np.flatnonzero(shown.any(axis=1) & person.any(axis=1))
+    if not len(shared_rows):
         return picture
-    middles, widths = _spans(person, has_both)
-    own_middles, own_widths = _spans(shown, has_both)
+    middles, widths = _spans(person, shared_rows)
+    own_middles, own_widths = _spans(shown, shared_rows)
     stretch = (widths / own_widths).clip(*_STRETCH_LIMITS)
     rows, columns = np.indices(person.shape, np.float32)
-    return cv2.remap(picture, own_middles + (columns - middles) / stretch, rows, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
+    sources: np.ndarray = own_middles + (columns - middles) / stretch
+    return cv2.remap(picture, sources, rows, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
 
 
-def _spans(mask: np.ndarray, is_known: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+def _spans(mask: np.ndarray, known_rows: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
     """The middle and the width of a mask in each row, float32 [h,1]: smoothed, and continued from the known rows."""
-    known_rows = np.flatnonzero(is_known)
     first = mask[known_rows].argmax(axis=1)
     last = mask.shape[1] - 1 - mask[known_rows, ::-1].argmax(axis=1)
 

@@ -38,14 +38,15 @@ class Foreground:
         objects: the cells of a frame that the selection covers.
         motion: of the background around those.
         shadow: the cells that the selection darkens.
-        traces: the cells of what hangs on the objects outside their masks. Without `has_shadows` there are none either.
+        traces: the cells of what hangs on the objects outside their masks.
         cells: all three, and those of other subjects that move.
     """
 
-    def __init__(self, scene: Scene, selection: Selection, grow_pixels: float, has_shadows: bool) -> None:
+    def __init__(self, scene: Scene, selection: Selection, grow_pixels: float, has_shadows: bool, has_traces: bool = True) -> None:
         self._scene = scene
         self._selection = selection
         self._has_shadows = has_shadows
+        self._has_traces = has_traces
         self.margin_pixels = grow_pixels + max(1.0, _TRACE_SIDES * min(scene.size))
         self.objects = functools.lru_cache(CACHED_FRAMES)(self._objects)
         self.motion = BackgroundMotion(scene, self.objects)
@@ -79,7 +80,7 @@ class Foreground:
 
     def _traces(self, index: int) -> np.ndarray:
         objects = self.objects(index)
-        if not self._has_shadows or not objects.any():
+        if not self._has_traces or not objects.any():
             return np.zeros_like(objects)
         return find_traces(self._scene, self.motion, self.objects, self.shadow(index), index)
 

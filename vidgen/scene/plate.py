@@ -52,15 +52,15 @@ def anchors_of(index: int) -> list[int]:
 
 
 class Plate:
-    """The background behind a selection. `grow` and `shadows` are those of an `Edit`.
+    """The background behind a selection. `grow` and `shadows` are those of an `Edit`; without `traces`, none are looked for.
 
     Attributes:
         frame: the plate of a frame, uint8 [H,W,3]. It is only meant for the hole; see `alpha`.
     """
 
-    def __init__(self, scene: Scene, selection: Selection, grow: float = 0, shadows: bool = True) -> None:
+    def __init__(self, scene: Scene, selection: Selection, grow: float = 0, shadows: bool = True, traces: bool = True) -> None:
         self._scene = scene
-        self.foreground = Foreground(scene, selection, grow, shadows)
+        self.foreground = Foreground(scene, selection, grow, shadows, has_traces=shadows and traces)
         self._views = Views(scene, self.foreground)
         self._anchor = functools.lru_cache(_CACHED_ANCHORS)(self._filled)
         self.frame = functools.lru_cache(1)(self._frame)

@@ -85,7 +85,10 @@ class Renderer:
 
     def cutout(self, index: int, edit: Edit) -> np.ndarray:
         """The objects of an edit where they were filmed, uint8 [H,W,4] with straight alpha."""
-        colors, alpha = self._cut_out(index, edit, Selection.union(edit.objects).mask(self.scene.maps(index)))
+        selection = Selection.union(edit.objects)
+        # Nothing is removed here, and a plate that reaches further under the edge would make the matte harder.
+        plate = self._plates(selection, max(0, edit.grow), edit.shadows, traces=False)
+        colors, alpha = self._cut_out(index, edit, plate, selection.mask(self.scene.maps(index)))
         # Transparent pixels are black, or the file would hold the whole clip.
         return np.dstack([colors * grown(alpha > 0, 2)[..., None], np.rint(255 * alpha).astype(np.uint8)])
 
@@ -96,8 +99,8 @@ class Renderer:
     def _plate(self, edit: Edit) -> Plate:
         return self._plates(Selection.union(edit.objects), max(0, edit.grow), edit.shadows)
 
-    def _cut_out(self, index: int, edit: Edit, mask: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
-        return cut_out(self.scene.frame(index), self._plate(edit).frame(index), grown(mask, edit.grow), edit.feather)
+    def _cut_out(self, index: int, edit: Edit, plate: Plate, mask: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+        return cut_out(self.scene.frame(index), plate.frame(index), grown(mask, edit.grow), edit.feather)
 
     def _with_effects(self, frame: np.ndarray, index: int, edit: Edit, arrangement: Arrangement) -> np.ndarray:
         if not edit.obscured and edit.backdrop is None:
@@ -126,7 +129,7 @@ class Renderer:
         return cv2.multiply(frame, cv2.merge([light] * 3), dtype=cv2.CV_8U)
 
     def _with_object(self, frame: np.ndarray, index: int, edit: Edit, layer: Layer) -> np.ndarray:
-        colors, alpha = self._cut_out(index, edit, layer.mask | layer.hidden)
+        colors, alpha = self._cut_out(index, edit, self._plate(edit), layer.mask | layer.hidden)
         colors = inpainted(colors, layer.hidden & ~layer.mask, layer.mask, textured=False)
         moved = np.rint(layer.transform(colors, cv2.INTER_CUBIC, cv2.BORDER_REPLICATE)).clip(0, 255).astype(np.uint8)
         return over(frame, moved, layer.transform(alpha, cv2.INTER_LINEAR) * ~layer.occluders)

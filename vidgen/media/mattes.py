@@ -89,8 +89,8 @@ def _is_black_and_white(pictures: FrameSource) -> bool:
         darkest, brightest = frame.pixels.min(axis=2), frame.pixels.max(axis=2)
         is_white = darkest >= _WHITE_LEVELS
         is_black = brightest <= min(int(brightest.min()), MARKED - _WHITE_LEVELS) + _NOISE_LEVELS
-        num_white += np.count_nonzero(is_white)
-        num_gray += np.count_nonzero(grown(~is_white & ~is_black, -max(1, _EDGE_SIDES * min(pictures.size))))
+        num_white += int(is_white.sum())
+        num_gray += int(grown(~is_white & ~is_black, -max(1, _EDGE_SIDES * min(pictures.size))).sum())
     return num_gray < _MAX_GRAY_SHARE * num_white
 
 

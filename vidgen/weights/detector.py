@@ -75,8 +75,8 @@ class Detector:
 
     def _embedding(self, name: str) -> Tensor:
         if name not in self._texts:
-            tokens = self._tokenizer.encode(_CAPTION.format(name)).ids
-            tokens = [self._tokenizer.token_to_id(_START), *tokens, self._tokenizer.token_to_id(_END)]
+            caption = self._tokenizer.encode(_CAPTION.format(name)).ids
+            tokens = [self._tokenizer.token_to_id(_START), *caption, self._tokenizer.token_to_id(_END)]
             if len(tokens) > owl_vit.MAX_TOKENS:
                 raise ConfigError(f"{name!r} is too long for the detector; expected a few English words, such as 'red car'")
             self._texts[name] = owl_vit.embed_text(self._layers, torch.tensor([tokens]))

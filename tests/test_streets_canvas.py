@@ -199,6 +199,7 @@ def test_the_seed_chooses_the_street():
     assert (first != other).mean() > 0.1
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("size", [(8, 8), (37, 61), (90, 30), (16, 200)])
 def test_any_label_map_is_covered(size):
     random = np.random.default_rng(0)

@@ -43,6 +43,12 @@ def test_a_crowd_without_heads_is_several_people():
     assert [person.any(axis=0).sum() for person in people_in(mask)] == [25] * 4
 
 
+def test_noise_is_not_divided():
+    specks = np.zeros((60, 160), bool)
+    specks[::3, ::3] = True
+    assert len(people_in(specks)) == 1
+
+
 def test_a_picture_bends_to_the_outline():
     picture, leaning = np.zeros((40, 40, 4), np.uint8), np.zeros((40, 40), bool)
     picture[:, 15:25] = 255

@@ -19,6 +19,7 @@ _MIN_DIP, _MIN_DIP_PX = 0.04, 2
 """Heights of a group, and pixels, by which shoulders lie below the heads beside them."""
 _MIN_WIDTH, _MAX_WIDTH = 0.17, 0.65
 """Of a person, in heights of the group. A narrower part is a raised arm, and a wider one is several people."""
+_MAX_PEOPLE = 100
 _POSE_BLUR = 0.04
 """Heights of a person over which the outline is smoothed."""
 _STRETCH_LIMITS = (0.8, 1.5)
@@ -27,11 +28,17 @@ _OPAQUE = 127
 
 
 def people_in(mask: np.ndarray) -> list[np.ndarray]:
-    """A mask for each person. Those who touch are divided along the columns between their heads."""
+    """A mask for each person. Those who touch are divided along the columns between their heads. Noise stays in one piece."""
+    groups = components(mask)
+    if len(groups) > _MAX_PEOPLE:
+        return [mask]
+    borders = [group.box[0] + _borders_between_heads(group) for group in groups]
+    if sum(len(columns) - 1 for columns in borders) > _MAX_PEOPLE:
+        return [mask]
     people = []
-    for group in components(mask, min_pixels=1):
+    for group, columns in zip(groups, borders, strict=True):
         whole = group.in_frame(mask.shape)
-        for left, right in itertools.pairwise(group.box[0] + _borders_between_heads(group)):
+        for left, right in itertools.pairwise(columns):
             person = np.zeros_like(mask)
             person[:, left:right] = whole[:, left:right]
             people.append(person)

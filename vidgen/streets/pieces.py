@@ -52,8 +52,7 @@ def pieces_of(mask: np.ndarray, instances: np.ndarray | None, scenery: np.ndarra
     masks = [] if instances is None else _instances_in(window, mask, instances, scenery)
     rest = mask[window] & ~np.any(masks, axis=0)
     if rest.any():
-        people = people_in(rest) if are_people else [rest]
-        masks += people if len(people) <= _MAX_INSTANCES else [rest]
+        masks += people_in(rest) if are_people else [rest]
     behind = scenery[window]
     areas = sorted(map(Component.of, masks), key=lambda area: area.box[3])
     feet_px = np.where(behind, -np.inf, np.inf).astype(np.float32)

@@ -79,8 +79,9 @@ def posed(picture: np.ndarray, person: np.ndarray) -> np.ndarray:
     middles, widths = _spans(person, shared_rows)
     own_middles, own_widths = _spans(shown, shared_rows)
     stretch = (widths / own_widths).clip(*_STRETCH_LIMITS)
-    rows, columns = np.indices(person.shape, np.float32)
-    sources: np.ndarray = own_middles + (columns - middles) / stretch
+    height, width = person.shape
+    columns, rows = np.meshgrid(np.arange(width, dtype=np.float32), np.arange(height, dtype=np.float32))
+    sources = own_middles + (columns - middles) / stretch
     return cv2.remap(picture, sources, rows, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
 
 

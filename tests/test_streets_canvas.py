@@ -90,6 +90,12 @@ def test_a_reduced_texture_does_not_alias():
     assert np.abs(Texture(stripes).view(scaling(4), (16, 16)).astype(int) - 100).max() <= 1
 
 
+@pytest.mark.long
+def test_the_same_seed_gives_the_same_bits_of_flow():
+    flows = {list(map(Canvas(library()).step, maps()[:3]))[-1].flow.tobytes() for _ in range(6)}
+    assert len(flows) == 1
+
+
 def test_a_car_that_stands_shows_a_still_image():
     video = maps()[:1] * 4
     assert np.abs(geometries(video)[-1].flow).max() < 0.01

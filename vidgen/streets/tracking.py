@@ -89,7 +89,8 @@ class Track:
         into_field = scaling(density, _MARGIN_PX - 0.5 - density * self.box_px[:2])
         x, y = cv2.split(cv2.transform(points_px, into_field[:2]))
         found = cv2.remap(self._field, x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
-        beyond_field = cv2.magnitude(x - x.clip(0, columns - 1), y - y.clip(0, rows - 1))
+        # cv2.magnitude rounds by where its arrays lie in memory, which differs from run to run.
+        beyond_field = np.sqrt((x - x.clip(0, columns - 1)) ** 2 + (y - y.clip(0, rows - 1)) ** 2)
         found[..., 0] = (found[..., 0] + beyond_field) / float(density.mean())
         return found
 

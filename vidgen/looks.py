@@ -29,7 +29,7 @@ from vidgen.streets import library_file
 from vidgen.streets.leveling import leveled
 from vidgen.streets.library import Library
 from vidgen.streets.library_file import Photo
-from vidgen.streets.roles import Role, roles_of
+from vidgen.streets.roles import NO_CLASS, Role, roles_of
 from vidgen.weights.checkpoints import shipped
 
 if TYPE_CHECKING:
@@ -46,7 +46,6 @@ _MIN_CONFIDENCE = 0.5
 """What the labeler is less sure of is not used."""
 _FIXED_MARGIN = 0.04
 """Share of the height. The rim of a hood, with its reflections, would be repeated all along the road."""
-_NO_CLASS = 255
 _MAX_CACHED = 20
 """Looks of about 3 MB each."""
 
@@ -156,7 +155,7 @@ def _usable_parts(stills: list[tuple[np.ndarray, StreetLabels]], classes: np.nda
     photos = []
     for image, labels in stills:
         is_usable = ~fixed & (labels.confidence >= _MIN_CONFIDENCE)
-        photos.append(Photo(image, np.where(is_usable, classes[labels.classes], np.uint8(_NO_CLASS)), labels.instance_ids()))
+        photos.append(Photo(image, np.where(is_usable, classes[labels.classes], np.uint8(NO_CLASS)), labels.instance_ids()))
     return photos
 
 
@@ -164,7 +163,7 @@ def _usable_classes(found: LabelTable, wanted: LabelTable) -> np.ndarray:
     """The model's class for each of the labeler's, uint8 [256]. The hood of the footage is no part of its look."""
     nearest = nearest_classes(found.names, wanted.names)
     is_outside = roles_of(found.names) < Role.HOOD
-    return np.array([nearest.get(label, _NO_CLASS) if is_outside[label] else _NO_CLASS for label in range(256)], np.uint8)
+    return np.array([nearest.get(label, NO_CLASS) if is_outside[label] else NO_CLASS for label in range(256)], np.uint8)
 
 
 def _stills(clip: Path, count: int) -> list[np.ndarray]:

@@ -20,7 +20,7 @@ from vidgen.streets.index import NO_PHOTO, cut_sides
 from vidgen.streets.placement import log_aspect, overlaps, proposals
 from vidgen.streets.retrieval import Retrieval, are_neighbors
 from vidgen.streets.roles import Role
-from vidgen.streets.textures import Texture
+from vidgen.streets.textures import OPAQUE, Texture
 
 _USUAL_ASPECTS = {"truck": 0.9, "car": 1.25, "bicycle": 0.6, "person": 0.35}
 """Width over height from behind, by the nearest of these in a class's lineage."""
@@ -45,7 +45,6 @@ _FALLBACK_COST = 0.1
 _EXCLUDED_COST = 10.0
 _VARIETY = 0.04
 _NUM_RECENT, _SHORTLIST = 6, 256
-_OPAQUE = 127
 
 
 @dataclass(frozen=True)
@@ -115,7 +114,7 @@ class Casting:
         cutout = self._library.cutout(number)
         colors = self._retrieval.light.relit_object(cv2.cvtColor(cutout, cv2.COLOR_RGBA2RGB), number)
         texture = Texture(np.dstack([colors, cutout[..., 3]]))
-        return View(number, texture, cutout[..., 3] > _OPAQUE, float(self._index.headings[number]))
+        return View(number, texture, cutout[..., 3] > OPAQUE, float(self._index.headings[number]))
 
     def views_of(self, number: int) -> np.ndarray:
         """The numbers of all views of an object that have a heading."""
@@ -164,7 +163,7 @@ class Casting:
         shows_other_end = np.abs(known) < 90 if is_oncoming else np.abs(known) > 90
         points_other_way = (known > 0) != points_right
         is_wrong = shows_other_end | (points_other_way & (headings.obliquity_of(known) > 0))
-        shapes = self._index.silhouettes[self._candidates] > _OPAQUE
+        shapes = self._index.silhouettes[self._candidates] > OPAQUE
         oddness = (shapes != (shapes.mean(axis=0) > 0.5)).mean(axis=(1, 2))
         return np.where(np.isnan(known), oddness, _EXCLUDED_COST * is_wrong)
 

@@ -6,7 +6,7 @@ import cv2
 import numpy as np
 
 from vidgen.imaging.masks import nearest_filled
-from vidgen.streets.roles import Role
+from vidgen.streets.roles import NO_CLASS, Role
 
 _HOOD_SHARE = 0.2
 """Of the height. An object that lies entirely within this strip at the bottom is a mislabeled hood."""
@@ -26,7 +26,7 @@ def cleaned(labels: np.ndarray, roles_by_label: np.ndarray) -> np.ndarray:
 
 def without_stray_pixels(labels: np.ndarray) -> np.ndarray:
     """Lone pixels take the median of their neighbors, while lines of one pixel stay."""
-    shifted = np.lib.stride_tricks.sliding_window_view(np.pad(labels, 1, constant_values=255), labels.shape)
+    shifted = np.lib.stride_tricks.sliding_window_view(np.pad(labels, 1, constant_values=NO_CLASS), labels.shape)
     num_neighbors = sum((one == labels).view(np.uint8) for row in shifted for one in row) - 1
     return np.where(num_neighbors < _MIN_NEIGHBORS, cv2.medianBlur(labels, 3), labels)
 

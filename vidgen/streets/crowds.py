@@ -12,6 +12,7 @@ import cv2
 import numpy as np
 
 from vidgen.imaging.masks import Component, blurred, components
+from vidgen.streets.textures import OPAQUE
 
 _MAX_HEAD_SPACING = 0.5
 """Heights of a group. A wider dip in its upper outline is no gap between two heads."""
@@ -24,7 +25,6 @@ _POSE_BLUR = 0.04
 """Heights of a person over which the outline is smoothed."""
 _STRETCH_LIMITS = (0.8, 1.5)
 """Of a row of the picture. A narrower row of the label map is partly hidden, and a wider one has a bag in it."""
-_OPAQUE = 127
 
 
 def people_in(mask: np.ndarray) -> list[np.ndarray]:
@@ -72,7 +72,7 @@ def _with_wide_parts_divided(borders: list[int], max_width_px: float) -> np.ndar
 
 def posed(picture: np.ndarray, person: np.ndarray) -> np.ndarray:
     """A picture uint8 [h,w,4] whose rows are shifted and stretched onto those of a mask, so that the head is where the head is."""
-    shown = picture[..., 3] > _OPAQUE
+    shown = picture[..., 3] > OPAQUE
     shared_rows = np.flatnonzero(shown.any(axis=1) & person.any(axis=1))
     if not len(shared_rows):
         return picture

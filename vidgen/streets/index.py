@@ -11,12 +11,10 @@ import numpy as np
 
 from vidgen.streets.coordinates import grid, sample
 from vidgen.streets.depth import vanishing_point
-from vidgen.streets.roles import Role
+from vidgen.streets.roles import NO_CLASS, Role
 
 LAYOUT_CELLS, LAYOUT_EXTENT = 96, 1.5
-"""A layout is a square of this many labels and frame widths, around the vanishing point."""
-OUTSIDE = 255
-"""The label of a layout beyond its photo."""
+"""A layout is a square of this many labels and frame widths, around the vanishing point. Beyond its photo it has no class."""
 SILHOUETTE_CELLS = 16
 NO_PHOTO = -1
 _DARKEST_PERCENT = 0.5
@@ -169,7 +167,7 @@ def _layout(labels: np.ndarray, point: np.ndarray) -> np.ndarray:
     height, width = labels.shape
     positions = point + LAYOUT_EXTENT * (grid(LAYOUT_CELLS, LAYOUT_CELLS) - 0.5)
     is_inside = ((positions > 0) & (positions < [1, height / width])).all(axis=-1)
-    return np.where(is_inside, sample(labels, positions, cv2.INTER_NEAREST), OUTSIDE).astype(np.uint8)
+    return np.where(is_inside, sample(labels, positions, cv2.INTER_NEAREST), NO_CLASS).astype(np.uint8)
 
 
 def _crossing_edges(image: np.ndarray, point: np.ndarray) -> np.ndarray:

@@ -19,7 +19,7 @@ from vidgen.streets.coordinates import scaling, warped
 from vidgen.streets.depth import vanishing_point
 from vidgen.streets.least_squares import Belief, cauchy_weights
 from vidgen.streets.library_file import Photo
-from vidgen.streets.roles import Role
+from vidgen.streets.roles import NO_CLASS, Role
 
 _MAX_SLOPE, _MIN_LENGTH = 0.5, 0.02
 """Of an edge that may be upright: dx / dy, and frame widths."""
@@ -27,7 +27,6 @@ _SLOPE_NOISE = 0.02
 _LEVEL = Belief.around(np.zeros(2), 1 / np.array([0.01, 0.05]) ** 2)
 """Of roll and k. It outweighs the few edges of a street without houses."""
 _NUM_STEPS = 8
-_NO_CLASS = 255
 
 
 def leveled(photos: Sequence[Photo], roles_by_label: np.ndarray) -> list[Photo]:
@@ -77,6 +76,6 @@ def _seen_through(photo: Photo, into_photo_px: np.ndarray) -> Photo:
     was_seen = moved(np.ones_like(photo.labels)) > 0
     return Photo(
         moved(photo.image, cv2.INTER_CUBIC, cv2.BORDER_REPLICATE),
-        np.where(was_seen, moved(photo.labels), np.uint8(_NO_CLASS)),
+        np.where(was_seen, moved(photo.labels), np.uint8(NO_CLASS)),
         None if photo.instances is None else moved(photo.instances),
     )

@@ -16,11 +16,10 @@ import numpy as np
 from vidgen.imaging.masks import blurred, nearest_filled
 from vidgen.media.label_names import nearest_classes, standard_name
 from vidgen.streets.depth import MIN_DISPARITY
-from vidgen.streets.index import LAYOUT_CELLS, LAYOUT_EXTENT, NO_PHOTO, OUTSIDE, ObjectIndex, PhotoIndex
+from vidgen.streets.index import LAYOUT_CELLS, LAYOUT_EXTENT, NO_PHOTO, ObjectIndex, PhotoIndex
 from vidgen.streets.library_file import LibraryFile, Photo
-from vidgen.streets.roles import OBJECTS, Role, is_kind_of, roles_of
+from vidgen.streets.roles import NO_CLASS, OBJECTS, Role, is_kind_of, roles_of
 
-_NO_CLASS = 255
 _MIN_LABELED_SHARE = 2 / 3
 _MIN_SHOWN_SHARE = 0.01
 _OUTLINE_BLUR_PX = 0.7
@@ -130,7 +129,7 @@ class Library:
     def shares(self) -> np.ndarray:
         """The share of each photo that each class covers, [N,256]."""
         counts = np.stack([np.bincount(layout.ravel(), minlength=256) for layout in self.photos.layouts])
-        counts[:, OUTSIDE] = 0
+        counts[:, NO_CLASS] = 0
         return counts / counts.sum(axis=1, keepdims=True).clip(min=1)
 
     @functools.cached_property
@@ -151,7 +150,7 @@ class Library:
     def _with_fallback(self, fallback: Library) -> tuple[PhotoIndex, ObjectIndex]:
         relabeling = _relabeling(fallback.class_names, self.class_names)
         theirs = fallback.file
-        unwanted = [_NO_CLASS, *(np.unique(self.file.objects.labels) if self.is_trusted else ())]
+        unwanted = [NO_CLASS, *(np.unique(self.file.objects.labels) if self.is_trusted else ())]
         usable = np.flatnonzero(~np.isin(relabeling[theirs.objects.labels], unwanted))
         self._shelves.append(_Shelf(theirs, relabeling, usable))
         objects = theirs.objects.rows(usable)
@@ -173,7 +172,7 @@ class Library:
             if self.roles[label] == self.roles[shown[relative]]:
                 substitutes[label] = shown[relative]
         is_missing_hood = (self.roles == Role.HOOD) & ~np.isin(np.arange(256), shown)
-        substitutes[is_missing_hood] = _NO_CLASS  # the street goes on behind it
+        substitutes[is_missing_hood] = NO_CLASS  # the street goes on behind it
         is_marking = self.is_kind_of("lane marking")
         substitutes[is_marking] = np.flatnonzero(is_marking)  # they are painted, not cut out
         return substitutes
@@ -221,13 +220,13 @@ def _in_photos(objects: ObjectIndex, parity: int) -> ObjectIndex:
 def _relabeling(theirs: Sequence[str], ours: Sequence[str]) -> np.ndarray:
     """Our class for each of theirs, uint8 [256]: the one that means the same, since a sign is no stand-in for a traffic light."""
     by_meaning = {standard_name(name): label for label, name in reversed(list(enumerate(ours)))}
-    relabeling = np.full(256, _NO_CLASS, np.uint8)
-    relabeling[: len(theirs)] = [by_meaning.get(standard_name(name), _NO_CLASS) for name in theirs]
+    relabeling = np.full(256, NO_CLASS, np.uint8)
+    relabeling[: len(theirs)] = [by_meaning.get(standard_name(name), NO_CLASS) for name in theirs]
     return relabeling
 
 
 def _relabeled(photos: PhotoIndex, relabeling: np.ndarray, num_classes: int) -> PhotoIndex:
-    theirs = np.flatnonzero(relabeling != _NO_CLASS)
+    theirs = np.flatnonzero(relabeling != NO_CLASS)
     colors = np.full((len(photos), num_classes, 3), np.nan, np.float32)
     colors[:, relabeling[theirs]] = photos.colors[:, theirs]
     clutter = np.zeros((len(photos), num_classes), np.float32)

@@ -18,12 +18,12 @@ from vidgen.imaging.masks import Component, components, nearest_filled
 from vidgen.media import images
 from vidgen.streets.index import LAYOUT_CELLS, NO_PHOTO, SILHOUETTE_CELLS, ObjectIndex, PhotoIndex
 from vidgen.streets.roles import OBJECTS, classes_in, roles_of
+from vidgen.streets.textures import OPAQUE
 
 FORMAT = 2
 _JPEG_QUALITY = 92
 _MIN_OBJECT = 0.012
 """Frame widths. An object with less area than a square of this side is not indexed."""
-_OPAQUE = 127
 _PHOTO_COLUMNS = {"vanishing_points": "points", "layouts": "layouts", "colors": "colors", "clutter": "clutter", "blacks": "blacks"}
 _MAX_POSITION, _MAX_SIDE_PX, _MAX_CLUTTER, _MAX_ID = 16.0, 65536.0, 10.0, 2**31 - 1
 _BOX_TOLERANCE = 1e-4
@@ -62,7 +62,7 @@ def pack(
     photo_rows, object_rows = [], []
     for number, cutout in enumerate(cutouts):
         colors, alpha = cutout.pixels[..., :3], np.ascontiguousarray(cutout.pixels[..., 3])
-        is_opaque = alpha > _OPAQUE
+        is_opaque = alpha > OPAQUE
         arrays[f"cutout {number}"] = _bytes(images.encode_jpeg(nearest_filled(colors, is_opaque), quality))
         arrays[f"alpha {number}"] = _bytes(images.encode_png(alpha))
         object_rows.append(ObjectIndex.of(cutout.label, colors, is_opaque, identity=cutout.identity, heading=cutout.heading))

@@ -25,6 +25,8 @@ class Role(IntEnum):
     VOID = 8
 
 
+NO_CLASS = 255
+"""The id of pixels without a class."""
 PASSED = (Role.GROUND, Role.WALL, Role.FOLIAGE)
 """Surfaces that the camera passes."""
 STANDING = (*PASSED, Role.POLE, Role.SIGN)
@@ -56,7 +58,7 @@ def role_of(name: str) -> Role:
 
 
 def roles_of(names: Sequence[str]) -> np.ndarray:
-    """The role of each id, uint8 [256]; the last one stands for pixels without a class."""
+    """The role of each id, uint8 [256]; those beyond the table, and `NO_CLASS`, are void."""
     return np.array([*map(role_of, names), *[Role.VOID] * (256 - len(names))], np.uint8)
 
 

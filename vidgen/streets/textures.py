@@ -11,6 +11,8 @@ from vidgen.imaging.interpolation import interpolated
 from vidgen.imaging.masks import blurred
 from vidgen.streets.coordinates import scaling, transformed, warped
 
+OPAQUE = 127
+"""Of 255. A pixel with more alpha belongs to the silhouette."""
 _LEVELS_PER_OCTAVE = 3
 """A texture is reduced anew each time a view has shrunk by this part of a factor of two."""
 _COVERED = 25

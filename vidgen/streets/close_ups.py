@@ -98,7 +98,7 @@ def remaining_zoom(role: Role, frame: Geometry, cells: np.ndarray) -> np.ndarray
 def next_piece(
     label: int, role: Role, frame: Geometry, cells: np.ndarray, zooms: np.ndarray, is_open: np.ndarray, seam: float
 ) -> Piece:
-    """The piece that begins at the nearest open cell.
+    """The piece that begins at the nearest open cell, and reaches as far as one close-up of its plane keeps it sharp.
 
     Args:
         zooms: the `remaining_zoom` of the cells.
@@ -108,34 +108,66 @@ def next_piece(
     box = np.array([[-_EVERYWHERE] * 2, [_EVERYWHERE] * 2])
     if role not in PASSED:
         return Piece(np.eye(3), box, np.ones(len(cells), bool))
-    axis, center = depth_axis_of(role), frame.camera.vanishing_point
-    offsets = cells - center
-    first = int(np.argmax(np.where(is_open, offsets[:, Y] if axis == Y else np.abs(offsets[:, X]), -np.inf)))
-    side = 1 if offsets[first, X] > 0 else -1
-    outward = side if axis == X else 1
-    nearness = outward * offsets[:, axis]
+    axis = depth_axis_of(role)
+    center = frame.camera.vanishing_point
+    start = _Start.among(cells - center, is_open, axis)
 
-    is_taken = nearness <= nearness[first]
-    if axis == Y and _lies_on_both_sides(offsets):
-        is_taken &= side * offsets[:, X] >= 0
-        box[_end_toward(-side), X] = center[X]
+    is_taken = start.nearness <= start.own_nearness
+    if axis == Y and _lies_on_both_sides(cells - center):
+        is_taken &= start.side * (cells - center)[:, X] >= 0
+        box[_end_toward(-start.side), X] = center[X]
 
-    is_near = is_taken & (nearness >= nearness[first] / DEPTH_SPAN)
+    is_near = is_taken & (start.nearness >= start.own_nearness / DEPTH_SPAN)
     plane = plane_of(label, role, frame, cells[is_near])
-    disparity = cells @ plane[:2] + plane[2]
-    close_up = close_up_of(plane, center, zooms[is_near & is_open].min(initial=zooms[first]), plane @ [*cells[first], 1])
+    disparities = cells @ plane[:2] + plane[2]
+    zoom = zooms[is_near & is_open].min(initial=zooms[start.cell])
+    close_up = close_up_of(plane, center, zoom, disparities[start.cell])
 
     stays_blurred = zooms > DEPTH_SPAN * zoom_of(close_up, cells, axis)
-    is_covered = ~is_open & (nearness < nearness[is_open].min())
-    is_too_far = DEPTH_SPAN * disparity < plane @ [*cells[first], 1]
-    far_end = nearness[is_taken & (stays_blurred | is_covered | is_too_far)].max(initial=0)
-    is_taken &= nearness > min(far_end, nearness[first] - _MIN_PIECE)
+    is_too_far = DEPTH_SPAN * disparities < disparities[start.cell]
+    is_covered = ~is_open & (start.nearness < start.nearness[is_open].min())
+    is_taken &= start.up_to(is_taken & (stays_blurred | is_too_far | is_covered))
 
-    box[0, axis] = cells[is_taken, axis].min() - seam / 2
-    box[1, axis] = cells[is_taken, axis].max() + seam / 2
-    overhang = outward * max(np.ptp(box[:, axis]), _MIN_OVERHANG) if zooms[first] < _AT_THE_EDGE else 0.0
-    box[_end_toward(outward), axis] += overhang
+    box[:, axis] = cells[is_taken, axis].min() - seam / 2, cells[is_taken, axis].max() + seam / 2
+    overhang = start.outward * max(np.ptp(box[:, axis]), _MIN_OVERHANG) if zooms[start.cell] < _AT_THE_EDGE else 0.0
+    box[_end_toward(start.outward), axis] += overhang
     return Piece(close_up, box, is_taken, overhang)
+
+
+@dataclass(frozen=True)
+class _Start:
+    """The open cell that is nearest to the camera, and so farthest from the vanishing point along the axis of depth.
+
+    Attributes:
+        cell: its number.
+        side: 1 if it lies to the right of the vanishing point, and -1 to the left.
+        outward: 1 or -1, the direction along the axis in which its surface comes nearer.
+        nearness: how far each cell lies from the vanishing point in that direction, [N].
+    """
+
+    cell: int
+    side: int
+    outward: int
+    nearness: np.ndarray
+
+    @classmethod
+    def among(cls, offsets: np.ndarray, is_open: np.ndarray, axis: int) -> _Start:
+        """From the offsets [N,2] of the cells from the vanishing point."""
+        distances = offsets[:, Y] if axis == Y else np.abs(offsets[:, X])
+        cell = int(np.argmax(np.where(is_open, distances, -np.inf)))
+        side = 1 if offsets[cell, X] > 0 else -1
+        outward = side if axis == X else 1
+        return cls(cell, side, outward, outward * offsets[:, axis])
+
+    @property
+    def own_nearness(self) -> float:
+        """That of this cell."""
+        return float(self.nearness[self.cell])
+
+    def up_to(self, is_unfit: np.ndarray) -> np.ndarray:
+        """Which cells are nearer than all unfit ones, or within `_MIN_PIECE` of this one."""
+        far_end = self.nearness[is_unfit].max(initial=0)
+        return self.nearness > min(far_end, self.own_nearness - _MIN_PIECE)
 
 
 def close_up_of(plane: np.ndarray, vanishing_point: np.ndarray, zoom: float, disparity: float) -> np.ndarray:

@@ -23,11 +23,11 @@ from tests.streets import (
 )
 from vidgen.imaging.masks import components
 from vidgen.streets import headings
+from vidgen.streets.blobs import blobs_of
 from vidgen.streets.canvas import Canvas
 from vidgen.streets.casting import Casting
 from vidgen.streets.following import Follower
 from vidgen.streets.library_file import Cutout, Photo
-from vidgen.streets.pieces import pieces_of
 from vidgen.streets.placement import overlaps, proposals
 from vidgen.streets.retrieval import Retrieval
 from vidgen.streets.solids import solids
@@ -60,7 +60,7 @@ def test_the_outline_of_another_object_counts_for_nothing():
 def test_the_border_of_two_instances_belongs_to_the_nearer():
     mask, instances = with_cars((40, 40, 70, 60), (60, 40, 100, 80)) == CAR, np.zeros(SIZE, int)
     instances[:, :60], instances[:, 60:], instances[~mask] = 4, 5, 0
-    far, near = pieces_of(mask, instances, ~mask)
+    far, near = blobs_of(mask, instances, ~mask)
     assert (far.area.box.tolist(), near.area.box.tolist()) == ([40, 40, 60, 60], [60, 40, 100, 80])
     assert [60.5, 50.5] in near.outline_px.tolist()
     assert [59.5, 50.5] not in far.outline_px.tolist()
@@ -69,8 +69,8 @@ def test_the_border_of_two_instances_belongs_to_the_nearer():
 def test_a_rim_that_its_instance_misses_joins_it():
     mask, instances = with_cars((40, 40, 90, 70)) == CAR, np.zeros(SIZE, int)
     instances[41:69, 41:89] = 3
-    (piece,) = pieces_of(mask, instances, ~mask)
-    assert piece.area.num_pixels == mask.sum()
+    (blob,) = blobs_of(mask, instances, ~mask)
+    assert blob.area.num_pixels == mask.sum()
 
 
 def test_a_half_hidden_car_is_placed_whole():

@@ -8,10 +8,10 @@ import numpy as np
 
 from vidgen.imaging.association import associate
 from vidgen.streets import headings
+from vidgen.streets.blobs import Blob
 from vidgen.streets.casting import Casting
 from vidgen.streets.egomotion import Geometry
 from vidgen.streets.ownership import Ownership
-from vidgen.streets.pieces import Piece
 from vidgen.streets.placement import match_of
 from vidgen.streets.sprite import Sprite
 from vidgen.streets.tracking import SLACK_PX
@@ -41,12 +41,12 @@ class Follower:
         self._casting = casting
         self._votes_for_the_left = 1
 
-    def follow(self, sprites: list[Sprite], mask: np.ndarray, pieces: list[Piece], frame: Geometry) -> list[Sprite]:
+    def follow(self, sprites: list[Sprite], mask: np.ndarray, blobs: list[Blob], frame: Geometry) -> list[Sprite]:
         """Move sprites onto the mask of their class. Returns them from near to far."""
         if_standing_px = [self._moved_by_camera(sprite.track.box_px, frame) for sprite in sprites]
         for sprite, box_px in zip(sprites, if_standing_px, strict=True):
             self._predict(sprite, box_px, mask)
-        shown_shares = {sprite: self._fit(sprite, outline_px) for sprite, outline_px in outlines_of(sprites, pieces, mask.shape)}
+        shown_shares = {sprite: self._fit(sprite, outline_px) for sprite, outline_px in outlines_of(sprites, blobs, mask.shape)}
         for sprite, box_px in zip(sprites, if_standing_px, strict=True):
             if self._casting.is_vehicle and len(sprite.views) and sprite.previous_box_px is not None:
                 if shown_shares.get(sprite, 0) >= _IN_PLAIN_VIEW:
@@ -118,22 +118,22 @@ class Follower:
             track.take_shape(sprite.view.silhouette)
 
 
-def outlines_of(sprites: list[Sprite], pieces: list[Piece], size: tuple[int, ...]) -> Iterator[tuple[Sprite, np.ndarray]]:
-    """Each sprite with its part of the outline: of the piece that it overlaps most, the points that are nearest to it."""
-    chosen = associate(_shared_pixels(sprites, pieces, size), may_split=True).previous if len(pieces) > 1 else [0] * len(sprites)
-    for number, piece in enumerate(pieces):
-        members = [sprite for sprite, its_piece in zip(sprites, chosen, strict=True) if its_piece == number]
-        if not members or not len(piece.outline_px):
+def outlines_of(sprites: list[Sprite], blobs: list[Blob], size: tuple[int, ...]) -> Iterator[tuple[Sprite, np.ndarray]]:
+    """Each sprite with its part of the outline: of the blob that it overlaps most, the points that are nearest to it."""
+    chosen = associate(_shared_pixels(sprites, blobs, size), may_split=True).previous if len(blobs) > 1 else [0] * len(sprites)
+    for number, blob in enumerate(blobs):
+        members = [sprite for sprite, its_blob in zip(sprites, chosen, strict=True) if its_blob == number]
+        if not members or not len(blob.outline_px):
             continue
-        distances_px = np.stack([sprite.track.distance(piece.outline_px[None])[0, :, 0] for sprite in members])
+        distances_px = np.stack([sprite.track.distance(blob.outline_px[None])[0, :, 0] for sprite in members])
         nearest = distances_px.argmin(axis=0)
         for member, sprite in enumerate(members):
             is_near = distances_px[member] < sprite.track.size_px.mean() / 2
-            yield sprite, piece.outline_px[(nearest == member) & is_near]
+            yield sprite, blob.outline_px[(nearest == member) & is_near]
 
 
-def _shared_pixels(sprites: list[Sprite], pieces: list[Piece], size: tuple[int, ...]) -> np.ndarray:
-    """How many pixels of each piece each sprite owns, [pieces,sprites]."""
+def _shared_pixels(sprites: list[Sprite], blobs: list[Blob], size: tuple[int, ...]) -> np.ndarray:
+    """How many pixels of each blob each sprite owns, [blobs,sprites]."""
     owners = Ownership(size, sprites).owners
-    counts = [np.bincount(owners[piece.area.window][piece.area.mask] + 1, minlength=len(sprites) + 1) for piece in pieces]
+    counts = [np.bincount(owners[blob.area.window][blob.area.mask] + 1, minlength=len(sprites) + 1) for blob in blobs]
     return np.stack(counts)[:, 1:]

@@ -6,7 +6,7 @@ import cv2
 import numpy as np
 
 from vidgen.imaging.masks import blurred, components
-from vidgen.streets.pieces import shifted
+from vidgen.streets.blobs import shifted
 from vidgen.streets.sprite import Layer, Tier
 
 _OUTLINE_BLUR_PX = 0.6

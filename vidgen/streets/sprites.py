@@ -13,12 +13,12 @@ import cv2
 import numpy as np
 
 from vidgen.imaging.masks import Component, blurred, components, feathered, grown
+from vidgen.streets.blobs import Blob, blobs_of, shifted
 from vidgen.streets.casting import Casting
 from vidgen.streets.crowds import posed
 from vidgen.streets.egomotion import Geometry
 from vidgen.streets.following import Follower
 from vidgen.streets.ownership import Ownership
-from vidgen.streets.pieces import Piece, pieces_of, shifted
 from vidgen.streets.retrieval import Retrieval
 from vidgen.streets.sprite import Layer, Reach, Sprite, Tier
 from vidgen.streets.tracking import SLACK_PX, Track
@@ -54,15 +54,15 @@ class Sprites:
         for sprite in self._sprites:
             sprite.grow_older()
         instances = instances if self._casting.is_traffic else None
-        pieces = pieces_of(self._mask, instances, ~frame.objects, are_people=self._casting.walks)
+        blobs = blobs_of(self._mask, instances, ~frame.objects, are_people=self._casting.walks)
         if self._sprites and not np.array_equal(self._mask, previous_mask):
             self._drop_collisions()
-            self._sprites = self._follower.follow(self._sprites, self._mask, pieces, frame)
-        if not pieces:
+            self._sprites = self._follower.follow(self._sprites, self._mask, blobs, frame)
+        if not blobs:
             return []
         ownership = Ownership(self._mask.shape, self._sprites)
-        for piece in reversed(pieces):
-            self._sprites += self._newcomers(piece, ownership, frame, is_instance=len(pieces) > 1)
+        for blob in reversed(blobs):
+            self._sprites += self._newcomers(blob, ownership, frame, is_instance=len(blobs) > 1)
         return self._layers(ownership, frame)
 
     def _drop_collisions(self) -> None:
@@ -77,37 +77,37 @@ class Sprites:
 
     # -- new sprites --------------------------------------------------------------------------------------------------
 
-    def _newcomers(self, piece: Piece, ownership: Ownership, frame: Geometry, *, is_instance: bool) -> list[Sprite]:
+    def _newcomers(self, blob: Blob, ownership: Ownership, frame: Geometry, *, is_instance: bool) -> list[Sprite]:
         """Sprites for what none reaches, and for an instance that is mostly uncovered."""
-        distances_px = ownership.distances_px[piece.area.window][piece.area.mask]
+        distances_px = ownership.distances_px[blob.area.window][blob.area.mask]
         is_new_object = is_instance and np.mean(distances_px > SLACK_PX) > 0.5
         if not is_new_object and np.count_nonzero(np.isinf(distances_px)) < self._min_pixels:
             return []
-        areas = piece.parts_in(ownership.distances_px > SLACK_PX, self._min_pixels)
+        areas = blob.parts_in(ownership.distances_px > SLACK_PX, self._min_pixels)
         sprites = []
         if is_new_object and areas:
             largest = max(areas, key=lambda area: area.num_pixels)
             areas.remove(largest)
-            sprites.append(self._new_sprite(largest, piece, ownership, frame))
-        return sprites + self._explain(areas, piece, ownership, frame)
+            sprites.append(self._new_sprite(largest, blob, ownership, frame))
+        return sprites + self._explain(areas, blob, ownership, frame)
 
     def _explain(
-        self, areas: list[Component], piece: Piece, ownership: Ownership, frame: Geometry, replaced: int | None = None
+        self, areas: list[Component], blob: Blob, ownership: Ownership, frame: Geometry, replaced: int | None = None
     ) -> list[Sprite]:
-        """New sprites, nearest first, until they reach all of some areas of a piece but for specks."""
+        """New sprites, nearest first, until they reach all of some areas of a blob but for specks."""
         sprites = []
         while areas:
             area = areas.pop()
             if np.count_nonzero(area.mask & np.isinf(ownership.distances_px[area.window])) < self._min_pixels:
                 continue
-            sprites.append(self._new_sprite(area, piece, ownership, frame, replaced))
+            sprites.append(self._new_sprite(area, blob, ownership, frame, replaced))
             rest = area.mask & (ownership.distances_px[area.window] > sprites[-1].track.tolerance_px)
             if self._casting.is_traffic and np.count_nonzero(rest) < area.num_pixels:
                 areas += shifted(components(rest, self._min_pixels), area.box)
         return sprites
 
     def _new_sprite(
-        self, area: Component, piece: Piece, ownership: Ownership, frame: Geometry, replaced: int | None = None
+        self, area: Component, blob: Blob, ownership: Ownership, frame: Geometry, replaced: int | None = None
     ) -> Sprite:
         """A sprite for the nearest object in an area; it is added to `ownership`."""
         is_oncoming = self._follower.is_in_the_oncoming_lane(area.box, frame)
@@ -115,9 +115,9 @@ class Sprites:
         if self._casting.is_traffic:
             width_px, height_px = view.texture.size_px
             track = Track(view.silhouette, box_px, known_aspect=width_px / height_px if self._casting.walks else None)
-            is_around_area = ((piece.outline_px > area.box[:2] - 1) & (piece.outline_px < area.box[2:] + 1)).all(axis=1)
+            is_around_area = ((blob.outline_px > area.box[:2] - 1) & (blob.outline_px < area.box[2:] + 1)).all(axis=1)
             for _ in range(_FIRST_STEPS):
-                track.fit(piece.outline_px[is_around_area], num_steps=1)
+                track.fit(blob.outline_px[is_around_area], num_steps=1)
         else:
             track = Track(area.mask, box_px)
         sprite = Sprite(track, view, self._casting.views_of(view.number), is_oncoming, view.heading)
@@ -128,8 +128,8 @@ class Sprites:
         """Explain the pixels of a sprite anew. Its successors resemble it and go on with its motion, and the first fades in."""
         mask = np.zeros_like(self._mask)
         mask[reach.window] = own
-        (piece,) = pieces_of(mask, None, ~frame.objects)
-        successors = self._explain(piece.parts_in(mask, self._min_pixels), piece, Ownership(mask.shape), frame, old.view.number)
+        (blob,) = blobs_of(mask, None, ~frame.objects)
+        successors = self._explain(blob.parts_in(mask, self._min_pixels), blob, Ownership(mask.shape), frame, old.view.number)
         for sprite in successors:
             sprite.track.velocity_px = old.track.velocity_px
             sprite.travel = replace(old.travel)

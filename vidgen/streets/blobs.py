@@ -23,7 +23,7 @@ _MAX_INSTANCES = 200
 
 
 @dataclass(frozen=True)
-class Piece:
+class Blob:
     """An instance, a person, or all other pixels of a class.
 
     Attributes:
@@ -38,8 +38,8 @@ class Piece:
         return shifted(components(self.area.mask & mask[self.area.window], min_pixels), self.area.box)
 
 
-def pieces_of(mask: np.ndarray, instances: np.ndarray | None, scenery: np.ndarray, *, are_people: bool = False) -> list[Piece]:
-    """The pieces of a class, from far to near. An id need not stay the same from frame to frame.
+def blobs_of(mask: np.ndarray, instances: np.ndarray | None, scenery: np.ndarray, *, are_people: bool = False) -> list[Blob]:
+    """The blobs of a class, from far to near. An id need not stay the same from frame to frame.
 
     Args:
         are_people: whether what has no instance is divided by its heads.
@@ -58,7 +58,7 @@ def pieces_of(mask: np.ndarray, instances: np.ndarray | None, scenery: np.ndarra
     feet_px = np.where(behind, -np.inf, np.inf).astype(np.float32)
     for area in areas:
         feet_px[area.window][area.mask] = area.box[3]
-    return [Piece(shifted([area], corner)[0], _outline(area, feet_px) + corner.astype(np.float32)) for area in areas]
+    return [Blob(shifted([area], corner)[0], _outline(area, feet_px) + corner.astype(np.float32)) for area in areas]
 
 
 def _instances_in(window: tuple[slice, slice], mask: np.ndarray, instances: np.ndarray, scenery: np.ndarray) -> list[np.ndarray]:

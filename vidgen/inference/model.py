@@ -31,7 +31,7 @@ from vidgen.inference.inputs import Inputs, check_further, only_frame, open_inpu
 from vidgen.inference.loading import Prefer, TorchParts, load_parts
 from vidgen.inference.session import UNEDITED, Arrays, Backend, Session, WorkSize, fit, image_array, regions, working_size
 from vidgen.inference.streaming import Translated, generate, write_frames
-from vidgen.inference.streets import INSTANCES, StreetNetwork, StreetParts, StreetSession
+from vidgen.inference.streets import INSTANCES, CanvasNetwork, StreetParts, StreetSession
 from vidgen.inference.styles import ObjectFeatures, StyleAssignment, object_features
 from vidgen.media.frames import (
     FOLDER_FRAME_RATE,
@@ -351,7 +351,7 @@ class Model:
     def _street(self) -> StreetParts:
         """The included model supplies what its photos lack, and a sequential generator if it has none."""
         assert self.library is not None
-        own = StreetNetwork(self.facts, self.backend)
+        own = CanvasNetwork(self.facts, self.backend)
         path = shipped()[STREET]
         if self.library.where == str(path):
             return StreetParts(self.library, own)
@@ -360,7 +360,7 @@ class Model:
         if self.facts.num_past_frames:
             return StreetParts(self.library.backed_by(included.library), own)
         library = self.library.backed_by(included.library, is_trusted=True)
-        return StreetParts(library, StreetNetwork(included.facts, included.backend), retoucher=own)
+        return StreetParts(library, CanvasNetwork(included.facts, included.backend), retoucher=own)
 
     @property
     def _precision(self) -> Precision:

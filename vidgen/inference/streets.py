@@ -26,7 +26,7 @@ INSTANCES = "instances"
 
 
 @dataclass(frozen=True)
-class StreetNetwork:
+class CanvasNetwork:
     """A network that reads canvases."""
 
     facts: Facts
@@ -64,8 +64,8 @@ class StreetParts:
     """
 
     library: Library
-    generator: StreetNetwork
-    retoucher: StreetNetwork | None = None
+    generator: CanvasNetwork
+    retoucher: CanvasNetwork | None = None
 
 
 class StreetSession(Session):

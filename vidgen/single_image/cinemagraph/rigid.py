@@ -6,6 +6,7 @@ import cv2
 import numpy as np
 
 from vidgen.imaging.conditions import resize_image
+from vidgen.imaging.line_segments import line_segments
 from vidgen.single_image.cinemagraph.grids import extent, grid_size
 from vidgen.single_image.images import resize_mask
 
@@ -14,15 +15,9 @@ _CONTRAST_CELLS = 240
 
 
 def straight_edges(photo: np.ndarray, min_pixels: float) -> np.ndarray:
-    """The two ends (x, y) of each straight edge of at least this length, [N,2,2] in pixels.
-
-    Source: von Gioi et al., "LSD: a Line Segment Detector", 2012.
-    """
-    gray = cv2.cvtColor(resize_image(photo, grid_size(photo.shape, _LINE_CELLS)), cv2.COLOR_RGB2GRAY)
-    found = cv2.createLineSegmentDetector().detect(gray)[0]
-    if found is None:
-        return np.empty((0, 2, 2))
-    edges = (found.reshape(-1, 2, 2) + 0.5) * extent(photo.shape) / extent(gray.shape) - 0.5
+    """The `line_segments` of at least this length, [N,2,2] in pixels; they are looked for in a smaller copy."""
+    small = resize_image(photo, grid_size(photo.shape, _LINE_CELLS))
+    edges = (line_segments(small) + 0.5) * extent(photo.shape) / extent(small.shape) - 0.5
     return edges[np.linalg.norm(edges[:, 0] - edges[:, 1], axis=1) >= min_pixels]
 
 

@@ -115,7 +115,7 @@ def test_distances_are_euclidean_and_nothing_has_none() -> None:
     rows, columns = np.nonzero(mask)
     y, x = np.indices(mask.shape)
     brute = np.sqrt(((y[..., None] - rows) ** 2 + (x[..., None] - columns) ** 2).min(-1))
-    np.testing.assert_allclose(distance, brute / brute.max(), atol=1e-5)
+    np.testing.assert_array_equal(distance, np.float32(brute) / np.float32(brute.max()))
     assert (distance[mask] == 0).all()
     assert distance.max() == 1
     for nothing in (np.zeros((8, 8), bool), np.ones((8, 8), bool)):

@@ -212,5 +212,7 @@ def stroke_distance(mask: np.ndarray) -> np.ndarray:
     if not mask.any() or mask.all():
         raise ValueError("a drawing needs strokes and paper")
     distance = cv2.distanceTransform(np.where(mask, 0, 255).astype(np.uint8), cv2.DIST_L2, cv2.DIST_MASK_PRECISE)
-    result: np.ndarray = distance / distance.max()
+    # OpenCV's last bits depend on where the array lies in memory. The true square of a distance is a whole number.
+    exact = np.sqrt(np.rint(np.square(distance, dtype=np.float64))).astype(np.float32)
+    result: np.ndarray = exact / exact.max()
     return result

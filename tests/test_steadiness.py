@@ -69,6 +69,12 @@ def test_a_video_that_wins_without_color_is_said_to_have_none():
     assert Standings.of(reports).conclusion().endswith("; tinted has color flicker; but gray has no color that could flicker.")
 
 
+def test_a_gray_film_whose_tint_flickers_is_not_said_to_have_no_color():
+    report = inspect(corrupt.tint(corrupt.desaturate(pan(8)), 4))
+    assert report.findings[0].kind == "color_flicker"
+    assert report.inspection.has_color
+
+
 @pytest.mark.long
 def test_the_score_means_the_same_at_any_size_length_and_rate():
     frames, report = unsteady()

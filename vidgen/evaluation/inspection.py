@@ -40,7 +40,7 @@ MAX_LEADER_SHARE = 0.25
 MOVED_LEVELS = 2.0
 """By which the mean of some cell changes in the course of a video that is no still image; noise averages out."""
 COLOR_LEVELS = 1.5
-"""By which the chroma of some cells differs in a video that has color."""
+"""By which the chroma of some cells differs, in a frame or from the first one, in a video that has color."""
 MIN_SEVERE_AREA = 0.04
 """Share of the frame."""
 STUTTER_LOSS = 0.5
@@ -200,7 +200,8 @@ class Inspector:
         """Follow whether the video shows anything, and whether that moves and has color."""
         self._first = self._first or changes
         self.moves |= bool(np.abs(changes.color - self._first.color).max() > MOVED_LEVELS)
-        self.has_color |= bool(np.ptp(changes.color[..., 1:], axis=(0, 1)).max() > COLOR_LEVELS)
+        chroma = np.concatenate([self._first.color, changes.color])[..., 1:]
+        self.has_color |= bool(np.ptp(chroma, axis=(0, 1)).max() > COLOR_LEVELS)
         if not detectors.is_blank(changes):
             self._end_blank(is_resumed=True)
         elif self._num_leading_blanks == self._frame:

@@ -17,8 +17,8 @@ from vidgen.evaluation import Report, answer
 from vidgen.evaluation.standings import MIN_DIFFERENCE, ModelComparison, Standings, short_names, student_quantile
 
 
-def score(frames: np.ndarray) -> float:
-    steadiness = inspect(frames).steadiness
+def score(frames: np.ndarray, **options) -> float:
+    steadiness = inspect(frames, **options).steadiness
     assert steadiness is not None
     return steadiness
 
@@ -67,6 +67,15 @@ def test_a_video_that_wins_without_color_is_said_to_have_none():
     tinted = corrupt.tint(pan(8), 4)
     reports = {"tinted": inspect(tinted), "gray": inspect(corrupt.desaturate(tinted))}
     assert Standings.of(reports).conclusion().endswith("; tinted has color flicker; but gray has no color that could flicker.")
+
+
+def test_a_video_that_has_lost_the_color_of_its_source_has_no_score_but_a_gray_film_keeps_its_own():
+    tinted = corrupt.tint(pan(8), 4)
+    gray = corrupt.desaturate(tinted)
+    grayed = inspect(gray, source=tinted, fail_on_findings=True)
+    assert answer(grayed)[0].endswith("No steadiness score, since it has lost the color of the source.")
+    assert (grayed.steadiness, grayed.faults) == (None, [])
+    assert score(gray, source=corrupt.tint(gray, 4)) > 80
 
 
 def test_a_gray_film_whose_tint_flickers_is_not_said_to_have_no_color():

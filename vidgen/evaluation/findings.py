@@ -25,6 +25,7 @@ from vidgen.metrics import detectors
 from vidgen.metrics.changes import CELL, cell_means
 from vidgen.metrics.identity import IdentityTracker
 from vidgen.metrics.outlines import OutlineMeter
+from vidgen.metrics.score import Score
 from vidgen.metrics.temporal import Frames
 from vidgen.streets.egomotion import EgoMotion
 from vidgen.weights import hub
@@ -33,6 +34,8 @@ log = logging.getLogger(__name__)
 
 MAJORITY = 0.7
 """Share of the pixels that decides what a cell or a frame is."""
+PLAIN_COLOR_LEVELS = 8.0
+"""Of `Inspector.chroma_range`, from which a reference is in color, and no gray film with stains."""
 
 
 class Found(NamedTuple):
@@ -95,6 +98,9 @@ class Finder:
             output.note("sliding", frame, share, heat)
         findings = output.finish(duration)
         steadiness = output.steadiness()
+        lost_color = steadiness.value is not None and self._has_lost_color(output)
+        if lost_color:
+            steadiness = Score.missing(f"it has lost the color of the {self._flow_from}")
         theirs = [] if self._reference is None else self._reference.finish(duration)
         if inherited := [each for each in findings if any(_explains(other, each) for other in theirs)]:
             titles = ", ".join(dict.fromkeys(KINDS[each.kind].title for each in inherited))
@@ -116,10 +122,15 @@ class Finder:
             notes=notes,
             withheld=steadiness.reason,
             has_color=output.has_color,
+            lost_color=lost_color,
             outlines_followed=self._outlines.followed(),
         )
         score = None if steadiness.value is None else round(steadiness.value, 1)
         return Found(score, [each for each in findings if each not in inherited], inspection)
+
+    def _has_lost_color(self, output: Inspector) -> bool:
+        """Graying a video removes its color flicker. Only a reference tells the result from a black-and-white film."""
+        return not output.has_color and self._reference is not None and self._reference.chroma_range > PLAIN_COLOR_LEVELS
 
 
 def _explains(theirs: Finding, ours: Finding) -> bool:

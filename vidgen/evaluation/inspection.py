@@ -99,6 +99,7 @@ class Inspector:
         num_inspected: frames that the detectors have seen, and that have texture.
         num_held_drawings: repeated frames of a cartoon.
         moves, has_color: whether anything so far does.
+        chroma_range: levels by which the cells of one frame differ in color, at most.
     """
 
     def __init__(
@@ -109,6 +110,7 @@ class Inspector:
         self.times = array("d")
         self.num_inspected = self.num_held_drawings = 0
         self.moves = self.has_color = False
+        self.chroma_range = 0.0
         self._shape, self._rate, self._names, self._identity = shape, rate, names, identity
         self._spans: dict[tuple[str, str | None], list[_Span]] = {}
         self._steps: list[_Step] = []
@@ -200,8 +202,8 @@ class Inspector:
         """Follow whether the video shows anything, and whether that moves and has color."""
         self._first = self._first or changes
         self.moves |= bool(np.abs(changes.color - self._first.color).max() > MOVED_LEVELS)
-        chroma = np.concatenate([self._first.color, changes.color])[..., 1:]
-        self.has_color |= bool(np.ptp(chroma, axis=(0, 1)).max() > COLOR_LEVELS)
+        self.has_color |= _chroma_range(np.concatenate([self._first.color, changes.color])) > COLOR_LEVELS
+        self.chroma_range = max(self.chroma_range, _chroma_range(changes.color))
         if not detectors.is_blank(changes):
             self._end_blank(is_resumed=True)
         elif self._num_leading_blanks == self._frame:
@@ -328,6 +330,11 @@ def inspect_video(source: FrameSource) -> tuple[Score, list[Finding]]:
         duration = float(end)
     findings = inspector.finish(duration)
     return inspector.steadiness(), findings
+
+
+def _chroma_range(colors: np.ndarray) -> float:
+    """Levels by which cells [h,w,3] of Y, Cr and Cb differ in color."""
+    return float(np.ptp(colors[..., 1:], axis=(0, 1)).max())
 
 
 def _whole_span(first: int, stop: int) -> _Span:

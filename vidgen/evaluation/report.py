@@ -179,6 +179,7 @@ class Inspection(_Part):
     notes: list[str]
     withheld: str | None = Field(default=None, description="why there is no steadiness")
     has_color: bool = Field(default=True, description="false for shades of one color, in which color cannot flicker")
+    lost_color: bool = Field(default=False, description="whether the steadiness is withheld only because the reference has color")
     outlines_followed: float | None = Field(
         default=None, description="share of the motion of the label maps' outlines that the texture beside them makes too"
     )
@@ -312,7 +313,8 @@ class Report(_Part):
     @property
     def is_judged(self) -> bool:
         """Whether the video shows enough for a lack of findings to mean that it is steady."""
-        return self.inspection is not None and self.inspection.num_inspected > 0 and self.inspection.withheld is None
+        inspection = self.inspection
+        return inspection is not None and inspection.num_inspected > 0 and (inspection.withheld is None or inspection.lost_color)
 
     @property
     def compared(self) -> dict[str, Report]:

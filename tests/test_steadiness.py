@@ -67,6 +67,8 @@ def test_a_video_that_wins_without_color_is_said_to_have_none():
     tinted = corrupt.tint(pan(8), 4)
     reports = {"tinted": inspect(tinted), "gray": inspect(corrupt.desaturate(tinted))}
     assert Standings.of(reports).conclusion().endswith("; tinted has color flicker; but gray has no color that could flicker.")
+    models = ModelComparison(("old", "new"), dict.fromkeys("ab", (reports["tinted"], reports["gray"])))
+    assert models.conclusion().endswith("; but in 2 of them, only old has color that could flicker.")
 
 
 def test_a_video_that_has_lost_the_color_of_its_source_has_no_score_but_a_gray_film_keeps_its_own():

@@ -51,7 +51,7 @@ class Standings:
         shared = {finding.kind for finding in best_report.findings}
         if own := [finding.title for finding in second_report.findings if finding.kind not in shared]:
             clauses.append(f"{second} has {' and '.join(list(dict.fromkeys(own))[:2])}")
-        if _has_color(second_report) and not _has_color(best_report):
+        if _lacks_color(best_report, second_report):
             clauses.append(f"but {best} has no color that could flicker")
         return "; ".join(clauses) + "."
 
@@ -120,7 +120,11 @@ class ModelComparison:
             return f"{name} and {other} cannot be told apart by one clip: {points}."
         low, high = sorted(bound * (1 if lead.mean >= 0 else -1) for bound in lead.interval)
         evidence = f"{points} over {lead.num_clips} clips (difference {low:.1f} to {high:.1f}, {CONFIDENCE * 100:.0f} % interval)"
-        return f"{name} is steadier: {evidence}." if low > 0 else f"{name} and {other} cannot be told apart: {evidence}."
+        if low <= 0:
+            return f"{name} and {other} cannot be told apart: {evidence}."
+        num_gray = sum(_lacks_color(pair[better], pair[worse]) for pair in self.clips.values())
+        caveat = f"; but in {num_gray} of them, only {other} has color that could flicker" if num_gray else ""
+        return f"{name} is steadier: {evidence}{caveat}."
 
     def lines(self) -> list[str]:
         """A table of the clips, what was left out, and the conclusion."""
@@ -228,5 +232,8 @@ def _remark(report: Report) -> str:
     return "; ".join(filter(None, [withheld and f"no score, since {withheld}", report.list_findings()])) or "none"
 
 
-def _has_color(report: Report) -> bool:
-    return report.inspection is not None and report.inspection.has_color
+def _lacks_color(report: Report, other: Report) -> bool:
+    """Whether both have a score, and only the other one has color."""
+    if report.inspection is None or other.inspection is None or None in (report.steadiness, other.steadiness):
+        return False
+    return other.inspection.has_color and not report.inspection.has_color

@@ -13,7 +13,7 @@ from tests.test_evaluation import save_video
 from tests.test_findings import inspect, pan
 from tools import corrupt
 from vidgen.cli import main
-from vidgen.evaluation import Report, answer
+from vidgen.evaluation import Report, answer, read_reports
 from vidgen.evaluation.standings import MIN_DIFFERENCE, ModelComparison, Standings, short_names, student_quantile
 
 
@@ -120,6 +120,12 @@ def test_two_models_differ_only_if_their_interval_leaves_out_zero():
     assert "cannot be told apart" in compared((50, 80), (70, 65), (80, 88)).conclusion()
     assert "by one clip" in compared((50, 80)).conclusion()
     assert [student_quantile(0.95, degrees) for degrees in (1, 9, 1000)] == pytest.approx([12.706, 2.262, 1.962], abs=0.005)
+
+
+def test_the_json_of_a_ranking_is_read_back(tmp_path: Path):
+    path = tmp_path / "ranking.json"
+    path.write_text(json.dumps(Standings.of({"a": scored(61.0), "b": scored(84.0)}).to_dict()))
+    assert {name: report.steadiness for name, report in read_reports(path).items()} == {"b": 84, "a": 61}
 
 
 def test_names_are_as_short_as_tells_them_apart():

@@ -492,7 +492,9 @@ def read_reports(path: Path) -> dict[str | None, Report]:
     parts: dict[str | None, Any] = document
     if "schema_version" in document:
         parts = {None: document}
-    elif not document or not all(isinstance(part, dict) and "schema_version" in part for part in document.values()):
+    elif "conclusion" in document and isinstance(document.get("videos"), dict):  # a ranking, or a comparison of models
+        parts = document["videos"]
+    if not parts or not all(isinstance(part, dict) and "schema_version" in part for part in parts.values()):
         raise InputError(f"{name}: is not a file of scores: it has no schema_version")
     result: dict[str | None, Report] = {}
     for key, part in parts.items():

@@ -32,7 +32,7 @@ from vidgen.single_image.cinemagraph.steering import Steering
 from vidgen.single_image.cinemagraph.swaying import away_from_pole
 from vidgen.single_image.cinemagraph.wind import Foliage, Wind
 from vidgen.single_image.clips import loop_gap
-from vidgen.single_image.options import Shape, Walk
+from vidgen.single_image.options import Shape, SingleImageOptions, Walk
 
 RED = (255, 0, 0)
 NOTHING = np.zeros(SIZE, bool)
@@ -311,6 +311,13 @@ def test_another_shape_is_a_crop_of_the_same_loop():
     small = frames(size=(80, 120))
     assert small.shape == (4, 80, 120, 3)
     assert np.ptp(small[:, 35:45], axis=0).max() == 0 < np.ptp(small[:, 60:], axis=0).mean()
+
+
+def test_a_photo_is_cropped_however_large_it_is_before_it_is_reduced(monkeypatch):
+    monkeypatch.setattr("vidgen.single_image.options.MAX_SIDE", 240)
+    walk = Walk(1, shape=Shape(aspect=0.5))
+    animation = vidgen.animate(PHOTO, walk, SingleImageOptions(max_side=120), steering=Steering(mask=to_colors(LANDSCAPE)))
+    assert next(animation.frames).shape == (80, 40, 3)
 
 
 def test_a_crop_keeps_what_is_of_interest():

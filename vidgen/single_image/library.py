@@ -177,12 +177,12 @@ def _still_in_walk(image: InputImage, steering: Steering) -> np.ndarray | None:
 
 def _cinemagraph(image: InputImage, walk: Walk, options: SingleImageOptions, steering: Steering, rate: Fraction) -> Animation:
     side = options.max_side or largest_side(image.size)
-    size = walk.shape.of(image.size)
     if walk.shape.size is not None:
         height, width = walk.shape.size
         needed_side = math.ceil(max(image.size) * max(height / image.size[0], width / image.size[1]))
         side = min(side, max(needed_side, _MIN_WORKING_SIDE))
     photo = image.downscaled(side, quiet=walk.shape.size is not None)
+    size = walk.shape.of(photo.size)
     if walk.shape.size is None and walk.shape.aspect is not None:
         size = largest_crop(photo.size, walk.shape.aspect)
     contents = PhotoContents(photo.pixels)

@@ -14,7 +14,7 @@ from PIL import Image
 import vidgen
 from tests.test_cinemagraph import EXAMPLES, LANDSCAPE, MASK, PHOTO, SIZE, flows, regions_of
 from tests.test_commands_images import run
-from vidgen.errors import InputError
+from vidgen.errors import ConfigError, InputError
 from vidgen.media import images
 from vidgen.single_image.cinemagraph import head
 from vidgen.single_image.cinemagraph.contents import PhotoContents
@@ -318,6 +318,11 @@ def test_a_photo_is_cropped_however_large_it_is_before_it_is_reduced(monkeypatch
     walk = Walk(1, shape=Shape(aspect=0.5))
     animation = vidgen.animate(PHOTO, walk, SingleImageOptions(max_side=120), steering=Steering(mask=to_colors(LANDSCAPE)))
     assert next(animation.frames).shape == (80, 40, 3)
+
+
+def test_what_is_told_to_sway_is_not_silently_left_still_by_a_velocity():
+    with pytest.raises(ConfigError, match="nothing can sway"):
+        Steering(velocity=(1, 0), pointers=[("curtain", "sway")])
 
 
 def test_a_crop_keeps_what_is_of_interest():

@@ -64,7 +64,7 @@ class Steering:
         depth: a gray image of the photo's shape in which near is bright, instead of the layers that are found.
 
     Raises:
-        ConfigError: an unknown name, both arrows and a velocity, or a depth map without a camera.
+        ConfigError: an unknown name, a velocity with arrows or with what sways or flickers, or a depth map without a camera.
     """
 
     only: Sequence[str] = ()
@@ -81,6 +81,8 @@ class Steering:
             raise ConfigError(f"`only` {self.only!r}: expected a list of {', '.join(SUBSTANCES)}")
         if self.arrows and self.velocity is not None:
             raise ConfigError("arrows and a velocity: give one of them")
+        if self.velocity is not None and any(movement in ("sway", "flicker") for _, movement in self.pointers):
+            raise ConfigError("a velocity moves only what flows, so nothing can sway or flicker", hint="steer with `arrow` instead")
         if self.camera not in get_args(CameraChoice):
             raise ConfigError(f"`camera` {self.camera!r}: expected one of {', '.join(get_args(CameraChoice))}")
         if self.depth is not None and self.camera == "none":

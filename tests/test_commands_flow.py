@@ -284,3 +284,13 @@ def test_outputs_of_flow_are_checked_together_before_the_work(clip, tmp_path):
     (tmp_path / "flow/mine.flo").write_bytes(b"mine")
     with pytest.raises(OutputError, match=r"has other files, such as mine\.flo"):
         command.estimate(clip, output=tmp_path / "flow", overwrite=True)
+
+
+@pytest.mark.long
+def test_overwriting_starts_a_run_again_but_keeps_the_weights_that_it_starts_from(tmp_path):
+    weights = Path(command.train(tmp_path, **TINY)["weights"])
+    earlier = weights.read_bytes()
+    with pytest.raises(OutputError, match="also read as an input"):
+        command.train(tmp_path, overwrite=True, initial=weights, **TINY)
+    command.train(tmp_path, overwrite=True, **TINY | {"learning_rate": 0.1})
+    assert weights.read_bytes() != earlier

@@ -72,7 +72,7 @@ def test_a_place_that_cannot_be_written_is_refused_in_one_line_and_nothing_is_lo
     if command.startswith("config new") and not Path(where).suffix and where.startswith("/"):
         pytest.skip("the file gets a suffix")
     before = _contents(home)
-    code = cli.main(shlex.split(f"{command.replace('OUT', where)}{'' if 'flow train' in command else ' --overwrite'}"))
+    code = cli.main(shlex.split(f"{command.replace('OUT', where)} --overwrite"))
     said = capsys.readouterr().err
     assert code in (1, 2), said
     assert re.search(r"^error: ", said, re.MULTILINE), said

@@ -332,6 +332,15 @@ def test_an_import_never_replaces_what_is_there_and_may_copy(tmp_path: Path) -> 
         import_data("cityscapes", source, tmp_path / "ours")
 
 
+def test_only_an_unchanged_import_is_overwritten(tmp_path: Path) -> None:
+    line = ["data", "import", "cityscapes", str(_cityscapes(tmp_path / "downloads")), "-o", str(tmp_path / "ours"), "-y"]
+    assert cli.main(line) == cli.main([*line, "--copy"]) == 0
+    assert not (tmp_path / "ours/train/images/aachen/aachen_000000_000019.png").is_symlink()
+    (tmp_path / "ours/train/notes.txt").write_text("mine")
+    assert cli.main(line) == 1
+    assert (tmp_path / "ours/train/notes.txt").read_text() == "mine"
+
+
 def test_the_command_knows_every_data_set_that_is_read() -> None:
     assert set(get_args(ImportData.model_fields["name"].annotation)) == set(layouts.KINDS)
 

@@ -286,6 +286,7 @@ class ImportData(Task):
     """New folder for the data set."""
     copy_: bool = False
     """Copy the files instead of linking them."""
+    overwrite: Overwrite = False
 
     def run(self, claim: durable.Claim) -> dict[str, Any]:
         """Convert it to the layout for training; see `layouts`.
@@ -293,7 +294,8 @@ class ImportData(Task):
         Returns:
             root, counts and training settings for each part of the data set.
         """
-        parts = layouts.write_layout(layouts.read_layout(self.name, self.folder), self.out, copy=self.copy_)
+        found = layouts.read_layout(self.name, self.folder)
+        parts = layouts.write_layout(found, self.out, copy=self.copy_, overwrite=self.overwrite)
         return {"data": str(self.out), "files": "copies" if self.copy_ else "links", "parts": parts}
 
 

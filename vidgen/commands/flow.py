@@ -250,7 +250,7 @@ class Train(Task):
     former: ClassVar = {"folder": "out", "initial": "init", "measure_on": "measure", "num_steps": "steps"}
 
     out: Annotated[Path, Option(also="-o")]
-    """Run folder; training continues if it has a run."""
+    """Run folder; training continues if it has a run, or with -y starts again."""
     textures: Path | None = None
     """Photos used as textures for the synthetic scenes."""
     video: Annotated[Source | None, Option("INPUT")] = None
@@ -275,6 +275,7 @@ class Train(Task):
     """Precision of the arithmetic."""
     device: Annotated[str, Option("cpu|cuda[:N]|mps")] = "cpu"
     """Compute device."""
+    overwrite: Overwrite = False
 
     def run(self, claim: durable.Claim) -> dict[str, Any]:
         """Train on synthetic pairs, or fine-tune on a video, which must fit in memory."""
@@ -284,7 +285,7 @@ class Train(Task):
         """As `run`, with further fields of `flow.train.TrainConfig`."""
         from dataclasses import asdict
 
-        from flow.train import LOCK, TrainConfig, check_folder
+        from flow.train import CHECKPOINT, LOCK, LOG, WEIGHTS, TrainConfig, check_folder
         from vidgen.evaluation.known_flow import measure, read_pairs
 
         names: dict[str, Literal["float32", "bfloat16"]] = {"fp32": "float32", "bf16": "bfloat16"}
@@ -310,6 +311,11 @@ class Train(Task):
 
         check_folder(self.out)
         with durable.held_folder(self.out, LOCK):
+            if self.overwrite:
+                earlier = [self.out / name for name in (WEIGHTS, LOG, CHECKPOINT)]  # the last one marks the folder as a run
+                durable.check_places(list(map(durable.Output, earlier)), inputs=filter(None, [self.init]), overwrite=True)
+                for file in filter(Path.exists, earlier):
+                    durable.operations.remove(file)
             options = {"evaluate": endpoint_errors, "initial": self.init, "device": self.device, "follow": follow}
             weights = self._train(config, options)
         return {"weights": str(weights), "settings": asdict(config)}

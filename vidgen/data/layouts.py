@@ -28,6 +28,7 @@ from vidgen.media.label_recognition import recognize
 
 TABLE_NAME = "labels.json"
 """The label table in each part of an imported data set."""
+_LISTING = ".imported"
 CLASS_LISTS = ("labelmap.txt", "class_names.txt", "label_colors.txt", "_classes.csv")
 """Class lists written by annotation tools next to label maps."""
 SPLITS = {
@@ -85,8 +86,11 @@ def read_layout(kind: str, folder: Path) -> list[Part]:
     return parts
 
 
-def write_layout(parts: Iterable[Part], out: Path, *, copy: bool = False) -> list[dict[str, Any]]:
+def write_layout(parts: Iterable[Part], out: Path, *, copy: bool = False, overwrite: bool = False) -> list[dict[str, Any]]:
     """Create the folder `out` atomically, with links to the files or copies.
+
+    Args:
+        overwrite: whether to replace an earlier import, that nobody has changed.
 
     Returns:
         root, number of files per role, and number of omitted images of each part.
@@ -95,7 +99,9 @@ def write_layout(parts: Iterable[Part], out: Path, *, copy: bool = False) -> lis
         OutputError: `out` exists, or cannot be written.
     """
     parts = list(parts)
-    with durable.claim([durable.Output(out, "folder")]), durable.replacing(out) as temporary:
+    # The checks of a claim know no links, so an earlier import is recognized by its own listing.
+    places = [] if overwrite and _is_earlier_import(out, parts) else [durable.Output(out, "folder")]
+    with durable.claim(places), durable.replacing(out) as temporary:
         for part in parts:
             what = f"writing {part.name or out.name}"
             for place, content in progress.follow(part.files.items(), what, len(part.files)):
@@ -107,7 +113,23 @@ def write_layout(parts: Iterable[Part], out: Path, *, copy: bool = False) -> lis
                     shutil.copyfile(content, target)
             if part.table is not None:
                 durable.write_json(temporary / part.name / TABLE_NAME, labels.find(part.table).to_dict())
+        durable.write_bytes(temporary / _LISTING, _listing(temporary))
     return [_describe(part, out) for part in parts]
+
+
+def _listing(folder: Path) -> bytes:
+    """The name, size and time of change of each file and link in an import."""
+    entries = ((path, path.lstat()) for path in sorted(folder.rglob("*")) if path.name != _LISTING and not path.is_dir())
+    lines = (f"{path.relative_to(folder).as_posix()} {status.st_size} {status.st_mtime_ns}\n" for path, status in entries)
+    return os.fsencode("".join(lines))
+
+
+def _is_earlier_import(out: Path, parts: Sequence[Part]) -> bool:
+    """Whether a folder is as an import left it, and holds none of the files that are to be imported."""
+    if not (out / _LISTING).is_file() or (out / _LISTING).read_bytes() != _listing(out):
+        return False
+    folders = {content.parent for part in parts for content in part.files.values() if isinstance(content, Path)}
+    return not any(folder.resolve().is_relative_to(out.resolve()) for folder in folders)
 
 
 def _describe(part: Part, out: Path) -> dict[str, Any]:

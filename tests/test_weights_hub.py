@@ -3,6 +3,7 @@
 import copy
 import errno
 import hashlib
+import os
 import socket
 import threading
 from concurrent.futures import ThreadPoolExecutor
@@ -82,6 +83,18 @@ def test_a_network_is_checked_and_built_once_whoever_asks(server, monkeypatch):
     assert all(other is first for other in [*others, hub.load_if_available(NETWORK, otherwise="")])
     assert torch.equal(torch.get_rng_state(), random_state)
     assert not first.weight.is_inference()
+
+
+def test_a_later_process_reads_a_large_file_only_if_it_has_changed(server, monkeypatch, tmp_path):
+    monkeypatch.setattr(constants, "HF_ASSETS_CACHE", str(tmp_path / "assets"))
+    monkeypatch.setattr(hub, "_MIN_STAMPED_BYTES", 0)
+    file = hub.fetch(NETWORK) / hub.WEIGHTS
+    with monkeypatch.context() as later:
+        later.delattr(hub, "_sha256")
+        hub.fetch(NETWORK)
+    file.write_bytes(CONTENT[::-1])
+    os.utime(file, (1, 1))
+    assert (hub.fetch(NETWORK) / hub.WEIGHTS).read_bytes() == CONTENT
 
 
 @pytest.mark.parametrize(("content", "reason"), [(CONTENT[::-1], "wrong SHA-256"), (CONTENT[:999], "failed")], ids=["other", "cut"])

@@ -13,6 +13,7 @@ import os
 import threading
 from collections.abc import Callable, Mapping
 from concurrent.futures import Future
+from contextlib import suppress
 from dataclasses import dataclass, field
 from http import HTTPStatus
 from http.client import responses
@@ -20,8 +21,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 from urllib.parse import urlsplit
 
-from vidgen import progress
-from vidgen.errors import CheckpointError
+from vidgen import durable, progress
+from vidgen.errors import CheckpointError, OutputError
 
 if TYPE_CHECKING:
     from vidgen.networks.dinov2 import Dinov2Features
@@ -41,6 +42,8 @@ _ERRORS_AFTER_CONNECTING = ("ReadTimeout", "ReadError", "RemoteProtocolError")
 """By name, since versions of the library use different HTTP clients."""
 _DENIED = (HTTPStatus.UNAUTHORIZED, HTTPStatus.FORBIDDEN)
 _MEGABYTE = 10**6
+_MIN_STAMPED_BYTES = 20 * _MEGABYTE
+"""Smaller files are checked in no time."""
 _LOADING = threading.RLock()
 _log = logging.getLogger(__name__)
 
@@ -198,15 +201,34 @@ def find(network: Network[Any], *, otherwise: str) -> Path | None:
 
 
 def _is_intact(network: Network[Any], file: Path) -> bool:
+    """Whether a file has its checksum. A large one is read only if it has changed since it passed, as its stamp on disk tells."""
+    checksum = network.checksums[file.name]
     try:
         status = file.stat()
-        return _sha256(file, (status.st_ino, status.st_size, status.st_ctime_ns)) == network.checksums[file.name]
+        version = f"{status.st_ino} {status.st_size} {status.st_mtime_ns} {status.st_ctime_ns}"
+        if status.st_size < _MIN_STAMPED_BYTES:
+            return _sha256(file, version) == checksum
+        stamp = _stamp_path(checksum)
+        with suppress(OSError):
+            if stamp.read_bytes() == version.encode():
+                return True
+        if _sha256(file, version) != checksum:
+            return False
     except OSError:
         return False
+    with suppress(OutputError):  # the cache may be read-only
+        durable.write_text(stamp, version)
+    return True
+
+
+def _stamp_path(checksum: str) -> Path:
+    from huggingface_hub import constants
+
+    return Path(constants.HF_ASSETS_CACHE, "vidgen", "checked", checksum)
 
 
 @functools.cache
-def _sha256(file: Path, _version: tuple[int, ...]) -> str:
+def _sha256(file: Path, _version: str) -> str:
     """Each version of a file is read once."""
     with file.open("rb") as stream:
         return hashlib.file_digest(stream, "sha256").hexdigest()

@@ -13,6 +13,7 @@ import pytest
 import vidgen
 from tests.test_labeling import scene, write_scene
 from vidgen import cli
+from vidgen.commands import answers
 from vidgen.errors import CheckpointError, InputError
 from vidgen.imaging.masks import overlap
 from vidgen.labeling import clips, head, tracking
@@ -110,8 +111,11 @@ def test_a_head_is_saved_untrained_and_a_damaged_one_is_refused(tmp_path, monkey
     monkeypatch.setattr(Outliner, "load", lambda: Outliner(ColorSam()))
     monkeypatch.delattr(head, "train_head")
     labeling = vidgen.label(tmp_path / "clip", [tmp_path / "000.png"])
-    file = Path(labeling.save(tmp_path / "out.mkv")["head"])
+    report = labeling.save(tmp_path / "out.mkv")
+    assert "out.mkv.head.safetensors holds some frames of the clip" in answers.labels(report)
+    file = Path(report["head"])
     stored = read_weights(file)
+    assert stored.metadata["format"] == "3"
     assert stored.tensors["maps"].shape == (2, 1, 64, 200)
     file.write_bytes(pack(stored.tensors | {"maps": stored.tensors["maps"] + 2}, stored.metadata))
     with pytest.raises(CheckpointError, match="damaged"):

@@ -6,6 +6,7 @@ import gzip
 import json
 import shutil
 from pathlib import Path
+from unittest import mock
 
 import numpy as np
 import pytest
@@ -15,6 +16,7 @@ from tests import stored
 from tests.scenes import error
 from vidgen import config
 from vidgen.jobs import ledger
+from vidgen.labeling import head
 from vidgen.media import labels
 from vidgen.media.images import read_image
 from vidgen.scene.footage import Footage
@@ -130,6 +132,15 @@ def test_a_stored_head_gives_the_labels_that_it_gave(kept: Path, name: str) -> N
     changed = [np.mean(read_image(path) != read_image(Path("found", path.name))) for path in Path("expected", name).glob("*.png")]
     assert len(changed) == 4
     assert max(changed) < 0.01
+
+
+def test_a_stored_head_that_holds_frames_learns_from_exactly_those(kept: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    training = mock.Mock()
+    monkeypatch.setattr(head, "train_head", training)
+    assert head.TrainedHead.load(Path("deferred.head.safetensors"), mock.Mock()).table.names == ("background", "road", "ball")
+    for index, (pixels, classes) in zip(range(4), training.call_args.args[0], strict=True):
+        assert np.array_equal(pixels, read_image(Path(f"data/images/clip/00{index}.png")))
+        assert np.array_equal(classes, read_image(Path(f"data/labels/clip/00{index}.png"))[..., 0])
 
 
 def test_stored_tables_styles_and_flow_are_used(kept: Path) -> None:

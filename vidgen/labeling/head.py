@@ -33,6 +33,8 @@ from vidgen.weights.files import load_into, pack, read_weights
 from vidgen.weights.images import packed
 
 FORMAT = 2
+DEFERRED_FORMAT = 3
+"""Holds frames to learn from, in place of weights."""
 BACKBONE = "efficientnet_lite0"
 WORK_SIDE = 384
 """The shorter side of frames when features are computed; small frames are enlarged at most twice."""
@@ -243,9 +245,10 @@ class TrainedHead:
         text = weights.metadata
         if text.get("kind") != "labeling head":
             raise CheckpointError(f"{path}: is not a head trained on painted frames", hint="it is written beside the label maps")
-        if text.get("format") != str(FORMAT) or text.get("backbone") != BACKBONE:
+        if text.get("format") not in (str(FORMAT), str(DEFERRED_FORMAT)) or text.get("backbone") != BACKBONE:
+            known = f"{FORMAT} and {DEFERRED_FORMAT} for {BACKBONE}"
             raise CheckpointError(
-                f"{path}: has format {text.get('format')} for {text.get('backbone')}; this version reads {FORMAT} for {BACKBONE}",
+                f"{path}: has format {text.get('format')} for {text.get('backbone')}; this version reads {known}",
                 hint="label the clip again from its painted frames, which takes seconds",
             )
         try:
@@ -256,7 +259,7 @@ class TrainedHead:
             raise CheckpointError(f"{path}: its classes or label table cannot be read ({error})") from error
         if not classes or not all(0 <= value < table.num_classes for value in classes):
             raise CheckpointError(f"{path}: its classes are not those of its label table")
-        if text.get("state") == "deferred":
+        if text["format"] == str(DEFERRED_FORMAT):
             lessons = _stored_lessons(weights.tensors, len(classes), path)
             deferred = DeferredHead(lambda: lessons, classes, table, features, seed)
             return TrainedHead(deferred.network, classes, table, checks_colors=True)
@@ -300,12 +303,16 @@ class DeferredHead(TrainedHead):
         """Write its frames, at most at the work size, without training."""
         lessons = self._lessons()
         own_size = lessons[0][0].shape[:2]
-        size = min(own_size, work_size(own_size))
+        size = min(own_size, work_size(own_size), key=math.prod)
         frames = np.stack([resize_image(pixels, size).transpose(2, 0, 1) for pixels, _ in lessons])
         maps = np.stack([resize_labels(classes.astype(np.uint8), size)[None] for _, classes in lessons])
         # Single planes are packed without loss; a head learns the colors along edges, which JPEG smears.
         tensors = packed({"planes": torch.from_numpy(frames).flatten(0, 1)[:, None], "maps": torch.from_numpy(maps)})
-        durable.write_bytes(path, pack(tensors, self.metadata() | {"state": "deferred", "seed": str(self._seed)}))
+        durable.write_bytes(path, pack(tensors, self.metadata()))
+
+    def metadata(self) -> dict[str, str]:
+        """The metadata of its file."""
+        return super().metadata() | {"format": str(DEFERRED_FORMAT), "seed": str(self._seed)}
 
 
 def _stored_lessons(tensors: Mapping[str, Tensor], num_classes: int, path: Path) -> list[Lesson]:

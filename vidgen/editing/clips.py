@@ -17,7 +17,7 @@ from vidgen import durable, progress
 from vidgen.editing.overlaps import Overlaps
 from vidgen.errors import ConfigError, InputError
 from vidgen.imaging.conditions import is_same_shape, resize_labels
-from vidgen.labeling.words import class_named
+from vidgen.labeling.words import class_named, single_names
 from vidgen.media import labels as tables
 from vidgen.media import paths
 from vidgen.media.frames import (
@@ -200,8 +200,7 @@ def open_editor(
         table = reader = table or table_of(labels, sources.labels)
     read_labels, read_ids = Cursor(sources.labels), Cursor(sources.instances) if sources.instances else None
     read_further = [Cursor(_open(clip, where, None, frame_rate).labels) for where in (further or {}).values()]
-    parts = (part.strip() for name in names for part in (name, *name.split("+")))
-    kept = {label for part in parts if (label := class_named(part, table.names)) is not None}
+    kept = {label for name in single_names(names, table.names) if (label := class_named(name, table.names)) is not None}
     overlaps = Overlaps(table, list(further), sorted(kept)) if further else None
     table = overlaps.table if overlaps else table
 

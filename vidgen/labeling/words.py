@@ -34,7 +34,7 @@ _ENDINGS = ((r"men$", "man"), (r"(?<=[^aeiou])ies$", "y"), (r"(?<=ss|sh|ch)es$|(
 """Of plurals, and what takes their place in the singular."""
 _PAIRS = ("glasses", "sunglasses", "headphones", "jeans", "pants", "scissors", "shorts", "stairs", "trousers")
 """Plurals whose singular is another thing."""
-_SINGULARS = ("lens", "canvas", "ramen")
+_SINGULARS = ("lens", "canvas", "gas", "ramen", "specimen")
 _FORBIDDEN = ":@+,"
 """These separate the name of an object from what follows it in an option."""
 
@@ -101,6 +101,11 @@ def class_named(text: str, names: Sequence[str]) -> int | None:
     meanings = [_meaning(name) for name in names]
     accepted = [wanted] if BACKGROUND in names else [wanted, (phrase, not is_plural)]
     return next((meanings.index(meaning) for meaning in accepted if meaning in meanings), None)
+
+
+def single_names(names: Sequence[str], known: Sequence[str]) -> list[str]:
+    """Each object of some names such as `horse+rider`. The name of a known class stays whole."""
+    return [part for name in names for part in ([name] if name in known else map(str.strip, name.split("+")))]
 
 
 def _meaning(text: str) -> tuple[str, bool] | None:

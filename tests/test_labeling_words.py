@@ -1,6 +1,7 @@
 """Objects by name. Quick tests replace the detector and SAM by a search for colors."""
 
 import json
+import os
 from fractions import Fraction
 from pathlib import Path
 
@@ -23,7 +24,7 @@ from vidgen.media.images import read_image, write_png
 from vidgen.weights import hub
 from vidgen.weights.detector import Detection
 
-KINDS = {"ball": range(1, 9), "first ball": [1], "second ball": [2], "person": [1]}
+KINDS = {"ball": range(1, 9), "first ball": [1], "second ball": [2], "person": [1], "face": [3], "horse": [4], "bicycle": [5]}
 
 
 class ColorDetector:
@@ -35,7 +36,10 @@ class ColorDetector:
 
     def select(self, pixels, size, names, min_score):
         masks = [(pixels == TABLE.colors[number]).all(axis=2) for number in KINDS.get(names[0], ())]
-        return [Detection(names[0], 0.5, tuple(Component.of(mask).box.tolist())) for mask in masks if mask.any()]
+        return [Detection(names[0], 0.5, tuple(Component.of(mask).box.tolist())) for mask in masks if self.sees(mask)]
+
+    def sees(self, mask):
+        return mask.mean() > 0.004
 
 
 @pytest.fixture(autouse=True)
@@ -116,6 +120,54 @@ def test_a_doubtful_box_around_other_things_is_no_object(detector, monkeypatch, 
     select = detector.select
     monkeypatch.setattr(detector, "select", lambda *given: [*select(*given), Detection("ball", 0.13, box)])
     assert all(overlap(frame.classes > 0, disks(20, 90) > 0) > 0.9 for frame in vidgen.label("clip.mkv", find="balls"))
+
+
+def boxes(**places):
+    classes = np.zeros((120, 400), np.int64)
+    for name, box in places.items():
+        classes[box] = KINDS[name][0]
+    return classes
+
+
+def test_a_face_that_is_too_small_in_the_frame_is_found_on_its_person(detector):
+    maps = film([boxes(person=np.s_[20:100, 200:230], face=np.s_[24:34, 210:220])] * 2)
+    assert not detector.sees(maps[0] == 3)
+    result = vidgen.edit("clip.mkv", blur="faces")
+    assert (result["labeled"]["faces"]["found"][0]["box"], result["overlooked"]) == ([210, 24, 220, 34], {})
+
+
+def test_a_person_whose_face_is_not_found_is_named_in_every_edit(detector, capsys):
+    alone = boxes(face=np.s_[20:50, 20:50])
+    film([alone] * 6 + [alone + boxes(person=np.s_[20:100, 200:230])] * 3)
+    for _ in range(2):
+        assert cli.main(["edit", "clip.mkv", "--pixelate", "faces"]) == 0
+        assert "faces: not found on every person or vehicle in frames 5-8" in capsys.readouterr().out
+
+
+@pytest.mark.parametrize(
+    ("mount", "feet", "names", "taken"),
+    [
+        ("horse", 80, ["horse"], {1, 4}),
+        ("horse", 80, ["person"], {1}),
+        ("horse", 80, ["horse", "person"], {4}),
+        ("bicycle", 80, ["person"], {1, 5}),
+        ("bicycle", 110, ["bicycle"], {5}),
+    ],
+    ids=["a horse", "its rider", "both named", "a cyclist", "a bystander"],
+)
+def test_a_rider_and_a_mount_are_one_object(detector, mount, feet, names, taken):
+    (classes,) = film([boxes(**{mount: np.s_[50:100, 100:180], "person": np.s_[20:feet, 110:125]})])
+    (frame,) = vidgen.label("clip.mkv", find=names)
+    assert {number for number in (1, *KINDS[mount]) if (frame.classes[classes == number] == 1).mean() > 0.5} == taken
+
+
+def test_maps_that_are_older_than_their_clip_get_a_warning(detector, caplog):
+    film([disks(20)] * 2)
+    vidgen.edit("clip.mkv", blur="ball")
+    assert "newer" not in caplog.text
+    os.utime("clip.labels.mkv", (1, 1))
+    vidgen.edit("clip.mkv", blur="ball")
+    assert "clip.mkv is newer than clip.labels.mkv" in caplog.text
 
 
 def test_one_of_several_is_taken_with_a_warning(detector, caplog):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -11,6 +11,7 @@ from vidgen.progress import duration
 from vidgen.system.platforms import quoted
 
 _MAX_RUNS = 10
+_DOUBTS = {"lost": "probably lost or out of view", "overlooked": "not found on every person or vehicle"}
 
 
 def written_video(result: Mapping[str, Any]) -> str | None:
@@ -46,18 +47,12 @@ def labels(result: Mapping[str, Any]) -> str | None:
 
 
 def lost_lines(result: Mapping[str, Any]) -> list[str]:
-    """A line for each object that the tracker has lost."""
-    lost = result.get("lost", {})
-    return [f"{printable(name)}: probably lost or out of view in frames {listed_runs(runs)}" for name, runs in lost.items()]
-
-
-def runs_of(indices: Iterable[int]) -> list[tuple[int, int]]:
-    """The first and the last of each run of consecutive numbers."""
-    runs: list[tuple[int, int]] = []
-    for index in indices:
-        first = runs.pop()[0] if runs and runs[-1][1] == index - 1 else index
-        runs.append((first, index))
-    return runs
+    """A line for each object that the tracker has lost, or that the detector may have overlooked."""
+    return [
+        f"{printable(name)}: {doubt} in frames {listed_runs(runs)}"
+        for field, doubt in _DOUBTS.items()
+        for name, runs in result.get(field, {}).items()
+    ]
 
 
 def listed_runs(runs: Sequence[Sequence[int]]) -> str:

@@ -14,11 +14,12 @@ from typing import TYPE_CHECKING, Annotated, Any, ClassVar
 import pydantic
 
 from vidgen import durable, file_types
-from vidgen.commands.answers import listed_runs, lost_lines, runs_of, written_video
+from vidgen.commands.answers import listed_runs, lost_lines, written_video
 from vidgen.commands.functions import call
 from vidgen.deprecation import deprecated
 from vidgen.editing.options import EditOptions, EffectOptions, object_names
 from vidgen.errors import ConfigError, printable
+from vidgen.labeling.runs import runs_of
 from vidgen.system.platforms import quoted
 from vidgen.tasks import (
     Argument,
@@ -139,16 +140,13 @@ class Edit(EditOptions, EffectOptions, Compute, _Former):
         if self.preview:
             picture = naming.first_outlines(self.clip, names, self.labels, frame_rate)
             return {"output": str(write_preview(picture, self.clip, overwrite=self.overwrite))}
-        with (
-            naming.labeled(self.clip, names, frame_rate)
-            if self.labels is None
-            else nullcontext(naming.NamedLabels(self.labels)) as maps
-        ):
+        given = None if self.labels is None else nullcontext(naming.NamedLabels(self.labels))
+        with given or naming.labeled(self.clip, names, frame_rate) as maps:
             result = self._write(self._editor(maps, names))
             if "output" not in result:
                 return result
-            lost = naming.lost_frames(maps, names)
-        return result | {"seconds": round(time.monotonic() - started, 1), "labeled": maps.found, "lost": lost}
+            doubts = {"lost": naming.lost_frames(maps, names), "overlooked": naming.overlooked_frames(maps, names)}
+        return result | {"seconds": round(time.monotonic() - started, 1), "labeled": maps.found, **doubts}
 
     @property
     def _layers(self) -> dict[str, str]:

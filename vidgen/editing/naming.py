@@ -21,7 +21,8 @@ from vidgen.errors import ConfigError, InputError
 from vidgen.labeling.places import output_places
 from vidgen.labeling.previews import Masks, preview
 from vidgen.labeling.prompts import with_classes
-from vidgen.labeling.words import NotFoundError, Query, class_named
+from vidgen.labeling.runs import Runs
+from vidgen.labeling.words import NotFoundError, Query, class_named, single_names
 from vidgen.media import paths
 from vidgen.media.frames import FOLDER_FRAME_RATE, FrameSource, open_source, sidecar_path
 from vidgen.media.places import LABELS_MARK, labels_beside, named_labels_beside
@@ -31,8 +32,8 @@ from vidgen.weights.hub import OfflineError
 log = logging.getLogger(__name__)
 
 _MAX_REPORT_BYTES = 1 << 24
-Runs = list[list[int]]
-"""The first and the last index of each run of frames."""
+_COPY_SECONDS = 10
+"""Files that were copied together differ in age by less."""
 
 
 @dataclass(frozen=True)
@@ -80,6 +81,8 @@ def labeled(clip: str, names: Sequence[str], frame_rate: Fraction = FOLDER_FRAME
     known = () if labels is None else table_of(labels).names
     missing = [Query.parse(name) for name in unknown_names(names, known)]
     further = {query.name: place for query in missing if (place := _found_earlier(clip, query))}
+    for earlier in filter(None, (labels, *further.values())):
+        _warn_if_older(earlier, source)
     found: dict[str, Mapping[str, object]] = {}
     with tempfile.TemporaryDirectory(prefix="vidgen-") as scratch:
         for query in (query for query in missing if query.name not in further):
@@ -107,35 +110,41 @@ def needs_search(clip: str, names: Sequence[str]) -> bool:
 def unknown_names(names: Sequence[str], known: Sequence[str]) -> list[str]:
     """The objects in some names such as `horse+rider` that are neither classes nor ids; each once, however it is spelled."""
     unknown: list[str] = []
-    for name in names:
-        for part in [name] if name in known else map(str.strip, name.split("+")):
-            if (
-                not part.isdecimal()
-                and class_named(part, known) is None
-                and class_named(part, with_classes(None, unknown).names) is None
-            ):
-                unknown.append(part)
+    for name in single_names(names, known):
+        is_repeated = class_named(name, with_classes(None, unknown).names) is not None
+        if not (name.isdecimal() or is_repeated) and class_named(name, known) is None:
+            unknown.append(name)
     return unknown
 
 
 def lost_frames(maps: NamedLabels, names: Sequence[str]) -> dict[str, Runs]:
     """The frames in which the tracker has probably lost some objects, as the reports beside their label maps say."""
-    parts = [part.strip() for name in names for part in (name, *name.split("+"))]
-    lost = {}
+    return _reported(maps, names, "lost")
+
+
+def overlooked_frames(maps: NamedLabels, names: Sequence[str]) -> dict[str, Runs]:
+    """Like `lost_frames`, those in which a person's face or a vehicle's plate was not found."""
+    return _reported(maps, names, "overlooked")
+
+
+def _reported(maps: NamedLabels, names: Sequence[str], key: str) -> dict[str, Runs]:
+    found = {}
     for where in (maps.labels, *maps.further.values()):
-        location = paths.split_cut(paths.expanded(where))[0]
+        report = sidecar_path(paths.split_cut(paths.expanded(where))[0])
         try:
-            reported = json.loads(paths.read_bounded(sidecar_path(location), _MAX_REPORT_BYTES))["lost"]
-            source = open_source(where, kind="labels")
+            reported = json.loads(paths.read_bounded(report, _MAX_REPORT_BYTES))[key]
             for name, runs in reported.items():
-                if any(class_named(part, [name]) is not None for part in parts):
-                    shifted = np.reshape(runs, (-1, 2)).astype(int) - source.num_before
-                    lost[name] = (
-                        shifted[(shifted[:, 1] >= 0) & (shifted[:, 0] < source.count())].clip(0, source.count() - 1).tolist()
-                    )
+                if any(class_named(wanted, [name]) is not None for wanted in single_names(names, list(reported))):
+                    found[name] = _within_cut(runs, open_source(where, kind="labels"))
         except (InputError, ValueError, KeyError, TypeError, AttributeError, RecursionError):  # maps of other programs have none
             continue
-    return {name: runs for name, runs in lost.items() if runs}
+    return {name: runs for name, runs in found.items() if runs}
+
+
+def _within_cut(runs: Runs, source: FrameSource) -> Runs:
+    """Runs of a whole file, counted in the part of it that a source reads."""
+    shifted = ([int(first) - source.num_before, int(last) - source.num_before] for first, last in runs)
+    return [[max(first, 0), min(last, source.count() - 1)] for first, last in shifted if last >= 0 and first < source.count()]
 
 
 def first_outlines(
@@ -187,6 +196,13 @@ def _found_earlier(clip: str, query: Query) -> str | None:
         return str(own)
     whole = named_labels_beside(Path(location), query.key)
     return f"{whole}{clip.removeprefix(location)}" if whole.exists() else None
+
+
+def _warn_if_older(labels: str, clip: FrameSource) -> None:
+    """Another clip may have been saved under the same name. The times of copied files tell nothing, so this is no error."""
+    file = Path(paths.split_cut(labels)[0])
+    if clip.paths and file.stat().st_mtime + _COPY_SECONDS < clip.paths[0].stat().st_mtime:
+        log.warning("%s is newer than %s; if it has changed, delete these label maps", clip.name, paths.display(file))
 
 
 def _label(source: FrameSource, query: Query, out: Path) -> dict[str, object]:

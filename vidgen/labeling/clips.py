@@ -36,7 +36,7 @@ from vidgen.labeling.places import output_places
 from vidgen.labeling.previews import Masks, preview
 from vidgen.labeling.prompts import Method, Prompt, background_of, shows_objects, typed_prompts, with_classes
 from vidgen.labeling.propagation import SceneLabeler
-from vidgen.labeling.search import Sighting
+from vidgen.labeling.runs import Runs, extend, runs_of
 from vidgen.labeling.teacher import Teacher
 from vidgen.labeling.words import Query
 from vidgen.labeling.writing import LabeledFrame, overlay
@@ -87,7 +87,7 @@ class Labeling:
     teacher: Path | None = None
     background: int | None = None
     tracked: TrackedObjects | None = None
-    lost: dict[str, list[list[int]]] = field(default_factory=dict)
+    lost: dict[str, Runs] = field(default_factory=dict)
     finds: Finds | None = None
 
     def __iter__(self) -> Iterator[LabeledFrame]:
@@ -113,9 +113,7 @@ class Labeling:
         scores = {self.table.names[number]: frame.scores.get(number, 0) for number in objects}
         self._confidences.append(float(np.mean(list(scores.values()) or frame.confidence)))
         for name in (name for name, score in scores.items() if score < _LOST):
-            runs = self.lost.setdefault(name, [])
-            first = runs.pop()[0] if runs and runs[-1][1] == frame.index - 1 else frame.index
-            runs.append([first, frame.index])
+            extend(self.lost.setdefault(name, []), frame.index)
 
     @property
     def confidences(self) -> list[float]:
@@ -186,13 +184,16 @@ class Labeling:
             "confidence": float(np.mean(self._confidences)) if self._confidences else None,
             "method": "sam" if self.tracked else "dinov2" if self.teacher else "head",
             "lost": self.lost,
-            **({"found": [self._described(one) for one in self.finds.sightings]} if self.finds else {}),
+            **(self._described(self.finds) if self.finds else {}),
             **({"teacher": str(self.teacher)} if self.teacher else {}),
         }
 
-    def _described(self, sighting: Sighting) -> dict[str, Any]:
-        box = [round(side) for side in sighting.box]
-        return {"name": sighting.name, "frame": self.frame_label(sighting.index), "score": round(sighting.score, 2), "box": box}
+    def _described(self, finds: Finds) -> dict[str, Any]:
+        found = [
+            {"name": one.name, "frame": self.frame_label(one.index), "score": round(one.score, 2), "box": list(map(round, one.box))}
+            for one in finds.sightings
+        ]
+        return {"found": found, "overlooked": {name: runs_of(frames) for name, frames in finds.overlooked.items()}}
 
 
 def label(
@@ -286,40 +287,76 @@ def learn(
     features = features or FrameFeatures.load(weights)
     warn_of_misfits(found, source)
     if head is not None:
-        _check_head_knows(head, found)
-        parts, given = find_parts(source), {item.index: item for item in found}
-        heads, background = [head] * len(parts), background_of((), known)
-        return Labeling(
-            source, parts, given, heads, head, output_table(known), features, painted_table=known, background=background
-        )
+        return _applied(head, source, found, known, features)
     if method == "auto" and teacher is not None and not typed:
         method = "dinov2"
+
     known, background = _with_objects(found, known, [*typed, *queries], is_asked=method == "sam")
-    table, complete, sam = output_table(known), [item.index for item in found if item.is_complete], None
+    table = output_table(known)
+    complete = [item.index for item in found if item.is_complete]
+    sam = None
     if background is not None:
         outliner = _outliner(method)
-        found, sam = list(outlined(outliner, source, found, typed, table, background)), outliner.sam
-    consulted = None
-    if method == "dinov2":
-        consulted = Teacher(features, Path(teacher) if teacher else None)
-    elif method == "auto" and background is None and hub.find(hub.DINOV2, otherwise="learning without it"):
-        consulted = Teacher(features)
-    parts, tracked, teach = find_parts(source), None, _Trainer(source, table, features, seed, consulted)
-    by_part = [[item for item in found if item.index in part] for part in parts]
-    for part in (part for part, own in zip(parts, by_part, strict=True) if not own and not queries):
-        fate = "it is all background" if sam else "its labels come from what the other scenes show"
-        first, last = frame_label(source, part[0]), frame_label(source, part[-1])
-        log.warning("%s: no frame of the scene from %s to %s is painted or clicked; %s", source.name, first, last, fate)
-    finds = None
+        found = list(outlined(outliner, source, found, typed, table, background))
+        sam = outliner.sam
+    consulted = _teacher(method, teacher, features, is_scene=background is None)
+    teach = _Trainer(source, table, features, seed, consulted)
+    parts = find_parts(source)
+    if not queries:
+        _warn_of_bare_scenes(source, parts, found, is_tracked=sam is not None)
+
+    tracked = finds = None
     if sam is not None and background is not None:
         tracked = TrackedObjects(sam, source, parts, found, table, background, complete)
         finds = None if search is None else track_named(tracked, search, queries, source, parts, table)
         head = teach.from_tracks(tracked, background, parts)
+        heads = [head] * len(parts)
     else:
         head = teach(found, range(parts[-1].stop))
-    heads = [head if tracked or len(own) in (0, len(found)) else teach(own, part) for part, own in zip(parts, by_part, strict=True)]
-    given, file = {item.index: item for item in found}, consulted.file if consulted else None
-    return Labeling(source, parts, given, heads, head, table, features, [], known, file, background, tracked, finds=finds)
+        by_part = {part: [item for item in found if item.index in part] for part in parts}
+        heads = [head if len(own) in (0, len(found)) else teach(own, part) for part, own in by_part.items()]
+    return Labeling(
+        source,
+        parts,
+        {item.index: item for item in found},
+        heads,
+        head,
+        table,
+        features,
+        painted_table=known,
+        teacher=consulted.file if consulted else None,
+        background=background,
+        tracked=tracked,
+        finds=finds,
+    )
+
+
+def _applied(
+    head: TrainedHead, source: FrameSource, painted: Sequence[PaintedFrame], known: LabelTable, features: FrameFeatures
+) -> Labeling:
+    """A clip that a saved head labels."""
+    _check_head_knows(head, painted)
+    parts = find_parts(source)
+    given = {item.index: item for item in painted}
+    heads = [head] * len(parts)
+    background = background_of((), known)
+    return Labeling(source, parts, given, heads, head, output_table(known), features, painted_table=known, background=background)
+
+
+def _teacher(method: Method, weights: Path | str | None, features: FrameFeatures, *, is_scene: bool) -> Teacher | None:
+    if method == "dinov2":
+        return Teacher(features, Path(weights) if weights else None)
+    if method == "auto" and is_scene and hub.find(hub.DINOV2, otherwise="learning without it"):
+        return Teacher(features)
+    return None
+
+
+def _warn_of_bare_scenes(source: FrameSource, parts: Sequence[range], painted: Sequence[PaintedFrame], *, is_tracked: bool) -> None:
+    fate = "it is all background" if is_tracked else "its labels come from what the other scenes show"
+    for part in parts:
+        if not any(item.index in part for item in painted):
+            first, last = frame_label(source, part[0]), frame_label(source, part[-1])
+            log.warning("%s: no frame of the scene from %s to %s is painted or clicked; %s", source.name, first, last, fate)
 
 
 def first_outlines(

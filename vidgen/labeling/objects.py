@@ -9,7 +9,7 @@ import logging
 import tempfile
 import weakref
 import zlib
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
@@ -27,7 +27,7 @@ from vidgen.labeling.overpainting import enclosed
 from vidgen.labeling.painted import PaintedFrame, frame_label
 from vidgen.labeling.prompts import Prompt, painted_prompts
 from vidgen.labeling.refine import refine
-from vidgen.labeling.search import Sighting
+from vidgen.labeling.sightings import Sighting
 from vidgen.labeling.tracking import CERTAIN, Mask, Tracker, between, mask_in_box, sigmoid
 from vidgen.labeling.writing import LabeledFrame
 from vidgen.media.frames import Frame, FrameSource
@@ -173,6 +173,7 @@ class TrackedObjects:
         self._height = round((_WORK_PIXELS * source.size[0] / source.size[1]) ** 0.5)
         self._chunk = functools.lru_cache(2)(self._read_chunk)
         self._size = self._frame(maps[0].index if maps else 0).shape[:2]
+        self._scale = self._size[0] / source.size[0]
         self._file = tempfile.TemporaryFile()  # noqa: SIM115
         weakref.finalize(self, self._file.close)
         prompts = [prompt for item in maps for prompt in painted_prompts(item, table, background)]
@@ -191,15 +192,17 @@ class TrackedObjects:
     def outline_new(self, number: int, sightings: Sequence[Sighting]) -> list[tuple[Sighting, Mask]]:
         """The outlines of the sightings of one frame, the best first, without the objects that their class has already."""
         index = sightings[0].index
-        known = [self._mask(track, index) for track in self._tracks if track.number == number and index in track.span]
+        known = self._masks_of(number, index)
         known_boxes = np.array([mask.bounds.ravel() for mask in known if mask.bounds is not None])
-        scale = self._size[0] / self._source.size[0]
         masks: dict[Sighting, Mask] = {}
 
         def outline(sighting: Sighting) -> Work[None]:
-            corners = scale * np.reshape(sighting.box, (2, 2))[:, ::-1]
-            if not (box_overlaps(known_boxes, corners.ravel()) > _SAME_BOX_OVERLAP).any():
-                masks[sighting] = yield from mask_in_box(self._sam, index, corners, self._size)
+            if (box_overlaps(known_boxes, self._scale * sighting.corners.ravel()) > _SAME_BOX_OVERLAP).any():
+                return
+            pieces = []
+            for piece in (sighting, *sighting.partners):
+                pieces.append((yield from mask_in_box(self._sam, index, self._scale * piece.corners, self._size)))
+            masks[sighting] = replace(pieces[0], logits=np.max([piece.logits for piece in pieces], axis=0))
 
         run_together(self._sam, self._frame, map(outline, sightings))
         new = []
@@ -208,6 +211,11 @@ class TrackedObjects:
                 known.append(masks[sighting])
                 new.append((sighting, masks[sighting]))
         return new
+
+    def boxes(self, number: int, index: int) -> list[tuple[float, float, float, float]]:
+        """(left, top, right, bottom) of each object of a class that a frame shows, in its pixels."""
+        corners = (mask.bounds / self._scale for mask in self._masks_of(number, index) if mask.bounds is not None)
+        return [(left, top, right, bottom) for (top, left), (bottom, right) in corners]
 
     def follow(self, number: int, masks: Sequence[Mask], *, is_plural: bool) -> None:
         """Track further objects of a class through their scenes; see `outline_new`."""
@@ -227,19 +235,25 @@ class TrackedObjects:
         if index in self._maps and all(number in self._maps[index] for number, _ in masks):
             classes, confidence = self._maps[index], np.ones(self._source.size, np.float32)
         else:
-            numbers = [self._background, *scores]
-            shares = np.zeros((len(numbers), *self._size), np.float32)
-            shares[0] = 1
-            for number, mask in sorted(masks, key=lambda pair: -np.count_nonzero(pair[1].logits > 0)):
-                alpha = sigmoid(mask.logits)
-                shares *= 1 - alpha
-                shares[numbers.index(number)] += alpha
-            places, confidence = refine(by_colors(shares, self._frame(index)), frame.pixels, radius=2)
-            classes, confidence = np.array(numbers)[places], confidence * np.array([1, *scores.values()], np.float32)[places]
+            classes, confidence = self._composed(masks, scores, index, frame.pixels)
         flow = None
         if all(index != part.start for part in self._parts):
             flow = rough_flow(*(reduced(self._frame(at), _FLOW_HEIGHT) for at in (index, index - 1))).transpose(2, 0, 1)
         return LabeledFrame(index, frame.pixels, classes, confidence, frame.pts, frame.duration, flow, scores)
+
+    def _composed(
+        self, masks: Sequence[tuple[int, Mask]], scores: Mapping[int, float], index: int, pixels: np.ndarray
+    ) -> tuple[np.ndarray, np.ndarray]:
+        """The classes of a frame and their confidence, from the mask and the class of each object, and the score of each class."""
+        numbers = [self._background, *scores]
+        shares = np.zeros((len(numbers), *self._size), np.float32)
+        shares[0] = 1
+        for number, mask in sorted(masks, key=lambda pair: -np.count_nonzero(pair[1].logits > 0)):
+            alpha = sigmoid(mask.logits)
+            shares *= 1 - alpha
+            shares[numbers.index(number)] += alpha
+        places, confidence = refine(by_colors(shares, self._frame(index)), pixels, radius=2)
+        return np.array(numbers)[places], confidence * np.array([1, *scores.values()], np.float32)[places]
 
     def _painted_mask(self, prompt: Prompt) -> Mask:
         assert prompt.paint is not None
@@ -292,6 +306,9 @@ class TrackedObjects:
         self._file.seek(key.offset)
         stored = np.frombuffer(zlib.decompress(self._file.read(key.length)), np.int8)
         return Mask(key.frame, stored.reshape(self._size).astype(np.float32) / _LEVELS, key.score)
+
+    def _masks_of(self, number: int, index: int) -> list[Mask]:
+        return [self._mask(track, index) for track in self._tracks if track.number == number and index in track.span]
 
     def _mask(self, track: _Track, index: int) -> Mask:
         first, *others = map(self._load, track.around(index))

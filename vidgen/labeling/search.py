@@ -4,11 +4,18 @@ from __future__ import annotations
 
 import functools
 import logging
+import math
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import replace
+
+import numpy as np
 
 from vidgen import progress
+from vidgen.labeling.bearers import MIN_BEARER_PIXELS, bearers_of, without_part
+from vidgen.labeling.crops import Box, crop_around, shared_boxes
 from vidgen.labeling.painted import frame_label
+from vidgen.labeling.riders import partners_of
+from vidgen.labeling.sightings import Sighting
 from vidgen.labeling.words import NotFoundError, Query
 from vidgen.media.frames import FrameSource
 from vidgen.networks.owl_vit import Candidates
@@ -25,33 +32,24 @@ _RIVAL_SHARE = 0.6
 """A detection with this share of the best score may be meant just as well."""
 _SCENE_SHARE = 0.7
 """Of the frame's area."""
-_CACHED_FRAMES = 64
-
-
-@dataclass(frozen=True)
-class Sighting:
-    """An object that the detector saw: the name of its class, the index of the frame, and score and box as in a `Detection`."""
-
-    name: str
-    index: int
-    score: float
-    box: tuple[float, float, float, float]
-
-    @property
-    def area(self) -> float:
-        """Of its box, in pixels."""
-        left, top, right, bottom = self.box
-        return (right - left) * (bottom - top)
+_MAX_CLOSER_LOOKS = 4
+"""Crops of a frame in which faces or plates are looked for, those of the largest bearers first."""
+_CACHED_LOOKS = 64
 
 
 class Search:
-    """Finds objects by name in a clip. Each frame goes through the detector once, however many names are asked for."""
+    """Finds objects by name in a clip. Each frame goes through the detector once, however many names are asked for.
+
+    Attributes:
+        bearers: for a query and a frame, those who should have such an object: people for faces, and vehicles for plates.
+    """
 
     def __init__(self, detector: Detector, source: FrameSource) -> None:
         self._detector = detector
         self._source = source
         self._spacing = max(1, round(_LOOK_SECONDS * source.frame_rate))
-        self._candidates = functools.lru_cache(_CACHED_FRAMES)(self._propose)
+        self._candidates = functools.lru_cache(_CACHED_LOOKS)(self._propose)
+        self.bearers = functools.cache(self._bearers)
 
     def sightings(self, query: Query, parts: Sequence[range]) -> Iterator[list[Sighting]]:
         """What a query means in the scenes of a clip, frame by frame. An object of a plural is seen again and again.
@@ -70,8 +68,32 @@ class Search:
                 hint="try another common English word, such as 'person' for 'walker'; or click it, with 'vidgen label --click'",
             )
 
+    def looks(self, part: range) -> dict[int, range]:
+        """The frames of a scene in which a plural is looked for, each with the frames up to the looks before and after it."""
+        indices = sorted({*part[:: self._spacing], part[-1]})
+        limits = [part.start - 1, *indices, part.stop]
+        return {index: range(limits[place] + 1, limits[place + 2]) for place, index in enumerate(indices)}
+
+    def _bearers(self, query: Query, index: int) -> list[Sighting]:
+        found: list[Sighting] = []
+        for name in bearers_of(query.phrase):
+            for one in self._seen(name, index):
+                if np.ptp(one.corners, axis=0).max() >= MIN_BEARER_PIXELS and not any(map(one.is_same, found)):
+                    found.append(one)
+        return found
+
+    def with_partners(self, one: Sighting, others: Sequence[Query]) -> Sighting:
+        """A sighting with its rider or vehicle, unless one of the other queries means that."""
+
+        def surely_seen(name: str) -> list[Sighting]:
+            return [each for each in self._seen(name, one.index) if each.score >= _SURE_SCORE]
+
+        taken = [each for query in others for each in self._seen(query.phrase, one.index)]
+        partners = [partner for partner in partners_of(one, surely_seen) if not any(map(partner.is_same, taken))]
+        return replace(one, partners=tuple(partners))
+
     def _every(self, query: Query, parts: Sequence[range]) -> Iterator[list[Sighting]]:
-        indices = sorted({index for part in parts for index in (*part[:: self._spacing], part[-1])})
+        indices = [index for part in parts for index in self.looks(part)]
         for index in progress.follow(indices, f"looking for {query.name}", len(indices)):
             if found := self._look(query, index):
                 yield found
@@ -84,9 +106,8 @@ class Search:
 
     def _best_frame(self, query: Query, part: range) -> list[Sighting]:
         best: list[Sighting] = []
-        for count, index in enumerate(
-            progress.follow(coarse_to_fine(part, self._spacing)[:_MAX_LOOKS], f"looking for {query.name}"), 1
-        ):
+        indices = coarse_to_fine(part, self._spacing)[:_MAX_LOOKS]
+        for count, index in enumerate(progress.follow(indices, f"looking for {query.name}"), 1):
             best = max(best, self._look(query, index), key=lambda found: found[0].score if found else 0)
             if best and (best[0].score >= _SURE_SCORE or count >= _MIN_LOOKS):
                 break
@@ -97,7 +118,7 @@ class Search:
         rivals = [one for one in found if one.score >= _RIVAL_SHARE * found[0].score]
         chosen = max(rivals, key=lambda one: one.area)
         where = f"frame {frame_label(self._source, chosen.index)}"
-        if others := [one for one in found if one.score >= min(_SURE_SCORE, rivals[-1].score) and _are_apart(one, chosen)]:
+        if others := [one for one in found if one.score >= min(_SURE_SCORE, rivals[-1].score) and not chosen.holds(one)]:
             every = f"'every {query.phrase}' takes all"
             log.warning("%s: %s shows %d; the most prominent one is taken, and %s", query.name, where, len(others) + 1, every)
         if found[0].score < _SURE_SCORE:
@@ -105,13 +126,28 @@ class Search:
         return chosen
 
     def _look(self, query: Query, index: int) -> list[Sighting]:
-        height, width = self._source.size
-        detections = self._detector.select(self._candidates(index), (height, width), [query.phrase], MIN_SCORE)
-        found = [Sighting(query.name, index, one.score, one.box) for one in detections]
-        return [one for place, one in enumerate(found) if not _is_surroundings(one, found[:place], height * width)]
+        """The objects of a query in a frame, the best first."""
+        found = self._seen(query.phrase, index)
+        unexplained = without_part(self.bearers(query, index), found)
+        crops = shared_boxes([crop_around(bearer.corners, self._source.size) for bearer in unexplained])
+        for crop, members in crops[:_MAX_CLOSER_LOOKS]:
+            for one in self._seen(query.phrase, index, crop):
+                if any(unexplained[member].holds(one) for member in members) and not any(other.holds(one) for other in found):
+                    found.append(one)
+        return [replace(one, name=query.name) for one in sorted(found, key=lambda one: -one.score)]
 
-    def _propose(self, index: int) -> Candidates:
-        return self._detector.propose(self._source.read(index, index + 1)[0].pixels)
+    def _seen(self, phrase: str, index: int, crop: Box | None = None) -> list[Sighting]:
+        """What the detector takes for a phrase in a frame, or in a crop of it; the best first."""
+        rows, columns = crop or np.s_[0 : self._source.size[0], 0 : self._source.size[1]]
+        candidates = self._candidates(index, rows.start, rows.stop, columns.start, columns.stop)
+        size = rows.stop - rows.start, columns.stop - columns.start
+        origin = np.tile([columns.start, rows.start], 2)
+        detections = self._detector.select(candidates, size, [phrase], MIN_SCORE)
+        found = [Sighting(phrase, index, one.score, tuple((origin + one.box).tolist())) for one in detections]
+        return [one for place, one in enumerate(found) if not _is_surroundings(one, found[:place], math.prod(size))]
+
+    def _propose(self, index: int, top: int, bottom: int, left: int, right: int) -> Candidates:
+        return self._detector.propose(self._source.read(index, index + 1)[0].pixels[top:bottom, left:right])
 
 
 def coarse_to_fine(part: range, spacing: int) -> list[int]:
@@ -136,13 +172,5 @@ def _is_surroundings(one: Sighting, better: Sequence[Sighting], frame_pixels: in
     """
     if one.score >= _SURE_SCORE:
         return False
-    holds_another = any(other.area < one.area and not _are_apart(other, one) for other in better)
+    holds_another = any(other.area < one.area and one.holds(other) for other in better)
     return holds_another or one.area > _SCENE_SHARE * frame_pixels
-
-
-def _are_apart(one: Sighting, other: Sighting) -> bool:
-    """Whether the middle of one box lies outside the other, so that it is no part of that object."""
-    left, top, right, bottom = other.box
-    x = (one.box[0] + one.box[2]) / 2
-    y = (one.box[1] + one.box[3]) / 2
-    return not (left <= x <= right and top <= y <= bottom)

@@ -1,0 +1,47 @@
+"""What the detector saw, and how two such things lie to each other."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+import numpy as np
+
+from vidgen.imaging.association import box_overlaps
+
+_SAME_BOX_OVERLAP = 0.5
+
+
+@dataclass(frozen=True)
+class Sighting:
+    """An object that the detector saw: the name of its class, the index of the frame, and score and box as in a `Detection`.
+
+    Attributes:
+        partners: what counts as a part of it, such as its rider.
+    """
+
+    name: str
+    index: int
+    score: float
+    box: tuple[float, float, float, float]
+    partners: tuple[Sighting, ...] = ()
+
+    @property
+    def corners(self) -> np.ndarray:
+        """[[top, left], [bottom, right]]."""
+        return np.reshape(self.box, (2, 2))[:, ::-1]
+
+    @property
+    def area(self) -> float:
+        """Of its box, in pixels."""
+        left, top, right, bottom = self.box
+        return (right - left) * (bottom - top)
+
+    def holds(self, other: Sighting) -> bool:
+        """Whether the middle of another box lies within its own."""
+        low, high = self.corners
+        middle = other.corners.mean(axis=0)
+        return bool((low <= middle).all() and (middle <= high).all())
+
+    def is_same(self, other: Sighting) -> bool:
+        """Whether both are one object, perhaps under two names."""
+        return bool(box_overlaps(np.array(self.box), np.array(other.box)).item() > _SAME_BOX_OVERLAP)

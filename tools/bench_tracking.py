@@ -1,7 +1,7 @@
 """Overlap J and boundary F of `vidgen label` on DAVIS, without the first and the last frame, with CPU seconds.
 
 The first table of bench_objects.py. Methods: vidgen from one `word`, from the first `mask`, from its `box` or from a `click` in its
-middle; `every-frame`, as `box` but with SAM on all frames; `head`, vidgen offline; `sam-alone`, SAM on every fourth whole frame and
+middle; `every-frame`, as `word` but with SAM on all frames; `head`, vidgen offline; `sam-alone`, SAM on every fourth whole frame and
 scored on those. Seconds leave out imports. "Missed" is the share of the subject that a removal would leave, in the worst tenth of
 the frames.
 
@@ -92,7 +92,7 @@ def measure(sam: Sam, folder: Path, method: str, out: Path, num_frames: int | No
     left, top, width, height = cv2.boundingRect(truth[0].view(np.uint8))
     x, y = cv2.minMaxLoc(depth(truth[0]))[3]
     prompts = {"box": {"boxes": [f"{left},{top},{left + width},{top + height}"]}, "click": {"clicks": [f"{x},{y}"]}}
-    prompts |= {"every-frame": prompts["box"], "word": {"find": [WORDS.get(folder.name, folder.name)]}}
+    prompts["word"] = prompts["every-frame"] = {"find": [WORDS.get(folder.name, folder.name)]}
     report: dict[str, Any]
     began = time.process_time()
     if method == "sam-alone":

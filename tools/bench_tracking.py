@@ -1,9 +1,9 @@
 """Overlap J and boundary F of `vidgen label` on DAVIS, without the first and the last frame, with CPU seconds.
 
 The first table of bench_objects.py. Methods: vidgen from one `word`, from the first `mask`, from its `box` or from a `click` in its
-middle; `every-frame`, as `word` but with SAM on all frames; `head`, vidgen offline; `sam-alone`, SAM on every fourth whole frame and
-scored on those. Seconds leave out imports. "Missed" is the share of the subject that a removal would leave, in the worst tenth of
-the frames.
+middle; `every-frame`, as `word` but with SAM on all frames; `head`, vidgen offline; `sam-alone`, SAM on every fourth whole frame
+and scored on those. Seconds leave out imports. "Missed" is the share of the subject that a removal would leave, in the worst tenth
+of the frames.
 
 Source: Perazzi et al., "A Benchmark Dataset and Evaluation Methodology for Video Object Segmentation", CVPR 2016.
 """

@@ -86,3 +86,10 @@ def test_a_frame_may_have_no_objects():
     assert associate(mask_overlaps([], one)) == Association(previous=[None], lost=[])
     assert associate(mask_overlaps(one, [])) == Association(previous=[], lost=[0])
     assert box_overlaps(np.array([]), np.ones((2, 4))).shape == (0, 2)
+
+
+def test_a_union_may_be_of_no_mask_and_the_frame_bounds_the_depth_of_one():
+    left = np.arange(6) < np.full((5, 1), 2)
+    assert not masks.union([], (5, 6)).any()
+    assert masks.union([left, ~left], (5, 6)).all()
+    assert masks.depth_inside(np.ones((5, 6), bool))[:, 2].tolist() == [1, 2, 3, 2, 1]

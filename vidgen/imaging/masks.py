@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from dataclasses import dataclass
 
 import cv2
@@ -76,6 +77,14 @@ def share_by_component(mask: np.ndarray, part: np.ndarray) -> np.ndarray:
     return mask * shares[numbers]
 
 
+def union(masks: Iterable[np.ndarray], size: tuple[int, ...]) -> np.ndarray:
+    """What is in any of some masks of (height, width); empty if there are none."""
+    united = np.zeros(size[:2], bool)
+    for mask in masks:
+        united |= mask
+    return united
+
+
 def overlap(first: np.ndarray, second: np.ndarray) -> float:
     """Intersection over union; 1 if both masks are empty, as for all equal masks."""
     union = np.count_nonzero(first | second)
@@ -85,6 +94,11 @@ def overlap(first: np.ndarray, second: np.ndarray) -> float:
 def distance_to(mask: np.ndarray) -> np.ndarray:
     """Pixels to the nearest pixel of a mask, within 2 %: float32 [H,W]; `FAR_PIXELS` if it is empty."""
     return np.minimum(cv2.distanceTransform((~mask).view(np.uint8), cv2.DIST_L2, 5), FAR_PIXELS)
+
+
+def depth_inside(mask: np.ndarray) -> np.ndarray:
+    """Pixels to the nearest place that is outside a mask or beyond the frame, float32 [H,W]."""
+    return distance_to(~np.pad(mask, 1))[1:-1, 1:-1]
 
 
 def signed_distance(mask: np.ndarray) -> np.ndarray:

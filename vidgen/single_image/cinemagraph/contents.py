@@ -12,7 +12,7 @@ import cv2
 import numpy as np
 
 from vidgen.imaging.areas import connected_to
-from vidgen.imaging.masks import components, distance_to, grown, without_small
+from vidgen.imaging.masks import components, distance_to, grown, union, without_small
 from vidgen.networks.owl_vit import Candidates
 from vidgen.single_image.cinemagraph import head
 from vidgen.single_image.cinemagraph.detection import refined
@@ -95,7 +95,7 @@ class PhotoContents:
         """Lettering, people and animals; the larger ones with all that SAM counts to them, such as a gown that looks like smoke."""
         is_being = self.probability("being") > _LIKELY
         outlines = self._outlines(["being"], _MIN_SUBJECT_AREA)
-        return np.any([is_being | (self.probability("lettering") > _SUSPECTED), *outlines], 0)
+        return is_being | (self.probability("lettering") > _SUSPECTED) | union(outlines, self.size)
 
     @cached_property
     def regions(self) -> np.ndarray:
@@ -118,7 +118,7 @@ class PhotoContents:
     def is_level(self) -> np.ndarray:
         """Ground and water, without the rows that a pole crosses: it would be kinked where the ground begins."""
         is_level = self.probability("ground", "lake", "sea", "river") > _SUSPECTED
-        on_subjects = grown(np.any([np.zeros(self.size, bool), *self.subjects], 0), self._patch_pixels)
+        on_subjects = grown(union(self.subjects, self.size), self._patch_pixels)
         for edge in straight_edges(self.photo, _POLE_EXTENTS * self._extent).astype(int).clip(0, np.subtract(self.size[::-1], 1)):
             columns, rows = edge.T
             if np.ptp(columns) < _UPRIGHT_SLOPE * np.ptp(rows) and not on_subjects[rows, columns].all():
@@ -129,7 +129,7 @@ class PhotoContents:
     def subjects(self) -> list[np.ndarray]:
         """People, animals and things that can be cut out whole; none without SAM. What touches is one subject."""
         outlines = self._outlines(["being", "thing"], _MIN_SUBJECT_AREA)
-        together = components(np.any([np.zeros(self.size, bool), *outlines], 0), round(_MIN_SUBJECT_AREA * self._area))
+        together = components(union(outlines, self.size), round(_MIN_SUBJECT_AREA * self._area))
         subjects = [part.in_frame(self.size) for part in together]
         subjects = [subject for subject in subjects if not self._cuts_protected(subject)]
         is_being = self.probability("being") > _LIKELY

@@ -19,9 +19,9 @@ import numpy as np
 from vidgen.errors import InputError
 from vidgen.imaging.areas import rows_of
 from vidgen.imaging.interpolation import interpolated
-from vidgen.imaging.masks import components, grown
+from vidgen.imaging.masks import components, grown, union
 from vidgen.media import images, paths
-from vidgen.single_image.cinemagraph.grids import extent, grid_size, smoothed
+from vidgen.single_image.cinemagraph.grids import extent, grid_size, odd_side, smoothed, touched_cells
 from vidgen.single_image.images import Size, resize_mask, size_text
 
 CELLS = 240
@@ -71,7 +71,7 @@ class DepthLayers:
 def estimate_layers(subjects: Sequence[np.ndarray], is_level: np.ndarray, protected: np.ndarray) -> DepthLayers:
     """Layers from masks, bool [H,W] each: of the subjects, of ground and water, and of what must not even be sheared."""
     height = len(is_level)
-    is_background = ~grown(np.any([np.zeros_like(is_level), *subjects], 0), _EDGE_EXTENTS * extent(is_level.shape))
+    is_background = ~grown(union(subjects, is_level.shape), _EDGE_EXTENTS * extent(is_level.shape))
     feet = [sum(rows_of(subject)) for subject in subjects]
     main_foot = feet[int(np.argmax([subject.sum() for subject in subjects]))] if subjects else height
     is_standing = main_foot < (1 - _CUT_OFF_HEIGHTS) * height
@@ -94,11 +94,11 @@ def layers_of_map(disparity: np.ndarray, subjects: Sequence[np.ndarray], protect
     """Layers from a user's disparity, [H,W] in 0..1. Subjects are still cards, and what else is protected is made flat."""
     grid = grid_size(disparity.shape, CELLS)
     cards = [Card(subject, float(np.median(disparity[subject]))) for subject in subjects]
-    hidden = grown(np.any([np.zeros(disparity.shape, bool), *subjects], 0), 2 * _EDGE_EXTENTS * extent(disparity.shape))
-    background = interpolated(resize_mask(disparity, grid), resize_mask(hidden.astype(np.float32), grid) == 0)
-    side = 2 * round(2 * _EDGE_EXTENTS * extent(grid)) + 1
+    hidden = grown(union(subjects, disparity.shape), 2 * _EDGE_EXTENTS * extent(disparity.shape))
+    background = interpolated(resize_mask(disparity, grid), ~touched_cells(hidden, grid))
+    side = odd_side(4 * _EDGE_EXTENTS * extent(grid))
     background = cv2.dilate(background, np.ones((side, side), np.uint8))
-    for part in components(grown(resize_mask((protected & ~hidden).astype(np.float32), grid) > 0, side / 2)):
+    for part in components(grown(touched_cells(protected & ~hidden, grid), side / 2)):
         background[part.window][part.mask] = np.median(background[part.window][part.mask])
     return DepthLayers(smoothed(background, _EDGE_EXTENTS), _far_to_near(cards))
 

@@ -8,7 +8,7 @@ import numpy as np
 from vidgen.imaging.areas import connected_to
 from vidgen.imaging.conditions import resize_image
 from vidgen.imaging.masks import components, distance_to, grown, without_small
-from vidgen.single_image.cinemagraph.grids import coordinates, extent, grid_size, sampled, smoothed
+from vidgen.single_image.cinemagraph.grids import coordinates, extent, grid_size, odd_side, sampled, smoothed, touched_cells
 from vidgen.single_image.cinemagraph.head import CLASSES, probability_of
 from vidgen.single_image.cinemagraph.regions import RegionKind, resize_regions
 from vidgen.single_image.images import resize_mask
@@ -153,7 +153,7 @@ def _color_clusters(photo: np.ndarray) -> np.ndarray:
 
 def _thin_things(photo: np.ndarray, sky: np.ndarray) -> np.ndarray:
     """Branches, masts, wires and birds before the sky, bool [H,W]: darker than both sides, and attached or nearly black."""
-    side_pixels = 2 * round(_THIN_EXTENTS * extent(sky.shape) / 2) + 1
+    side_pixels = odd_side(_THIN_EXTENTS * extent(sky.shape))
     light = np.maximum.reduce(cv2.split(photo))  # in which blue gaps between clouds are not dark
     contrast = cv2.subtract(cv2.medianBlur(light, max(3, side_pixels)), light)
     is_attached = distance_to(~sky) < side_pixels
@@ -187,7 +187,7 @@ def _kinds_of_water(probabilities: np.ndarray, water: np.ndarray) -> np.ndarray:
     size = grid_size(water.shape, _WATER_CELLS)
     votes = {name: resize_mask(smoothed(probability_of(probabilities, name), _WATER_REACH_EXTENTS), size) for name in _WATERS}
     kinds = np.full(size, RegionKind.LAKE, np.uint8)
-    for body in components(resize_mask(water.astype(np.float32), size) > 0):
+    for body in components(touched_cells(water, size)):
         total = {name: vote[body.window][body.mask].sum() for name, vote in votes.items()}
         totals = {
             RegionKind.LAKE: total["lake"],

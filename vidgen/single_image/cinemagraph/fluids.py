@@ -10,8 +10,8 @@ import cv2
 import numpy as np
 
 from vidgen.imaging.areas import box_of
-from vidgen.imaging.masks import blurred, distance_to, nearest_filled
-from vidgen.single_image.cinemagraph.grids import coordinates, doubled, extent, grid_size, sampled, smoothed
+from vidgen.imaging.masks import blurred, depth_inside, distance_to, nearest_filled
+from vidgen.single_image.cinemagraph.grids import coordinates, doubled, extent, grid_size, odd_side, sampled, smoothed
 from vidgen.single_image.cinemagraph.motion import LAYERS, PhotoMotion, nearness
 from vidgen.single_image.cinemagraph.regions import RegionKind
 from vidgen.single_image.images import resize_mask
@@ -145,8 +145,7 @@ class _Advection(FluidLayer):
         self._upstream = Streamlines(-cells_per_cycle)
         self._downstream = Streamlines(cells_per_cycle)
 
-        depth = distance_to(~np.pad(inside, 1))[1:-1, 1:-1]  # the border of the photo counts too
-        trust = (depth / (_TRUSTED_EXTENTS * self.extent) - _UNTRUSTED_SHARE).clip(0, 1)
+        trust = (depth_inside(inside) / (_TRUSTED_EXTENTS * self.extent) - _UNTRUSTED_SHARE).clip(0, 1)
         self._confidence = _MIN_CONFIDENCE + resize_mask(trust, grid)
         self._starts = (1 - _DISSOLVE_CYCLES) * self._order(travel_pixels / extent(self.size), random)
 
@@ -205,7 +204,7 @@ class _Current(_Advection):
     """Flowing water. Only its detail moves: shadows, reflections and the outline of foam stay while the water passes through."""
 
     def moving_part(self, colors: np.ndarray) -> np.ndarray:
-        broad = cv2.medianBlur(resize_mask(colors, self.grid(_CELLS)), 2 * round(_BROAD_EXTENTS * _CELLS / 2) + 1)
+        broad = cv2.medianBlur(resize_mask(colors, self.grid(_CELLS)), odd_side(_BROAD_EXTENTS * _CELLS))
         return cv2.addWeighted(colors, 1, resize_mask(broad, self.size), -1, 128)
 
 
@@ -215,7 +214,7 @@ class _Spray(_Advection):
     fade_extents = _MARGIN_EXTENTS
 
     def moving_part(self, colors: np.ndarray) -> np.ndarray:
-        side = 2 * round(_DROP_EXTENTS * self.extent / 2) + 1
+        side = odd_side(_DROP_EXTENTS * self.extent)
         return cv2.morphologyEx(colors, cv2.MORPH_TOPHAT, cv2.getStructuringElement(cv2.MORPH_ELLIPSE, (side, side)))
 
 

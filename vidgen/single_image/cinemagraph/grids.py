@@ -9,7 +9,7 @@ import cv2
 import numpy as np
 
 from vidgen.imaging.masks import blurred
-from vidgen.single_image.images import Size
+from vidgen.single_image.images import Size, resize_mask
 
 _MIN_SIGMA_PIXELS = 0.3
 
@@ -23,6 +23,16 @@ def grid_size(size: tuple[int, ...], side: int) -> Size:
 def extent(size: tuple[int, ...]) -> float:
     """The unit of all lengths, in pixels: the side of a square with the area of the photo, 960 for 1280x720."""
     return float(np.sqrt(size[0] * size[1]))
+
+
+def odd_side(pixels: float) -> int:
+    """The side of a filter of about this width that has a middle pixel."""
+    return 2 * round(pixels / 2) + 1
+
+
+def touched_cells(mask: np.ndarray, grid: Size) -> np.ndarray:
+    """The cells of a grid in which a mask, bool [H,W], has any pixel."""
+    return resize_mask(mask.astype(np.float32), grid) > 0
 
 
 def coordinates(size: tuple[int, ...]) -> np.ndarray:

@@ -7,7 +7,7 @@ import numpy as np
 
 from vidgen.imaging.areas import connected_to
 from vidgen.imaging.masks import Component, grown
-from vidgen.single_image.cinemagraph.grids import extent
+from vidgen.single_image.cinemagraph.grids import extent, odd_side
 
 _REACH_EXTENTS = 0.03
 """Beyond the rough area."""
@@ -47,7 +47,7 @@ def is_like_a_candle(photo: np.ndarray, flame: np.ndarray) -> bool:
 
 def bolts_in(photo: np.ndarray, rough: np.ndarray) -> np.ndarray:
     """Lines that are brighter than both their sides."""
-    side = 2 * round(_BOLT_EXTENTS * extent(rough.shape) / 2) + 1
+    side = odd_side(_BOLT_EXTENTS * extent(rough.shape))
     ridges = cv2.morphologyEx(cv2.cvtColor(photo, cv2.COLOR_RGB2GRAY), cv2.MORPH_TOPHAT, np.ones((side, side), np.uint8))
     return connected_to(rough, grown(rough, 2 * _REACH_EXTENTS * extent(rough.shape)) & (ridges > _BOLT_LEVELS))
 

@@ -13,7 +13,7 @@ import cv2
 import numpy as np
 
 from vidgen.imaging.conditions import resize_image
-from vidgen.imaging.masks import Component, blurred, distance_to, grown, without_small
+from vidgen.imaging.masks import Component, blurred, depth_inside, grown, without_small
 from vidgen.single_image.cinemagraph.detection import snapped
 from vidgen.single_image.cinemagraph.grids import extent, grid_size, smoothed
 from vidgen.single_image.cinemagraph.head import PATCH_EXTENTS
@@ -87,7 +87,7 @@ class Outliner:
 
     def _spread_over(self, mask: np.ndarray) -> list[list[float]]:
         """Points (x, y) well inside a mask and far from each other, so that SAM takes head, body and clothes together."""
-        depth = distance_to(~np.pad(mask, 1))[1:-1, 1:-1]
+        depth = depth_inside(mask)
         places = np.argwhere(depth >= min(depth.max() / 2, 1.5 * self._patch_pixels))[:, ::-1]
         chosen = [places[depth[places[:, 1], places[:, 0]].argmax()]]
         while len(chosen) < _NUM_POINTS:

@@ -20,7 +20,7 @@ import cv2
 import numpy as np
 
 from vidgen.imaging.areas import box_of
-from vidgen.imaging.masks import Component, grown
+from vidgen.imaging.masks import Component, grown, union
 from vidgen.single_image.cinemagraph.cutouts import lay_over, matted, plate_behind
 from vidgen.single_image.cinemagraph.depth import DepthLayers
 from vidgen.single_image.cinemagraph.grids import coordinates, doubled, extent, sampled, sampled_sharply
@@ -117,7 +117,9 @@ class Parallax:
         offsets = np.array([[pose.source(corners, disparity) - corners for disparity in disparities] for pose in poses])
         self._crop_to_photo(before=-offsets[:, :, 0].min((0, 1)), after=offsets[:, :, 1].max((0, 1)))
 
-        hidden = np.any([np.zeros(size, bool) if frozen is None else frozen, *(card.mask for card in layers.cards)], 0)
+        hidden = union((card.mask for card in layers.cards), size)
+        if frozen is not None:
+            hidden |= frozen
         plate = plate_behind(photo, hidden) if hidden.any() else photo
         self._uncovering = cv2.subtract(plate, photo, dtype=cv2.CV_16S)
         self._cards = [_CutOutCard(photo, matted(photo, plate, card.mask), card.disparity) for card in layers.cards]

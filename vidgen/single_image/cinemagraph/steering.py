@@ -13,7 +13,7 @@ import numpy as np
 
 from flow.files import read_flow
 from vidgen.errors import ConfigError, InputError
-from vidgen.imaging.masks import grown
+from vidgen.imaging.masks import grown, union
 from vidgen.media import paths
 from vidgen.media.masks import read_mask
 from vidgen.single_image.cinemagraph.contents import PhotoContents
@@ -236,7 +236,7 @@ def _path(choice: CameraChoice, photo: np.ndarray, layers: DepthLayers) -> Camer
         return choice
     if not layers.cards:
         return "push"
-    is_background = ~np.any([card.mask for card in layers.cards], 0)
+    is_background = ~union((card.mask for card in layers.cards), photo.shape)
     return "orbit" if shows_motion(photo, is_background * np.uint8(RegionKind.PAINTED)) else "push"
 
 

@@ -11,7 +11,7 @@ import numpy as np
 
 from vidgen.imaging.areas import box_of
 from vidgen.imaging.masks import distance_to, feathered, grown
-from vidgen.single_image.cinemagraph.grids import coordinates, extent, grid_size, sampled_sharply, smoothed
+from vidgen.single_image.cinemagraph.grids import coordinates, extent, grid_size, sampled_sharply, smoothed, touched_cells
 from vidgen.single_image.cinemagraph.oscillation import Oscillation, random_amplitudes, random_phase, traveling
 from vidgen.single_image.cinemagraph.regions import RegionKind
 from vidgen.single_image.images import resize_mask
@@ -75,8 +75,8 @@ class Foliage:
         cells_per_extent = extent(grid)
         is_foliage = regions == RegionKind.FOLIAGE
         is_held = np.isin(regions, (RegionKind.STILL, RegionKind.CLOTH, RegionKind.PLANT, RegionKind.LIGHT))
-        reach = feathered(resize_mask(is_foliage.astype(np.float32), grid) > 0, _YIELD_EXTENTS * cells_per_extent)
-        held_cells = resize_mask(is_held.astype(np.float32), grid) > 0
+        reach = feathered(touched_cells(is_foliage, grid), _YIELD_EXTENTS * cells_per_extent)
+        held_cells = touched_cells(is_held, grid)
         branches = _freedom(held_cells, _HELD_EXTENTS) * reach * wind.strength * pixels_per_extent
         leaves = _freedom(held_cells, _LEAF_HELD_EXTENTS) * reach**4 * wind.strength * pixels_per_extent
 

@@ -1,6 +1,7 @@
 """What is in a photo: what can move, what must never bend, and what stands before the rest.
 
-Whatever is not recognized as fluid, flame, foliage or cloth is rigid. People, animals and lettering overrule all four.
+Whatever is not recognized as fluid, flame, foliage or cloth is rigid. People and animals overrule all four; lettering
+overrules all but a flag, which it is printed on.
 """
 
 from __future__ import annotations
@@ -119,8 +120,9 @@ class PhotoContents:
         """Ground and water, without the rows that a pole crosses: it would be kinked where the ground begins."""
         is_level = self.probability("ground", "lake", "sea", "river") > _SUSPECTED
         on_subjects = grown(union(self.subjects, self.size), self._patch_pixels)
-        for edge in straight_edges(self.photo, _POLE_EXTENTS * self._extent).astype(int).clip(0, np.subtract(self.size[::-1], 1)):
-            columns, rows = edge.T
+        last_pixel = np.subtract(self.size[::-1], 1)
+        for edge in straight_edges(self.photo, _POLE_EXTENTS * self._extent):
+            columns, rows = edge.astype(int).clip(0, last_pixel).T
             if np.ptp(columns) < _UPRIGHT_SLOPE * np.ptp(rows) and not on_subjects[rows, columns].all():
                 is_level[rows.min() : rows.max()] = False
         return is_level
@@ -133,7 +135,8 @@ class PhotoContents:
         subjects = [part.in_frame(self.size) for part in together]
         subjects = [subject for subject in subjects if not self._cuts_protected(subject)]
         is_being = self.probability("being") > _LIKELY
-        misses_the_people = self.is_portrait and sum((subject & is_being).sum() for subject in subjects) < is_being.sum() / 2
+        num_cut_out = (union(subjects, self.size) & is_being).sum()
+        misses_the_people = self.is_portrait and num_cut_out < is_being.sum() / 2
         return [] if misses_the_people else subjects
 
     @property

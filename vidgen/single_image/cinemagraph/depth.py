@@ -36,6 +36,8 @@ _EDGE_EXTENTS = 0.008
 """Near things in a depth map are widened by this, so that it is the background that stretches at their edges."""
 _ASPECT_TOLERANCE = 0.02
 _DEPTH_PERCENTILES = (1, 99)
+_MAX_COLOR_SHARE = 0.02
+"""Of the range of a gray map, by which compression makes its channels differ."""
 
 
 class Card(NamedTuple):
@@ -112,7 +114,7 @@ def read_disparity(source: Path | str | np.ndarray, size: Size) -> np.ndarray:
     name = "`depth`" if isinstance(source, np.ndarray) else paths.display(source)
     values = (source if isinstance(source, np.ndarray) else images.read_native(Path(source)).pixels).astype(np.float32)
     if values.ndim == 3:
-        if np.ptp(values[..., :3], axis=2).mean() > 0.02 * np.ptp(values[..., :3]):
+        if np.ptp(values[..., :3], axis=2).mean() > _MAX_COLOR_SHARE * np.ptp(values[..., :3]):
             raise InputError(f"{name}: has colors; expected a gray depth map, in which near is bright")
         values = values[..., 0]
     if values.ndim != 2 or not np.isfinite(values).all():

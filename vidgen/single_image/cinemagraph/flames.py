@@ -24,8 +24,10 @@ _EDDIES = {36: (0.07, 0.25), 18: (0.06, 0.5), 10: (0.045, 0.9), 7: (0.03, 1.4), 
 """By period in frames: the amplitude at the tip in heights of a tongue, and the number of waves along that height."""
 _LICK_AXES = np.array([0.7, 1.3])
 """A flame stretches more than it leans."""
-_RIM_TONGUES = 0.06
+_RIM_TONGUES, _MIN_RIM_PIXELS = 0.06, 1.5
 """The soft edge of a flame, which moves with it."""
+_STIFFNESS = 1.5
+"""The power of the height above its base by which the motion of a flame grows."""
 
 _FLICKER = {36: 0.5, 18: 0.5, 10: 0.45, 7: 0.35, 5: 0.25}
 """Amplitude of the light by period in frames."""
@@ -40,14 +42,14 @@ _SOURCE_RIM_EXTENTS = 0.004
 
 
 class Flames:
-    """All flames of a mask. Eddies rise through each, and move it by (height above its base)^1.5, up to one tongue."""
+    """All flames of a mask. Eddies rise through each, and move it most from one tongue above its base on."""
 
     def __init__(self, photo: np.ndarray, mask: np.ndarray, strength: float, num_frames: int, random: np.random.Generator) -> None:
         heights = np.zeros(mask.shape, np.float32)
         for flame in components(mask):
             heights[flame.window][flame.mask] = min(len(flame.mask), _MAX_TONGUE_EXTENTS * extent(mask.shape))
         tongue_pixels = float(heights.max())
-        rim_pixels = max(1.5, _RIM_TONGUES * min(tongue_pixels, 2 * float(distance_to(~mask).max())))
+        rim_pixels = max(_MIN_RIM_PIXELS, _RIM_TONGUES * min(tongue_pixels, 2 * float(distance_to(~mask).max())))
         reach = rim_pixels + tongue_pixels * strength * sum(amplitude for amplitude, _ in _EDDIES.values())
         self._box = box = box_of(grown(mask, 2 * reach)) or np.s_[:, :]
         mask = mask[box]
@@ -59,15 +61,14 @@ class Flames:
         pixels_per_cell = len(mask) / grid[0]
         tongues = resize_mask(nearest_filled(heights[box], mask), grid)
         rise = resize_mask(_height_above_base(mask, tongue_pixels), grid) / tongues
-        pixels = strength * tongues * rise.clip(0, 1) ** 1.5
+        pixels = strength * tongues * rise.clip(0, 1) ** _STIFFNESS
         rows_up = -coordinates(grid)[..., 1] * pixels_per_cell / tongue_pixels
         eddies: dict[float, np.ndarray] = {}
         for period, (amplitude, count) in _EDDIES.items():
             cells = max(2, tongue_pixels / pixels_per_cell / count / 2)
             columns = np.stack([random_amplitudes((1, grid[1]), cells, random) for _ in _LICK_AXES], 2)
-            eddies[period] = (
-                (amplitude * pixels * traveling(count * rows_up))[..., None] * columns / np.sqrt(abs(columns)) * _LICK_AXES
-            )
+            rising = amplitude * pixels * traveling(count * rows_up)
+            eddies[period] = rising[..., None] * columns / np.sqrt(abs(columns)) * _LICK_AXES
         self._eddies = Oscillation(eddies, num_frames)
 
     def draw(self, frame: np.ndarray, time: float) -> None:

@@ -9,6 +9,9 @@ import numpy as np
 from vidgen.imaging.conditions import resize_image
 from vidgen.single_image.images import Size
 
+_EQUAL_SHARE = 0.99
+"""Of the most interest that a window holds, from which another one is as good."""
+
 
 @dataclass(frozen=True)
 class Framing:
@@ -38,6 +41,6 @@ def frame_around(interest: np.ndarray, size: Size) -> Framing:
 def _best_span(profile: np.ndarray, length: int) -> slice:
     """Interest counts most in the middle of a span, so that a subject is not pushed to its edge."""
     held = np.correlate(profile, 1 + np.hanning(length), "valid")
-    candidates = np.flatnonzero(held >= 0.99 * held.max())
+    candidates = np.flatnonzero(held >= _EQUAL_SHARE * held.max())
     start = int(candidates[np.abs(candidates - (len(held) - 1) / 2).argmin()])
     return slice(start, start + length)

@@ -19,8 +19,8 @@ _MIN_WARMTH = 0.95
 """Red over blue; the core of a flame is white."""
 _CANDLE_ASPECT = 1.5
 """Its least height over its width."""
-_CANDLE_SURROUNDINGS = 0.8
-"""Of its brightness, below which three quarters of its surroundings must be."""
+_CANDLE_SURROUNDINGS, _SURROUNDINGS_PERCENTILE = 0.8, 75
+"""Of its brightness, which this percentile of its surroundings must stay below."""
 _BOLT_EXTENTS, _BOLT_LEVELS = 0.03, 25
 """The greatest width of a bolt, and its least contrast."""
 
@@ -41,7 +41,7 @@ def is_like_a_candle(photo: np.ndarray, flame: np.ndarray) -> bool:
     if height <= _CANDLE_ASPECT * width or flame.all():
         return False
     inside = np.median(photo[flame][:, :2])
-    beside = np.percentile(photo[grown(flame, width) & ~flame][:, :2].mean(1), 75)
+    beside = np.percentile(photo[grown(flame, width) & ~flame][:, :2].mean(1), _SURROUNDINGS_PERCENTILE)
     return bool(inside > _CANDLE_LEVELS and beside < _CANDLE_SURROUNDINGS * inside)
 
 

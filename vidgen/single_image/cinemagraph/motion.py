@@ -66,7 +66,7 @@ _GUIDANCE = 6.0
 """How much harder it is for water to cross a clear streak or bank than to follow it."""
 
 _FIELD_CELLS = 160
-_FIELD_BLUR_EXTENTS = 0.015
+_FIELD_BLUR_EXTENTS, _JET_BLUR_EXTENTS = 0.015, 0.005
 _FAR_SIZE = 0.2
 """Of things at the far end of level ground, against those at the bottom of the photo."""
 _MIN_GROUND_SHARE = 1 / 3
@@ -169,7 +169,7 @@ def estimate_motion(photo: np.ndarray, regions: np.ndarray, arrows: Sequence[Arr
             for kind in layer:
                 for body in _bodies(kinds, kind):
                     field[body] = field_of(kind, body)[body]
-            blur_extents = _FIELD_BLUR_EXTENTS / (3 if RegionKind.FOUNTAIN in layer else 1)  # a jet is narrow
+            blur_extents = _JET_BLUR_EXTENTS if RegionKind.FOUNTAIN in layer else _FIELD_BLUR_EXTENTS
             field = speed * smoothed(nearest_filled(field, known), blur_extents)
             np.copyto(velocity, resize_mask(field, size), where=np.isin(regions, layer)[..., None])
     return PhotoMotion(regions, velocity, speed, wind)

@@ -21,6 +21,10 @@ from vidgen.single_image.images import resize_mask
 from vidgen.weights import hub, sam
 
 _NUM_POINTS = 4
+_POINT_DEPTH_PATCHES = 1.5
+"""How far inside a rough mask they lie, if it is wide enough."""
+_SPECK_SHARE = 0.1
+"""Of an outline. Smaller islands and holes are removed, if they are also smaller than a patch."""
 _LOGIT_BLUR_CELLS = 0.6
 """Removes the checkerboard that SAM leaves where it is unsure."""
 _FITTING_CELLS, _PRIOR_CELLS = 480, 64
@@ -59,8 +63,10 @@ class Outliner:
         proposals = hub.load(hub.SAM).outline(self._embedding, [(x / width, y / height, kind) for x, y, kind in prompts])
         best = max(proposals, key=lambda proposal: proposal.score)
         mask = cv2.resize(blurred(best.logits, _LOGIT_BLUR_CELLS), (width, height), interpolation=cv2.INTER_CUBIC) > 0
-        speck_pixels = min(mask.sum() / 10, self._patch_pixels**2)
-        return Outline(~without_small(~without_small(mask, speck_pixels), speck_pixels), best.score)
+        speck_pixels = min(_SPECK_SHARE * mask.sum(), self._patch_pixels**2)
+        mask = without_small(mask, speck_pixels)
+        holes = without_small(~mask, speck_pixels)
+        return Outline(~holes, best.score)
 
     def around(self, likely: np.ndarray, suspected: np.ndarray) -> np.ndarray | None:
         """The mask of a thing from two rough ones, of which the second contains the first; None if SAM and they disagree.
@@ -88,7 +94,7 @@ class Outliner:
     def _spread_over(self, mask: np.ndarray) -> list[list[float]]:
         """Points (x, y) well inside a mask and far from each other, so that SAM takes head, body and clothes together."""
         depth = depth_inside(mask)
-        places = np.argwhere(depth >= min(depth.max() / 2, 1.5 * self._patch_pixels))[:, ::-1]
+        places = np.argwhere(depth >= min(depth.max() / 2, _POINT_DEPTH_PATCHES * self._patch_pixels))[:, ::-1]
         chosen = [places[depth[places[:, 1], places[:, 0]].argmax()]]
         while len(chosen) < _NUM_POINTS:
             chosen.append(places[np.min([np.square(places - point).sum(1) for point in chosen], 0).argmax()])

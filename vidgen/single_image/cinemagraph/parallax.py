@@ -38,6 +38,8 @@ _HEAD_START = 0.035
 """An orbit or a pan stays this far forward. Subjects then cover most of the place that they were cut from."""
 _MAX_STRENGTH = 3
 """Beyond this, layers come apart."""
+_MIN_KEPT_SHARE = 0.5
+"""Of the sides of the photo, which the crop of the margins leaves."""
 _NUM_STEPS = 4
 """Of the search for the place in the background that a pixel shows."""
 _NUM_POSES = 24
@@ -132,7 +134,7 @@ class Parallax:
         sides = np.array(self._size[::-1])
         before = before.clip(0)
         after = after.clip(0)
-        kept = float((1 - (before + after) / sides).min().clip(0.5))
+        kept = float((1 - (before + after) / sides).min().clip(_MIN_KEPT_SHARE))
         self._margin_zoom = 1 / kept
         spare = sides * (1 - kept) - before - after
         first_shown = before + spare * self._center / sides

@@ -142,7 +142,8 @@ def steered_motion(
     elif steering.arrows and not np.isin(regions, FLUIDS).any():
         raise NothingFoundError(f"{photo.name}: found no sky, water or smoke for an arrow to steer", hint=_PAINT_HINT)
     elif regions.any():
-        motion = estimate_motion(photo.pixels, regions, [Arrow(*arrow * np.tile(scale, 2)) for arrow in steering.arrows], speed)
+        arrows = [Arrow(*(arrow * np.tile(scale, 2))) for arrow in steering.arrows]
+        motion = estimate_motion(photo.pixels, regions, arrows, speed)
     else:
         motion = PhotoMotion(regions, np.zeros((*photo.size, 2), np.float32), speed)
 
@@ -245,9 +246,8 @@ def _with_velocity(
 ) -> PhotoMotion:
     """All fluids follow the user's velocity, and nothing else moves."""
     velocity = resize_mask(_velocity(given, original_size), (regions.shape[0], regions.shape[1])) * speed
-    regions = np.where(regions == RegionKind.LAKE, np.uint8(RegionKind.RIVER), regions) * (
-        np.isin(regions, FLUIDS) & velocity.any(2)
-    )
+    flows = np.isin(regions, FLUIDS) & velocity.any(2)
+    regions = np.where(regions == RegionKind.LAKE, np.uint8(RegionKind.RIVER), regions) * flows
     if not regions.any():
         raise InputError("nothing moves: there is no sky, water, smoke or `mask` where the velocity is not 0")
     check_speed(velocity[regions > 0], original_size, "flow" if isinstance(given, Path | str) else "direction")

@@ -21,11 +21,17 @@ _CELLS = 120
 _MAX_LENGTH_EXTENTS = 0.35
 """Longer things swing no farther than one of this length."""
 _POLE_SHARE = 0.5
-"""Of a cloth's size: the least length of a straight edge that holds it, and its greatest distance."""
+"""Of a cloth's size: the least length of a straight edge that holds it."""
+_MAX_GAP_SHARE = 2
+"""Of its size: how far from the cloth that edge may end."""
 _TOUCH_SHARE = 0.15
 """Of its size: how far the line of that edge may miss its side."""
 _POLE_SLANT = 0.7
 """A pole is at most 45 degrees from upright; this is the sine."""
+_HELD_SHARE = 0.075
+"""Of its length, next to its hold, in which the photo stays as it is: the fill would erase the pole there."""
+_IRREGULARITY = 0.3
+"""By which the amplitude of a wave varies over the cloth."""
 _WAVE_SLANT = 0.35
 """The folds of a flag run down from its top corner."""
 _SHORTENING = 0.3
@@ -72,7 +78,7 @@ def away_from_pole(photo: np.ndarray, cloth: np.ndarray) -> np.ndarray | None:
         ends_along = (points - start) @ along
         gap = max(ends_along.min() - length, -ends_along.max())
         outside = max(ends_along.min(), 0) + max(length - ends_along.max(), 0)
-        if touches and abs(along[0]) < _POLE_SLANT and gap < 2 * size and min(outside, length) > best_length:
+        if touches and abs(along[0]) < _POLE_SLANT and gap < _MAX_GAP_SHARE * size and min(outside, length) > best_length:
             best_length = min(outside, length)
             best = normal
     return best
@@ -104,8 +110,7 @@ class Swaying:
         grid = grid_size(self._cut_out.shape, _CELLS)
         places = resize_mask(coordinates(mask.shape)[box], grid)
         share = ((places @ outward - from_hold.min()) / length).clip(0, 1)
-        # At its hold, the photo stays as it is: the fill would erase the pole there.
-        is_free = resize_mask(share.astype(np.float32), self._cut_out.shape[:2]) > _TOUCH_SHARE / 2
+        is_free = resize_mask(share.astype(np.float32), self._cut_out.shape[:2]) > _HELD_SHARE
         self._uncovering = cv2.subtract(plate[box], photo[box], dtype=cv2.CV_16S) * is_free[..., None]
         self._cut_out[..., 3] *= is_free
 
@@ -113,7 +118,7 @@ class Swaying:
         folds = share - _WAVE_SLANT * (places @ sideways) / length * (material is _FLAG)
         waves = {}
         for period, (amplitude, count) in material.waves.items():
-            irregular = 1 + 0.3 * random_amplitudes(grid, extent(grid) / 2, random)
+            irregular = 1 + _IRREGULARITY * random_amplitudes(grid, extent(grid) / 2, random)
             wave = traveling(count * folds) * irregular * random_phase(random) * freedom
             offsets = amplitude * pixels * wave[..., None] * (sideways + 1j * _SHORTENING * outward)
             slope = 1j * wave * material.shading * min(1, wind.strength) / math.sqrt(len(material.waves))

@@ -20,7 +20,7 @@ import numpy as np
 from vidgen.deflickering.exposure import Exposure, Tone
 from vidgen.deflickering.overlays import keep_overlays
 from vidgen.imaging.masks import blurred
-from vidgen.imaging.motion import FlowField, flow_both_ways, reduced, structure, warp
+from vidgen.imaging.motion import FlowField, flow_both_ways, reduced, resized_flow, structure, warp
 from vidgen.media.color import to_uint8
 from vidgen.media.frames import Frame
 
@@ -30,13 +30,27 @@ HEIGHT = 288
 REACH = 2
 """Number of frames on either side that are averaged."""
 
-_AREA = 5.0
-_LEAST_TOLERANCE, _TOLERANCE = 2.0, 3.0
+_AREA_PIXELS = 5.0
+"""The blur that divides light and color from fine detail, at `HEIGHT`."""
+_MISMATCH_PIXELS, _AGREEMENT_PIXELS = 1.0, 2.0
+"""The blurs over which a neighbor differs from a frame, and over which two neighbors agree."""
+_MIN_CONFIDENCE = 0.5
+"""Of the flow, from which a pixel is tracked."""
+_MIN_TOLERANCE_LEVELS, _TOLERANCE = 2.0, 3.0
+"""By which the detail of a neighbor may differ: at least, and in times its median difference."""
 _STEADY_DETAIL, _REDRAWN_DETAIL = 2.5, 5.0
 """Change of fine detail along the motion, in gray levels: usual in footage, and typical of detail that is redrawn in every
 frame."""
+_CORRECTION_NOISE_LEVELS = 2.0
+_NEEDLESS_SHARES = (0.25, 0.75)
+"""Of the exposure correction. Below the first none of it is needless, and above the second all; the rest is noise."""
+_MIN_SUPPORT = 0.02
+"""Mean confidence around a pixel, below which its light fades to what it was."""
 
-_FINE, _MOST_SHARPENING = 1.5, 1.5
+_SHARPENING_PIXELS, _MAX_SHARPENING = 1.5, 1.5
+"""The blur of the unsharp mask, and its largest gain."""
+_GRAIN_PIXELS = 0.7
+"""The blur that keeps grain from counting as sharpness."""
 _PART_SHARE = 1 / 24
 """Of the height: the blur over which boiling and sharpness are measured."""
 _CALM_LEVELS, _BOILING_LEVELS = 1.0, 2.5
@@ -95,7 +109,8 @@ def _averaged(
     window: deque[_Tracked] = deque(maxlen=2 * REACH + 1)
     num_read = 0
     for num_read, ((original, pixels), scene) in enumerate(zip(pairs, exposure.scenes, strict=False), 1):
-        small, is_outlier = reduced(pixels, HEIGHT), num_read - 1 in exposure.outliers
+        small = reduced(pixels, HEIGHT)
+        is_outlier = num_read - 1 in exposure.outliers
         correction = cv2.subtract(small, reduced(original, HEIGHT), dtype=cv2.CV_32F)
         boils = num_read - 1 in boiling
         now = _Tracked(original, pixels, scene, is_outlier, boils, small.astype(np.float32), correction, structure(to_uint8(small)))
@@ -110,50 +125,89 @@ def _averaged(
 
 
 def _steady(window: Sequence[_Tracked], place: int, strength: float) -> tuple[np.ndarray, np.ndarray]:
+    """One frame of a window, as it was and averaged with its neighbors."""
     now = window[place]
     if not now.motions:
         return now.original, now.pixels
-    total, change = np.ones(now.small.shape[:2], np.float32), np.zeros_like(now.small)
-    weights, redrawn, pumping = {}, [], np.zeros_like(change)
-    caused, energy = np.zeros_like(total), np.zeros_like(total)
     differences = _differences(window, place)
-    details = {distance: wrong - blurred(wrong, _AREA) for distance, wrong in differences.items()}
-    boiling = _boiling_levels(details) if now.boils else np.zeros_like(total)
-    boiling_share = ((boiling - _CALM_LEVELS) / (_BOILING_LEVELS - _CALM_LEVELS)).clip(0, 1)
-    for distance, motion in now.motions.items():
-        wrong = differences[distance]
-        fine = blurred(np.abs(details[distance]).mean(2), 1.0)
-        seen = motion.confidence > 0.5
-        usual = float(np.median(fine[seen])) if seen.any() else 0.0
-        redrawn.append(usual)
-        # Pixels that differ more than the rest show something else, and would leave a ghost.
-        tolerance = np.maximum(max(_LEAST_TOLERANCE, _TOLERANCE * usual), _BOILING_TOLERANCE * boiling)
-        trust = motion.confidence ** (1 / (1 + _BOILING_LENIENCE * boiling_share))
-        weight = trust * np.exp(-np.square(fine / tolerance))
-        weights[distance] = weight
-        total += weight
-        change += weight[..., None] * wrong
-        added = warp(window[place + distance].correction, motion.flow) - now.correction
-        weighted = weight[..., None] * added
-        pumping += weighted
-        caused += np.einsum("ijk,ijk->ij", weighted, wrong)
-        energy += np.einsum("ijk,ijk->ij", weighted, added)
-    # By least squares, the share of the exposure correction that causes change instead of removing it, as in an inset or a window.
-    needless = blurred(caused, _AREA) / (blurred(energy, _AREA) + _LEAST_TOLERANCE**2)
-    needless = (2 * needless - 0.5).clip(0, 1)[..., None]  # below a quarter and above three, the rest is noise
-    change -= needless * pumping
-    confidence = 1 - 1 / total
-    areas = blurred(change * (confidence / total)[..., None], _AREA) / (blurred(confidence, _AREA) + 0.02)[..., None]
-    height, width = now.pixels.shape[:2]
-    result = now.pixels + cv2.resize(strength * areas - needless * now.correction, (width, height))
-    frame_share = (float(np.median(redrawn)) - _STEADY_DETAIL) / (_REDRAWN_DETAIL - _STEADY_DETAIL)
-    share = np.maximum(boiling_share, min(1.0, frame_share))
+    details = {distance: wrong - blurred(wrong, _AREA_PIXELS) for distance, wrong in differences.items()}
+    boiling_levels = _boiling_levels(details) if now.boils else np.zeros(now.small.shape[:2], np.float32)
+    weights, usual_levels = _weights(now, details, boiling_levels)
+    total_weight = sum(weights.values(), np.ones_like(boiling_levels))
+
+    # Light and color.
+    needless, pumping = _needless_correction(window, place, differences, weights)
+    change = sum(weights[distance][..., None] * wrong for distance, wrong in differences.items()) - needless * pumping
+    light = _smooth_mean(change, total_weight)
+    result = now.pixels + cv2.resize(strength * light - needless * now.correction, now.pixels.shape[1::-1])
+
+    # Fine detail, where it boils or if all of it is redrawn.
+    redrawn_share = min(1.0, (usual_levels - _STEADY_DETAIL) / (_REDRAWN_DETAIL - _STEADY_DETAIL))
+    share = np.maximum(_boiling_share(boiling_levels), redrawn_share)
     if share.any():
         others = {distance: window[place + distance].pixels for distance in weights}
-        shares = {distance: share * weight / total for distance, weight in weights.items()}
+        shares = {distance: share * weight / total_weight for distance, weight in weights.items()}
         result += strength * _detail_change(now, others, shares)
         result = _as_sharp(result, now.pixels)
     return now.original, to_uint8(result) if now.pixels.dtype == np.uint8 else result
+
+
+def _weights(now: _Tracked, details: dict[int, np.ndarray], boiling_levels: np.ndarray) -> tuple[dict[int, np.ndarray], float]:
+    """By distance, how much each pixel of a neighbor counts, [h,w] in 0..1; and the levels by which their detail usually differs.
+
+    weight = confidence * exp(-(mismatch / tolerance)^2). Pixels that differ more than the rest show something else, and would leave
+    a ghost.
+    """
+    weights, usual_levels = {}, []
+    lenience = 1 + _BOILING_LENIENCE * _boiling_share(boiling_levels)
+    for distance, motion in now.motions.items():
+        mismatch = blurred(np.abs(details[distance]).mean(2), _MISMATCH_PIXELS)
+        is_tracked = motion.confidence > _MIN_CONFIDENCE
+        usual = float(np.median(mismatch[is_tracked])) if is_tracked.any() else 0.0
+        tolerance = np.maximum(max(_MIN_TOLERANCE_LEVELS, _TOLERANCE * usual), _BOILING_TOLERANCE * boiling_levels)
+        weights[distance] = motion.confidence ** (1 / lenience) * np.exp(-np.square(mismatch / tolerance))
+        usual_levels.append(usual)
+    return weights, float(np.median(usual_levels))
+
+
+def _needless_correction(
+    window: Sequence[_Tracked], place: int, differences: dict[int, np.ndarray], weights: dict[int, np.ndarray]
+) -> tuple[np.ndarray, np.ndarray]:
+    """The share [h,w,1] of the exposure correction that causes change instead of removing it, as in an inset or a window.
+
+    With a, what the correction adds to the difference d of a neighbor, least squares give sum(w a.d) / sum(w a.a).
+
+    Returns:
+        that share, and sum(w a), [h,w,3].
+    """
+    now = window[place]
+    pumping = np.zeros_like(now.small)
+    caused = np.zeros(pumping.shape[:2], np.float32)
+    energy = np.zeros_like(caused)
+    for distance, motion in now.motions.items():
+        added = warp(window[place + distance].correction, motion.flow) - now.correction
+        weighted = weights[distance][..., None] * added
+        pumping += weighted
+        caused += np.einsum("ijk,ijk->ij", weighted, differences[distance])
+        energy += np.einsum("ijk,ijk->ij", weighted, added)
+    share = blurred(caused, _AREA_PIXELS) / (blurred(energy, _AREA_PIXELS) + _CORRECTION_NOISE_LEVELS**2)
+    return _ramp(share, *_NEEDLESS_SHARES)[..., None], pumping
+
+
+def _smooth_mean(weighted_sum: np.ndarray, total_weight: np.ndarray) -> np.ndarray:
+    """The mean change [h,w,3] without its detail. Where neighbors have no weight, it comes from the places around."""
+    confidence = 1 - 1 / total_weight
+    weighted_mean = weighted_sum * (confidence / total_weight)[..., None]
+    return blurred(weighted_mean, _AREA_PIXELS) / (blurred(confidence, _AREA_PIXELS) + _MIN_SUPPORT)[..., None]
+
+
+def _boiling_share(levels: np.ndarray) -> np.ndarray:
+    return _ramp(levels, _CALM_LEVELS, _BOILING_LEVELS)
+
+
+def _ramp(values: np.ndarray, low: float, high: float) -> np.ndarray:
+    """0 up to `low`, and 1 from `high` on."""
+    return ((values - low) / (high - low)).clip(0, 1)
 
 
 def _differences(window: Sequence[_Tracked], place: int) -> dict[int, np.ndarray]:
@@ -173,8 +227,8 @@ def _boiling_levels(details: dict[int, np.ndarray]) -> np.ndarray:
 
     It is what the two nearest neighbors agree on. The mean of roots keeps one small, fast thing from counting as an area.
     """
-    first, second, *_ = [details[distance] for distance in sorted(details, key=abs)] * 2
-    agreed = np.sqrt(blurred((first * second).mean(2), 2.0).clip(0))
+    nearest = [details[distance] for distance in sorted(details, key=abs)[:2]]
+    agreed = np.sqrt(blurred((nearest[0] * nearest[-1]).mean(2), _AGREEMENT_PIXELS).clip(0))
     return blurred(np.sqrt(agreed), _PART_SHARE * len(agreed)) ** 2
 
 
@@ -184,23 +238,21 @@ def _detail_change(now: _Tracked, others: dict[int, np.ndarray], shares: dict[in
     size = pixels.shape[1], pixels.shape[0]
     change = np.zeros(pixels.shape, np.float32)
     for distance, other in others.items():
-        flow = now.motions[distance].flow
-        scale = np.array([size[0] / flow.shape[1], size[1] / flow.shape[0]], np.float32)
-        moved = warp(other, cv2.resize(flow, size) * scale, cv2.INTER_CUBIC)
+        moved = warp(other, resized_flow(now.motions[distance].flow, size[::-1]), cv2.INTER_CUBIC)
         change += cv2.resize(shares[distance], size)[..., None] * cv2.subtract(moved, pixels, dtype=cv2.CV_32F)
-    change -= cv2.resize(blurred(reduced(change, HEIGHT), _AREA), size)
+    change -= cv2.resize(blurred(reduced(change, HEIGHT), _AREA_PIXELS), size)
     return change
 
 
 def _as_sharp(result: np.ndarray, own: np.ndarray) -> np.ndarray:
     """Restore the amount of fine detail of each part of the frame, since averaging loses some of it."""
-    fine = result - blurred(result, _FINE)
+    fine = result - blurred(result, _SHARPENING_PIXELS)
     details = (reduced(np.abs(_detail(each)), HEIGHT // 4) for each in (own.astype(np.float32), result, fine))
     had, has, adds = (blurred(detail, _PART_SHARE * len(detail)) for detail in details)
-    gain = ((had - has) / adds.clip(1e-3)).clip(0, _MOST_SHARPENING)
+    gain = ((had - has) / adds.clip(1e-3)).clip(0, _MAX_SHARPENING)
     sharper: np.ndarray = result + cv2.resize(gain, own.shape[1::-1])[..., None] * fine
     return sharper
 
 
 def _detail(pixels: np.ndarray) -> np.ndarray:
-    return cv2.Laplacian(cv2.GaussianBlur(cv2.cvtColor(pixels, cv2.COLOR_RGB2GRAY), (0, 0), 0.7), cv2.CV_32F)
+    return cv2.Laplacian(blurred(cv2.cvtColor(pixels, cv2.COLOR_RGB2GRAY), _GRAIN_PIXELS), cv2.CV_32F)

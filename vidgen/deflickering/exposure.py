@@ -17,14 +17,28 @@ REACH = 12
 """Number of frames on either side that define how bright a frame should be."""
 
 _SPREAD = REACH / 2.5
+"""Frames; the deviation of their Gaussian weights."""
+_MIN_CONFIDENCE = 0.5
+"""Of the flow, from which a pixel is tracked."""
 _LEAST_FOLLOWED = 0.1
-_CLIPPED, _FLAT, _MOST_GAIN = 4.0, 4.0, 3.0
-_SIDE, _LEAST_STEP, _STEP_OVER_FLICKER = 6, 8.0, 4.0
+"""Share of the pixels that are tracked between two frames of one scene."""
+_CLIPPED = 4.0
+"""Levels from black or white, within which a pixel does not follow the light."""
+_FLAT = 4.0
+"""Deviation in levels, below which a channel gets only an offset."""
+_MOST_GAIN = 3.0
+_NUM_REFITS, _INLIER_MEDIANS = 3, 3
+"""A tone is fitted so often, each time to the pixels whose error was within so many medians."""
+_SIDE = 6
+"""Frames on either side, against which a step or an outlier is judged."""
+_LEAST_STEP, _STEP_OVER_FLICKER = 8.0, 4.0
+"""Either exceeds these levels, plus so many times the flicker in those frames."""
 _OVERLAY = 0.1
 """Share of the median change below which a pixel belongs to a bar or a caption, and says nothing about the light."""
 _OUTLIER = 0.25
 """Share of the way to black or white, whichever is nearer, that ordinary flicker stays within."""
 _MEAN, _DEVIATION = 128.0, 50.0
+"""Levels of the frames in which cuts are looked for."""
 
 Tone = tuple[np.ndarray, np.ndarray]
 """Gain and offset of each channel, float64 [3], on the scale 0..255."""
@@ -88,7 +102,7 @@ class _Changes:
 
     def _compare(self, before: tuple[np.ndarray, np.ndarray], now: tuple[np.ndarray, np.ndarray]) -> None:
         motion = flow_both_ways(before[1], now[1])[0]
-        seen = motion.confidence > 0.5
+        seen = motion.confidence > _MIN_CONFIDENCE
         if seen.mean() < _LEAST_FOLLOWED:
             self.lost.append(len(self.levels))
         in_place = np.abs(now[0] - before[0]).sum(2)
@@ -110,13 +124,13 @@ def _tone_change(first: np.ndarray, second: np.ndarray, seen: np.ndarray) -> Ton
         return np.ones(3), np.zeros(3)
     one, other = first[used].astype(np.float64), second[used].astype(np.float64)
     keep = np.ones(len(one), bool)
-    for _ in range(3):
+    for _ in range(_NUM_REFITS):
         deviations = one[keep].std(0), other[keep].std(0)
         is_flat = np.minimum(*deviations) < _FLAT
         gain = np.where(is_flat, 1, deviations[1] / np.maximum(deviations[0], 1)).clip(1 / _MOST_GAIN, _MOST_GAIN)
         offset = other[keep].mean(0) - gain * one[keep].mean(0)
         wrong = np.abs(one * gain + offset - other).max(1)
-        keep = wrong <= max(1.0, 3 * float(np.median(wrong)))
+        keep = wrong <= max(1.0, _INLIER_MEDIANS * float(np.median(wrong)))
     return gain, offset
 
 

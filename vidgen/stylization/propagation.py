@@ -19,7 +19,7 @@ import cv2
 import numpy as np
 
 from vidgen.imaging.conditions import resize_image
-from vidgen.imaging.motion import FlowField, fine_flow, stays_inside, warp
+from vidgen.imaging.motion import FlowField, fine_flow, resized_flow, stays_inside, warp
 from vidgen.media.color import to_uint8
 from vidgen.media.frames import FrameSource
 
@@ -118,7 +118,7 @@ def _blended(frame: np.ndarray, drawn: np.ndarray, layers: Sequence[tuple[_Key, 
     light = resize_image(drawn, (rows, columns)).astype(np.float32)
     result = drawn.astype(np.float32)
     for (key, motion), weight in zip(layers, weights, strict=True):
-        flow = cv2.resize(motion.flow * np.array([width / columns, height / rows], np.float32), (width, height))
+        flow = resized_flow(motion.flow, (height, width))
         change_of_light = cv2.resize(cv2.GaussianBlur(light - warp(key.drawn, motion.flow), (0, 0), 5), (width, height))
         share = cv2.resize(covered * weight / sum(weights), (width, height))[..., None]
         painting = warp(key.painting, flow, cv2.INTER_CUBIC)

@@ -34,6 +34,8 @@ log = logging.getLogger(__name__)
 
 MAJORITY = 0.7
 """Share of the pixels that decides what a cell or a frame is."""
+FLAT_SHARE = 0.9
+"""Of the pixels of a label map, which equal their neighbor."""
 PLAIN_COLOR_LEVELS = 8.0
 """Of `Inspector.chroma_range`, from which a reference is in color, and no gray film with stains."""
 
@@ -142,7 +144,7 @@ def _explains(theirs: Finding, ours: Finding) -> bool:
 
 def _is_label_map(pixels: np.ndarray) -> bool:
     """Whether a frame consists of several areas of one color each; a blank one is more likely the start of a fade."""
-    return bool((pixels[:, 1:] == pixels[:, :-1]).all(axis=2).mean() > 0.9 and np.ptp(pixels, axis=(0, 1)).any())
+    return bool((pixels[:, 1:] == pixels[:, :-1]).all(axis=2).mean() > FLAT_SHARE and np.ptp(pixels, axis=(0, 1)).any())
 
 
 class _LabelMaps:

@@ -11,7 +11,7 @@ import numpy as np
 
 from vidgen import progress
 from vidgen.evaluation.kinds import KINDS
-from vidgen.evaluation.report import Finding
+from vidgen.evaluation.report import MAX_HEAT, Finding
 from vidgen.media.clock import timed
 from vidgen.media.frames import FrameSource
 from vidgen.metrics import detectors, nature
@@ -111,10 +111,13 @@ class Inspector:
         self.num_inspected = self.num_held_drawings = 0
         self.moves = self.has_color = False
         self.chroma_range = 0.0
-        self._shape, self._rate, self._names, self._identity = shape, rate, names, identity
+        self._shape = shape
+        self._rate = rate
+        self._names = names
+        self._identity = identity
         self._spans: dict[tuple[str, str | None], list[_Span]] = {}
         self._steps: list[_Step] = []
-        self._looks = array("f")
+        self._appearances = array("f")
         self._meter = SteadinessMeter()
         self._squared_levels: dict[str, array[float]] = {}
         self._first: Changes | None = None
@@ -231,10 +234,11 @@ class Inspector:
             self._end_shot()
         else:
             self._steps.append(_Step(self._frame, changes, expected))
-            self._looks.extend(detectors.appearance(changes))
+            self._appearances.extend(detectors.appearance(changes))
         if len(self._steps) == BLOCK:
             self._detect(BLOCK - WINDOW)
-            self._steps, self._num_done = self._steps[-2 * WINDOW :], WINDOW
+            self._steps = self._steps[-2 * WINDOW :]  # a window that is judged, as the context of one that is not
+            self._num_done = WINDOW
 
     def _end_blank(self, *, is_resumed: bool = False) -> None:
         first, self._blank_since = self._blank_since, None
@@ -257,10 +261,13 @@ class Inspector:
     def _end_shot(self) -> None:
         if len(self._steps) >= MIN_FRAMES:
             self._detect(len(self._steps))
-            for kind, amount in detectors.drift(self._looks):
+            for kind, amount in detectors.drift(self._appearances):
                 for frame in range(self._shot_start, self._frame):
                     self.note(kind, frame, amount, peak=frame)
-        self._steps, self._looks, self._shot_start, self._num_done = [], array("f"), self._frame, 0
+        self._steps = []
+        self._appearances = array("f")
+        self._shot_start = self._frame
+        self._num_done = 0
 
     def _stacked(self) -> Changes:
         return Changes.stack([step.changes for step in self._steps])
@@ -292,7 +299,8 @@ class Inspector:
 
     def _finding(self, name: str, label: str | None, span: _Span) -> Finding:
         assert span.heat is not None
-        kind, (rows, columns) = KINDS[name], np.nonzero(span.heat)
+        kind = KINDS[name]
+        rows, columns = np.nonzero(span.heat)
         amount = span.total if kind.unit == "frames" else span.total / span.count
         area = len(rows) / span.heat.size
         severity = kind.severity(amount)
@@ -313,7 +321,7 @@ class Inspector:
             overall=round(float(np.mean(squared_levels)) ** 0.5, 3) if squared_levels else None,
             unit=kind.unit,
             remedy=kind.remedy,
-            heat=["".join(map(str, row)) for row in np.ceil(span.heat / span.heat.max() * 9).astype(int)],
+            heat=["".join(map(str, row)) for row in np.ceil(span.heat / span.heat.max() * MAX_HEAT).astype(int)],
         )
 
 

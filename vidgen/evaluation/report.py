@@ -48,6 +48,8 @@ SCHEMA_FILE = Path(__file__).with_name("scores.schema.json")
 MAX_FILE_BYTES = 1 << 29
 ROLES = ("output", "source", "target", "labels", "reference_set")
 STEADINESS = "steadiness"
+MAX_HEAT = 9
+"""Heat maps are stored as rows of digits."""
 _GATE = re.compile(r"\s*([\w@/]+)\s*(<=|>=|<|>)\s*(\S+)\s*")
 
 
@@ -164,7 +166,7 @@ class Finding(_Part):
 
     def heat_map(self) -> np.ndarray:
         """`heat` as float32 [h,w] in 0..1."""
-        return np.array(list(zip(*self.heat, strict=False)), np.float32).T / 9
+        return np.array(list(zip(*self.heat, strict=False)), np.float32).T / MAX_HEAT
 
 
 class Inspection(_Part):

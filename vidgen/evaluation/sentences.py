@@ -13,6 +13,10 @@ from vidgen.evaluation.standings import Standings, short_names
 from vidgen.system.platforms import quoted
 
 MAX_LINES = 6
+_BLURRED_SHARE = 0.8
+"""Of the reference's detail, below which a video is said to be blurred."""
+_WIDE_AREA, _WIDE_DEVIATION = 0.6, 0.22
+"""Shares of the frame and of its sides, from which a fault is all over it. An even spread has a deviation of 0.29."""
 _PLACES = (("top left", "top", "top right"), ("left", "center", "right"), ("bottom left", "bottom", "bottom right"))
 _ESTIMATED = "against anything but the estimate of the camera that also draws streets"
 _OUTLINES_UNCHECKED = f"motion {_ESTIMATED}, since too few outlines move"
@@ -91,7 +95,7 @@ def _against_reference(report: Report, inspection: Inspection) -> list[str]:
     if name is None:
         return []
     is_footage = name == report.provenance.flow_from
-    if is_footage and sharpness is not None and sharpness < 0.8:
+    if is_footage and sharpness is not None and sharpness < _BLURRED_SHARE:
         return [f"It has only {sharpness:.0%} of the detail of the {name}, and blur hides unsteadiness."]
     if report.findings or not report.is_judged:
         return []
@@ -107,7 +111,7 @@ def _where(finding: Finding) -> str:
         return f"on the {printable(finding.label)}"
     heat = finding.heat_map()
     places = (np.argwhere(heat >= heat.max() / 2) + 0.5) / heat.shape
-    if finding.area > 0.6 or places.std(axis=0).min() > 0.22:  # an even spread has 0.29
+    if finding.area > _WIDE_AREA or places.std(axis=0).min() > _WIDE_DEVIATION:
         return "across the frame"
     row, column = (3 * places.mean(axis=0)).astype(int)
     return f"at the {_PLACES[row][column]}"

@@ -15,6 +15,7 @@ import cv2
 import numpy as np
 
 from flow.dis import DisSearch
+from vidgen.imaging.masks import blurred
 from vidgen.imaging.motion import estimate_flow
 
 CELL = 16
@@ -30,6 +31,13 @@ REPEAT_LEVELS = 5.0
 ABRUPT_SHARE = 0.15
 """Of the change before it, which a repeated frame has at most; real things slow down first."""
 GLOWING_LEVELS = 230
+"""Of any channel, from which a pixel may be a source of light."""
+_MAX_ASPECT = 8
+"""Longer frames are squeezed, since the flow needs a few patches each way."""
+_FINE_SIGMA, _COARSE_BOXES = 1, ((7, 7), (15, 15))
+"""Pixels. Fine texture is what this blur removes; coarse structure is what lies between these two."""
+_TEXTURE_BOX = (9, 9)
+"""Pixels. A change of texture is what this blur removes from a change."""
 _SEARCH = DisSearch(cv2.DISOPTICAL_FLOW_PRESET_FAST, finest_scale=1)
 
 
@@ -100,7 +108,7 @@ class ChangeTracker:
     """
 
     def __init__(self, shape: Sequence[int]) -> None:
-        aspect = min(max(shape[1] / shape[0], 1 / 8), 8)  # DIS needs a few patches each way
+        aspect = min(max(shape[1] / shape[0], 1 / _MAX_ASPECT), _MAX_ASPECT)
         self.size = CELL * round(math.sqrt(NUM_CELLS * aspect)), CELL * round(math.sqrt(NUM_CELLS / aspect))
         self._grid = np.dstack(np.meshgrid(*(np.arange(side, dtype=np.float32) for side in self.size)))
         self._past: deque[_Bands] = deque(maxlen=LAG)
@@ -126,11 +134,11 @@ class ChangeTracker:
         change = now.planes - warped(before.planes, now.planes.copy())
         shift = cell_means(change)
         luma = np.ascontiguousarray(change[..., 0])
-        soft = cv2.GaussianBlur(luma, (0, 0), 1)
+        soft = blurred(luma, _FINE_SIGMA)
 
         # Texture that lasts one frame comes with one change and goes with the next. Water and dust change gradually instead.
-        came = last_luma - cv2.blur(last_luma, (9, 9))
-        transient = -came * (luma - cv2.blur(luma, (9, 9)))
+        came = last_luma - cv2.blur(last_luma, _TEXTURE_BOX)
+        transient = -came * (luma - cv2.blur(luma, _TEXTURE_BOX))
         difference = np.sqrt(cell_means((now.planes - before.planes) ** 2).sum(axis=-1))
         if not stops(difference, self._difference):  # repeating a frame does not make its texture last
             self._luma_change, self._difference = luma, difference
@@ -160,10 +168,11 @@ class ChangeTracker:
         small = cv2.resize(pixels, self.size, interpolation=method)
         planes = cv2.cvtColor(small.astype(np.float32), cv2.COLOR_RGB2YCrCb)
         luma = np.ascontiguousarray(planes[..., 0])
-        soft = cv2.GaussianBlur(luma, (0, 0), 1)
-        softer = cv2.blur(soft, (7, 7))
+        soft = blurred(luma, _FINE_SIGMA)
+        softer = cv2.blur(soft, _COARSE_BOXES[0])
+        coarse = softer - cv2.blur(softer, _COARSE_BOXES[1])
         glows = cv2.inRange(small, np.zeros(3), np.full(3, GLOWING_LEVELS - 1.0)) == 0
-        return _Bands(cv2.convertScaleAbs(luma), planes, luma - soft, softer - cv2.blur(softer, (15, 15)), glows)
+        return _Bands(cv2.convertScaleAbs(luma), planes, luma - soft, coarse, glows)
 
 
 def stops(difference: np.ndarray, last_difference: np.ndarray) -> bool:

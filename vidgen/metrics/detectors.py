@@ -313,17 +313,20 @@ def _pops(changes: Changes) -> tuple[np.ndarray, np.ndarray]:
     pops = (unexplained > POP_LEVELS) & (unexplained > POP_RATIO * usual) & (changes.residual > UNEVEN_POP_LEVELS)
     frame_speed = frame_medians(length(changes.flow))
     pops &= np.maximum(_usual_speed(changes), frame_speed) < MAX_SPEED
-    pops[:, [0, -1]] = pops[:, :, [0, -1]] = False  # things enter and leave here
-    return unexplained, regions(pops, MIN_POP_CELLS / pops[0].size)
+    return unexplained, regions(_without_border(pops), MIN_POP_CELLS / pops[0].size)
 
 
 def _flashes(changes: Changes) -> np.ndarray:
     """Where something is there for one frame, such as a piece of a removed object."""
-    blip = neighbors(np.minimum(changes.blip, changes.difference), 1)[1]  # a frame's own shows in the next step
+    _, blip = neighbors(np.minimum(changes.blip, changes.difference), 1)  # a frame's own shows in the next step
     usual = np.maximum(*neighbors(largest_nearby(blip, FLASH_REACH_CELLS), 1))
     flashes = (blip > FLASH_LEVELS) & (blip > FLASH_RATIO * usual) & (changes.residual > UNEVEN_POP_LEVELS)
-    flashes[:, [0, -1]] = flashes[:, :, [0, -1]] = False
-    return flashes & (frame_medians(length(changes.flow)) < MAX_SPEED)
+    return _without_border(flashes) & (frame_medians(length(changes.flow)) < MAX_SPEED)
+
+
+def _without_border(cells: np.ndarray) -> np.ndarray:
+    """bool [T,h,w] without the outermost cells, where things enter and leave."""
+    return np.pad(cells[:, 1:-1, 1:-1], ((0, 0), (1, 1), (1, 1)))
 
 
 def _look_jumps(changes: Changes) -> np.ndarray:

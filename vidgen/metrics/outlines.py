@@ -29,7 +29,7 @@ MIN_POINTS = 2 * CELL
 MIN_CELLS = 6
 """With a moving outline, from which a window is judged."""
 MIN_FOLLOWED = 0.25
-"""Real footage has 0.4 to 0.9, since outlines are inexact; texture that stands has under 0.1."""
+"""Single windows of real footage have 0.4 to 0.9, since outlines are inexact; texture that stands has under 0.1."""
 
 
 class OutlineMeter:

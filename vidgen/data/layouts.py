@@ -308,7 +308,9 @@ def _by_number(stills: Mapping[str, Path]) -> dict[str, Path]:
 def _of_front_camera(stills: Mapping[str, Path]) -> dict[str, Path]:
     """Stills without those in the folders of other cameras, such as back/1.png, if there are some of the front camera."""
     cameras = {name: _camera_of(name.rpartition("/")[0].replace("/", "_")) for name in stills}
-    return {name: path for name, path in stills.items() if _FRONT not in cameras.values() or cameras[name] in (_FRONT, frozenset())}
+    if _FRONT not in cameras.values():
+        return dict(stills)
+    return {name: path for name, path in stills.items() if cameras[name] in (_FRONT, frozenset())}
 
 
 def _splits(kind: str, folder: Path, names: Iterable[str] = ("test", "train", "train_extra", "val")) -> Iterator[Part]:

@@ -20,6 +20,7 @@ from vidgen.data.sequences import Sequence as Clip
 from vidgen.data.sequences import find_sequences, validation_of
 from vidgen.data.settings import DataSettings, label_table
 from vidgen.errors import ConfigError, InputError
+from vidgen.imaging.cuts import frame_difference
 from vidgen.imaging.motion import fine_flow, inconsistency, stays_inside
 from vidgen.media import images, masks_beside, paths, video
 from vidgen.media.frames import open_source
@@ -27,8 +28,11 @@ from vidgen.media.label_names import is_street
 from vidgen.media.label_recognition import can_read, recognize, sample_frames
 from vidgen.media.labels import is_named, named
 from vidgen.media.places import LABELS_MARK, is_generated, labels_beside
+from vidgen.media.sampling import spread_over
 
-_NUM_COMPARED, _THUMBNAIL, _UNLIKE = 12, (48, 36), 25.0
+_NUM_COMPARED = 12
+_UNLIKE_LEVELS = 25.0
+"""Of `frame_difference`, from which neighboring images show different things."""
 _FLOW_SIZE = (160, 120)
 _ONE_PIXEL = Tolerance(squared_pixels=1, relative=0)
 _LEAST_TRACKED = 0.6
@@ -112,14 +116,14 @@ def _training_split(root: Path) -> DataSettings:
 def _known_table(sequences: Sequence[Clip]) -> str | None:
     """The name of the included table that has every value of the label maps."""
     sources = [sequence.inputs["labels"] for sequence in sequences]
-    name = recognize([frame for source in sources[:: max(1, len(sources) // _NUM_COMPARED)] for frame in sample_frames(source)])
+    name = recognize([frame for source in spread_over(sources, _NUM_COMPARED) for frame in sample_frames(source)])
     return name if name and all(can_read(named(name), source) for source in sources) else None
 
 
 def _has_motion(sequences: Sequence[Clip]) -> bool:
     """Whether flow can be measured between neighboring image files; the frames of a video are taken to be close enough."""
     pairs = [(clip.target, start) for clip in sequences for start in range(len(clip.target.paths) - 1)]
-    sampled = pairs[:: max(1, len(pairs) // _NUM_COMPARED)]
+    sampled = spread_over(pairs, _NUM_COMPARED)
     shares = [_tracked_share(*(frame.pixels for frame in source.read(start, start + 2))) for source, start in sampled]
     return not shares or bool(np.median(shares) >= _LEAST_TRACKED)
 
@@ -213,15 +217,9 @@ def _check_frames(folder: Path, image_files: Sequence[Path]) -> None:
         raise PhotosError(f"{paths.display(folder)}: has {len(image_files)} images of several sizes, not the frames of a clip")
     if len(image_files) < 2:
         return
-    starts = np.unique(np.linspace(0, len(image_files) - 2, _NUM_COMPARED).astype(int))
-    changes = []
-    for start in starts.tolist():
-        first, second = (
-            cv2.resize(frame.pixels, _THUMBNAIL, interpolation=cv2.INTER_AREA).astype(np.float32)
-            for frame in source.read(start, start + 2)
-        )
-        changes.append(float(np.abs(first - second).mean()))
-    if np.median(changes) > _UNLIKE:
+    starts = spread_over(range(len(image_files) - 1), _NUM_COMPARED)
+    changes = [frame_difference(*(frame.pixels for frame in source.read(start, start + 2))) for start in starts]
+    if np.median(changes) > _UNLIKE_LEVELS:
         raise PhotosError(
             f"{paths.display(folder)}: its {len(image_files)} images show different things; they are not frames of a clip"
         )

@@ -25,6 +25,7 @@ from vidgen.media.conversion import log_once
 from vidgen.media.frames import open_source
 from vidgen.media.keypoints import OPENPOSE_SUFFIX, PointFrame, fitted, read_points
 from vidgen.media.label_recognition import recognize
+from vidgen.media.sampling import spread_over
 
 TABLE_NAME = "labels.json"
 """The label table in each part of an imported data set."""
@@ -319,7 +320,7 @@ def _splits(kind: str, folder: Path, names: Iterable[str] = ("test", "train", "t
 
 def table_of(maps: Mapping[str, Path]) -> str | None:
     """The name of the included table of label files, from a sample of them."""
-    files = list(maps.values())[:: max(1, len(maps) // _NUM_INSPECTED)]
+    files = spread_over(list(maps.values()), _NUM_INSPECTED)
     return recognize([frame for file in files for frame in open_source(file, kind="labels")]) if files else None
 
 

@@ -83,7 +83,7 @@ def _changes(frames: Iterable[np.ndarray]) -> Iterator[_Change]:
     thumbnails: deque[np.ndarray] = deque(maxlen=2)
     last_gray: np.ndarray | None = None
     for pixels in frames:
-        thumbnail = cv2.resize(pixels, _THUMBNAIL, interpolation=cv2.INTER_AREA).astype(np.float32)
+        thumbnail = _thumbnail(pixels)
         gray = _gray(pixels)
         from_last = _difference(thumbnail, thumbnails[-1]) if thumbnails else 0.0
         from_last_but_one = _difference(thumbnail, thumbnails[-2]) if len(thumbnails) > 1 else np.inf
@@ -118,6 +118,15 @@ def _is_alike(before: np.ndarray, after: np.ndarray, here: np.ndarray, there: np
     first = cv2.getRectSubPix(before, _WINDOW, here.tolist())
     second = cv2.getRectSubPix(after, _WINDOW, there.tolist())
     return float(cv2.matchTemplate(first, second, cv2.TM_CCOEFF_NORMED)[0, 0]) > _MIN_CORRELATION
+
+
+def frame_difference(first: np.ndarray, second: np.ndarray) -> float:
+    """Levels of 255 by which the thumbnails of two frames, uint8 [H,W,3], differ on average."""
+    return _difference(_thumbnail(first), _thumbnail(second))
+
+
+def _thumbnail(pixels: np.ndarray) -> np.ndarray:
+    return cv2.resize(pixels, _THUMBNAIL, interpolation=cv2.INTER_AREA).astype(np.float32)
 
 
 def _gray(pixels: np.ndarray) -> np.ndarray:

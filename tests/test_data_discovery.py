@@ -87,3 +87,11 @@ def test_of_several_cameras_the_front_one_is_taken_and_never_paired_with_another
 def test_photos_and_label_maps_of_different_cameras_are_refused(tmp_path):
     with pytest.raises(InputError, match="rgb_back and the label maps in semantic_front are of different cameras"):
         discover(write(tmp_path, {"rgb_back/{}.png": None, "semantic_front/{}.png": street("carla")}))
+
+
+@pytest.mark.parametrize("content", ["{", "{}"])
+def test_a_damaged_table_beside_label_maps_is_named(tmp_path, content):
+    write(tmp_path, {"images/{}.png": None, "labels/{}.png": street("cityscapes")})
+    (tmp_path / "labels.table.json").write_text(content)
+    with pytest.raises(InputError, match=r"labels\.table\.json: "):
+        discover(tmp_path)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import os
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -26,7 +25,7 @@ from vidgen.media import images, masks_beside, paths, video
 from vidgen.media.frames import open_source
 from vidgen.media.label_names import is_street
 from vidgen.media.label_recognition import can_read, recognize, sample_frames
-from vidgen.media.labels import is_named, named
+from vidgen.media.labels import LabelTable, is_named, named
 from vidgen.media.places import LABELS_MARK, is_generated, labels_beside
 from vidgen.media.sampling import spread_over
 
@@ -197,7 +196,7 @@ def _table(root: Path, folder: str) -> str:
     tables = [table for table in found if table.is_file()]
     if not tables:
         return "discover"
-    if len({json.dumps(json.loads(table.read_text("utf-8"))["names"]) for table in tables}) > 1:
+    if len({LabelTable.from_file(table).names for table in tables}) > 1:
         raise InputError(
             f"{paths.display(maps)}: {paths.few([table.name for table in tables], 3)} name different classes",
             hint="label all clips with the head trained on one of them",

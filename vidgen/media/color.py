@@ -20,6 +20,9 @@ from PIL import Image, ImageCms
 
 RGB, BT709, UNSPECIFIED, BT601 = 0, 1, 2, 6
 LINEAR, PQ, HLG = 8, 16, 18
+VIDEO_BLACK, VIDEO_GRAY = 16, 128
+VIDEO_RANGES = np.array([219, 224, 224])
+"""Limited range in 8 bits: the level of black, that of no chroma, and the spans of luma and of both chromas."""
 PROFILE_ERRORS = (ImageCms.PyCMSError, OSError, ValueError, TypeError)
 
 _LUMA_SHARES = {

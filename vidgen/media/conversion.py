@@ -27,6 +27,9 @@ from vidgen.media.color import (
     PROFILE_ERRORS,
     RGB,
     UNSPECIFIED,
+    VIDEO_BLACK,
+    VIDEO_GRAY,
+    VIDEO_RANGES,
     Color,
     NativeImage,
     from_light,
@@ -341,6 +344,6 @@ def _levels_to_rgb(color: Color, has_alpha: bool) -> np.ndarray:
         result[:3] = result[[2, 0, 1]]
         return result
     to_ycbcr = ycbcr_matrix(color.matrix)
-    result[:3, :3] = 255 * np.linalg.inv(to_ycbcr) / (top if color.is_full_range else step * np.array([219, 224, 224]))
-    result[:3, -1] = -step * result[:3, :3] @ np.array([0 if color.is_full_range else 16, 128, 128])
+    result[:3, :3] = 255 * np.linalg.inv(to_ycbcr) / (top if color.is_full_range else step * VIDEO_RANGES)
+    result[:3, -1] = -step * result[:3, :3] @ np.array([0 if color.is_full_range else VIDEO_BLACK, VIDEO_GRAY, VIDEO_GRAY])
     return result

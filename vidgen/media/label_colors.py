@@ -16,7 +16,7 @@ import numpy as np
 
 from vidgen.errors import InputError, LossyLabelsError
 from vidgen.media import labels
-from vidgen.media.color import BT601, BT709, ycbcr_matrix
+from vidgen.media.color import BT601, BT709, VIDEO_BLACK, VIDEO_GRAY, VIDEO_RANGES, ycbcr_matrix
 from vidgen.media.frames import Frame
 from vidgen.media.label_images import SAME_COLOR_DISTANCE, channels, codes_of, colors_of, in_words, is_dithered
 from vidgen.media.label_names import family
@@ -54,6 +54,10 @@ _TIE_LEVELS = 2
 _CELL_LEVELS = 4
 """Side of a cell in the lookup table of colors."""
 _SAMPLED_PIXELS = 1 << 16
+_SHARE_STEP = 8
+"""Every so many of those pixels are enough to measure a share."""
+_NUM_LISTED = 4
+"""Colors that an error names."""
 _ROAD_COLOR, _OPACITIES, _LEAST_TINTED = (128, 64, 128), (0.3, 0.4, 0.5, 0.6, 0.7, 0.8), 0.08
 """In an overlay, at least the last share of the pixels has that color at one of these opacities."""
 
@@ -112,8 +116,8 @@ _MISTAKES = [
 def _to_levels(matrix: int, is_full_range: bool) -> np.ndarray:
     """The homogeneous matrix from RGB to the 8-bit levels of a video."""
     result = np.eye(4)
-    result[:3, :3] = ycbcr_matrix(matrix) * (1 if is_full_range else np.array([[219], [224], [224]]) / 255)
-    result[:3, 3] = 0 if is_full_range else 16, 128, 128
+    result[:3, :3] = ycbcr_matrix(matrix) * (1 if is_full_range else VIDEO_RANGES[:, None] / 255)
+    result[:3, 3] = 0 if is_full_range else VIDEO_BLACK, VIDEO_GRAY, VIDEO_GRAY
     return result
 
 
@@ -285,17 +289,17 @@ class _SolidColors:
         """Whether a palette, at `distances` [N,colors], has enough of these colors. Gray footage fits the grays of any."""
         fits = distances.min(1) <= _TOLERANCE
         is_vivid = np.ptp(self.colors, axis=1) > 2 * _TOLERANCE
-        return bool(
-            len(set(distances.argmin(1)[fits])) >= num_needed
-            and self.shares[fits].sum() >= _LEAST_INTACT * self.shares.sum()
-            and 2 * self.shares[fits & is_vivid].sum() >= self.shares[is_vivid].sum()
-            and (num_needed == 1 or (fits & is_vivid).any())
-            and self.share_near(self.colors[fits], _TOLERANCE) >= _LEAST_INTACT
-        )
+        has_enough = len(set(distances.argmin(1)[fits])) >= num_needed
+        has_most = self.shares[fits].sum() >= _LEAST_INTACT * self.shares.sum()
+        has_most_vivid = self.shares[fits & is_vivid].sum() >= self.shares[is_vivid].sum() / 2
+        is_more_than_gray = num_needed == 1 or (fits & is_vivid).any()
+        if not (has_enough and has_most and has_most_vivid and is_more_than_gray):
+            return False
+        return self.share_near(self.colors[fits], _TOLERANCE) >= _LEAST_INTACT
 
     def share_near(self, colors: np.ndarray, distance: float) -> float:
         """The share of all pixels that have one of some colors, [N,3]."""
-        return float((_distances(self.sample[::8], colors).min(1, initial=np.inf) <= distance).mean())
+        return float((_distances(self.sample[::_SHARE_STEP], colors).min(1, initial=np.inf) <= distance).mean())
 
     def place_of(self, index: int) -> str:
         """A color with the place where it occurs, for messages."""
@@ -350,12 +354,13 @@ def _refusal(frame: Frame, solid: _SolidColors, tables: str) -> InputError:
     if solid.share_near(solid.colors[:_NUM_MAIN_COLORS], _TOLERANCE if solid.may_be_ids else _FLAT_LEVELS) >= _LEAST_MAIN:
         if solid.may_be_ids:
             return LossyLabelsError(f"{frame.name}: holds ids that compression has changed", hint=EXPORT_IDS_AGAIN)
-        listed = ", ".join(in_words(code) for code in codes_of(np.rint(solid.colors[:4])).tolist())
+        listed = ", ".join(in_words(code) for code in codes_of(np.rint(solid.colors[:_NUM_LISTED])).tolist())
+        more = " and more" if len(solid.colors) > _NUM_LISTED else ""
         return UnknownColorError(
-            f"{frame.name}: has the colors {listed}{' and more' if len(solid.colors) > 4 else ''}, which are not those of {tables}",
+            f"{frame.name}: has the colors {listed}{more}, which are not those of {tables}",
             hint="give a table file with these colors and their classes as `label_encoding`",
         )
-    if _is_overlay(solid.sample[::8]):
+    if _is_overlay(solid.sample[::_SHARE_STEP]):
         return FootageError(
             f"{frame.name}: looks like an overlay of classes on footage; a label map has one flat color for each class",
             hint="export the classes alone, at full opacity",

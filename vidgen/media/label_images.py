@@ -2,9 +2,9 @@
 
 1. An image with one channel stores ids; one with three channels stores colors, a color for each class.
 2. The ids of an indexed image are its indices, as long as all images give an index the same color. Editors and optimizers
-reorder palettes for each file; then equal colors are one class, whatever their index. 3. A mask in black and white has two classes,
-whether it stores them as 0 and 1, as 0 and 255, or as colors. 4. Levels and colors that occur only in smoothed outlines are not
-classes: each counts as the nearest class.
+   reorder palettes for each file; then equal colors are one class, whatever their index.
+3. A mask in black and white has two classes, whether it stores them as 0 and 1, as 0 and 255, or as colors.
+4. Levels and colors that occur only in smoothed outlines are not classes: each counts as the nearest class.
 """
 
 from __future__ import annotations

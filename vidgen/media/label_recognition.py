@@ -63,7 +63,9 @@ def table_beside(source: FrameSource) -> tuple[str, LabelTable] | None:
     Raises:
         InputError: that file is no label table.
     """
-    places = [*source.paths[: len(source.paths) == 1], *([source.paths[0].parent] if source.frame_names and source.paths else [])]
+    places = list(source.paths) if len(source.paths) == 1 else []
+    if source.frame_names and source.paths:  # images, whose table lies beside their folder
+        places.append(source.paths[0].parent)
     file = next((file for file in map(table_path, places) if file.is_file()), None)
     return None if file is None else (paths.display(file.name), LabelTable.from_file(file))
 
@@ -161,7 +163,8 @@ def _rank_tables_of_ids(frames: Sequence[Frame], expected: Mapping[str, LabelTab
     close = [name for name, reading in streets.items() if reading.evidence > streets[best].evidence - _CLEAR_NATS]
     # Of tables that agree, the earlier is the more common one.
     same = [name for name in close if streets[name].disagreement(streets[best]) <= _SLIGHT and streets[name].is_complete]
-    return _Ranking(readings, (*same, best)[0], [name for name in close if streets[name].disagreement(streets[best]) > _SLIGHT])
+    rivals = [name for name in close if streets[name].disagreement(streets[best]) > _SLIGHT]
+    return _Ranking(readings, same[0] if same else best, rivals)
 
 
 @dataclass(frozen=True)
@@ -346,13 +349,19 @@ class LabelReader:
             )
         rest = nearest_classes([UNLABELED], own.names).get(0, IGNORED)
         classes = np.array([*(pairs.get(index, rest) for index in range(table.num_classes)), rest])
-        groups: dict[str, list[str]] = {}
-        for index in seen:
-            if (target := (*own.names, "no class")[classes[index]]) != table.names[index]:
-                groups.setdefault(target, []).append(table.names[index])
-        changes = "".join(f"; {', '.join(names)} -> {target}" for target, names in groups.items())
+        targets = (*own.names, "no class")
+        changes = _renamings({table.names[index]: targets[classes[index]] for index in seen})
         log.info("%s: read as %s and mapped to the model's classes by name%s", where, choice.name, changes)
         return classes
+
+
+def _renamings(targets: Mapping[str, str]) -> str:
+    """The classes that get another name, such as "; train, bus -> car; vegetation -> tree"."""
+    groups: dict[str, list[str]] = {}
+    for name, target in targets.items():
+        if name != target:
+            groups.setdefault(target, []).append(name)
+    return "".join(f"; {', '.join(names)} -> {target}" for target, names in groups.items())
 
 
 def _are_indexed(frames: Sequence[Frame]) -> bool:

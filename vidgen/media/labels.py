@@ -32,6 +32,7 @@ from vidgen.media.label_images import (
     channels,
     codes_of,
     ids_in_channels,
+    in_words,
     packed,
     strips,
 )
@@ -373,7 +374,7 @@ class LabelTable:
             raise InputError(f"{name}: {error}", hint=error.hint) from error
 
     def _describe(self, code: int) -> str:
-        return f"id {code}" if self.values is not None else f"color ({code >> 16}, {code >> 8 & 255}, {code & 255})"
+        return f"id {code}" if self.values is not None else f"color {in_words(code)}"
 
     def _unknown(self, stored: np.ndarray, classes: np.ndarray, where: str, fitting: Sequence[str]) -> InputError:
         unknown = classes == UNKNOWN

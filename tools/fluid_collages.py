@@ -84,7 +84,8 @@ def fire(collage: Collage) -> None:
     heat = 1 - rise - ((X - x) / width) ** 2 + 0.22 * curled
     veins = 1 - 0.45 * np.abs(np.tanh(curled))
     collage.glow(x, base - height / 4, width)
-    _burn(collage, np.sqrt(heat.clip(0)) * veins * ((rise + 0.03 * turbulence) * 15).clip(0, 1) * random.uniform(0.7, 1.3))
+    above_embers = ((rise + 0.03 * turbulence) * 15).clip(0, 1)
+    _burn(collage, np.sqrt(heat.clip(0)) * veins * above_embers * random.uniform(0.7, 1.3))
 
 
 def candle(collage: Collage) -> None:
@@ -96,15 +97,28 @@ def candle(collage: Collage) -> None:
     across = (X - x) / radius
     rim = 0.2 * radius * np.sqrt((1 - across**2).clip(0))
     wax = random.choice([(250, 220, 140), (240, 235, 220), (200, 40, 30), (240, 180, 50)])
-    light = np.exp(-(Y - top).clip(0) / (3 * radius)) * (1 - 0.4 * across**2) * np.where(top + rim > Y, 1, 0.8)
-    is_wax = (np.abs(across) < 1) & (top - rim < Y) & (top + rim + random.uniform(50, 140) > Y)
+    falloff = np.exp(-(Y - top).clip(0) / (3 * radius))
+    roundness = 1 - 0.4 * across**2
+    is_top_face = top + rim > Y
+    light = falloff * roundness * np.where(is_top_face, 1, 0.8)
+    bottom = top + rim + random.uniform(50, 140)
+    is_wax = (np.abs(across) < 1) & (top - rim < Y) & (bottom > Y)
     collage.paint(wax * light[..., None], blurred(is_wax, 0.8), "thing")
     collage.glow(x, top - height / 2, height / 3)
-    collage.paint(np.zeros(3), blurred((np.abs(X - x) < 1.2) & (np.abs(Y - top + 0.08 * height) < 0.1 * height), 0.6), "thing")
-    rise = ((top - 0.08 * height - Y) / height).clip(0, 1)
-    half_width = height * random.uniform(0.25, 0.4) * np.sqrt(rise) * (1 - rise) ** 0.8
-    inside = 1 - np.abs(X - x - random.normal(0, 0.1) * height * rise**2) / (half_width + 1e-3)
-    _burn(collage, blurred(np.sqrt(inside.clip(0)) * (0.6 + 4 * rise).clip(max=1.6), 0.9))
+    wick_y = top - 0.08 * height
+    is_wick = (np.abs(X - x) < 1.2) & (np.abs(Y - wick_y) < 0.1 * height)
+    collage.paint(np.zeros(3), blurred(is_wick, 0.6), "thing")
+    _candle_flame(collage, x, wick_y, height)
+
+
+def _candle_flame(collage: Collage, x: float, base: float, height: float) -> None:
+    """A drop that leans a little, hottest along its middle and dim at the wick."""
+    rise = ((base - Y) / height).clip(0, 1)
+    half_width = height * collage.random.uniform(0.25, 0.4) * np.sqrt(rise) * (1 - rise) ** 0.8
+    lean = collage.random.normal(0, 0.1) * height * rise**2
+    inside = 1 - np.abs(X - x - lean) / (half_width + 1e-3)
+    brightness = (0.6 + 4 * rise).clip(max=1.6)
+    _burn(collage, blurred(np.sqrt(inside.clip(0)) * brightness, 0.9))
 
 
 def lamp(collage: Collage) -> None:
@@ -175,18 +189,18 @@ def _flag_pattern(random: np.random.Generator, u: np.ndarray, v: np.ndarray) -> 
     """Stripes, perhaps with a cross, a disk or a starry canton, at places in 0..1."""
     colors = random.permutation(_FLAG_COLORS[: random.choice([3, 7])])
     num_stripes = random.choice([1, 2, 3, 3, 9, 13])
-    stripe = ((u if num_stripes == 3 and random.random() < 0.5 else v) * num_stripes).astype(int)
-    pattern = colors[stripe % (3 if num_stripes == 3 else 2)]
+    is_tricolor = num_stripes == 3
+    is_upright = is_tricolor and random.random() < 0.5
+    stripe = ((u if is_upright else v) * num_stripes).astype(int)
+    pattern = colors[stripe % (3 if is_tricolor else 2)]
     if num_stripes > 3:
         canton = (u < 0.42) & (v < 0.54)
         pattern[canton] = _FLAG_COLORS[2]
         pattern[canton & (np.sin(80 * u) * np.sin(55 * v) > 0.6)] = 245
     elif num_stripes == 1:
-        pattern[
-            (np.abs(u - 0.36) < 0.07) | (np.abs(v - 0.5) < 0.1)
-            if random.random() < 0.6
-            else np.hypot(1.5 * u - 0.75, v - 0.5) < 0.3
-        ] = colors[1]
+        cross = (np.abs(u - 0.36) < 0.07) | (np.abs(v - 0.5) < 0.1)
+        disk = np.hypot(1.5 * u - 0.75, v - 0.5) < 0.3
+        pattern[cross if random.random() < 0.6 else disk] = colors[1]
     return pattern
 
 
@@ -198,11 +212,16 @@ def flag(collage: Collage) -> None:
     height = length * random.uniform(0.55, 0.9)
     u = (X - x) / length
     v = (Y - top) / height
-    fold = random.uniform(7, 16) * (u - random.uniform(0, 0.6) * v) + 0.8 * collage.noise(length / 3, height) + random.uniform(0, 6)
-    v = v - u * random.uniform(0, 0.6) + 0.09 * np.sqrt(u.clip(0)) * np.sin(fold)
+    radians_per_length = random.uniform(7, 16)
+    slant = random.uniform(0, 0.6)
+    fold = radians_per_length * (u - slant * v) + 0.8 * collage.noise(length / 3, height) + random.uniform(0, 6)
+    droop = u * random.uniform(0, 0.6)
+    v = v - droop + 0.09 * np.sqrt(u.clip(0)) * np.sin(fold)
     u = u * (1 + 0.06 * np.cos(fold))
-    colors = _flag_pattern(random, u, v) * (0.8 + 0.2 * np.cos(fold) + 0.04 * collage.noise(9, 4))[..., None]
-    collage.paint(colors, blurred((u > 0) & (u < 1) & (v > 0) & (v < 1), 0.6), "cloth")
+    pattern = _flag_pattern(random, u, v)
+    shade = 0.8 + 0.2 * np.cos(fold) + 0.04 * collage.noise(9, 4)
+    is_cloth = (u > 0) & (u < 1) & (v > 0) & (v < 1)
+    collage.paint(pattern * shade[..., None], blurred(is_cloth, 0.6), "cloth")
     pole = (np.abs(X - x + 1) < 0.8 + length / 90) & (top - 6 < Y)
     collage.paint(np.full(3, random.uniform(60, 240)), blurred(pole, 0.6), "still")
 

@@ -31,6 +31,7 @@ import numpy as np
 from fluid_head import label, points
 
 from vidgen.imaging.masks import distance_to
+from vidgen.imaging.motion import fine_flow
 from vidgen.media import images
 from vidgen.media.frames import open_source
 from vidgen.single_image import library
@@ -101,8 +102,7 @@ def animated(photo: np.ndarray, method: str, step: int) -> Loop:
 
 def flow(first: np.ndarray, second: np.ndarray) -> np.ndarray:
     """From one frame to another, [H,W,2] in pixels."""
-    search = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_MEDIUM)
-    return search.calc(first[..., 1].copy(), second[..., 1].copy(), None)
+    return fine_flow(first[..., 1].copy(), second[..., 1].copy())
 
 
 def flows(frames: np.ndarray, step: int = 1) -> np.ndarray:

@@ -18,6 +18,7 @@ import cv2
 import numpy as np
 
 from vidgen.errors import VidgenError
+from vidgen.imaging.motion import fine_flow
 from vidgen.media.frames import open_sink, open_source
 
 Frames = np.ndarray
@@ -272,9 +273,10 @@ def _checkered(frames: Frames) -> Frames:
 
 def _propagated(frames: Frames, period: int) -> Frames:
     """One frame in every `period`, warped along the flow in between."""
-    search, gray, result = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_MEDIUM), frames[..., 1].copy(), frames.copy()
+    gray = frames[..., 1].copy()
+    result = frames.copy()
     for index in np.flatnonzero(np.arange(len(frames)) % period):
-        result[index] = _moved(result[index - 1], *cv2.split(search.calc(gray[index], gray[index - 1], None)))
+        result[index] = _moved(result[index - 1], *cv2.split(fine_flow(gray[index], gray[index - 1])))
     return result
 
 

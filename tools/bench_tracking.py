@@ -23,9 +23,8 @@ import cv2
 import numpy as np
 
 import vidgen
-from vidgen.imaging.masks import overlap
+from vidgen.imaging.masks import depth_inside, overlap
 from vidgen.labeling import tracking
-from vidgen.labeling.overpainting import depth
 from vidgen.labeling.tracking import sigmoid
 from vidgen.media.frames import open_source
 from vidgen.scene.edits import Maps, Selection
@@ -90,7 +89,7 @@ def measure(sam: Sam, folder: Path, method: str, out: Path, num_frames: int | No
     masks = open_source(folder / f"masks{cut}", kind="labels")
     truth = [frame.pixels > 0 for frame in masks]
     left, top, width, height = cv2.boundingRect(truth[0].view(np.uint8))
-    x, y = cv2.minMaxLoc(depth(truth[0]))[3]
+    x, y = cv2.minMaxLoc(depth_inside(truth[0]))[3]
     prompts = {"box": {"boxes": [f"{left},{top},{left + width},{top + height}"]}, "click": {"clicks": [f"{x},{y}"]}}
     prompts["word"] = prompts["every-frame"] = {"find": [WORDS.get(folder.name, folder.name)]}
     report: dict[str, Any]

@@ -12,9 +12,9 @@ import cv2
 import numpy as np
 
 from vidgen.imaging.areas import connected_to
-from vidgen.imaging.masks import grown, overlap
+from vidgen.imaging.masks import depth_inside, grown, overlap
 from vidgen.imaging.motion import reduced
-from vidgen.labeling.overpainting import depth, is_stroke
+from vidgen.labeling.overpainting import is_stroke
 from vidgen.labeling.painted import alignment
 from vidgen.labeling.prompts import Point, Prompt
 from vidgen.media.label_images import SAME_COLOR_DISTANCE
@@ -107,7 +107,7 @@ class Outliner:
 
 def points_on(paint: np.ndarray, count: int = _STROKE_POINTS, *, inside: bool = True) -> list[Point]:
     """Points along the middle of a stroke, away from its ends, which may overshoot."""
-    inward = depth(paint)
+    inward = depth_inside(paint)
     places = np.argwhere(inward > inward.max() / 2)
     places = places[places[:, np.ptp(places, axis=0).argmax()].argsort()]
     return [(x, y, inside) for y, x in places[(2 * np.arange(count) + 1) * len(places) // (2 * count)].tolist()]

@@ -13,6 +13,7 @@ import numpy as np
 from vidgen import progress
 from vidgen.errors import InputError
 from vidgen.imaging.areas import connected_to, values_of
+from vidgen.imaging.masks import depth_inside
 from vidgen.media.frames import Frame, FrameSource
 from vidgen.media.label_images import MAX_CLASSES, SAME_COLOR_DISTANCE, channels, codes_of, is_dithered
 from vidgen.media.labels import Color, LabelTable
@@ -149,22 +150,17 @@ def with_background(table: LabelTable, color: Color | None) -> LabelTable:
     )
 
 
-def depth(area: np.ndarray) -> np.ndarray:
-    """The distance of each pixel of an area, bool [H,W], from its outline."""
-    return cv2.distanceTransform(np.pad(area, 1).view(np.uint8), cv2.DIST_L2, 3)[1:-1, 1:-1]
-
-
 def is_stroke(area: np.ndarray) -> bool:
     """Whether an area, bool [H,W], consists of lines."""
     count, _ = cv2.connectedComponents(area.view(np.uint8))
-    return bool(area.sum() > (count - 1) * _STROKE * (2 * depth(area).max()) ** 2)
+    return bool(area.sum() > (count - 1) * _STROKE * (2 * depth_inside(area).max()) ** 2)
 
 
 def enclosed(area: np.ndarray) -> np.ndarray:
     """An area, bool [H,W], with the inside of its closed outlines. Their ends may be about a brush width apart."""
     if not is_stroke(area):
         return area
-    radius = round(float(depth(area).max()))
+    radius = round(float(depth_inside(area).max()))
     contours, _ = cv2.findContours(_grown(area, radius).view(np.uint8), cv2.RETR_EXTERNAL, cv2.CHAIN_APPROX_SIMPLE)
     outside = cv2.drawContours(np.ones(area.shape, np.uint8), contours, -1, (0,), cv2.FILLED).view(bool)
     filled = ~_grown(outside, radius)
@@ -248,7 +244,7 @@ def _soft_colors(name: str, pixels: np.ndarray, paint: np.ndarray, frame: np.nda
     A painted pixel lies on the line from the frame's color to the brush's. Brushes are found one by one, each as the commonest
     color deep inside the paint that is left. One that is close to a `known` color is that color.
     """
-    mixed, inward, opacity = pixels[paint].astype(np.float32), depth(paint), 1.0
+    mixed, inward, opacity = pixels[paint].astype(np.float32), depth_inside(paint), 1.0
     under = mixed if frame is None else frame[paint].astype(np.float32)
     if frame is not None:  # the share of the frame's detail that shows through
         detail = _detail(frame)
@@ -258,7 +254,7 @@ def _soft_colors(name: str, pixels: np.ndarray, paint: np.ndarray, frame: np.nda
     cells, left = codes_of(pure.astype(np.uint8) // 32), paint.copy()
     areas: Areas = {}
     for _ in range(_MAX_SOFT_COLORS):
-        weights = (depth(left)[paint] - (2 if areas else 0)).clip(min=0)  # thin remains are fringes
+        weights = (depth_inside(left)[paint] - (2 if areas else 0)).clip(min=0)  # thin remains are fringes
         if np.count_nonzero(weights) <= max(_STRAY * len(mixed), _LEAST_PAINT * paint.size):
             return areas
         is_commonest = (cells == np.bincount(cells, weights).argmax()) & (weights > 0)

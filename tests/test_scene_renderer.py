@@ -184,3 +184,17 @@ def test_the_shade_beside_an_object_that_slides_along_itself_goes_with_it():
         frame[beside] = 0.7 * frame[beside]
     result = Renderer(scene_of(labels, frames)).frame(12, Edit([ObjectEdit((1,), gone=[(0, 24)])]))
     assert error(result[20:30, 56:76], empty[12, 20:30, 56:76]) < 4
+
+
+@pytest.mark.long
+def test_on_a_tripod_a_place_is_filled_from_the_only_frame_that_shows_it():
+    frames, labels, empty = clip(28, 0, 0)
+    frames[23], labels[23] = empty[23], 0
+    assert error(Renderer(scene_of(labels, frames)).frame(0, REMOVE)[30:50, 20:40], empty[0, 30:50, 20:40]) < 3
+
+
+def test_a_hole_has_the_contrast_of_its_own_exposure():
+    frames, labels, empty = clip(8, pan=0, speed=6)
+    frames = (frames * np.linspace(1, 0.4, 8)[:, None, None, None]).astype(np.uint8)
+    place = np.s_[38:50, 30:40]
+    assert error(Renderer(scene_of(labels, frames)).frame(0, REMOVE)[place], empty[0][place]) < 2

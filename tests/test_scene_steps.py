@@ -6,9 +6,10 @@ import cv2
 import numpy as np
 import pytest
 
+from tests.scenes import texture
 from vidgen.imaging.masks import grown
 from vidgen.imaging.motion import warp
-from vidgen.scene import camera, shadows, views
+from vidgen.scene import camera, shadows, tripod, views
 from vidgen.scene.exemplars import outline_fit
 from vidgen.scene.inpainting import squared_differences
 from vidgen.scene.layers import Transform, bend_of
@@ -35,6 +36,16 @@ def test_an_unlikely_homography_is_not_taken(zoom, num_rows):
     assert camera.fitted_homography(zoom * PLACES, PLACES[..., 1] < num_rows, fallback) is fallback
 
 
+@pytest.mark.parametrize(("shift", "stands"), [(0, True), (2, True), (6, False), (40, False)])
+def test_a_camera_stands_if_it_only_sways_whatever_its_exposure_and_a_logo(shift, stands):
+    world = texture((120, 240), (120, 120, 120), 0)[..., 0]
+    here, there = world[:, :160].copy(), (0.8 * world[:, shift : shift + 160]).astype(np.uint8)
+    there[:30, :60] = here[:30, :60]
+    sway = tripod.fitted_sway(here, there, np.ones(here.shape, bool))
+    assert (sway is not None) == stands
+    assert not stands or sway @ (80, 60, 1) == pytest.approx([80 - shift, 60, 1], abs=0.1)
+
+
 def test_inverted_flow_leads_back():
     flow = 0.1 * (PLACES - np.float32((20, 15)))
     assert np.abs(flow + warp(camera.inverted(flow), flow))[5:-5, 5:-5].max() < 0.02
@@ -56,7 +67,8 @@ def test_views_are_blended_by_their_weights_within_the_hole():
     def view(level, weight):
         ones = np.ones((8, 8), np.float32)
         pixels = np.full((16, 16, 3), level, np.uint8)
-        return views.View(lambda: pixels, np.zeros((8, 8, 2), np.float32), ones, weight * ones, np.full((8, 8, 3), 5, np.float32))
+        offset = np.full((8, 8, 3), 5, np.float32)
+        return views.View(lambda: pixels, np.zeros((8, 8, 2), np.float32), ones, weight * ones, np.ones(3), offset)
 
     hole = np.pad(np.ones((4, 4), bool), 2)
     result = views.blended(np.zeros((16, 16, 3), np.uint8), [view(100, 3), view(200, 1)], hole)

@@ -23,6 +23,7 @@ from vidgen.imaging.masks import blurred, distance_to, feathered, grown
 from vidgen.imaging.motion import fine_flow, inconsistency, stays_inside, warp
 from vidgen.scene.compositing import length, over, resized
 from vidgen.scene.store import CACHED_FRAMES, FINE_PIXELS_PER_CELL, REACH_FRAMES, Scene
+from vidgen.scene.tripod import Tripod
 
 FLOW_SPILL_CELLS = 3.0
 """How far the flow of an object spills over its outline: about a patch of DIS."""
@@ -67,11 +68,12 @@ class Registration:
 
 
 class Neighbor(NamedTuple):
-    """Another frame of a shot, with the chained homographies of a `Registration` into it."""
+    """Another frame of a shot, with the homographies of a `Registration` into it: chained, or direct if the camera stands."""
 
     frame: int
     around: np.ndarray
     ground: np.ndarray
+    stands: bool
 
 
 class FlowPair(NamedTuple):
@@ -89,6 +91,7 @@ class BackgroundMotion:
 
     Attributes:
         registration: between two frames; None if they are of different shots.
+        tripod: registers any two frames, if the camera stands.
     """
 
     def __init__(self, scene: Scene, objects: Cells) -> None:
@@ -97,6 +100,7 @@ class BackgroundMotion:
         rows, columns = np.indices(scene.grid, np.float32)
         self._places = cv2.merge([columns, rows])
         self.registration = functools.lru_cache(CACHED_FRAMES)(self._register)
+        self.tripod = Tripod(scene, objects)
 
     def shot(self, index: int, direction: int) -> Iterator[Neighbor]:
         """The frames within reach after (1) or before (-1) one, up to a cut."""
@@ -106,9 +110,12 @@ class BackgroundMotion:
             first = min(other, other - direction)
             if not 0 <= other < self._scene.num_frames or (step := self.registration(first, first + 1)) is None:
                 return
-            around = np.linalg.matrix_power(step.around, direction) @ around
-            ground = np.linalg.matrix_power(step.ground, direction) @ ground
-            yield Neighbor(other, around, ground)
+            if (direct := self.tripod.between(index, other)) is not None:
+                around = ground = direct
+            else:
+                around = np.linalg.matrix_power(step.around, direction) @ around
+                ground = np.linalg.matrix_power(step.ground, direction) @ ground
+            yield Neighbor(other, around, ground, stands=direct is not None)
 
     def moving(self, index: int) -> np.ndarray:
         """The cells of a frame that do not move like the background, bool [h,w]."""

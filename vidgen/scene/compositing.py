@@ -9,6 +9,12 @@ from vidgen.imaging.interpolation import interpolated
 
 FADE_PER_FRAME = 0.2
 """Opacity that real pixels over a generated frame gain or lose in a frame, so that none pop."""
+BLACK_LEVELS = 10.0
+"""Added before colors are divided, since dark pixels are mostly noise."""
+_SPARSE = np.s_[::4, ::4]
+"""Enough places to tell the exposure."""
+_MAX_GAIN = 2.0
+"""An image that needs more shows something else."""
 
 
 def over(below: np.ndarray, above: np.ndarray, alpha: np.ndarray) -> np.ndarray:
@@ -30,6 +36,12 @@ def color_matched(image: np.ndarray, reference: np.ndarray, known: np.ndarray) -
     return cv2.add(image, resized(shift, image.shape), dtype=cv2.CV_8U)
 
 
+def exposure_gain(reference: np.ndarray, image: np.ndarray, compared: np.ndarray) -> np.ndarray:
+    """The factors [3] that give an image, float32 [h,w,3], the exposure and white balance that another has within a mask."""
+    ratios = ((reference[_SPARSE] + BLACK_LEVELS) / (image[_SPARSE] + BLACK_LEVELS))[compared[_SPARSE]]
+    return np.median(ratios, axis=0).clip(1 / _MAX_GAIN, _MAX_GAIN) if ratios.size else np.ones(3, np.float32)
+
+
 def resized(values: np.ndarray, size: tuple[int, ...]) -> np.ndarray:
     """Values at another (height, width), without overshoot; a mask becomes its coverage, float32."""
     values = values.astype(np.float32) if values.dtype == bool else values
@@ -44,3 +56,9 @@ def dot(first: np.ndarray, second: np.ndarray) -> np.ndarray:
 def length(vectors: np.ndarray) -> np.ndarray:
     """The Euclidean length of each pixel's channels."""
     return np.sqrt(dot(vectors, vectors))
+
+
+def lower_median(values: np.ndarray, counts: np.ndarray) -> np.ndarray:
+    """Along the first axis, of the values where a mask holds; infinite if there are none."""
+    rank = np.maximum(counts.sum(axis=0, keepdims=True) - 1, 0) // 2
+    return np.asarray(np.take_along_axis(np.sort(np.where(counts, values, np.inf), axis=0), rank, axis=0)[0])

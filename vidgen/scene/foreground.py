@@ -6,6 +6,7 @@ import functools
 
 import numpy as np
 
+from vidgen import progress
 from vidgen.imaging.conditions import resize_labels
 from vidgen.imaging.masks import distance_to, grown, share_by_component
 from vidgen.scene.camera import BackgroundMotion
@@ -62,6 +63,17 @@ class Foreground:
         """The cells of the objects, their shadows and their traces."""
         return self.objects(index) | self.shadow(index) | self.traces(index)
 
+    @functools.cached_property
+    def barest_frames(self) -> np.ndarray:
+        """For each cell, the first frame in which the selection is furthest from it, int [h,w]; -1 if it is always covered."""
+        frames = np.full(self._scene.grid, -1)
+        furthest = np.zeros(self._scene.grid, np.float32)
+        for index in progress.follow(range(self._scene.num_frames), "looking for empty frames", self._scene.num_frames):
+            distance = distance_to(resize_labels(self.selected(index), self._scene.grid))
+            frames[distance > furthest] = index
+            furthest = np.maximum(furthest, distance)
+        return frames
+
     def nearest_to(self, index: int, mask: np.ndarray) -> np.ndarray:
         """The cells that are nearer to a mask, bool [H,W], than to the rest of the selection."""
         own = resized(mask, self._scene.grid) > 0
@@ -70,7 +82,7 @@ class Foreground:
 
     def _objects(self, index: int) -> np.ndarray:
         cells = resized(grown(self.selected(index), self.margin_pixels), self._scene.grid) > _MIN_COVERAGE
-        return grown(grown(cells, _MAX_GAP_CELLS / 2), -_MAX_GAP_CELLS / 2)
+        return _without_gaps(cells)
 
     def _shadow(self, index: int) -> np.ndarray:
         objects = self.objects(index)
@@ -82,7 +94,9 @@ class Foreground:
         objects = self.objects(index)
         if not self._has_traces or not objects.any():
             return np.zeros_like(objects)
-        return find_traces(self._scene, self.motion, self.objects, self.shadow(index), index)
+        known = objects | self.shadow(index)
+        traces = find_traces(self._scene, self.motion, self.objects, self.shadow(index), index)
+        return traces | (_without_gaps(known | traces) & ~known)
 
     def _cells(self, index: int) -> np.ndarray:
         labels = resize_labels(self._scene.maps(index).labels, self._scene.grid)
@@ -91,3 +105,7 @@ class Foreground:
             return self.removed(index)
         moving = share_by_component(others, self.motion.moving(index)) > _MIN_MOVING_SHARE
         return self.removed(index) | grown(moving, _SUBJECT_RIM_CELLS)
+
+
+def _without_gaps(cells: np.ndarray) -> np.ndarray:
+    return grown(grown(cells, _MAX_GAP_CELLS / 2), -_MAX_GAP_CELLS / 2)

@@ -3,7 +3,7 @@
 Its hole is found (`foreground`), and each cell of it is filled from the first of these that shows it (`views`):
 
 1. the frames before and after, within the shot;
-2. frames from all over the clip, if the camera stays in place;
+2. frames from all over the clip, if the camera stays in place (`tripod`);
 3. the plates of its anchors, which hand on what they found or invented;
 4. nothing: the rest is inpainted.
 

@@ -17,11 +17,10 @@ from vidgen.imaging.interpolation import interpolated
 from vidgen.imaging.masks import blurred, distance_to, grown, share_by_component
 from vidgen.imaging.motion import stays_inside, warp
 from vidgen.scene.camera import BackgroundMotion, Cells, stride_at
+from vidgen.scene.compositing import BLACK_LEVELS
 from vidgen.scene.layout import objects_in
 from vidgen.scene.store import Scene
 
-_BLACK_LEVELS = 10.0
-"""Added before colors are divided, since dark pixels are mostly noise."""
 _NOISE_BLUR_CELLS = 0.8
 _RIM, _CORE = 0.07, 0.22
 """The light that is lost at the rim of a shadow, and in its core. Noise rarely reaches the core's."""
@@ -61,13 +60,13 @@ def find_shadow(scene: Scene, motion: BackgroundMotion, objects_at: Cells, index
 
 def lost_light(shaded: np.ndarray, lit: np.ndarray) -> np.ndarray:
     """log(lit / shaded) of two images [h,w,3], as [h,w]. A shadow lacks both red and green; the sky still lights it with blue."""
-    red, green, _ = cv2.split(np.log((lit + np.float32(_BLACK_LEVELS)) / (shaded + _BLACK_LEVELS)))
+    red, green, _ = cv2.split(np.log((lit + np.float32(BLACK_LEVELS)) / (shaded + BLACK_LEVELS)))
     return blurred(np.minimum(red, green), _NOISE_BLUR_CELLS)
 
 
 def shade_between(shaded: np.ndarray, lit: np.ndarray, visible: np.ndarray, blur_pixels: float) -> np.ndarray:
     """1 - shaded / lit of two frames, uint8 [H,W,3], without noise, and continued where the ground is not visible; [H,W]."""
-    dark, bright = (blurred(cv2.cvtColor(frame, cv2.COLOR_RGB2GRAY), blur_pixels) + _BLACK_LEVELS for frame in (shaded, lit))
+    dark, bright = (blurred(cv2.cvtColor(frame, cv2.COLOR_RGB2GRAY), blur_pixels) + BLACK_LEVELS for frame in (shaded, lit))
     lost = interpolated(1 - dark / bright, visible)
     return ((lost - _SHADE_NOISE) / (1 - _SHADE_NOISE)).clip(0, 1)
 

@@ -18,15 +18,16 @@ from vidgen.imaging.areas import connected_to
 from vidgen.imaging.masks import Component, components, distance_to, grown, without_small
 from vidgen.imaging.motion import stays_inside, warp
 from vidgen.scene.camera import BackgroundMotion, Cells
+from vidgen.scene.compositing import BLACK_LEVELS, exposure_gain, lower_median
 from vidgen.scene.layout import objects_in
 from vidgen.scene.store import Scene
 
 _DISTANCES_FRAMES = (2, 4, 6, 9, 12, 16, 22, 30, 40, 52, 64)
 """Of the frames that are compared, on either side. In nearer ones the trace has not left its place."""
-_NEAR_FRAMES, _MAX_CHANGED_SHARE = 16, 0.2
-"""A frame further away counts only if no more of the background has changed, as on a tripod."""
+_NEAR_FRAMES = 16
+"""A frame further away counts only if the camera stands."""
 _MIN_VIEWS = 2
-_CLEAR_CELLS = 12.0
+CLEAR_CELLS = 12.0
 """Background this far from an object is free of its rim and of most of its shade."""
 _REACH_LENGTHS = 0.7
 """How far a trace can reach from its object, in lengths of that."""
@@ -42,10 +43,6 @@ _NOISE_PERCENTILE, _NOISE_FACTOR = 70, 3.0
 """Where water or leaves move, both levels rise by this multiple of this percentile of the differences around the object."""
 _MIN_SHADE_LIGHT, _MAX_SHADE_TINT = 0.4, 0.15
 """Shade leaves this share of the light, and the shares of the three colors differ by no more than this."""
-_BLACK_LEVELS = 10.0
-"""Added before colors are divided, since dark pixels are mostly noise."""
-_SPARSE = np.s_[::4, ::4]
-"""Enough cells to tell the exposure."""
 _NEIGHBORS = np.ones((3, 3), np.uint8)
 
 
@@ -78,7 +75,8 @@ def traces_of(component: Component, known: np.ndarray, change: Change) -> np.nda
     reach = grown(area, _REACH_LENGTHS * length)
     if not (around := reach & ~known).any():
         return around
-    noise = _NOISE_FACTOR * np.percentile(change.levels[around], _NOISE_PERCENTILE)
+    apart = around & ~grown(known, CLEAR_CELLS)  # or soft shade would count as noise
+    noise = _NOISE_FACTOR * np.percentile(change.levels[apart if apart.any() else around], _NOISE_PERCENTILE)
     faint = ~known & (change.levels > noise + _FAINT_LEVELS)
     changed = connected_to(faint & (change.levels > noise + _DISTINCT_LEVELS), faint)
     touches = connected_to(grown(area, 1), changed)
@@ -95,20 +93,20 @@ def traces_of(component: Component, known: np.ndarray, change: Change) -> np.nda
 
 def _changes(scene: Scene, motion: BackgroundMotion, objects_at: Cells, index: int) -> Iterator[tuple[Change, np.ndarray]]:
     """Against one other frame after another, by the better of the two homographies into it; see `_typical`."""
-    is_apart = distance_to(objects_at(index)) > _CLEAR_CELLS
     colors = scene.coarse(index)
     for direction in (-1, 1):
         for distance, neighbor in enumerate(motion.shot(index, direction), 1):
+            if distance > _NEAR_FRAMES and not neighbor.stands:
+                continue
             if distance not in _DISTANCES_FRAMES:
                 continue
             other = scene.coarse(neighbor.frame)
             hidden = objects_at(neighbor.frame).astype(np.float32)
-            around, ground = (_change(colors, other, hidden, motion.flow_of(each)) for each in (neighbor.around, neighbor.ground))
+            flow = motion.flow_of(neighbor.around)
+            around = _change(colors, other, hidden, flow)
+            ground = around if neighbor.stands else _change(colors, other, hidden, motion.flow_of(neighbor.ground))
             levels = np.minimum(around.levels, ground.levels)
-            is_clear = warp(distance_to(objects_at(neighbor.frame)), motion.flow_of(neighbor.around)) > _CLEAR_CELLS
-            shown = levels[np.isfinite(levels) & is_clear & is_apart]
-            if distance > _NEAR_FRAMES and (not shown.size or np.mean(shown > _FAINT_LEVELS) > _MAX_CHANGED_SHARE):
-                break
+            is_clear = warp(distance_to(objects_at(neighbor.frame)), flow) > CLEAR_CELLS
             yield Change(levels, around.is_shade | ground.is_shade), is_clear
 
 
@@ -120,10 +118,9 @@ def _change(colors: np.ndarray, other: np.ndarray, hidden: np.ndarray, flow: np.
     Source: Birchfield and Tomasi, "A Pixel Dissimilarity Measure That Is Insensitive to Image Sampling", 1998.
     """
     is_shown = stays_inside(flow, 0) & (warp(hidden, flow) == 0)
-    there = warp(other, flow) + _BLACK_LEVELS
-    here = colors + _BLACK_LEVELS
-    if (ratios := (here[_SPARSE] / there[_SPARSE])[is_shown[_SPARSE]]).size:
-        there *= np.median(ratios, axis=0)
+    warped = warp(other, flow)
+    there = cv2.transform(warped + BLACK_LEVELS, np.diag(exposure_gain(colors, warped, is_shown)))
+    here = colors + BLACK_LEVELS
     outside = np.maximum(cv2.erode(there, _NEIGHBORS) - here, here - cv2.dilate(there, _NEIGHBORS))
     levels = np.maximum.reduce(cv2.split(outside)).clip(min=0)
     light = cv2.split(here / there)
@@ -137,12 +134,10 @@ def _typical(views: Sequence[tuple[Change, np.ndarray]]) -> Change:
 
     Those cells come first: a car that slides along itself has the same rim and shade in the same place for many frames.
     """
-    levels = np.dstack([change.levels for change, _ in views])
+    levels = np.stack([change.levels for change, _ in views])
     counts = np.isfinite(levels)
-    is_clear = counts & np.dstack([clear for _, clear in views])
-    counts = np.where(is_clear.sum(axis=2, keepdims=True) >= _MIN_VIEWS, is_clear, counts)
-    num_views = counts.sum(axis=2)
-    rank = np.maximum(num_views - 1, 0) // 2
-    median = np.take_along_axis(np.sort(np.where(counts, levels, math.inf)), rank[..., None], axis=2)[..., 0]
-    num_shaded = (np.dstack([change.is_shade for change, _ in views]) & counts).sum(axis=2)
-    return Change(np.where(num_views >= _MIN_VIEWS, median, 0), is_shade=2 * num_shaded >= num_views)
+    is_clear = counts & np.stack([clear for _, clear in views])
+    counts = np.where(is_clear.sum(axis=0) >= _MIN_VIEWS, is_clear, counts)
+    num_views = counts.sum(axis=0)
+    num_shaded = (np.stack([change.is_shade for change, _ in views]) & counts).sum(axis=0)
+    return Change(np.where(num_views >= _MIN_VIEWS, lower_median(levels, counts), 0), is_shade=2 * num_shaded >= num_views)

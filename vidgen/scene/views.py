@@ -4,14 +4,17 @@ Completed flow is chained to the nearest frames that show each place, and colors
 Flow-Guided Video Inpainting", CVPR 2019). A view is judged by its mismatch m, the difference from the frame around the hole:
 
     weight = alpha / ((noise + m)^4 * distance in frames)
+
+If the camera stands, far frames fit as well as near ones, so those are preferred in which the objects are far from the place.
 """
 
 from __future__ import annotations
 
 import functools
 import itertools
+from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import NamedTuple
 
 import cv2
@@ -20,16 +23,19 @@ import numpy as np
 from vidgen import progress
 from vidgen.imaging.areas import box_of, scaled_box
 from vidgen.imaging.interpolation import interpolated
-from vidgen.imaging.masks import blurred, feathered, grown
+from vidgen.imaging.masks import blurred, distance_to, feathered, grown
 from vidgen.imaging.motion import stays_inside, warp
 from vidgen.scene.camera import FLOW_SPILL_CELLS, stride_at
-from vidgen.scene.compositing import length, over, resized
+from vidgen.scene.compositing import exposure_gain, length, over, resized
 from vidgen.scene.foreground import Foreground
 from vidgen.scene.store import CACHED_FRAMES, REACH_FRAMES, Scene, spread
+from vidgen.scene.traces import CLEAR_CELLS
 
 _NUM_VIEWS = 3
 """Frames on either side that are mixed in each place. The very nearest may still hold a trace of the object."""
 _NUM_DISTANT_FRAMES = 5
+_DENSE_TRIPOD_FRAMES = 8
+"""If the camera stands, dense flow only serves for what passes behind the hole. Further on it would just drift."""
 _MAX_MOVING_SHARE = 0.5
 """If more of the background does not follow the homography into a distant frame, the camera has left its place."""
 _MAX_FOREGROUND = 0.1
@@ -44,6 +50,8 @@ _LIGHT_LEVELS = 60.0
 """Smaller differences are taken for light, and are evened out."""
 _MOVER_WEIGHT = 0.03
 """Of what moves by itself, such as an unlabeled passer-by: it is used only if nothing else shows the place."""
+_MIN_CLEARANCE = 0.25
+"""Keeps a weight above 0, for places that no frame shows from further away."""
 _FULL_ALPHA = 0.5
 """The sum of alphas from which views cover a cell."""
 _NEGLIGIBLE_SHARE = 0.01
@@ -51,10 +59,11 @@ _NEGLIGIBLE_SHARE = 0.01
 
 
 class Link(NamedTuple):
-    """Another frame, and the flow into it on the grid."""
+    """Another frame, and the flow into it on the grid. If the camera stands, that does not get worse with distance."""
 
     frame: int
     flow: np.ndarray
+    stands: bool = False
 
     @property
     def inside(self) -> np.ndarray:
@@ -68,13 +77,14 @@ class View:
 
     Attributes:
         alpha, weight: how far it shows each cell, and how much it counts there among other views.
-        offset: added to its colors, so that they meet those around the hole.
+        gain, offset: its colors are multiplied by the first, [3], and raised by the second, to meet those around the hole.
     """
 
     pixels: Callable[[], np.ndarray]
     flow: np.ndarray
     alpha: np.ndarray
     weight: np.ndarray
+    gain: np.ndarray
     offset: np.ndarray
 
 
@@ -109,9 +119,13 @@ class Views:
             yield from self._first_views(index, hole, links)
 
     def distant(self, index: int, hole: np.ndarray) -> Iterator[View]:
-        """From all over the clip, if the camera stays in place."""
+        """From all over the clip, if the camera stays in place; on a tripod also from frames that show the hole only briefly."""
         others = [other for other in spread(self._scene.num_frames, _NUM_DISTANT_FRAMES) if abs(other - index) > REACH_FRAMES]
-        return self._first_views(index, hole, filter(None, (self.link(index, other) for other in others)))
+        links = [self.link(index, other) for other in others]
+        if self._motion.tripod.rests(index):
+            barest = Counter(self._foreground.barest_frames[hole].tolist()).most_common(_NUM_DISTANT_FRAMES)
+            links += [self._standing_link(index, other) for other, _ in barest if other not in (-1, index)]
+        return self._first_views(index, hole, filter(None, links))
 
     def of_plate(self, index: int, hole: np.ndarray, link: Link, plate: np.ndarray) -> View:
         """From the finished plate of another frame."""
@@ -119,6 +133,10 @@ class Views:
 
     def link(self, index: int, other: int) -> Link | None:
         """Into another frame: by chained flow within reach, and else directly. None after a cut, or if the camera has left."""
+        if other >= self._scene.num_frames:
+            return None
+        if direct := self._standing_link(index, other):
+            return direct
         if abs(other - index) <= REACH_FRAMES:
             chain = self._dense_chain(index, 1 if other > index else -1)
             return next((link for link in chain if link.frame == other), None)
@@ -127,16 +145,22 @@ class Views:
             return Link(other, self._motion.flow_of(found.around))
         return None
 
+    def _standing_link(self, index: int, other: int) -> Link | None:
+        direct = self._motion.tripod.between(index, other)
+        return None if direct is None else Link(other, self._motion.flow_of(direct), stands=True)
+
     def _homography_chain(self, index: int, direction: int) -> Iterator[Link]:
         for neighbor in self._motion.shot(index, direction):
-            yield Link(neighbor.frame, self._motion.flow_of(neighbor.around))
+            yield Link(neighbor.frame, self._motion.flow_of(neighbor.around), neighbor.stands)
 
     def _dense_chain(self, index: int, direction: int) -> Iterator[Link]:
         flow = np.zeros((*self._scene.grid, 2), np.float32)
         for neighbor in self._motion.shot(index, direction):
+            if neighbor.stands and abs(neighbor.frame - index) > _DENSE_TRIPOD_FRAMES:
+                return
             step = self._flows(neighbor.frame - 1).forward if direction > 0 else self._flows(neighbor.frame).backward
             flow = flow + warp(step, flow)
-            yield Link(neighbor.frame, flow)
+            yield Link(neighbor.frame, flow, neighbor.stands)
 
     def _first_views(self, index: int, hole: np.ndarray, links: Iterable[Link]) -> Iterator[View]:
         """Views of the first few frames that show each cell of a hole."""
@@ -150,8 +174,14 @@ class Views:
             if wanted[shown].any():
                 pixels = functools.partial(self._scene.neighbor, link.frame)
                 view = self._judged(index, link, pixels, self._scene.coarse(link.frame), shown, wanted)
-                wanted = wanted - view.alpha
-                yield view
+                trust = self._clearance(link) if link.stands else 1
+                wanted = wanted - trust * view.alpha
+                yield replace(view, weight=trust * view.weight)
+
+    def _clearance(self, link: Link) -> np.ndarray:
+        """1 where another frame is clear of the foreground, and next to nothing where faint shade and glare may remain."""
+        distance = warp(distance_to(self._foreground.cells(link.frame)), link.flow)
+        return (distance / CLEAR_CELLS).clip(_MIN_CLEARANCE, 1) ** 4
 
     def _judged(
         self, index: int, link: Link, pixels: Callable[[], np.ndarray], coarse: np.ndarray, shown: np.ndarray, wanted: np.ndarray
@@ -162,9 +192,12 @@ class Views:
             shown: the cells whose background it has.
             wanted: the alpha that each cell still needs.
         """
-        difference = self._scene.coarse(index) - warp(coarse, link.flow)
+        own = self._scene.coarse(index)
+        colors = warp(coarse, link.flow)
+        compared = shown & ~self._foreground.cells(index)
+        gain = exposure_gain(own, colors, compared)
+        difference = own - cv2.transform(colors, np.diag(gain))
         error = length(difference)
-        compared = (shown & ~self._foreground.cells(index)).astype(np.float32)
         mismatch = interpolated(error, compared * _MISMATCH_CONFIDENCE)
         offset = interpolated(difference, compared / (1 + (error / _LIGHT_LEVELS) ** 2))
 
@@ -172,7 +205,7 @@ class Views:
         alpha = np.minimum((1 - feathered(~shown, 1)) * likeness, wanted)
         weight = alpha / (_NOISE_LEVELS + mismatch) ** 4 / abs(link.frame - index)
         weight *= np.maximum(1 - warp(self._movers(link.frame), link.flow), _MOVER_WEIGHT)
-        return View(pixels, link.flow, alpha, weight, offset)
+        return View(pixels, link.flow, alpha, weight, gain, offset)
 
     def _movers(self, index: int) -> np.ndarray:
         """Where something moves that is not known as foreground, float32 [h,w] in 0..1."""
@@ -215,4 +248,4 @@ def _sampled(view: View, box: tuple[slice, slice], size: tuple[int, ...]) -> tup
 
     flow_from_box = cv2.transform(view.flow, np.column_stack([np.diag(pixels_per_cell), corner]))
     pixels = warp(view.pixels(), in_box(flow_from_box), cv2.INTER_CUBIC)
-    return cv2.add(pixels, in_box(view.offset), dtype=cv2.CV_8U), in_box(view.weight)
+    return cv2.add(cv2.transform(pixels, np.diag(view.gain)), in_box(view.offset), dtype=cv2.CV_8U), in_box(view.weight)

@@ -15,6 +15,7 @@ from collections.abc import Sequence
 import cv2
 import numpy as np
 
+from vidgen.imaging.line_segments import line_segments
 from vidgen.streets.coordinates import scaling, warped
 from vidgen.streets.depth import vanishing_point
 from vidgen.streets.least_squares import Belief, cauchy_weights
@@ -58,11 +59,8 @@ def fit_tilt(edges: np.ndarray) -> np.ndarray:
 
 def _upright_edges(image: np.ndarray, roles: np.ndarray) -> np.ndarray:
     """The ends of steep, straight edges on walls and poles, as positions [N,2,2]."""
-    found = cv2.createLineSegmentDetector().detect(cv2.cvtColor(image, cv2.COLOR_RGB2GRAY))[0]
-    if found is None:
-        return np.zeros((0, 2, 2))
     height, width = roles.shape
-    ends_px = found.reshape(-1, 2, 2).astype(float)
+    ends_px = line_segments(image).astype(float)
     across, down = np.abs(ends_px[:, 1] - ends_px[:, 0]).T
     columns, rows = ends_px.mean(axis=1).clip(0, [width - 1, height - 1]).astype(int).T
     is_built = np.isin(roles[rows, columns], (Role.WALL, Role.POLE))

@@ -327,7 +327,8 @@ class Model:
         if light is not None and light not in DAYLIGHTS:
             raise ConfigError(f"`light` {light}: expected one of {', '.join(DAYLIGHTS)}")
         daylight = None if light is None else DAYLIGHTS[light]
-        return (Session if self.library is None else partial(StreetSession, self._street, daylight=daylight))(
+        new_session = Session if self.library is None else partial(StreetSession, self._street, daylight=daylight)
+        return new_session(
             self,
             self.backend,
             size,

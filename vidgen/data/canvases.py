@@ -80,4 +80,5 @@ def _stills(sequences: Listed[Sequence]) -> list[_Still]:
 
 
 def _evenly(items: list[T], count: int) -> list[T]:
+    """Unlike `spread_over`, it begins with the first item. A stored run must get the same stills again when it resumes."""
     return items if len(items) <= count else [items[number * len(items) // count] for number in range(count)]

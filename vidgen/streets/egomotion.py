@@ -14,6 +14,7 @@ import cv2
 import numpy as np
 
 from vidgen.imaging.conditions import resize_labels
+from vidgen.imaging.cuts import CutRule
 from vidgen.streets.camera import CameraStep
 from vidgen.streets.chamfer import OutlineMatch, Outlines
 from vidgen.streets.cleaning import cleaned
@@ -26,8 +27,10 @@ _FITTING_WIDTH_PX = 320
 """Motion is fitted at this width; poles are still a pixel or two wide."""
 _HORIZON_GAIN = 0.0225
 """Share of its distance by which the vanishing point follows that of each map, once the mean of all maps would move less."""
-_CUT_MISMATCH = 0.12
-"""There was a cut if the camera's step fails to explain this share of the scenery, on top of twice that of the last frame."""
+_CUT = CutRule(min_change=0.16, suddenness=4.0)
+"""For the share of the scenery that the camera's step fails to explain. The usual one is that of the last frame."""
+_FIRST_MISMATCH = 0.06
+"""Stands in for that of the last frame when a shot begins."""
 _MISMATCH_STRIDE_PX = 4
 
 
@@ -89,7 +92,7 @@ class EgoMotion:
         self._camera = CameraStep(np.zeros(2))
         self._odometry = Odometry()
         self._num_frames = 0
-        self._mismatch = _CUT_MISMATCH / 2
+        self._mismatch = _FIRST_MISMATCH
 
     @classmethod
     def of(cls, class_names: Sequence[str]) -> EgoMotion | None:
@@ -134,7 +137,7 @@ class EgoMotion:
         height, width = now.labels.shape
         nearest_disparity = height / width - self._camera.horizon
         is_leap = abs(self._camera.speed) * nearest_disparity > 1  # the nearest ground doubles: these are stills
-        return is_leap or self._mismatch > _CUT_MISMATCH + 2 * usual_mismatch
+        return is_leap or bool(_CUT.holds(self._mismatch, usual_mismatch))
 
     def _unexplained_share(self, now: Outlines, previous: Outlines, disparity: np.ndarray) -> float:
         """How much of the scenery had another class where the camera's step says that it was."""

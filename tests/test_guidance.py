@@ -62,6 +62,18 @@ def test_an_untrained_generator_already_moves_with_the_camera(kind):
     assert output.mask[0, -1, 0, :, 8:48].mean() < 0.7
 
 
+def test_a_recipe_that_redraws_enlarged_texture_keeps_it_with_the_cameras_flow():
+    settings = vid2vid.Config(
+        generator={**GENERATORS["compact"], "anchor_frames": 8, "past_enlargement": 1.1, "past_tolerance": 0.2}
+    )
+    plain, with_guide = (
+        vid2vid.build(settings.following(DataFacts(2, 0, False, (32, 64), has_camera_flow=has_flow))).generator[0]
+        for has_flow in (False, True)
+    )
+    assert (plain.past_enlargement, plain.past_tolerance) == (1.1, 0.2)
+    assert (with_guide.past_enlargement, with_guide.past_tolerance) == (None, None)
+
+
 @pytest.mark.parametrize("kind", GENERATORS)
 def test_steps_with_a_state_of_tensors_give_the_frames_of_a_whole_video(kind):
     model, condition = guided(kind), panning(kind)

@@ -553,8 +553,9 @@ def _compact(config: Config) -> CompactGenerator:
         use_foreground=bool(shape.foreground_labels),
         max_generated=shape.max_generated,
         anchor_frames=shape.anchor_frames,
-        past_tolerance=shape.past_tolerance,
-        past_enlargement=shape.past_enlargement,
+        # These two would draw the road anew in every frame, and undo the camera's flow.
+        past_tolerance=None if config.use_camera_flow else shape.past_tolerance,
+        past_enlargement=None if config.use_camera_flow else shape.past_enlargement,
         moving_noise=shape.moving_noise,
         anchor_forgets=shape.anchor_forgets,
     )

@@ -50,10 +50,10 @@ class Generator(Settings):
     so that its outline does not come back."""
     past_tolerance: Annotated[float, Field(gt=0, le=2)] | None = None
     """Compact generator: difference in color, of -1..1, between the warped and the generated frame above which max_generated no
-    longer applies. It repairs smears in long clips. By default, only the labels decide."""
+    longer applies. It repairs smears in long clips. By default, and with the camera's flow, only the labels decide."""
     past_enlargement: Annotated[float, Field(gt=1, le=4)] | None = None
     """Compact generator: maximum magnification of warped texture, for instance when the camera approaches, before it is generated
-    again. By default, there is no limit."""
+    again. By default, and with the camera's flow, there is no limit."""
     moving_noise: bool = False
     """Compact generator with anchor_frames above 1: its noise follows the flow, so that new texture travels with its surface."""
     num_references: Annotated[int, Field(ge=0)] = 0

@@ -46,6 +46,12 @@ def test_a_camera_stands_if_it_only_sways_whatever_its_exposure_and_a_logo(shift
     assert not stands or sway @ (80, 60, 1) == pytest.approx([80 - shift, 60, 1], abs=0.1)
 
 
+def test_a_subtitle_before_a_featureless_pan_is_no_standing_camera():
+    frame = np.full((120, 240), 120, np.uint8)
+    frame[95:115] = texture((20, 240), (120, 120, 120), 0)[..., 0]
+    assert tripod.fitted_sway(frame, frame, np.ones(frame.shape, bool)) is None
+
+
 def test_inverted_flow_leads_back():
     flow = 0.1 * (PLACES - np.float32((20, 15)))
     assert np.abs(flow + warp(camera.inverted(flow), flow))[5:-5, 5:-5].max() < 0.02

@@ -33,6 +33,8 @@ _MIN_INLIER_SHARE = 0.7
 """Of the corners that are found again."""
 _MIN_TRACKED_SHARE = 0.35
 """Of all corners. With fewer, a logo or a car's hood may be all that stays."""
+_MIN_SPANNED_SHARE = 0.3
+"""Of the frame, which the corners that stay must enclose: a subtitle before a blurred pan has many, but in one strip."""
 _MAX_SWAY_SIDES = 0.03
 """Share of the shorter side by which a corner may shift. A camera that moves more has parallax."""
 _OBJECT_RIM_CELLS = 3.0
@@ -88,7 +90,10 @@ def fitted_sway(here: np.ndarray, there: np.ndarray, usable: np.ndarray) -> np.n
     if is_near.sum() < min_inliers:
         return None
     matrix, is_inlier = cv2.estimateAffinePartial2D(corners[is_near], found[is_near], ransacReprojThreshold=_INLIER_PIXELS)
-    return None if matrix is None or is_inlier.sum() < min_inliers else np.vstack([matrix, (0, 0, 1)])
+    if matrix is None or is_inlier.sum() < min_inliers:
+        return None
+    spanned = cv2.contourArea(cv2.convexHull(corners[is_near][is_inlier.ravel() > 0]))
+    return np.vstack([matrix, (0, 0, 1)]) if spanned >= _MIN_SPANNED_SHARE * here.size else None
 
 
 def _tracked(here: np.ndarray, there: np.ndarray, corners: np.ndarray) -> tuple[np.ndarray, np.ndarray]:

@@ -76,7 +76,7 @@ def to_colors(regions: np.ndarray) -> np.ndarray:
     return _COLORS[regions]
 
 
-def read_regions(source: Path | str | np.ndarray, photo: np.ndarray) -> np.ndarray:
+def read_regions(source: Path | str | np.ndarray, photo: np.ndarray, *, allow_empty: bool = False) -> np.ndarray:
     """The regions of a mask: PAINTED, except where it has the colors of `to_colors`.
 
     Raises:
@@ -92,6 +92,6 @@ def read_regions(source: Path | str | np.ndarray, photo: np.ndarray) -> np.ndarr
         is_opaque = (pixels[..., 3:] == 255).all()
         if has_kinds and is_opaque and found.shape == photo.shape[:2] and np.array_equal(to_colors(found), colors):
             return found  # as it was saved; with many kinds and little black, it would be taken for a photo
-    mask = read_mask(source, photo)
+    mask = read_mask(source, photo, allow_empty=allow_empty)
     is_palette = 2 * np.count_nonzero(found[mask]) > mask.sum()  # a cut-out has some of the colors by chance
     return within(found * is_palette, mask)

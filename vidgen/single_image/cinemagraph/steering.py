@@ -54,7 +54,7 @@ class Steering:
 
     Attributes:
         only: which of "sky", "water", "smoke", "fire", "plants", "cloth" and "lightning" move; all by default.
-        mask: what moves, instead of what is found.
+        mask: what moves, instead of what is found. It may be empty if a `camera` is chosen.
         freeze: what stays still, with every method.
         arrows: (x, y, dx, dy) each: what is at this pixel moves by so many pixels per frame, to the right and down.
         velocity: for everything that moves, instead of arrows: (dx, dy) in pixels per frame, or a flow file.
@@ -169,7 +169,8 @@ def steered_regions(original: InputImage, photo: InputImage, steering: Steering,
     pointers = [Pointer(*pointer) for pointer in steering.pointers]  # type: ignore[arg-type]
     check_pointers(pointers, original.size)
     if steering.mask is not None:
-        regions = resize_regions(read_regions(steering.mask, original.pixels), photo.size)
+        moves_camera = steering.camera not in ("auto", "none")
+        regions = resize_regions(read_regions(steering.mask, original.pixels, allow_empty=moves_camera), photo.size)
         needs_kinds = steering.only or (not steering.arrows and steering.velocity is None)
         if needs_kinds and np.isin(regions, (RegionKind.STILL, RegionKind.PAINTED)).all():
             try:

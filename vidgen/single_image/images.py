@@ -14,6 +14,7 @@ import numpy as np
 
 from vidgen.errors import InputError
 from vidgen.imaging.conditions import resize_image
+from vidgen.imaging.masks import distance_to
 from vidgen.media import images, masks, paths
 from vidgen.media.frames import open_source
 from vidgen.networks import patches
@@ -192,8 +193,8 @@ def frozen(frames: Iterable[np.ndarray], image: InputImage, mask: np.ndarray) ->
     for frame in frames:
         if share is None:
             image = image.resized(frame.shape[:2])
-            free = resize_mask(mask.astype(np.float32), image.size) == 0
-            share = (cv2.distanceTransform(free.view(np.uint8), cv2.DIST_L2, 5) / _SEAM_BLUR).clip(0, 1)
+            is_frozen = resize_mask(mask.astype(np.float32), image.size) > 0
+            share = (distance_to(is_frozen) / _SEAM_BLUR).clip(0, 1)
         yield paste(on_white(frame), InputImage(image.pixels), share)
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import gc
 import json
 import logging
@@ -27,6 +28,7 @@ import torch
 
 from tests.real_data import data_root as data_root
 from vidgen import cli
+from vidgen.data.street.world import World
 from vidgen.system import cpus
 from vidgen.weights import hub
 
@@ -103,6 +105,20 @@ def _heads_learn_quickly() -> None:
     from vidgen.labeling import head
 
     head._LEAST_STEPS = 120
+
+
+@pytest.fixture(autouse=True, scope="session")
+def _streets_are_built_once() -> Iterator[None]:
+    """Building a procedural street takes as long as drawing twenty small frames of it. See also `fresh_streets`."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr("vidgen.data.street.World", functools.lru_cache(maxsize=32)(World))
+        yield
+
+
+@pytest.fixture
+def fresh_streets(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Build each street anew, as outside the tests."""
+    monkeypatch.setattr("vidgen.data.street.World", World)
 
 
 @pytest.fixture(autouse=True)

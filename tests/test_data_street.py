@@ -39,27 +39,27 @@ def decibels(difference: np.ndarray) -> float:
 
 
 @pytest.mark.long
-def test_the_same_seed_gives_the_same_frames_and_another_seed_another_street():
+def test_the_same_seed_gives_the_same_frames_and_another_seed_another_street(fresh_streets):
     first, again, other = (list(Street(seed, 48, 96).frames(3)) for seed in (4, 4, 5))
     for one, two in zip(first, again, strict=True):
         assert_same(one, two)
     assert (first[2].labels != other[2].labels).mean() > 0.1
 
 
-def test_frames_from_a_later_start_are_the_tail_of_frames_from_the_beginning():
+def test_frames_from_a_later_start_are_the_tail_of_frames_from_the_beginning(fresh_streets):
     street = Street(2, 40, 72)
     for whole, tail in zip(list(street.frames(9))[6:], street.frames(3, start=6), strict=True):
         assert_same(whole, tail)
 
 
 def test_twice_the_frame_rate_shows_every_frame_of_the_single_rate():
-    slow, fast = list(Street(3, 40, 72, fps=8).frames(4)), list(Street(3, 40, 72, fps=16).frames(7))
+    slow, fast = list(Street(1, 40, 72, fps=8).frames(4)), list(Street(1, 40, 72, fps=16).frames(7))
     for one, two in zip(slow, fast[::2], strict=True):
         np.testing.assert_array_equal(one.image, two.image)
 
 
 def test_the_first_frame_has_no_flow_and_is_all_occluded():
-    first = next(Street(0, 32, 64).frames(1))
+    first = next(Street(1, 32, 64).frames(1))
     assert not first.flow.any()
     assert first.occluded.all()
 
@@ -116,8 +116,8 @@ def test_the_previous_frame_warped_by_the_flow_is_the_current_frame_wherever_it_
 
 def test_the_flow_of_the_road_is_that_of_a_plane_under_a_moving_camera():
     height, width, fps, number = 60, 100, 12, 30
-    frame = next(Street(8, height, width, fps=fps).frames(1, start=number))
-    scene = World(8, 0.3, None).scene(number / fps, (number - 1) / fps, height, width)
+    frame = next(Street(1, height, width, fps=fps).frames(1, start=number))
+    scene = World(1, 0.3, None).scene(number / fps, (number - 1) / fps, height, width)
     y, x = np.nonzero(frame.labels == ROAD)
     rays = np.linalg.solve(scene.camera.matrix, np.stack([x, y, np.ones_like(x)]))
     points = scene.camera.center[:, None] - rays * scene.camera.center[1] / rays[1]
@@ -220,7 +220,7 @@ def test_a_camera_that_moves_aside_uncovers_a_strip_beside_the_square_and_one_at
 
 
 def test_instances_are_numbered_by_class_and_exactly_cars_and_pedestrians_have_one():
-    for frame in Street(5, 96, 192).frames(3):
+    for frame in Street(1, 96, 192).frames(3):
         things = frame.instances > 0
         np.testing.assert_array_equal(things, np.isin(frame.labels, (CAR, PEDESTRIAN)))
         np.testing.assert_array_equal(frame.instances[things] // 1000, frame.labels[things])
@@ -247,10 +247,10 @@ def test_different_things_in_a_frame_have_different_instance_numbers():
 
 
 def test_a_clip_on_disk_holds_the_frames(tmp_path):
-    street = Street(12, 24, 40)
+    street = Street(1, 24, 40)
     write_clip(tmp_path, street, 2, start=3)
     for number, frame in enumerate(street.frames(2, start=3), 3):
-        path = f"street0012/{number:05d}.png"
+        path = f"street0001/{number:05d}.png"
         np.testing.assert_array_equal(images.read_image(tmp_path / "images" / path), frame.image)
         np.testing.assert_array_equal(images.read_labels(tmp_path / "labels" / path), frame.labels)
         np.testing.assert_array_equal(images.read_labels(tmp_path / "instances" / path), frame.instances)

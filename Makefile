@@ -3,6 +3,8 @@
 .DEFAULT_GOAL := help
 .PHONY: help demo test test-long test-promises test-slow test-browser test-gpu test-pyav fuzz mutants kill lint docs bench export-table clean
 export TORCH
+# Rewriting the assertions of all tests takes each process 20 seconds, unless pytest may keep the result.
+test test-long test-promises test-slow test-browser test-gpu: export PYTHONDONTWRITEBYTECODE =
 
 help: ## show this list
 	@sed -n 's/^\([a-z-]*\):.*## \(.*\)/make \1\t\2/p' Makefile | expand -t 20

@@ -169,10 +169,16 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     items.sort(key=lambda item: next((order[name] for name in LONGEST if item.path.name.startswith(name)), len(LONGEST)))
 
 
+def pytest_collection() -> None:
+    """Importing makes many objects and little garbage."""
+    gc.disable()
+
+
 def pytest_collection_finish() -> None:
     """Spare the garbage collector the million objects of the imported modules; forked tests would also copy their memory."""
     gc.collect()
     gc.freeze()
+    gc.enable()
 
 
 def pytest_unconfigure() -> None:

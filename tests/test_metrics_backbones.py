@@ -10,8 +10,6 @@ from pathlib import Path
 import numpy as np
 import pytest
 import torch
-import torchmetrics.functional.image.dists as their_dists
-import torchmetrics.functional.image.lpips as their_lpips
 from torch import Tensor, nn
 from torchvision import models
 
@@ -39,7 +37,10 @@ def random_inception(**options) -> nn.Module:
 
 
 @pytest.mark.parametrize(("net", "name"), [("squeeze", "squeezenet1_1"), ("alex", "alexnet"), ("vgg", "vgg16")])
+@pytest.mark.long
 def test_lpips_equals_that_of_torchmetrics_on_the_same_weights(net, name, frames, monkeypatch):
+    import torchmetrics.functional.image.lpips as their_lpips
+
     monkeypatch.setattr(their_lpips, "_get_tv_model_features", lambda net, pretrained: random_network(net).features)
     theirs = their_lpips._NoTrainLpips(net=net, pnet_rand=True)
     parts = {key: key.split(".") for key in theirs.net.state_dict()}
@@ -54,7 +55,10 @@ def test_lpips_equals_that_of_torchmetrics_on_the_same_weights(net, name, frames
     assert ours.distance(ours.features(frames[0]), ours.features(frames[0])).abs().max() == 0
 
 
+@pytest.mark.long
 def test_dists_equals_that_of_torchmetrics_on_the_same_weights(frames, monkeypatch):
+    import torchmetrics.functional.image.dists as their_dists
+
     network = random_network("vgg16")
     monkeypatch.setattr(their_dists, "vgg16", lambda weights: copy.deepcopy(network))
     ours = backbones.Dists(network.state_dict(), torchmetrics_file("dists_models/weights.pt"))

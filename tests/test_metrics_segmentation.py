@@ -7,7 +7,6 @@ import numpy as np
 import pytest
 import torch
 from torch import Tensor, nn
-from torchmetrics.functional.classification import multiclass_jaccard_index
 
 from vidgen.errors import CheckpointError, ConfigError, InputError, MissingExtraError
 from vidgen.metrics import programs
@@ -92,7 +91,10 @@ def test_an_answer_that_cannot_be_used_is_one_clear_error(program, message):
         segmenter(program).predict(frame_of([[0, 0], [0, 0]]), (2, 2))
 
 
+@pytest.mark.long
 def test_agreement_equals_torchmetrics_and_loops():
+    from torchmetrics.functional.classification import multiclass_jaccard_index
+
     generator = np.random.default_rng(0)
     labels, found = generator.integers(-1, 4, (3, 20, 30)), generator.integers(0, 4, (3, 20, 30))
     agreement = Agreement(6)

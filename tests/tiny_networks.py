@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
+from importlib.metadata import distribution
 from pathlib import Path
 
 import torch
-import torchmetrics
 from torch import Tensor, nn
 
 I3D_LAYERS: tuple[str | tuple[tuple[int, ...], tuple[int, ...]], ...] = (
@@ -38,7 +38,7 @@ def filled(module: nn.Module, seed: int = 1) -> nn.Module:
 
 
 def torchmetrics_file(name: str) -> dict[str, Tensor]:
-    path = Path(torchmetrics.__file__).parent / "functional" / "image" / name
+    path = Path(str(distribution("torchmetrics").locate_file(f"torchmetrics/functional/image/{name}")))
     return torch.load(path, map_location="cpu", weights_only=True)
 
 

@@ -67,35 +67,42 @@ def test_help_and_usage_load_nothing_slow(arguments: list[str]) -> None:
     assert done.returncode == 0, done.stderr
 
 
-@pytest.mark.parametrize(
-    ("line", "printed"),
-    [
-        ("config list", "vid2vid/street"),
-        ("config show tiny.yaml", "batch_size"),
-        ("config check tiny.yaml --settings-only", "vid2vid"),
-        ("config new mine.yaml --model singan", "mine.yaml"),
-        ("models list", "pix2pixhd"),
-        ("data check data", "faults"),
-        ("data preview data -o sheet.png", "sheet.png"),
-        ("data import facades halves -o ours", "drawings"),
-        ("report run -o runs.html", "runs.html"),
-        ("compare a=data/images/clip0 b=data/images/clip1 -o page.html", "page.html"),
-    ],
-)
-def test_commands_that_need_no_torch_do_not_load_it(line: str, printed: str, tmp_path: Path) -> None:
+WITHOUT_TORCH = {
+    "config list": "vid2vid/street",
+    "config show tiny.yaml": "batch_size",
+    "config check tiny.yaml --settings-only": "vid2vid",
+    "config new mine.yaml --model singan": "mine.yaml",
+    "models list": "pix2pixhd",
+    "data check data": "faults",
+    "data preview data -o sheet.png": "sheet.png",
+    "data import facades halves -o ours": "drawings",
+    "report run -o runs.html": "runs.html",
+    "compare a=data/images/clip0 b=data/images/clip1 -o page.html": "page.html",
+}
+"""Commands, and something that each prints."""
+RUN_EACH = """
+import sys
+from vidgen.cli import main
+for line in sys.argv[1:]:
+    assert main(line.split()) == 0, f"{line} failed"
+    assert "torch" not in sys.modules, f"{line} loaded torch"
+    print("<end>", flush=True)
+"""
+
+
+def test_commands_that_need_no_torch_do_not_load_it(tmp_path: Path) -> None:
     tiny.write_data(tmp_path / "data", 2, 3)
     images.write_png(tmp_path / "halves" / "train" / "1.png", np.zeros((32, 64, 3), np.uint8))
     tiny.write_config(tmp_path, tmp_path / "data")
     (tmp_path / "run").mkdir()
     losses = '{"step": 1, "stage": "a", "learning_rate": 0.1, "losses": {"l1": 1.0}}\n'
     (tmp_path / "run" / "metrics.jsonl").write_text(losses)
-    code = "import sys; from vidgen.cli import main; sys.exit(main(sys.argv[1:]) or 'torch' in sys.modules)"
-    command = [sys.executable, "-X", "importtime", "-c", code, *line.split()]
+    command = [sys.executable, "-c", RUN_EACH, *WITHOUT_TORCH]
     environment = {"PYTHONPATH": str(REPOSITORY), **os.environ}
     done = subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, text=True, check=False, timeout=300)
     assert done.returncode == 0, done.stderr
-    assert not re.search(r"\| +torch$", done.stderr, re.MULTILINE)
-    assert printed in done.stdout
+    for (line, expected), printed in zip(WITHOUT_TORCH.items(), done.stdout.split("<end>")[:-1], strict=True):
+        assert expected in printed, line
 
 
 @pytest.mark.long

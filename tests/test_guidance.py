@@ -42,7 +42,7 @@ def guided(kind):
     generator = vid2vid.Generator(**GENERATORS[kind])
     settings = vid2vid.Config(num_input_frames=2, first_frame="zeros", generator=generator, losses={"perceptual_weight": 0})
     facts = DataFacts(2, 3 * (kind == "canvas"), False, (32, 64), has_canvas=kind == "canvas", has_camera_flow=True)
-    return vid2vid.build(settings.following(facts)).eval()
+    return vid2vid.build(settings.following(facts).for_use()).eval()
 
 
 def panning(kind, num_frames=3):

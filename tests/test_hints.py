@@ -48,7 +48,7 @@ def hints() -> Iterator[Hint]:
 
 def says_something(function: ast.expr) -> bool:
     """Whether a call makes an error or a line of the log."""
-    name = ast.unparse(function)
+    name = ast.unparse(function) if isinstance(function, ast.Attribute) else getattr(function, "id", "")
     return name.endswith("Error") or name in ("log.warning", "log.info")
 
 
@@ -109,6 +109,18 @@ def former_names(kind: type[Task]) -> Iterator[str]:
 
 
 @cache
+def all_options() -> set[str]:
+    return {option for command in commands().values() for option in options_of(command)} | options_of(cli.cli)
+
+
+@cache
+def all_names() -> set[str | None]:
+    """Of parameters and of commands."""
+    parameters = {parameter.name for command in commands().values() for parameter in command.params}
+    return parameters | set(former_names(Task)) | {words[-1] for words in commands()}
+
+
+@cache
 def configuration_keys() -> set[str]:
     """Every key of every kind of model, as data.width."""
     schema = run_schema().model_json_schema()
@@ -137,7 +149,6 @@ def faults(text: str) -> Iterator[str]:
     """What a hint names and is not there."""
     yield from (f"no extra {extra}" for extra in re.findall(r"vidgen-toolkit\[(\w+)\]", text) if extra not in EXTRAS)
     text = re.sub(r"\b(pip|ray|git) [a-z].*", "", text)  # programs of others
-    everywhere = {option for command in commands().values() for option in options_of(command)} | options_of(cli.cli)
     for line in re.findall(r"(?:^|['`:] ?)vidgen ([a-z][^'`]*)", text):
         words = line.split()
         command: click.Command = cli.cli
@@ -148,10 +159,8 @@ def faults(text: str) -> Iterator[str]:
                 break
             command = command.commands[name]
         yield from (f"{command.name} has no {word}" for word in words if word.startswith("-") and word not in options_of(command))
-    yield from (f"no option {option}" for option in re.findall(r"(?<![\w-])--[a-z][\w-]+", text) if option not in everywhere)
-    names = {parameter.name for command in commands().values() for parameter in command.params} | set(former_names(Task))
-    names |= {words[-1] for words in commands()}
-    yield from (f"no parameter {name}" for name in re.findall(r"`(\w+)`", text) if name not in names)
+    yield from (f"no option {option}" for option in re.findall(r"(?<![\w-])--[a-z][\w-]+", text) if option not in all_options())
+    yield from (f"no parameter {name}" for name in re.findall(r"`(\w+)`", text) if name not in all_names())
     keys = re.findall(r"(?<![\w./])(?:data|train|model)\.[a-z_]+(?:\.[a-z_]+)*", text)
     yield from (f"no key {key}" for key in keys if key not in configuration_keys() and not key.endswith((".yaml", ".json")))
 

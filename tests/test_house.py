@@ -5,6 +5,7 @@ from __future__ import annotations
 import ast
 from collections.abc import Iterator
 from dataclasses import dataclass
+from functools import cached_property
 from graphlib import CycleError, TopologicalSorter
 from pathlib import Path
 
@@ -138,10 +139,14 @@ class Source:
     def room(self) -> str:
         return room_of(self.name)
 
+    @cached_property
+    def nodes(self) -> list[ast.AST]:
+        return list(ast.walk(self.tree))
+
     def imports(self, known: set[str]) -> Iterator[Import]:
         """Every import; `from package import module` counts as that module where it is one of `known`."""
         top = set(map(id, self.tree.body))
-        for node in ast.walk(self.tree):
+        for node in self.nodes:
             if isinstance(node, ast.Import):
                 yield from (Import(alias.name, node.lineno, id(node) in top) for alias in node.names)
             elif isinstance(node, ast.ImportFrom) and node.level == 0 and node.module:
@@ -219,7 +224,7 @@ def _allowed(source: Source) -> set[str]:
 
 def call_faults(source: Source) -> Iterator[str]:
     """Calls that run foreign code, lose frames, or write files where a crash would leave half of one."""
-    for node in ast.walk(source.tree):
+    for node in source.nodes:
         if not isinstance(node, ast.Call):
             continue
         name, where = dotted(node.func), f"{source.name}:{node.lineno}"
@@ -256,7 +261,7 @@ def writes(call: ast.Call, name: str) -> bool:
 
 def form_faults(source: Source) -> Iterator[str]:
     """Relative imports, `import *`, and names that say nothing."""
-    for node in ast.walk(source.tree):
+    for node in source.nodes:
         if isinstance(node, ast.ImportFrom):
             if node.level:
                 yield f"{source.name}:{node.lineno}: relative import"

@@ -89,7 +89,7 @@ def test_a_trained_convolution_can_be_prepared_for_use():
 @pytest.mark.parametrize("penalty", [False, True])
 def test_a_block_of_the_feature_network_has_the_same_gradient(size, side, stride, expansion, penalty):
     torch.manual_seed(0)
-    torch.set_num_threads(2)
+    torch.set_num_threads(1 if penalty else 2)  # second derivatives are torch's own, whose threads wait for a busy CPU
     stage = efficientnet._Stage(1, side, stride, expansion, 24)
     block = efficientnet.Block(24 if expansion > 1 else 32, stage, 24, stride).requires_grad_(False)
     for parameter in block.parameters():  # sums of these are exact, so rounding cannot move a value across a bend of ReLU6

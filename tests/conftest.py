@@ -165,8 +165,19 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     """Run the longest files first, so that several processes end at about the same time, and give each test a deadline."""
     for item in items:
         item.add_marker(pytest.mark.timeout(SLOW_TIMEOUT_SECONDS if item.get_closest_marker("slow") else TIMEOUT_SECONDS))
+    _mark_further_cases_long([item for item in items if item.get_closest_marker("mostly_long")])
     order = {name: place for place, name in enumerate(LONGEST)}
     items.sort(key=lambda item: next((order[name] for name in LONGEST if item.path.name.startswith(name)), len(LONGEST)))
+
+
+def _mark_further_cases_long(cases: list[pytest.Item]) -> None:
+    """Of each parametrized test, only the first case stays in the quick tests."""
+    seen = set()
+    for case in cases:
+        test = case.nodeid.partition("[")[0]
+        if test in seen:
+            case.add_marker(pytest.mark.long)
+        seen.add(test)
 
 
 def pytest_collection() -> None:

@@ -140,6 +140,7 @@ def test_a_branch_that_the_head_takes_for_sky_is_still():
 
 @pytest.mark.parametrize("kind", [kind for kind in (*FLUIDS, RegionKind.FOLIAGE) if kind != RegionKind.FIRE])
 @pytest.mark.parametrize("box", [np.s_[:], np.s_[80, 80], np.s_[-1], np.s_[:, 0]])
+@pytest.mark.mostly_long
 def test_regions_of_any_shape_render(kind, box):
     regions = regions_of(**{kind.name: box})
     _, frame = render_loop(PHOTO, estimate_motion(PHOTO, regions), 2)
@@ -188,6 +189,7 @@ def test_a_flow_file_moves_only_what_it_knows(tmp_path):
         ("--save-mask m.jpg", "masks are written as .png"),
     ],
 )
+@pytest.mark.mostly_long
 def test_what_cannot_flow_is_refused_with_its_cause(options, cause, files, capsys):
     assert cli.main(["animate", "a.png", "-o", "a.mp4", *options.split()]) == 2
     assert cause in capsys.readouterr().err

@@ -177,6 +177,7 @@ def test_an_arrow_on_the_sky_turns_the_wind_and_passes_over_foliage():
 
 
 @pytest.mark.parametrize("path", ["push", "pan", "orbit"])
+@pytest.mark.mostly_long
 def test_the_camera_moves_a_subject_as_a_whole_against_its_background(path):
     subject = box((40, 130), (90, 150))
     photo = PHOTO.copy()

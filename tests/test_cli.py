@@ -271,6 +271,7 @@ def test_a_new_configuration_is_valid_and_is_not_written_over(tmp_path: Path, ca
     assert cli.main(["config", "new", str(path), "-y"]) == 0
 
 
+@pytest.mark.long
 def test_the_schema_accepts_every_shipped_configuration(capsys: pytest.CaptureFixture[str]) -> None:
     assert cli.main(["config", "schema"]) == 0
     schema = json.loads(capsys.readouterr().out)
@@ -319,6 +320,7 @@ def test_all_faults_of_a_configuration_come_out_and_exit_code_2(run_file: Path, 
         (["data.pattern={labels: '*.tif'}"], "no file matches data.pattern.labels"),
     ],
 )
+@pytest.mark.mostly_long
 def test_check_reports_what_training_refuses_in_the_same_words(
     changes: list[str], message: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -341,6 +343,7 @@ def test_check_names_every_problem(tmp_path: Path, capsys: pytest.CaptureFixture
 
 
 @pytest.mark.parametrize("kind", available())
+@pytest.mark.mostly_long
 def test_a_new_configuration_needs_only_its_data(kind: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     path = str(tmp_path / "mine.yaml")
     assert cli.main(["config", "new", path, "--model", kind]) == 0
@@ -437,6 +440,7 @@ sys.exit(cli.main(["sleep"]))
 
 
 @pytest.mark.parametrize(("number", "code"), [(signal.SIGINT, 130), (signal.SIGTERM, 143)])
+@pytest.mark.mostly_long
 def test_a_signal_ends_a_command_in_order_with_its_exit_code(number: int, code: int) -> None:
     process = start(SLEEP)
     assert process.stdout is not None
@@ -475,6 +479,7 @@ def test_a_closed_pipe_ends_quietly() -> None:
     process.stderr.close()
 
 
+@pytest.mark.long
 def test_a_name_that_is_no_utf8_is_shown_escaped(tmp_path: Path) -> None:
     name = os.fsdecode(os.fsencode(tmp_path) + b"/\xff.yaml")
     Path(name).write_text("- a\n")

@@ -123,6 +123,7 @@ def test_two_images_obey_into_as_a_video_of_them_does(clip, tmp_path):
 
 
 @pytest.mark.parametrize("num_still", [20, 90])
+@pytest.mark.mostly_long
 def test_colors_are_scaled_by_the_whole_clip_and_not_by_its_beginning(tmp_path, num_still):
     photo = skimage.data.chelsea()[60:108]
     places = [200] * num_still + [198, 196, 194, 192, 180, 168, 156, 144]
@@ -252,6 +253,7 @@ def test_training_and_fine_tuning_make_weights_that_the_learned_engine_uses(clip
     assert result["num_fields"] == 3
 
 
+@pytest.mark.long
 def test_measured_pairs_go_to_the_training_log_and_steps_to_the_shared_display(clip, tmp_path, caplog, monkeypatch):
     pair = tmp_path / "set/mine"
     pair.mkdir(parents=True)

@@ -96,6 +96,7 @@ def test_a_clip_that_is_cut_off_is_refused_unless_what_is_left_will_do(home, cap
     assert 0 < run("animate cut.mkv -o x.mp4 --allow-truncated", capsys)["frames"] < 20
 
 
+@pytest.mark.long
 def test_samples_make_a_sheet_or_a_folder_and_are_measured_by_three_numbers(home, capsys):
     result = run("sample a.png -o sheet.png --num-samples 2 --aspect 2:1 --score", capsys)
     assert list(result["scores"]) == ["swd", "diversity", "copy"]

@@ -211,6 +211,7 @@ def test_a_stream_is_labeled_by_a_head_in_the_words_of_the_model(tmp_path: Path)
         live(labels, "page", head=place, port=0)
 
 
+@pytest.mark.long
 def test_what_does_not_fit_the_preparation_of_a_stream_is_one_clear_line(edges: Path, clip: Path, tmp_path: Path) -> None:
     labels, lines = write_model(tmp_path / "labels.safetensors", *CLASSES), write_model(tmp_path / "lines.safetensors", *LINES)
     for model, options, message in (

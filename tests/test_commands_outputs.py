@@ -97,6 +97,7 @@ def read_only(tmp_path: Path) -> Iterator[Path]:
 
 
 @pytest.mark.parametrize("command", COMMANDS)
+@pytest.mark.mostly_long
 def test_a_read_only_disk_is_told_in_one_line(
     home: Path, read_only: Path, capsys: pytest.CaptureFixture[str], command: str
 ) -> None:

@@ -301,6 +301,7 @@ def _trained_on(tmp_path: Path, condition: str) -> Path:
     return tmp_path / "run"
 
 
+@pytest.mark.long
 def test_a_model_of_edges_translates_a_plain_video(tmp_path: Path) -> None:
     run_folder = _trained_on(tmp_path, "    edges: {low: 50, high: 100}")
     made = translate(run_folder, [str(tmp_path / "data" / "images" / "clip0")], str(tmp_path / "out/"), side_by_side=True)
@@ -309,6 +310,7 @@ def test_a_model_of_edges_translates_a_plain_video(tmp_path: Path) -> None:
     assert set(np.unique(shown)) <= {0, 255}
 
 
+@pytest.mark.long
 def test_a_model_of_two_kinds_of_images_needs_both(tmp_path: Path) -> None:
     run_folder = _trained_on(tmp_path, "    pictures: [images, labels]")
     images, poses = (str(tmp_path / "data" / role / "clip0") for role in ("images", "labels"))
@@ -317,6 +319,7 @@ def test_a_model_of_two_kinds_of_images_needs_both(tmp_path: Path) -> None:
     assert translate(run_folder, [images], str(tmp_path / "out/"), further=[f"labels={poses}"])["frames"] == 10
 
 
+@pytest.mark.long
 def test_further_inputs_are_named_and_what_the_model_does_not_read_is_refused(tmp_path: Path) -> None:
     run_folder = _trained_on(tmp_path, "    pictures: [images, labels]")
     images, poses = (str(tmp_path / "data" / role / "clip0") for role in ("images", "labels"))
@@ -335,6 +338,7 @@ def test_further_inputs_are_named_and_what_the_model_does_not_read_is_refused(tm
         session.step(picture, depth=picture)
 
 
+@pytest.mark.long
 def test_a_model_of_labels_and_edges_finds_the_edges_in_images_of_their_own(tmp_path: Path) -> None:
     run_folder = _trained_on(tmp_path, "    labels: {num_classes: 4}\n    edges: {drawn: over}")
     labels, images = (str(tmp_path / "data" / role / "clip0") for role in ("labels", "images"))
@@ -355,6 +359,7 @@ def image_run(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return folder / "run"
 
 
+@pytest.mark.long
 def test_an_image_model_warns_once_that_videos_flicker_and_steady_blends_them(
     image_run: Path, tmp_path: Path, caplog: pytest.LogCaptureFixture
 ) -> None:

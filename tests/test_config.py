@@ -408,6 +408,7 @@ LETTERS = list("a:\n{}[],'\"|>%#?\t\\\x00\x85\ufeff\u2028é😀")
 
 @given(st.lists(st.sampled_from(PIECES + LETTERS), max_size=30).map("".join))
 @settings(max_examples=250, deadline=None, derandomize=True)
+@pytest.mark.long
 def test_no_text_raises_anything_but_a_config_error(tmp_path_factory: pytest.TempPathFactory, text: str) -> None:
     path = tmp_path_factory.getbasetemp() / "fuzz.yaml"
     path.write_bytes(text.encode())

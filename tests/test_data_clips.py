@@ -71,6 +71,7 @@ def test_what_the_cache_holds_is_read_once(root: Path) -> None:
 @pytest.mark.parametrize(
     ("num_frames", "most", "expected"), [(24, 1, {1}), (24, 2, {1, 2}), (24, 3, {1, 2, 3}), (7, 9, {1}), (11, 9, {1, 2})]
 )
+@pytest.mark.mostly_long
 def test_frames_of_a_clip_lie_as_far_apart_as_is_allowed_and_fits(
     tmp_path: Path, num_frames: int, most: int, expected: set[int]
 ) -> None:
@@ -453,6 +454,7 @@ def test_all_items_before_a_broken_key_arrive(workers):
         next(items)
 
 
+@pytest.mark.long
 def test_data_check_counts_and_writes_a_table_that_training_takes(root: Path, tmp_path: Path) -> None:
     table_file = tmp_path / "labels.json"
     report = check(root, write_labels=table_file)
@@ -482,6 +484,7 @@ def test_data_preview_draws_a_row_per_sequence_of_each_role(root: Path, tmp_path
     assert (tmp_path / "sheet.png").stat().st_size > 1000
 
 
+@pytest.mark.long
 def test_a_mixture_takes_its_share_from_each_source_as_the_stage_goes_on(tmp_path: Path) -> None:
     for folder, value in (("edges", 10), ("sketches", 200)):
         for clip in ("a", "b"):

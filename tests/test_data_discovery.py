@@ -34,6 +34,7 @@ def folders_read(root: Path) -> set[tuple[str, ...]]:
         ("{}/images/{}.png", "{}/class_images/{}.png", "cityscapes"),
     ],
 )
+@pytest.mark.mostly_long
 def test_label_maps_are_found_in_a_folder_of_any_name(tmp_path, image, label, table):
     found = discover(write_splits(tmp_path, image, label, street(table)))
     assert (found.data.condition.labels.table, found.is_street) == (table, True)
@@ -79,6 +80,7 @@ def test_a_recording_may_have_the_sensor_in_its_file_names(tmp_path, image, labe
     ],
     ids=str,
 )
+@pytest.mark.mostly_long
 def test_of_several_cameras_the_front_one_is_taken_and_never_paired_with_another(tmp_path, photos, maps):
     files = {f"{name}/{{}}.png": None for name in photos} | {f"{name}/{{}}.png": street("carla") for name in maps}
     assert folders_read(write(tmp_path, files)) == {(photos[0], maps[0])}

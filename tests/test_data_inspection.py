@@ -79,6 +79,7 @@ def _damaged(root: Path) -> None:
 
 
 @pytest.mark.parametrize("spoil", [_jpeg_labels, _transparent_labels, _photos_as_labels, _gap, _other_size, _damaged])
+@pytest.mark.mostly_long
 def test_what_training_refuses_is_a_fault_in_the_same_words(root: Path, spoil) -> None:  # type: ignore[no-untyped-def]
     assert _refusal_of_training(root) is None
     assert check(root)["faults"] == []

@@ -100,6 +100,7 @@ def test_heads_move_and_the_face_of_densepose_is_removed(tmp_path: Path) -> None
         ({"densepose": {"points": "poses"}}, InputError, "does not show the points"),
     ],
 )
+@pytest.mark.mostly_long
 def test_what_does_not_fit_is_refused(tmp_path: Path, people: dict[str, Any], error: type[Exception], message: str) -> None:
     write_people(tmp_path)
     with pytest.raises(error, match=message):

@@ -212,6 +212,7 @@ def test_a_teacher_that_cannot_be_had_is_said_before_training(root: Path, tmp_pa
     assert not (tmp_path / "run").exists()
 
 
+@pytest.mark.long
 def test_a_run_learns_from_files_and_from_a_cache(root: Path, files: Path, tmp_path: Path) -> None:
     config = tiny.write_config(tmp_path, root)
     train(config, tmp_path / "files", sets=[f"train.flow={{engine: folder, weights: {files}}}"], steps=1)

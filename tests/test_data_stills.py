@@ -155,6 +155,7 @@ def test_a_name_that_is_no_text_is_a_name_like_any_other(tmp_path):
     assert _batch(_clips(tmp_path, flip=False)).target.shape[-2:] == (32, 48)
 
 
+@pytest.mark.long
 def test_real_stills_with_labels_and_16_bit_instances_make_batches(data_root):
     condition = {"labels": {"table": "cityscapes"}, "instances": "instances"}
     clips = _clips(data_root / "cityscapes_stills", 32, condition, width=256, frames="0:5")

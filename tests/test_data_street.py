@@ -101,6 +101,7 @@ def test_variety_changes_colours_and_nothing_else():
 
 
 @pytest.mark.parametrize("seed", [0, 1, 2])
+@pytest.mark.mostly_long
 def test_the_previous_frame_warped_by_the_flow_is_the_current_frame_wherever_it_is_not_occluded(seed):
     for previous, current in pairwise(Street(seed, 128, 256).frames(4, start=20)):
         image = torch.from_numpy(previous.image).permute(2, 0, 1)[None].float()
@@ -226,6 +227,7 @@ def test_instances_are_numbered_by_class_and_exactly_cars_and_pedestrians_have_o
         np.testing.assert_array_equal(frame.instances[things] // 1000, frame.labels[things])
 
 
+@pytest.mark.long
 def test_a_thing_keeps_its_instance_number_and_its_label_from_frame_to_frame():
     followed = set()
     for previous, current in pairwise(Street(7, 96, 192).frames(12)):

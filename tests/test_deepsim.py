@@ -44,6 +44,7 @@ def _trained(config: str, root: Path, out: Path, *sets: str) -> Path:
 
 
 @pytest.mark.parametrize("config", ["labels", "car_small"])
+@pytest.mark.mostly_long
 def test_painted_labels_make_a_model_whose_edits_are_images_and_whose_videos_are_animations(pair, tmp_path, config):
     run = _trained(f"deepsim/{config}.yaml", pair, tmp_path / "run", "data.width=64", "data.height=48")
     assert translate(run, [str(pair / "edits" / "1.png")], str(tmp_path / "one.png"))["frames"] == 1

@@ -140,6 +140,7 @@ def test_what_comes_into_view_leaves_no_ghost() -> None:
         assert abs(ghost - around) < 12  # a fifth of the square would be 23
 
 
+@pytest.mark.long
 def test_scenes_are_kept_apart_and_a_lamp_that_is_switched_on_stays() -> None:
     dark = [picture * 0.5 for picture in pan(4, 8)]
     frames = as_frames([*pan(5, 8), *dark])
@@ -157,6 +158,7 @@ def test_scenes_are_kept_apart_and_a_lamp_that_is_switched_on_stays() -> None:
     [(np.s_[:8], 0, 0), (np.s_[:, :8], 24, 0), (np.s_[41:46, 20:60:2], 235, 4)],
     ids=["bar", "gray bar", "late caption"],
 )
+@pytest.mark.mostly_long
 def test_what_was_steady_stays_steady(region: tuple[slice, ...], level: int, first: int) -> None:
     rng = np.random.default_rng(1)
     frames = as_frames([picture + rng.uniform(-20, 20) for picture in pan()])
@@ -178,6 +180,7 @@ def test_a_moving_part_that_does_not_flicker_does_not_begin_to() -> None:
 
 
 @pytest.mark.parametrize(("gain", "failed"), [(0, [5]), (20, [5]), (1.7, [5]), (0.2, [4, 5]), (0, [0]), (0, [1])])
+@pytest.mark.mostly_long
 def test_a_black_frame_or_a_flash_does_not_shift_its_neighbors(gain: float, failed: list[int]) -> None:
     frames = as_frames([picture * (gain if index in failed else 1) for index, picture in enumerate(pan())])
     shifts = [abs(pixels.mean() - frame.pixels.mean()) for frame, pixels in zip(frames, steady(frames), strict=True)]
@@ -195,6 +198,7 @@ def test_color_depth_and_alpha_of_a_clip_are_kept(tmp_path: Path) -> None:
     assert np.abs(result.native().read(3, 4)[0].pixels - np.dstack([pan()[0], alpha])).max() < 0.01
 
 
+@pytest.mark.long
 def test_sound_times_and_size_of_a_clip_are_kept(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     pictures = [frame.pixels for frame in as_frames(pan())[:6]]

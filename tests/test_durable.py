@@ -249,6 +249,7 @@ else:
 
 
 @pytest.mark.parametrize("name", ["a.mp4", "a.mkv", "out/", "out/%05d.png"])
+@pytest.mark.long
 def test_of_two_writers_of_one_output_one_writes_it_whole_and_one_is_refused(tmp_path: Path, name: str) -> None:
     first = in_python(WRITER, f"{tmp_path}/{name}", 60)
     assert first.stdout is not None
@@ -265,6 +266,7 @@ def test_of_two_writers_of_one_output_one_writes_it_whole_and_one_is_refused(tmp
 
 
 @pytest.mark.parametrize("name", ["a.mkv", "out/"])
+@pytest.mark.mostly_long
 def test_what_a_killed_writer_left_is_removed_and_holds_nobody_up(tmp_path: Path, name: str) -> None:
     writer = in_python(WRITER, f"{tmp_path}/{name}", 60)
     assert writer.stdout is not None

@@ -64,6 +64,7 @@ def measure(output, **options):
     return evaluate(output, **{"cache": None, "strides": (1, 3), **options})
 
 
+@pytest.mark.long
 def test_a_result_is_measured_against_its_target(output: Path, truth: Path):
     scores = measure(output, target=truth)
     noise = np.mean([np.square((a.astype(float) - b) / 255) for a, b in zip(grainy(pan()), pan(), strict=True)])
@@ -135,6 +136,7 @@ def test_a_damaged_cache_is_measured_again_and_another_engine_has_its_own(tmp_pa
 
 
 @pytest.mark.parametrize("metric", ["kernel_distance", "pair_kernel_distance"])
+@pytest.mark.mostly_long
 def test_a_kernel_distance_does_not_depend_on_the_other_chosen_metrics(output: Path, truth: Path, metric: str):
     alone = measure(output, target=truth, metrics=metric).metrics
     together = measure(output, target=truth, metrics="kernel_distance,pair_kernel_distance").metrics
@@ -142,6 +144,7 @@ def test_a_kernel_distance_does_not_depend_on_the_other_chosen_metrics(output: P
     assert alone == {key: score for key, score in together.items() if key.startswith(metric)}
 
 
+@pytest.mark.long
 def test_a_cache_is_kept_below_its_limit(tmp_path: Path, output: Path, truth: Path, monkeypatch):
     cache = tmp_path / "cache"
     monkeypatch.setattr(motion, "CACHE_BYTES", 60_000)
@@ -223,6 +226,7 @@ def test_all_adds_the_slow_metrics(output: Path, truth: Path):
     assert set(everything.metrics) - set(default.metrics) == {"tof_farneback"}
 
 
+@pytest.mark.long
 def test_fast_uses_stride_one_and_says_so(output: Path, truth: Path):
     scores = measure(output, target=truth, fast=True, strides=(1, 3, 9))
     assert "warp_error@3" not in scores.metrics
@@ -245,6 +249,7 @@ def test_fast_uses_stride_one_and_says_so(output: Path, truth: Path):
         ({"eval_height": 8}, "`eval_height`"),
     ],
 )
+@pytest.mark.mostly_long
 def test_wrong_options_are_refused_before_any_work(output: Path, truth: Path, options, message):
     with pytest.raises(ConfigError, match=message):
         measure(output, target=truth, **options)
@@ -255,6 +260,7 @@ def test_an_unknown_engine_is_named(output: Path, truth: Path):
         measure(output, target=truth, flow="magic")
 
 
+@pytest.mark.long
 def test_even_strides_are_measured_with_a_warning(output: Path, truth: Path, caplog):
     scores = measure(output, target=truth, strides=(2,))
     assert "warp_error@2" in scores.metrics
@@ -323,6 +329,7 @@ def test_tables_are_checked_before_anything_is_measured(tmp_path: Path, output: 
     assert (tmp_path / "mine.csv").read_text() == "mine"
 
 
+@pytest.mark.long
 def test_a_missed_gate_is_part_of_the_report(output: Path, truth: Path):
     scores = measure(output, target=truth, fail_if=["warp_error>1e-4", "psnr<10"])
     assert len(scores.faults) == 1
@@ -400,6 +407,7 @@ def test_a_reference_set_of_one_folder_of_frames_is_a_clip_not_stills(tmp_path: 
 
 
 @pytest.mark.parametrize("room", ["metrics", "evaluation", "pages"])
+@pytest.mark.mostly_long
 def test_messages_of_the_library_name_parameters_and_no_options(room):
     """The command line turns the names in backticks into its options; see `vidgen.cli.options.as_typed`."""
     for file in (Path(command.__file__).parents[1] / room).glob("*.py"):

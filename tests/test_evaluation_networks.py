@@ -117,6 +117,7 @@ class Script(nn.Module):
         return clips.flatten(2)[:, :, ::50176].flatten(1)
 
 
+@pytest.mark.long
 def test_metrics_with_weights_are_measured_where_their_file_is_given(tmp_path: Path, squeezenet: Path):
     save_file(clip_tensors(width=64, depth=1, patch=56, embedding=8), tmp_path / "clip.safetensors")
     output, target = save(tmp_path / "o", grainy(pan(4))), save(tmp_path / "t", pan(4))
@@ -132,6 +133,7 @@ def test_metrics_with_weights_are_measured_where_their_file_is_given(tmp_path: P
     assert scores.metrics.keys() >= {"clip_consistency", "clip_consistency@1", "clip_consistency@20"}
 
 
+@pytest.mark.long
 def test_videos_of_a_folder_are_compared_with_a_set_of_videos(tmp_path: Path):
     for name, levels in (("ours", 8), ("real", 0)):
         for index in range(2):
@@ -195,6 +197,7 @@ def doubled(frames: list[np.ndarray]) -> list[np.ndarray]:
 
 
 @pytest.mark.parametrize(("fps", "pairs"), [("25", 11), ("50", 23), ("12.5", 5), ("5", 2)])
+@pytest.mark.long
 def test_videos_of_different_rates_are_brought_to_one_by_the_nearest_frame(tmp_path: Path, fps, pairs):
     slow, fast = save_video(tmp_path / "25.mkv", pan(12)), save_video(tmp_path / "50.mkv", doubled(pan(12)), rate=50)
     scores = measure(slow, target=fast, fps=Fraction(fps), metrics=ORDER, fast=True)
@@ -247,6 +250,7 @@ def test_the_content_of_every_input_is_in_the_provenance(tmp_path: Path):
     assert scores.provenance.content_sha256 == {"output": content, "target": content}
 
 
+@pytest.mark.long
 def test_the_report_of_the_command_line_is_as_the_schema_says(tmp_path: Path, capsys):
     output = save(tmp_path / "o", grainy(pan(4)))
     line = ["evaluate", str(output), "--source", str(save(tmp_path / "s", pan(4))), "--cache", str(tmp_path / "cache"), "--fast"]

@@ -43,7 +43,13 @@ SMALL_MODEL = (
     "model.discriminators={base_channels: 4, num_scales: 1, num_temporal_scales: 1}",
 )
 SLOW = ("vidgen demo", "vidgen flow table", "vidgen flow train", "vidgen bench")
-LONG = ("vidgen export", "vidgen sample", "vidgen label", "vidgen keyframes", "vidgen animate", "vidgen live")
+LONG = tuple(
+    f"vidgen {command}"
+    for command in (
+        *("export", "sample", "label", "keyframes", "animate", "live", "train", "edit", "super-resolve", "paint"),
+        *("evaluate", "deflicker", "class-scores"),
+    )
+)
 NEED_DOWNLOADS = re.compile(r"^vidgen label .*--street")
 SUBSTITUTIONS = (
     (r"--time-limit \d+[hm]", "--time-limit 2s"),
@@ -427,6 +433,7 @@ def test_the_commands_of_a_page_can_be_typed_in_order(
         ("evaluate_arrays", [], "flickering: warp_error@1 0.0"),
     ],
 )
+@pytest.mark.mostly_long
 def test_an_example_script_runs(
     script: str,
     arguments: list[str],
@@ -443,6 +450,7 @@ def test_an_example_script_runs(
     assert printed in capsys.readouterr().out
 
 
+@pytest.mark.long
 def test_the_notebook_runs_from_top_to_bottom(workshop: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(workshop)
     notebook = json.loads((REPOSITORY / "examples" / "session.ipynb").read_text(encoding="utf-8"))

@@ -59,12 +59,14 @@ SIZES = [(16, 16), (61, 47), (4, 131), (150, 90)]
         ((8, 5, 3), {"stride": 2, "bias": False}, fast.Packed),
     ],
 )
+@pytest.mark.mostly_long
 def test_any_size_and_padding_gives_the_same_result(layer, options, kind, size, either_schedule):
     plain, quick = _pair(*layer, **options)
     assert type(quick) is kind
     _assert_same(plain, quick, torch.randn(2, layer[0], *size))
 
 
+@pytest.mark.long
 def test_a_transposed_convolution_gives_the_same_result_as_sizes_change(either_schedule):
     plain = nn.ConvTranspose2d(168, 160, 3, 2, 1, 1)
     quick = copy.deepcopy(plain)
@@ -156,6 +158,7 @@ def test_the_compact_generator_draws_the_same_image():
     ("num_extras", "widths", "use_foreground"),
     [(0, (16, 24, 40, 48, 64), True), (0, (16, 24, 40, 48, 64), False), (2, (16, 24, 40), True)],
 )
+@pytest.mark.long
 def test_the_lean_generator_continues_a_video_as_in_training(num_extras, widths, use_foreground):
     torch.manual_seed(0)
     shape = {"widths": widths, "num_blocks": (0, *[1] * (len(widths) - 1)), "lean": True, "use_foreground": use_foreground}

@@ -38,11 +38,13 @@ def kinds(frames, **options) -> list[str]:
 
 
 @pytest.mark.parametrize("fault", corrupt.FAULTS[:-3], ids=lambda fault: fault.apply.__name__)
+@pytest.mark.mostly_long
 def test_a_plain_fault_is_named_and_nothing_else(fault: corrupt.Fault):
     frames = pan(28 if fault.apply is corrupt.blocks else 14)
     assert kinds(fault.apply(frames, fault.strengths[1])) == [fault.kind]
 
 
+@pytest.mark.long
 def test_a_steady_video_is_compared_with_its_source():
     frames = pan(8)
     assert answer(inspect(frames, source=frames))[1] == "It moves like the source."
@@ -50,12 +52,14 @@ def test_a_steady_video_is_compared_with_its_source():
     assert "of the detail of the source" in " ".join(answer(evaluate(blurred, source=frames, fast=True, cache=None)))
 
 
+@pytest.mark.long
 def test_wrong_motion_is_located():
     source = pan()[::-1]
     assert answer(inspect(corrupt.slide(source, 1.5), source=source))[1].startswith("Motion at the bottom is off by 1")
 
 
 @pytest.mark.parametrize("change", corrupt.HARMLESS)
+@pytest.mark.mostly_long
 def test_what_real_footage_does_is_no_finding(change):
     lines = answer(inspect(change(pan(20))))
     assert lines[0].startswith("Steady"), lines
@@ -68,6 +72,7 @@ def moving(motion, length: int = 16) -> list[np.ndarray]:
 
 
 @pytest.mark.parametrize(("share", "found"), [(0.25, ["still_ground"]), (0, []), (1.5, [])], ids=["creeping", "hood", "road"])
+@pytest.mark.mostly_long
 def test_the_ground_must_keep_up_with_a_camera_that_travels(share: float, found: list[str]):
     report = inspect(moving(lambda x, y, time: (x, y) * 0.98 ** (time * np.where(y > 0, share, 1)))[::-1])  # zooming in blurs
     assert [finding.kind for finding in report.findings] == found
@@ -76,6 +81,7 @@ def test_the_ground_must_keep_up_with_a_camera_that_travels(share: float, found:
         assert answer(report)[1].startswith("The road or ground at the bottom")
 
 
+@pytest.mark.long
 def test_jelly_warps_but_a_winding_current_does_not():
     assert kinds(corrupt.jelly(pan(30), 0.5)) == ["warping"]
     assert kinds(moving(lambda x, y, time: (x + 0.2 * time * np.sin(y / 15), y + 0.2 * time * np.sin(x / 15)), 30)) == []
@@ -129,6 +135,7 @@ def test_what_cannot_be_judged_is_not_called_steady(frames: np.ndarray):
     assert report.faults == ["its steadiness could not be judged"]
 
 
+@pytest.mark.long
 def test_a_still_scene_is_only_a_fault_if_its_source_moves():
     still = pan(10, speed=0)
     assert answer(inspect(still))[1].startswith("Nothing moves")
@@ -137,6 +144,7 @@ def test_a_still_scene_is_only_a_fault_if_its_source_moves():
 
 
 @pytest.mark.parametrize("step", [6, 40])
+@pytest.mark.mostly_long
 def test_a_cartoon_may_hold_its_frames(step: int):
     paper = np.full((176, 320, 3), (150, 200, 250), np.uint8)
     report = inspect([cv2.circle(paper.copy(), (20 + step * (t // 3), 90), 30, (200, 40, 40), -1) for t in range(24)])
@@ -144,6 +152,7 @@ def test_a_cartoon_may_hold_its_frames(step: int):
     assert "cartoon" in answer(report)[1]
 
 
+@pytest.mark.long
 def test_stutter_of_the_source_is_not_counted_but_its_flicker_is():
     frames = corrupt.drop(corrupt.tint(pan(), 4), 2)
     report = inspect(frames, source=frames)
@@ -167,6 +176,7 @@ def video(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> str:
     return save_video(tmp_path / name, list(corrupt.tint(pan(8)[:, ::2, ::2], 4))).name
 
 
+@pytest.mark.long
 def test_people_get_the_answer_and_programs_the_table(video: str, capsys, monkeypatch):
     assert main(["evaluate", video, "--threads", "1"]) == 0
     piped = capsys.readouterr()
@@ -195,6 +205,7 @@ def test_the_tool_writes_every_kind_of_damage(tmp_path: Path):
     assert np.array_equal(written["doubled"], frames[[0, 0, 2]])
 
 
+@pytest.mark.long
 def test_findings_fail_the_gate_and_are_kept_in_json(video: str, capsys):
     assert main(["evaluate", video, "--fail-on-findings", "--metrics", "grid", "--json"]) == 4
     Path("scores.json").write_text(capsys.readouterr().out)
@@ -203,6 +214,7 @@ def test_findings_fail_the_gate_and_are_kept_in_json(video: str, capsys):
     assert json.loads(capsys.readouterr().out)["findings"] == []
 
 
+@pytest.mark.long
 def test_pages_need_only_the_video(video: str, monkeypatch):
     opened = []
     monkeypatch.setattr(webbrowser, "open", opened.append)

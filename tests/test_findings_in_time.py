@@ -21,6 +21,7 @@ def test_frames_that_are_washed_out_are_found_at_the_end_too():
     assert (finding.kind, finding.worst_frame, finding.num_frames) == ("unsettled_end", 15, 4)
 
 
+@pytest.mark.long
 def test_a_black_half_is_a_fault_at_either_end_but_a_short_leader_is_none():
     half_black = corrupt.blackout(pan(16), 8)
     for frames, start in ((half_black, 8 / 25), (half_black[::-1], 0)):
@@ -36,6 +37,7 @@ def test_a_flash_is_reported_at_its_frame():
 
 
 @pytest.mark.parametrize("suffix", [".gif", ".webp", ".apng"])
+@pytest.mark.mostly_long
 def test_a_frame_that_is_shown_for_long_is_a_freeze(tmp_path: Path, suffix: str):
     path = tmp_path / f"clip{suffix}"
     first, *rest = map(Image.fromarray, pan(9)[:, ::2, ::2].copy())

@@ -73,6 +73,7 @@ def test_a_still_pair_has_no_motion(name, mean_pixels):
     ("pair", "error"),
     [("RubberWhale", 0.114), ("Venus", 0.303), ("Urban2", 0.448), ("Grove2", 0.163)],
 )
+@pytest.mark.mostly_long
 def test_dis_reaches_its_known_error_on_middlebury(middlebury, pair, error):
     first, second, truth, known = middlebury(pair)
     found = (Dis()(first, second)[0] - truth).norm(dim=0)[known[0]].mean()
@@ -108,6 +109,7 @@ def test_a_batch_gives_what_its_pairs_give_alone(name):
 
 
 @pytest.mark.parametrize("name", OPENCV)
+@pytest.mark.long
 def test_one_engine_serves_several_threads_at_once(name):
     engine = create_engine(name)
     pairs = [pan(dx, 1) for dx in range(-6, 6)]
@@ -177,6 +179,7 @@ def raft_small() -> torch.nn.Module:
     return raft_small().eval()
 
 
+@pytest.mark.long
 def test_raft_from_a_file_is_raft_of_torchvision(tmp_path):
     network = raft_small()
     save_file(network.state_dict(), tmp_path / "raft.safetensors")
@@ -275,6 +278,7 @@ def test_the_shipped_network_beats_no_motion_by_far_and_dis_fast_on_middlebury(m
     assert np.mean(errors) < 0.598
 
 
+@pytest.mark.long
 def test_the_shipped_network_finds_the_motion_of_flat_areas_better_than_dis(learned):
     pairs = Scenes(128, 160, flat_share=1, seed=50_000).batch(0, 12)
     errors = {
@@ -284,11 +288,13 @@ def test_the_shipped_network_finds_the_motion_of_flat_areas_better_than_dis(lear
     assert errors["learned"] < errors["dis"]
 
 
+@pytest.mark.long
 def test_the_shipped_network_sees_little_motion_in_a_still_pair(middlebury, learned):
     first = middlebury("RubberWhale")[0]
     assert float(learned(first, first).norm(dim=1).mean()) < 0.05
 
 
+@pytest.mark.long
 def test_refinement_settles_fractions_of_a_pixel(middlebury, learned):
     first, second, truth, known = middlebury("RubberWhale")
     rough = Learned(None, num_variational_iterations=0)

@@ -76,6 +76,7 @@ def test_motion_has_a_heavy_tail_and_stillness_happens():
     assert lengths.isfinite().all()
 
 
+@pytest.mark.long
 def test_flat_scenes_have_large_areas_without_texture():
     flat, textured = (Scenes(64, 64, flat_share=share, photometric_scale=0).batch(0, 12).first for share in (1, 0))
     assert (flat.diff(dim=3).abs().amax(dim=1) < 1e-6).float().mean() > 0.7

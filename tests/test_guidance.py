@@ -55,6 +55,7 @@ def panning(kind, num_frames=3):
 
 
 @pytest.mark.parametrize("kind", GENERATORS)
+@pytest.mark.mostly_long
 def test_an_untrained_generator_already_moves_with_the_camera(kind):
     with torch.no_grad():
         output, _ = guided(kind).translate(panning(kind))
@@ -75,6 +76,7 @@ def test_a_recipe_that_redraws_enlarged_texture_keeps_it_with_the_cameras_flow()
 
 
 @pytest.mark.parametrize("kind", GENERATORS)
+@pytest.mark.mostly_long
 def test_steps_with_a_state_of_tensors_give_the_frames_of_a_whole_video(kind):
     model, condition = guided(kind), panning(kind)
     state = model.first_state((32, 64))
@@ -154,6 +156,7 @@ def clip(tmp_path_factory):
 
 
 @pytest.mark.parametrize("canvas", [None, {}], ids=["from the labels", "of rough copies"])
+@pytest.mark.mostly_long
 def test_training_clips_have_the_flow_of_the_camera_also_when_mirrored(clip, canvas, monkeypatch):
     monkeypatch.setattr("vidgen.data.rough_copies._MAX_FLOW_ERROR_PX", 0)
     condition = {"labels": {"table": "street"}, "camera_flow": True, "canvas": canvas}

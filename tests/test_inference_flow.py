@@ -92,6 +92,7 @@ def test_engines_without_a_network_have_no_backend(tmp_path: Path) -> None:
     assert learned_network("torch") is None
 
 
+@pytest.mark.long
 def test_the_network_computes_the_same_where_it_is_drawn_as_a_graph(monkeypatch: pytest.MonkeyPatch) -> None:
     network = load_network(SHIPPED_WEIGHTS)
     pair = _pair(320, 352)

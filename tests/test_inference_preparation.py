@@ -13,6 +13,7 @@ def _with_openvino(monkeypatch):
     monkeypatch.setattr(loading, "engine_for", lambda backend, device: ("openvino", ""))
 
 
+@pytest.mark.long
 def test_a_model_with_real_frames_stays_on_torch(tmp_path):
     chosen = model.Model.load(write_model(tmp_path / "model.safetensors", *CASES["vid2vid, lean"]), backend="auto").choice
     assert chosen.backend == "torch"

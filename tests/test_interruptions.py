@@ -66,6 +66,7 @@ def run(command: str, number: int = 0) -> subprocess.CompletedProcess[str]:
 
 @pytest.mark.parametrize("where", ["by_destructor", "by_callback", "by_question"])
 @pytest.mark.parametrize(("number", "code"), [(signal.SIGINT, 130), (signal.SIGTERM, 143)])
+@pytest.mark.mostly_long
 def test_a_signal_is_not_lost_where_python_ignores_exceptions(where: str, number: int, code: int) -> None:
     done = run(where, number)
     assert done.returncode == code

@@ -87,6 +87,7 @@ def test_a_trained_convolution_can_be_prepared_for_use():
 @pytest.mark.parametrize("size", [(1, 2), (8, 13), (7, 12)])
 @pytest.mark.parametrize(("side", "stride", "expansion"), [(3, 1, 1), (3, 2, 6), (5, 1, 6), (5, 2, 6)])
 @pytest.mark.parametrize("penalty", [False, True])
+@pytest.mark.mostly_long
 def test_a_block_of_the_feature_network_has_the_same_gradient(size, side, stride, expansion, penalty):
     torch.manual_seed(0)
     torch.set_num_threads(1 if penalty else 2)  # second derivatives are torch's own, whose threads wait for a busy CPU

@@ -36,6 +36,7 @@ def compiled():
 
 
 @pytest.mark.parametrize("size", [(5, 9), (16, 16), (21, 43), (17, 130), (130, 18), (99, 161)])
+@pytest.mark.long
 def test_the_flow_is_that_of_opencv_on_any_number_of_threads(compiled, size):
     pair = images(*zooming(size))
     expected, found = create_engine("dis")(*pair), compiled(*pair)

@@ -132,6 +132,7 @@ def check_random_case(seed: int, path: Path, sizes) -> None:
 
 
 @pytest.mark.parametrize("seed", range(len(CONTAINERS)))
+@pytest.mark.mostly_long
 def test_any_table_in_any_container_gives_the_same_classes(tmp_path, seed):
     check_random_case(seed, tmp_path / "maps", SIZES[:1])
 
@@ -164,6 +165,7 @@ def test_the_procedural_street_is_not_taken_for_the_models_ids(seed):
 
 
 @pytest.mark.parametrize("name", ["cityscapes_train_ids", "carla_13", "carla", "ade20k_train_ids", "camvid"])
+@pytest.mark.mostly_long
 def test_real_drives_are_recognized_in_other_tables(data_root, tmp_path, name):
     table = labels.named(name)
     values = np.array([*table.values, *table.ignore], np.uint8)
@@ -237,6 +239,7 @@ def test_an_unknown_color_is_named_with_its_place(tmp_path, container):
 
 
 @pytest.mark.parametrize("container", ["png", "h264", "resized"])
+@pytest.mark.mostly_long
 def test_colors_of_ones_own_are_refused_until_their_table_is_given_or_lies_beside(tmp_path, container):
     table = labels.LabelTable(tuple(OUTLINES), labels.distinct_colors(20)[12:], None)
     where = CONTAINERS[container](tmp_path / "a", table.colorize(MAPS), {})
@@ -259,6 +262,7 @@ def test_a_black_and_white_mask_survives_compression_but_ids_do_not(tmp_path):
 
 @pytest.mark.parametrize("container", ["png", "h264", "png-8"])
 @pytest.mark.parametrize(("opacity", "cause", "hint"), [(0, "footage", "vidgen label CLIP --street"), (0.5, "overlay", "opacity")])
+@pytest.mark.mostly_long
 def test_footage_and_overlays_are_called_so(tmp_path, container, opacity, cause, hint):
     footage = [frame.pixels for frame in open_source(Path(images.__file__).parents[1] / "data/drive/drive.mp4").read(0, 2)]
     with pytest.raises(InputError, match=f"looks like (an|a photo or ordinary) {cause}") as caught:

@@ -144,6 +144,7 @@ def write_splits(root: Path, image: str, label: str, pixels: np.ndarray, *, is_c
         (None, "{}/images/{}.png", "{}/masks/{}.png", "mapillary"),
     ],
 )
+@pytest.mark.mostly_long
 def test_a_download_is_trained_on_train_and_sampled_from_val_and_test_is_not_read(tmp_path, layout, image, label, table):
     recipe = choose(write_splits(tmp_path, image, label, in_red(street(table)) if layout == "carla" else street(table)))
     data = recipe.settings().data

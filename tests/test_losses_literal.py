@@ -249,6 +249,7 @@ def _region_crops(labels: Tensor, pictures: Tensor) -> Tensor:
 
 
 @pytest.mark.parametrize("kind", ["one scale", "finest alone", "all scales"])
+@pytest.mark.long
 def test_vid2vid(kind: str) -> None:
     config = _vid2vid()
     stage = lit.stages(config)[{"one scale": 0, "finest alone": 2, "all scales": 3}[kind]]
@@ -404,6 +405,7 @@ def _pix2pixhd_formulas(translator: Any, num_scales: int, batch: Any, fake: Tens
 
 
 @pytest.mark.parametrize("kind", ["coarse level", "finest alone", "all levels"])
+@pytest.mark.mostly_long
 def test_pix2pixhd(kind: str) -> None:
     config = _pix2pixhd()
     stage = lit.stages(config)[{"coarse level": 0, "finest alone": 1, "all levels": 2}[kind]]

@@ -17,6 +17,7 @@ def _plainly(labels):
 
 
 @pytest.mark.parametrize(("seed", "size"), list(enumerate([(1, 1), (1, 9), (9, 1), (31, 40), (32, 41), (160, 171)])))
+@pytest.mark.mostly_long
 def test_areas_are_numbered_by_size_and_equal_ones_as_opencv_finds_them(seed, size):
     labels = np.random.default_rng(seed).integers(-1, 6, size)
     for label in range(1, 6):  # each class begins at another row and column

@@ -155,6 +155,7 @@ def test_a_profile_stays_with_frames_and_is_converted_for_a_video(tmp_path, capl
 @pytest.mark.parametrize("quality", ["good", "lossless"])
 @pytest.mark.parametrize("name", ["b.mov", "b.mp4", "b.mkv", "b"])
 @pytest.mark.parametrize(("primaries", "transfer"), [(P3, 1), (BT2020, HLG)])
+@pytest.mark.mostly_long
 def test_an_edit_keeps_color_depth_and_untouched_pixels(tmp_path, primaries, transfer, name, quality):
     source = open_source(clip(tmp_path / "a.mov", color_primaries=primaries, color_trc=transfer))
     picture = first(source)

@@ -119,6 +119,7 @@ def label_video(path: Path) -> Path:
 
 @pytest.mark.parametrize("count", [10, pytest.param(40, marks=pytest.mark.slow)])
 @pytest.mark.parametrize("name", [*CLIPS, "labels.mkv"])
+@pytest.mark.mostly_long
 def test_a_truncated_clip_is_refused_wherever_it_ends(tmp_path, name, count):
     reading = "labels" if name == "labels.mkv" else "pictures"
     path = tmp_path / name
@@ -138,6 +139,7 @@ def test_a_clip_that_ends_before_the_frames_of_a_fragment_is_refused(tmp_path, k
 
 @pytest.mark.parametrize("count", [25, pytest.param(150, marks=pytest.mark.slow)])
 @pytest.mark.parametrize("name", CLIPS)
+@pytest.mark.mostly_long
 def test_flipped_bits_never_crash_or_hang_and_lose_frames_in_silence_at_most_rarely(tmp_path, name, count):
     """No decoder sees every flipped bit of an image; a lost frame shows unless the times themselves were changed."""
     path = media_clips.write_clip(tmp_path / name, media_clips.smooth_frames(20), **CLIPS[name])
@@ -165,6 +167,7 @@ def test_a_changed_frame_size_or_a_lost_last_label_map_is_refused(tmp_path):
 
 
 @pytest.mark.parametrize("name", ["index_first.mp4", "intra.mov", "plain.mkv", "fragmented.mp4", "gif.gif"])
+@pytest.mark.mostly_long
 def test_the_frames_before_the_damage_are_used_on_demand_and_the_damage_is_told(tmp_path, caplog, name):
     path = media_clips.write_clip(tmp_path / name, media_clips.smooth_frames(40), **CLIPS[name])
     whole = np.stack([frame.pixels for frame in frames.open_source(path)])
@@ -394,6 +397,7 @@ def test_sinks_leave_no_threads_and_no_files_open_also_after_a_failure(tmp_path)
 
 
 @pytest.mark.parametrize("name", ["b.gif", "b.mkv", "b.webm"])
+@pytest.mark.mostly_long
 def test_a_child_forked_after_reading_writing_and_errors_can_collect_garbage_and_read_on(tmp_path, monkeypatch, name):
     monkeypatch.setattr(cpus, "codec_threads", lambda: 2)
     path = media_clips.write_clip(tmp_path / "a.mp4", media_clips.smooth_frames(8))
@@ -425,6 +429,7 @@ def limit_file_size(num_bytes: int) -> None:
 
 
 @pytest.mark.parametrize("name", ["a.mkv", "a.mp4", "a.webm", "a.gif", "out", "a.png"])
+@pytest.mark.mostly_long
 def test_a_full_disk_is_told_and_leaves_no_litter(tmp_path, name):
     noise = np.random.default_rng(0).integers(0, 256, (3, 128, 256, 3), dtype=np.uint8)
 
@@ -526,6 +531,7 @@ def mangled(content: bytes, count: int, seed: int) -> Iterator[bytes]:
 
 @pytest.mark.parametrize(("count", "seed"), [(40, 5), pytest.param(180, 2026, marks=pytest.mark.slow)])
 @pytest.mark.parametrize("name", ["a.gif", "fragments.mp4", "a.mp4", "a.mkv", "a.webm", "a.avi"])
+@pytest.mark.mostly_long
 def test_damage_to_a_container_seldom_makes_a_video_shorter_in_silence(tmp_path, name, count, seed):
     path = structured_clip(tmp_path / name)
     copy = tmp_path / f"copy{path.suffix}"

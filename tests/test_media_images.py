@@ -367,6 +367,7 @@ def test_a_label_png_with_any_flipped_bit_is_never_read_as_other_labels(tmp_path
     assert refused > 250
 
 
+@pytest.mark.long
 def test_a_bomb_is_refused_from_its_header_without_decoding(tmp_path):
     save(tmp_path / "bomb.png", Image.new("1", (20000, 20000)))
     save(tmp_path / "large.png", Image.new("1", (9000, 8000)))

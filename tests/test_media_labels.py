@@ -249,6 +249,7 @@ def test_what_has_no_classes_is_not_discovered(tmp_path):
         labels.discover([])
 
 
+@pytest.mark.long
 def test_real_label_maps_are_decoded(data_root):
     def opened(where: str) -> frames.FrameSource:
         return frames.open_source(data_root / where, kind="labels")

@@ -235,6 +235,7 @@ KINDS = {
 
 
 @pytest.mark.parametrize("name", KINDS)
+@pytest.mark.mostly_long
 def test_every_frame_is_read_and_any_frame_can_be_read_alone(tmp_path, name):
     originals = media_clips.smooth_frames(25)
     source = frames.open_source(media_clips.write_clip(tmp_path / name, originals, **KINDS[name]))
@@ -292,6 +293,7 @@ def test_lossless_is_bit_exact(tmp_path, name, size):
 
 @pytest.mark.parametrize("name", ["a.mkv", "a.mp4", "a.mov", "a.webm", "a.gif"])
 @pytest.mark.parametrize("size", [(47, 63), (48, 63), (47, 64)])
+@pytest.mark.mostly_long
 def test_odd_sizes_are_kept_and_nothing_is_cut_off(tmp_path, name, size):
     originals = media_clips.smooth_frames(4, *size)
     path = write(tmp_path / name, originals)
@@ -384,6 +386,7 @@ def test_a_gif_is_never_lossless(tmp_path):
 
 
 @pytest.mark.parametrize("rate", [60, 120])
+@pytest.mark.mostly_long
 def test_a_gif_of_a_fast_clip_plays_at_its_speed(tmp_path, caplog, rate):
     with frames.open_sink(tmp_path / "a.gif", time_base=Fraction(1, rate), frame_rate=Fraction(rate)) as sink:
         for index, pixels in enumerate(media_clips.smooth_frames(rate // 2)):
@@ -517,6 +520,7 @@ def test_a_result_states_the_frame_rate_of_its_input_whichever_frame_is_stored_l
 
 @pytest.mark.parametrize("name", ["a.mp4", "a.mov", "a.mkv", "a.webm", "a.gif"])
 @pytest.mark.parametrize("times", [[0, 10, 20], [0], [0, 10, 30, 35, 40, 50, 60]])
+@pytest.mark.mostly_long
 def test_the_last_frame_is_displayed_as_long_as_it_was(tmp_path, name, times):
     pixels = media_clips.smooth_frames(len(times))
     with frames.open_sink(tmp_path / name, time_base=Fraction(1, 100), frame_rate=Fraction(10)) as sink:

@@ -77,6 +77,7 @@ def test_the_inception_network_of_fid_equals_that_of_torch_fidelity(tmp_path: Pa
     torch.testing.assert_close(found, extractor(frames)[0], rtol=1e-5, atol=1e-6)
 
 
+@pytest.mark.long
 def test_pooling_of_fid_differs_from_torchvisions_only_at_the_border_and_in_the_last_block():
     """Without torch-fidelity: a network whose pooling branches are closed gives what torchvision's own forward gives."""
     network = random_inception(aux_logits=False, num_classes=1008)

@@ -23,6 +23,7 @@ def as_bytes(frames: np.ndarray) -> np.ndarray:
     return frames.round().clip(0, 255).astype(np.uint8)
 
 
+@pytest.mark.long
 def test_a_fire_may_light_its_surroundings_but_nothing_else_may():
     y, x = np.indices((176, 320, 1))[:2]
     distance = np.hypot(x - 80, y - 140)
@@ -55,6 +56,7 @@ def test_a_part_that_boils_is_found_while_it_passes_and_compares_by_its_share():
     assert part.overall == pytest.approx(whole.overall / 2, rel=0.15)
 
 
+@pytest.mark.long
 def test_a_fast_ball_does_not_flash_up():
     frames = pan(12)
     for time, frame in enumerate(frames):

@@ -32,6 +32,7 @@ def crossed(num_people: int, num_stimuli: int) -> tuple[np.ndarray, np.ndarray]:
 
 
 @pytest.mark.parametrize(("spread_of_people", "spread_of_stimuli"), [(0.0, 0.0), (0.15, 0.0), (0.0, 0.2)])
+@pytest.mark.mostly_long
 def test_the_interval_of_a_rate_covers_it_as_often_as_it_says(spread_of_people: float, spread_of_stimuli: float) -> None:
     generator = np.random.default_rng(1)
     people, stimuli = crossed(24, 24)

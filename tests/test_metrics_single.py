@@ -63,6 +63,7 @@ def test_a_flat_image_has_nothing_to_copy():
     assert math.isnan(copy_share(torch.full((3, 40, 40), 0.5), textured(0)))
 
 
+@pytest.mark.long
 def test_the_three_numbers_come_together():
     scores = single_scores([textured(1), textured(2)], textured(0))
     assert list(scores) == ["swd", "diversity", "copy"]

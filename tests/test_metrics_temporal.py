@@ -259,6 +259,7 @@ def test_blur_lowers_the_error_of_real_footage_but_hardly_its_error_relative_to_
     [(lambda frame: 1 - frame, 0.02), (lambda frame: frame**0.6, 0.1), (lambda frame: frame[:, [1, 2, 0]], 0.1)],
     ids=["invert", "gamma", "swap"],
 )
+@pytest.mark.mostly_long
 def test_another_look_with_the_same_motion_is_faithful(pan: Video, pan_scores, change, limit):
     scores = measure([change(frame) for frame in pan[:5]], pan[:5], (1, 3))
     assert value(scores, "motion_fidelity") < limit
@@ -327,6 +328,7 @@ def test_shuffled_frames_are_unsteady_and_move_wrongly(pan: Video, pan_scores):
     assert temporal.verdict(scores)
 
 
+@pytest.mark.long
 def test_repeated_frames_are_counted_where_the_source_moves(pan: Video):
     repeated = [pan[index // 2 * 2] for index in range(9)]
     scores = measure(repeated, pan[:9], (1,))
@@ -336,6 +338,7 @@ def test_repeated_frames_are_counted_where_the_source_moves(pan: Video):
     assert value(own, "dup_frames") == 0
 
 
+@pytest.mark.long
 def test_averaging_over_time_shows_as_wrong_motion():
     photo = skimage.data.chelsea()
     slow = [to_frame(photo[100 : 100 + HEIGHT, 100 + t : 100 + t + WIDTH]) for t in range(NUM_FRAMES)]
@@ -369,6 +372,7 @@ def test_every_error_grows_with_flicker_and_with_noise(pan: Video, noise: Video)
             assert found[-1] > found[0], key
 
 
+@pytest.mark.long
 def test_mirroring_and_playing_backwards_hardly_change_a_score(pan: Video, noise: Video):
     output = [frame + 0.02 * grain for frame, grain in zip(pan[:5], noise, strict=False)]
     scores = measure(output, pan[:5], (1, 3))
@@ -599,6 +603,7 @@ def test_every_key_is_in_the_catalog(pan_scores):
     assert {base_of(key) for key in pan_scores} <= METRICS.keys()
 
 
+@pytest.mark.long
 def test_memory_does_not_grow_with_the_length(pan: Video):
     meter = TemporalMeter((1, 3), Dis(), motion_of=lambda first, second: still_motion())
     pictures = []

@@ -122,6 +122,7 @@ def test_a_video_in_pieces_is_the_video_at_once(way: str, moving_noise: bool) ->
 
 
 @pytest.mark.parametrize("level", [0, 1])
+@pytest.mark.mostly_long
 def test_noise_is_fetched_along_the_flow_like_an_image(level: int) -> None:
     generator, like = _translator().generator[0], torch.zeros(1, 1, HEIGHT >> level, WIDTH >> level)
     still, moved = generator._noise(like, level, (5, 7)), generator._noise(like, level, (5, 7), _shift(-4.2))
@@ -131,6 +132,7 @@ def test_noise_is_fetched_along_the_flow_like_an_image(level: int) -> None:
 
 
 @torch.no_grad()
+@pytest.mark.long
 def test_moving_noise_changes_a_video_from_its_second_frame_on() -> None:
     still, moving = (_translator(moves).translate(_condition(2))[0].frames[0] for moves in (False, True))
     torch.testing.assert_close(still[0], moving[0])
@@ -138,6 +140,7 @@ def test_moving_noise_changes_a_video_from_its_second_frame_on() -> None:
 
 
 @pytest.mark.parametrize(("moving_noise", "expected"), [(False, 4), (True, 1)])
+@pytest.mark.mostly_long
 def test_moving_noise_is_drawn_once_for_all_windows_of_a_training_clip(moving_noise: bool, expected: int) -> None:
     translator, shifts = _translator(moving_noise), set()
     translator.generator[0].register_forward_pre_hook(lambda _, __, given: shifts.add(given["noise_shift"]), with_kwargs=True)

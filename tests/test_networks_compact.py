@@ -340,6 +340,7 @@ def test_a_crop_has_the_positions_of_its_place_in_the_frame() -> None:
 
 
 @pytest.mark.parametrize("num_levels", [3, 4, 5])
+@pytest.mark.mostly_long
 def test_a_lean_generator_needs_less_arithmetic_and_trains_all_of_its_weights(num_levels: int) -> None:
     size, flops = (3 * 2**num_levels, 2 * 2**num_levels), []
     for lean in (False, True):

@@ -137,6 +137,7 @@ def test_the_published_weights_fit_and_fold() -> None:
 
 @pytest.mark.parametrize("size", [(32, 32), (64, 45), (97, 40), (150, 35), (139, 33)])
 @pytest.mark.parametrize("num_threads", [1, 3])
+@pytest.mark.long
 def test_inference_gives_the_same_features_at_any_size(size, num_threads, checked_kernels):
     torch.set_num_threads(num_threads)
     features = EfficientNetFeatures(random_weights())

@@ -141,6 +141,7 @@ def test_the_condition_and_the_order_of_a_pair_count() -> None:
     assert not torch.allclose(usual[0], network([first, second], 1 - condition())[0])
 
 
+@pytest.mark.long
 def test_a_feature_discriminator_learns_to_tell_two_distributions_apart() -> None:
     network = discriminator()
     learned = [parameter for parameter in network.parameters() if parameter.requires_grad]

@@ -77,6 +77,7 @@ def test_the_included_model_draws_white_daisies_and_yellow_sunflowers():
     assert cv2.absdiff(sunflower, other).mean() > 3
 
 
+@pytest.mark.long
 def test_a_folder_without_sketches_needs_no_settings(tmp_path, caplog):
     write_png(tmp_path / "photos" / "red" / "only.png", disc((255, 0, 0)))
     small = ["train.batch_size=2", "train.micro_batch_size=2", "model.generator.base_channels=4"]

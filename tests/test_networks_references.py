@@ -2,6 +2,7 @@
 
 from pathlib import Path
 
+import pytest
 import torch
 from torch import Tensor
 
@@ -50,6 +51,7 @@ def test_the_frame_of_the_most_similar_layout_is_found_at_any_size() -> None:
             )
 
 
+@pytest.mark.long
 def test_a_video_begins_as_if_the_most_similar_real_frame_had_come_before() -> None:
     model = remembering()
     labels = torch.stack([street(edge) for edge in (22, 20, 18, 18, 18, 18, 17)])[None]
@@ -78,6 +80,7 @@ def test_worn_texture_comes_back_where_a_real_frame_shows_the_same() -> None:
     assert torch.equal(references.refreshed(worn + 2, ids).round(decimals=3), (worn + 2).round(decimals=3))  # or in another light
 
 
+@pytest.mark.long
 def test_a_model_file_holds_the_frames_and_one_without_them_has_none() -> None:
     model = remembering()
     other = vid2vid.build(model.config)
@@ -105,6 +108,7 @@ def test_a_slim_model_file_stores_them_as_images(tmp_path: Path) -> None:
     assert (read["references.pictures"].int() - model.references.pictures.int()).abs().float().mean() < 3
 
 
+@pytest.mark.long
 def test_a_training_keeps_frames_of_its_data(tmp_path: Path) -> None:
     shape = "{kind: compact, num_levels: 3, width: 0.25, num_references: 3}"
     config = tiny.write_config(tmp_path, tiny.write_data(tmp_path / "data"))

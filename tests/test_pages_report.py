@@ -107,6 +107,7 @@ def test_a_page_says_the_verdict_and_every_score_with_its_unit_or_the_reason_why
         assert score["value"] is not None or score["reason"] in shown
 
 
+@pytest.mark.long
 def test_a_page_needs_no_other_file_and_no_network(tmp_path: Path, scored):
     out = tmp_path / "page.html"
     report([str(scored["copy"]), str(scored["grain"])], out)
@@ -117,6 +118,7 @@ def test_a_page_needs_no_other_file_and_no_network(tmp_path: Path, scored):
     assert page.count("://") == page.count("http://www.w3.org/2000/svg")
 
 
+@pytest.mark.long
 def test_the_videos_in_a_page_show_the_measured_frames_at_their_times(tmp_path: Path):
     times = [0, 100, 250, 300, 500, 620, 700, 900]
     source, output = save(tmp_path / "source", pan()), save_video(tmp_path / "uneven.mkv", grainy(pan(), 2), times)
@@ -172,6 +174,7 @@ def test_another_score_can_rank_but_not_one_that_has_no_better_end(tmp_path: Pat
         report(inputs, tmp_path / "no.html", rank_by="psnr")
 
 
+@pytest.mark.long
 def test_scores_that_were_measured_differently_are_not_ranked(tmp_path: Path, scored):
     other = measure(tmp_path.parent / scored["copy"].with_suffix(".mkv"), scored["source"], tmp_path / "low.json", eval_height=32)
     out = tmp_path / "page.html"
@@ -196,6 +199,7 @@ def test_videos_that_moved_are_said_and_the_rest_is_shown(tmp_path: Path, scored
     assert "gone is not shown" in text_of(out)
 
 
+@pytest.mark.long
 def test_a_video_that_changed_since_it_was_measured_is_said(tmp_path: Path):
     source, output = save(tmp_path / "source", pan()), save(tmp_path / "output", grainy(pan(), 4))
     scores = measure(output, source, tmp_path / "scores.json")
@@ -275,6 +279,7 @@ def test_scores_without_values_of_frames_are_shown_without_curves(tmp_path: Path
     assert payload(tmp_path / "page.html")["charts"] == []
 
 
+@pytest.mark.long
 def test_names_and_texts_from_outside_stay_text(tmp_path: Path, scored):
     scores = json.loads(scored["grain"].read_text())
     folder = save(tmp_path / HOSTILE_NAME, pan())
@@ -361,6 +366,7 @@ def test_a_run_without_steps_or_samples_says_so(tmp_path: Path):
     assert notes == ["no steps are recorded yet", "there are no samples yet"]
 
 
+@pytest.mark.long
 def test_several_scores_in_one_file_and_runs_share_a_page(tmp_path: Path, scored):
     both = {name: json.loads(scored[name].read_text()) for name in ("copy", "grain")}
     (tmp_path / "both.json").write_text(json.dumps(both))
@@ -452,6 +458,7 @@ def test_a_name_that_is_none_in_scores_is_a_note(tmp_path: Path, scored, name: s
     assert any("is not shown" in note for note in report([str(tmp_path / "odd.json")], tmp_path / "page.html")["notes"])
 
 
+@pytest.mark.long
 def test_scores_of_an_older_version_are_read_with_the_names_of_today(tmp_path: Path, scored):
     old = json.loads(scored["grain"].read_text())
     entry = {"value": 2.0, "unit": "grey levels 0..255", "better": "low", "n": 8, "skipped": 0}

@@ -56,6 +56,7 @@ def test_a_log_gets_lines_only_as_often_as_they_are_due(
 
 @pytest.mark.skipif(sys.platform == "win32", reason="there are no pseudo-terminals")
 @pytest.mark.parametrize("quiet", [False, True])
+@pytest.mark.long
 def test_a_terminal_shows_a_bar_unless_it_is_to_be_quiet(tmp_path: Path, quiet: bool) -> None:
     tiny.write_data(tmp_path / "data", 1, 4)
     screen, terminal = pty.openpty()

@@ -150,6 +150,7 @@ def test_the_sky_stays_above_the_ground():
     assert generated[:12, :, 2].mean() > generated[-12:, :, 2].mean() + 60
 
 
+@pytest.mark.long
 def test_a_finer_start_keeps_more_of_the_image():
     picture = still(height=64, width=64)
     patches = Patches(picture, matching=QUICK)
@@ -183,6 +184,7 @@ def test_an_animation_begins_with_the_image_and_a_loop_closes(loop):
         assert loop_gap(frames) < 1.8
 
 
+@pytest.mark.long
 def test_an_animation_moves_on_from_sample_to_sample():
     """With beta 0 each frame of a loop is a sample of its own, and the end of an open walk of two moves is the second of them."""
     model = Patches(still(height=40, width=48), matching=QUICK)
@@ -383,6 +385,7 @@ def test_a_clip_gives_clips_of_other_length_and_size(tmp_path):
         next(clip_variation(clip[:2], 9))
 
 
+@pytest.mark.long
 def test_a_clip_that_is_matched_at_a_small_size_gives_frames_as_sharp_as_its_own():
     fine = np.random.default_rng(0).integers(0, 255, (60, 76, 3), dtype=np.uint8) // 2 + landscape(60, 76)
     clip = [np.roll(fine, 4 * index, axis=1) for index in range(5)]

@@ -159,6 +159,7 @@ def test_a_plan_is_changed_while_the_training_runs(balloons: InputImage, tmp_pat
     assert len((tmp_path / "run" / "metrics.jsonl").read_text().splitlines()) == sum(steps)
 
 
+@pytest.mark.long
 def test_another_image_is_not_trained_into_the_same_folder(
     balloons: InputImage, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -173,6 +174,7 @@ def test_another_image_is_not_trained_into_the_same_folder(
         training.train(other, tmp_path / "run", "sample", _options(budget_seconds=500))
 
 
+@pytest.mark.long
 def test_the_plan_without_a_budget_is_the_whole_schedule(data_root: Path) -> None:
     picture = read_image(data_root / "single" / "33039_LR.png").downscaled(40)
     plan = plan_training(picture, "sample", _options())

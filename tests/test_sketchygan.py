@@ -64,6 +64,7 @@ def test_the_gate_of_the_recurrent_form_means_the_opposite() -> None:
     torch.testing.assert_close(unit(x, image, NONE), x, atol=1e-6, rtol=0)
 
 
+@pytest.mark.long
 def test_a_unit_learns_where_to_keep_and_where_to_replace() -> None:
     unit = MaskedResidualUnit(4, 2, 4)
     optimizer = torch.optim.Adam(unit.parameters(), 2e-2)
@@ -183,6 +184,7 @@ def test_classes_differ_and_only_their_own_rows_learn() -> None:
 # -- discriminator and losses ----------------------------------------------------------------------------------------------
 
 
+@pytest.mark.long
 def test_spectral_normalization_bounds_every_convolution() -> None:
     network = SketchDiscriminator(CLASSES, size=32, base_channels=4, is_spectral=True, is_class_head_spectral=True).train()
     with torch.no_grad():
@@ -324,6 +326,7 @@ def _phase_losses(translator: sketchygan.SketchyGAN, batch: Batch) -> dict[str, 
 
 
 @pytest.mark.parametrize("term", TERMS)
+@pytest.mark.mostly_long
 def test_every_term_moves_the_networks_that_it_should(term: str) -> None:
     weight, learners = TERMS[term]
     translator = _translator(_OFF | {weight: 1.0})
@@ -343,6 +346,7 @@ def test_every_term_moves_the_networks_that_it_should(term: str) -> None:
 
 @pytest.mark.parametrize("objective", ["dragan", "logistic", "wasserstein"])
 @pytest.mark.parametrize("seen", [{}, {"sees_sketch": True}, {"projection": True}])
+@pytest.mark.mostly_long
 def test_every_objective_gives_finite_losses(objective: str, seen: dict[str, bool]) -> None:
     translator = _translator({"perceptual_weight": 0}, objective=objective, **seen)
     losses = _phase_losses(translator, _batch())

@@ -39,6 +39,7 @@ def test_the_score_falls_as_a_fault_grows(fault: corrupt.Fault):
 
 
 @pytest.mark.parametrize("cheat", corrupt.CHEATS, ids=lambda cheat: cheat.__name__)
+@pytest.mark.long
 def test_blurring_darkening_graying_and_freezing_do_not_raise_the_score(cheat):
     frames, report = unsteady()
     assert 20 < report.steadiness < 80
@@ -56,6 +57,7 @@ def test_blurring_darkening_graying_and_freezing_do_not_raise_the_score(cheat):
     ],
     ids=["frozen", "gray", "dark", "blurred", "short"],
 )
+@pytest.mark.mostly_long
 def test_the_score_is_withheld_if_nothing_is_left_to_judge(cheat, reason: str):
     report = inspect(cheat(pan(8)), fail_if=["steadiness<10"])
     assert report.to_dict()["steadiness"] is None
@@ -168,6 +170,7 @@ def test_folders_are_ranked_and_compared_clip_by_clip(capsys):
 
 
 @pytest.mark.usefixtures("models")
+@pytest.mark.long
 def test_a_video_of_another_length_is_compared_and_a_fault_names_its_remedy(capsys):
     assert main(["evaluate", "old/cat.mkv", "--compare", "after=new/cat.mkv"]) == 0
     assert "after is steadier: " in capsys.readouterr().err

@@ -70,6 +70,7 @@ def test_stored_footage_shows_the_frames_that_it_kept(version: int) -> None:
         assert np.array_equal(footage.labels(index), read_image(SECOND / f"data/labels/clip/00{index}.png")[..., 0])
 
 
+@pytest.mark.long
 def test_a_stored_run_with_footage_is_edited_and_resumes(kept: Path) -> None:
     stored.run("edit-labels footage-run data/labels/clip --move 'class 2:10,0' -o moved --threads 1")
     assert error(read_image(Path("moved/000.png"))[11:17, 19:25], read_image(Path("data/images/clip/000.png"))[11:17, 9:15]) < 3
@@ -84,6 +85,7 @@ def test_the_network_of_a_stored_street_model_draws_what_it_drew(kept: Path) -> 
     assert np.abs(found - expected).max() < np.abs(expected).max() / 100
 
 
+@pytest.mark.long
 def test_a_stored_street_model_makes_the_street_of_its_own_photos(kept: Path) -> None:
     stored.run("translate streets/model.safetensors streets/labels -o found --precision fp32 --threads 1")
     for name in ("0.png", "1.png"):
@@ -165,6 +167,7 @@ def test_a_stored_batch_is_known_to_be_done_and_can_be_repeated(kept: Path) -> N
 
 @pytest.mark.parametrize("release", [FIRST, SECOND], ids=lambda path: path.name)
 @pytest.mark.parametrize("line", [ANIMATE, f"{ANIMATE} --method patch --fps 12", "jobs retry animations"])
+@pytest.mark.mostly_long
 def test_a_stored_batch_of_animations_continues_with_the_defaults_that_it_began_with(kept: Path, release: Path, line: str) -> None:
     shutil.copytree(release / "animations", "animations", dirs_exist_ok=True)
     Path("animations/tree/0.mp4").unlink()

@@ -96,6 +96,7 @@ def test_the_same_seed_gives_the_same_bits_of_flow():
     assert len(flows) == 1
 
 
+@pytest.mark.long
 def test_a_car_that_stands_shows_a_still_image():
     video = maps()[:1] * 4
     assert np.abs(geometries(video)[-1].flow).max() < 0.01
@@ -111,6 +112,7 @@ def test_texture_moves_with_its_surface(label):
     assert np.abs(moved - now)[inside].mean() < 0.6 * np.abs(before - now)[inside].mean()
 
 
+@pytest.mark.long
 def test_the_flow_of_a_painting_leads_into_the_one_before():
     *_, before, now = map(Canvas(library()).step, maps())
     moved, still = (np.abs(image.astype(int) - now.image).mean() for image in (warp(before.image, now.flow), before.image))
@@ -199,6 +201,7 @@ def test_a_class_that_no_photo_shows_is_drawn_as_its_relative():
     assert Canvas(library_of([photo], names=names)).step(classes).image[20:40, :60].std() > 10
 
 
+@pytest.mark.long
 def test_the_seed_chooses_the_street():
     first, again, other = (canvases(maps()[:1], seed) for seed in (0, 0, 1))
     assert np.array_equal(first, again)

@@ -78,6 +78,7 @@ def test_the_included_model_is_a_vid2vid_with_rendered_objects_of_every_kind(inc
     assert kinds >= {"car", "truck", "bus", "bicycle", "motorcycle", "cyclist", "pedestrian", "traffic light", "sign"}
 
 
+@pytest.mark.long
 def test_a_street_model_takes_instances_of_the_size_of_its_labels(included):
     session = included.session(SIZE, **SMALL)
     assert session.step(maps()[0], instances=drive()[0].instances).shape == (*SIZE, 3)
@@ -85,6 +86,7 @@ def test_a_street_model_takes_instances_of_the_size_of_its_labels(included):
         session.step(maps()[1], instances=np.zeros((8, 8), np.uint16))
 
 
+@pytest.mark.long
 def test_light_is_for_streets_and_has_four_names(included):
     day, night = (included.session(SIZE, light=name, **SMALL).step(maps()[0]).mean() for name in ("day", "night"))
     assert day > 2 * night
@@ -114,6 +116,7 @@ def red_photos(tmp_path, monkeypatch):
     return tmp_path / "red"
 
 
+@pytest.mark.long
 def test_a_look_gives_its_light_to_all_pieces_and_is_labeled_once(included, red_photos):
     first = vidgen.street_like(red_photos, model=included)
     _Labeler.num_stills = 0

@@ -124,6 +124,7 @@ def test_a_short_car_in_the_box_of_a_long_one_still_follows_the_road():
 
 @pytest.mark.parametrize(("direction", "channel"), [(1, 1), (-1, 0)], ids=["oncoming: its front", "leaving: its rear"])
 @pytest.mark.parametrize("middle", [45, 105], ids=["left", "right"])
+@pytest.mark.long
 def test_a_car_faces_the_way_it_travels(direction, channel, middle):
     heights = np.geomspace(12, 30, 14)[::direction]
     painting = last_of([with_cars((middle - 0.65 * one, 38, middle + 0.65 * one, 38 + one)) for one in heights])
@@ -132,6 +133,7 @@ def test_a_car_faces_the_way_it_travels(direction, channel, middle):
 
 
 @pytest.mark.parametrize("direction", [1, -1])
+@pytest.mark.long
 def test_a_crossing_car_points_where_it_goes(direction):
     pixels = np.zeros((40, 120, 4), np.uint8) + np.uint8([0, 0, 255, 255])
     pixels[:, 100:, :3] = (0, 255, 0)
@@ -141,6 +143,7 @@ def test_a_crossing_car_points_where_it_goes(direction):
     assert (nose - body) * direction > 20
 
 
+@pytest.mark.long
 def test_a_crossing_car_keeps_its_look_and_tells_its_motion():
     video = np.stack([np.where(maps()[0] == CAR, ROAD, maps()[0])] * 14)
     for time, classes in enumerate(video):

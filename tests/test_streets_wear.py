@@ -42,6 +42,7 @@ def test_only_the_road_is_marked():
 
 
 @pytest.mark.parametrize("speed", [2.0, -2.0], ids=["ahead", "reversing"])
+@pytest.mark.long
 def test_marks_that_are_out_of_sight_are_dropped(speed):
     wear = Wear(seed=0)
     for _ in range(60):

@@ -244,6 +244,7 @@ def test_names_in_foreign_files_say_nothing_to_a_terminal(
     assert r"excluded: participant 1\x1b[31m" in out
 
 
+@pytest.mark.long
 def test_answers_go_with_metrics_that_see_what_people_see(pictures: Path, tmp_path: Path) -> None:
     study = study_of(pictures, tmp_path / "page.html", "paired")
     generator = np.random.default_rng(0)
@@ -272,6 +273,7 @@ def test_answers_go_with_metrics_that_see_what_people_see(pictures: Path, tmp_pa
     assert entry.reason == "1 stimuli, at least 4 are needed"
 
 
+@pytest.mark.long
 def test_a_preference_agrees_with_a_metric_as_often_as_people_do(pictures: Path, tmp_path: Path) -> None:
     study = study_of(pictures, tmp_path / "page.html", "preference")
     people = [answers_to(study, f"p{n}", prefers("ours", 0.9, n), seed=n) for n in range(6)]

@@ -152,6 +152,7 @@ def test_videos_are_kept_small_and_without_cuts(tmp_path: Path) -> None:
     assert sum(part.num_frames for part in few) <= 14
 
 
+@pytest.mark.long
 def test_a_clip_is_trained_without_any_setting_and_the_run_says_what_was_chosen(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:

@@ -90,6 +90,7 @@ def test_the_same_seed_gives_the_same_bits_and_another_seed_others(config: Path,
     assert first == _weights(tmp_path / "b")["optimizers.safetensors"] != _weights(tmp_path / "d")["optimizers.safetensors"]
 
 
+@pytest.mark.long
 def test_a_run_may_be_made_longer_and_moved_but_not_changed(quick_config: Path, tmp_path: Path) -> None:
     train(quick_config, tmp_path / "whole", steps=8)
     train(quick_config, tmp_path / "parts", steps=5)
@@ -101,6 +102,7 @@ def test_a_run_may_be_made_longer_and_moved_but_not_changed(quick_config: Path, 
         train(quick_config, tmp_path / "moved", sets=["train.seed=3"])
 
 
+@pytest.mark.long
 def test_a_finished_run_is_trained_longer_by_more_steps(quick_config: Path, tmp_path: Path) -> None:
     assert train(quick_config, tmp_path / "run")["steps"] == 20
     assert train(None, tmp_path / "run", resume=True, steps=24)["steps"] == 24
@@ -133,6 +135,7 @@ def test_a_changed_setting_is_named_alone_and_not_with_the_list_it_is_in(quick_c
     assert "(model.generator.num_blocks was 2, is 1)" in str(caught.value)
 
 
+@pytest.mark.long
 def test_more_steps_than_the_schedule_has_make_its_last_stage_longer(quick_config: Path, tmp_path: Path) -> None:
     assert train(quick_config, tmp_path / "run", steps=22)["steps"] == 22
 
@@ -212,6 +215,7 @@ def test_clips_that_cannot_be_dealt_out_are_refused(config: Path, tmp_path: Path
         train(config, tmp_path / "run", sets=["train.batch_size=3", "train.micro_batch_size=2"], steps=1)
 
 
+@pytest.mark.long
 def test_two_clips_at_once_train_like_one_after_the_other_where_statistics_are_per_sample(config: Path, tmp_path: Path) -> None:
     common = [
         "train.batch_size=2", "model.generator.norm=instance", "model.discriminators.norm=instance",
@@ -293,6 +297,7 @@ def test_a_folder_that_is_no_run_is_left_alone(quick_config: Path, tmp_path: Pat
     assert _contents(tmp_path / "mine") == {name: b"years of work"}
 
 
+@pytest.mark.long
 def test_a_run_that_is_discarded_leaves_what_others_put_there(quick_config: Path, tmp_path: Path) -> None:
     folder = tmp_path / "run"
     train(quick_config, folder, steps=6, sets=["train.sample_every_steps=3"])
@@ -306,6 +311,7 @@ def test_a_run_that_is_discarded_leaves_what_others_put_there(quick_config: Path
     assert _log(folder)[-1]["step"] == 3
 
 
+@pytest.mark.long
 def test_a_run_stopped_before_its_first_checkpoint_starts_again_the_same_and_no_other(quick_config: Path, tmp_path: Path) -> None:
     whole, folder = tmp_path / "whole", tmp_path / "run"
     for place in (whole, folder):
@@ -319,6 +325,7 @@ def test_a_run_stopped_before_its_first_checkpoint_starts_again_the_same_and_no_
     assert (_log(folder), _weights(folder)) == (_log(whole), _weights(whole))
 
 
+@pytest.mark.long
 def test_the_folder_of_a_run_stands_for_its_configuration(quick_config: Path, tmp_path: Path) -> None:
     train(quick_config, tmp_path / "whole", steps=6)
     train(quick_config, tmp_path / "run", steps=3)
@@ -349,6 +356,7 @@ def test_the_log_and_the_lock_of_a_run_are_never_opened_through_links(quick_conf
 @pytest.mark.parametrize(
     "damage", [b"\xff\xfe garbage\n", b'{"step": 2\n', b'["step", 3]\n', b"[" * 100_000 + b"\n", b"\0" * 50 + b"\n"]
 )
+@pytest.mark.mostly_long
 def test_a_damaged_line_of_the_log_stops_no_resume_and_costs_no_other_line(
     quick_config: Path, tmp_path: Path, damage: bytes, caplog: pytest.LogCaptureFixture
 ) -> None:
@@ -373,6 +381,7 @@ def _small_disk(num_bytes: int) -> Iterator[None]:
         resource.setrlimit(resource.RLIMIT_FSIZE, before)
 
 
+@pytest.mark.long
 def test_a_full_disk_under_the_log_is_told_in_one_line(
     quick_config: Path, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -393,6 +402,7 @@ def test_the_newest_step_wins_whatever_the_clock_says(quick_config: Path, tmp_pa
     assert found.progress.step == 6
 
 
+@pytest.mark.long
 def test_a_damaged_checkpoint_is_passed_over_for_the_one_before(quick_config: Path, tmp_path: Path) -> None:
     folder = tmp_path / "run"
     train(quick_config, folder, steps=6)
@@ -412,6 +422,7 @@ def test_a_damaged_checkpoint_is_passed_over_for_the_one_before(quick_config: Pa
 
 
 @pytest.mark.parametrize("name", ["state.json", "manifest.json"])
+@pytest.mark.long
 def test_no_flipped_bit_of_the_small_files_of_a_checkpoint_passes(tmp_path: Path, name: str) -> None:
     folder = tmp_path / "step-0000003"
     progress = checkpoints.Progress(step=3, stage=1, seconds=12.5)
@@ -463,6 +474,7 @@ def _as_written_before(folder: Path) -> None:
     (folder / "manifest.json").unlink()
 
 
+@pytest.mark.long
 def test_a_checkpoint_without_a_manifest_still_resumes_with_a_note(
     quick_config: Path, tmp_path: Path, caplog: pytest.LogCaptureFixture
 ) -> None:
@@ -541,6 +553,7 @@ def test_weights_of_another_shape_are_refused_by_name(config: Path, tmp_path: Pa
         train(config, tmp_path / "wide", sets=["model.generator.base_channels=8"], init=tmp_path / "run", steps=1)
 
 
+@pytest.mark.long
 def test_init_takes_what_fits_where_the_data_have_other_classes(
     config: Path, tmp_path: Path, caplog: pytest.LogCaptureFixture
 ) -> None:
@@ -750,6 +763,7 @@ def test_a_dry_run_of_a_compact_generator_tells_steps_memory_and_time(
     assert min(report["memory_mb"], report["seconds"]) > 0
 
 
+@pytest.mark.long
 def test_a_dry_run_is_short_and_allocates_no_network(config: Path, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     """A generator of more than 40 GB of weights is described in the memory that there is."""
     sets = ["--set", "model.generator.base_channels=8192", "--set", "model.generator.num_blocks=1"]

@@ -206,8 +206,9 @@ def test_every_translator_is_covered_here() -> None:
     assert set(available()) == {config.kind for config in CONFIGS.values()}
 
 
-@pytest.fixture(params=CONFIGS)
+@pytest.fixture(params=[pytest.param(name, marks=() if name in available() else pytest.mark.long) for name in CONFIGS])
 def config(request: pytest.FixtureRequest) -> Any:
+    """The plain form of each translator, and its variants in the long tests."""
     return CONFIGS[request.param]
 
 
@@ -330,6 +331,7 @@ class _StopAfter:
         return len(self.records) >= self._steps
 
 
+@pytest.mark.mostly_long
 def test_training_runs_through_all_stages_and_changes_weights(config: Any) -> None:
     translator = _build(config)
     before = {name: value.clone() for name, value in translator.state_dict().items()}

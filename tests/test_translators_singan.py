@@ -77,6 +77,7 @@ def learned(picture: torch.Tensor) -> singan.SinGAN:
 
 
 @torch.inference_mode()
+@pytest.mark.long
 def test_each_scale_brings_the_reconstruction_closer_to_the_image(learned: singan.SinGAN) -> None:
     errors = []
     for level in range(learned.pyramid.num_levels):
@@ -87,6 +88,7 @@ def test_each_scale_brings_the_reconstruction_closer_to_the_image(learned: singa
 
 
 @torch.inference_mode()
+@pytest.mark.long
 def test_samples_have_any_size_and_differ_and_a_later_start_stays_closer(learned: singan.SinGAN) -> None:
     generator = torch.Generator().manual_seed(0)
     assert learned.generate((30, 130), num_samples=2, generator=generator).shape == (2, 3, 30, 130)
@@ -108,6 +110,7 @@ def test_a_mirrored_border_has_no_rim() -> None:
 
 
 @torch.inference_mode()
+@pytest.mark.long
 def test_an_animation_begins_with_the_image_and_closes(learned: singan.SinGAN) -> None:
     frames = torch.cat(list(learned.animate(24, generator=torch.Generator().manual_seed(0))))
     torch.testing.assert_close(frames[:1], learned.reconstruct(), atol=1e-4, rtol=0)
@@ -118,6 +121,7 @@ def test_an_animation_begins_with_the_image_and_closes(learned: singan.SinGAN) -
 
 
 @torch.inference_mode()
+@pytest.mark.long
 def test_an_injected_image_is_followed_more_closely_from_finer_scales_on(learned: singan.SinGAN) -> None:
     drawn = torch.zeros(1, 3, 48, 64)
     drawn[..., 10:30, 10:40] = 0.8
@@ -131,6 +135,7 @@ def test_an_injected_image_is_followed_more_closely_from_finer_scales_on(learned
 
 @torch.inference_mode()
 @pytest.mark.parametrize("factor", [2.0, 3.3, 4.0])
+@pytest.mark.long
 def test_super_resolution_gives_any_factor_and_agrees_with_the_image(learned: singan.SinGAN, factor: float) -> None:
     large = learned.super_resolve(factor, generator=torch.Generator().manual_seed(0))
     assert large.shape == (1, 3, int(48 * factor), int(64 * factor))
@@ -166,18 +171,21 @@ def test_widths_double_every_four_scales_up_to_the_cap_and_equal_widths_start_fr
     assert weights[4][0].shape != weights[3][0].shape
 
 
+@pytest.mark.long
 def test_beginning_a_scale_again_changes_nothing(learned: singan.SinGAN) -> None:
     before = {name: value.clone() for name, value in learned.state_dict().items()}
     learned.begin(singan.stages(learned.config, 1)[-1])
     assert all(torch.equal(value, learned.state_dict()[name]) for name, value in before.items())
 
 
+@pytest.mark.long
 def test_another_image_is_refused(learned: singan.SinGAN) -> None:
     other = torch.zeros(1, 1, 3, 48, 64)
     with pytest.raises(ConfigError, match="another image"):
         learned.memory(singan.stages(learned.config, 1)[-1], Batch(Condition(frames=other), other))
 
 
+@pytest.mark.long
 def test_repeats_of_a_step_share_its_noise_and_the_generator_sees_its_own_fake_again(
     learned: singan.SinGAN, picture: torch.Tensor
 ) -> None:
@@ -202,6 +210,7 @@ def test_repeats_of_a_step_share_its_noise_and_the_generator_sees_its_own_fake_a
     assert not torch.equal(model.next_output(generator, step, batch, output).frames, output.frames)
 
 
+@pytest.mark.long
 def test_stored_cascades_depend_on_their_number_alone(learned: singan.SinGAN, picture: torch.Tensor) -> None:
     stage = singan.stages(learned.config, 1)[-1]
     batch = Batch(Condition(frames=picture[:, :, :0]), picture)
@@ -217,6 +226,7 @@ def test_stored_cascades_depend_on_their_number_alone(learned: singan.SinGAN, pi
     learned.eval()
 
 
+@pytest.mark.long
 def test_what_a_scale_learns_with_is_no_state_of_the_module(learned: singan.SinGAN, picture: torch.Tensor) -> None:
     before = set(vars(learned))
     stage = singan.stages(learned.config, 1)[-1]
@@ -229,6 +239,7 @@ def test_what_a_scale_learns_with_is_no_state_of_the_module(learned: singan.SinG
     learned.eval()
 
 
+@pytest.mark.long
 def test_painting_retrains_one_scale_on_few_colors(learned: singan.SinGAN, picture: torch.Tensor) -> None:
     config = learned.config.model_copy(update={"paint_scale": 1, "steps_per_scale": 4})
     model = singan.build(config)

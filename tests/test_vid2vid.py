@@ -253,6 +253,7 @@ def test_the_discriminator_of_a_region_sees_the_square_around_it() -> None:
 
 
 @pytest.mark.parametrize("num_known", [2, 5])
+@pytest.mark.long
 def test_a_video_goes_on_from_the_last_of_its_known_frames(num_known: int) -> None:
     config = vid2vid.Config(num_labels=3, generator=vid2vid.Generator(base_channels=4, num_downsamplings=1, num_blocks=2))
     translator = lit.build(config).eval()
@@ -326,6 +327,7 @@ def test_every_frame_is_generated_from_its_own_condition_and_from_none_that_foll
 
 
 @pytest.mark.parametrize("instances", [True, False])
+@pytest.mark.mostly_long
 def test_classes_that_are_looked_up_give_the_frames_of_one_hot_channels(instances: bool, monkeypatch: pytest.MonkeyPatch) -> None:
     shape = {"kind": "compact", "num_levels": 3, "width": 0.25, "foreground_labels": (1, 2)}
     model = vid2vid.build(vid2vid.Config(num_labels=30, use_instances=instances, generator=vid2vid.Generator(**shape))).eval()
@@ -340,6 +342,7 @@ def test_classes_that_are_looked_up_give_the_frames_of_one_hot_channels(instance
 
 
 @pytest.mark.parametrize("instances", [True, False])
+@pytest.mark.mostly_long
 def test_training_goes_on_from_known_frames_however_classes_are_encoded_in_use(
     instances: bool, monkeypatch: pytest.MonkeyPatch
 ) -> None:

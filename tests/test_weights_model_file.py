@@ -159,6 +159,7 @@ def test_a_run_is_not_resumed_with_other_classes_in_the_places_of_its_own() -> N
             check_same_classes(card(0, 1, 2).table, card(*now).table, Path("run"))
 
 
+@pytest.mark.long
 def test_a_slim_file_translates_as_the_run_does_and_starts_a_new_training(tmp_path: Path) -> None:
     data = tiny.write_data(tmp_path / "data", num_frames=4)
     config = tiny.write_config(tmp_path, data)
@@ -179,6 +180,7 @@ def test_a_slim_file_translates_as_the_run_does_and_starts_a_new_training(tmp_pa
 
 
 @pytest.mark.parametrize("module", [vid2vid, pix2pixhd])
+@pytest.mark.long
 def test_a_model_of_other_classes_starts_each_class_from_the_most_alike(module: Any) -> None:
     tables = [LabelTable(names, tuple((index, 0, 0) for index in range(len(names))), None) for names in (OLD_CLASSES, NEW_CLASSES)]
     translators, cards = [], []
@@ -218,6 +220,7 @@ def test_two_classes_never_start_from_the_same_vector() -> None:
     assert (grass - tree).norm() > tree.norm() / 2
 
 
+@pytest.mark.long
 def test_averaged_weights_load_in_their_checkpoint_and_a_copy_says_what_it_lacks(tmp_path: Path) -> None:
     settings = tiny.write_config(tmp_path, tiny.write_data(tmp_path / "data"))
     train(settings, tmp_path / "run", steps=1, sets=["train.ema_decay=0.9"])

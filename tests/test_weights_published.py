@@ -107,6 +107,7 @@ def _told(file: Path) -> dict:
     return {"model": json.loads(metadata["model"]), "data": {"condition": json.loads(metadata["condition"])}}
 
 
+@pytest.mark.long
 def test_the_published_street_channels_mean_cityscapes_with_instances(parity_root: Path, tmp_path: Path) -> None:
     file = _import(tmp_path, _reading(parity_root, tmp_path, 36))
     told = _told(file)
@@ -118,6 +119,7 @@ def test_the_published_street_channels_mean_cityscapes_with_instances(parity_roo
 
 
 @pytest.mark.parametrize(("num_channels", "num_pictures", "edges"), [(6, 2, False), (3, 1, False), (1, 0, True)])
+@pytest.mark.mostly_long
 def test_other_channels_mean_images_and_edges(
     parity_root: Path, tmp_path: Path, num_channels: int, num_pictures: int, edges: bool
 ) -> None:
@@ -150,6 +152,7 @@ def test_batch_norms_without_a_batch_count_load(parity_root: Path, tmp_path: Pat
         ("code", r"more than tensors"),
     ],
 )
+@pytest.mark.mostly_long
 def test_keys_that_do_not_fit_are_refused_by_name(parity_root: Path, tmp_path: Path, fault: str, message: str) -> None:
     weights, _ = _parity(parity_root / "vid2vid_composite.npz")
     files = _save(tmp_path, G0=weights)

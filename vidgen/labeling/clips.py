@@ -310,7 +310,7 @@ def learn(
         tracked = TrackedObjects(sam, source, parts, found, table, background, complete)
         finds = None if search is None else track_named(tracked, search, queries, source, parts, table)
         head = teach.from_tracks(tracked, background, parts)
-        heads = [head] * len(parts)
+        heads: list[TrainedHead] = [head] * len(parts)
     else:
         head = teach(found, range(parts[-1].stop))
         by_part = {part: [item for item in found if item.index in part] for part in parts}

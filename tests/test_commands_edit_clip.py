@@ -47,12 +47,14 @@ def test_a_clip_needs_only_the_label_maps_beside_it():
     assert open_source("clip-edited.mkv").frame_rate == 50
 
 
+@pytest.mark.long
 def test_a_preview_is_the_frame_of_the_video():
     vidgen.edit("clip.mkv", "out/", move=["car:0,0@0f", "car:30,5@0.1s"], bend="car:30")
     edit = Edit([ObjectEdit((1,), keys={"move": [Key((0, 0)), Key((30, 5), 5)], "bend": [Key((30,))]})])
     assert np.array_equal(open_editor("clip.mkv", "clip.labels.mkv").frame(3, edit), read("out")[3])
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("times", ["0.04s-0.08s", "2f-4f"])
 def test_a_folder_of_masks_has_the_rate_of_its_clip(times):
     write("masks/", LABELS, kind="labels")
@@ -177,6 +179,7 @@ def test_a_blurred_background_has_no_halo_of_the_subject():
     assert abs(np.subtract(out[40:48, 41, 0], out[40:48, 41, 1], dtype=float).mean()) < 4
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", ["matte.mp4", "cutout.mov", "cutout.mkv", "cutout/"])
 def test_a_lossy_matte_and_a_cutout_serve_as_masks(name):
     vidgen.edit("clip.mkv", **{re.split("[./]", name)[0]: name})

@@ -94,6 +94,7 @@ def test_a_painted_frame_stays_as_it_was_painted(clip: Path, labeled: dict[str, 
     assert last.confidence.min() == 1
 
 
+@pytest.mark.long
 def test_what_a_fixed_camera_still_sees_keeps_its_paint(labeled: dict[str, Labeling], tmp_path: Path) -> None:
     (tmp_path / "park").mkdir()
     for number, walker in enumerate((30, 190, 260)):

@@ -159,6 +159,7 @@ def test_colors_go_by_their_everyday_names():
             with_names(table, text)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", ["mine.png", "mine.gif"])
 @pytest.mark.parametrize("palette", ["adaptive", "dithered", "web"])
 def test_a_painted_frame_may_be_exported_with_a_palette(tmp_path, name, palette):

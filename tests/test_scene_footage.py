@@ -45,6 +45,7 @@ def textured(footage, drawn, ids, last):
     return (last or Texturer.of(footage, drawn.shape[:2], plain(4))).step(drawn, ids)
 
 
+@pytest.mark.long
 def test_a_moved_object_takes_its_texture_along_and_leaves_none_behind(footage):
     result, _ = textured(footage, GRAY, labels(4, (48, 8)), None)
     own, left = picture(4)[40:72, 72:112], result[40:72, 72:112]
@@ -90,6 +91,7 @@ def test_on_a_street_the_last_frame_is_carried_beyond_the_clip(footage):
     assert cv2.absdiff(result, picture(9))[:, 40:200].mean() < 14  # gray is 28 away
 
 
+@pytest.mark.long
 def test_a_subject_that_has_all_the_borders_is_recognized_elsewhere():
     footage, last = Footage(pack((labels(time) // 2, picture(time), True) for time in range(5)), "the model"), None
     for time in range(5):
@@ -177,6 +179,7 @@ def test_footage_survives_resuming_and_slimming_and_can_be_left_out(tmp_path):
     assert np.array_equal(without_torch.keyframe(0), model.footage.keyframe(0))
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("threads", [1, 2])
 def test_a_stream_has_the_frames_of_a_session_however_many_threads_make_them(footage, monkeypatch, tmp_path, threads):
     model, maps = vidgen.load("street-world", device="cpu"), [labels(time).astype(np.uint8) for time in range(6, 12)]
@@ -191,6 +194,7 @@ def test_a_stream_has_the_frames_of_a_session_however_many_threads_make_them(foo
     assert cv2.absdiff(found[1], cv2.resize(picture(7), (128, 96))).mean() < 6
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("section", "key"), [("model.generator", "num_footage_frames"), ("data", "crop_on_classes")])
 def test_a_run_from_before_a_setting_resumes_by_a_configuration_that_now_has_it(tmp_path, section, key):
     config, stored = tiny.write_config(tmp_path, tiny.write_data(tmp_path / "data")), tmp_path / "run" / "config.yaml"

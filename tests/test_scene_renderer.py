@@ -41,6 +41,7 @@ def test_a_shadow_goes_whole_although_most_of_its_ground_is_never_lit():
     assert result[50:55, 36:60].mean() == pytest.approx(empty[0, 36:].mean(), rel=0.1)
 
 
+@pytest.mark.long
 def test_the_gap_between_passing_lane_markings_is_no_shadow():
     frames, labels, _ = clip(pan=0, speed=0)
     frames[1::2, 50:70, 28:33] = 250
@@ -74,6 +75,7 @@ def test_pixels_go_where_the_labels_go(street, change, value):
     assert ((frame[..., 0] > frame[..., 2] + 60) != mask).sum() < 0.1 * mask.sum() < (mask != renderer.scene.maps(5).labels).sum()
 
 
+@pytest.mark.long
 def test_the_cutout_over_the_plate_is_the_frame():
     frames, labels, _ = clip()
     renderer = Renderer(scene_of(labels, frames))
@@ -82,7 +84,8 @@ def test_the_cutout_over_the_plate_is_the_frame():
     assert error(joined[26:54, 31:59], frames[5, 26:54, 31:59]) < 2
 
 
-@pytest.mark.parametrize(("count", "pan"), [(12, 1), pytest.param(140, 0, marks=pytest.mark.long)])
+@pytest.mark.long
+@pytest.mark.parametrize(("count", "pan"), [(12, 1), (140, 0)])
 def test_what_no_frame_shows_is_invented_once_whatever_the_order_of_the_frames(count, pan):
     frames, labels, _ = clip(count, pan, speed=-pan)
     renderer, indices = Renderer(scene_of(labels, frames)), (0, 3, count - 1)
@@ -110,6 +113,7 @@ def test_nothing_is_taken_from_across_a_cut():
     assert np.array_equal(renderer.frame(3, REMOVE), frames[3])
 
 
+@pytest.mark.long
 def test_another_subject_that_passes_is_not_taken_for_background():
     frames, labels, empty = clip(16, 0, 4)
     for index in range(16):
@@ -167,6 +171,7 @@ def test_inpainting_continues_stripes():
     assert error(inpainted(image * ~hole[..., None], hole, ~hole)[hole], image[hole]) < 15
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("rows", "is_removed"), [(slice(36, 42), True), (slice(10, 44), False)], ids=["a tool", "a passer-by"])
 def test_what_hangs_on_an_object_goes_with_it_unless_it_is_large(rows, is_removed):
     frames, labels, empty = clip(12, pan=0, speed=6)
@@ -177,6 +182,7 @@ def test_what_hangs_on_an_object_goes_with_it_unless_it_is_large(rows, is_remove
     assert error(result[place], (empty if is_removed else frames)[5][place]) < 4
 
 
+@pytest.mark.long
 def test_the_shade_beside_an_object_that_slides_along_itself_goes_with_it():
     frames, labels, empty = clip(24, pan=0, speed=3)
     for index, frame in enumerate(frames):

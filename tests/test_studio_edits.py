@@ -179,7 +179,7 @@ def test_clicks_and_frames_that_do_not_exist_are_refused(client: Client) -> None
 
 @pytest.mark.long
 def test_a_project_of_an_earlier_release_is_repainted_by_its_model(tmp_path: Path) -> None:
-    folder = shutil.copytree(next((Path(__file__).parent / "data" / "stored").rglob("project.json")).parent, tmp_path / "drive")
+    folder = shutil.copytree(Path(__file__).parent / "data" / "stored" / "0.2" / "studio" / "drive", tmp_path / "drive")
     with serving(tmp_path) as address:
         client = Client(address)
         found = client.get("/drive").json

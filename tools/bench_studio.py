@@ -3,6 +3,7 @@
     python tools/bench_studio.py                 # one page, ten pages, fifty open pages of which ten draw
     python tools/bench_studio.py --model RUN
     python tools/bench_studio.py --project ~/vidgen-studio/highway   # instead: clicks and previews of a tracked clip
+    python tools/bench_studio.py --street        # instead: the first frames of the street example
 
 Every page sends a stroke, waits for the image of its newest map, and pauses briefly, like a person who draws.
 """
@@ -22,6 +23,7 @@ import urllib.request
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
+from typing import Any
 
 import numpy as np
 from websockets.sync.client import ClientConnection, connect
@@ -113,12 +115,39 @@ def measure_project(folder: Path) -> None:
             ("outline of a click", "outlines/1", {"points": [[50, 50, True]]}),
             ("first preview of a move", "previews/0", moved(-40)),
             ("next preview of a move", "previews/0", moved(-80)),
-            ("first preview of the frame as a photo", "loop/preview", {}),
-            ("next preview of the photo", "loop/preview", {}),
+            ("first preview of the frame as a photo", "loop/draft", {}),
+            ("next preview of the photo", "loop/draft", {}),
         ):
             started, address = time.process_time(), f"{server.address}api/projects/{folder.name}/{route}"
             urllib.request.urlopen(urllib.request.Request(address, json.dumps(body).encode(), headers)).close()
             print(f"{time.process_time() - started:6.2f}  {title}")
+
+
+def measure_street() -> None:
+    """Print the CPU seconds from the click on the street example to its first frames."""
+    from vidgen.pages.server import Server
+    from vidgen.studio.app import create_app
+
+    with tempfile.TemporaryDirectory() as folder, Server(create_app(Path(folder)), "127.0.0.1", 0) as server:
+
+        def ask(route: str, body: bytes | None = None) -> Any:
+            headers = {"Origin": server.address, "Content-Type": "application/json"}
+            with urllib.request.urlopen(urllib.request.Request(f"{server.address}api/{route}", body, headers)) as answer:
+                return json.load(answer)
+
+        started = time.process_time()
+        project = f"projects/{ask('examples/street', b'')['id']}"
+        job = ask(f"{project}/street", b"{}")
+        for title, num_frames in (("first frame of the street", 1), ("its first ten frames", 10)):
+            while job["state"] == "running" and (job["draft"] or {}).get("ready", 0) < num_frames:
+                time.sleep(0.4)
+                job = ask(f"{project}/job")
+            if job["error"]:
+                raise SystemExit(job["error"])
+            print(f"{time.process_time() - started:6.2f}  {title}")
+        ask(f"{project}/stop", b"")
+        while ask(f"{project}/job")["state"] == "running":
+            time.sleep(0.4)
 
 
 def main(arguments: Sequence[str] | None = None) -> None:
@@ -129,7 +158,11 @@ def main(arguments: Sequence[str] | None = None) -> None:
     parser.add_argument("--seconds", type=float, default=15, help="for each scene")
     parser.add_argument("--rest", type=float, default=0.15, help="mean seconds between an image and the next stroke")
     parser.add_argument("--project", type=Path, help="measure clicks and previews in this project instead")
+    parser.add_argument("--street", action="store_true", help="measure the street example instead")
     options = parser.parse_args(arguments)
+    if options.street:
+        measure_street()
+        return
     if options.project:
         measure_project(options.project)
         return

@@ -1,4 +1,4 @@
-"""`vidgen studio`: a browser page to edit the objects of a clip and to animate photos."""
+"""`vidgen studio`: a browser page for streets, photos, steadiness and the objects of a clip."""
 
 from __future__ import annotations
 
@@ -22,16 +22,16 @@ log = logging.getLogger(__name__)
 
 
 class Studio(Task):
-    """Edit clips and animate photos in the browser.
+    """Make streets, animate photos, check and edit clips in the browser.
 
-    Click an object, track it, and move or remove it. Without CLIP, the page shows existing projects. Give a trained model
+    Drop a photo, a clip, a drive or label maps on the page, or try its examples. CLIP opens as a new project. Give a trained model
     instead of CLIP to draw with it. All data stay on this machine.
     """
 
     examples = "vidgen studio\nvidgen studio drive.mp4"
 
     clip: Annotated[Path | None, Argument("[CLIP|MODEL]")] = None
-    """A clip or a photo for a new project, or a trained model."""
+    """A clip, a photo or label maps for a new project, or a trained model."""
     folder: Annotated[Path, Option("PATH")] = Path("~/vidgen-studio")
     """Folder of the projects."""
     port: Annotated[int, pydantic.Field(ge=0, le=65535)] = 8322
@@ -42,14 +42,22 @@ class Studio(Task):
     """Do not open the page in the browser."""
     time_limit: Duration | None = None
     """Stop after this time, such as 90s, 5m."""
+    render: Annotated[Path | None, Option("PATH")] = None
+    """Do not open the page: write the edited video of the project whose folder is CLIP."""
     threads: Threads = None
 
     def check(self) -> None:
         """Check that the clip is valid."""
+        if self.render is not None:
+            if self.clip is None or not (self.clip / "project.json").is_file():
+                raise InputError("`render`: needs the folder of a project in place of CLIP, such as ~/vidgen-studio/drive")
+            return
         if self.clip is None or self._is_model or self.clip.suffix.lower() == ".zip":
             return
-        if kind_of(self.clip) not in ("a video", "an image"):
-            raise InputError(f"{self.clip}: is {kind_of(self.clip)}; expected a video, an image or a trained model")
+        if kind_of(self.clip) not in ("a video", "an image", "a folder of images"):
+            raise InputError(
+                f"{self.clip}: is {kind_of(self.clip)}; expected a video, an image, a folder of images or a trained model"
+            )
 
     @property
     def _is_model(self) -> bool:
@@ -57,11 +65,17 @@ class Studio(Task):
 
     def run(self, claim: durable.Claim) -> dict[str, Any]:
         """Serve until Ctrl-C."""
+        if self.render is not None and self.clip is not None:
+            from vidgen.studio.production import render_project
+
+            render_project(self.clip, self.render, threads=self.threads)
+            return {"output": str(self.render)}
         from vidgen.commands.animate import Animate
         from vidgen.commands.images import EditImage, Harmonize, Paint, Sample, SuperResolve
         from vidgen.commands.keyframes import Keyframes
         from vidgen.pages.server import Server
         from vidgen.studio.app import create_app
+        from vidgen.studio.intake import add_path
 
         token = "" if is_local(self.host) else secrets.token_urlsafe(16)
         folder = Path(os.path.expanduser(self.folder))
@@ -71,7 +85,7 @@ class Studio(Task):
         with Server(app, self.host, self.port) as server:
             address = server.address + (f"?token={token}" if token else "")
             if self.clip is not None:
-                address += "#:draw" if model else f"#{app.state.studio.projects.add(self.clip).id}"
+                address += "#:draw" if model else f"#{add_path(app.state.studio.projects, self.clip).id}"
             log.info("the studio is at %s (press Ctrl-C to stop)", address)
             if not self.no_browser:
                 webbrowser.open(address)

@@ -1,1 +1,1 @@
-"""The studio: a browser page to paint, label, learn and re-render a clip."""
+"""The studio: a browser page that makes streets, animates photos, and checks and edits clips."""

@@ -19,8 +19,9 @@ from pydantic import BaseModel, ConfigDict, Field
 
 from vidgen.errors import InputError, OutputError, VidgenError
 from vidgen.pages.guard import Guard
-from vidgen.studio import animating, editing, images, painting, production, rendering
+from vidgen.studio import animating, checking, editing, images, intake, painting, production, reels, rendering, streets
 from vidgen.studio.edits import Arrows, Edits
+from vidgen.studio.loops import Loop
 from vidgen.studio.projects import MAX_CLASSES, PaintClass, canvas_size, check_clip_name, describe_failure, version_of
 from vidgen.studio.state import INCLUDED, Studio
 from vidgen.studio.uploads import received
@@ -86,8 +87,13 @@ def create_app(
         """Of what a slow request is doing, such as a download or a clean plate."""
         return studio.foreground.progress
 
+    @app.delete("/api/progress")
+    def stop_request() -> dict[str, Any]:
+        studio.foreground.stop()
+        return {}
+
     _add_projects(app, studio)
-    for part in (painting, editing, animating, production, rendering, images):
+    for part in (intake, reels, painting, editing, animating, streets, checking, production, rendering, images):
         part.add_routes(app, studio)
     for suffix, kind in {".js": "text/javascript", ".css": "text/css", ".html": "text/html"}.items():
         mimetypes.add_type(kind, suffix)  # the Windows registry often says text/plain, which browsers refuse
@@ -101,7 +107,10 @@ def _add_projects(app: FastAPI, studio: Studio) -> None:
         found = []
         for project in studio.projects:
             try:
-                found.append({"id": project.id, "name": project.details().name})
+                job = studio.jobs.get(project.id)
+                is_busy = job is not None and job.state == "running"
+                version = version_of(project.clip or project.folder)
+                found.append({"id": project.id, "name": project.details().name, "busy": is_busy, "version": version})
             except InputError as error:
                 found.append({"id": project.id, "name": project.id, "error": str(error)})
         return found
@@ -120,7 +129,7 @@ def _add_projects(app: FastAPI, studio: Studio) -> None:
         details = project.details()
         described: dict[str, Any] = {"id": project.id, **details.model_dump(exclude={"format", "trained", "saved"})}
         if project.clip is not None:
-            clip = studio.clip(project.clip)
+            clip = studio.clip_of(project)
             height, width = canvas_size(clip.size)
             described |= {"width": width, "height": height, "frames": clip.num_frames, "rate": clip.rate}
             described["pixel"] = width / clip.size[1]
@@ -131,14 +140,22 @@ def _add_projects(app: FastAPI, studio: Studio) -> None:
             "layers": sorted(project.painted("layers")),
             "edits": edits["objects"],
             "matte": edits["matte"],
+            "background": edits["background"],
+            "loop": Loop.read(project.loop).model_dump(),
+            "reels": reels.describe_reels(project),
             "arrows": Arrows.read(project.arrows).arrows,
-            "versions": {"edits": version_of(project.edits), "arrows": version_of(project.arrows)},
+            "versions": {path.stem: version_of(path) for path in (project.edits, project.arrows, project.loop)},
             "spread": project.labels.is_file(),
             "learned": bool(project.manifests),
             "films": [path.name for path in project.videos()],
             "outdated": details.saved is not None and details.saved != project.content(),
             "job": work,
         }
+
+    @app.get("/api/projects/{name}/job")
+    def describe_job(name: str) -> dict[str, Any] | None:
+        job = studio.jobs.get(studio.projects.get(name).id)
+        return None if job is None else job.describe()
 
     @app.put("/api/projects/{name}/classes")
     def set_classes(name: str, body: ClassesBody) -> dict[str, Any]:

@@ -18,6 +18,7 @@ from vidgen.media.images import encode_png
 from vidgen.scene.edits import ObjectEdit
 from vidgen.scene.store import Scene
 from vidgen.studio.edits import Arrows, Document, Edits, MovedObject, layer_frame, read_layer
+from vidgen.studio.loops import Loop
 from vidgen.studio.projects import UNKNOWN, canvas_size, reduced, version_of
 from vidgen.studio.state import Studio
 
@@ -32,9 +33,8 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
     def preview(name: str, index: int, body: Edits) -> Response:
         """A frame of the video that the edits of the request would give, at the size of the canvas."""
         project = studio.projects.get(name)
-        edit = body.to_edit(project)
-        with studio.editor(project, index, "repaint" if edit.repaint else "frames") as editor:
-            pixels = editor.frame(index, edit)
+        with studio.editor(project, index, "repaint" if body.to_edit(project).repaint else "frames") as editor:
+            pixels = editor.frame(index, body.for_frames(project, editor))
         return Response(encode_png(reduced(pixels), fast=True), media_type="image/png")
 
     @app.post("/api/projects/{name}/moments/{index}")
@@ -74,7 +74,7 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
             if version == version_of(path):
                 durable.write_json(path, body.model_dump())
             elif body.model_dump() != body.read(path).model_dump():
-                raise InputError(f"the {path.stem} were changed in another tab; reload the page to see the changes")
+                raise InputError(f"{path.name} was changed in another tab; reload the page to see the changes")
             return {"version": version_of(path)}
 
     @app.put("/api/projects/{name}/edits")
@@ -84,6 +84,10 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
     @app.put("/api/projects/{name}/arrows")
     def save_arrows(name: str, body: Arrows, version: str) -> dict[str, str]:
         return save(studio.projects.get(name).arrows, body, version)
+
+    @app.put("/api/projects/{name}/loop")
+    def save_loop(name: str, body: Loop, version: str) -> dict[str, str]:
+        return save(studio.projects.get(name).loop, body, version)
 
 
 def _state(scene: Scene, item: ObjectEdit, index: int) -> dict[str, Any]:

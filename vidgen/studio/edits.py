@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import Self, get_args
@@ -9,12 +11,15 @@ from typing import Self, get_args
 import numpy as np
 from pydantic import BaseModel, ConfigDict, Field, ValidationError, model_validator
 
+from vidgen.editing.backdrops import BLUR, open_backdrop
+from vidgen.editing.clips import Editor
 from vidgen.errors import InputError
-from vidgen.scene.edits import MAX_BEND, Change, Edit, Key, ObjectEdit
+from vidgen.scene.edits import MAX_BEND, Backdrop, Change, Edit, Key, ObjectEdit, Obscuring, ObscuringStyle, Selection
 from vidgen.studio.projects import MAX_CLASSES, UNKNOWN, Project, read_map
 
 MAX_OBJECTS = 50
 _MAX_KEYS = 1000
+_COLOR = re.compile(r"#[0-9a-f]{6}")
 
 
 class Document(BaseModel):
@@ -55,6 +60,7 @@ class MovedObject(Document):
     """Whether the original stays too."""
     gone: list[tuple[int, int]] = Field(default_factory=list, max_length=_MAX_KEYS)
     """Ranges of frames, ends excluded, in which it is absent."""
+    effect: ObscuringStyle | None = None
 
     @model_validator(mode="after")
     def _is_complete(self) -> Self:
@@ -70,10 +76,20 @@ class MovedObject(Document):
             raise ValueError(f"bend an object by at most {MAX_BEND} degrees")
         return self
 
+    @property
+    def changes(self) -> list[Change]:
+        """Those that have keys."""
+        return [name for name in get_args(Change) if getattr(self, name)]
+
+    @property
+    def option_rank(self) -> int | None:
+        """The place of its first option in the order in which `vidgen edit` reads them; None if it stays where it was filmed."""
+        uses = [self.copied, self.gone, *(getattr(self, name) for name in get_args(Change))]
+        return next((rank for rank, use in enumerate(uses) if use), None)
+
     def to_edit(self) -> ObjectEdit:
         """The same for the renderer."""
-        changes = [name for name in get_args(Change) if getattr(self, name)]
-        keys = {name: [Key(key.values, key.frame, key.hold) for key in getattr(self, name)] for name in changes}
+        keys = {name: [Key(key.values, key.frame, key.hold) for key in getattr(self, name)] for name in self.changes}
         return ObjectEdit(tuple(self.classes), tuple(self.instances), keys, self.copied, self.gone)
 
 
@@ -90,6 +106,31 @@ class Edits(Document):
 
     objects: list[MovedObject] = Field(default_factory=list, max_length=MAX_OBJECTS)
     matte: Matte = Matte()
+    background: str | None = Field(default=None, max_length=200)
+    """What replaces all but the subjects: `blur`, a color such as `#00b140`, or the id of a file of the project."""
+
+    def backdrop(self, project: Project) -> str | Path | None:
+        """The background as `vidgen edit` takes it."""
+        if self.background is None or self.background == BLUR or _COLOR.fullmatch(self.background):
+            return self.background
+        return project.file(self.background)
+
+    def for_frames(self, project: Project, editor: Editor) -> Edit:
+        """The edit that `vidgen edit` would render: with effects, and with the objects in its order."""
+        placed = sorted((item for item in self.objects if item.option_rank is not None), key=lambda item: item.option_rank or 0)
+        obscured = [
+            Obscuring(Selection.union([item.to_edit()]), style)
+            for style in get_args(ObscuringStyle)
+            for item in self.objects
+            if item.effect == style
+        ]
+        edit = replace(self.to_edit(project), objects=[item.to_edit() for item in placed], obscured=obscured)
+        if (background := self.backdrop(project)) is None:
+            return edit
+        if not (subjects := editor.scene.layout.subjects):
+            raise InputError("no tracked object stands before the background")
+        kept = Selection.union([*edit.objects, Selection(tuple(subjects))])
+        return replace(edit, backdrop=Backdrop(kept, open_backdrop(str(background), editor.timing)))
 
     def to_edit(self, project: Project, *, layers: bool = True) -> Edit:
         """The same for the renderer, with the project's painted layers if it has a model to draw them."""

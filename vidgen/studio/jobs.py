@@ -38,10 +38,11 @@ class Job:
     """Work in the background, and the display of its progress.
 
     Attributes:
-        kind: its name on the page: spread, learn, film or that of another command.
+        kind: its name on the page: spread, learn, film, street, check, deflicker or that of another command.
         progress: of its current task: `what`, `done`, `total`, `seconds_left`.
         result: the command's JSON output.
         error: why it failed, in one line.
+        draft: describes what the page can show of the result so far.
     """
 
     kind: str
@@ -53,6 +54,7 @@ class Job:
     error: str | None = None
     is_stopping: bool = False
     lines: deque[str] = field(default_factory=lambda: deque(maxlen=_NUM_LINES))
+    draft: Callable[[], dict[str, Any]] | None = None
 
     def describe(self) -> dict[str, Any]:
         """The job as JSON for the page."""
@@ -64,6 +66,7 @@ class Job:
             "result": self.result,
             "error": self.error,
             "lines": list(self.lines),
+            "draft": None if (draft := self.draft) is None else draft(),
         }
 
     @contextmanager
@@ -170,3 +173,5 @@ class Jobs:
             if not isinstance(error, VidgenError | OSError):
                 log.exception("the job %s failed", job.kind)
             job.error, job.state = describe_failure(error, self._folder), "failed"
+        finally:
+            job.draft = None

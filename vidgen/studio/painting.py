@@ -12,19 +12,16 @@ from fastapi import FastAPI, Request
 from fastapi.responses import Response
 from pydantic import Field
 
-from vidgen import progress
 from vidgen.errors import InputError
 from vidgen.imaging import conditions
 from vidgen.labeling.outlines import Outliner
 from vidgen.labeling.prompts import Prompt
-from vidgen.media.images import encode_jpeg
 from vidgen.studio.edits import Document
 from vidgen.studio.projects import UNKNOWN, MapKind, canvas_size, is_saved, read_map, reduced, save_painted
+from vidgen.studio.reels import frame_response
 from vidgen.studio.state import Studio
 from vidgen.studio.uploads import received
 
-_THUMBNAIL_HEIGHT = 72
-_JPEG_QUALITY = 90
 _UNSURE = 128
 """Confidence of 0..255 below which a pixel's class counts as a guess."""
 
@@ -50,7 +47,7 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
         places = [point[:2] for point in body.points] + ([body.box[:2], body.box[2:]] if body.box else [])
         if not all(0 <= x < width and 0 <= y < height for x, y in places):
             raise InputError(f"the click is outside the frame of {width}x{height}")
-        with outlining, progress.shown_on(studio.foreground):
+        with outlining, studio.waiting():
             embedded = embedding(clip, index)
             mask = outliner().outline(embedded, Prompt(points=body.points, box=body.box)).tobytes() if places else b""
         note = (
@@ -60,11 +57,7 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
 
     @app.get("/api/projects/{name}/frames/{index}")
     def frame(name: str, index: int, small: bool = False) -> Response:
-        clip = studio.clip_of(studio.projects.get(name))
-        height, width = canvas_size(clip.size)
-        size = (_THUMBNAIL_HEIGHT, max(1, round(width * _THUMBNAIL_HEIGHT / height))) if small else (height, width)
-        content = encode_jpeg(conditions.resize_image(clip.frame(index), size), _JPEG_QUALITY)
-        return Response(content, media_type="image/jpeg", headers={"Cache-Control": "max-age=86400"})
+        return frame_response(studio.clip_of(studio.projects.get(name)), index, small=small)
 
     @app.get("/api/projects/{name}/maps/{index}")
     @app.get("/api/projects/{name}/motion/{index}")

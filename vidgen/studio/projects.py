@@ -14,7 +14,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
-from typing import Literal
+from typing import Annotated, Literal
 
 import numpy as np
 from pydantic import BaseModel, ConfigDict, Field, ValidationError
@@ -26,7 +26,9 @@ from vidgen.imaging import conditions
 from vidgen.media import images, video
 from vidgen.media.frames import Frame, FrameSource, open_source
 from vidgen.media.labels import LabelTable
+from vidgen.media.places import table_path
 from vidgen.studio import archives
+from vidgen.studio.recognition import ColoredMaps, recognize_maps
 from vidgen.system import platforms
 
 FORMAT = 1
@@ -43,6 +45,9 @@ _NEAR, _NUM_RECENT = 16, 6
 _FILE = "project.json"
 _UPDATING = threading.Lock()
 _ID = re.compile(r"[a-z0-9][a-z0-9-]{0,63}")
+_SAVED = re.compile(r"\d+\.(mp4|mov|mkv)")
+_FILE_ID = re.compile(r"\d+/\w[\w +-]*(\.\w+)?")
+_FileName = Annotated[str, Field(pattern=r"^[^/\\:.][^/\\:]*$")]
 
 
 MapKind = Literal["painted", "layers", "motion"]
@@ -87,6 +92,20 @@ class Details(BaseModel):
     """Frames whose labels should be checked."""
     saved: str | None = None
     """`Project.content` at the start of the latest video."""
+    videos: list[_FileName] = Field(default_factory=list)
+    """Files in `videos/`, if several were dropped in place of one clip."""
+    has_maps: bool = False
+    """Whether the clip holds label maps instead of footage."""
+    label_encoding: str | None = None
+    """Their table, if the user chose one."""
+    is_drive: bool | None = None
+    """None until it has been looked at."""
+    note: str | None = None
+    """A doubt about what the clip holds."""
+    found: dict[int, str] = Field(default_factory=dict)
+    """The words by which classes are searched."""
+    overlooked: dict[str, list[tuple[int, int]]] = Field(default_factory=dict)
+    """By such words, the first and last frame of each run that shows a person or a vehicle without the face or plate."""
 
 
 @dataclass(frozen=True)
@@ -129,8 +148,49 @@ class Project:
 
     @property
     def clip(self) -> Path | None:
-        name = self.details().clip
-        return None if name is None else self.folder / name
+        """The clip, or the first of several videos."""
+        details = self.details()
+        if details.clip is None:
+            return self.folder / "videos" / details.videos[0] if details.videos else None
+        return self.folder / details.clip
+
+    @property
+    def clip_kind(self) -> str:
+        """How `Clip` shows it."""
+        details = self.details()
+        return f"maps:{details.label_encoding or ''}" if details.has_maps else "pictures"
+
+    def adopt(self, name: str, table: Path | None = None) -> None:
+        """Make a file or a folder in the project its clip, and recognize what it holds.
+
+        Args:
+            table: a label table that came with it.
+
+        Raises:
+            InputError: it cannot be read.
+        """
+        path = self.folder / name
+        if table is not None:
+            copy_file(table, table_path(path))
+        verdict = recognize_maps(path)
+        note = verdict.note and verdict.note.replace(f"{self.folder}{os.sep}", "")
+        self.update(clip=name, has_maps=verdict.has_maps, note=note)
+        Clip(path, kind=self.clip_kind).frame(0)
+
+    @property
+    def files(self) -> Path:
+        """Looks and backgrounds, each in a numbered folder."""
+        return self.folder / "files"
+
+    def file(self, name: str) -> Path:
+        """The look or background with an id.
+
+        Raises:
+            InputError: there is none.
+        """
+        if _FILE_ID.fullmatch(name) and (self.files / name).exists():
+            return self.files / name
+        raise InputError(f"{name[:80]}: no such file in this project")
 
     @property
     def labels(self) -> Path:
@@ -183,23 +243,43 @@ class Project:
     def arrows(self) -> Path:
         return self.folder / "arrows.json"
 
+    @property
+    def loop(self) -> Path:
+        return self.folder / "loop.json"
+
+    @property
+    def regions(self) -> Path:
+        """What moves in the photo, as `vidgen animate --save-mask` writes it; without this file, that is looked for."""
+        return self.folder / "regions.png"
+
     def videos(self) -> list[Path]:
         """Saved videos, the latest last."""
         return sorted(self.films.glob("[!.]*.mp4"), key=lambda path: (len(path.name), path.name))
 
+    def saved_files(self) -> list[Path]:
+        """Saved videos of any format, the latest last."""
+        return sorted((path for path in self.films.glob("*.*") if _SAVED.fullmatch(path.name)), key=lambda path: int(path.stem))
+
     @contextmanager
-    def new_video(self) -> Iterator[Path]:
-        """The path of the next video; once that is written, the project records what it shows."""
+    def new_video(self, suffix: str = ".mp4", *, shows_edits: bool = True) -> Iterator[Path]:
+        """The path of the next video; once one that shows the edits is written, the project records what it shows."""
         self.films.mkdir(exist_ok=True)
-        content, last = self.content(), max((int(path.stem) for path in self.videos() if path.stem.isdecimal()), default=0)
-        yield self.films / f"{last + 1:03d}.mp4"
-        self.update(saved=content)
+        content, last = self.content(), max((int(path.stem) for path in self.saved_files()), default=0)
+        path = self.films / f"{last + 1:03d}{suffix}"
+        for leftover in self.films.glob(f"{path.stem}.*"):  # of an attempt that failed
+            leftover.unlink()
+        yield path
+        if shows_edits:
+            self.update(saved=content)
 
     def content(self) -> str:
         """A fingerprint of all that a saved video depends on."""
         painted = *self.painted("layers").values(), *self.painted("motion").values()
-        files = [path for path in (self.labels, self.edits, self.arrows, *painted, *self.manifests) if path.is_file()]
-        return hashlib.sha256(" ".join(path.name + fingerprint(path).sha256 for path in files).encode()).hexdigest()
+        return _fingerprint_of(self.labels, self.edits, self.arrows, *painted, *self.manifests, self.loop)
+
+    def tracks(self) -> str:
+        """A fingerprint of the label maps of the whole clip."""
+        return _fingerprint_of(self.labels)
 
     def painted(self, kind: MapKind = "painted") -> dict[int, Path]:
         """Painted frames, or layers, by their index."""
@@ -220,13 +300,26 @@ class Project:
         return LabelTable(names, tuple(one.color for one in classes), tuple(range(len(classes))), (UNKNOWN,))
 
 
+def _fingerprint_of(*paths: Path) -> str:
+    files = [path for path in paths if path.is_file()]
+    return hashlib.sha256(" ".join(path.name + fingerprint(path).sha256 for path in files).encode()).hexdigest()
+
+
 class Clip:
-    """Random access to the frames of a clip, quick for neighboring frames; thread-safe."""
+    """Random access to the frames of a clip, quick for neighboring frames; thread-safe.
+
+    Args:
+        kind: `pictures`; `labels` for ids; `maps`, or `maps:TABLE`, for the label maps of a street in color.
+    """
 
     def __init__(self, path: Path, *, kind: str = "pictures") -> None:
         self.path = path
         self._lock = threading.Lock()
-        self._source: FrameSource = open_source(path, kind="labels" if kind == "labels" else "pictures")
+        self._source: FrameSource
+        if kind.startswith("maps"):
+            self._source = ColoredMaps(path, kind.partition(":")[2] or None)
+        else:
+            self._source = open_source(path, kind="labels" if kind == "labels" else "pictures")
         self._recent: OrderedDict[int, np.ndarray] = OrderedDict()
         self._ahead: Iterator[Frame] = iter(())
         self._next = -_NEAR  # nothing is near
@@ -245,6 +338,10 @@ class Clip:
     @property
     def rate(self) -> float:
         return float(self._source.frame_rate)
+
+    @property
+    def has_sound(self) -> bool:
+        return self._source.audio is not None
 
     def check(self, index: int) -> None:
         """Raise `InputError` unless there is such a frame."""
@@ -322,11 +419,22 @@ class Projects:
             return project
         raise InputError(f"{name}: too many projects of this name")
 
-    def add(self, clip: Path, file: str | None = None) -> Project:
+    @contextmanager
+    def creating(self, name: str) -> Iterator[Project]:
+        """A new project, of which nothing stays if the context fails."""
+        project = self.create(name)
+        try:
+            yield project
+        except BaseException:
+            shutil.rmtree(project.folder, ignore_errors=True)
+            raise
+
+    def add(self, clip: Path, file: str | None = None, table: Path | None = None) -> Project:
         """Create a project with a copy of a clip, or from an exported project; an unreadable file leaves nothing behind.
 
         Args:
             file: name of the clip, if it differs from the path.
+            table: the label table of label maps.
 
         Raises:
             InputError: it is not a clip, by name or by content.
@@ -334,24 +442,28 @@ class Projects:
         """
         name = Path((file or clip.name).replace("\\", "/")).name[:200]
         check_clip_name(name)
-        project = self.create(Path(name).stem)
-        try:
-            if Path(name).suffix.lower() == archives.SUFFIX:
+        with self.creating(Path(name).stem) as project:
+            suffix = Path(name).suffix.lower()
+            if suffix == archives.SUFFIX:
                 archives.unpack(clip, project.folder)
                 if project.clip is not None:
-                    Clip(project.clip).frame(0)
-                return project
-            target = project.folder / f"clip{Path(name).suffix.lower()}"
-            try:
-                shutil.copyfile(clip, target)
-            except OSError as error:
-                raise durable.describe_write_failure(error, target) from error
-            Clip(target).frame(0)
-            project.update(clip=target.name)
-        except BaseException:
-            shutil.rmtree(project.folder, ignore_errors=True)
-            raise
+                    Clip(project.clip, kind=project.clip_kind).frame(0)
+            else:
+                copy_file(clip, project.folder / f"clip{suffix}")
+                project.adopt(f"clip{suffix}", table)
         return project
+
+
+def copy_file(source: Path, target: Path) -> None:
+    """Copy a file into a project.
+
+    Raises:
+        OutputError: it cannot be written.
+    """
+    try:
+        shutil.copyfile(source, target)
+    except OSError as error:
+        raise durable.describe_write_failure(error, target) from error
 
 
 def check_clip_name(name: str) -> None:

@@ -19,8 +19,11 @@ from pydantic import ValidationError
 
 from vidgen.durable.places import fingerprint
 from vidgen.errors import VidgenError
-from vidgen.media import images
+from vidgen.inference.model import STREET
+from vidgen.media import images, labels
 from vidgen.media.cameras import decode_picture
+from vidgen.media.frames import open_source
+from vidgen.media.label_recognition import LabelReader
 from vidgen.studio.drawing import DrawOptions, Renderer
 from vidgen.studio.projects import UNKNOWN, describe_failure, reduced
 from vidgen.studio.state import INCLUDED, Studio
@@ -46,7 +49,11 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
     @functools.cache
     def first_map(project: str) -> np.ndarray:
         """An example for the included models; for others, an empty map of the first class, or empty paper."""
-        example = _EXAMPLES.get(project[1:] or str(studio.model))
+        name = project[1:] or str(studio.model)
+        if name == STREET:
+            maps = open_source(Path(str(resources.files("vidgen.data") / "examples" / "street.mkv")), kind="labels")
+            return LabelReader(find(project).table, labels.named("street")).read(maps.read(0, 1)[0]).astype(np.uint8)
+        example = _EXAMPLES.get(name)
         if example is not None:
             return images.read_labels(Path(str(resources.files("vidgen.studio") / example)))
         return np.zeros(find(project).model.trained_size, np.uint8)
@@ -57,12 +64,13 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
         renderer = find(project)
         table, draws = renderer.table, renderer.model.table is None
         height, width = first_map(project).shape
+        included = [name for name in sorted({STREET, *_EXAMPLES}) if Path(name) != studio.model]
         return {
             "classes": [{"name": name, "color": color} for name, color in zip(table.names, table.colors, strict=True)],
             "width": width,
             "height": height,
             "brush": {"id": int(draws), "size": 3 if draws else 16},
-            "models": {"": studio.model.stem, **{f":{name}": name for name in sorted(_EXAMPLES) if Path(name) != studio.model}},
+            "models": {"": studio.model.stem, **{f":{name}": name for name in included}},
         }
 
     @app.get("/api/first/map")

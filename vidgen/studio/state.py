@@ -13,8 +13,9 @@ from vidgen import progress
 from vidgen.editing.clips import Editor, open_editor
 from vidgen.errors import InputError
 from vidgen.inference.model import Model
+from vidgen.studio.drafts import Drafts
 from vidgen.studio.drawing import Renderer
-from vidgen.studio.jobs import Job, Jobs
+from vidgen.studio.jobs import Job, Jobs, Stopped
 from vidgen.studio.projects import Clip, Project, Projects, version_of
 from vidgen.tasks import Task
 from vidgen.weights.checkpoints import shipped
@@ -22,7 +23,7 @@ from vidgen.weights.checkpoints import shipped
 INCLUDED = "street-world"
 """The included model of the start page."""
 
-_MAX_CLIPS, _MAX_RENDERERS, _MAX_EDITORS = 8, 5, 3
+_MAX_CLIPS, _MAX_RENDERERS, _MAX_EDITORS = 12, 5, 3
 
 
 class Studio:
@@ -43,18 +44,19 @@ class Studio:
         self.jobs = Jobs(self.projects.folder)
         self.foreground = Job("request")  # shows the progress of slow requests
         self.saving = threading.Lock()
-        self._threads = threads
-        self._clips = lru_cache(_MAX_CLIPS)(lambda path, kind, version: Clip(path, kind=kind))
+        self.drafts = Drafts()
+        self.threads = threads
+        self._clips = lru_cache(_MAX_CLIPS)(lambda path, kind, version, reader: Clip(path, kind=kind))
         self.editors = lru_cache(_MAX_EDITORS)(
             lambda project, use, version: (threading.Lock(), self.open_editor(project, with_model=use == "repaint"))
         )
         self._renderers: dict[str, tuple[int, Renderer]] = {}
         self._lock, self._loading = threading.Lock(), threading.Lock()
 
-    def clip(self, path: Path, kind: str = "pictures") -> Clip:
-        """An open clip; reopened when its file changes."""
+    def clip(self, path: Path, kind: str = "pictures", reader: str = "player") -> Clip:
+        """An open clip; reopened when its file changes. Each reader has its own, so that none has to seek because of another."""
         with self._lock:
-            return self._clips(path, kind, version_of(path))
+            return self._clips(path, kind, version_of(path), reader)
 
     def clip_of(self, project: Project) -> Clip:
         """The project's clip.
@@ -64,25 +66,41 @@ class Studio:
         """
         if project.clip is None:
             raise InputError(f"{project.id}: has no clip yet")
-        return self.clip(project.clip)
+        return self.clip(project.clip, project.clip_kind)
+
+    @contextmanager
+    def waiting(self) -> Iterator[None]:
+        """Show the progress of a request that the user waits for, and end it if the user stops it."""
+        self.foreground.is_stopping = False
+        try:
+            with progress.shown_on(self.foreground):
+                yield
+        except Stopped:
+            raise InputError("Stopped.") from None
 
     def open_editor(self, project: Project, *, with_model: bool, with_clip: bool = True) -> Editor:
         """The renderer of `vidgen edit` for a project; raises `InputError` if it has no label maps."""
         if not project.labels.is_file():
             raise InputError("select an object and track it first")
         instances = project.instances if project.instances.is_file() else None
-        model = Model.load(project.run, threads=self._threads) if with_model else None
+        model = Model.load(project.run, threads=self.threads) if with_model else None
         return open_editor(
             project.clip if with_clip else None, project.labels, instances=instances, table=project.table(), model=model
         )
 
     @contextmanager
     def editor(self, project: Project, index: int, use: Literal["maps", "frames", "repaint"]) -> Iterator[Editor]:
-        """Borrow a cached editor for a frame. Each use has its own, so that a click does not wait for a clean plate."""
+        """Borrow a cached editor for a frame that the user waits for."""
         self.clip_of(project).check(index)
+        with self.borrowed_editor(project, use) as editor, self.waiting():
+            yield editor
+
+    @contextmanager
+    def borrowed_editor(self, project: Project, use: Literal["maps", "frames", "repaint"]) -> Iterator[Editor]:
+        """A cached editor. Each use has its own, so that a click does not wait for a clean plate."""
         files = project.labels, project.instances, *(project.manifests if use == "repaint" else ())
         lock, editor = self.editors(project, use, (*map(version_of, files), project.table().names))
-        with lock, progress.shown_on(self.foreground):
+        with lock:
             yield editor
 
     def renderer(self, project: Project | str | None) -> Renderer:
@@ -102,7 +120,7 @@ class Studio:
             found = self._renderers.get(key)
             if found is not None and found[0] == version:
                 return found[1]
-            renderer = Renderer(Model.load(where, threads=self._threads), classes)
+            renderer = Renderer(Model.load(where, threads=self.threads), classes)
             if found is not None:
                 found[1].close()
             while len(self._renderers) >= _MAX_RENDERERS:

@@ -1,0 +1,120 @@
+"""Routes that tell whether videos are steady, and fix their flicker: `vidgen evaluate` and `vidgen deflicker`."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+from fastapi import FastAPI
+from pydantic import Field
+
+from vidgen import progress
+from vidgen.errors import InputError
+from vidgen.evaluation import answer, evaluate
+from vidgen.evaluation.report import Finding, Report, read_reports
+from vidgen.evaluation.sentences import sentence
+from vidgen.evaluation.standings import Standings
+from vidgen.studio.edits import Document
+from vidgen.studio.jobs import Job
+from vidgen.studio.projects import Project
+from vidgen.studio.reels import Reel, find_reel, reels_of
+from vidgen.studio.results import run_command, shell_line
+from vidgen.studio.state import Studio
+
+_STRIDES = (1,)
+"""Steadiness and findings need no longer ones."""
+
+
+class Videos(Document):
+    """Names of reels."""
+
+    videos: list[str] = Field(min_length=1, max_length=200)
+
+
+def add_routes(app: FastAPI, studio: Studio) -> None:
+    """Add them."""
+
+    @app.get("/api/projects/{name}/checks")
+    def list_checks(name: str) -> dict[str, Any]:
+        """The videos that were checked, the steadiest first; with several, a sentence that compares them, and its command."""
+        project = studio.projects.get(name)
+        reels = reels_of(project)
+        reports = Standings.of({reel: report for reel in reels if (report := _stored(project, reel)) is not None}).reports
+        videos = [{"id": reel, **_described(report, reels[reel])} for reel, report in reports.items()]
+        if len(reports) < 2:
+            return {"videos": videos, "ranking": None}
+        titles = [reels[reel].title for reel in reports]
+        titles = [title if titles.count(title) == 1 else reels[reel].path.name for title, reel in zip(titles, reports, strict=True)]
+        conclusion = Standings(dict(zip(titles, reports.values(), strict=True))).conclusion()
+        command = shell_line(["evaluate", *(reels[reel].path for reel in reports)])
+        return {"videos": videos, "ranking": {"conclusion": conclusion, "command": command}}
+
+    @app.post("/api/projects/{name}/checks")
+    def check(name: str, body: Videos) -> dict[str, Any]:
+        project = studio.projects.get(name)
+        reels = {reel: _footage(project, reel) for reel in body.videos}
+
+        def work(_: Job) -> None:
+            for reel, found in progress.follow(reels.items(), "checking", len(reels)):
+                _check(project, reel, found.path)
+
+        return studio.jobs.start(project.id, "check", work)
+
+    @app.post("/api/projects/{name}/deflicker")
+    def fix_flicker(name: str, video: str) -> dict[str, Any]:
+        """Make a result of a video, and check both."""
+        project = studio.projects.get(name)
+        path = _footage(project, video).path
+
+        def work(job: Job) -> None:
+            result = run_command(project, job, "steadied", ["deflicker", path, "-o"], before=video)
+            _check(project, video, path)
+            _check(project, result.id, result.path)
+
+        return studio.jobs.start(project.id, "deflicker", work)
+
+
+def _footage(project: Project, name: str) -> Reel:
+    reel = find_reel(project, name)
+    if reel.kind != "pictures":
+        raise InputError(f"{reel.title}: holds label maps; check the street that is made of them")
+    return reel
+
+
+def _report_path(project: Project, reel: str) -> Path:
+    """Above its video, so that the report names that by a relative path."""
+    return project.folder / f"{reel}.scores.json"
+
+
+def _stored(project: Project, reel: str) -> Report | None:
+    with suppress(InputError, KeyError):  # it is checked again
+        return read_reports(_report_path(project, reel))[None]
+    return None
+
+
+def _check(project: Project, reel: str, path: Path) -> None:
+    if _stored(project, reel) is None:
+        evaluate(path, strides=_STRIDES, findings=True).save(_report_path(project, reel))
+
+
+def _described(report: Report, reel: Reel) -> dict[str, Any]:
+    conclusion, *details = answer(report) or ["Cannot tell."]
+    return {
+        "steadiness": report.steadiness,
+        "conclusion": conclusion,
+        "notes": [] if report.findings else details,
+        "findings": [_finding(finding) for finding in sorted(report.findings, key=lambda finding: finding.start)],
+        "command": shell_line(["evaluate", reel.path]),
+    }
+
+
+def _finding(finding: Finding) -> dict[str, Any]:
+    """With its `place` in shares of the frame: left, top, right and bottom."""
+    heat = finding.heat_map()
+    rows, columns = np.nonzero(heat)
+    height, width = heat.shape
+    place = [columns.min() / width, rows.min() / height, (columns.max() + 1) / width, (rows.max() + 1) / height]
+    fields = finding.model_dump(include={"kind", "severity", "start", "end", "worst_frame", "remedy"})
+    return {**fields, "title": finding.title, "sentence": sentence(finding), "place": [float(side) for side in place]}

@@ -1,0 +1,58 @@
+"""The stored settings of a photo's loop."""
+
+from __future__ import annotations
+
+from typing import Literal
+
+from pydantic import Field
+
+from vidgen.single_image.cinemagraph.regions import SUBSTANCES, RegionKind
+from vidgen.single_image.cinemagraph.rendering import NUM_FRAMES
+from vidgen.single_image.cinemagraph.steering import CameraChoice
+from vidgen.studio.edits import Document
+
+Group = Literal["sky", "water", "wind", "flames", "smoke", "light"]
+GROUPS: dict[Group, list[RegionKind]] = {
+    "sky": SUBSTANCES["sky"],
+    "water": SUBSTANCES["water"],
+    "wind": SUBSTANCES["plants"] + SUBSTANCES["cloth"],
+    "flames": SUBSTANCES["fire"],
+    "smoke": [RegionKind.SMOKE],
+    "light": SUBSTANCES["lightning"],
+}
+"""What one switch of the page stills."""
+Movement = Literal["sway", "flow", "flicker", "still"]
+_MAX_POINTERS = 50
+
+
+class Click(Document):
+    """A pixel of the photo, and how the thing there moves."""
+
+    x: int = Field(ge=0)
+    y: int = Field(ge=0)
+    movement: Movement
+
+
+class Word(Document):
+    """The English name of something in the photo, and how it moves."""
+
+    text: str = Field(min_length=1, max_length=80, pattern=r"^\S(.*\S)?$")
+    movement: Movement
+
+
+class Loop(Document):
+    """The content of `loop.json`. Most fields are options of `vidgen animate`."""
+
+    camera: CameraChoice = "auto"
+    strength: float = Field(default=1, gt=0, le=10)
+    num_frames: int = Field(default=NUM_FRAMES, ge=2, le=600)
+    aspect: str | None = Field(default=None, pattern=r"^[1-9]\d?:[1-9]\d?$")
+    off: list[Group] = Field(default_factory=list, max_length=len(GROUPS))
+    words: list[Word] = Field(default_factory=list, max_length=_MAX_POINTERS)
+    clicks: list[Click] = Field(default_factory=list, max_length=_MAX_POINTERS)
+
+    @property
+    def pointers(self) -> list[tuple[tuple[float, float] | str, str]]:
+        """As `Steering` takes them, in the order of the command."""
+        named = [(word.text, word.movement) for word in self.words]
+        return [*named, *(((click.x, click.y), click.movement) for click in self.clicks)]

@@ -1,0 +1,124 @@
+"""Routes for the player, which shows every video of a project as a reel of JPEG frames.
+
+So it can show what browsers cannot decode, such as label maps and ProRes, and both sides of its wipe are always the same frame.
+A reel is named `clip`, `video-1` for the first of several videos, or like its result: `001`.
+"""
+
+from __future__ import annotations
+
+import functools
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from fastapi import FastAPI
+from fastapi.responses import Response
+
+from vidgen.errors import InputError
+from vidgen.imaging.conditions import resize_image
+from vidgen.media.images import encode_jpeg
+from vidgen.studio.projects import Clip, Project, canvas_size, version_of
+from vidgen.studio.results import Result, results_of
+from vidgen.studio.state import Studio
+
+_THUMBNAIL_HEIGHT = 72
+_JPEG_QUALITY = 90
+_KEPT = {"Cache-Control": "max-age=86400"}
+
+
+@dataclass(frozen=True)
+class Reel:
+    """A video of a project.
+
+    Attributes:
+        kind: as for `Clip`.
+        result: None for what the user gave.
+    """
+
+    title: str
+    path: Path
+    kind: str = "pictures"
+    result: Result | None = None
+
+
+def reels_of(project: Project) -> dict[str, Reel]:
+    """By name: what the user gave, and then the results."""
+    details = project.details()
+    reels = {
+        f"video-{number}": Reel(Path(name).stem, project.folder / "videos" / name) for number, name in enumerate(details.videos, 1)
+    }
+    if details.clip is not None:
+        reels["clip"] = Reel(details.name, project.folder / details.clip, project.clip_kind)
+    for result in results_of(project):
+        reels[result.id] = Reel(result.title, result.path, "maps" if result.record.kind == "labels" else "pictures", result)
+    return reels
+
+
+def find_reel(project: Project, name: str) -> Reel:
+    """The reel with a name.
+
+    Raises:
+        InputError: there is none.
+    """
+    if (reel := reels_of(project).get(name)) is None:
+        raise InputError(f"{name[:80]}: no such video")
+    return reel
+
+
+def describe_reels(project: Project) -> list[dict[str, Any]]:
+    """For the page; a result that cannot be read is left out."""
+    current = {None, project.content(), project.tracks()}
+    described = []
+    for name, reel in reels_of(project).items():
+        version = version_of(reel.path)
+        try:
+            facts = _facts(reel.path, reel.kind, version)
+        except InputError:
+            if reel.result is None:
+                raise
+            continue
+        url = f"api/projects/{project.id}/reels/{name}?version={version}-{reel.kind}&frame="
+        described.append({"id": name, "title": reel.title, "url": url, "has_maps": reel.kind != "pictures", **facts})
+        if reel.result is not None:
+            record = reel.result.record
+            described[-1] |= record.model_dump(include={"kind", "before", "settings"}) | {
+                "file": reel.path.name,
+                "download": reel.result.download_name,
+                "command": reel.result.command_line,
+                "is_current": record.basis in current,
+                "companions": [path.name for path in companions_of(reel.result)],
+            }
+    return described
+
+
+def companions_of(result: Result) -> list[Path]:
+    """The label maps, instance maps and table that were written with a result."""
+    paths = (result.path.with_suffix(ending) for ending in (".labels.mkv", ".instances.mkv", ".mkv.table.json"))
+    return [path for path in paths if path.is_file()]
+
+
+@functools.lru_cache(1024)
+def _facts(path: Path, kind: str, _version: str) -> dict[str, Any]:
+    clip = Clip(path, kind=kind)
+    height, width = canvas_size(clip.size)
+    return {"width": width, "height": height, "frames": clip.num_frames, "rate": clip.rate, "has_sound": clip.has_sound}
+
+
+def frame_response(clip: Clip, index: int, *, small: bool) -> Response:
+    """A frame at the size of the canvas, or as a thumbnail."""
+    height, width = canvas_size(clip.size)
+    size = (_THUMBNAIL_HEIGHT, max(1, round(width * _THUMBNAIL_HEIGHT / height))) if small else (height, width)
+    return Response(encode_jpeg(resize_image(clip.frame(index), size), _JPEG_QUALITY), media_type="image/jpeg", headers=_KEPT)
+
+
+def add_routes(app: FastAPI, studio: Studio) -> None:
+    """Add them."""
+
+    @app.get("/api/projects/{name}/reels/{reel}")
+    def read_frame(name: str, reel: str, frame: int, small: bool = False) -> Response:
+        found = find_reel(studio.projects.get(name), reel)
+        return frame_response(studio.clip(found.path, found.kind, reader="thumbnails" if small else "player"), frame, small=small)
+
+    @app.get("/api/drafts/{draft}")
+    def read_draft(draft: str, frame: int) -> Response:
+        return Response(studio.drafts.get(draft).frame(frame), media_type="image/jpeg", headers=_KEPT)

@@ -1,0 +1,142 @@
+"""Routes that make a street of label maps or of a drive: `vidgen translate street`, after `vidgen label --street` for a drive."""
+
+from __future__ import annotations
+
+from collections.abc import Generator
+from contextlib import closing
+from pathlib import Path
+from typing import Any, Literal
+
+from fastapi import FastAPI
+from pydantic import Field, field_validator
+
+from vidgen import progress
+from vidgen.inference.model import STREET, Model, Options, Translated
+from vidgen.inference.streaming import write_frames
+from vidgen.looks import street_like
+from vidgen.media import labels
+from vidgen.media.frames import sink_like
+from vidgen.media.label_names import is_street
+from vidgen.studio.drafts import Draft
+from vidgen.studio.edits import Document
+from vidgen.studio.jobs import Job
+from vidgen.studio.projects import Project
+from vidgen.studio.results import Word, new_result, option, results_of
+from vidgen.studio.state import Studio
+
+OWN_LOOK = "clip"
+
+
+class StreetSettings(Document):
+    """The options of `vidgen translate street`."""
+
+    seed: int = Field(default=0, ge=0, lt=2**31)
+    light: Literal["day", "overcast", "dusk", "night"] | None = None
+    like: str | None = Field(default=None, max_length=200)
+    """The id of a file of the project, or `OWN_LOOK` for its drive."""
+    num_frames: int | None = Field(default=None, ge=1)
+    """Only so many, from the start."""
+    label_encoding: str | None = None
+
+    @field_validator("label_encoding")
+    @classmethod
+    def _is_included(cls, name: str | None) -> str | None:
+        if name is not None and name not in labels.NAMES:
+            raise ValueError(f"expected one of {', '.join(labels.NAMES)}")
+        return name
+
+
+def add_routes(app: FastAPI, studio: Studio) -> None:
+    """Add them."""
+
+    @app.get("/api/tables")
+    def list_tables() -> list[str]:
+        """The included label tables that can show a street."""
+        return sorted(name for name in labels.NAMES if is_street(labels.named(name).names))
+
+    @app.post("/api/projects/{name}/street")
+    def make_street(name: str, body: StreetSettings) -> dict[str, Any]:
+        """Start a street; the `draft` of its job has the frames that are made."""
+        project = studio.projects.get(name)
+        clip = studio.clip_of(project)
+        look = None if body.like is None else clip.path if body.like == OWN_LOOK else project.file(body.like)
+        num_frames = min(body.num_frames or clip.num_frames, clip.num_frames)
+
+        def work(job: Job) -> None:
+            job.draft = lambda: {"settings": body.model_dump()}
+            if project.details().has_maps:
+                maps = "clip", clip.path, project.instances
+            else:
+                maps = _segmentation(studio, project, job, num_frames)
+            _translate(studio, project, job, body, *maps, look=look, num_frames=num_frames)
+
+        return studio.jobs.start(project.id, "street", work)
+
+
+def _cut(num_frames: int, num_available: int) -> list[Word]:
+    return option("end", f"{num_frames}f") if num_frames < num_available else []
+
+
+def _segmentation(studio: Studio, project: Project, job: Job, num_frames: int) -> tuple[str, Path, Path]:
+    """The reel, the label maps and the instance maps of a drive's first frames. It is labeled unless a result has them."""
+    for result in results_of(project):
+        if result.record.kind == "labels" and studio.clip(result.path, "maps").num_frames >= num_frames:
+            return result.id, result.path, result.path.with_suffix(".instances.mkv")
+    clip = studio.clip_of(project)
+    command = ["label", clip.path, "--street", *_cut(num_frames, clip.num_frames)]
+    with new_result(project, job, "labels", ".mkv") as (path, record):
+        record([*command, "-o"])
+        job.call([*command, "--instances", instances := path.with_suffix(".instances.mkv"), "-o", path])
+    project.update(is_drive=True)
+    return path.stem, path, instances
+
+
+def _translate(
+    studio: Studio,
+    project: Project,
+    job: Job,
+    settings: StreetSettings,
+    reel: str,
+    maps: Path,
+    instances: Path,
+    *,
+    look: Path | None,
+    num_frames: int,
+) -> None:
+    """Do what the command does, but in this process, so that each frame can be shown at once."""
+    cut = _cut(num_frames, studio.clip(maps, "maps").num_frames)
+    given_instances = instances if instances.is_file() else None
+    options = {
+        "instances": given_instances,
+        "label-encoding": settings.label_encoding,
+        "like": look,
+        "light": settings.light,
+        "seed": settings.seed or None,
+        "backend": "torch",
+    }
+    words = [word for name, value in options.items() if value is not None for word in option(name, value)]
+
+    model = Model.load(STREET, threads=studio.threads)
+    if look is not None:
+        model = street_like(look, model=model)
+    inputs = model.open(maps, instances=given_instances, end=f"{num_frames}f" if cut else None)
+    table = None if settings.label_encoding is None else labels.named(settings.label_encoding)
+    frames = model.stream(inputs, Options(settings.seed, table, light=settings.light))
+    draft = Draft(inputs.main.size, float(inputs.main.frame_rate), num_frames)
+    job.draft = lambda: {**studio.drafts.keep(draft).describe(), "before": reel, "settings": settings.model_dump()}
+
+    def shown() -> Generator[Translated, None, None]:
+        with closing(frames):
+            for index, frame in enumerate(frames):
+                if index == 0:  # the table fits
+                    project.update(label_encoding=settings.label_encoding)
+                draft.add(frame.pixels)
+                yield frame
+
+    with new_result(project, job, "street", before=reel, settings=settings.model_dump()) as (path, record):
+        record(["translate", STREET, maps, *words, *cut, "-o"])
+        with (
+            sink_like(inputs.main, path, audio=inputs.main.audio) as sink,
+            progress.task("making the street", num_frames) as report,
+        ):
+            write_frames(shown(), sink, side_by_side=False, report=report)

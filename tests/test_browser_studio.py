@@ -60,8 +60,11 @@ def reach(chromium: Browser, mode: str, frame: int | None = None) -> None:
 
 def shown(chromium: Browser, across: float, down: float) -> list[int]:
     """The color of the canvas at a place."""
-    read = f"canvas.getContext('2d').getImageData({across} * canvas.width, {down} * canvas.height, 1, 1).data"
-    return chromium.ask(f"new Promise(requestAnimationFrame).then(() => [...{read}].slice(0, 3))")
+    return chromium.ask(f"""new Promise(requestAnimationFrame).then(() => {{
+      const pixel = new OffscreenCanvas(1, 1).getContext('2d');
+      pixel.drawImage(canvas, -Math.floor({across} * canvas.width), -Math.floor({down} * canvas.height));
+      return [...pixel.getImageData(0, 0, 1, 1).data.slice(0, 3)];
+    }})""")
 
 
 def saved(folder: Path, frame: int) -> np.ndarray:
@@ -358,7 +361,7 @@ def test_five_clicks_lead_from_a_clip_to_the_video_without_its_object(
         click(chromium, "#save")
         reach(chromium, "result")
         until((tmp_path / "clip-001.mp4").exists)
-        assert chromium.ask("player.clientWidth > 1000 && player.getBoundingClientRect().bottom < innerHeight && outdated.hidden")
+        assert chromium.ask("canvas.clientWidth > 1000 && canvas.getBoundingClientRect().bottom < innerHeight && outdated.hidden")
         assert chromium.complaints == []
     frames = frames_of(tmp_path / "clip-001.mp4")
     assert frames.shape == (6, 96, 160, 3)
@@ -396,7 +399,7 @@ def test_a_photo_moves_where_it_is_brushed_and_along_the_arrow(chromium: Browser
     with serving(tmp_path / "projects") as address:
         chromium.open(f"{address}/#{upload(address, tmp_path / 'photo.png', 'photo.png')}")
         chromium.call("Page.setDownloadBehavior", behavior="allow", downloadPath=str(tmp_path))
-        chromium.wait("found.textContent.startsWith('Nothing moves')")
+        chromium.wait("missing.textContent.endsWith('Brush over what should move.')")
         chromium.press("b")
         draw(chromium, (0.02, 0.1), (0.98, 0.1), (0.98, 0.2), (0.02, 0.2), (0.02, 0.3), (0.98, 0.3))
         chromium.press("a")

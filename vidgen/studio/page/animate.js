@@ -1,39 +1,96 @@
-// The Animate mode: arrows and two brushes steer the motion of a photo, whose loop plays on the canvas.
+// The Animate mode: switches, clicks, words, arrows and two brushes steer the motion of a photo, whose loop plays on the canvas.
 
 import { Snapshots } from "./grid.js";
+import { begin } from "./jobs.js";
 import { setClasses } from "./palette.js";
-import { ask } from "./server.js";
-import { $, busy, capitalized, coalesced, make, say } from "./ui.js";
-import { dot, outlined } from "./view.js";
-import { readMap, route, saver, state, tools, view } from "./workspace.js";
+import { Refusal, post } from "./server.js";
+import { unmount } from "./timeline.js";
+import { $, busy, capitalized, coalesced, make, markChoice, onChoice, say, swatch } from "./ui.js";
+import { dot, outlined, spotlight } from "./view.js";
+import { watch } from "./watch.js";
+import { offerWipe, setWipe } from "./wipe.js";
+import { chooseTool, isWorking, readMap, route, saver, state, view } from "./workspace.js";
 
 const BRUSHES = [{ name: "Stays still", color: [229, 72, 77] }, { name: "Moves", color: [47, 191, 113] }];
+const GROUPS = { sky: "Sky", water: "Water", wind: "Wind in plants and cloth", flames: "Flames", smoke: "Smoke and steam", light: "Light" };
 const HEAD = 12; // of an arrow, in pixels of the screen
-let video = null;
-
-function show(next) {
-  video?.pause();
-  URL.revokeObjectURL(video?.src);
-  video = next;
-  view.photo = video ?? view.original;
-  const draw = () => {
-    view.draw();
-    if (video === next) next?.requestVideoFrameCallback(draw);
-  };
-  draw();
-}
+let draft = null; // the latest answer of the server
+let photo = null;
+let movement = "sway";
+let unproven = null; // the pointers before the latest one, until that has been found
 
 const render = coalesced(async () => {
-  const { ticket } = state;
+  const { ticket, project } = state;
   if (state.mode !== animate) return;
-  const answer = await busy("Rendering the preview", ask(route("loop/preview"), { method: "POST" }));
-  const content = await answer.blob();
-  if (ticket !== state.ticket) return;
-  $("found").textContent = `${capitalized(answer.headers.get("X-Motion"))}.`;
-  const next = content.size ? make("video", { src: URL.createObjectURL(content), muted: true, loop: true, playsInline: true }) : null;
-  await next?.play();
-  if (ticket === state.ticket) show(next);
+  const earlier = unproven;
+  unproven = null;
+  try {
+    const answer = await busy("Rendering the preview", post(route("loop/draft")));
+    if (ticket !== state.ticket) return;
+    draft = answer;
+    if ($("status").matches(".bad")) say("");
+    showSettings();
+    await watch(draft.loop, draft.map, ["What moves", "Loop"]);
+  } catch (error) {
+    if (ticket !== state.ticket) return;
+    if (earlier && error instanceof Refusal) saveLoop({ ...project.loop, ...earlier }, showSettings);
+    else showStill();
+    throw error;
+  }
 });
+
+// In place of a loop that cannot be made.
+function showStill() {
+  draft = draft && { groups: draft.groups };
+  unmount();
+  offerWipe(null);
+  view.photo = photo;
+  showSettings();
+}
+
+function showSettings() {
+  if (state.mode !== animate) return;
+  const { loop } = state.project;
+  $("found").textContent = draft?.description ? `${capitalized(draft.description)}.` : "";
+  $("missing").textContent = capitalized(draft?.note ?? "");
+  const toggle = ({ name, color }) => {
+    const onchange = ({ target }) => change({ off: [...loop.off.filter((other) => other !== name), ...(target.checked ? [] : [name])] });
+    return make("label", {}, swatch(color), GROUPS[name], make("input", { type: "checkbox", name, checked: !loop.off.includes(name), onchange }));
+  };
+  const switchedOff = loop.off.map((name) => ({ name, color: [90, 90, 90] }));
+  $("groups").replaceChildren(...(draft?.groups ?? switchedOff).map(toggle));
+  const entry = (kind) => (pointer) => {
+    const onclick = () => change({ [kind]: loop[kind].filter((other) => other !== pointer) });
+    const text = `${capitalized(pointer.movement)}: ${pointer.text ?? `${pointer.x}, ${pointer.y}`}`;
+    return make("button", { onclick, title: "Take it back" }, text, make("small", {}, "✕"));
+  };
+  $("pointers").replaceChildren(...["words", "clicks"].flatMap((kind) => loop[kind].map(entry(kind))));
+  $("strength").value = loop.strength;
+  markChoice($("path"), loop.camera);
+  markChoice($("length"), loop.num_frames);
+  markChoice($("aspect"), loop.aspect);
+  view.draw();
+}
+
+function saveLoop(loop, saved) {
+  state.project.loop = loop;
+  saver.plan(route("loop"), () => ({ json: loop }), saved);
+  showSettings();
+}
+
+const change = (changes) => saveLoop({ ...state.project.loop, ...changes }, render);
+
+function point(kind, pointer) {
+  const { words, clicks } = state.project.loop;
+  unproven ??= { words, clicks };
+  change({ [kind]: [...state.project.loop[kind], { ...pointer, movement }] });
+}
+
+const pointing = {
+  down: ({ x, y }) => point("clicks", { x: Math.floor(x / state.project.pixel), y: Math.floor(y / state.project.pixel) }),
+  drag() {},
+  up() {},
+};
 
 function save(arrows) {
   state.project.arrows = arrows;
@@ -73,19 +130,29 @@ const gesture = {
 
 export const animate = {
   tool: "arrow",
-  gestures: { arrow: gesture },
+  gestures: { arrow: gesture, point: pointing },
   maps: "motion",
   load: readMap,
-  show: render,
   saved: render,
+  save: () => begin("loop"),
+  canSave: () => !isWorking(),
   enter() {
     gesture.history = new Snapshots(() => state.project.arrows, save);
+    draft = unproven = null;
     setClasses(BRUSHES, 1);
-    $("found").textContent = "";
-    say("The preview is a draft. The saved video is sharper and smoother.");
+    markChoice($("movement"), movement);
+    setWipe(30);
+    showStill();
+    say("Drag arrows to steer sky and water. The preview is a draft: the saved video is sharper and smoother.");
   },
-  leave: () => show(null),
+  show() {
+    photo = view.photo;
+    render();
+  },
   draw(context, unit) {
+    const { loop, pixel } = state.project;
+    if (draft?.window) spotlight(context, unit, view.grid, draft.window);
+    for (const { x, y, movement: own } of loop.clicks) dot(context, unit, { x: x * pixel, y: y * pixel }, own === "still" ? "#e5484d" : "#2fbf71");
     for (const [a, b] of [...state.project.arrows.map(ends), ...(gesture.ends ? [gesture.ends] : [])]) {
       const angle = Math.atan2(a.y - b.y, a.x - b.x);
       const barb = (turn) => ({ x: b.x + (HEAD / unit) * Math.cos(angle + turn), y: b.y + (HEAD / unit) * Math.sin(angle + turn) });
@@ -94,3 +161,19 @@ export const animate = {
     }
   },
 };
+
+onChoice($("movement"), (chosen) => {
+  markChoice($("movement"), (movement = chosen));
+  chooseTool("point");
+  say("Click it in the photo, or type its name.");
+});
+$("thing").onfocus = () => chooseTool("point");
+$("name").onsubmit = (event) => {
+  event.preventDefault();
+  if ($("thing").value.trim()) point("words", { text: $("thing").value.trim() });
+  $("thing").value = "";
+};
+$("strength").onchange = () => change({ strength: Number($("strength").value) });
+onChoice($("path"), (camera) => change({ camera }));
+onChoice($("length"), (frames) => change({ num_frames: Number(frames) }));
+onChoice($("aspect"), (aspect) => change({ aspect: aspect || null }));

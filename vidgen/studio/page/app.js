@@ -1,6 +1,7 @@
 // The entry point: connects the modes and the controls that they share.
 
 import { animate } from "./animate.js";
+import { check } from "./check.js";
 import { draw } from "./draw.js";
 import { edit } from "./edit.js";
 import { UNKNOWN } from "./grid.js";
@@ -8,18 +9,28 @@ import { result } from "./result.js";
 import { select } from "./select.js";
 import "./shortcuts.js";
 import { start } from "./start.js";
+import { street } from "./street.js";
 import { $, all, guarded, say } from "./ui.js";
-import { chooseTool, enter, modes, openProject, route, saver, showGhosts, snap, state, tools, view } from "./workspace.js";
+import { chooseTool, enter, modes, offers, openProject, route, saver, showGhosts, snap, state, tools, view } from "./workspace.js";
 
-Object.assign(modes, { start, select, edit, animate, result, draw });
+Object.assign(modes, { start, select, edit, animate, street, check, result, draw });
 
 addEventListener("updated", () => {
-  if (!state.project) return;
-  const tab = (name) => document.querySelector(`nav [data-mode=${name}]`);
-  tab("animate").hidden = state.project.frames > 1;
-  tab("edit").disabled = !state.project.spread;
-  tab("result").disabled = !state.project.films.length;
+  const { project, mode } = state;
+  if (!project) return;
+  const offered = offers();
+  for (const tab of all("nav button")) {
+    tab.hidden = !(tab.dataset.mode in offered) && modes[tab.dataset.mode] !== mode;
+    tab.disabled = !offered[tab.dataset.mode];
+  }
   $("archive").href = route("archive");
+  $("save").disabled = !mode.canSave?.();
+  const missed = Object.entries(project.overlooked).map(([name, runs]) => {
+    const frames = runs.map(([first, last]) => (first === last ? first : `${first}–${last}`)).join(", ");
+    return `Check frames ${frames}: they show a person or a vehicle for which “${name}” was not found.`;
+  });
+  $("note").textContent = [project.note, ...missed].filter(Boolean).join(" ");
+  $("doubt").hidden = !$("note").textContent;
 });
 addEventListener("beforeunload", (event) => {
   if (!saver.isIdle) event.preventDefault();
@@ -27,12 +38,10 @@ addEventListener("beforeunload", (event) => {
 
 for (const button of all("[data-tool]")) button.onclick = () => chooseTool(button.dataset.tool);
 for (const button of all("nav button")) button.onclick = guarded(() => enter(button.dataset.mode));
-for (const name of ["opacity", "wipe"]) {
-  $(name).oninput = () => {
-    view[name] = $(name).value / 100;
-    view.refresh(view.grid?.box);
-  };
-}
+$("opacity").oninput = () => {
+  view.opacity = $("opacity").value / 100;
+  view.refresh(view.grid?.box);
+};
 $("size").oninput = () => (tools.size = Number($("size").value));
 $("unsure").onchange = $("onion").onchange = guarded(showGhosts);
 $("snap").onchange = () => {
@@ -44,10 +53,11 @@ $("redo").onclick = () => tools.grid && tools.redo();
 $("clear").onclick = () => tools.grid && tools.step(() => tools.grid.ids.fill(UNKNOWN) && tools.grid.box);
 $("help").onclick = () => $("shortcuts").showModal();
 $("home").onclick = guarded(() => enter("start"));
+$("save").onclick = guarded(() => state.mode.save());
 
-const wanted = location.hash.slice(1);
+const [wanted, mode, video] = location.hash.slice(1).split("/");
 try {
-  await (wanted === ":draw" ? enter("draw") : wanted ? openProject(wanted) : enter("start"));
+  await (wanted === ":draw" ? enter("draw") : wanted ? openProject(wanted, mode, video) : enter("start"));
 } catch (error) {
   if (!state.project) await guarded(enter)("start");
   say(error.message, true);

@@ -54,13 +54,13 @@ function showOptions({ seed, styles, classes, reference, camera: takesCamera }, 
 function showCamera(next) {
   camera?.close();
   camera = next;
-  $("camera").ariaPressed = $("canvas").hidden = Boolean(camera);
+  $("camera").ariaPressed = $("screen").hidden = Boolean(camera);
   $("seen").hidden = !camera;
 }
 
 export const draw = {
   tool: "brush",
-  enter: () => open(""),
+  enter: (model = "") => open(model),
   changed: (box) => lives.forEach((live) => live.send(box)),
   leave() {
     showCamera(null);

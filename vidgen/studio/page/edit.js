@@ -1,19 +1,22 @@
 // The Edit mode: the canvas shows the frame as it will be saved.
 
+import { choose, send } from "./files.js";
+import { begin } from "./jobs.js";
 import { isEdited } from "./keys.js";
 import { Objects } from "./objects.js";
 import { isBackground, setClasses } from "./palette.js";
 import { ask, bytes } from "./server.js";
-import { mark } from "./timeline.js";
-import { $, all, busy, coalesced, say } from "./ui.js";
+import { clipReel, mark, mount } from "./timeline.js";
+import { $, all, busy, coalesced, markChoice, onChoice, say } from "./ui.js";
 import { stencil } from "./view.js";
-import { route, saver, state, tools, view } from "./workspace.js";
+import { offerWipe } from "./wipe.js";
+import { isWorking, route, saver, state, tools, view } from "./workspace.js";
 
 const PAST = [230, 60, 40, 255];
 const FUTURE = [40, 170, 70, 255];
 const ONION_SECONDS = 0.25;
 
-const edits = () => ({ objects: objects.objects.filter(isEdited), matte: state.project.matte });
+const edits = () => ({ objects: objects.objects.filter(isEdited), matte: state.project.matte, background: state.project.background });
 
 // The edited label map, the layer painted over it, and where each object is.
 async function readMaps(index) {
@@ -49,16 +52,35 @@ function changed() {
   render();
 }
 
+function showBackground() {
+  const { background } = state.project;
+  const kind = !background || background === "blur" ? background : background.startsWith("#") ? "color" : "file";
+  markChoice($("background"), kind);
+  $("tint").hidden = kind !== "color";
+  if (kind === "color") $("color").value = background;
+}
+
+function setBackground(background) {
+  state.project.background = background;
+  showBackground();
+  changed();
+}
+
 export const objects = new Objects({ locate, changed });
 
 export const edit = {
   tool: "move",
   gestures: { move: objects },
   maps: "layers",
+  save: () => begin("film?over=true"),
+  canSave: () => !isWorking(),
   enter() {
+    mount(clipReel(), state.frame);
+    offerWipe(["Before", "After"]);
+    showBackground();
     setClasses(state.project.classes, 1);
     this.isNew = true;
-    say("Drag an object to move it, or press Delete to remove it.");
+    say("Remove, blur or pixelate an object, or drag it to another place.");
   },
   async load(index) {
     const [maps, photo] = await Promise.all([readMaps(index), this.isNew ? null : readPreview(index)]); // the first is slow
@@ -67,11 +89,14 @@ export const edit = {
   show({ states, under }) {
     objects.cutout = null;
     objects.show(states);
-    if (this.isNew && !objects.objects.length) {
+    if (this.isNew && state.project.named !== undefined) {
+      objects.add({ classes: [state.project.named] });
+      delete state.project.named;
+    } else if (this.isNew && !objects.objects.length) {
       const classes = [...new Set(under)].filter((id) => state.project.classes[id] && !isBackground(id));
       if (classes.length === 1) objects.add({ classes }); // the only object needs no click
     }
-    if (this.isNew && (edits().objects.length || state.project.layers.length)) render();
+    if (this.isNew && (edits().objects.length || state.project.layers.length || state.project.background)) render();
     this.isNew = false;
   },
   saved({ painted }) {
@@ -108,3 +133,10 @@ addEventListener("opened", () => {
   }
 });
 addEventListener("updated", () => ($("paints").disabled = state.mode === edit && !state.project.learned));
+
+onChoice($("background"), (kind) => {
+  if (kind === "file") choose($("background-file"), async (files) => setBackground(await send(route("files"), files)));
+  else setBackground(kind === "color" ? $("color").value : kind || null);
+});
+$("color").onchange = () => setBackground($("color").value);
+onChoice($("layers"), (layer) => begin("layer", { layer, objects: objects.object ? [objects.object] : [] }));

@@ -1,14 +1,36 @@
 // Long-running work on the server, and its progress in the status bar.
 
-import { ask } from "./server.js";
-import { $, busy, capitalized, coalesced, guarded, say, sleep } from "./ui.js";
-import { announce, enter, modes, route, saver, state } from "./workspace.js";
+import { ask, post, read } from "./server.js";
+import { $, all, busy, capitalized, coalesced, guarded, say, sleep } from "./ui.js";
+import { announce, enter, isWorking, refresh, route, saver, state } from "./workspace.js";
 
-const POLL_MS = 700;
-const FILE_NAME = /( in| of)? (\/|\w:\\|\S+\.\w{3}).*/; // at the end of what a command reports
-const TITLES = { spread: "Tracking", learn: "Training", film: "Saving the video" };
+const POLL_MS = 400;
+const FILE_NAME = /( in| of| at)? (\/|\w:\\|\S+\.\w{3}).*/; // at the end of what a command reports
+const TITLES = { spread: "Tracking", learn: "Training", film: "Saving the video", street: "Making the street", check: "Checking", deflicker: "Fixing flicker" };
 const duration = (seconds) =>
   seconds < 90 ? `${Math.ceil(seconds)} s` : seconds < 5400 ? `${Math.round(seconds / 60)} min` : `${(seconds / 3600).toFixed(1)} h`;
+
+const bars = new Map(); // of each piece of work that is under way; the status bar shows the one that began last
+let following = Promise.resolve();
+
+function drawProgress() {
+  const { what, done, total, seconds_left: left, stop } = [...bars.values()].at(-1) ?? {};
+  $("job").hidden = !stop;
+  $("stop").onclick = guarded(() => stop());
+  $("stage").textContent = `${what}${left ? `, ${duration(left)} left` : ""}`;
+  if (total && done < total) $("progress").value = done / total;
+  else $("progress").removeAttribute("value");
+}
+
+export function showProgress(owner, progress, stop) {
+  bars.set(owner, { ...progress, stop });
+  drawProgress();
+}
+
+export function hideProgress(owner) {
+  bars.delete(owner);
+  drawProgress();
+}
 
 // A training takes the time that it was given.
 function byTheClock({ seconds }) {
@@ -18,46 +40,63 @@ function byTheClock({ seconds }) {
 
 // Shows a job until it ends or the user goes elsewhere. Returns whether it succeeded.
 export async function follow(job, { poll, stop, isShown }) {
-  $("stop").onclick = guarded(stop);
   while (job?.state === "running" && isShown()) {
-    const { what, done, total, seconds_left: left } = job.kind === "learn" ? byTheClock(job) : job.progress;
-    const stage = what ? capitalized(what.replace(FILE_NAME, "")) : (TITLES[job.kind] ?? "Working");
-    $("job").hidden = false;
-    $("stage").textContent = `${stage}${left ? `, ${duration(left)} left` : ""}`;
-    if (total && done < total) $("progress").value = done / total;
-    else $("progress").removeAttribute("value");
+    const progress = job.kind === "learn" ? byTheClock(job) : job.progress;
+    const what = progress.what ? capitalized(progress.what.replace(FILE_NAME, "")) : (TITLES[job.kind] ?? "Working");
+    showProgress(poll, { ...progress, what }, stop);
     await sleep(POLL_MS);
     try {
       job = await poll();
     } catch (error) {
-      say(error.message, true); // the server may come back
+      if (isShown()) say(error.message, true); // the server may come back
     }
   }
-  $("job").hidden = true;
+  hideProgress(poll);
   if (!isShown()) return false;
   if (job?.state === "stopped") say("Stopped.");
   else if (job?.state !== "done") say(job?.error ?? "The studio was restarted before the work was done.", true);
   return job?.state === "done";
 }
 
+// Where the jobs lead that belong to no mode of their own.
+const ENDINGS = {
+  async spread({ class: named, found = [] }) {
+    const { project } = state;
+    const sighting = found.find(({ name }) => name === project.classes[named]?.name);
+    if (named !== undefined) Object.assign(project, { named });
+    if (Number(sighting?.frame) < project.frames) state.frame = Number(sighting.frame);
+    $("words").value = "";
+    await enter("edit");
+  },
+  async learn() {
+    await enter("edit");
+    say("Trained. You can now paint over the clip.");
+  },
+  async film({ video }) {
+    await enter("result", video);
+    state.mode.save();
+  },
+};
+
 async function followProject() {
   const { project } = state;
   const { kind } = project.job;
   const isShown = () => state.project === project;
   const poll = async () => {
-    const { job, spread, learned, films, doubts } = await (await ask(`api/projects/${project.id}`)).json();
-    Object.assign(project, { job, spread, learned, films, doubts });
-    if (kind === "learn" && isShown()) await showSample();
+    const job = await read(`api/projects/${project.id}/job`);
+    if (job?.state !== "running" || !isShown()) return job;
+    project.job = job;
+    await (kind === "learn" ? showSample() : state.mode.progressed?.(job));
     return job;
   };
   announce("updated");
-  const isDone = await busy(TITLES[kind], follow(project.job, { poll, isShown, stop: () => ask(route("stop"), { method: "POST" }) }));
-  announce("updated");
-  if (!isDone) return;
-  await enter(kind === "film" ? "result" : "edit");
-  if (kind === "film") $("download").click();
-  if (kind !== "spread") say(kind === "film" ? "Saved. The video is in your downloads." : "Trained. You can now paint over the clip.");
+  const isDone = await follow(project.job, { poll, isShown, stop: () => post(`api/projects/${project.id}/stop`) });
+  if (!isShown()) return;
+  await refresh();
+  if (isShown()) await (isDone && ENDINGS[kind] ? ENDINGS[kind](project.job.result) : state.mode.finished?.(project.job));
 }
+
+const startFollowing = () => (following = busy(TITLES[state.project.job.kind], guarded(followProject)()));
 
 async function showSample() {
   const answer = await ask(route("sample"));
@@ -66,29 +105,37 @@ async function showSample() {
   Object.assign($("sample"), { src: URL.createObjectURL(await answer.blob()), hidden: false });
 }
 
-const begin = guarded(async (path, json) => {
+// Starts a job of the project, and returns while it runs.
+export const begin = guarded(async (path, json) => {
   const { project } = state;
-  await state.mode.pending;
-  await saver.flush();
-  say("");
-  project.job = await (await ask(route(path), { method: "POST", json })).json();
-  if (project === state.project) await followProject();
+  const start = async () => {
+    await state.mode.pending;
+    await saver.flush();
+    say("");
+    project.job = await post(`api/projects/${project.id}/${path}`, json);
+    if (project === state.project) startFollowing();
+  };
+  await busy("Starting", start());
 });
 
-// The busy sign of a slow request also tells how far it is.
-const showProgress = coalesced(async () => {
-  const { what, done, total } = $("busy").textContent ? await (await ask("api/progress")).json() : {};
-  $("busy").dataset.progress = total ? `${what}, ${Math.round((100 * done) / total)} %` : "";
+export async function stopJob() {
+  if (isWorking()) await post(route("stop"));
+  await following;
+}
+
+// A slow request also tells how far it is, and can be stopped.
+const showRequest = coalesced(async () => {
+  const progress = $("busy").textContent && !isWorking() ? await read("api/progress") : {};
+  if (!progress.total) return hideProgress(showRequest);
+  showProgress(showRequest, { ...progress, what: capitalized(progress.what) }, () => ask("api/progress", { method: "DELETE" }));
 });
-setInterval(showProgress, POLL_MS);
+setInterval(showRequest, 2 * POLL_MS);
 
 addEventListener("opened", () => {
   $("sample").hidden = true;
-  if (state.project.job?.state === "running") guarded(followProject)();
+  if (isWorking()) startFollowing();
 });
 addEventListener("updated", () => {
-  for (const name of ["track", "learn", "minutes", "save"]) $(name).disabled = state.project?.job?.state === "running";
+  for (const control of all("#track, #find button, #learn, #minutes, #layers button, #measure, #fix")) control.disabled = isWorking();
 });
-$("track").onclick = () => begin("spread");
 $("learn").onclick = () => begin("learn", { minutes: Number($("minutes").value) });
-$("save").onclick = () => begin(state.mode === modes.animate ? "loop" : "film?over=true");

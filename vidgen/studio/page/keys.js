@@ -4,10 +4,11 @@ export const NEUTRAL = { move: [0, 0], scale: [1], rotate: [0], bend: [0] };
 export const CHANGES = Object.keys(NEUTRAL);
 
 export function blank(found) {
-  return { classes: [], instances: [], move: [], scale: [], rotate: [], bend: [], copied: false, gone: [], ...found };
+  return { classes: [], instances: [], move: [], scale: [], rotate: [], bend: [], copied: false, gone: [], effect: null, ...found };
 }
 
-export const isEdited = (object) => object.copied || object.gone.length > 0 || CHANGES.some((change) => object[change].length > 0);
+export const isEdited = (object) =>
+  object.copied || Boolean(object.effect) || object.gone.length > 0 || CHANGES.some((change) => object[change].length > 0);
 
 export function frames(object) {
   return [...new Set(CHANGES.flatMap((change) => object[change].map(({ frame }) => frame)))].sort((a, b) => a - b);

@@ -11,6 +11,7 @@ import { announce, route, state as workspace, view } from "./workspace.js";
 
 const KNOB = 26; // distance of the handle that rotates, in pixels of the screen
 const INSTANCES_OF_CLASS = 1000;
+const EFFECTS = ["blur", "pixelate"];
 
 const classesOf = ({ classes, instances }) => [...classes, ...instances.map((one) => Math.floor(one / INSTANCES_OF_CLASS))];
 
@@ -36,6 +37,7 @@ export class Objects {
     });
     $("hide").onclick = () => this.edit((object) => toggleGone(object, this.frame, this.project.frames));
     $("remove").onclick = () => (this.object.copied ? this.reset() : this.edit((object) => (object.gone = [[0, this.project.frames]])));
+    for (const effect of EFFECTS) $(effect).onclick = () => this.edit((object) => (object.effect = object.effect === effect ? null : effect));
     $("copy").onclick = () => this.duplicate();
     $("reset").onclick = () => this.reset();
   }
@@ -262,7 +264,7 @@ export class Objects {
     const { object, state } = this;
     const entries = this.objects.map((one) => {
       const color = swatch(this.project.classes[classesOf(one)[0]]?.color ?? []);
-      const note = make("small", {}, isGone(one, this.frame) ? "removed" : "");
+      const note = make("small", {}, isGone(one, this.frame) ? "removed" : (one.effect ?? ""));
       return make("button", { ariaPressed: one === object, onclick: () => this.select(one) }, color, this.nameOf(one), note);
     });
     $("objects").replaceChildren(...(entries.length ? entries : [make("p", {}, "Click a tracked object in the frame.")]));
@@ -274,6 +276,7 @@ export class Objects {
       $("angle").value = Math.round(10 * state.rotate) / 10;
       $("bend").value = Math.round(state.bend);
     }
+    for (const effect of EFFECTS) $(effect).ariaPressed = object?.effect === effect;
     const keys = object ? keysAt(object, this.frame) : [];
     $("key").setAttribute("aria-pressed", keys.length > 0);
     $("hold").disabled = !keys.length;

@@ -18,7 +18,7 @@ export function setClasses(classes, chosen) {
     ...classes.map(({ name }, id) => {
       const onclick = () => {
         chooseClass(id);
-        if (tools.tool === "arrow") chooseTool("brush");
+        if (tools.tool === "arrow" || tools.tool === "point") chooseTool("brush");
       };
       const renaming = state.mode === modes.select ? { title: "Double-click to rename", ondblclick: guarded(() => rename(id)) } : {};
       return make("button", { onclick, ...renaming }, swatch(colors[id]), name, make("small", {}, id < 10 ? (id + 1) % 10 : ""));

@@ -1,30 +1,23 @@
-// The Result mode: saved videos, as large as the window allows.
+// The Results mode: all saved videos of the project.
 
-import { ask } from "./server.js";
-import { $, make, say } from "./ui.js";
-import { route, state } from "./workspace.js";
+import { $, guarded, make } from "./ui.js";
+import { watchVideo, watching } from "./watch.js";
+import { refresh, savedReels, state } from "./workspace.js";
 
-const link = (file) => ({ href: route(`films/${file}`), download: `${state.project.id}-${file}` });
-
-function show(chosen, project) {
-  Object.assign($("player"), { src: link(chosen).href, hidden: false, autoplay: true });
-  Object.assign($("download"), link(chosen));
-  const entry = (name) => make("button", { ariaPressed: name === chosen, onclick: () => show(name, project) }, link(name).download);
-  $("videos").replaceChildren(...project.films.toReversed().map(entry));
-  const maps = chosen.replace(".mp4", ".labels.mkv");
-  $("files").replaceChildren(project.frames > 1 ? make("a", { className: "button", ...link(maps) }, "Download label maps") : "");
+function show(chosen) {
+  const entry = (reel) =>
+    make("button", { ariaPressed: reel.id === chosen.id, onclick: guarded(() => show(reel)) }, reel.title, make("small", {}, reel.file));
+  $("videos").replaceChildren(...savedReels().toReversed().map(entry));
+  return watchVideo(chosen);
 }
 
 export const result = {
-  async enter() {
-    say("");
-    const project = await (await ask(`api/projects/${state.project.id}`)).json();
+  ...watching,
+  async enter(video) {
+    await refresh();
     if (state.mode !== result) return;
-    $("outdated").hidden = !project.outdated;
-    show(project.films.at(-1), project);
+    $("outdated").hidden = !state.project.outdated;
+    await show(savedReels().find(({ id }) => id === video) ?? savedReels().at(-1));
   },
-  leave: () => $("player").pause(),
+  finished: ({ result: { video } }) => result.enter(video),
 };
-
-// Footage of more than 8 bits is saved as HEVC, which some browsers lack.
-$("player").onerror = () => say("The video is saved, but this browser cannot play it. Download it to watch it.");

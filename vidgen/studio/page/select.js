@@ -1,12 +1,13 @@
 // The Select mode: clicks and boxes become outlines, which the brushes correct.
 
 import { UNKNOWN } from "./grid.js";
+import { begin } from "./jobs.js";
 import { isBackground, setClasses } from "./palette.js";
-import { ask, bytes } from "./server.js";
-import { mark } from "./timeline.js";
+import { ask, bytes, post } from "./server.js";
+import { clipReel, mark, mount } from "./timeline.js";
 import { $, busy, coalesced, guarded, say } from "./ui.js";
 import { dot, stencil } from "./view.js";
-import { readMap, route, state, tools, view } from "./workspace.js";
+import { announce, enter, readMap, route, state, tools, view } from "./workspace.js";
 
 const UNSURE = [255, 255, 255, 170];
 const REST_MS = 400; // on a frame, before it is prepared for clicks
@@ -57,6 +58,14 @@ const gesture = {
   },
 };
 
+const lookForDrive = coalesced(async () => {
+  const { project } = state;
+  if (!project || project.is_drive !== null || project.frames < 2) return;
+  Object.assign(project, await post(route("drive")));
+  project.mayBeDrive = project.is_drive === null; // the network that can tell is missing
+  announce("updated");
+});
+
 export const select = {
   tool: "select",
   gestures: { select: gesture },
@@ -64,8 +73,10 @@ export const select = {
   pending: Promise.resolve(),
   load: readMap,
   enter() {
+    mount(clipReel(), state.frame);
+    lookForDrive();
     setClasses(state.project.classes, isBackground(0) ? 1 : 0);
-    say(state.project.spread ? "Correct the outlines in any frame, then track again." : "Click the object that you want to edit.");
+    say(state.project.spread ? "Correct the outlines in any frame, then track again." : "Click the object that you want to edit, or type its name.");
   },
   show({ ids }) {
     tools.erased = isBackground(0) && !ids.includes(UNKNOWN) ? 0 : UNKNOWN; // tracking keeps a complete map exactly
@@ -83,4 +94,12 @@ export const select = {
     const { points = [], erases } = lastPrompt() ?? {};
     for (const [x, y, isInside] of points) dot(context, unit, { x, y }, isInside && !erases ? "#2fbf71" : "#e5484d");
   },
+};
+
+addEventListener("updated", () => ($("drive").hidden = !state.project?.is_drive));
+$("to-street").onclick = guarded(() => enter("street", "new"));
+$("track").onclick = () => begin("spread");
+$("find").onsubmit = (event) => {
+  event.preventDefault();
+  begin("find", { words: $("words").value });
 };

@@ -3,6 +3,7 @@
 import { guarded, say } from "./ui.js";
 
 const SAVE_AFTER_MS = 400;
+export const NO_ANSWER = "The studio does not answer. Is it still running in the terminal?";
 
 export class Refusal extends Error {} // an error that the server explained
 
@@ -13,19 +14,24 @@ export async function ask(path, { method = "GET", json, body } = {}) {
   try {
     answer = await fetch(path, options);
   } catch {
-    throw new Error("The studio does not answer. Is it still running in the terminal?");
+    throw new Error(NO_ANSWER);
   }
   if (answer.ok) return answer;
-  const text = await answer.text();
+  throw failure(answer.status, await answer.text());
+}
+
+export function failure(status, text) {
   let message = text;
   try {
     message = JSON.parse(text).error ?? text;
   } catch {
     // plain text
   }
-  throw new (answer.status === 400 ? Refusal : Error)(message || `the server answered ${answer.status}`);
+  return new (status === 400 ? Refusal : Error)(message || `the server answered ${status}`);
 }
 
+export const read = async (path) => (await ask(path)).json();
+export const post = async (path, json) => (await ask(path, { method: "POST", json })).json();
 export const bytes = async (answer) => new Uint8Array(await answer.arrayBuffer());
 
 // Sends a file, and returns its id.

@@ -7,8 +7,8 @@ import { $ } from "./ui.js";
 import { chooseTool, state, tools } from "./workspace.js";
 
 const TAP_MS = 300; // Space plays if it is released sooner, and pans while it is held
-const TOOLS = { q: "select", a: "arrow", v: "move", b: "brush", e: "eraser", l: "line", p: "polygon", f: "fill", i: "pick" };
-const CONTROLS = { s: "snap", u: "unsure", o: "onion", k: "key", h: "hold", "?": "help" };
+const TOOLS = { q: "select", a: "arrow", t: "point", v: "move", b: "brush", e: "eraser", l: "line", p: "polygon", f: "fill", i: "pick" };
+const CONTROLS = { s: "snap", u: "unsure", o: "onion", k: "key", h: "hold", w: "compare", "?": "help" };
 let spaceAt = 0;
 
 const press = (control) => control.offsetParent && control.click(); // only what this mode shows
@@ -19,10 +19,6 @@ const rotateBy = (degrees) => () =>
 const remove = ({ shiftKey }) => (state.mode === edit ? press($(shiftKey ? "hide" : "remove")) : tools.remove());
 
 const ACTIONS = {
-  w: () => {
-    $("wipe").value = Number($("wipe").value) > 0 ? 0 : 50;
-    $("wipe").oninput();
-  },
   d: () => (state.mode === edit ? objects : tools).duplicate(),
   "[": () => tools.resize(1 / 1.2),
   "]": () => tools.resize(1.2),
@@ -46,8 +42,8 @@ const ACTIONS = {
 
 // Whether the focused control needs the key itself.
 function isTaken({ target, key }) {
-  if (target.closest("dialog, select, [type=number], [type=search]")) return true;
-  if (key.startsWith("Arrow")) return target.matches("aside [type=range]");
+  if (target.closest("dialog, select, [type=number], [type=search], [type=text]")) return true;
+  if (key.startsWith("Arrow")) return target.matches("aside [type=range], #wipe");
   return (key === " " || key === "Enter") && target.matches("button, a, summary, [type=checkbox]");
 }
 

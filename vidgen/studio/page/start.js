@@ -1,24 +1,31 @@
-// The start page: the drop zone, projects, and commands with their results.
+// The start page: the drop zone, examples, projects, and commands with their results.
 
+import { choose, send, takeDrops } from "./files.js";
 import { showForm } from "./forms.js";
 import { follow } from "./jobs.js";
-import { ask, upload } from "./server.js";
-import { $, capitalized, guarded, make, say } from "./ui.js";
+import { ask, post, read } from "./server.js";
+import { $, capitalized, guarded, icon, make, say } from "./ui.js";
 import { enter, openProject, state } from "./workspace.js";
 
 const TITLES = { keyframes: "Restyle a clip", sample: "Make variations", paint: "Painting to photo", "super-resolve": "Upscale" };
-const read = async (path) => (await ask(path)).json();
 const card = (title, text, action) => make("button", { onclick: guarded(action) }, make("strong", {}, title), make("p", {}, text));
 
-function projectCard({ id, name, error }) {
-  if (error) return make("button", { disabled: true }, error);
-  const image = make("img", { src: `api/projects/${id}/frames/0`, alt: "", loading: "lazy" });
-  return make("button", { onclick: guarded(() => openProject(id)) }, image, name);
+function projectCard({ id, name, error, busy, version }) {
+  const remove = guarded(async () => {
+    if (!confirm(`Delete the project “${name}” with its saved videos?`)) return;
+    await ask(`api/projects/${id}`, { method: "DELETE" });
+    await showProjects();
+  });
+  const image = () => make("img", { src: `api/projects/${id}/frames/0?version=${version}`, alt: "", loading: "lazy" });
+  const content = error ? [error] : [image(), make("strong", {}, name), busy ? make("p", {}, "Working …") : ""];
+  const open = make("button", { disabled: Boolean(error), onclick: guarded(() => openProject(id)) }, ...content);
+  return make("div", {}, open, make("button", { className: "delete", title: "Delete the project", onclick: remove }, icon("trash")));
 }
+
+const showProjects = async () => $("projects").replaceChildren(...(await read("api/projects")).map(projectCard));
 
 function commandCard(command) {
   const title = TITLES[command.name] ?? capitalized(command.name.replaceAll("-", " "));
-  if (command.name === "animate") return card("Animate a photo", "Steer water and clouds with arrows and a brush.", () => $("file").click());
   return card(title, command.help, () => showForm(command, title, showResults));
 }
 
@@ -41,29 +48,19 @@ const showResults = guarded(async () => {
 
 export const start = {
   async enter() {
-    say("");
-    const [projects, commands] = await Promise.all([read("api/projects"), read("api/commands")]);
-    $("projects").replaceChildren(...projects.map(projectCard));
-    const draw = card("Draw with a model", "Turn a label map, a sketch or your camera into images.", () => enter("draw"));
-    $("commands").replaceChildren(...commands.map(commandCard).toSpliced(2, 0, draw));
+    const [commands] = await Promise.all([read("api/commands"), showProjects()]);
+    const draw = card("Draw with a model", "Paint a street or a sketch, and the image follows.", () => enter("draw", ":street"));
+    $("commands").replaceChildren(draw, ...commands.filter(({ name }) => name !== "animate").map(commandCard));
     showResults();
   },
   leave: () => $("results").replaceChildren(),
 };
 
-const open = guarded(async ([file]) => {
-  if (!file) return;
-  $("file").value = "";
-  say(`Opening ${file.name} …`);
-  await openProject(await upload("api/projects", file));
-});
+const open = async (files) => openProject(await send("api/drops", files));
 
-$("file").onchange = () => open($("file").files);
-for (const kind of ["dragover", "dragleave", "drop"]) {
-  addEventListener(kind, (event) => {
-    if (event.target.matches?.("dialog input")) return;
-    event.preventDefault();
-    $("dropzone").classList.toggle("over", kind === "dragover");
-    if (kind === "drop") open(event.dataTransfer.files);
-  });
+takeDrops(null, open);
+$("choose").onclick = () => choose($("file"), open);
+$("choose-folder").onclick = () => choose($("folder"), open);
+for (const button of $("examples").children) {
+  button.onclick = guarded(async () => openProject((await post(`api/examples/${button.value}`)).id, button.dataset.opens));
 }

@@ -14,6 +14,23 @@ export const swatch = (color) => make("i", { style: { background: `rgb(${color.j
 export const capitalized = (text) => text.replace(/^./, (first) => first.toUpperCase());
 export const sleep = (milliseconds) => new Promise((resolve) => setTimeout(resolve, milliseconds));
 
+// A group of buttons of which one is pressed.
+export function markChoice(group, value) {
+  for (const button of group.children) button.ariaPressed = button.value === String(value ?? "");
+}
+
+export function onChoice(group, chosen) {
+  group.onclick = guarded(({ target }) => target.closest("button") && chosen(target.closest("button").value));
+}
+
+export const icon = (name) => {
+  const space = "http://www.w3.org/2000/svg";
+  const [svg, use] = ["svg", "use"].map((tag) => document.createElementNS(space, tag));
+  use.setAttribute("href", `#i-${name}`);
+  svg.append(use);
+  return svg;
+};
+
 export function say(text, isBad = false) {
   $("status").textContent = text;
   $("status").classList.toggle("bad", isBad);

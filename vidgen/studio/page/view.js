@@ -28,6 +28,16 @@ export function dot(context, unit, { x, y }, fillStyle = "#2f81f7") {
   context.stroke();
 }
 
+// Darkens all but a rectangle, [left, top, right, bottom] in shares of the frame.
+export function spotlight(context, unit, { width, height }, [left, top, right, bottom]) {
+  const [a, b] = [{ x: left * width, y: top * height }, { x: right * width, y: bottom * height }];
+  context.beginPath();
+  context.rect(0, 0, width, height);
+  context.rect(a.x, a.y, b.x - a.x, b.y - a.y);
+  Object.assign(context, { fillStyle: "#000a" }).fill("evenodd");
+  outlined(context, unit, [a, { x: b.x, y: a.y }, b, { x: a.x, y: b.y }, a]);
+}
+
 export class View {
   // `overlay(context, unit)` draws over everything.
   constructor(canvas, overlay) {
@@ -37,7 +47,7 @@ export class View {
     this.map = document.createElement("canvas");
     this.grid = null;
     this.photo = this.original = null;
-    this.wipe = 0; // the part of the width that shows the original
+    this.wipe = 0; // the share of the canvas's width that shows the original
     this.colors = new Uint32Array(256);
     this.opacity = 0.35;
     this.showsMap = true;
@@ -125,7 +135,7 @@ export class View {
     this.waiting = true;
     requestAnimationFrame(() => {
       this.waiting = false;
-      this.paint();
+      if (this.grid) this.paint();
     });
   }
 
@@ -141,10 +151,9 @@ export class View {
     context.setTransform(unit, 0, 0, unit, -this.x * unit, -this.y * unit);
     context.imageSmoothingEnabled = true;
     if (this.photo) context.drawImage(this.photo, 0, 0, grid.width, grid.height);
-    if (this.photo && this.wipe) {
-      const x = this.wipe * grid.width;
-      context.drawImage(this.original, 0, 0, x, grid.height, 0, 0, x, grid.height);
-      outlined(context, this.unit, [{ x, y: 0 }, { x, y: grid.height }]);
+    if (this.photo && this.original && this.wipe) {
+      const share = (this.x + (this.wipe * grid.width) / this.scale) / grid.width;
+      context.drawImage(this.original, 0, 0, share * this.original.width, this.original.height, 0, 0, share * grid.width, grid.height);
     }
     context.imageSmoothingEnabled = false;
     if (this.showsMap) context.drawImage(this.map, 0, 0);

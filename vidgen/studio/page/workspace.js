@@ -2,7 +2,9 @@
 //
 // A mode is an object with some of these members:
 //   tool, gestures   the first tool, and the handlers of its own tools by name
-//   enter(), leave()
+//   enter(video), leave()
+//   save()           what Save video does; canSave() tells whether there is anything
+//   progressed(job), finished(job)   while a job of the project runs, and after it
 //   load(index)      fetches a frame: { ids, under, version, photo }; show(frame) follows once it is on the canvas
 //   maps             the route under which painted maps are saved; saved(answer) follows each save
 //   changed(box)     during a stroke
@@ -10,14 +12,15 @@
 //   ghosts()         canvases to lay over the frame; draw(context, unit) draws over those
 
 import { Grid, UNKNOWN } from "./grid.js";
-import { Saver, ask, bytes } from "./server.js";
+import { Saver, ask, bytes, read } from "./server.js";
 import { costs, path } from "./snap.js";
 import { Tools } from "./tools.js";
 import { $, all, busy, say } from "./ui.js";
 import { View } from "./view.js";
 
 export const modes = {};
-export const state = { project: null, mode: {}, frame: 0, ticket: 0, isPlaying: false };
+// `frame` is the one that is painted on; `reel` is what the timeline plays, and `time` its frame.
+export const state = { project: null, mode: {}, frame: 0, reel: null, time: 0, ticket: 0, isPlaying: false };
 export const saver = new Saver();
 export const view = new View($("canvas"), (context, unit) => state.mode.draw?.(context, unit));
 export const tools = new Tools(view, { changed: (box) => state.mode.changed?.(box), finished: saveMap });
@@ -26,33 +29,75 @@ export const route = (rest) => `api/projects/${state.project.id}/${rest}`;
 export const announce = (event) => dispatchEvent(new Event(event));
 const mapRoute = () => route(`${state.mode.maps}/${state.frame}`);
 
-export async function openProject(id) {
+export const isWorking = () => state.project?.job?.state === "running";
+export const reelOf = (id) => state.project.reels.find((reel) => reel.id === id);
+export const savedReels = () => state.project.reels.filter(({ file }) => file);
+export const canBeChecked = ({ has_maps: hasMaps, frames }) => !hasMaps && frames > 1;
+
+// The modes that fit what the project holds; `false` for those that have nothing to show yet.
+export function offers() {
+  const { videos, has_maps: hasMaps, frames, is_drive: isDrive, mayBeDrive, job, spread, reels } = state.project;
+  const anywhere = { check: reels.some(canBeChecked), result: savedReels().length > 0 };
+  if (videos.length) return anywhere;
+  if (hasMaps) return { street: true, ...anywhere };
+  if (frames === 1) return { animate: true, select: true, edit: spread, ...anywhere };
+  const street = isDrive || mayBeDrive || job?.kind === "street" ? { street: true } : {};
+  return { select: true, edit: spread, ...street, ...anywhere };
+}
+
+function firstMode() {
+  const { videos, has_maps: hasMaps, spread, frames, painted } = state.project;
+  if (videos.length) return "check";
+  if (hasMaps) return "street";
+  return spread ? "edit" : frames === 1 && !painted.length ? "animate" : "select";
+}
+
+export async function openProject(id, mode, video) {
   await saver.flush();
-  const project = await (await ask(`api/projects/${id}`)).json();
-  Object.assign(state, { project, frame: Math.min(project.frame, project.frames - 1) });
+  const project = await read(`api/projects/${id}`);
+  state.mode.leave?.();
+  Object.assign(state, { project, mode: {}, reel: null, isPlaying: false, frame: Math.min(project.frame, project.frames - 1) });
   for (const [name, version] of Object.entries(project.versions)) saver.versions.set(route(name), version);
   announce("opened");
-  await enter(project.spread ? "edit" : project.frames === 1 && !project.painted.length ? "animate" : "select");
+  await enter(offers()[mode] === true ? mode : firstMode(), video);
   if (project.job?.state === "failed") say(project.job.error, true);
 }
 
-export async function enter(name) {
+// Fetches what a job may have changed.
+export async function refresh() {
+  const { project } = state;
+  const fresh = await read(`api/projects/${project.id}`);
+  for (const name of ["job", "spread", "learned", "films", "doubts", "overlooked", "reels", "classes", "outdated", "is_drive"]) project[name] = fresh[name];
+  announce("updated");
+}
+
+export async function enter(name, video) {
   await saver.flush();
   state.mode.leave?.();
   const mode = modes[name];
-  Object.assign(state, { mode, isPlaying: false, ticket: state.ticket + 1 });
+  Object.assign(state, { mode, ticket: state.ticket + 1 });
   if (name === "start" || name === "draw") state.project = null;
   Object.assign(tools, { grid: null, gestures: mode.gestures ?? {}, outline: null, erased: UNKNOWN });
-  Object.assign(view, { ghosts: [], wipe: ($("wipe").value = 0) });
+  Object.assign(view, { ghosts: [], photo: null, original: null, grid: null });
+  view.context.reset();
   document.body.dataset.mode = name;
   for (const element of all("[data-in]")) element.classList.toggle("shown", element.dataset.in.split(" ").includes(name));
   for (const button of all("nav button")) button.ariaPressed = button.dataset.mode === name;
   $("title").textContent = state.project?.name ?? "";
-  history.replaceState(null, "", `#${state.project?.id ?? (name === "draw" ? ":draw" : "")}`);
+  remember(video);
+  say("");
+  announce("entered");
   announce("updated");
   chooseTool(mode.tool);
-  await mode.enter?.();
+  await mode.enter?.(video);
   if (mode === state.mode && mode.load) await openFrame(state.frame);
+}
+
+// The address says what is shown, so that a reload shows it again.
+export function remember(video) {
+  const { mode } = document.body.dataset;
+  const parts = state.project ? [state.project.id, mode, video] : [mode === "draw" && ":draw"];
+  history.replaceState(null, "", `#${parts.filter(Boolean).join("/")}`);
 }
 
 export async function openFrame(index) {
@@ -60,10 +105,10 @@ export async function openFrame(index) {
   await saver.flush();
   if (ticket !== state.ticket || !state.mode.load) return;
   const original = new Image();
-  original.src = route(`frames/${index}`);
+  original.src = `${state.project.reels[0].url}${index}`;
   const [found] = await busy("Loading the frame", Promise.all([state.mode.load(index), original.decode()]));
   if (ticket !== state.ticket) return; // another frame or mode was opened since
-  state.frame = index;
+  state.frame = state.time = index;
   saver.versions.set(mapRoute(), found.version);
   Object.assign(view, { original, photo: found.photo ?? original, ghosts: [] });
   tools.open(new Grid(state.project.width, state.project.height, found.ids, found.under));
@@ -96,9 +141,9 @@ export async function showGhosts() {
 }
 
 export function snap() {
-  const { width, height } = state.project;
+  const [{ width, height }, { original }] = [state.project, view];
   let cost;
-  tools.outline = $("snap").checked ? (from, to) => path((cost ??= costs(view.original, width, height)), width, height, from, to) : null;
+  tools.outline = $("snap").checked ? (from, to) => path((cost ??= costs(original, width, height)), width, height, from, to) : null;
 }
 
 export function chooseTool(name) {

@@ -1,0 +1,109 @@
+// The Street mode: label maps and their street behind a wipe, shown while it is made.
+
+import { choose, send, takeDrops } from "./files.js";
+import { begin, stopJob } from "./jobs.js";
+import { read } from "./server.js";
+import { fillThumbnails } from "./timeline.js";
+import { $, coalesced, guarded, make, markChoice, onChoice, say } from "./ui.js";
+import { offer, watch, watchVideo, watching } from "./watch.js";
+import { setWipe } from "./wipe.js";
+import { isWorking, reelOf, refresh, remember, route, state } from "./workspace.js";
+
+const OWN_LOOK = "clip";
+const TRIAL_SECONDS = { maps: 10, drive: 3 }; // of a long clip, until the user asks for all; a drive must be labeled first
+let settings = {};
+let isRestarting = false;
+
+const streets = () => state.project.reels.filter(({ kind }) => kind === "street");
+const trialSeconds = () => TRIAL_SECONDS[state.project.has_maps ? "maps" : "drive"];
+const trialFrames = () => Math.ceil(trialSeconds() * state.project.rate);
+const isLong = () => state.project.frames > 1.5 * trialFrames();
+const isMaking = () => isWorking() && state.project.job.kind === "street";
+
+function showSettings() {
+  const { project } = state;
+  const given = [...streets().map((reel) => reel.settings.like), settings.like].findLast((like) => like && like !== OWN_LOOK);
+  const looks = [["", "Included"], !project.has_maps && [OWN_LOOK, "This drive"], given && [given, given.split("/")[1]]].filter(Boolean);
+  $("looks").replaceChildren(...(looks.length > 1 ? looks.map(([value, name]) => make("button", { value, title: name }, name)) : []));
+  markChoice($("looks"), settings.like);
+  markChoice($("light"), settings.light);
+  $("extent").hidden = !isLong();
+  $("extent").children[0].textContent = `First ${trialSeconds()} s`;
+  $("extent").children[1].textContent = `All ${project.frames.toLocaleString("en")} frames`;
+  markChoice($("extent"), settings.num_frames ? "start" : "all");
+  $("table").hidden = !project.has_maps;
+  $("tables").value = settings.label_encoding ?? "";
+  $("another").lastChild.textContent = streets().length || isMaking() ? "Another street" : "Make a street";
+}
+
+// A street that is under way gives way to the new one.
+const restart = coalesced(async (wanted) => {
+  if (state.project?.job?.kind === "street") {
+    isRestarting = true;
+    await stopJob().finally(() => (isRestarting = false));
+  }
+  if (state.mode !== street) return;
+  await begin("street", wanted);
+  if (state.mode !== street) return;
+  if (!isMaking()) return showSaved();
+  offer(null);
+  showSettings();
+});
+
+function change(changes) {
+  settings = { ...settings, ...changes };
+  showSettings();
+  return restart(settings);
+}
+
+function showSaved(video) {
+  const reel = streets().find(({ id }) => id === video) ?? streets().at(-1);
+  const { label_encoding: encoding } = state.project;
+  settings = reel?.settings ?? { seed: 0, num_frames: isLong() ? trialFrames() : null, label_encoding: encoding };
+  showSettings();
+  return reel ? watchVideo(reel) : watch(state.project.reels[0]);
+}
+
+async function showDraft({ kind, draft }) {
+  if (kind !== "street" || !draft?.ready) return;
+  if (draft.url === state.reel?.url) {
+    Object.assign(state.reel, { first: draft.first, ready: draft.ready });
+    return fillThumbnails();
+  }
+  await refresh(); // a drive now has its label maps
+  if (state.mode !== street) return;
+  state.time = 0;
+  await watch(draft, reelOf(draft.before), ["Labels", "Street"]);
+}
+
+export const street = {
+  ...watching,
+  async enter(video) {
+    if (!$("tables").length) $("tables").append(new Option("automatic", ""), ...(await read("api/tables")).map((name) => new Option(name)));
+    if (state.mode !== street) return;
+    const { job, has_maps: hasMaps } = state.project;
+    remember();
+    setWipe(35);
+    await showSaved(video);
+    if (state.mode !== street) return;
+    if (isMaking()) {
+      settings = job.draft?.settings ?? settings;
+      offer(null);
+      showSettings();
+    } else if (!streets().length && (video === "new" || (hasMaps && !job))) await change({});
+    else if (!streets().length && !hasMaps) say("A drive is labeled first, which takes a few seconds for each frame.");
+  },
+  progressed: showDraft,
+  finished: () => isRestarting || showSaved(),
+};
+
+const takeLook = async (files) => change({ like: await send(route("files"), files) });
+const nextSeed = () => 1 + Math.max(settings.seed, ...streets().map((reel) => reel.settings.seed));
+
+$("another").onclick = () => change(streets().length || isMaking() ? { seed: nextSeed() } : {});
+onChoice($("light"), (light) => change({ light: light || null }));
+onChoice($("looks"), (like) => change({ like: like || null }));
+onChoice($("extent"), (extent) => change({ num_frames: extent === "all" ? null : trialFrames() }));
+$("tables").onchange = guarded(() => change({ label_encoding: $("tables").value || null }));
+$("look").onclick = () => choose($("look-file"), takeLook);
+takeDrops($("look"), takeLook);

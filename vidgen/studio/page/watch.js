@@ -1,0 +1,107 @@
+// Plays a video of the server on the canvas, with what it was made from behind the wipe; and offers it for saving.
+
+import { Grid } from "./grid.js";
+import { mount, play, seek } from "./timeline.js";
+import { $, guarded, make, say } from "./ui.js";
+import { offerWipe } from "./wipe.js";
+import { announce, canBeChecked, enter, reelOf, remember, route, state, tools, view } from "./workspace.js";
+
+const NUM_AHEAD = 3; // frames that are fetched before they are due
+const NUM_KEPT = 8;
+const COMPANIONS = { "labels.mkv": "Save label maps", "instances.mkv": "Save instance maps", "mkv.table.json": "Save label table" };
+let offered = null;
+
+// The frames of a reel, fetched one after the other so that the server reads on instead of seeking.
+function framesOf(reel) {
+  const kept = new Map();
+  let last = Promise.resolve();
+  return (wanted) => {
+    const index = Math.min(wanted, reel.frames - 1);
+    if (!kept.has(index)) {
+      const image = new Image();
+      const loading = last.then(() => Object.assign(image, { src: `${reel.url}${index}` }).decode()).then(
+        () => image,
+        () => Promise.reject(new Error(`Frame ${index} cannot be read. Is the studio still running?`)),
+      );
+      last = loading.catch(() => kept.delete(index));
+      kept.set(index, loading);
+      if (kept.size > NUM_KEPT) kept.delete(kept.keys().next().value);
+    }
+    return kept.get(index);
+  };
+}
+
+// `names` are those of the two sides. It goes on playing, or pausing, from the time of the reel that it replaces.
+export async function watch(after, before, names) {
+  const sides = [after, before].filter(Boolean).map(framesOf);
+  const reel = {
+    ...after,
+    async show(index) {
+      const images = sides.map((side) => side(index));
+      const numAhead = state.isPlaying ? Math.min(NUM_AHEAD, (reel.ready ?? reel.frames) - 1 - index) : 0;
+      for (let step = 1; step <= numAhead; step++) sides.forEach((side) => side(index + step));
+      const [photo, original = null] = await Promise.all(images);
+      if (reel !== state.reel) return;
+      Object.assign(view, { photo, original });
+      view.draw();
+    },
+  };
+  const isFirst = !state.reel;
+  if (!state.mode.maps) tools.open(new Grid(after.width, after.height));
+  mount(reel, isFirst || state.time >= (after.ready ?? after.frames) ? 0 : state.time);
+  offerWipe(before && names);
+  await seek(state.time);
+  if (isFirst && reel === state.reel && !matchMedia("(prefers-reduced-motion: reduce)").matches) guarded(play)(true);
+}
+
+// A video of the project, with the buttons and the command that belong to it.
+export function watchVideo(reel) {
+  const before = reelOf(reel.before);
+  const names = before?.has_maps ? ["Labels", "Street"] : reel.has_maps ? ["Drive", "Labels"] : ["Before", "After"];
+  remember(reel.id);
+  offer(reel);
+  return watch(reel, before, names);
+}
+
+const link = (file, properties, text) => make("a", { className: "button", href: route(`films/${file}`), ...properties }, text);
+
+// Makes a saved video that of Save video and of the panel; null, or a video that the user gave, empties them.
+export function offer(reel) {
+  offered = reel?.file ? reel : null;
+  $("about").hidden = !offered;
+  showCommand(offered?.command, offered?.is_current);
+  announce("updated");
+  if (!offered) return;
+  $("steady").hidden = !canBeChecked(reel);
+  const companion = (file) => link(file, { download: `${state.project.id}-${file}` }, COMPANIONS[file.slice(file.indexOf(".") + 1)]);
+  const withSound = reel.has_sound && reel.file.endsWith(".mp4") ? [link(reel.file, { target: "_blank" }, "Play with sound")] : [];
+  $("files").replaceChildren(...withSound, ...reel.companions.map(companion));
+}
+
+export function showCommand(command, isCurrent = true) {
+  $("recipe").hidden = !command;
+  const words = command?.split(" ").flatMap((word) => [" ", make("span", {}, word)]) ?? []; // lines break between them
+  $("command").replaceChildren(...words.slice(1));
+  $("stale").hidden = isCurrent;
+}
+
+export function download() {
+  link(offered.file, { download: offered.download }, "").click();
+  say("Saved. The video is in your downloads.");
+}
+
+// What the modes share in which a video is only watched. Dragging pans it once it is enlarged.
+export const watching = {
+  tool: "look",
+  gestures: { look: { down: (place) => (tools.panning = place), drag() {}, up() {} } },
+  save: download,
+  canSave: () => Boolean(offered),
+};
+
+addEventListener("entered", () => offer(null));
+$("steady").onclick = guarded(() => enter("check", offered.id));
+$("copy-command").onclick = guarded(async () => {
+  getSelection().selectAllChildren($("command"));
+  const isCopied = await navigator.clipboard?.writeText($("command").textContent).then(() => true, () => false);
+  say(isCopied || document.execCommand("copy") ? "The command is copied." : "The command is selected. Press Ctrl+C to copy it.");
+});

@@ -189,7 +189,8 @@ def main() -> None:
             if options.sheets:
                 images.write_png(options.sheets / f"{drive.name} {variant}.png", sheet(frames))
         if rows:
-            show(variant, "mean", {name: float(np.nanmean([row.get(name, np.nan) for row in rows])) for name in rows[0]})
+            names = max(rows, key=len)  # a drive without real frames has no scores
+            show(variant, "mean", {name: float(np.nanmean([row.get(name, np.nan) for row in rows])) for name in names})
         if stills is not None:
             frames = np.concatenate([run(Drive("still", classes[None], None, None))[0] for classes in stills.classes])
             show(variant, stills.name, scores_of(frames, stills, ["similarity"]))

@@ -215,7 +215,8 @@ class Vid2Vid(Translator[Vid2VidCarry]):
         generated = self._generate_frame(seen, before, 1, None, fresh, anchor, camera_flow)
         if generated[-1].anchor is not None:
             after |= {f"anchor_{name}": part for name, part in generated[-1].anchor._asdict().items()}
-        for scale, frames in enumerate(past):
+        for scale, (given, refreshed) in enumerate(zip(past, before, strict=True)):
+            frames = torch.where(begins.unsqueeze(1), given, refreshed)
             frame = generated[scale].frame.unsqueeze(1)
             later = torch.cat([frames[:, 1:], frame], dim=1)
             repeats = self.config.first_frame == "real"

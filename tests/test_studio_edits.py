@@ -140,6 +140,7 @@ def frames_of(path: Path, kind: Any = "pictures") -> np.ndarray:
     return np.stack([frame.pixels for frame in open_source(path, kind=kind)])
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("changes", "matte", "options"),
     [
@@ -248,6 +249,7 @@ def test_an_archive_that_is_no_project_is_refused_and_writes_nothing(
     assert not (projects.parent / "outside.txt").exists()
 
 
+@pytest.mark.long
 def test_consecutive_frames_are_one_video() -> None:
     from vidgen.inference.model import Model
     from vidgen.studio.drawing import DrawOptions, Renderer, _Request

@@ -120,7 +120,8 @@ def user(chromium: Browser, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> 
 def test_the_street_example_shows_its_first_frame_while_the_rest_is_made(user: User) -> None:
     user.looks("start")
     user.click("#examples [value=street]")
-    user.page.wait("!wiper.hidden && wiper.textContent === 'LabelsStreet'")
+    user.page.wait("!wiper.hidden || !!document.querySelector('#status.bad')")
+    assert (user.text("#status"), user.text("#wiper")) == ("", "LabelsStreet")
     user.reload()
     user.page.wait("!wiper.hidden")
     assert user.page.ask("!job.hidden && save.disabled")

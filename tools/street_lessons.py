@@ -20,7 +20,7 @@ import torch
 
 from vidgen.imaging.areas import FIRST_OBJECT, connected_to
 from vidgen.imaging.conditions import resize_image, resize_labels
-from vidgen.imaging.masks import blurred, grown
+from vidgen.imaging.masks import blurred, grown, union
 from vidgen.labeling.street.classes import KNOWN, TABLE, channels_of, ids_of
 from vidgen.labeling.street.markings import paint_contrast
 from vidgen.labeling.street.network import work_size
@@ -314,11 +314,6 @@ def road_lessons(folder: Path, cache: Path) -> Iterator[Lesson]:
             staying += [(kind, mask & unchanged) for kind, mask in masks if kind == "sky"]
             staying += [("truck", mask) for kind, mask in masks if kind == "later-truck"]
             yield road_lesson(mirrored, [(kind, mask[:, ::-1]) for kind, mask in staying], cache)
-
-
-def union(masks: Iterable[np.ndarray], size: tuple[int, ...]) -> np.ndarray:
-    """The pixels that are in any of some masks."""
-    return np.any([np.zeros(size, bool), *masks], axis=0)
 
 
 def road_lesson(image: np.ndarray, regions: list[Region], cache: Path) -> Lesson:

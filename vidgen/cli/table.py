@@ -42,7 +42,7 @@ HEADINGS: Mapping[str, Mapping[str, Row | Table]] = {
         "translate": Row("translate:Translate", "Translate label, edge or pose videos with a model."),
         "animate": Row("animate:Animate", "Animate a still image, or extend a short clip."),
         "evaluate": Row("evaluate:Evaluate", "Check whether a video is steady, and measure its quality."),
-        "studio": Row("studio:Studio", "Edit clips and animate photos in the browser."),
+        "studio": Row("studio:Studio", "Make streets, animate photos, check and edit clips in the browser."),
     },
     "Edit a clip": {
         "label": Row("label:Label", "Label a whole clip from a name, a click, a box or a painted frame."),

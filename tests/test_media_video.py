@@ -18,6 +18,7 @@ from tests import media_clips
 from vidgen.errors import InputError
 from vidgen.imaging import conditions
 from vidgen.media import frames, tracks, video
+from vidgen.media.frames import open_sink
 
 VARIABLE_TIMES = [0, 3000, 4500, 12000, 12001, 30000, 33003, 90000, 93000, 96000]
 
@@ -722,3 +723,16 @@ def test_oddities_are_mentioned(tmp_path, caplog):
 def test_a_video_is_known_by_its_name():
     assert video.is_video(Path("A.MP4"))
     assert not video.is_video(Path("a.png"))
+
+
+def test_the_same_frames_are_written_as_the_same_bytes_whatever_memory_held_before(tmp_path):
+    random = np.random.default_rng(0)
+    scene = random.integers(0, 256, (24, 40, 3), np.uint8).repeat(4, axis=0).repeat(4, axis=1)
+    contents = set()
+    for number in range(8):
+        random.integers(0, 256, random.integers(1000, 300_000), np.uint8)
+        with open_sink(tmp_path / f"{number}.mp4", time_base=Fraction(1, 25), frame_rate=Fraction(25)) as sink:
+            for index in range(16):
+                sink.write(scene[:, index : index + 144].copy(), index)
+        contents.add((tmp_path / f"{number}.mp4").read_bytes())
+    assert len(contents) == 1

@@ -58,9 +58,11 @@ class Encoding:
 
 
 # The scaler puts chroma samples in the middle of their four pixels; H.264 assumes the left edge unless told otherwise (chromaloc).
+_X264_PARAMETERS = "chromaloc=1:cpu-independent=1"
+"""Without the second, x264 writes other bytes from run to run on a CPU with AVX-512."""
 _X264 = {
-    "draft": {"crf": "28", "preset": "veryfast", "x264-params": "chromaloc=1"},
-    "good": {"crf": "18", "preset": "medium", "x264-params": "chromaloc=1"},
+    "draft": {"crf": "28", "preset": "veryfast", "x264-params": _X264_PARAMETERS},
+    "good": {"crf": "18", "preset": "medium", "x264-params": _X264_PARAMETERS},
 }
 _X265 = {"draft": {"crf": "28", "preset": "ultrafast"}, "good": {"crf": "16", "preset": "fast"}}
 _VP9 = {"draft": {"crf": "40", "cpu-used": "6"}, "good": {"crf": "24", "cpu-used": "3"}}

@@ -110,11 +110,12 @@ def next_piece(
         return Piece(np.eye(3), box, np.ones(len(cells), bool))
     axis = depth_axis_of(role)
     center = frame.camera.vanishing_point
-    start = _Start.among(cells - center, is_open, axis)
+    offsets = cells - center
+    start = _Start.among(offsets, is_open, axis)
 
     is_taken = start.nearness <= start.own_nearness
-    if axis == Y and _lies_on_both_sides(cells - center):
-        is_taken &= start.side * (cells - center)[:, X] >= 0
+    if axis == Y and _lies_on_both_sides(offsets):
+        is_taken &= start.side * offsets[:, X] >= 0
         box[_end_toward(-start.side), X] = center[X]
 
     is_near = is_taken & (start.nearness >= start.own_nearness / DEPTH_SPAN)

@@ -1,0 +1,45 @@
+"""Where a shot ends: at a cut, or at a blank frame."""
+
+from __future__ import annotations
+
+import numpy as np
+
+from vidgen.imaging.cuts import CutRule
+from vidgen.metrics.changes import Changes
+from vidgen.metrics.detectors.cues import change_along_flow, has_texture, is_lit
+from vidgen.metrics.detectors.evidence import wide_area
+
+BLANK_LEVELS = 4.0
+"""By which the cells of a blank frame differ."""
+CUT = CutRule(suddenness=1.7)
+"""For the mean change along the flow, against that of the last frame."""
+CUT_LEVELS = 10.0
+"""By which a cut changes a cell."""
+UNRELATED = 0.75
+"""The most correlation that flow makes of two scenes."""
+SAME_LAYOUT = 0.6
+"""Correlation of the brightness of all cells, from which two frames show the same things."""
+
+
+def is_blank(frame: Changes) -> bool:
+    """Whether a frame shows nothing but one color."""
+    return bool(not has_texture(frame).any() and np.ptp(frame.color, axis=(0, 1)).max() < BLANK_LEVELS)
+
+
+def is_cut(frame: Changes, last: Changes | None) -> bool:
+    """Whether much of the image changes in a way that no motion explains; and at once, unlike in a fade or a whip pan."""
+    if last is not None and not is_sudden(frame, last):
+        return False
+    changed = frame.difference > CUT_LEVELS
+    return bool(changed.mean() > wide_area(is_lit(frame).mean()) and np.median(frame.match[changed]) < UNRELATED)
+
+
+def is_sudden(frame: Changes, last: Changes) -> bool:
+    """Whether a frame changes much more than the last one did."""
+    return bool(CUT.holds(change_along_flow(frame).mean(), usual=change_along_flow(last).mean()))
+
+
+def keeps_layout(frame: Changes, last: Changes) -> bool:
+    """Whether a cut only gives the same things another look."""
+    now, before = (each.color[..., 0] - each.color[..., 0].mean() for each in (frame, last))
+    return bool((now * before).sum() > SAME_LAYOUT * np.linalg.norm(now) * np.linalg.norm(before))

@@ -18,7 +18,7 @@ from tests.test_evaluation import save, save_video
 from tools import corrupt
 from vidgen.cli import main
 from vidgen.commands.evaluate import Evaluate
-from vidgen.evaluation import Report, answer, evaluate, inspection, read_reports
+from vidgen.evaluation import Report, answer, evaluate, inspection, read_reports, shots
 from vidgen.media.frames import open_source
 from vidgen.pages.findings import with_heat
 
@@ -229,7 +229,7 @@ def test_pages_need_only_the_video(video: str, monkeypatch):
 
 @pytest.mark.long
 def test_a_long_video_is_judged_in_blocks_of_constant_memory(monkeypatch):
-    monkeypatch.setattr(inspection, "BLOCK", 32)
+    monkeypatch.setattr(shots, "BLOCK", 32)
     inspector, sizes = inspection.Inspector((176, 320, 3), 25), []
     tracemalloc.start()
     try:

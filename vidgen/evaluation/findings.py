@@ -12,10 +12,11 @@ import numpy as np
 
 from vidgen.errors import InputError
 from vidgen.evaluation.inputs import FramesLike, Inputs
-from vidgen.evaluation.inspection import MIN_FRAMES, Expected, Inspector
+from vidgen.evaluation.inspection import Inspector
 from vidgen.evaluation.kinds import KINDS
 from vidgen.evaluation.options import Options
 from vidgen.evaluation.report import Finding, Inspection
+from vidgen.evaluation.shots import MIN_FRAMES, Expected
 from vidgen.media import labels, paths
 from vidgen.media.frames import Frame
 from vidgen.media.label_recognition import recognize, sample_frames
@@ -37,7 +38,7 @@ MAJORITY = 0.7
 FLAT_SHARE = 0.9
 """Of the pixels of a label map, which equal their neighbor."""
 PLAIN_COLOR_LEVELS = 8.0
-"""Of `Inspector.chroma_range`, from which a reference is in color, and no gray film with stains."""
+"""Of `Content.chroma_range`, from which a reference is in color, and no gray film with stains."""
 
 
 class Found(NamedTuple):
@@ -97,7 +98,7 @@ class Finder:
         assert output is not None
         duration = self._inputs.times[self._num_frames]
         for frame, share, heat in self._outlines.sliding():
-            output.note("sliding", frame, share, heat)
+            output.faults.note("sliding", frame, share, heat)
         findings = output.finish(duration)
         steadiness = output.steadiness()
         lost_color = steadiness.value is not None and self._has_lost_color(output)
@@ -109,7 +110,7 @@ class Finder:
             notes.append(f"Not counted, since the {self._flow_from} has it too: {titles}.")
         if not output.num_inspected:
             notes.append(f"Most checks need a shot of at least {MIN_FRAMES + 1} frames with some texture.")
-        elif not output.moves:
+        elif not output.content.moves:
             notes.append("Nothing moves: every frame shows the same image.")
         if output.num_held_drawings:
             notes.append("It looks like a cartoon, so held frames are not counted.")
@@ -123,7 +124,7 @@ class Finder:
             cuts=output.cuts,
             notes=notes,
             withheld=steadiness.reason,
-            has_color=output.has_color,
+            has_color=output.content.has_color,
             lost_color=lost_color,
             outlines_followed=self._outlines.followed(),
         )
@@ -132,7 +133,11 @@ class Finder:
 
     def _has_lost_color(self, output: Inspector) -> bool:
         """Graying a video removes its color flicker. Only a reference tells the result from a black-and-white film."""
-        return not output.has_color and self._reference is not None and self._reference.chroma_range > PLAIN_COLOR_LEVELS
+        return (
+            not output.content.has_color
+            and self._reference is not None
+            and self._reference.content.chroma_range > PLAIN_COLOR_LEVELS
+        )
 
 
 def _explains(theirs: Finding, ours: Finding) -> bool:

@@ -1,0 +1,145 @@
+"""Joins the frames that have a fault into findings, and counts the frames that faults cost."""
+
+from __future__ import annotations
+
+import bisect
+from array import array
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+import numpy as np
+
+from vidgen.evaluation.kinds import KINDS
+from vidgen.evaluation.report import MAX_HEAT, Finding
+
+MAX_GAP = 30
+"""Frames; a fault that returns within about a second is one finding."""
+MIN_SEVERE_AREA = 0.04
+"""Share of the frame."""
+STUTTER_LOSS = 0.5
+"""Of a frame, which is lost if it is repeated or left out; one of a freeze is lost whole."""
+HALF_LOST_WARPING = 0.03
+"""Share of the height."""
+_EVERYWHERE = np.ones((1, 1))
+
+
+@dataclass
+class _Span:
+    """Frames close to each other that have the same fault."""
+
+    first: int
+    last: int = 0
+    count: int = 0
+    total: float = 0.0
+    worst: int = 0
+    peak: float = 0.0
+    heat: np.ndarray | None = None
+
+    def add(self, frame: int, amount: float, heat: np.ndarray, peak: float) -> None:
+        self.last = frame
+        self.count += 1
+        self.total += amount
+        if self.heat is None or peak > self.peak:
+            self.worst = frame
+            self.peak = peak
+            self.heat = heat.copy()
+
+
+class FaultLog:
+    """The faults of one video, by kind and class. It keeps one heat map for each span of frames."""
+
+    def __init__(self) -> None:
+        self._spans: dict[tuple[str, str | None], list[_Span]] = {}
+        self._squared_levels: dict[str, array[float]] = {}
+
+    def note(
+        self,
+        kind: str,
+        frame: int,
+        amount: float,
+        heat: np.ndarray = _EVERYWHERE,
+        label: str | None = None,
+        peak: float | None = None,
+    ) -> None:
+        """Count a fault in a frame; the arguments are those of `detectors.Evidence`."""
+        spans = self._spans.setdefault((kind, label), [])
+        if not spans or frame - spans[-1].last > MAX_GAP:
+            spans.append(_Span(frame))
+        if not spans[-1].count or frame > spans[-1].last:
+            spans[-1].add(frame, float(amount), heat, float(heat.sum() if peak is None else peak))
+
+    def note_whole(self, kind: str, first: int, stop: int) -> None:
+        """Count frames that all have a fault everywhere, as a finding of their own."""
+        count = stop - first
+        span = _Span(first, last=stop - 1, count=count, total=count, worst=first, heat=_EVERYWHERE)
+        bisect.insort(self._spans.setdefault((kind, None), []), span, key=lambda each: each.first)
+
+    def note_levels(self, kind: str, levels: np.ndarray) -> None:
+        """Count `detectors.Evidence.levels` [T,h,w] toward `Finding.overall`."""
+        self._squared_levels.setdefault(kind, array("f")).extend((levels**2).mean(axis=(1, 2)))
+
+    def num_lost_frames(self) -> float:
+        """How many frames faults of timing or motion take from the steadiness. The flow follows those, so unrest misses them."""
+        return sum(_lost_frames(kind, span) for (kind, _), spans in self._spans.items() for span in spans)
+
+    def findings(self, times: Sequence[float], shape: Sequence[int]) -> list[Finding]:
+        """The most severe first.
+
+        Args:
+            times: seconds at which each frame begins, and the end of the last.
+            shape: height and width of the video.
+        """
+        findings = [
+            self._finding(kind, label, span, times, shape)
+            for (kind, label), spans in self._spans.items()
+            for span in spans
+            if span.count >= KINDS[kind].min_frames
+        ]
+        return sorted(findings, key=lambda each: (-each.level, -each.area * each.num_frames))
+
+    def _finding(self, name: str, label: str | None, span: _Span, times: Sequence[float], shape: Sequence[int]) -> Finding:
+        assert span.heat is not None
+        kind = KINDS[name]
+        amount = span.total if kind.unit == "frames" else span.total / span.count
+        area = int(np.count_nonzero(span.heat)) / span.heat.size
+        severity = kind.severity(amount)
+        squared_levels = self._squared_levels.get(name)
+        return Finding(
+            kind=name,
+            severity="moderate" if severity == "severe" and area < MIN_SEVERE_AREA else severity,
+            start=times[span.first],
+            end=times[span.last + 1],
+            worst=times[span.worst],
+            worst_frame=span.worst,
+            num_frames=span.count,
+            box=_box_of(span.heat, shape),
+            area=round(area, 3),
+            label=label,
+            amount=round(amount, 3),
+            overall=round(float(np.mean(squared_levels)) ** 0.5, 3) if squared_levels else None,
+            unit=kind.unit,
+            remedy=kind.remedy,
+            heat=["".join(map(str, row)) for row in np.ceil(span.heat / span.heat.max() * MAX_HEAT).astype(int)],
+        )
+
+
+def _box_of(heat: np.ndarray, shape: Sequence[int]) -> list[int]:
+    """Left, top, right and bottom of the cells that have heat, in pixels of a frame of that shape."""
+    rows, columns = np.nonzero(heat)
+    corners = np.array([[columns.min(), rows.min()], [columns.max() + 1, rows.max() + 1]])
+    return [int(side) for side in (corners * shape[1::-1] // heat.shape[::-1]).flat]
+
+
+def _lost_frames(kind: str, span: _Span) -> float:
+    match kind:
+        case "frozen" | "blank_frames" | "broken_frames":
+            return span.total
+        case "repeated_frames":
+            return STUTTER_LOSS * span.total
+        case "dropped_frames":
+            return STUTTER_LOSS * (span.total - span.count)
+        case "sticking" if span.heat is not None:
+            return span.count * float((span.heat > 0).mean())
+        case "warping":
+            return span.total / (span.total / span.count + HALF_LOST_WARPING)
+    return 0.0

@@ -52,10 +52,10 @@ HEADINGS: Mapping[str, Mapping[str, Row | Table]] = {
     },
     "Work with one image": {
         "sample": Row("images:Sample", "Generate new images in the style of a single image."),
-        "super-resolve": Row("images:SuperResolve", "Single-image super-resolution."),
+        "super-resolve": Row("images:SuperResolve", "Enlarge an image with detail from the image itself."),
         "edit-image": Row("images:EditImage", "Remove the seams of an edited image."),
         "harmonize": Row("images:Harmonize", "Blend a pasted object into an image."),
-        "paint": Row("images:Paint", "Paint-to-image: render a painting in the style of an image."),
+        "paint": Row("images:Paint", "Render a rough painting in the style of an image."),
     },
     "Compare and measure": {
         "compare": Row("compare:Compare", "Compare videos side by side, synchronized."),
@@ -85,7 +85,7 @@ HEADINGS: Mapping[str, Mapping[str, Row | Table]] = {
     "Train a model": {
         "train": Row("train:Train", "Train a model on your own clips, or from a configuration file."),
         "data": Table(
-            "Check and preview training data.",
+            "Check, import, pack and preview training data.",
             {
                 "check": Row("data:CheckData", "Check a data set by reading every file as in training."),
                 "import": Row("data:ImportData", "Convert a well-known data set for training."),

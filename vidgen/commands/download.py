@@ -14,12 +14,12 @@ class Download(Task):
     """Download the pretrained networks, to work offline later.
 
     They are sam2.1-hiera-tiny (156 MB), dinov2-small (88 MB) and owlvit-base-patch32 (613 MB), all under the Apache-2.0 license.
-    Prints their folders.
+    Without a NAME, all three are downloaded. Prints their folders.
     """
 
     examples = "vidgen models download"
 
-    names: Annotated[tuple[str, ...], Argument("NAME")] = ()
+    names: Annotated[tuple[str, ...], Argument("[NAME]...")] = ()
 
     def check(self) -> None:
         """Check the names."""

@@ -88,7 +88,7 @@ class Sample(Shaped, OneImage):
 
 
 class SuperResolve(ToImage):
-    """Single-image super-resolution."""
+    """Enlarge an image with detail from the image itself."""
 
     examples = "vidgen super-resolve small.png -o large.png --factor 4"
 
@@ -155,7 +155,7 @@ class Harmonize(ToImage):
 
 
 class Paint(ToImage):
-    """Paint-to-image: render a painting in the style of an image."""
+    """Render a rough painting in the style of an image."""
 
     examples = "vidgen paint sketch.png --image photo.png -o out.png --start-scale 1"
 

@@ -19,8 +19,7 @@ from vidgen.tasks import Argument, ClipTask, Option, Task, Workers
 class Status(Task):
     """Show the finished, failed and remaining inputs of a batch.
 
-    FOLDER is the output folder of translate, evaluate, label, condition or animate with several inputs. The exit code is 3 unless
-    everything is finished.
+    FOLDER is the output folder of a command that was given several inputs. The exit code is 3 unless everything is finished.
     """
 
     examples = "vidgen jobs status results"

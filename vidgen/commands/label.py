@@ -107,7 +107,7 @@ class Label(Cut, ClipTask):
     count: Annotated[str | None, Option("CLASSES")] = None
     """Classes with separate objects in the instance maps. [default: all]"""
     weights: Path | None = None
-    """File of EfficientNet-Lite0.  [default: the installed package's]"""
+    """File of EfficientNet-Lite0.  [default: the included one]"""
     teacher: Annotated[Path | None, Option("DINOV2")] = None
     """Folder or file of DINOv2, in place of the downloaded one; chooses that method for painted frames."""
     fps: ImageRate = None

@@ -50,7 +50,11 @@ STYLE = "style"
 
 
 class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
-    """Translate label, edge or pose videos with a model."""
+    """Translate label, edge or pose videos with a model.
+
+    MODEL is a run folder, a weights file, or the name of an included model: 'street' makes a drive from any segmentation video of
+    a street. 'vidgen models list' lists the others.
+    """
 
     examples = (
         "vidgen translate runs/street labels.mkv -o street.mp4 --side-by-side\n"
@@ -74,7 +78,7 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
     clips: Annotated[Clips, Argument("[INPUT]...", several="all", decides=False)] = ()
     out: Annotated[Source | None, Option("PATH", "-o", several="all", decides=False)] = None
     """Video, or folder of frames; for several inputs, a folder with the same structure. PATH.json records how it was made.
-    [default: results/ in the run]"""
+    [default: next to the input; for a run folder, in its results/]"""
     open_: Open = False
     like: Annotated[tuple[Source, ...], Option("DRIVE", several="all")] = ()
     """For street models: take the town, weather and light of this drive, or folder of photos; repeatable."""

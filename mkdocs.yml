@@ -56,6 +56,7 @@ nav:
   - Getting started:
       - Install: install.md
       - Tutorial: tutorial.md
+      - The studio: recipes/studio.md
   - Streets:
       - Streets from label maps: recipes/streets.md
       - Label a drive: recipes/label-drives.md
@@ -65,14 +66,13 @@ nav:
       - Single images and short clips: recipes/single-images.md
   - Measuring:
       - Measure a video: recipes/measuring.md
-      - How often findings are right: sensitivity.md
+      - Accuracy of the findings: sensitivity.md
       - Perceptual studies: recipes/study.md
       - Optical flow: flow.md
   - Your clips:
       - Label a clip: recipes/painted-frames.md
-      - Remove and move objects: recipes/editing.md
-      - The studio: recipes/studio.md
-      - Paint over key frames: recipes/keyframes.md
+      - Remove, move and blur objects: recipes/editing.md
+      - Paint over keyframes: recipes/keyframes.md
       - Remove flicker: recipes/deflicker.md
       - Formats and color: footage.md
   - Training:

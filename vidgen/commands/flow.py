@@ -169,8 +169,10 @@ def _kind_for(output: str, kind: Kind | None, *, is_pair: bool) -> Kind:
     """The kind of output for a file name.
 
     Raises:
-        InputError: the kind cannot have this name.
+        InputError: the name is empty, or the kind cannot have it.
     """
+    if not output.strip():
+        raise InputError("the output has no name")
     suffix = "" if output.endswith(("/", os.sep)) else Path(output).suffix.lower()
     possible: tuple[Kind, ...]
     if is_pair:

@@ -13,41 +13,48 @@ from pathlib import Path
 import numpy as np
 import pytest
 
+from tests import tiny
 from vidgen import cli, durable
 from vidgen.errors import InputError
 from vidgen.media.frames import sidecar_path
 from vidgen.media.images import write_png
 
-COMMANDS = (
-    "train vid2vid/one_clip -o OUT --set data.root=data",
-    "translate street-world labels -o OUT",
-    "edit-labels street-world labels/0.png --paint road:1,1,1 -o OUT",
-    "edit-image a.png b.png -o OUT",
-    "animate a.png -o OUT --num-frames 2",
-    "sample a.png -o OUT --num-samples 1",
-    "super-resolve a.png -o OUT",
-    "harmonize a.png --image b.png -o OUT",
-    "paint a.png --image b.png -o OUT",
-    "evaluate labels --target labels --no-cache --csv OUT",
-    "evaluate labels --target labels --no-cache --per-frame OUT",
-    "report scores.json -o OUT",
-    "compare a.png b.png -o OUT",
-    "flow field a.png b.png -o OUT",
-    "flow field labels -o OUT",
-    "flow train -o OUT --steps 1 --batch-size 1 --height 64 --width 64",
-    "styles street-world data -o OUT",
-    "models slim street-world -o OUT",
-    "models import --from pix2pix a.pth -o OUT",
-    "data check . --write-labels OUT",
-    "data preview . -o OUT",
-    "config new OUT",
-    "demo -o OUT",
-)
+COMMANDS = {
+    "train tiny.yaml --steps 1 -o OUT": "",
+    "translate street-world labels -o OUT": ".mp4",
+    "edit-labels street-world labels/0.png --paint road:1,1,1 -o OUT": ".png",
+    "edit-image a.png b.png -o OUT": ".png",
+    "animate a.png -o OUT --num-frames 2": ".mp4",
+    "sample a.png -o OUT --num-samples 1": "",
+    "super-resolve a.png -o OUT": ".png",
+    "harmonize a.png --image b.png -o OUT": ".png",
+    "paint a.png --image b.png -o OUT": ".png",
+    "evaluate labels --target labels --no-cache --csv OUT": ".csv",
+    "evaluate labels --target labels --no-cache --per-frame OUT": ".csv",
+    "report trained -o OUT": ".html",
+    "compare a.png b.png -o OUT": ".html",
+    "flow estimate a.png b.png -o OUT": ".flo",
+    "flow estimate labels -o OUT": "",
+    "flow train -o OUT --steps 1 --batch-size 1 --height 64 --width 64": "",
+    "styles street-world data -o OUT": ".json",
+    "models slim street-world -o OUT": ".safetensors",
+    "models import --from pix2pix a.pth -o OUT": ".safetensors",
+    "data check . --write-labels OUT": ".json",
+    "data preview . -o OUT": ".png",
+    "config new OUT": ".yaml",
+    "demo -o OUT": "",
+}
+"""Command lines, and the suffix of what each writes; a folder has none."""
+
+
+@pytest.fixture(scope="module")
+def training_data(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    return tiny.write_data(tmp_path_factory.mktemp("training"), 1, 3)
 
 
 @pytest.fixture
-def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """A folder to work in, with some images and something of the user's own."""
+def home(tmp_path: Path, training_data: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    """A folder to work in, with the inputs of the commands and something of the user's own."""
     place = tmp_path / "home"
     place.mkdir()
     monkeypatch.chdir(place)
@@ -55,29 +62,46 @@ def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
         write_png(place / name, np.random.default_rng(0).integers(0, 255, (32, 32, 3), dtype=np.uint8))
     for index in range(2):
         write_png(place / "labels" / f"{index}.png", np.zeros((32, 32), np.uint8))
+    tiny.write_config(place, training_data, "pix2pix")
+    (place / "trained").mkdir()
+    (place / "trained" / "metrics.jsonl").write_text('{"step": 1, "stage": "a", "learning_rate": 0.1, "losses": {"l1": 1.0}}\n')
     (place / "notes.txt").write_text("mine")
     (place / "file").write_text("mine")
     return place
 
 
-def _contents(folder: Path) -> dict[str, bytes]:
-    return {str(path.relative_to(folder)): path.read_bytes() for path in folder.rglob("*") if path.is_file()}
-
-
-@pytest.mark.parametrize("where", [".", "..", "./", "/proc", "''", "file/inside", "/dev/full", "/proc/out.mp4"])
-@pytest.mark.parametrize("command", COMMANDS)
-def test_a_place_that_cannot_be_written_is_refused_in_one_line_and_nothing_is_lost(
-    home: Path, capsys: pytest.CaptureFixture[str], command: str, where: str
-) -> None:
-    if command.startswith("config new") and not Path(where).suffix and where.startswith("/"):
-        pytest.skip("the file gets a suffix")
-    before = _contents(home)
-    code = cli.main(shlex.split(f"{command.replace('OUT', where)} --overwrite"))
+def _refusal(line: str, home: Path, capsys: pytest.CaptureFixture[str]) -> str:
+    """The one error of a command line that fails without changing a file."""
+    before = tiny.contents(home)
+    code = cli.main(shlex.split(line))
     said = capsys.readouterr().err
     assert code in (1, 2), said
-    assert re.search(r"^error: ", said, re.MULTILINE), said
     assert "bug:" not in said
-    assert _contents(home) == before
+    assert tiny.contents(home) == before
+    (error,) = re.findall(r"(?m)^error: (.*)", said)
+    return error
+
+
+@pytest.mark.parametrize("where", [".", "..", "./", "''"])
+@pytest.mark.parametrize("command", COMMANDS)
+def test_a_folder_in_use_is_refused_in_one_line_and_nothing_is_lost(
+    home: Path, capsys: pytest.CaptureFixture[str], command: str, where: str
+) -> None:
+    error = _refusal(f"{command.replace('OUT', where)} --overwrite", home, capsys)
+    assert error.startswith((".", "the output has no name"))
+
+
+@pytest.mark.parametrize("where", ["file/inside", "loop/inside", "pipe"])
+@pytest.mark.parametrize("command", COMMANDS)
+def test_a_place_that_cannot_be_written_is_named_in_one_line_and_nothing_is_lost(
+    home: Path, capsys: pytest.CaptureFixture[str], command: str, where: str
+) -> None:
+    """Not even the superuser can write at these places."""
+    suffix = COMMANDS[command]
+    (home / "loop").symlink_to("loop")
+    os.mkfifo(home / f"pipe{suffix}")
+    error = _refusal(f"{command.replace('OUT', where + suffix)} --overwrite", home, capsys)
+    assert error.startswith(where + suffix)
 
 
 @pytest.fixture
@@ -101,11 +125,9 @@ def read_only(tmp_path: Path) -> Iterator[Path]:
 def test_a_read_only_disk_is_told_in_one_line(
     home: Path, read_only: Path, capsys: pytest.CaptureFixture[str], command: str
 ) -> None:
-    for name in ("x", "deep/x.png", "x.mp4", "x.html", "x.safetensors", "x.csv", "x.yaml"):
-        code = cli.main(shlex.split(command.replace("OUT", str(read_only / name))))
-        said = capsys.readouterr().err
-        assert code in (1, 2), said
-        assert "bug:" not in said
+    for name in ("x", "deep/x"):
+        output = read_only / f"{name}{COMMANDS[command]}"
+        assert str(read_only) in _refusal(command.replace("OUT", str(output)), home, capsys)
 
 
 @pytest.mark.parametrize("line", ["evaluate labels --target labels --fast --cache {}", "evaluate labels --target labels --fast"])
@@ -134,7 +156,7 @@ def test_the_outermost_folder_is_no_output(home: Path) -> None:
 
 
 def test_an_input_is_never_also_the_output(home: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    before = _contents(home)
+    before = tiny.contents(home)
     lines = (
         "edit-image a.png b.png -o b.png",
         "sample a.png -o a.png",
@@ -147,7 +169,7 @@ def test_an_input_is_never_also_the_output(home: Path, capsys: pytest.CaptureFix
     for line in lines:
         assert cli.main(shlex.split(f"{line} --overwrite")) == 1
         assert "is also read as an input" in capsys.readouterr().err
-    assert _contents(home) == before
+    assert tiny.contents(home) == before
 
 
 def test_an_output_that_another_job_writes_is_refused(home: Path, capsys: pytest.CaptureFixture[str]) -> None:
@@ -164,9 +186,9 @@ def test_a_folder_of_samples_is_replaced_only_while_nobody_changed_it(home: Path
     assert cli.main(shlex.split("sample a.png -o out --num-samples 1 --overwrite")) == 0
     assert sorted(name for name in os.listdir("out") if not name.startswith(".")) == ["000.png", "sheet.png"]
     write_png(home / "out" / "000.png", np.zeros((4, 4, 3), np.uint8))
-    before = _contents(home)
+    before = tiny.contents(home)
     assert cli.main(shlex.split("sample a.png -o out --num-samples 1 --overwrite")) == 1
-    assert _contents(home) == before
+    assert tiny.contents(home) == before
 
 
 def test_a_demo_is_not_written_among_other_things(home: Path, capsys: pytest.CaptureFixture[str]) -> None:

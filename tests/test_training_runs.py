@@ -22,6 +22,7 @@ import torch
 
 from tests import tiny
 from tests.conftest import REPOSITORY
+from tests.media_clips import FaultyOperations
 from vidgen import cli, durable
 from vidgen.commands.train import train
 from vidgen.errors import BusyError, CheckpointError, ConfigError, InputError, OutputError, TrainingError
@@ -280,10 +281,6 @@ def test_a_second_run_in_one_folder_is_refused(quick_config: Path, tmp_path: Pat
         train(quick_config, tmp_path / "run", steps=1)
 
 
-def _contents(folder: Path) -> dict[str, bytes]:
-    return {str(path.relative_to(folder)): path.read_bytes() for path in folder.rglob("*") if path.is_file()}
-
-
 @pytest.mark.parametrize("overwrite", [False, True])
 @pytest.mark.parametrize(
     "name", ["config.yaml", "metrics.jsonl", "samples/photo.png", "checkpoints/step-0000007/model.safetensors"]
@@ -294,7 +291,7 @@ def test_a_folder_that_is_no_run_is_left_alone(quick_config: Path, tmp_path: Pat
     precious.write_bytes(b"years of work")
     with pytest.raises(OutputError, match="is not a run folder, but has other files"):
         train(quick_config, tmp_path / "mine", steps=1, overwrite=overwrite)
-    assert _contents(tmp_path / "mine") == {name: b"years of work"}
+    assert tiny.contents(tmp_path / "mine") == {name: b"years of work"}
 
 
 @pytest.mark.long
@@ -305,7 +302,7 @@ def test_a_run_that_is_discarded_leaves_what_others_put_there(quick_config: Path
     for name in others:
         (folder / name).write_text("mine")
     train(quick_config, folder, steps=3, overwrite=True)
-    assert others < _contents(folder).keys()
+    assert others < tiny.contents(folder).keys()
     assert os.listdir(folder / "checkpoints" / "step-0000006") == ["notes.txt"]
     assert not (folder / "samples" / "step-0000006.png").exists()
     assert _log(folder)[-1]["step"] == 3
@@ -317,10 +314,10 @@ def test_a_run_stopped_before_its_first_checkpoint_starts_again_the_same_and_no_
     for place in (whole, folder):
         train(quick_config, place, steps=3)
     shutil.rmtree(folder / "checkpoints")
-    before = _contents(folder)
+    before = tiny.contents(folder)
     with pytest.raises(CheckpointError, match=r"other settings \(train.seed was 0, is 3\)"):
         train(quick_config, folder, steps=3, sets=["train.seed=3"])
-    assert _contents(folder) == before
+    assert tiny.contents(folder) == before
     train(quick_config, folder, steps=3)
     assert (_log(folder), _weights(folder)) == (_log(whole), _weights(whole))
 
@@ -498,13 +495,13 @@ def test_the_doctor_says_what_of_a_run_is_whole_damaged_and_resumable(
 ) -> None:
     folder = tmp_path / "run"
     train(quick_config, folder, steps=6)
-    before = _contents(folder)
+    before = tiny.contents(folder)
     code, report, said = _doctor(folder, capsys)
     assert (code, said) == (0, "")
     assert report["checkpoints"] == {"step-0000006": "whole", "step-0000003": "whole"}
     assert (report["configuration"], report["log"], report["training"]) == ("whole", "whole, 6 steps", "not running")
     assert (report["resumable"], report["damaged"]) == ("yes, from step 6", 0)
-    assert _contents(folder) == before
+    assert tiny.contents(folder) == before
 
     state = folder / "checkpoints" / "step-0000006" / "state.json"
     state.write_bytes(state.read_bytes().replace(b'"step": 6', b'"step": 7'))
@@ -597,40 +594,6 @@ def test_losses_that_stay_non_finite_stop_the_run_and_spare_the_checkpoint(
     assert all(torch.isfinite(tensor).all() for tensor in weights.tensors.values())
 
 
-class _Failing(durable.Operations):
-    """Fails at the n-th operation, as a full disk or a crash would."""
-
-    def __init__(self, fail_at: int, error: BaseException) -> None:
-        self.count = 0
-        self.names: list[str] = []
-        self._fail_at = fail_at
-        self._error = error
-
-    def _step(self, name: str) -> None:
-        self.count += 1
-        self.names.append(name)
-        if self.count == self._fail_at:
-            raise self._error
-
-    def write(self, path: Path, data: bytes | memoryview) -> None:
-        if self.count + 1 == self._fail_at:
-            super().write(path, bytes(data)[: len(data) // 2])
-        self._step("write")
-        super().write(path, data)
-
-    def make_folder(self, path: Path) -> None:
-        self._step("make_folder")
-        super().make_folder(path)
-
-    def sync(self, path: Path) -> None:
-        self._step("sync")
-        super().sync(path)
-
-    def replace(self, source: Path, target: Path) -> None:
-        self._step("replace")
-        super().replace(source, target)
-
-
 class _Crash(BaseException):
     """Stands for the end of the process."""
 
@@ -643,10 +606,10 @@ def _write(folder: Path, step: int) -> None:
 def test_a_fault_at_any_operation_of_a_checkpoint_leaves_the_old_or_the_new(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, error: BaseException
 ) -> None:
-    for fail_at in range(1, 50):
+    for fail_at in range(50):
         folder = tmp_path / str(fail_at)
         _write(folder, 1)
-        operations = _Failing(fail_at, error)
+        operations = FaultyOperations(fail_at, error, short=True)
         monkeypatch.setattr(durable, "operations", operations)
         failed = False
         try:
@@ -660,16 +623,16 @@ def test_a_fault_at_any_operation_of_a_checkpoint_leaves_the_old_or_the_new(
         if isinstance(error, OSError):
             assert not list(folder.rglob(f"*{durable.PART}*"))
         if not failed:
-            assert fail_at > 5
+            assert fail_at >= 5
             return
     raise AssertionError("the writer never succeeded")
 
 
 def test_a_fault_while_a_folder_is_replaced_brings_the_old_one_back(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     target = tmp_path / "frames"
-    for fail_at in range(1, 50):
+    for fail_at in range(50):
         durable.write_folder(target, {"old.png": b"old"})
-        monkeypatch.setattr(durable, "operations", _Failing(fail_at, OSError(5, "Input/output error")))
+        monkeypatch.setattr(durable, "operations", FaultyOperations(fail_at, OSError(5, "Input/output error"), short=True))
         failed = False
         try:
             durable.write_folder(target, {"new.png": b"new"})
@@ -680,16 +643,16 @@ def test_a_fault_while_a_folder_is_replaced_brings_the_old_one_back(tmp_path: Pa
         assert names in ([["new.png"], ["old.png"]] if failed else [["new.png"]])
         durable.operations.remove(target)
         if not failed:
-            assert fail_at > 6
+            assert fail_at >= 6
             return
     raise AssertionError("the writer never succeeded")
 
 
 def test_a_checkpoint_is_synced_before_and_its_folder_after_the_rename(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    operations = _Failing(-1, _Crash())
+    operations = FaultyOperations(-1, None)
     monkeypatch.setattr(durable, "operations", operations)
     _write(tmp_path, 1)
-    names = operations.names
+    names = [name for name, _ in operations.log if name != "remove"]
     assert names[-2:] == ["replace", "sync"]
     assert names[names.index("replace") - 1] == "sync"
     assert names.count("write") == 3

@@ -75,3 +75,8 @@ def write_config(folder: Path, data: Path, kind: str = "vid2vid") -> Path:
         text = text[:start] + _MODELS[kind] + text[stop:].replace("labels: {num", "instances: labels\n    labels: {num")
     path.write_text(text)
     return path
+
+
+def contents(folder: Path) -> dict[str, bytes]:
+    """Every file below a folder, by its relative path: to tell whether anything has changed."""
+    return {str(path.relative_to(folder)): path.read_bytes() for path in folder.rglob("*") if path.is_file()}

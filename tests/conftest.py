@@ -74,7 +74,7 @@ def pretrained_folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.fixture
 def real_weights(pretrained_folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Give SAM and DINOv2 to a `long` test, and to the programs that it starts."""
+    """Give the real pretrained networks to a `long` test, and to the programs that it starts."""
     monkeypatch.setenv(hub.FOLDER_VARIABLE, str(pretrained_folder))
 
 
@@ -129,6 +129,12 @@ def _one_thread_again() -> Iterator[None]:
         torch.set_num_threads(1)
     if cv2.getNumThreads() != 1:
         cv2.setNumThreads(1)
+
+
+@pytest.fixture(autouse=True)
+def _same_random_numbers() -> None:
+    """What torch draws in a test depends neither on the run nor on the tests before it."""
+    torch.default_generator.manual_seed(0)  # `torch.manual_seed` also visits every kind of GPU
 
 
 @pytest.fixture(autouse=True)

@@ -75,7 +75,7 @@ def test_classes_are_painted_in_their_colours_and_ignored_pixels_black():
     assert CITYSCAPES.colorize(np.array([[7, 26, -1]])).tolist() == [[[128, 64, 128], [0, 0, 142], [0, 0, 0]]]
 
 
-@settings(max_examples=50, deadline=None, database=None)
+@settings(max_examples=50, deadline=None, derandomize=True)
 @given(st.lists(st.integers(0, 65535), min_size=1, max_size=40, unique=True), st.integers(0, 2**32 - 1))
 def test_decoding_undoes_any_table_of_ids(values, seed):
     table = LabelTable(tuple(map(str, values)), labels.distinct_colors(len(values)), tuple(values))

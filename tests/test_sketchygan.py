@@ -28,11 +28,6 @@ NONE = torch.zeros(1, dtype=torch.long)
 CLASSES = 3
 
 
-@pytest.fixture(autouse=True)
-def _seeded() -> None:
-    torch.manual_seed(0)
-
-
 def _set(gate: nn.Module, bias: float) -> None:
     assert isinstance(gate, nn.Conv2d)
     assert gate.bias is not None
@@ -273,7 +268,7 @@ def test_a_step_on_diversity_pushes_results_apart_until_its_cap() -> None:
     assert diversity(one[:, :3, None, None], one[:, :3, None, None], torch.zeros(2)).isfinite(), "equal noises divide by nothing"
 
 
-# -- moving objects what -------------------------------------------------------------------------------------------------------
+# -- which loss trains which network ---------------------------------------------------------------------------------------
 
 NETWORKS = pretrained.load([Pretrained("efficientnet_lite0", "the test")], {}).networks
 _OFF = {
@@ -400,7 +395,6 @@ def test_diversity_makes_results_of_different_noise_differ_more() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.long
 def test_four_pairs_are_learned_by_heart() -> None:
     torch.manual_seed(0)
     translator = sketchygan.build(

@@ -13,6 +13,7 @@ import time
 import urllib.error
 import urllib.request
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import contextmanager
 from fractions import Fraction
 from pathlib import Path
@@ -24,11 +25,12 @@ import numpy as np
 import pytest
 
 from tests import chromium
+from tests.conftest import REPOSITORY
 from tests.exporting import CASES, write_model
 from vidgen.commands import live as command
 from vidgen.errors import ConfigError, InputError
 from vidgen.imaging.drawings import line_art
-from vidgen.inference.live import Latest, Live, LiveImage
+from vidgen.inference.live import Latest, Live, LiveImage, Meter
 from vidgen.inference.model import Model
 from vidgen.labeling.conditions import ConditionSettings
 from vidgen.labeling.head import FrameFeatures, train_head
@@ -36,10 +38,11 @@ from vidgen.labeling.stream import StreamDrawer, StreamLabeler
 from vidgen.media.cameras import LiveFrame, decode_picture, live_frames
 from vidgen.media.frames import open_sink, open_source
 from vidgen.media.labels import LabelTable
-from vidgen.pages.live import LivePage, encode_jpeg
+from vidgen.pages.live import _QUALITY, LivePage, encode_jpeg
 
-REPOSITORY = Path(__file__).resolve().parents[1]
 SIZE = (32, 48)
+PATIENCE_SECONDS = 60
+"""How long a test waits for another thread before it fails."""
 EDGES = ({"kind": "pix2pix", "generator": CASES["pix2pix, ResNet"][0]["generator"]}, {"edges": {"low": 50, "high": 100}}, SIZE)
 
 
@@ -72,11 +75,16 @@ def clip(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return path
 
 
-def frames_of(*pictures: np.ndarray, pause: float = 0.0) -> Iterator[LiveFrame]:
+def frames_of(*pictures: np.ndarray) -> Iterator[LiveFrame]:
     for number, pixels in enumerate(pictures):
-        if number:
-            time.sleep(pause)
         yield LiveFrame(pixels, time.monotonic(), f"frame {number}")
+
+
+def in_step(frames: Iterator[LiveFrame], delivered: threading.Semaphore) -> Iterator[LiveFrame]:
+    """A camera that waits for the result of each frame, so that none is skipped on any machine."""
+    for frame in frames:
+        yield frame
+        assert delivered.acquire(timeout=PATIENCE_SECONDS)
 
 
 def test_the_newest_item_wins_and_errors_come_through() -> None:
@@ -92,15 +100,26 @@ def test_the_newest_item_wins_and_errors_come_through() -> None:
 
 
 def test_a_slow_network_skips_frames_instead_of_lagging(edges: Path) -> None:
-    running = Live(Model.load(edges), frames_of(*(picture(number) for number in range(60)), pause=0.005))
+    is_busy, all_sent = threading.Event(), threading.Event()
     seen: list[LiveImage] = []
+
+    def camera() -> Iterator[LiveFrame]:
+        yield from frames_of(picture(0))
+        assert is_busy.wait(PATIENCE_SECONDS)
+        yield from frames_of(*map(picture, range(1, 59)))
+        yield last
+        all_sent.set()
 
     def slow(result: LiveImage) -> None:
         seen.append(result)
-        time.sleep(0.05)
+        is_busy.set()
+        assert all_sent.wait(PATIENCE_SECONDS)
 
+    (last,) = frames_of(picture(59))
+    running = Live(Model.load(edges), camera())
     running.run(slow)
-    assert running.num_skipped > 20
+    assert len(seen) <= 4, "the first frame, and one in each of two queues and between them"
+    assert seen[-1].captured == last.captured
     assert len(seen) + running.num_skipped == 60
     assert [result.number for result in seen] == list(range(len(seen)))
     numbers = running.meter.describe()
@@ -109,9 +128,14 @@ def test_a_slow_network_skips_frames_instead_of_lagging(edges: Path) -> None:
 
 
 def test_a_stream_that_changes_its_size_goes_on(edges: Path, caplog: pytest.LogCaptureFixture) -> None:
-    running = Live(Model.load(edges), frames_of(picture(0), picture(1, (64, 80)), pause=0.3))
+    delivered = threading.Semaphore(0)
     shapes: list[tuple[int, ...]] = []
-    running.run(lambda result: shapes.append(result.pixels.shape))
+
+    def deliver(result: LiveImage) -> None:
+        shapes.append(result.pixels.shape)
+        delivered.release()
+
+    Live(Model.load(edges), in_step(frames_of(picture(0), picture(1, (64, 80))), delivered)).run(deliver)
     assert shapes == [(*SIZE, 3)] * 2
     assert "size changed to 80x64; resizing to the first frame's 48x32" in caplog.text
 
@@ -123,9 +147,12 @@ def test_a_stream_that_stops_is_said_after_a_while(edges: Path) -> None:
         yield from frames_of(picture(0))
         released.wait(30)
 
-    running = Live(Model.load(edges), stops(), patience=1.0)
-    with pytest.raises(InputError, match="the stream sent no frame for 1 s, after 1 frames"):
-        running.run(lambda result: None)
+    def grow_impatient(_: LiveImage) -> None:
+        running._patience = 0.01  # only now, since the first frame takes long on a busy machine
+
+    running = Live(Model.load(edges), stops(), patience=PATIENCE_SECONDS)
+    with pytest.raises(InputError, match=r"the stream sent no frame for \d+ s, after 1 frames"):
+        running.run(grow_impatient)
     released.set()
 
 
@@ -281,24 +308,30 @@ def test_a_list_on_standard_input_leads_to_no_file(clip: Path, standard_input: B
 def test_a_clip_on_the_page_starts_with_its_first_viewer() -> None:
     with served() as page:
         clip = command._once_viewed(frames_of(picture(0)), page, threading.Event())
-        threading.Timer(0.3, lambda: urllib.request.urlopen(f"http://127.0.0.1:{page.port}/stream", timeout=10).close()).start()
-        assert not page.is_viewed.is_set()
-        assert (next(clip).pixels == picture(0)).all()
-        assert page.is_viewed.is_set()
+        with ThreadPoolExecutor(1) as pool:
+            first = pool.submit(next, clip)
+            has_waited = not wait([first], timeout=0.05).done
+            urllib.request.urlopen(f"http://127.0.0.1:{page.port}/stream", timeout=10).close()
+        assert has_waited
+        assert (first.result().pixels == picture(0)).all()
 
 
 @pytest.mark.long
 def test_a_stream_that_breaks_off_keeps_what_came_and_one_without_frames_leaves_nothing(
     edges: Path, clip: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    delivered = threading.Semaphore(0)
+    count = Meter.count
+    monkeypatch.setattr(Meter, "count", lambda *arguments: (count(*arguments), delivered.release()))
+
     def breaks_off(*_: object, **__: object) -> Iterator[LiveFrame]:
-        yield from frames_of(*(picture(number) for number in range(5)), pause=0.1)
+        yield from in_step(frames_of(*map(picture, range(5))), delivered)
         raise InputError("camera: broke off after 5 frames")
 
     monkeypatch.setattr("vidgen.commands.live.live_frames", breaks_off)
     with pytest.raises(InputError, match=r"broke off after 5 frames; earlier frames are saved in .*kept\.mp4"):
         live(edges, "camera", out=str(tmp_path / "kept.mp4"))
-    assert len(list(open_source(tmp_path / "kept.mp4"))) >= 3
+    assert len(list(open_source(tmp_path / "kept.mp4"))) == 5
     command = [sys.executable, "-m", "vidgen", "live", str(edges), "--source", "-", "-o", str(tmp_path / "out.mp4")]
     done = subprocess.run(
         [*command, "--backend", "torch"],
@@ -371,19 +404,12 @@ def test_a_client_that_reads_slowly_misses_images_and_holds_up_nobody() -> None:
         slow.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
         slow.sendall(f"GET /stream HTTP/1.1\r\nHost: 127.0.0.1:{page.port}\r\n\r\n".encode())
         quick = urllib.request.urlopen(f"http://127.0.0.1:{page.port}/stream", timeout=10)
-        slowest, received = 0.0, 0
         for number in range(40):
             pixels = noise.randint(0, 255, (240, 320, 3)).astype(np.uint8)
-            started = time.monotonic()
-            page.show(LiveImage(pixels, started, number))
-            slowest = max(slowest, time.monotonic() - started)
-            while not quick.readline().startswith(b"Content-Length"):
-                pass
+            page.show(LiveImage(pixels, 0.0, number))
+            length = next(line for line in quick if line.startswith(b"Content-Length")).partition(b":")[2]
             quick.readline()
-            received += 1
-            time.sleep(0.01)
-        assert received == 40
-        assert slowest < 0.5
+            assert quick.read(int(length)) == encode_jpeg(pixels, _QUALITY)
         slow.close()
         quick.close()
 

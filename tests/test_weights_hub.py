@@ -47,6 +47,7 @@ def server(tmp_path, monkeypatch):
     with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
         vars(server).update(content=CONTENT, requests=0, delay_seconds=0, failures=[], file_status=200, token=None)
         monkeypatch.setattr("time.sleep", lambda _: None)
+        monkeypatch.setattr(hub, "_CONNECT_SECONDS", 60)  # for a busy machine
         monkeypatch.setenv("HF_TOKEN", "hf_example")
         address = f"http://127.0.0.1:{server.server_port}"
         monkeypatch.setattr(constants, "ENDPOINT", address)
@@ -117,10 +118,13 @@ def test_a_full_disk_is_named(server, monkeypatch):
 
 
 @pytest.mark.parametrize(
-    "trouble", [{"failures": [429] * 3}, {"failures": [503] * 3}, {"delay_seconds": 0.4}, {"token": "hf_example"}], ids=str
+    "trouble", [{"failures": [429] * 3}, {"failures": [503] * 3}, {"delay_seconds": 0.1}, {"token": "hf_example"}], ids=str
 )
 def test_a_busy_or_slow_hub_and_a_mirror_that_wants_the_token_deliver(server, monkeypatch, trouble):
-    monkeypatch.setattr(hub, "_CONNECT_SECONDS", 0.3 if "delay_seconds" in trouble else 60)
+    def impatient(url, **options):
+        return file_download.get_hf_file_metadata(url, **options | {"timeout": 0.05})
+
+    monkeypatch.setattr("huggingface_hub.get_hf_file_metadata", impatient)
     vars(server).update(copy.deepcopy(trouble))
     assert (hub.fetch(NETWORK) / hub.WEIGHTS).read_bytes() == CONTENT
 

@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+import skimage.data
 import torch
 
 from vidgen.errors import ConfigError
@@ -16,7 +17,7 @@ from vidgen.inference.model import Model
 from vidgen.runtime import Runtime
 from vidgen.single_image import budget, training
 from vidgen.single_image.budget import ScalePlan, TrainingPlan, divide, replan
-from vidgen.single_image.images import InputImage, read_image
+from vidgen.single_image.images import InputImage
 from vidgen.single_image.options import SingleImageOptions
 from vidgen.single_image.training import model_config, plan_training
 from vidgen.training.recorder import Recorder
@@ -88,15 +89,15 @@ def _options(**changes: Any) -> SingleImageOptions:
 
 
 @pytest.fixture(scope="module")
-def balloons(data_root: Path) -> InputImage:
-    return read_image(data_root / "single" / "balloons.png").downscaled(48)
+def photo() -> InputImage:
+    return InputImage(skimage.data.chelsea()).downscaled(48)
 
 
 @pytest.mark.long
-def test_training_on_one_image_follows_its_plan_and_is_not_done_twice(balloons: InputImage, tmp_path: Path) -> None:
+def test_training_on_one_image_follows_its_plan_and_is_not_done_twice(photo: InputImage, tmp_path: Path) -> None:
     options = _options(budget_seconds=5)
     folder = tmp_path / "run"
-    training.train(balloons, folder, "sample", options)
+    training.train(photo, folder, "sample", options)
     lines = (folder / "metrics.jsonl").read_text().splitlines()
     assert json.loads(lines[-1])["step"] == len(lines)
     assert training.is_complete(folder)
@@ -105,45 +106,43 @@ def test_training_on_one_image_follows_its_plan_and_is_not_done_twice(balloons: 
         assert model.translator.generate().shape[-1] == model.translator.pyramid.finest[1]
     assert len(lines) <= sum(model.card.model.steps_per_scale)
     weights = sorted((folder / "checkpoints").rglob("model.safetensors"))[-1].read_bytes()
-    training.train(balloons, folder, "sample", options)
+    training.train(photo, folder, "sample", options)
     assert sorted((folder / "checkpoints").rglob("model.safetensors"))[-1].read_bytes() == weights
 
 
-class Sleepy:
-    """A model of the image that a trainer is stopped in the middle of, as by a signal."""
+def _interrupt_after(step: int, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Press Ctrl-C when a training has done this step."""
+    recorded = Recorder.step_done
 
-    def __init__(self, monkeypatch: pytest.MonkeyPatch, after: int) -> None:
-        recorded = Recorder.step_done
+    def step_done(recorder: Recorder, record: Any, trainer: Any) -> bool:
+        if record.step == step:
+            os.kill(os.getpid(), signal.SIGINT)
+        return recorded(recorder, record, trainer)
 
-        def step_done(recorder: Recorder, record: Any, trainer: Any) -> bool:
-            if record.step == after:
-                os.kill(os.getpid(), signal.SIGINT)
-            return recorded(recorder, record, trainer)
-
-        monkeypatch.setattr(Recorder, "step_done", step_done)
+    monkeypatch.setattr(Recorder, "step_done", step_done)
 
 
 @pytest.mark.long
 def test_an_interrupted_training_goes_on_to_the_same_bits_and_keeps_its_plan(
-    balloons: InputImage, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    photo: InputImage, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(budget, "MOST_STEPS", 3)
     monkeypatch.setattr(budget, "FEWEST_STEPS", 1)
     options = _options(budget_seconds=500)
-    training.train(balloons, tmp_path / "whole", "sample", options)
+    training.train(photo, tmp_path / "whole", "sample", options)
     with monkeypatch.context() as patch:
-        Sleepy(patch, 5)
+        _interrupt_after(5, patch)
         with pytest.raises(KeyboardInterrupt, match="saved after step 5"):
-            training.train(balloons, tmp_path / "parts", "sample", options)
+            training.train(photo, tmp_path / "parts", "sample", options)
     assert not training.is_complete(tmp_path / "parts")
-    training.train(balloons, tmp_path / "parts", "sample", options)
+    training.train(photo, tmp_path / "parts", "sample", options)
     whole, parts = (find_weights(tmp_path / name)[0] for name in ("whole", "parts"))
     assert whole.metadata == parts.metadata
     assert [name for name, value in whole.tensors.items() if not torch.equal(value, parts.tensors[name])] == []
 
 
 @pytest.mark.long
-def test_a_plan_is_changed_while_the_training_runs(balloons: InputImage, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_plan_is_changed_while_the_training_runs(photo: InputImage, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(budget, "MOST_STEPS", 6)
     monkeypatch.setattr(budget, "FEWEST_STEPS", 1)
     planned = budget.replan
@@ -152,7 +151,7 @@ def test_a_plan_is_changed_while_the_training_runs(balloons: InputImage, tmp_pat
         return planned(plan, num_done, 1e9 * seconds_taken, seconds_left)
 
     monkeypatch.setattr(budget, "replan", slower)
-    training.train(balloons, tmp_path / "run", "sample", _options(budget_seconds=500))
+    training.train(photo, tmp_path / "run", "sample", _options(budget_seconds=500))
     steps = Model.load(tmp_path / "run", device="cpu").card.model.steps_per_scale
     assert steps[0] == 6
     assert steps[-1] == 1
@@ -161,23 +160,22 @@ def test_a_plan_is_changed_while_the_training_runs(balloons: InputImage, tmp_pat
 
 @pytest.mark.long
 def test_another_image_is_not_trained_into_the_same_folder(
-    balloons: InputImage, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    photo: InputImage, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(budget, "MOST_STEPS", 2)
     monkeypatch.setattr(budget, "FEWEST_STEPS", 1)
     with monkeypatch.context() as patch:
-        Sleepy(patch, 3)
+        _interrupt_after(3, patch)
         with pytest.raises(KeyboardInterrupt):
-            training.train(balloons, tmp_path / "run", "sample", _options(budget_seconds=500))
-    other = InputImage(255 - balloons.pixels)
+            training.train(photo, tmp_path / "run", "sample", _options(budget_seconds=500))
+    other = InputImage(255 - photo.pixels)
     with pytest.raises(ConfigError, match="was trained on another image"):
         training.train(other, tmp_path / "run", "sample", _options(budget_seconds=500))
 
 
 @pytest.mark.long
-def test_the_plan_without_a_budget_is_the_whole_schedule(data_root: Path) -> None:
-    picture = read_image(data_root / "single" / "33039_LR.png").downscaled(40)
-    plan = plan_training(picture, "sample", _options())
+def test_the_plan_without_a_budget_is_the_whole_schedule(photo: InputImage) -> None:
+    plan = plan_training(photo, "sample", _options())
     assert set(plan.steps) == {2000}
     assert [row["scale"] for row in plan.rows()] == list(range(len(plan.scales)))
     assert plan.seconds > 0

@@ -8,6 +8,7 @@ from typing import Any
 
 import numpy as np
 import pytest
+import skimage.data
 import torch
 
 from vidgen.commands.train import train
@@ -32,7 +33,7 @@ model:
   steps_per_scale: {steps}
 data:
   root: {root}
-  target: balloons.png
+  target: photo.png
   flip: false
   condition: {{}}
 train: {{sample_every_steps: 0, checkpoint_every_steps: 1000, precision: fp32}}
@@ -259,11 +260,17 @@ def test_painting_retrains_one_scale_on_few_colors(learned: singan.SinGAN, pictu
     assert all(torch.equal(value, model.state_dict()[name]) for name, value in kept.items())
 
 
+def _write_config(folder: Path, *, repeats: int, steps: int) -> Path:
+    """A run on a photo of 248x186 pixels, learned at 40x30."""
+    images.write_png(folder / "data" / "photo.png", skimage.data.chelsea()[:186, :248])
+    (folder / "run.yaml").write_text(CONFIG.format(side=40, repeats=repeats, steps=steps, root=folder / "data"))
+    return folder / "run.yaml"
+
+
 @pytest.mark.parametrize("repeats", [1, 2])
 @pytest.mark.long
-def test_a_run_stopped_inside_any_scale_goes_on_to_the_same_bits(data_root: Path, tmp_path: Path, repeats: int) -> None:
-    config = tmp_path / "run.yaml"
-    config.write_text(CONFIG.format(side=40, repeats=repeats, steps=4, root=data_root / "single"))
+def test_a_run_stopped_inside_any_scale_goes_on_to_the_same_bits(tmp_path: Path, repeats: int) -> None:
+    config = _write_config(tmp_path, repeats=repeats, steps=4)
     train(config, tmp_path / "whole", device="cpu")
     for steps in (2, 5, 7, None):
         train(config, tmp_path / "parts", steps=steps, device="cpu")
@@ -274,9 +281,8 @@ def test_a_run_stopped_inside_any_scale_goes_on_to_the_same_bits(data_root: Path
     assert [line["step"] for line in lines] == list(range(1, len(lines) + 1))
 
 
-def test_a_weights_file_alone_is_enough(data_root: Path, tmp_path: Path) -> None:
-    config = tmp_path / "run.yaml"
-    config.write_text(CONFIG.format(side=40, repeats=1, steps=2, root=data_root / "single"))
+def test_a_weights_file_alone_is_enough(tmp_path: Path) -> None:
+    config = _write_config(tmp_path, repeats=1, steps=2)
     train(config, tmp_path / "run", device="cpu", precision="fp32")
     weights, path = find_weights(tmp_path / "run")
     assert weights.metadata["model"]

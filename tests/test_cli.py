@@ -19,8 +19,7 @@ import numpy as np
 import pytest
 
 from tests import tiny
-from vidgen import cli
-from vidgen.cli.options import Command
+from vidgen import cli, config
 from vidgen.commands.edit_clip import Edit
 from vidgen.errors import VidgenError
 from vidgen.jobs import driver
@@ -38,14 +37,6 @@ def verbs(group: click.Group = cli.cli, path: tuple[str, ...] = ()) -> Iterator[
         if command.hidden:
             continue
         yield from verbs(command, (*path, name)) if isinstance(command, click.Group) else [(*path, name)]
-
-
-def find(words: tuple[str, ...]) -> Command:
-    command: Any = cli.cli
-    for word in words:
-        command = command.commands[word]
-    assert isinstance(command, Command)
-    return command
 
 
 @pytest.fixture
@@ -273,11 +264,14 @@ def test_a_new_configuration_is_valid_and_is_not_written_over(tmp_path: Path, ca
 
 @pytest.mark.long
 def test_the_schema_accepts_every_shipped_configuration(capsys: pytest.CaptureFixture[str]) -> None:
+    jsonschema = pytest.importorskip("jsonschema")
     assert cli.main(["config", "schema"]) == 0
     schema = json.loads(capsys.readouterr().out)
     assert schema["additionalProperties"] is False
     assert {"model", "data", "train"} == set(schema["properties"])
+    validator = jsonschema.Draft202012Validator(schema)
     for path in sorted(Path(__file__).parents[1].glob("configs/*/*.yaml")):
+        validator.validate(config.read(path).data)
         assert cli.main(["-q", "config", "check", "--settings-only", str(path)]) == 0, capsys.readouterr().err
 
 

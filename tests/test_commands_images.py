@@ -72,7 +72,7 @@ def test_an_animation_is_written_in_every_form(home, capsys, output):
     if path.is_dir():
         assert [file.name for file in sorted(path.glob("*.png"))] == ["00000.png", "00001.png", "00002.png"]
     else:
-        assert path.stat().st_size > 0
+        assert open_source(path).count() == 3
 
 
 def test_a_clip_gives_another_clip(home, capsys):

@@ -146,12 +146,18 @@ def _many(tmp_path: Path, count: int = 4) -> Path:
 
 def test_a_folder_of_sequences_gives_a_video_each_and_shards_share_them_out(run_folder: Path, tmp_path: Path) -> None:
     many = _many(tmp_path)
+    shares = []
     for part in (1, 2):
-        translate(run_folder, [str(many)], str(tmp_path / "out"), shard=f"{part}/2")
-        done = len(list((tmp_path / "out").glob("*.mp4")))
-        assert done == 4 if part == 2 else 0 <= done <= 4
+        result = translate(run_folder, [str(many)], str(tmp_path / "out"), shard=f"{part}/2")
+        shares.append([Path(one["output"]).name for one in result["results"]])
+    assert all(shares)
+    assert sorted(shares[0] + shares[1]) == [f"clip{number}.mp4" for number in range(4)]
+    again = translate(run_folder, [str(many)], str(tmp_path / "out"))
+    assert (again["done"], again["done_before"]) == (0, 4)
+    for ledger in (tmp_path / "out").glob("jobs*.jsonl"):
+        ledger.unlink()
     again = translate(run_folder, [str(many)], str(tmp_path / "out"), skip_existing=True)
-    assert all(result["skipped"] for result in again["results"])
+    assert [result["skipped"] for result in again["results"]] == [True] * 4
 
 
 def test_one_bad_input_does_not_stop_the_others(run_folder: Path, tmp_path: Path) -> None:
@@ -307,7 +313,7 @@ def test_a_model_of_edges_translates_a_plain_video(tmp_path: Path) -> None:
     made = translate(run_folder, [str(tmp_path / "data" / "images" / "clip0")], str(tmp_path / "out/"), side_by_side=True)
     assert made["frames"] == 10
     shown = _frames(tmp_path / "out")[0][:, :48]
-    assert set(np.unique(shown)) <= {0, 255}
+    assert set(np.unique(shown)) == {0, 255}
 
 
 @pytest.mark.long
@@ -366,7 +372,7 @@ def test_an_image_model_warns_once_that_videos_flicker_and_steady_blends_them(
     source = _label_folder(tmp_path / "many/a", 4)
     _label_folder(tmp_path / "many/b", 4)
     translate(image_run, [str(tmp_path / "many")], str(tmp_path / "plain"))
-    assert [record.getMessage() for record in caplog.records if "train vid2vid" in record.getMessage()][1:] == []
+    assert caplog.text.count("a video will flicker") == 1
     assert "--smoothing" in caplog.text
     caplog.clear()
     translate(image_run, [str(source)], str(tmp_path / "out/"), steady=0.8)

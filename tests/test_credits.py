@@ -9,7 +9,8 @@ from pathlib import Path
 
 import pytest
 
-REPOSITORY = Path(__file__).resolve().parents[1]
+from tests.conftest import REPOSITORY
+
 NUM_SNIFFED_BYTES = 8000
 """As git does: a file is binary if it has a zero byte among so many."""
 

@@ -88,7 +88,6 @@ def test_every_class_appears_and_class_colours_differ():
         for start in (0, 40):
             frame = next(Street(seed, 128, 256).frames(1, start=start))
             seen += np.bincount(frame.labels.ravel(), minlength=len(CLASSES)) > 20
-    assert len(seen) == len(CLASSES)
     assert (seen >= 6).all(), dict(zip(NAMES, seen, strict=True))
     assert len({color for _, color in CLASSES}) == len(CLASSES)
 

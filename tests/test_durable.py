@@ -25,7 +25,7 @@ from tests import media_clips
 from tests.conftest import REPOSITORY
 from vidgen import durable
 from vidgen.durable import Output, claim, locks
-from vidgen.errors import BusyError, OutputError, OutputExistsError
+from vidgen.errors import BusyError, InputError, OutputError, OutputExistsError
 from vidgen.media import frames
 from vidgen.media.frames import open_sink, open_source
 
@@ -208,7 +208,7 @@ def test_a_percent_sign_is_no_pattern_where_a_letter_follows_or_there_is_one_ima
     write(tmp_path / "50%done.png", media_clips.smooth_frames(1))
     write(tmp_path / "take%d.png", media_clips.smooth_frames(1), single=True)
     assert visible(tmp_path) == ["50%done.png", "other.png", "take%d.png"]
-    with pytest.raises(Exception, match="can hold only one image"):
+    with pytest.raises(InputError, match="can hold only one image"):
         write(tmp_path / "70%done.png", media_clips.smooth_frames(2))
     write(tmp_path / "x%d_y.png", media_clips.smooth_frames(2))
     assert (tmp_path / "x1_y.png").exists()

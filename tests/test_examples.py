@@ -327,8 +327,6 @@ def test_an_example_of_a_help_text_runs(
     if line.startswith("vidgen jobs"):
         assert cli.main(["-q", "condition", "clips/one.mkv", "clips/two.mkv", "--to", "edges", "-o", "results"]) == 0
         capsys.readouterr()
-    if "--write-labels" in line:
-        Path("classes.json").unlink(missing_ok=True)  # another example wrote it
     provide_downloads([line], request)
     printed = type_line(line, capsys)
     assert printed.strip() or " > " in line

@@ -369,7 +369,7 @@ for name in sys.argv[1:]:
 
 @pytest.mark.long
 def test_no_size_of_image_crashes_an_engine_or_gives_flow_that_is_not_finite():
-    names = ["dis", "dis-fast", "farneback", *(["learned"] if SHIPPED_WEIGHTS.exists() else [])]
+    names = ["dis", "dis-fast", "farneback", "learned"]
     environment = {name: value for name, value in os.environ.items() if name != "OMP_NUM_THREADS"}
     command = [sys.executable, "-c", SCAN, *names]
     done = subprocess.run(command, env={**environment, "PYTHONPATH": str(REPOSITORY)}, capture_output=True, text=True, timeout=300)

@@ -110,7 +110,7 @@ def test_fine_tuning_starts_from_given_weights(tmp_path):
 
 
 @pytest.mark.long
-def test_a_gradient_that_is_not_finite_stops_the_run_and_keeps_the_checkpoint(tmp_path):
+def test_a_gradient_that_is_not_finite_stops_the_run_and_is_not_saved(tmp_path):
     torch.manual_seed(0)
     weights = {name: torch.full_like(value, float("nan")) for name, value in FlowNetwork().state_dict().items()}
     save_file(weights, tmp_path / "nan.safetensors")

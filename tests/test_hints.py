@@ -49,7 +49,7 @@ def hints() -> Iterator[Hint]:
 def says_something(function: ast.expr) -> bool:
     """Whether a call makes an error or a line of the log."""
     name = ast.unparse(function) if isinstance(function, ast.Attribute) else getattr(function, "id", "")
-    return name.endswith("Error") or name in ("log.warning", "log.info")
+    return name.endswith(("Error", ".warning", ".info"))
 
 
 def texts(value: ast.expr, constants: Mapping[str, ast.expr]) -> Iterator[str]:

@@ -82,7 +82,7 @@ def test_a_list_changes_options_of_single_clips(tmp_path: Path) -> None:
     assert not (tmp_path / "other").exists()
 
 
-def test_all_commands_take_batches_and_a_retry_repeats_them(tmp_path: Path) -> None:
+def test_a_retry_finds_the_commands_that_take_clips_and_nothing_else() -> None:
     for command in ("translate", "evaluate", "condition", "animate"):
         assert jobs.clip_task(command) is not None
     assert jobs.clip_task("os") is None

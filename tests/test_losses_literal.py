@@ -1,4 +1,4 @@
-"""Every loss of every translator as a number: once by the papers' formulas, written out here, and once as a literal.
+"""Every loss of vid2vid, pix2pixHD, pix2pix, SinGAN and ConSinGAN as a number: by the papers' formulas, and as a literal.
 
 The formulas say why a number is right; the literals also hold what formulas and code could get wrong together.
 """
@@ -249,7 +249,7 @@ def _region_crops(labels: Tensor, pictures: Tensor) -> Tensor:
 
 
 @pytest.mark.parametrize("kind", ["one scale", "finest alone", "all scales"])
-@pytest.mark.long
+@pytest.mark.mostly_long
 def test_vid2vid(kind: str) -> None:
     config = _vid2vid()
     stage = lit.stages(config)[{"one scale": 0, "finest alone": 2, "all scales": 3}[kind]]

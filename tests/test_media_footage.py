@@ -110,9 +110,10 @@ def test_a_painting_in_display_p3_is_compared_with_its_frame_in_srgb(tmp_path):
     assert images.read_layer(tmp_path / "a.png")[0, 0].tolist() == pytest.approx([40, 180, 60, 255], abs=4)
 
 
-def test_a_gray_profile_applies_to_sixteen_bits_too(tmp_path):
+@pytest.mark.parametrize("level", [np.uint8(55), np.uint16(55 * 257)], ids=["8 bits", "16 bits"])
+def test_a_gray_image_is_converted_by_its_profile(tmp_path, level):
     profile = linear_profile().replace(b"RGB ", b"GRAY", 1).replace(b"rTRC", b"kTRC")
-    Image.fromarray(np.full((8, 8), 55 * 257, np.uint16)).save(tmp_path / "a.png", icc_profile=profile)
+    Image.fromarray(np.full((8, 8), level)).save(tmp_path / "a.png", icc_profile=profile)
     assert (first(open_source(tmp_path / "a.png")) == 128).all()
 
 

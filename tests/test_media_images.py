@@ -7,7 +7,6 @@ import logging
 import os
 import random
 import re
-import resource
 import struct
 from collections.abc import Callable
 from pathlib import Path
@@ -164,7 +163,7 @@ def test_profiles_keep_opacity_and_orientation_and_srgb_or_a_damaged_one_changes
     assert "cannot be used" in caplog.text
 
 
-def test_gray_and_cmyk_images_are_converted_by_their_profile(tmp_path):
+def test_a_damaged_profile_leaves_a_gray_image_as_it_is(tmp_path):
     gray = np.arange(256, dtype=np.uint8).reshape(16, 16)
     path = save(tmp_path / "a.png", gray, icc_profile=b"x" * 200)
     assert np.array_equal(images.read_image(path)[..., 0], gray)
@@ -367,16 +366,12 @@ def test_a_label_png_with_any_flipped_bit_is_never_read_as_other_labels(tmp_path
     assert refused > 250
 
 
-@pytest.mark.long
-def test_a_bomb_is_refused_from_its_header_without_decoding(tmp_path):
-    save(tmp_path / "bomb.png", Image.new("1", (20000, 20000)))
-    save(tmp_path / "large.png", Image.new("1", (9000, 8000)))
-    before = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
-    for name in ("bomb.png", "large.png"):
-        for read in (images.read_image, images.read_labels, images.read_size):
-            with pytest.raises(InputError, match="million pixels"):
-                read(tmp_path / name)
-    assert resource.getrusage(resource.RUSAGE_SELF).ru_maxrss - before < 20 * 1024
+@pytest.mark.parametrize(("width", "height"), [(20000, 20000), (9000, 8000)])
+def test_a_bomb_is_refused_from_its_header_without_decoding(tmp_path, width, height):
+    """The file has no rows, so decoding would call it damaged."""
+    (tmp_path / "bomb.png").write_bytes(media_clips.png_bytes(width, height, 1, 0, b""))
+    for read in (images.read_image, images.read_labels, images.read_size):
+        assert "million pixels" in refusal(read, tmp_path / "bomb.png")
 
 
 @pytest.mark.parametrize(

@@ -246,7 +246,7 @@ def test_every_frame_is_read_and_any_frame_can_be_read_alone(tmp_path, name):
     if name != "picture.gif":
         assert min(media_clips.psnr(frame.pixels, pixels) for frame, pixels in zip(found, originals, strict=True)) > 25
     for start in (0, 7, 8, 13, 24):
-        for alone, frame in zip(source.read(start, min(start + 2, 25)), found[start:], strict=False):
+        for alone, frame in zip(source.read(start, min(start + 2, 25)), found[start : start + 2], strict=True):
             assert alone.pts == frame.pts
             assert alone.name == frame.name
             assert np.array_equal(alone.pixels, frame.pixels)
@@ -662,8 +662,10 @@ def test_damaged_sound_ends_early_and_the_images_stay(tmp_path):
     clip = media_clips.write_clip(tmp_path / "in.mkv", media_clips.smooth_frames(50), with_sound=True)
     content = bytearray(clip.read_bytes())
     content[len(content) // 2 :] = bytes(len(content) - len(content) // 2)
+    num_packets = len(sound_packets(clip))
     clip.write_bytes(content)
     write(tmp_path / "a.mp4", media_clips.smooth_frames(50), audio=clip)
+    assert 0 < len(sound_packets(tmp_path / "a.mp4")) < num_packets
     assert len(read(tmp_path / "a.mp4")) == 50
 
 
@@ -730,7 +732,7 @@ def test_the_same_frames_are_written_as_the_same_bytes_whatever_memory_held_befo
     scene = random.integers(0, 256, (24, 40, 3), np.uint8).repeat(4, axis=0).repeat(4, axis=1)
     contents = set()
     for number in range(8):
-        random.integers(0, 256, random.integers(1000, 300_000), np.uint8)
+        random.integers(0, 256, random.integers(1000, 300_000), np.uint8)  # leaves other bytes in freed memory
         with open_sink(tmp_path / f"{number}.mp4", time_base=Fraction(1, 25), frame_rate=Fraction(25)) as sink:
             for index in range(16):
                 sink.write(scene[:, index : index + 144].copy(), index)

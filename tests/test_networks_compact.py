@@ -250,7 +250,7 @@ def test_the_foreground_has_a_tail_of_its_own() -> None:
     result.frame[..., 24:].sum().backward()
     assert all(p.grad is None or p.grad.abs().sum() == 0 for p in generator.foreground_tail.parameters())
     generator(dense, past_of(1), foreground_mask=inside).frame[..., :24].sum().backward()
-    assert generator.foreground_tail.head.weight.grad is not None
+    assert generator.foreground_tail.head.weight.grad.abs().sum() > 0
 
 
 @pytest.mark.parametrize("num_levels", [2, 3, 4, 5, 6])

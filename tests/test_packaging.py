@@ -17,10 +17,10 @@ import pytest
 
 import vidgen
 from tests import tiny
+from tests.conftest import REPOSITORY
 from vidgen import errors
 from vidgen.media import images
 
-REPOSITORY = Path(__file__).resolve().parents[1]
 PROJECT = tomllib.loads((REPOSITORY / "pyproject.toml").read_text(encoding="utf-8"))["project"]
 LOCKED_EXTRAS = ("export", "test", "dev", "docs", "track", "metrics", "cluster")
 

@@ -373,7 +373,7 @@ def test_a_painting_becomes_texture_of_the_image():
     generated = Patches(picture).paint(painting)
     assert generated.shape == (48, 48, 3)
     assert generated[:28, :, 2].mean() > generated[-8:, :, 2].mean() + 60
-    assert generated[:28].std() > 5
+    assert generated[:28].std(axis=(0, 1)).min() > 5
 
 
 def test_a_clip_gives_clips_of_other_length_and_size(tmp_path):

@@ -127,7 +127,7 @@ def test_clips_become_clips_of_the_same_moments(tmp_path: Path) -> None:
         ("study clip.mp4 --real real -o p.html", "a study shows either images or clips, found clip: clips, real: images"),
     ],
 )
-def test_a_study_that_cannot_be_is_one_line_and_exit_code_2(
+def test_a_study_that_cannot_be_is_refused_in_one_line(
     line: str, message: str, pictures: Path, tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     for name in ("real", "ours", "theirs"):

@@ -287,7 +287,7 @@ def test_known_first_frames_change_what_follows_only_where_there_is_a_past(confi
     assert differs == (translator.num_past_frames > 0)
 
 
-def test_each_phase_gives_gradients_to_its_modules_and_to_nothing_else(config: Any) -> None:
+def test_each_phase_gives_gradients_to_its_modules_while_the_others_are_frozen(config: Any) -> None:
     translator = _build(config)
     batch = _batch(4, translator, config)
     stage = _stages(config)[-1]

@@ -308,6 +308,39 @@ def test_a_run_that_is_discarded_leaves_what_others_put_there(quick_config: Path
     assert _log(folder)[-1]["step"] == 3
 
 
+def test_a_run_is_not_discarded_for_one_that_cannot_start(quick_config: Path, tmp_path: Path) -> None:
+    folder = tmp_path / "run"
+    train(quick_config, folder, steps=1)
+    before = tiny.contents(folder)
+    with pytest.raises(CheckpointError, match="no such weights file"):
+        train(quick_config, folder, steps=1, overwrite=True, init=tmp_path / "absent")
+    assert tiny.contents(folder) == before
+    with pytest.raises(ConfigError, match="`resume` continues a run, and `overwrite` discards it"):
+        train(quick_config, folder, overwrite=True, resume=True)
+    assert tiny.contents(folder) == before
+
+
+@pytest.mark.long
+def test_a_run_may_replace_the_one_it_starts_from(quick_config: Path, tmp_path: Path) -> None:
+    folder = tmp_path / "run"
+    train(quick_config, folder, steps=2)
+    train(quick_config, tmp_path / "elsewhere", steps=1, init=folder)
+    train(quick_config, folder, steps=1, init=folder, overwrite=True)
+    assert _weights(folder) == _weights(tmp_path / "elsewhere")
+
+
+@pytest.mark.long
+def test_the_same_call_resumes_a_run_that_started_from_other_weights(quick_config: Path, tmp_path: Path) -> None:
+    first, folder = tmp_path / "first", tmp_path / "run"
+    train(quick_config, first, steps=1)
+    train(quick_config, tmp_path / "whole", steps=2, init=first)
+    for steps in (1, 2):
+        train(quick_config, folder, steps=steps, init=first)
+    assert _weights(folder) == _weights(tmp_path / "whole")
+    with pytest.raises(ConfigError, match="holds a run already"):
+        train(quick_config, folder, steps=3, init=tmp_path / "whole")
+
+
 @pytest.mark.long
 def test_a_run_stopped_before_its_first_checkpoint_starts_again_the_same_and_no_other(quick_config: Path, tmp_path: Path) -> None:
     whole, folder = tmp_path / "whole", tmp_path / "run"

@@ -109,7 +109,7 @@ def train(
         init: sets `train.init`: weights to start a new run from.
 
     Returns:
-        run folder, steps, seconds and last losses; or the estimate of a dry run.
+        run folder, steps done and planned, minutes, and how it ended; or the estimate of a dry run.
 
     Raises:
         ConfigError, InputError, CheckpointError, OutputError, TrainingError, Terminated, Unfinished: see each.
@@ -118,6 +118,8 @@ def train(
     started = time.monotonic()
     if config is None and out is None:
         raise ConfigError("train needs a clip, a configuration file, or a run to resume in `out`")
+    if resume and overwrite:
+        raise ConfigError("`resume` continues a run, and `overwrite` discards it", hint="leave out one of them")
     config, out = (None if path is None else Path(path) for path in (config, out))
     recipe = None
     if config is not None and (config / run.CONFIG).is_file():
@@ -173,7 +175,7 @@ def train(
     settings = settings.model_copy(update={"data": find_classes(settings.data, sequences)})
     table = find_table(settings.data, sequences)
     if recipe is not None and is_new and not dry_run and parallel.rank() == 0:
-        _explain(recipe, settings, folder, runtime)
+        _explain(recipe, settings)
     seed = settings.train.seed
     size = Clips(settings.data, sequences, table, seed=seed, size_multiple=1, flow=None).size
     if table and getattr(settings.model, "num_labels", 0) not in (0, table.num_classes) and not is_new and folder.has_checkpoint:
@@ -327,8 +329,8 @@ def _needs_full_generator(settings: RunSettings, folder: Folder | None, init: Pa
     return start is not None and not is_lean(read_card(Path(start))[0].model)
 
 
-def _explain(recipe: Recipe, settings: RunSettings, folder: Folder, runtime: Runtime) -> None:
-    """Log what was chosen, and how long it takes here."""
+def _explain(recipe: Recipe, settings: RunSettings) -> None:
+    """Log what was chosen."""
     for reason in recipe.reasons(settings):
         log.info("%s", reason)
 
@@ -418,10 +420,8 @@ def _resume_or_start(
     init: Path | None,
 ) -> None:
     writes = parallel.rank() == 0
-    if overwrite and writes:
-        folder.clear()
-    parallel.wait_for_all()
-    found = folder.newest_checkpoint(log.warning if writes else None)
+    # A run that is overwritten stays until the new one is ready to start: `init` may be that run, or may turn out to be unusable.
+    found = None if overwrite else folder.newest_checkpoint(log.warning if writes else None)
     if found is None:
         if resume:
             raise CheckpointError(f"{folder.path}: no checkpoint to resume from")
@@ -445,7 +445,7 @@ def _resume_or_start(
             folder.write_config(settings)
         parallel.wait_for_all()
         return
-    if init is not None:
+    if init is not None and str(init) != run_settings.load_run_config(folder.config, []).train.init:
         raise ConfigError(f"`init`: {folder.path} holds a run already", hint="choose another `out`, or use `overwrite`")
     model = found.read(checkpoints.MODEL)
     check_same_classes(ModelCard.read(model.metadata if model else {}, str(found.path)).table, card.table, found.path)

@@ -201,7 +201,7 @@ class Raft:
         if path is None:
             raise FlowError(
                 f"flow engine {name} needs a weights file: {url.rsplit('/', 1)[1]}, published with torchvision",
-                hint=f"download {url} and give its path with --flow-weights or path=",
+                hint=f"download {url} and give its path as the engine's weights",
             )
         hashes = [sha256] if sha256 else [member.url.rsplit("-", 1)[1].removesuffix(".pth") for member in published]
         weights = load_weights(Path(path), hashes, pinned=sha256 is not None)
@@ -336,8 +336,9 @@ def load_weights(path: Path, hashes: list[str], *, pinned: bool) -> dict[str, Te
     digest = hashlib.sha256(data).hexdigest()
     is_safetensors = path.suffix == ".safetensors"
     if (pinned or not is_safetensors) and not any(digest.startswith(known.lower()) for known in hashes):
+        expected = f"expected one that starts with {' or '.join(hashes)}" if hashes else "which is not that of any known weights"
         raise FlowError(
-            f"{path}: SHA-256 is {digest}, expected one that starts with {' or '.join(hashes)}",
+            f"{path}: SHA-256 is {digest}, {expected}",
             hint="if you trust these weights, give their hash or save them as .safetensors",
         )
     try:

@@ -72,7 +72,7 @@ def sampling_grid(flow: Tensor) -> Tensor:
 
 
 def in_frame(flow: Tensor) -> Tensor:
-    """Mask of the pixels with p + flow(p) inside the second image (by at least half a pixel); bool [N,1,H,W]."""
+    """Mask of the pixels with p + flow(p) inside the second image (up to half a pixel beyond its outer pixels); bool [N,1,H,W]."""
     height, width = flow.shape[-2:]
     x, y = _targets(flow)
     inside = (x >= -0.5) & (x <= width - 0.5) & (y >= -0.5) & (y <= height - 0.5)

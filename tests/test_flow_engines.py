@@ -208,6 +208,8 @@ def test_a_pth_file_is_loaded_only_when_its_hash_is_the_expected_one(tmp_path):
     assert create_engine("raft-small", path=path, sha256=digest.upper())
     with pytest.raises(FlowError, match="SHA-256"):
         create_engine("raft-small", path=path, sha256="0" * 64)
+    with pytest.raises(FlowError, match=f"SHA-256 is {digest}, which is not that of any known weights"):
+        create_engine("learned", path=path)
 
 
 def test_a_safetensors_file_must_have_the_hash_the_user_names(tmp_path):

@@ -24,7 +24,8 @@ MOTION_ROWS = 352
 SIMILARITY_SIZE = (252, 336)
 SIMILARITY_STRIDE, DETECTION_STRIDE = 3, 5
 """These networks see only every so many frames."""
-DETECTOR, DETECTOR_ROWS = "facebook/detr-resnet-50", 480
+DETECTOR, DETECTOR_REVISION = "facebook/detr-resnet-50", "1d5f47bd3bdd2c4bbfa585418ffe6da5028b4c0b"
+DETECTOR_ROWS = 480
 DETECTED = ("car", "person", "bicycle", "traffic light")
 MIN_REAL_SCORE, MIN_FOUND_SCORE, MIN_BOX_OVERLAP, MIN_OBJECT_PX = 0.7, 0.5, 0.5, 20
 
@@ -133,4 +134,5 @@ def detect(frame: np.ndarray) -> Detections:
 def _detector() -> tuple[Any, Any]:
     from transformers import AutoImageProcessor, DetrForObjectDetection
 
-    return AutoImageProcessor.from_pretrained(DETECTOR), DetrForObjectDetection.from_pretrained(DETECTOR).eval()
+    processor = AutoImageProcessor.from_pretrained(DETECTOR, revision=DETECTOR_REVISION)
+    return processor, DetrForObjectDetection.from_pretrained(DETECTOR, revision=DETECTOR_REVISION).eval()

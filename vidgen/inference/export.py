@@ -171,7 +171,7 @@ def export(
     if size > _LARGEST and form != "pt2":
         raise ConfigError(
             f"{facts.kind}: its {size / 2**30:.1f} GiB of weights do not fit into one ONNX file of at most 2 GiB",
-            hint="use the form pt2",
+            hint="export to a .pt2 file instead",
         )
     with torch.inference_mode(False), torch.no_grad(), _counters_fixed(translator), _plain_layout(translator):
         plan = _plan(translator, facts, inputs)

@@ -145,11 +145,14 @@ def test_a_kernel_distance_does_not_depend_on_the_other_chosen_metrics(output: P
 
 
 @pytest.mark.long
-def test_a_cache_is_kept_below_its_limit(tmp_path: Path, output: Path, truth: Path, monkeypatch):
+def test_a_cache_is_kept_below_its_limit_and_removes_only_its_own_files(tmp_path: Path, output: Path, truth: Path, monkeypatch):
     cache = tmp_path / "cache"
+    cache.mkdir()
+    (cache / "mine.npz").write_text("mine")
     monkeypatch.setattr(motion, "CACHE_BYTES", 60_000)
     measure(output, target=truth, cache=cache)
-    assert 0 < sum(file.stat().st_size for file in cache.iterdir()) <= 60_000
+    assert (cache / "mine.npz").read_text() == "mine"
+    assert 0 < sum(file.stat().st_size for file in cache.iterdir() if file.name != "mine.npz") <= 60_000
 
 
 @pytest.mark.long

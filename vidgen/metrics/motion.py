@@ -22,6 +22,9 @@ from vidgen.metrics import temporal
 log = logging.getLogger(__name__)
 
 CACHE_BYTES = 2 << 30
+_NAME_DIGITS = 32
+_OWN_FILES = "[0-9a-f]" * _NAME_DIGITS + ".npz"
+"""The folder may also hold a user's arrays, which must not be removed."""
 
 
 @dataclass(frozen=True)
@@ -85,7 +88,7 @@ class MotionCache:
             if frame not in self._digests:
                 self._digests[frame] = hashlib.sha256(frame.contiguous().numpy().data).digest()
             digest.update(self._digests[frame])
-        return self._folder / f"{digest.hexdigest()[:32]}.npz"
+        return self._folder / f"{digest.hexdigest()[:_NAME_DIGITS]}.npz"
 
     def _write(self, path: Path, motion: temporal.ReferenceMotion) -> None:
         buffer = io.BytesIO()  # compression would save a quarter of the space, for a fifth of the time of the flow
@@ -125,9 +128,9 @@ def _remove_oldest(folder: Path, num_bytes: int) -> int:
 
 
 def _files(folder: Path) -> list[tuple[float, int, Path]]:
-    """Modification time, size and path of all files, oldest first; other processes may remove some meanwhile."""
+    """Modification time, size and path of all its own files, oldest first; other processes may remove some meanwhile."""
     found = []
-    for path in folder.glob("*.npz"):
+    for path in folder.glob(_OWN_FILES):
         try:
             status = path.stat()
         except OSError:

@@ -4,6 +4,7 @@ import numpy as np
 import pytest
 
 from vidgen.imaging import masks
+from vidgen.imaging.areas import flat_share
 from vidgen.imaging.association import Association, associate, box_overlaps, mask_overlaps, shared_pixels
 
 
@@ -93,3 +94,10 @@ def test_a_union_may_be_of_no_mask_and_the_frame_bounds_the_depth_of_one():
     assert not masks.union([], (5, 6)).any()
     assert masks.union([left, ~left], (5, 6)).all()
     assert masks.depth_inside(np.ones((5, 6), bool))[:, 2].tolist() == [1, 2, 3, 2, 1]
+
+
+def test_rows_of_one_color_are_flat_sideways_only():
+    rows = np.repeat(np.arange(5)[:, None], 6, axis=1)
+    assert flat_share(rows) == 1
+    assert flat_share(rows, with_above=True) == 0
+    assert flat_share(np.dstack([rows, rows, rows + (np.arange(6) >= 3)])) == 4 / 5

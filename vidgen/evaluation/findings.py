@@ -17,6 +17,7 @@ from vidgen.evaluation.kinds import KINDS
 from vidgen.evaluation.options import Options
 from vidgen.evaluation.report import Finding, Inspection
 from vidgen.evaluation.shots import MIN_FRAMES, Expected
+from vidgen.imaging.areas import flat_share
 from vidgen.media import labels, paths
 from vidgen.media.frames import Frame
 from vidgen.media.label_recognition import recognize, sample_frames
@@ -149,7 +150,7 @@ def _explains(theirs: Finding, ours: Finding) -> bool:
 
 def _is_label_map(pixels: np.ndarray) -> bool:
     """Whether a frame consists of several areas of one color each; a blank one is more likely the start of a fade."""
-    return bool((pixels[:, 1:] == pixels[:, :-1]).all(axis=2).mean() > FLAT_SHARE and np.ptp(pixels, axis=(0, 1)).any())
+    return bool(flat_share(pixels) > FLAT_SHARE and np.ptp(pixels, axis=(0, 1)).any())
 
 
 class _LabelMaps:

@@ -17,6 +17,15 @@ def values_of(labels: np.ndarray) -> np.ndarray:
     return np.unique(np.concatenate([flat[:1], flat[1:][flat[1:] != flat[:-1]]]))
 
 
+def flat_share(pixels: np.ndarray, *, with_above: bool = False) -> float:
+    """The share of pixels [H,W] or [H,W,C] that equal their left neighbor, and perhaps the one above: near 1 in a label map."""
+    pixels = np.atleast_3d(pixels)
+    is_equal = pixels[:, 1:] == pixels[:, :-1]
+    if with_above:
+        is_equal = is_equal[1:] & (pixels[1:, 1:] == pixels[:-1, 1:])
+    return float(is_equal.all(axis=2).mean())
+
+
 def box_of(mask: np.ndarray) -> tuple[slice, slice] | None:
     """The rows and columns around a mask, bool [H,W]; None if it is empty."""
     x, y, width, height = cv2.boundingRect(mask.view(np.uint8))

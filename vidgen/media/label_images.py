@@ -16,6 +16,7 @@ import cv2
 import numpy as np
 
 from vidgen.errors import InputError
+from vidgen.imaging.areas import flat_share
 from vidgen.media.frames import Frame
 from vidgen.media.images import GRAY_LEVELS
 
@@ -77,7 +78,7 @@ def ids_in_channels(pixels: np.ndarray) -> np.ndarray | None:
     if not pixels[:, :, 1:].any() or (pixels == red[:, :, None]).all():
         return red
     has_tags = red.max() <= _HIGHEST_TAG and len(np.unique(red)) >= _LEAST_TAGS
-    return red if has_tags and (pixels[:, 1:] == pixels[:, :-1]).all(2).mean() > _LEAST_FLAT else None
+    return red if has_tags and flat_share(pixels) > _LEAST_FLAT else None
 
 
 def has_regions(pixels: np.ndarray) -> bool:

@@ -16,6 +16,7 @@ import cv2
 import numpy as np
 
 from vidgen import progress
+from vidgen.imaging.areas import flat_share
 from vidgen.media.frames import Frame, open_sink
 from vidgen.media.labels import distinct_colors
 from vidgen.media.video import Quality
@@ -163,7 +164,7 @@ def _is_label_map(pixels: np.ndarray) -> bool:
     gray = pixels[:, :, 0]
     if gray.max() >= MAX_CLASSES or not (pixels == gray[:, :, None]).all():
         return False
-    return 2 <= len(np.unique(gray)) <= MAX_CLASSES and float((gray[:, 1:] == gray[:, :-1]).mean()) > MIN_LABEL_AREA
+    return 2 <= len(np.unique(gray)) <= MAX_CLASSES and flat_share(gray) > MIN_LABEL_AREA
 
 
 def fit(pixels: np.ndarray, size: tuple[int, int]) -> np.ndarray:

@@ -8,6 +8,7 @@ from typing import NamedTuple
 import numpy as np
 
 from vidgen.errors import InputError, LossyLabelsError
+from vidgen.imaging.areas import flat_share
 from vidgen.imaging.conditions import resize_image
 from vidgen.media import labels
 from vidgen.media.frames import Frame, FrameSource, MappedSource, open_source
@@ -64,7 +65,7 @@ def _if_maps(error: InputError) -> str:
 
 
 def _is_flat(gray: np.ndarray) -> bool:
-    return bool(((gray[1:, 1:] == gray[1:, :-1]) & (gray[1:, 1:] == gray[:-1, 1:])).mean() > _MIN_FLAT_SHARE)
+    return flat_share(gray, with_above=True) > _MIN_FLAT_SHARE
 
 
 def _holds_ids(frame: Frame) -> bool:

@@ -41,6 +41,7 @@ def test_overlap_is_intersection_over_union():
 def test_distances_are_in_pixels():
     dot = _mask((10, 10, 11, 11))
     assert masks.distance_to(dot)[13, 14] == pytest.approx(5, rel=0.02)
+    assert masks.distance_to(dot, rough=True)[[13, 10], 14] == pytest.approx([5, 4], rel=0.05)
     assert (masks.distance_to(_mask()) == masks.FAR_PIXELS).all()
     assert masks.grown(dot, 1).sum() == 5
     assert np.array_equal(masks.grown(_mask((2, 2, 9, 9)), -2), _mask((4, 4, 7, 7)))

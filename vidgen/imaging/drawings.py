@@ -304,8 +304,7 @@ def draw_face(landmarks: np.ndarray, size: tuple[int, int], image: np.ndarray | 
                 pixels = _curve_of(points, piece)
                 stroke(edges, pixels)
                 stroke(alone, pixels)
-            distance = cv2.distanceTransform(255 - alone, cv2.DIST_L1, 3)
-            distances.append((distance / 3).clip(0, 255).astype(np.uint8))
+            distances.append(edge_distance(alone))
     if image is not None:
         edges = np.where((parts == 0) & (gray_edges(image) > 0), np.uint8(255), edges)
     return FaceDrawing(edges, np.stack(distances), parts)

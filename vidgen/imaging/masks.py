@@ -91,9 +91,10 @@ def overlap(first: np.ndarray, second: np.ndarray) -> float:
     return float(np.count_nonzero(first & second) / union) if union else 1.0
 
 
-def distance_to(mask: np.ndarray) -> np.ndarray:
-    """Pixels to the nearest pixel of a mask, within 2 %: float32 [H,W]; `FAR_PIXELS` if it is empty."""
-    return np.minimum(cv2.distanceTransform((~mask).view(np.uint8), cv2.DIST_L2, 5), FAR_PIXELS)
+def distance_to(mask: np.ndarray, *, rough: bool = False) -> np.ndarray:
+    """Pixels to the nearest pixel of a mask: float32 [H,W]; `FAR_PIXELS` if it is empty. Within 2 %, or 5 % if `rough`."""
+    neighborhood = cv2.DIST_MASK_3 if rough else cv2.DIST_MASK_5
+    return np.minimum(cv2.distanceTransform((~mask).view(np.uint8), cv2.DIST_L2, neighborhood), FAR_PIXELS)
 
 
 def depth_inside(mask: np.ndarray) -> np.ndarray:
@@ -107,10 +108,10 @@ def signed_distance(mask: np.ndarray) -> np.ndarray:
     It is 0 on the outermost pixels of the mask, and smoothed over a pixel, so that the gradient does not follow the stairs of the
     outline. The three are one image, so that one `cv2.remap` samples them.
     """
-    outside = cv2.distanceTransform((~mask).view(np.uint8), cv2.DIST_L2, 3)
-    inside = cv2.distanceTransform(mask.view(np.uint8), cv2.DIST_L2, 3)
+    outside = distance_to(mask, rough=True)
+    inside = distance_to(~mask, rough=True)
     height = len(mask)
-    distance = (outside - inside + mask).clip(-height, height)  # infinite if there is no outline
+    distance = (outside - inside + mask).clip(-height, height)  # far if there is no outline
     distance = cv2.GaussianBlur(distance, (5, 5), 1)
     sobel_gain = 8
     along_x = cv2.Sobel(distance, -1, 1, 0, scale=1 / sobel_gain)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
+from vidgen.imaging.masks import distance_to
 from vidgen.streets.cards import X
 from vidgen.streets.close_ups import depth_axis_of
 from vidgen.streets.coordinates import scaling, transformed, warped
@@ -43,7 +44,7 @@ def cut_out(
     border = cv2.BORDER_REFLECT if role == Role.FOLIAGE else cv2.BORDER_CONSTANT  # leaves have no perspective
     known = warped(inside, into_photo_px, size, cv2.INTER_NEAREST, border) > 0
     if known.mean() < _MIN_KNOWN_SHARE:
-        _, _, _, thickest_px = cv2.minMaxLoc(cv2.distanceTransform(np.pad(inside, 1), cv2.DIST_L2, 3))
+        _, _, _, thickest_px = cv2.minMaxLoc(distance_to(np.pad(inside, 1) == 0, rough=True))
         middle_px = transformed(into_photo_px, np.divide(size[::-1], 2))
         into_photo_px = scaling(1, thickest_px - middle_px) @ into_photo_px
         known = warped(inside, into_photo_px, size, cv2.INTER_NEAREST, border) > 0

@@ -8,7 +8,7 @@ import cv2
 import numpy as np
 
 from vidgen.imaging.interpolation import interpolated
-from vidgen.imaging.masks import blurred
+from vidgen.imaging.masks import blurred, distance_to
 from vidgen.streets.coordinates import scaling, transformed, warped
 
 OPAQUE = 127
@@ -55,9 +55,8 @@ def tiled(pixels: np.ndarray, known: np.ndarray, shifts_px: Iterable[np.ndarray]
     """An image uint8 [H,W,3] whose unknown pixels are covered by shifted copies, one homography after the other."""
     if known.all():
         return pixels
-    alpha = cv2.convertScaleAbs(
-        cv2.distanceTransform(known.view(np.uint8), cv2.DIST_L2, 3).clip(max=feather_px), alpha=255 / feather_px
-    )
+    depth_px = distance_to(~known, rough=True)
+    alpha = cv2.convertScaleAbs(depth_px.clip(max=feather_px), alpha=255 / feather_px)
     layer = cv2.cvtColor(cv2.merge([pixels, alpha]), cv2.COLOR_RGBA2mRGBA)  # premultiplied
     for shift in shifts_px:
         transparency = 255 - cv2.extractChannel(layer, 3)

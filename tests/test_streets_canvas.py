@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import tracemalloc
+from typing import get_args
 
 import cv2
 import numpy as np
@@ -41,6 +42,7 @@ from vidgen.streets.roles import Role, roles_of
 from vidgen.streets.shading import shade
 from vidgen.streets.shutter import expose
 from vidgen.streets.textures import Texture, tiled
+from vidgen.types import DaylightName
 
 CENTER = np.array([0.5, 0.25])
 
@@ -186,8 +188,9 @@ def test_photos_whose_roads_may_have_markings_get_no_more():
 def test_each_time_of_day_has_its_sky_and_headlights_light_the_night():
     day, overcast, dusk, night = (
         Canvas(library_of([gray_photo()]), daylight=DAYLIGHTS[name]).step(plain_street()).image.astype(float)
-        for name in ("day", "overcast", "dusk", "night")
+        for name in get_args(DaylightName)
     )
+    assert tuple(DAYLIGHTS) == get_args(DaylightName)
     assert day[:15].mean(axis=(0, 1)).argmax() == 2
     assert np.ptp(overcast[:15].mean(axis=(0, 1))) < 15
     assert day[50:].mean() > overcast[50:].mean() > dusk[50:, :20].mean() > night[50:, :20].mean() > night[:15].mean()

@@ -19,6 +19,9 @@ Losses: TypeAlias = "dict[str, Tensor]"
 FlowEstimator: TypeAlias = "Callable[[Tensor, Tensor], Tensor]"
 """(current, previous), both [N,3,H,W] in -1..1 -> flow [N,2,H,W] in pixels, from the current grid into the previous frame."""
 
+DaylightName = Literal["day", "overcast", "dusk", "night"]
+"""The times of day in which a street can be shown."""
+
 
 def _check(value: Tensor | None, name: str, dims: int, floating: bool) -> None:
     if value is None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Generator
 from contextlib import closing
 from pathlib import Path
-from typing import Any, Literal
+from typing import Any
 
 from fastapi import FastAPI
 from pydantic import Field, field_validator
@@ -23,6 +23,7 @@ from vidgen.studio.jobs import Job
 from vidgen.studio.projects import Project
 from vidgen.studio.results import Word, new_result, option, results_of
 from vidgen.studio.state import Studio
+from vidgen.types import DaylightName
 
 OWN_LOOK = "clip"
 
@@ -31,7 +32,7 @@ class StreetSettings(Document):
     """The options of `vidgen translate street`."""
 
     seed: int = Field(default=0, ge=0, lt=2**31)
-    light: Literal["day", "overcast", "dusk", "night"] | None = None
+    light: DaylightName | None = None
     like: str | None = Field(default=None, max_length=200)
     """The id of a file of the project, or `OWN_LOOK` for its drive."""
     num_frames: int | None = Field(default=None, ge=1)

@@ -42,7 +42,7 @@ PLAIN_COLOR_LEVELS = 8.0
 """Of `Content.chroma_range`, from which a reference is in color, and no gray film with stains."""
 
 
-class Found(NamedTuple):
+class InspectedFields(NamedTuple):
     """The fields of a `Report` that come from inspecting its video."""
 
     steadiness: float | None
@@ -93,7 +93,7 @@ class Finder:
         if self._labels is not None and self._reference is None and self._labels.classes is not None:
             self._outlines.add(self._labels.classes, self._output.tracker.flow, detectors.has_texture(changes))
 
-    def finish(self) -> Found:
+    def finish(self) -> InspectedFields:
         """The steadiness, the findings, and what they rest on."""
         output, notes = self._output, self._notes
         assert output is not None
@@ -130,7 +130,7 @@ class Finder:
             outlines_followed=self._outlines.followed(),
         )
         score = None if steadiness.value is None else round(steadiness.value, 1)
-        return Found(score, [each for each in findings if each not in inherited], inspection)
+        return InspectedFields(score, [each for each in findings if each not in inherited], inspection)
 
     def _has_lost_color(self, output: Inspector) -> bool:
         """Graying a video removes its color flicker. Only a reference tells the result from a black-and-white film."""

@@ -17,7 +17,7 @@ from vidgen.inference.session import Arrays, Backend, Session, fit, flow_array, 
 from vidgen.media.frames import Frame
 from vidgen.media.label_names import nearest_classes
 from vidgen.media.labels import IGNORED, LabelTable, instance_ids
-from vidgen.streets.canvas import Canvas, Painting
+from vidgen.streets.canvas import Canvas, PaintedCanvas
 from vidgen.streets.daylight import Daylight
 from vidgen.streets.library import Library
 
@@ -32,7 +32,7 @@ class CanvasNetwork:
     facts: Facts
     backend: Backend
 
-    def step(self, painting: Painting, table: LabelTable, state: Any) -> tuple[np.ndarray, Any]:
+    def step(self, painting: PaintedCanvas, table: LabelTable, state: Any) -> tuple[np.ndarray, Any]:
         """Its frame uint8 [H,W,3] for a painting with the classes of `table`, and its next state."""
         size, multiple = (painting.labels.shape[0], painting.labels.shape[1]), self.facts.size_multiple
         assert self.facts.table is not None
@@ -107,7 +107,7 @@ class StreetSession(Session):
     def _instances_of(self, arrays: Arrays) -> np.ndarray | None:
         return arrays[INSTANCES][0, 0] if INSTANCES in arrays else None
 
-    def _generated(self, painting: Painting) -> np.ndarray:
+    def _generated(self, painting: PaintedCanvas) -> np.ndarray:
         table = self._model.facts.table
         assert table is not None
         if self._parts.retoucher is not None:

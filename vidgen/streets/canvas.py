@@ -21,14 +21,14 @@ from vidgen.streets.roles import OBJECTS, Role, classes_in
 from vidgen.streets.shading import shade
 from vidgen.streets.shutter import expose
 from vidgen.streets.solids import solids
-from vidgen.streets.sprite import Layer
+from vidgen.streets.sprite import ObjectLayer
 from vidgen.streets.sprites import Sprites
 from vidgen.streets.surfaces import Surface
 from vidgen.streets.wear import Wear
 
 
 @dataclass(frozen=True)
-class Painting:
+class PaintedCanvas:
     """A canvas, and what a generator needs to know about it.
 
     Attributes:
@@ -64,7 +64,7 @@ class Canvas:
         self._is_road = library.is_kind_of("road") & (library.roles == Role.GROUND)
         self._start_shot()
 
-    def step(self, labels: np.ndarray, instances: np.ndarray | None = None) -> Painting:
+    def step(self, labels: np.ndarray, instances: np.ndarray | None = None) -> PaintedCanvas:
         """Paint the next label map, int [H,W]. `instances` tell touching objects apart; their ids may change between frames."""
         frame = self._motion.step(self._library.substitutes[labels])
         retrieval = self._retrieval = self._retrieval or Retrieval(self._library, frame, self._seed, self._own)
@@ -96,7 +96,7 @@ class Canvas:
 
         if self._daylight is not None:
             image = graded(image, shown, frame, self._daylight, retrieval)
-        return Painting(image, shown, flow, frame.is_cut)
+        return PaintedCanvas(image, shown, flow, frame.is_cut)
 
     def _start_shot(self) -> None:
         self._surfaces: dict[int, Surface] = {}
@@ -135,7 +135,7 @@ class Canvas:
         flow = cv2.resize(cell_flow, None, fx=CELL_PX, fy=CELL_PX)[:height, :width]
         return image, np.ascontiguousarray(flow)
 
-    def _trunk_layers(self, frame: Geometry, trunks: np.ndarray, retrieval: Retrieval) -> list[Layer]:
+    def _trunk_layers(self, frame: Geometry, trunks: np.ndarray, retrieval: Retrieval) -> list[ObjectLayer]:
         labels = values_of(frame.labels[trunks]).tolist()
         return [
             layer
@@ -143,7 +143,7 @@ class Canvas:
             for layer in solids(label, trunks & (frame.labels == label), trees.BARK * retrieval.light.color(label).mean())
         ]
 
-    def _object_layers(self, frame: Geometry, instances: np.ndarray | None, retrieval: Retrieval) -> list[Layer]:
+    def _object_layers(self, frame: Geometry, instances: np.ndarray | None, retrieval: Retrieval) -> list[ObjectLayer]:
         """From back to front."""
         layers = []
         for label in classes_in(frame.labels):
@@ -164,7 +164,7 @@ def _where(labels: np.ndarray, is_wanted: np.ndarray) -> np.ndarray:
     return cv2.LUT(labels, is_wanted.view(np.uint8)).view(bool)
 
 
-def _record(layer: Layer, labels: np.ndarray, flow: np.ndarray, frame: Geometry) -> None:
+def _record(layer: ObjectLayer, labels: np.ndarray, flow: np.ndarray, frame: Geometry) -> None:
     """Enter an object's class and its motion where it is opaque."""
     is_opaque = layer.alpha > 0.5
     labels[layer.window][is_opaque] = layer.label

@@ -48,7 +48,7 @@ _NUM_RECENT, _SHORTLIST = 6, 256
 
 
 @dataclass(frozen=True)
-class View:
+class ObjectView:
     """One picture of an object, in the video's light.
 
     Attributes:
@@ -83,7 +83,9 @@ class Casting:
         self._usual_aspect = next((_USUAL_ASPECTS[kind] for kind in kinds if kind in _USUAL_ASPECTS), 1.0)
         self._recent: deque[int] = deque(maxlen=_NUM_RECENT)
 
-    def choose(self, area: Component, frame: Geometry, is_oncoming: bool, replaced: int | None = None) -> tuple[View, np.ndarray]:
+    def choose(
+        self, area: Component, frame: Geometry, is_oncoming: bool, replaced: int | None = None
+    ) -> tuple[ObjectView, np.ndarray]:
         """An object for an area, and its box in pixels. For traffic, it is the area's nearest object with its hidden parts.
 
         Args:
@@ -109,12 +111,12 @@ class Casting:
         self._recent.append(int(numbers[best]))
         return self.view(int(numbers[best])), boxes_px[best_box]
 
-    def view(self, number: int) -> View:
+    def view(self, number: int) -> ObjectView:
         """An object of the library."""
         cutout = self._library.cutout(number)
         colors = self._retrieval.light.relit_object(cv2.cvtColor(cutout, cv2.COLOR_RGBA2RGB), number)
         texture = Texture(np.dstack([colors, cutout[..., 3]]))
-        return View(number, texture, cutout[..., 3] > OPAQUE, float(self._index.headings[number]))
+        return ObjectView(number, texture, cutout[..., 3] > OPAQUE, float(self._index.headings[number]))
 
     def views_of(self, number: int) -> np.ndarray:
         """The numbers of all views of an object that have a heading."""

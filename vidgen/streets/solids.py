@@ -7,7 +7,7 @@ import numpy as np
 
 from vidgen.imaging.masks import blurred, components
 from vidgen.streets.blobs import shifted
-from vidgen.streets.sprite import Layer, Tier
+from vidgen.streets.sprite import ObjectLayer, Tier
 
 _OUTLINE_BLUR_PX = 0.6
 _ROUNDNESS_PX = 1.5
@@ -17,7 +17,7 @@ _MIN_PIXELS = 6
 _MARGIN_PX = 2
 
 
-def solids(label: int, mask: np.ndarray, color: np.ndarray) -> list[Layer]:
+def solids(label: int, mask: np.ndarray, color: np.ndarray) -> list[ObjectLayer]:
     """A layer for each area of a mask."""
     layers = []
     for area in components(mask, _MIN_PIXELS):
@@ -27,6 +27,6 @@ def solids(label: int, mask: np.ndarray, color: np.ndarray) -> list[Layer]:
         facing_left = cv2.Sobel(blurred(shape, _ROUNDNESS_PX), cv2.CV_32F, 1, 0, scale=1 / 8)
         colors = cv2.convertScaleAbs((1 + _SIDE_LIGHT * facing_left)[..., None] * color)
         layers.append(
-            Layer(label, np.s_[top:bottom, left:right], colors, blurred(shape, _OUTLINE_BLUR_PX), None, (Tier.POLES, bottom))
+            ObjectLayer(label, np.s_[top:bottom, left:right], colors, blurred(shape, _OUTLINE_BLUR_PX), None, (Tier.POLES, bottom))
         )
     return layers

@@ -8,7 +8,7 @@ from enum import IntEnum
 import cv2
 import numpy as np
 
-from vidgen.streets.casting import View
+from vidgen.streets.casting import ObjectView
 from vidgen.streets.coordinates import grid, scaling
 from vidgen.streets.headings import Travel, turned_columns
 from vidgen.streets.tracking import SLACK_PX, Track
@@ -36,7 +36,7 @@ class Tier(IntEnum):
 
 
 @dataclass(frozen=True)
-class Layer:
+class ObjectLayer:
     """An object as a frame shows it.
 
     Attributes:
@@ -75,13 +75,13 @@ class Sprite:
     """
 
     track: Track
-    view: View
+    view: ObjectView
     views: np.ndarray
     is_oncoming: bool
     heading: float
     previous_box_px: np.ndarray | None = None
     travel: Travel = field(default_factory=Travel.none)
-    fading: View | None = None
+    fading: ObjectView | None = None
     frames_faded: int = 0
     least_misfit: float = _FIRST_MISFIT
     num_pixels: float = 0
@@ -102,7 +102,7 @@ class Sprite:
         if self.frames_faded >= _FADE_FRAMES:
             self.fading = None
 
-    def fade_from(self, view: View) -> None:
+    def fade_from(self, view: ObjectView) -> None:
         """Let its view take over from another."""
         self.fading = view
         self.frames_faded = 0
@@ -127,7 +127,7 @@ class Sprite:
 
     @property
     def into_previous_px(self) -> np.ndarray | None:
-        """See `Layer`."""
+        """See `ObjectLayer`."""
         if self.previous_box_px is None:
             return None
         factors = (self.previous_box_px[2:] - self.previous_box_px[:2]) / self.track.size_px
@@ -148,7 +148,7 @@ class Sprite:
         is_distorted = growth.max() > _MAX_DISTORTION * growth.min()
         return not len(self.views) and bool(is_blurred or is_distorted)
 
-    def _picture_of(self, view: View, window: Window) -> np.ndarray:
+    def _picture_of(self, view: ObjectView, window: Window) -> np.ndarray:
         left, top = self.track.box_px[:2]
         width, height = self.track.size_px
         rows, columns = (np.arange(span.start, span.stop) + 0.5 for span in window)

@@ -20,7 +20,7 @@ from vidgen.streets.egomotion import Geometry
 from vidgen.streets.following import Follower
 from vidgen.streets.ownership import Ownership
 from vidgen.streets.retrieval import Retrieval
-from vidgen.streets.sprite import Layer, Reach, Sprite, Tier
+from vidgen.streets.sprite import ObjectLayer, Reach, Sprite, Tier
 from vidgen.streets.tracking import SLACK_PX, Track
 
 _MIN_OBJECT = 0.006
@@ -46,7 +46,7 @@ class Sprites:
         self._sprites: list[Sprite] = []  # from near to far
         self._mask: np.ndarray = np.zeros((0, 0), bool)
 
-    def step(self, frame: Geometry, instances: np.ndarray | None) -> list[Layer]:
+    def step(self, frame: Geometry, instances: np.ndarray | None) -> list[ObjectLayer]:
         """Move on to the next frame."""
         previous_mask = self._mask
         self._mask = frame.labels == self._casting.label
@@ -145,7 +145,7 @@ class Sprites:
 
     # -- drawing ------------------------------------------------------------------------------------------------------
 
-    def _layers(self, ownership: Ownership, frame: Geometry) -> list[Layer]:
+    def _layers(self, ownership: Ownership, frame: Geometry) -> list[ObjectLayer]:
         """The sprites that own any pixels. Those that no longer fit are replaced from the next frame on."""
         layers = []
         for number, (sprite, reach) in enumerate(zip(list(self._sprites), ownership.reaches, strict=True)):
@@ -159,7 +159,7 @@ class Sprites:
                 self._replace(sprite, reach, own, frame)
         return layers
 
-    def _layer(self, sprite: Sprite, reach: Reach, own: np.ndarray) -> Layer:
+    def _layer(self, sprite: Sprite, reach: Reach, own: np.ndarray) -> ObjectLayer:
         """It has the crisp and steady outline of its picture, as far as the labels allow. A near person has that of the labels."""
         track, picture = sprite.track, sprite.picture(reach.window)
         if self._casting.walks:
@@ -171,4 +171,4 @@ class Sprites:
             alpha += nearness * (blurred(own, _OUTLINE_BLUR_PX) - alpha)
         colors = cv2.cvtColor(picture, cv2.COLOR_RGBA2RGB)
         tier = Tier.VEHICLES if self._casting.is_vehicle else Tier.PEOPLE_AND_SIGNS
-        return Layer(self._casting.label, reach.window, colors, alpha, sprite.into_previous_px, (tier, track.box_px[3]))
+        return ObjectLayer(self._casting.label, reach.window, colors, alpha, sprite.into_previous_px, (tier, track.box_px[3]))

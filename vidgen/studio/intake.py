@@ -31,7 +31,7 @@ _TABLE_ENDING = ".table.json"
 _EXAMPLES_FOLDER = Path(str(resources.files("vidgen.data") / "examples"))
 
 
-class Example(NamedTuple):
+class ExampleProject(NamedTuple):
     """A project to try a job with: its name, its clip, and further files by their names in the project."""
 
     name: str
@@ -41,15 +41,15 @@ class Example(NamedTuple):
 
 
 EXAMPLES = {
-    "street": Example(
+    "street": ExampleProject(
         "Street",
         "street.mkv",
         {"clip.mkv.table.json": "street.mkv.table.json", "clip.instances.mkv": "street.instances.mkv"},
         has_maps=True,
     ),
-    "photo": Example("Lake", "lake.jpg", {"regions.png": "lake-mask.png"}),
-    "check": Example("Drive", "flicker.mp4", {}),
-    "clip": Example(
+    "photo": ExampleProject("Lake", "lake.jpg", {"regions.png": "lake-mask.png"}),
+    "check": ExampleProject("Drive", "flicker.mp4", {}),
+    "clip": ExampleProject(
         "Walker",
         "walker.mp4",
         {"clip.labels.mkv": "walker.labels.mkv", "clip.labels.mkv.table.json": "walker.labels.mkv.table.json"},
@@ -95,13 +95,13 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
         return {"is_drive": project.details().is_drive}
 
 
-def _example(job: str) -> Example:
+def _example(job: str) -> ExampleProject:
     if job not in EXAMPLES:
         raise InputError(f"{job[:80]}: no such example; there are {', '.join(EXAMPLES)}")
     return EXAMPLES[job]
 
 
-def add_example(projects: Projects, example: Example) -> Project:
+def add_example(projects: Projects, example: ExampleProject) -> Project:
     """A new project with a copy of an example."""
     clip = f"clip{Path(example.clip).suffix}"
     with projects.creating(example.name) as project:

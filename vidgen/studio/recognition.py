@@ -27,37 +27,41 @@ _MIN_FLAT_SHARE = 0.7
 _SAMPLED_ROWS = 128
 
 
-class Verdict(NamedTuple):
+class MapRecognition(NamedTuple):
     """Whether a clip holds label maps, and what the user should know if that is in doubt."""
 
     has_maps: bool
     note: str | None = None
 
 
-def recognize_maps(path: Path) -> Verdict:
+def recognize_maps(path: Path) -> MapRecognition:
     """Tell label maps from footage, as `vidgen translate street` would read them."""
     try:
         source = open_label_maps(path, STREET_TABLE)
         frames = sample_frames(source)
     except InputError as error:
         is_damaged = isinstance(error, LossyLabelsError) and isinstance(error.__cause__, LossyLabelsError)
-        return Verdict(False, _if_maps(error) if is_damaged else None)
+        return MapRecognition(False, _if_maps(error) if is_damaged else None)
     has_table = table_beside(source) is not None
     if not has_table and all(frame.pixels.ndim == 2 and not _is_flat(frame.pixels) for frame in frames):
-        return Verdict(False)  # the levels of gray footage are ids of some large table
+        return MapRecognition(False)  # the levels of gray footage are ids of some large table
     are_maps = has_table or all(map(_holds_ids, frames))
     reader = LabelReader(STREET_TABLE)
     try:
         reader.inspect(source)
         classes = [reader.read(frame).clip(0)[:: max(1, len(frame.pixels) // _SAMPLED_ROWS)] for frame in frames]
     except FootageError:
-        return Verdict(False)
+        return MapRecognition(False)
     except InputError as error:
-        return Verdict(are_maps, _if_maps(error) if isinstance(error, UnknownColorError) else None)
+        return MapRecognition(are_maps, _if_maps(error) if isinstance(error, UnknownColorError) else None)
     objection = Reading(Regions.of(classes), STREET_TABLE).objection
     if objection is None:
-        return Verdict(True)
-    return Verdict(True, f"These label maps may show no street: {objection}. Check their table.") if are_maps else Verdict(False)
+        return MapRecognition(True)
+    return (
+        MapRecognition(True, f"These label maps may show no street: {objection}. Check their table.")
+        if are_maps
+        else MapRecognition(False)
+    )
 
 
 def _if_maps(error: InputError) -> str:

@@ -18,7 +18,7 @@ from vidgen.errors import InputError
 from vidgen.imaging.conditions import resize_image
 from vidgen.media.images import encode_jpeg
 from vidgen.studio.projects import Clip, Project, canvas_size, version_of
-from vidgen.studio.results import Result, results_of
+from vidgen.studio.results import SavedResult, results_of
 from vidgen.studio.state import Studio
 
 _THUMBNAIL_HEIGHT = 72
@@ -38,7 +38,7 @@ class Reel:
     title: str
     path: Path
     kind: str = "pictures"
-    result: Result | None = None
+    result: SavedResult | None = None
 
 
 def reels_of(project: Project) -> dict[str, Reel]:
@@ -91,7 +91,7 @@ def describe_reels(project: Project) -> list[dict[str, Any]]:
     return described
 
 
-def companions_of(result: Result) -> list[Path]:
+def companions_of(result: SavedResult) -> list[Path]:
     """The label maps, instance maps and table that were written with a result."""
     paths = (result.path.with_suffix(ending) for ending in (".labels.mkv", ".instances.mkv", ".mkv.table.json"))
     return [path for path in paths if path.is_file()]

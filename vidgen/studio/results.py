@@ -42,7 +42,7 @@ class _ProjectFile(BaseModel):
     file: str
 
 
-class Record(BaseModel):
+class ResultRecord(BaseModel):
     """The content of `films/001.result.json`: how `001.mp4` was made."""
 
     model_config = ConfigDict(extra="ignore")
@@ -58,7 +58,7 @@ class Record(BaseModel):
 
 
 @dataclass(frozen=True)
-class Result:
+class SavedResult:
     """A saved video."""
 
     project: Project
@@ -69,12 +69,12 @@ class Result:
         return self.path.stem
 
     @cached_property
-    def record(self) -> Record:
+    def record(self) -> ResultRecord:
         """Videos of earlier versions have none, and get the defaults."""
         try:
-            return Record.model_validate_json(self.path.with_suffix(_RECORD_SUFFIX).read_bytes())
+            return ResultRecord.model_validate_json(self.path.with_suffix(_RECORD_SUFFIX).read_bytes())
         except (OSError, ValidationError):
-            return Record()
+            return ResultRecord()
 
     @property
     def title(self) -> str:
@@ -109,9 +109,9 @@ def decimal(value: float) -> str:
     return f"{value:.9f}".rstrip("0").rstrip(".")
 
 
-def results_of(project: Project) -> list[Result]:
+def results_of(project: Project) -> list[SavedResult]:
     """The latest last."""
-    return [Result(project, path) for path in project.saved_files()]
+    return [SavedResult(project, path) for path in project.saved_files()]
 
 
 @contextmanager
@@ -121,7 +121,7 @@ def new_result(
     """Make the next result of a project; its id becomes `video` in the result of the job.
 
     Args:
-        fields: further ones of its `Record`.
+        fields: further ones of its `ResultRecord`.
 
     Yields:
         the path to write, and a function that records the command. Call it first, so that no video is ever seen without it.
@@ -130,18 +130,18 @@ def new_result(
 
         def record(command: Command) -> None:
             words = [_relative(word, project) if isinstance(word, Path) else word for word in command]
-            durable.write_json(path.with_suffix(_RECORD_SUFFIX), Record(kind=kind, command=words, **fields).model_dump())
+            durable.write_json(path.with_suffix(_RECORD_SUFFIX), ResultRecord(kind=kind, command=words, **fields).model_dump())
 
         yield path, record
     job.result = {**job.result, "video": path.stem}
 
 
-def run_command(project: Project, job: Job, kind: ResultKind, command: Command, suffix: str = ".mp4", **fields: Any) -> Result:
+def run_command(project: Project, job: Job, kind: ResultKind, command: Command, suffix: str = ".mp4", **fields: Any) -> SavedResult:
     """Make the next result by running its command."""
     with new_result(project, job, kind, suffix, **fields) as (path, record):
         record(command)
         job.call([*command, path])
-    return Result(project, path)
+    return SavedResult(project, path)
 
 
 def _relative(path: Path, project: Project) -> _ProjectFile:

@@ -76,23 +76,13 @@ class Canvas:
         scenery = self._behind(frame, frame.objects | is_marked | is_hood | trunks)
 
         image, flow = self._paint_surfaces(scenery, frame.flow, retrieval)
-        shown = scenery.labels.copy()
-        road = _where(scenery.labels, self._is_road)
-        if self._wear is not None:
-            self._wear.step(image, road, frame.camera)
-        paint = self._markings.step(is_marked, road, frame.camera)
-        if paint is not None:
-            markings.paint(image, paint)
-            shown[paint > 0.5] = self._is_marking.argmax()
+        shown = self._mark_road(image, scenery, is_marked)
         expose(image, flow, first_row=max(0, int(frame.camera.horizon * image.shape[1])))
 
         layers = self._trunk_layers(frame, trunks, retrieval) + self._object_layers(frame, instances, retrieval)
         for layer in layers:
             _record(layer, shown, flow, frame)
-        traffic = _where(shown, self._library.roles == Role.TRAFFIC)
-        shade(image, scenery.roles, _where(scenery.labels, self._is_raised), traffic, frame.camera.horizon)
-        for layer in layers:
-            image[layer.window] = cv2.blendLinear(layer.colors, image[layer.window], layer.alpha, 1 - layer.alpha)
+        self._paint_objects(image, layers, scenery, shown)
 
         if self._daylight is not None:
             image = graded(image, shown, frame, self._daylight, retrieval)
@@ -134,6 +124,25 @@ class Canvas:
             image = cv2.blendLinear(leaves, image, alpha, 1 - alpha)
         flow = cv2.resize(cell_flow, None, fx=CELL_PX, fy=CELL_PX)[:height, :width]
         return image, np.ascontiguousarray(flow)
+
+    def _mark_road(self, image: np.ndarray, scenery: Geometry, is_marked: np.ndarray) -> np.ndarray:
+        """Add wear and markings to the image; returns the classes that it then shows."""
+        shown = scenery.labels.copy()
+        road = _where(scenery.labels, self._is_road)
+        if self._wear is not None:
+            self._wear.step(image, road, scenery.camera)
+        paint = self._markings.step(is_marked, road, scenery.camera)
+        if paint is not None:
+            markings.paint(image, paint)
+            shown[paint > 0.5] = self._is_marking.argmax()
+        return shown
+
+    def _paint_objects(self, image: np.ndarray, layers: list[ObjectLayer], scenery: Geometry, shown: np.ndarray) -> None:
+        """Shade the ground, and lay the objects over it. `shown` has their classes already."""
+        traffic = _where(shown, self._library.roles == Role.TRAFFIC)
+        shade(image, scenery.roles, _where(scenery.labels, self._is_raised), traffic, scenery.camera.horizon)
+        for layer in layers:
+            image[layer.window] = cv2.blendLinear(layer.colors, image[layer.window], layer.alpha, 1 - layer.alpha)
 
     def _trunk_layers(self, frame: Geometry, trunks: np.ndarray, retrieval: Retrieval) -> list[ObjectLayer]:
         labels = values_of(frame.labels[trunks]).tolist()

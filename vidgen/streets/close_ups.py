@@ -105,33 +105,24 @@ def next_piece(
         is_open: which cells have no sharp card yet.
         seam: the width by which pieces overlap, in frame widths.
     """
-    box = np.array([[-_EVERYWHERE] * 2, [_EVERYWHERE] * 2])
     if role not in PASSED:
-        return Piece(np.eye(3), box, np.ones(len(cells), bool))
-    axis = depth_axis_of(role)
+        return Piece(np.eye(3), _unbounded_box(), np.ones(len(cells), bool))
     center = frame.camera.vanishing_point
-    offsets = cells - center
-    start = _Start.among(offsets, is_open, axis)
+    start = _Start.among(cells - center, is_open, depth_axis_of(role))
 
-    is_taken = start.nearness <= start.own_nearness
-    if axis == Y and _lies_on_both_sides(offsets):
-        is_taken &= start.side * offsets[:, X] >= 0
-        box[_end_toward(-start.side), X] = center[X]
-
-    is_near = is_taken & (start.nearness >= start.own_nearness / DEPTH_SPAN)
+    # The plane of the cells near the start, and the view in which the first of them leaves the frame.
+    is_near = start.within_depth_span()
     plane = plane_of(label, role, frame, cells[is_near])
     disparities = cells @ plane[:2] + plane[2]
     zoom = zooms[is_near & is_open].min(initial=zooms[start.cell])
     close_up = close_up_of(plane, center, zoom, disparities[start.cell])
 
-    stays_blurred = zooms > DEPTH_SPAN * zoom_of(close_up, cells, axis)
+    # The piece ends before the first cell that this view does not suit.
+    stays_blurred = zooms > DEPTH_SPAN * zoom_of(close_up, cells, start.axis)
     is_too_far = DEPTH_SPAN * disparities < disparities[start.cell]
-    is_covered = ~is_open & (start.nearness < start.nearness[is_open].min())
-    is_taken &= start.up_to(is_taken & (stays_blurred | is_too_far | is_covered))
+    is_taken = start.up_to(stays_blurred | is_too_far | start.beyond_all(is_open))
 
-    box[:, axis] = cells[is_taken, axis].min() - seam / 2, cells[is_taken, axis].max() + seam / 2
-    overhang = start.outward * max(np.ptp(box[:, axis]), _MIN_OVERHANG) if zooms[start.cell] < _AT_THE_EDGE else 0.0
-    box[_end_toward(start.outward), axis] += overhang
+    box, overhang = _extent(cells[is_taken], start, center, seam, touches_edge=zooms[start.cell] < _AT_THE_EDGE)
     return Piece(close_up, box, is_taken, overhang)
 
 
@@ -141,15 +132,19 @@ class _Start:
 
     Attributes:
         cell: its number.
-        side: 1 if it lies to the right of the vanishing point, and -1 to the left.
+        axis: of depth.
         outward: 1 or -1, the direction along the axis in which its surface comes nearer.
         nearness: how far each cell lies from the vanishing point in that direction, [N].
+        side: of the vanishing point, 1 for right and -1 for left, if its piece must keep to one; None otherwise.
+        is_eligible: which cells lie on that side, and no nearer than this one; bool [N].
     """
 
     cell: int
-    side: int
+    axis: int
     outward: int
     nearness: np.ndarray
+    side: int | None
+    is_eligible: np.ndarray
 
     @classmethod
     def among(cls, offsets: np.ndarray, is_open: np.ndarray, axis: int) -> _Start:
@@ -158,17 +153,47 @@ class _Start:
         cell = int(np.argmax(np.where(is_open, distances, -np.inf)))
         side = 1 if offsets[cell, X] > 0 else -1
         outward = side if axis == X else 1
-        return cls(cell, side, outward, outward * offsets[:, axis])
+        nearness = outward * offsets[:, axis]
+        is_eligible = nearness <= nearness[cell]
+        if axis == Y and _lies_on_both_sides(offsets):
+            return cls(cell, axis, outward, nearness, side, is_eligible & (side * offsets[:, X] >= 0))
+        return cls(cell, axis, outward, nearness, None, is_eligible)
 
     @property
     def own_nearness(self) -> float:
         """That of this cell."""
         return float(self.nearness[self.cell])
 
+    def within_depth_span(self) -> np.ndarray:
+        """The eligible cells that are at most `DEPTH_SPAN` times as far as this one."""
+        return self.is_eligible & (self.nearness >= self.own_nearness / DEPTH_SPAN)
+
+    def beyond_all(self, others: np.ndarray) -> np.ndarray:
+        """Which cells are farther than each of some others, bool [N]."""
+        return self.nearness < self.nearness[others].min()
+
     def up_to(self, is_unfit: np.ndarray) -> np.ndarray:
-        """Which cells are nearer than all unfit ones, or within `_MIN_PIECE` of this one."""
-        far_end = self.nearness[is_unfit].max(initial=0)
-        return self.nearness > min(far_end, self.own_nearness - _MIN_PIECE)
+        """The eligible cells that are nearer than all unfit ones among them, or within `_MIN_PIECE` of this one."""
+        far_end = self.nearness[self.is_eligible & is_unfit].max(initial=0)
+        return self.is_eligible & (self.nearness > min(far_end, self.own_nearness - _MIN_PIECE))
+
+
+def _extent(cells: np.ndarray, start: _Start, center: np.ndarray, seam: float, *, touches_edge: bool) -> tuple[np.ndarray, float]:
+    """The box and the overhang of a piece with these cells. Across the axis of depth, only the start's side bounds it."""
+    box = _unbounded_box()
+    if start.side is not None:
+        box[_end_toward(-start.side), X] = center[X]
+    along = cells[:, start.axis]
+    box[:, start.axis] = along.min() - seam / 2, along.max() + seam / 2
+    if not touches_edge:
+        return box, 0.0
+    overhang = start.outward * max(np.ptp(box[:, start.axis]), _MIN_OVERHANG)
+    box[_end_toward(start.outward), start.axis] += overhang
+    return box, overhang
+
+
+def _unbounded_box() -> np.ndarray:
+    return np.array([[-_EVERYWHERE, -_EVERYWHERE], [_EVERYWHERE, _EVERYWHERE]])
 
 
 def close_up_of(plane: np.ndarray, vanishing_point: np.ndarray, zoom: float, disparity: float) -> np.ndarray:

@@ -23,7 +23,7 @@ _VELOCITY_GAIN = 0.4
 _IN_PLAIN_VIEW = 1.0
 """A vehicle that is mostly hidden tells nothing of where it goes: its hidden sides are guesses."""
 _ASPECT_GAIN = 0.3
-"""The same for the proportions of a vehicle."""
+"""Share of the change of a box's proportions that a vehicle takes on in one frame."""
 _VIEW_HYSTERESIS = 3.0
 """Degrees by which another view must be better."""
 _CROSSING = 35.0
@@ -93,29 +93,39 @@ class Follower:
 
         A short car would have to turn across the road to fill the box of a long one. It is stretched instead.
         """
-        track, offset = sprite.track, frame.offset_of(sprite.track.box_px)
-        if sprite.travel.is_oncoming is not None and sprite.travel.is_oncoming != sprite.is_oncoming:
-            sprite.is_oncoming = sprite.travel.is_oncoming
-            if sprite.is_oncoming:
-                self._votes_for_the_left += 1 if offset < 0 else -1
-
+        track = sprite.track
+        offset = frame.offset_of(track.box_px)
+        self._update_direction(sprite, offset)
         track.aspect += _ASPECT_GAIN * (track.size_px[0] / track.size_px[1] - track.aspect)
         view_headings, view_aspects = self._casting.shapes_of(sprite.views)
         own_obliquity = headings.obliquity_for(track.aspect, view_headings, view_aspects)
         usual_obliquity = headings.obliquity_for(track.aspect, *self._casting.usual_shapes)
         obliquity = min(own_obliquity, max(usual_obliquity, headings.bearing_of(offset)))
-        if obliquity < _CROSSING:
-            points_right = headings.points_right_along_the_road(offset, sprite.is_oncoming)
-        else:
-            points_right = sprite.heading > 0 if sprite.travel.goes_right is None else sprite.travel.goes_right
-        sprite.heading = headings.heading_of(obliquity, sprite.is_oncoming, points_right)
+        sprite.heading = headings.heading_of(obliquity, sprite.is_oncoming, _points_right(sprite, obliquity, offset))
+        self._show_nearest_view(sprite, view_headings)
 
+    def _update_direction(self, sprite: Sprite, offset: float) -> None:
+        """Believe what its travel shows. A vehicle that turns out to be oncoming votes for its side of the road."""
+        if sprite.travel.is_oncoming is not None and sprite.travel.is_oncoming != sprite.is_oncoming:
+            sprite.is_oncoming = sprite.travel.is_oncoming
+            if sprite.is_oncoming:
+                self._votes_for_the_left += 1 if offset < 0 else -1
+
+    def _show_nearest_view(self, sprite: Sprite, view_headings: np.ndarray) -> None:
+        """Fade to the view that suits its heading, if that is clearly better than the present one."""
         errors = headings.angle_between(view_headings, sprite.heading)
         present_error = headings.angle_between(np.array(sprite.view.heading), sprite.heading)
         if sprite.fading is None and errors.min() < present_error - _VIEW_HYSTERESIS:
             sprite.fade_from(sprite.view)
             sprite.view = self._casting.view(int(sprite.views[errors.argmin()]))
-            track.take_shape(sprite.view.silhouette)
+            sprite.track.take_shape(sprite.view.silhouette)
+
+
+def _points_right(sprite: Sprite, obliquity: float, offset: float) -> bool:
+    """Whether the front of a vehicle lies to the right of its rear; see `_CROSSING`."""
+    if obliquity < _CROSSING:
+        return headings.points_right_along_the_road(offset, sprite.is_oncoming)
+    return sprite.heading > 0 if sprite.travel.goes_right is None else sprite.travel.goes_right
 
 
 def outlines_of(sprites: list[Sprite], blobs: list[Blob], size: tuple[int, ...]) -> Iterator[tuple[Sprite, np.ndarray]]:

@@ -5,6 +5,7 @@ Format 1 had no instances, cutouts or black levels, and kept its objects in one 
 
 from __future__ import annotations
 
+import itertools
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, fields
 
@@ -52,6 +53,10 @@ class Cutout:
     identity: int
     heading: float = np.nan
 
+    def colors_and_mask(self) -> tuple[np.ndarray, np.ndarray]:
+        """uint8 [h,w,3], and where it is opaque."""
+        return self.pixels[..., :3], self.pixels[..., 3] > OPAQUE
+
 
 def pack(
     photos: Iterable[Photo], class_names: Sequence[str], cutouts: Iterable[Cutout] = (), quality: int = _JPEG_QUALITY
@@ -61,25 +66,44 @@ def pack(
     arrays = {"format": np.array([FORMAT])}
     photo_rows, object_rows = [], []
     for number, cutout in enumerate(cutouts):
-        colors, alpha = cutout.pixels[..., :3], np.ascontiguousarray(cutout.pixels[..., 3])
-        is_opaque = alpha > OPAQUE
-        arrays[f"cutout {number}"] = _bytes(images.encode_jpeg(nearest_filled(colors, is_opaque), quality))
-        arrays[f"alpha {number}"] = _bytes(images.encode_png(alpha))
+        arrays |= _encoded_cutout(number, cutout, quality)
+        colors, is_opaque = cutout.colors_and_mask()
         object_rows.append(ObjectIndex.of(cutout.label, colors, is_opaque, identity=cutout.identity, heading=cutout.heading))
-    identity = max((int(row.identities[0]) for row in object_rows), default=-1)
+
+    identities = itertools.count(max((int(row.identities[0]) for row in object_rows), default=-1) + 1)
     for number, photo in enumerate(photos):
-        arrays[f"photo {number}"] = _bytes(images.encode_jpeg(photo.image, quality))
-        arrays[f"labels {number}"] = _bytes(images.encode_png(photo.labels))
-        if photo.instances is not None:
-            arrays[f"instances {number}"] = _bytes(images.encode_png(photo.instances))
+        arrays |= _encoded_photo(number, photo, quality)
         photo_rows.append(PhotoIndex.of(photo.image, photo.labels, roles, len(class_names), photo.horizon))
         for label, instance, area in _objects_in(photo, roles):
-            identity += 1
-            row = ObjectIndex.of(label, photo.image[area.window], area.mask, identity=identity)
+            row = ObjectIndex.of(label, photo.image[area.window], area.mask, identity=next(identities))
             object_rows.append(row.in_photo(number, instance, area.box, photo.labels.shape))
-    photo_index, object_index = PhotoIndex.joined(photo_rows), ObjectIndex.joined([ObjectIndex.empty(), *object_rows])
-    arrays |= {key: getattr(photo_index, name) for name, key in _PHOTO_COLUMNS.items()}
-    return save(arrays | {f"object {name}": column for name, column in vars(object_index).items()})
+    return save(arrays | _columns(photo_rows, object_rows))
+
+
+def _encoded_cutout(number: int, cutout: Cutout, quality: int) -> dict[str, np.ndarray]:
+    """Its colors go on beyond its outline, or JPEG would give it a fringe."""
+    return {
+        f"cutout {number}": _bytes(images.encode_jpeg(nearest_filled(*cutout.colors_and_mask()), quality)),
+        f"alpha {number}": _bytes(images.encode_png(np.ascontiguousarray(cutout.pixels[..., 3]))),
+    }
+
+
+def _encoded_photo(number: int, photo: Photo, quality: int) -> dict[str, np.ndarray]:
+    arrays = {
+        f"photo {number}": _bytes(images.encode_jpeg(photo.image, quality)),
+        f"labels {number}": _bytes(images.encode_png(photo.labels)),
+    }
+    if photo.instances is not None:
+        arrays[f"instances {number}"] = _bytes(images.encode_png(photo.instances))
+    return arrays
+
+
+def _columns(photo_rows: list[PhotoIndex], object_rows: list[ObjectIndex]) -> dict[str, np.ndarray]:
+    """Both indices, under their names in the file."""
+    photos = PhotoIndex.joined(photo_rows)
+    objects = ObjectIndex.joined([ObjectIndex.empty(), *object_rows])
+    photo_columns = {key: getattr(photos, name) for name, key in _PHOTO_COLUMNS.items()}
+    return photo_columns | {f"object {name}": column for name, column in vars(objects).items()}
 
 
 def _objects_in(photo: Photo, roles: np.ndarray) -> Iterator[tuple[int, int, Component]]:

@@ -41,7 +41,13 @@ def shade(canvas: np.ndarray, scenery_roles: np.ndarray, is_raised: np.ndarray, 
     """
     height, width = scenery_roles.shape
     top = int(np.clip(horizon * width, 0, height - 1))
-    roles, is_raised, traffic = scenery_roles[top:], is_raised[top:], traffic[top:]
+    gain = _ground_gain(scenery_roles[top:], is_raised[top:], traffic[top:])
+    canvas[top:] = cv2.multiply(canvas[top:], cv2.merge([gain] * 3), dtype=cv2.CV_8U)
+
+
+def _ground_gain(roles: np.ndarray, is_raised: np.ndarray, traffic: np.ndarray) -> np.ndarray:
+    """The factor on the light of each pixel from the horizon down; 1 off the ground."""
+    width = roles.shape[1]
     camera_height_px = np.arange(len(roles), dtype=np.float32)[:, None] + np.float32(MIN_DISPARITY * width)
 
     def darkness(rows_below_caster: np.ndarray, shadow: _Shadow) -> np.ndarray:
@@ -58,7 +64,7 @@ def shade(canvas: np.ndarray, scenery_roles: np.ndarray, is_raised: np.ndarray, 
     if traffic.any():
         under_traffic = _hulls(traffic) & (rows_below(traffic) < _CLEARANCE * camera_height_px)
         gain *= 1 - darkness(rows_below(under_traffic), _OF_TRAFFIC)
-    canvas[top:] = cv2.multiply(canvas[top:], cv2.merge([np.where(is_ground, gain, 1)] * 3), dtype=cv2.CV_8U)
+    return np.where(is_ground, gain, 1)
 
 
 def rows_below(mask: np.ndarray) -> np.ndarray:

@@ -105,30 +105,39 @@ class Surface:
         return is_sharp & has_texture & (card.inset(cells) >= -_MAX_GAP)
 
     def _new_card(self, frame: Geometry, piece: Piece, cells: np.ndarray, opacity: float) -> Card:
+        """Cut the texture of a piece from a photo, in the video's light, and complete what the photo lacks."""
         width = frame.labels.shape[1]
-        offsets, labels = self._surroundings(frame, piece.close_up, cells)
         plane = self._plane(frame, cells)
+        photo, into_photo = self._choose_photo(frame, piece, cells, plane)
+        into_texture_px, size = self._texture_layout(piece, cells, width)
+
+        image, photo_labels = self._retrieval.library.photo(photo)
+        texture_to_offsets = scaling(1, -frame.camera.vanishing_point) @ np.linalg.inv(into_texture_px)
+        into_photo_px = scaling(image.shape[1]) @ into_photo @ texture_to_offsets
+        pixels, known = segments.cut_out(image, photo_labels == self._label, self._role, into_photo_px, size)
+
+        pixels = self._retrieval.light.relit_surface(pixels, photo)
+        color = self._retrieval.light.color(self._label)
+        plane_px = plane @ np.linalg.inv(into_texture_px @ piece.close_up)
+        texture = Texture(segments.completed(pixels, known, self._role, color, plane_px, self._seam, width))
+        return Card(photo, texture, piece.close_up, piece.close_up, into_texture_px, piece.box, cells, opacity)
+
+    def _choose_photo(self, frame: Geometry, piece: Piece, cells: np.ndarray, plane: np.ndarray) -> tuple[int, np.ndarray]:
+        """A photo that resembles the piece's close-up, and the homography into it from offsets in that."""
+        offsets, labels = self._surroundings(frame, piece.close_up, cells)
         middle = cells.mean(axis=0, keepdims=True)
         disparity = plane @ [*middle[0], 1] * zoom_of(piece.close_up, middle, self._depth_axis)[0]
-        photo, into_photo = self._retrieval.surface(self._label, offsets, labels, disparity, [card.photo for card in self._cards])
+        return self._retrieval.surface(self._label, offsets, labels, disparity, [card.photo for card in self._cards])
 
+    def _texture_layout(self, piece: Piece, cells: np.ndarray, width: int) -> tuple[np.ndarray, tuple[int, int]]:
+        """The homography from the close-up into a texture that covers the piece with a margin, and its (height, width)."""
         in_close_up = transformed(piece.close_up, cells)
         if self._role == Role.WALL:  # what a turn brings into view would be a mirror image otherwise
             in_close_up = np.vstack([in_close_up, np.add(in_close_up, (piece.overhang, 0))])
         in_close_up = in_close_up.clip(*CLOSE_UP_EXTENT)
         corner_px = np.floor((in_close_up.min(axis=0) - _TEXTURE_MARGIN) * width)
         columns, rows = np.ceil((in_close_up.max(axis=0) + _TEXTURE_MARGIN) * width - corner_px).astype(int)
-        into_texture_px = scaling(width, -corner_px)
-        texture_to_offsets = scaling(1, -frame.camera.vanishing_point) @ np.linalg.inv(into_texture_px)
-
-        image, photo_labels = self._retrieval.library.photo(photo)
-        into_photo_px = scaling(image.shape[1]) @ into_photo @ texture_to_offsets
-        pixels, known = segments.cut_out(image, photo_labels == self._label, self._role, into_photo_px, (rows, columns))
-        plane_px = plane @ np.linalg.inv(into_texture_px @ piece.close_up)
-        light = self._retrieval.light
-        pixels, color = light.relit_surface(pixels, photo), light.color(self._label)
-        texture = Texture(segments.completed(pixels, known, self._role, color, plane_px, self._seam, width))
-        return Card(photo, texture, piece.close_up, piece.close_up, into_texture_px, piece.box, cells, opacity)
+        return scaling(width, -corner_px), (rows, columns)
 
     def _surroundings(self, frame: Geometry, close_up: np.ndarray, cells: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
         """Points on and around a piece, as offsets from the vanishing point in its close-up [P,2], and their classes [P]."""

@@ -429,6 +429,29 @@ def test_a_trackpad_zooms_as_far_as_a_wheel_and_not_sideways(chromium: Browser, 
         assert [scroll(1, deltaY=-100), scroll(25, deltaY=-4), scroll(9, deltaX=5)] == pytest.approx([1.2, 1.44, 1.44])
 
 
+LINES_OF_A_COMMAND = """
+import('/page/watch.js').then(({ showCommand }) => {
+  showCommand(`vidgen edit /${'a_folder/'.repeat(12)}clip.mkv`);
+  document.body.replaceChildren(command);
+  Object.assign(command.style, { display: 'block', width: '32ch', padding: 0 });
+  const lines = new Map();
+  for (const part of command.querySelectorAll('span span')) {
+    lines.set(part.offsetTop, (lines.get(part.offsetTop) ?? '') + part.textContent);
+  }
+  return [command.textContent, ...lines.values()];
+})
+"""
+
+
+def test_a_long_path_in_a_command_breaks_after_its_folders(chromium: Browser, tmp_path: Path) -> None:
+    with serving(tmp_path) as address:
+        chromium.open(address)
+        reach(chromium, "start")
+        text, _, *lines = chromium.ask(LINES_OF_A_COMMAND)
+    assert text == f"vidgen edit /{'a_folder/' * 12}clip.mkv"
+    assert lines[:3] == ["/" + "a_folder/" * 3, "a_folder/" * 3, "a_folder/" * 3]
+
+
 def test_a_class_is_found_by_its_name(chromium: Browser, tmp_path: Path) -> None:
     with serving(tmp_path / "projects") as address:
         upload(address, write_clip(tmp_path / "clip.mkv", smooth_frames(2)), "clip.mkv")

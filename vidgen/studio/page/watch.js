@@ -80,7 +80,9 @@ export function offer(reel) {
 
 export function showCommand(command, isCurrent = true) {
   $("recipe").hidden = !command;
-  const words = command?.split(" ").flatMap((word) => [" ", make("span", {}, word)]) ?? []; // lines break between them
+  // Lines break between words, and in a path that is longer than a line, after a folder.
+  const parts = (word) => word.split(/(?<=[/\\])/).map((part) => make("span", {}, part));
+  const words = command?.split(" ").flatMap((word) => [" ", make("span", {}, ...parts(word))]) ?? [];
   $("command").replaceChildren(...words.slice(1));
   $("stale").hidden = isCurrent;
 }

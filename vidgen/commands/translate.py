@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import cached_property
 from importlib.util import find_spec
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Literal
+from typing import TYPE_CHECKING, Annotated, Any, ClassVar
 
 import pydantic
 
@@ -36,6 +36,7 @@ from vidgen.tasks import (
     VideoQuality,
     WorkSize,
 )
+from vidgen.types import DaylightName
 
 if TYPE_CHECKING:
     from vidgen.inference.model import Model
@@ -82,7 +83,7 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
     open_: Open = False
     like: Annotated[tuple[Source, ...], Option("DRIVE", several="all")] = ()
     """For street models: take the town, weather and light of this drive, or folder of photos; repeatable."""
-    light: Literal["day", "overcast", "dusk", "night"] | None = None
+    light: DaylightName | None = None
     """For street models: the time of day.  [default: that of the photos]"""
     first_frame: Annotated[Path | None, Option(several="each")] = None
     """Image or video to continue, or an image model that generates the first frame."""

@@ -582,6 +582,14 @@ def test_tof_by_farneback_equals_tecogans_call(pan: Video, noise: Video):
     assert value(temporal.summarize(rows, (1,)), "tof_farneback") == pytest.approx(expected, rel=1e-4)
 
 
+@pytest.mark.parametrize(("num_frames", "expected"), [(2, (0, None)), (1, (None, "needs at least 2 frames, got 1"))])
+def test_tof_by_farneback_needs_a_pair_but_no_texture(num_frames: int, expected):
+    gray = torch.full((1, 3, HEIGHT, WIDTH), 0.5)
+    meter = TemporalMeter((1,), lambda first, second: still_motion().flow, farneback=Farneback())
+    score = temporal.summarize(temporal.columns_of(meter.add(Frames(gray, gray)) for _ in range(num_frames)), (1,))["tof_farneback"]
+    assert (score.value, score.reason) == expected
+
+
 @pytest.mark.long
 def test_a_metric_chosen_alone_has_the_same_value_and_the_same_verdict(pan: Video, noise: Video):
     output, source = [frame + LEVEL * other for frame, other in zip(pan[:4], noise, strict=False)], pan[:4]

@@ -248,6 +248,8 @@ class TemporalMeter(Meter):
             row["frame_diff"] = frame_mean((now.output - self._past[-1].output).abs()).item()
         if self.flow_from is not None:
             row |= _compare_detail(fine, getattr(now, self.flow_from))
+            if self.farneback is not None:
+                row["tof_farneback"] = math.nan  # until there is a pair
             for stride in self.strides:
                 row |= {_error_key(name, stride): math.nan for name, _ in now.named()}
                 if stride <= len(self._past):
@@ -454,11 +456,11 @@ def _motion(columns: Columns, length: int) -> dict[str, Score]:
     count = int(np.isfinite(columns.get("motion_pixels", np.empty(0))).sum())
     lost = _too_short(2, length) if length < 2 else "no textured pixel can be followed"
     scores = {"textured": mean_score(columns, "textured", _too_short(2, length), span=1)}
+    if "tof_farneback" in columns:  # of all pixels, textured or not
+        scores["tof_farneback"] = mean_score(columns, "tof_farneback", _too_short(2, length), span=1)
     if not sums["pixels"]:
         return scores | {name: Score.missing(lost) for name in ("motion_fidelity", "tof", "motion_ratio")}
     scores["tof"] = Score(sums["capped"] / sums["pixels"], count)
-    if "tof_farneback" in columns:
-        scores["tof_farneback"] = mean_score(columns, "tof_farneback", lost, span=1)
     if sums["reference"] / sums["pixels"] < STATIC_PIXELS:
         static = Score.missing(f"source static: the reference moves less than {STATIC_PIXELS} pixels per frame")
         return scores | {"motion_fidelity": static, "motion_ratio": static}

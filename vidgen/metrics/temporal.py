@@ -43,13 +43,27 @@ ROUNDING_ERROR = 2 / 12 / 255**2
 DETAIL_BLOCK = 16
 MIN_BLOCK_DETAIL = 1 / 255
 SMEARED_SHARE = 0.4
-MIN_SHARPNESS_RATIO, MAX_SMEARED, MAX_JUMPS, MAX_GRID, MAX_KERNEL_DISTANCE = 0.65, 0.25, 0.03, 0.25, 0.5
-JUMP_RATIO, JUMP_RATIO_OF_REFERENCE, MIN_JUMP_PAIRS = 4.0, 2.5, 8
+JUMP_RATIO = 4.0
+"""Times the usual warping error, from which a pair of frames jumps."""
+JUMP_RATIO_OF_REFERENCE = 2.5
+"""That factor must also be this many times the reference's."""
+MIN_JUMP_PAIRS = 8
 CUT = CutRule(min_change=1e-3, suddenness=10.0)
 """For the warping error of the reference. It is part of the definition of all temporal scores."""
 CUT_COVERAGE = 0.2
 MIN_MOVING_SHARE = 0.25
 """If at least this share of frame pairs moves, only those define what is usual, and still passages do not."""
+
+# The scores within which a video may be ranked; see `verdict`.
+MIN_MOTION_RATIO = 0.7
+MAX_MOTION_RATIO = 1.4
+MIN_SHARPNESS_RATIO = 0.65
+MAX_SMEARED = 0.25
+MAX_JUMPS = 0.03
+MAX_GRID = 0.25
+MAX_KERNEL_DISTANCE = 0.5
+MIN_TEXTURED = 0.05
+MIN_COVERAGE = 0.5
 
 BLANK_DEVIATION = 2 / 255
 _SINGLE_FRAME_COLUMNS = (
@@ -534,7 +548,7 @@ def verdict(scores: dict[str, Score]) -> list[str]:
         return math.nan if score is None else score
 
     ratio = value("motion_ratio")
-    if not math.isnan(ratio) and not 0.7 <= ratio <= 1.4:
+    if not math.isnan(ratio) and not MIN_MOTION_RATIO <= ratio <= MAX_MOTION_RATIO:
         reasons.append(f"output moves {ratio:.2f}x as much as the reference: warping error is not meaningful")
     if value("sharpness_ratio") < MIN_SHARPNESS_RATIO:
         reasons.append(f"output is only {value('sharpness_ratio'):.2f}x as sharp as the reference: blur lowers the warping error")
@@ -547,9 +561,9 @@ def verdict(scores: dict[str, Score]) -> list[str]:
         reasons.append(f"{value('grid'):.0%} of the finest detail is a pattern that repeats every 2, 4 or 8 pixels")
     if value("kernel_distance/8") > MAX_KERNEL_DISTANCE:
         reasons.append(f"textures differ from real ones: kernel_distance/8 is {value('kernel_distance/8'):.2f}")
-    if value("textured") < 0.05:
+    if value("textured") < MIN_TEXTURED:
         reasons.append(f"only {value('textured'):.1%} of the pixels have texture and can be followed: motion cannot be measured")
-    if value("coverage@1") < 0.5:
+    if value("coverage@1") < MIN_COVERAGE:
         reasons.append(f"only {value('coverage@1'):.0%} of the pixels can be followed from frame to frame")
     if scores["warp_error_norm"].value is None:
         reasons.append(f"no warping error relative to texture: {scores['warp_error_norm'].reason}")

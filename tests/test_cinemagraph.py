@@ -214,10 +214,12 @@ def test_a_walk_through_noise_stays_inside_a_mask_and_outside_what_is_frozen():
 
 
 @pytest.mark.long
-def test_the_head_finds_what_the_example_mask_shows_and_nothing_in_a_portrait(real_weights):
+def test_the_head_finds_what_the_example_mask_shows_and_only_the_flag_in_a_portrait(real_weights):
     photo = images.read_image(EXAMPLES / "lake.jpg")
     found = find_regions(photo)
     assert found[[60, 380, 650], 300].tolist() == [RegionKind.SKY, RegionKind.STILL, RegionKind.LAKE]
     assert (found == read_regions(EXAMPLES / "lake-mask.png", photo)).mean() > 0.97
     assert (find_regions(np.tile(photo[::4, ::4], (1, 6, 1)))[:30] == RegionKind.SKY).mean() > 0.8  # a panorama
-    assert not find_regions(skimage.data.astronaut())[:, 100:400].any()
+    portrait = find_regions(skimage.data.astronaut())
+    assert set(np.unique(portrait)) <= {RegionKind.STILL, RegionKind.CLOTH}
+    assert not portrait[:, 100:].any()

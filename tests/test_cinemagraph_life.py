@@ -15,6 +15,7 @@ import vidgen
 from tests.test_cinemagraph import EXAMPLES, LANDSCAPE, MASK, PHOTO, SIZE, flows, regions_of
 from tests.test_commands_images import run
 from vidgen.errors import ConfigError, InputError
+from vidgen.imaging.masks import distance_to
 from vidgen.media import images
 from vidgen.single_image.cinemagraph import head
 from vidgen.single_image.cinemagraph.contents import PhotoContents
@@ -142,16 +143,39 @@ def test_a_flame_licks_above_its_wick_and_lights_a_face_without_moving_it():
     assert loop_gap(list(frames)) < 2
 
 
+SLIVERS = [np.s_[80, 80], np.s_[-1], np.s_[:, 0]]
+
+
 @pytest.mark.parametrize("kind", [RegionKind.FIRE, RegionKind.LIGHT, RegionKind.CLOTH, RegionKind.PLANT])
-@pytest.mark.parametrize("place", [np.s_[:], np.s_[80, 80], np.s_[-1], np.s_[:, 0]])
-def test_flames_lights_and_cut_outs_of_any_shape_render(kind, place):
-    frames = loop(PHOTO, regions_of(**{kind.name: place}), 2)
-    assert np.abs(frames.mean((1, 2, 3)) - PHOTO.mean()).max() < 100
+def test_a_flame_a_light_or_a_cutout_that_fills_the_photo_moves_and_keeps_its_contrast(kind):
+    frames = loop(PHOTO, regions_of(**{kind.name: np.s_[:]}), 2).astype(float)
+    assert np.abs(frames[1] - frames[0]).mean() > 4
+    assert frames.mean() == pytest.approx(PHOTO.mean(), rel=0.05)
+    assert frames.std((1, 2, 3)) / frames.mean((1, 2, 3)) == pytest.approx(PHOTO.std() / PHOTO.mean(), rel=0.2)
+
+
+@pytest.mark.parametrize("kind", [RegionKind.FIRE, RegionKind.LIGHT])
+@pytest.mark.parametrize("place", SLIVERS)
+def test_a_sliver_of_a_flame_or_a_light_flickers_and_only_lights_what_is_far(kind, place):
+    regions = regions_of(**{kind.name: place})
+    frames = loop(PHOTO, regions, 2).astype(float)
+    is_far = distance_to(regions > 0) > 20
+    assert np.abs(frames[1] - frames[0]).max() > 10
+    assert (np.abs(frames - PHOTO) <= 0.2 * PHOTO + 1)[:, is_far].all()
+
+
+@pytest.mark.parametrize("kind", [RegionKind.CLOTH, RegionKind.PLANT])
+@pytest.mark.parametrize("place", SLIVERS)
+def test_a_sliver_of_a_cutout_leaves_what_is_far_untouched(kind, place):
+    regions = regions_of(**{kind.name: place})
+    is_far = distance_to(regions > 0) > 20
+    assert (loop(PHOTO, regions, 2)[:, is_far] == PHOTO[is_far]).all()
 
 
 def test_what_is_frozen_is_not_even_lit():
     frames = loop(PHOTO, regions_of(fire=np.s_[:30, :30]), 4, frozen=MASK)
     assert (frames[:, MASK] == PHOTO[MASK]).all()
+    assert np.ptp(frames[:, 60:100, :20], axis=0).mean() > 1  # its light reaches that far
 
 
 def test_a_jet_rises_in_its_middle_and_falls_at_its_sides():

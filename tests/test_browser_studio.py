@@ -98,15 +98,13 @@ def test_what_is_painted_is_exact_undone_and_found_again(chromium: Browser, tmp_
         chromium.press("2")
         chromium.press("b")
         draw(chromium, (0.2, 0.5), (0.8, 0.5))
-        chromium.ask("new Promise((done) => setTimeout(done, 1500))")
-        assert set(np.unique(saved(folder, 0))) == {0, 1}
+        until(lambda: (folder / "painted" / "00000.png").exists() and set(np.unique(saved(folder, 0))) == {0, 1})
         for _ in range(20):  # faster than they are saved
             draw(chromium, (0.2, 0.2), (0.8, 0.2))
             chromium.ask("document.getElementById('undo').click()")
             chromium.ask("new Promise((done) => setTimeout(done, 50))")
         chromium.ask("document.getElementById('undo').click()")
-        chromium.ask("new Promise((done) => setTimeout(done, 1500))")
-        assert set(np.unique(saved(folder, 0))) == {0}
+        until(lambda: set(np.unique(saved(folder, 0))) == {0})
         chromium.ask("document.getElementById('redo').click()")
         chromium.press("ArrowRight")
         reach(chromium, "select", 1)

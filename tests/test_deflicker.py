@@ -214,5 +214,5 @@ def test_sound_times_and_size_of_a_clip_are_kept(tmp_path: Path, monkeypatch: py
 def test_one_image_is_refused(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     with open_sink(tmp_path / "one.png", time_base=Fraction(1), frame_rate=Fraction(1)) as sink:
         sink.write(as_frames(pan())[0].pixels, 0)
-    assert cli.main(["deflicker", str(tmp_path / "one.png"), "-o", str(tmp_path / "out.mp4")]) != 0
+    assert cli.main(["deflicker", str(tmp_path / "one.png"), "-o", str(tmp_path / "out.mp4")]) == 2
     assert "holds one frame" in capsys.readouterr().err

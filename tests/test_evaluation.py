@@ -3,6 +3,7 @@ from __future__ import annotations
 import ast
 import csv
 import json
+import os
 import re
 import sys
 from fractions import Fraction
@@ -372,7 +373,7 @@ def test_memory_does_not_grow_with_the_video():
     def passing():
         for index in range(1200):
             if index in (200, 1199):
-                resident.append(int(Path("/proc/self/statm").read_text().split()[1]) * 4096)
+                resident.append(int(Path("/proc/self/statm").read_text().split()[1]) * os.sysconf("SC_PAGE_SIZE"))
             yield frames[index % 2].copy()
 
     measure(passing(), target=(frames[index % 2] for index in range(1200)), metrics="psnr,frame_diff")
@@ -413,7 +414,7 @@ def test_a_reference_set_of_one_folder_of_frames_is_a_clip_not_stills(tmp_path: 
 @pytest.mark.mostly_long
 def test_messages_of_the_library_name_parameters_and_no_options(room):
     """The command line turns the names in backticks into its options; see `vidgen.cli.options.as_typed`."""
-    for file in (Path(command.__file__).parents[1] / room).glob("*.py"):
+    for file in (Path(command.__file__).parents[1] / room).rglob("*.py"):
         tree = ast.parse(file.read_text())
         docstrings = {ast.get_docstring(node, clean=False) for node in ast.walk(tree) if hasattr(node, "body") and node.body
                       and isinstance(node, ast.Module | ast.ClassDef | ast.FunctionDef)}  # fmt: skip

@@ -182,7 +182,7 @@ def test_a_program_cut_short_is_refused(tmp_path: Path):
         programs.load_program(str(path), "`segmenter`")
 
 
-def test_onnx_without_its_runtime_says_what_to_install_and_with_it_is_run(tmp_path: Path):
+def test_onnx_without_its_runtime_says_what_to_install_and_with_it_refuses_another_file(tmp_path: Path):
     path = tmp_path / "net.onnx"
     path.write_bytes(b"not a network")
     try:

@@ -230,7 +230,7 @@ def test_a_frozen_output_is_as_wrong_as_no_motion_at_all(pan: Video):
     assert any("moves 0.00x" in reason for reason in temporal.verdict(scores))
 
 
-def test_a_grey_output_has_no_error_but_cannot_be_ranked(pan: Video):
+def test_a_gray_output_has_no_error_but_cannot_be_ranked(pan: Video):
     scores = measure([torch.full_like(frame, 0.5) for frame in pan], pan)
     assert value(scores, "warp_error@1") < 1e-12
     assert value(scores, "warp_psnr@1") == 100
@@ -260,7 +260,7 @@ def test_blur_lowers_the_error_of_real_footage_but_hardly_its_error_relative_to_
     ids=["invert", "gamma", "swap"],
 )
 @pytest.mark.mostly_long
-def test_another_look_with_the_same_motion_is_faithful(pan: Video, pan_scores, change, limit):
+def test_another_look_with_the_same_motion_is_faithful(pan: Video, change, limit):
     scores = measure([change(frame) for frame in pan[:5]], pan[:5], (1, 3))
     assert value(scores, "motion_fidelity") < limit
     assert value(scores, "motion_ratio") == pytest.approx(1, abs=limit)
@@ -324,7 +324,7 @@ def test_inverted_colors_have_the_same_warping_error(pan: Video):
 def test_shuffled_frames_are_unsteady_and_move_wrongly(pan: Video, pan_scores):
     scores = measure([pan[index] for index in (7, 2, 9, 0, 5, 8, 1, 4, 6, 3)], pan)
     assert value(scores, "warp_error@1") > 10 * value(pan_scores, "warp_error@1")
-    assert value(scores, "motion_fidelity") > 5 * 0.5
+    assert value(scores, "motion_fidelity") > 2.5
     assert temporal.verdict(scores)
 
 

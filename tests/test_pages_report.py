@@ -13,8 +13,9 @@ from typing import Any
 import cv2
 import numpy as np
 import pytest
-import skimage.data
 
+from tests import test_evaluation
+from tests.test_evaluation import grainy, save
 from vidgen.cli import main
 from vidgen.commands.report import report
 from vidgen.errors import ConfigError, InputError, OutputError
@@ -29,19 +30,7 @@ HOSTILE = f"{HOSTILE_NAME}</script><script>alert(2)</script>"
 
 
 def pan(num_frames: int = NUM_FRAMES) -> list[np.ndarray]:
-    photo = skimage.data.chelsea()
-    return [np.ascontiguousarray(photo[60 + t : 124 + t, 80 + 2 * t : 176 + 2 * t]) for t in range(num_frames)]
-
-
-def grainy(frames: list[np.ndarray], levels: float) -> list[np.ndarray]:
-    generator = np.random.default_rng(0)
-    return [(frame + levels * generator.normal(size=frame.shape)).round().clip(0, 255).astype(np.uint8) for frame in frames]
-
-
-def save(folder: Path, frames: list[np.ndarray]) -> Path:
-    for index, frame in enumerate(frames):
-        write_png(folder / f"{index:05d}.png", frame)
-    return folder
+    return [np.ascontiguousarray(frame) for frame in test_evaluation.pan(num_frames)]
 
 
 def save_video(path: Path, frames: list[np.ndarray], times: list[int] | None = None) -> Path:
@@ -176,7 +165,7 @@ def test_another_score_can_rank_but_not_one_that_has_no_better_end(tmp_path: Pat
 
 @pytest.mark.long
 def test_scores_that_were_measured_differently_are_not_ranked(tmp_path: Path, scored):
-    other = measure(tmp_path.parent / scored["copy"].with_suffix(".mkv"), scored["source"], tmp_path / "low.json", eval_height=32)
+    other = measure(scored["copy"].with_suffix(".mkv"), scored["source"], tmp_path / "low.json", eval_height=32)
     out = tmp_path / "page.html"
     report([str(scored["grain"]), str(other)], out)
     shown = text_of(out)
@@ -298,7 +287,7 @@ def test_names_and_texts_from_outside_stay_text(tmp_path: Path, scored):
     assert "<img src=x" not in page
     assert "<b bold>" not in page
     assert page.count("<script") == page.count("</script>") == 2
-    assert "49<" not in page
+    assert "&49" not in html.unescape(page)
     assert text_of(out).count("onerror=alert(1)>\"'&{{ 7*7 }}") > 5
     assert any("onerror" in series["name"] for chart in payload(out)["charts"] for series in chart["series"])
 
@@ -435,6 +424,7 @@ def test_scores_cut_short_or_with_a_flipped_bit_are_one_clear_error_or_still_sco
     whole = scored["grain"].read_bytes()
     generator = np.random.default_rng(0)
     file = tmp_path / "damaged.json"
+    num_refused = 0
     for round_number in range(200):
         content = bytearray(whole)
         place = int(generator.integers(len(content)))
@@ -447,6 +437,8 @@ def test_scores_cut_short_or_with_a_flipped_bit_are_one_clear_error_or_still_sco
             read_reports(file)
         except InputError as error:
             assert str(error).startswith(f"{file}: ")  # noqa: PT017
+            num_refused += 1
+    assert num_refused > 100  # those that are cut short, and some others
 
 
 @pytest.mark.parametrize("name", ["\0", "a" * 5000, "", "x[zz:1]", "@list", "%05d.png", "/"])
@@ -463,8 +455,7 @@ def test_scores_of_an_older_version_are_read_with_the_names_of_today(tmp_path: P
     old = json.loads(scored["grain"].read_text())
     entry = {"value": 2.0, "unit": "grey levels 0..255", "better": "low", "n": 8, "skipped": 0}
     old["metrics"]["colour_distance"] = entry
-    for key in ("remarks", "ranking", "faults"):
-        old.get("verdict" if key == "remarks" else "", old).pop(key, None)
+    del old["verdict"]["remarks"], old["ranking"], old["faults"]
     (tmp_path / "old.json").write_text(json.dumps(old))
     assert read_reports(tmp_path / "old.json")[None]["color_distance"] == 2
     report([str(tmp_path / "old.json"), str(scored["copy"])], tmp_path / "page.html", rank_by="colour_distance")

@@ -306,7 +306,7 @@ def test_the_command_writes_maps_instances_and_their_table(tmp_path: Path) -> No
 @pytest.mark.usefixtures("reads_colors")
 def test_a_clip_without_a_street_is_refused(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     clip = write_video(tmp_path / "sky.mp4", [np.full((*SIZE, 3), COLORS[SKY], np.uint8)])
-    assert cli.main(["label", str(clip), "--street"]) != 0
+    assert cli.main(["label", str(clip), "--street"]) == 2
     assert "sky.mp4: shows no street" in capsys.readouterr().err
     assert [path.name for path in tmp_path.iterdir()] == ["sky.mp4"]
 
@@ -320,7 +320,7 @@ def test_a_clip_that_is_partly_no_street_gets_a_warning(tmp_path: Path, caplog: 
 
 @pytest.mark.parametrize("other", [["--click", "car:1,1@0f"], ["--not", "car:1,1@0f"], ["--method", "sam"], ["--suggest", "2"]])
 def test_options_of_other_kinds_of_labeling_are_refused(other: list[str], capsys: pytest.CaptureFixture[str]) -> None:
-    assert cli.main(["label", "drive.mp4", "--street", *other]) != 0
+    assert cli.main(["label", "drive.mp4", "--street", *other]) == 2
     assert f"{other[0]} has no effect with --street" in capsys.readouterr().err
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import json
 import sys
 import tracemalloc
@@ -235,10 +236,12 @@ def test_a_long_video_is_judged_in_blocks_of_constant_memory(monkeypatch):
     try:
         for index in range(141):
             inspector.add(np.roll(PHOTO, index, axis=1)[:176, :320] + np.uint8(4 * (index % 2)))
-            sizes.append(tracemalloc.get_traced_memory()[0])
+            if index in (40, 140):
+                gc.collect()  # or else the sizes depend on when it last ran
+                sizes.append(tracemalloc.get_traced_memory()[0])
     finally:
         tracemalloc.stop()
-    assert sizes[140] - sizes[40] < 100 * 1000  # the changes of a frame take 15 kB
+    assert sizes[1] - sizes[0] < 100 * 1000  # the changes of a frame take 15 kB
     assert [(finding.kind, finding.num_frames) for finding in inspector.finish()] == [("brightness_flicker", 140)]
 
 

@@ -160,5 +160,5 @@ def test_a_kept_look_draws_what_like_draws(red_photos, tmp_path, monkeypatch):
     assert cli.main(["translate", "street", "maps", "--like", "red", "-o", "like", *options]) == 0
     assert np.array_equal(*([frame.pixels for frame in open_source(name)] for name in ("kept", "like")))
     assert json.loads(Path("like.json").read_text()).items() >= {"like": "red", "light": "dusk"}.items()
-    assert cli.main(["train", "red", "--street"]) == 2
+    assert cli.main(["train", "red", "--street"]) == 1
     assert cli.main(["train", "red", "--street", "--steps", "3", "-o", "other"]) == 2

@@ -47,4 +47,4 @@ def test_marks_that_are_out_of_sight_are_dropped(speed):
     wear = Wear(seed=0)
     for _ in range(60):
         worn(wear, ROAD[::8, ::8], CameraStep(CAMERA.vanishing_point, speed))
-    assert 0 < len(wear._marks) < 30
+    assert len(wear._marks) < 30

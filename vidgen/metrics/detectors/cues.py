@@ -4,9 +4,7 @@ from __future__ import annotations
 
 import numpy as np
 
-from vidgen.metrics.cells import (
-    length,
-)
+from vidgen.metrics.cells import length
 from vidgen.metrics.changes import NOISE, Changes
 
 MIN_SPEED = 0.5
@@ -44,5 +42,5 @@ def is_lit(changes: Changes) -> np.ndarray:
 
 
 def change_along_flow(changes: Changes) -> np.ndarray:
-    """RMS change along the flow."""
+    """RMS levels, of the shift and the residual together."""
     return np.hypot(changes.residual, length(changes.shift))

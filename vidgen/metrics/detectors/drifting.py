@@ -7,10 +7,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from vidgen.metrics.cells import (
-    WINDOW,
-    length,
-)
+from vidgen.metrics.cells import WINDOW, length
 from vidgen.metrics.changes import NOISE, Changes
 from vidgen.metrics.detectors.cues import MAX_SPEED, is_lit
 

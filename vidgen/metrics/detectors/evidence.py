@@ -6,9 +6,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from vidgen.metrics.cells import (
-    frame_means,
-)
+from vidgen.metrics.cells import frame_means
 from vidgen.metrics.changes import Changes
 from vidgen.metrics.detectors.cues import is_lit
 

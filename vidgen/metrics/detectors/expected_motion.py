@@ -7,13 +7,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from vidgen.metrics.cells import (
-    averaged,
-    dot,
-    frame_means,
-    length,
-    regions,
-)
+from vidgen.metrics.cells import averaged, dot, frame_means, length, regions
 from vidgen.metrics.changes import NOISE, Changes
 from vidgen.metrics.detectors.cues import MIN_SPEED, TINY
 from vidgen.metrics.detectors.evidence import MIN_AREA, Evidence

@@ -8,15 +8,7 @@ import cv2
 import numpy as np
 
 from vidgen.metrics import nature
-from vidgen.metrics.cells import (
-    dot,
-    frame_means,
-    frame_medians,
-    largest_nearby,
-    length,
-    neighbors,
-    regions,
-)
+from vidgen.metrics.cells import dot, frame_means, frame_medians, largest_nearby, length, neighbors, regions
 from vidgen.metrics.changes import Changes
 from vidgen.metrics.detectors.cues import MAX_SPEED, MIN_SPEED, TINY, change_along_flow, has_texture, is_lit
 from vidgen.metrics.detectors.evidence import Evidence

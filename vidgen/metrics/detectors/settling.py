@@ -4,9 +4,7 @@ from __future__ import annotations
 
 import numpy as np
 
-from vidgen.metrics.cells import (
-    length,
-)
+from vidgen.metrics.cells import length
 from vidgen.metrics.changes import Changes
 from vidgen.metrics.detectors.cues import is_lit
 

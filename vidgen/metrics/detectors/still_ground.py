@@ -10,10 +10,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from vidgen.metrics.cells import (
-    WINDOW,
-    averaged,
-)
+from vidgen.metrics.cells import WINDOW, averaged
 from vidgen.metrics.changes import Changes
 from vidgen.metrics.detectors.cues import MIN_SPEED, is_tracked
 from vidgen.metrics.detectors.evidence import MIN_AREA, Evidence

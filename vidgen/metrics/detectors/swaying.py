@@ -4,13 +4,7 @@ from __future__ import annotations
 
 import numpy as np
 
-from vidgen.metrics.cells import (
-    WINDOW,
-    averaged,
-    frame_means,
-    frame_medians,
-    length,
-)
+from vidgen.metrics.cells import WINDOW, averaged, frame_means, frame_medians, length
 from vidgen.metrics.changes import CELL, Changes
 from vidgen.metrics.detectors.cues import TRACKED, has_texture, is_lit
 from vidgen.metrics.detectors.evidence import Evidence

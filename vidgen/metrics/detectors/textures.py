@@ -7,13 +7,7 @@ from collections.abc import Iterator
 import numpy as np
 
 from vidgen.metrics import nature
-from vidgen.metrics.cells import (
-    averaged,
-    frame_means,
-    length,
-    regions,
-    windows,
-)
+from vidgen.metrics.cells import averaged, frame_means, length, regions, windows
 from vidgen.metrics.changes import LAG, Changes
 from vidgen.metrics.detectors.cues import MAX_SPEED, has_texture
 from vidgen.metrics.detectors.evidence import MIN_AREA, Evidence, or_else, widespread

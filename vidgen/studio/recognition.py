@@ -57,11 +57,9 @@ def recognize_maps(path: Path) -> MapRecognition:
     objection = Reading(Regions.of(classes), STREET_TABLE).objection
     if objection is None:
         return MapRecognition(True)
-    return (
-        MapRecognition(True, f"These label maps may show no street: {objection}. Check their table.")
-        if are_maps
-        else MapRecognition(False)
-    )
+    if not are_maps:
+        return MapRecognition(False)
+    return MapRecognition(True, f"These label maps may show no street: {objection}. Check their table.")
 
 
 def _if_maps(error: InputError) -> str:

@@ -81,7 +81,7 @@ export function offer(reel) {
 export function showCommand(command, isCurrent = true) {
   $("recipe").hidden = !command;
   // Lines break between words, and in a path that is longer than a line, after a folder.
-  const parts = (word) => word.split(/(?<=[/\\])/).map((part) => make("span", {}, part));
+  const parts = (word) => (word.match(/[^/\\]*[/\\]|[^/\\]+/g) ?? []).map((part) => make("span", {}, part));
   const words = command?.split(" ").flatMap((word) => [" ", make("span", {}, ...parts(word))]) ?? [];
   $("command").replaceChildren(...words.slice(1));
   $("stale").hidden = isCurrent;

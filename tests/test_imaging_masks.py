@@ -102,3 +102,9 @@ def test_rows_of_one_color_are_flat_sideways_only():
     assert flat_share(rows) == 1
     assert flat_share(rows, with_above=True) == 0
     assert flat_share(np.dstack([rows, rows, rows + (np.arange(6) >= 3)])) == 4 / 5
+
+
+def test_closing_fills_a_narrow_gap_and_leaves_a_wide_one():
+    mask = np.ones((9, 30), bool)
+    mask[:, 5:8] = mask[:, 15:22] = False
+    assert np.flatnonzero(~masks.closed(mask, 2).all(axis=0)).tolist() == list(range(15, 22))

@@ -62,6 +62,16 @@ def test_a_car_takes_its_shadow_along(data_root):
     assert moved[np.roll(shadow, 30, axis=0)].mean() < 0.6 * frames[12][np.roll(shadow, 30, axis=0)].mean()
 
 
+def test_a_dog_beside_a_removed_cow_keeps_its_head(data_root):
+    (cow, cow_masks), (truth, dog_masks) = davis(data_root, "cows", 32), davis(data_root, "dog", 32)
+    cow, cow_masks = np.roll(cow, -70, axis=2), np.roll(cow_masks, -70, axis=2)
+    frames = np.where(cow_masks[..., None], cow, truth)
+    result = Renderer(scene_of(cow_masks, frames)).frame(25, REMOVE)
+    dog = (dog_masks[25] > 0) & ~grown(cow_masks[25] > 0, 6)
+    assert dog.sum() > 1000
+    assert error(result[dog], truth[25][dog]) < 2
+
+
 def test_the_matte_of_a_dog_is_soft_and_its_layers_add_up_to_the_frame(data_root):
     frames, masks = davis(data_root, "dog", 8)
     renderer, dog = Renderer(scene_of(masks, frames)), masks[4] > 0

@@ -183,6 +183,16 @@ def test_what_hangs_on_an_object_goes_with_it_unless_it_is_large(rows, is_remove
 
 
 @pytest.mark.long
+def test_a_small_passer_by_stays_while_it_touches_the_object():
+    frames, labels, _ = clip(14, pan=0, speed=5)
+    for index, frame in enumerate(frames):
+        frame[22:30, 110 - 4 * index : 118 - 4 * index] = 250
+    result = Renderer(scene_of(labels, frames)).frame(9, REMOVE)
+    assert labels[9, 30, 74:82].all()
+    assert np.array_equal(result[22:27, 74:82], frames[9, 22:27, 74:82])
+
+
+@pytest.mark.long
 def test_the_shade_beside_an_object_that_slides_along_itself_goes_with_it():
     frames, labels, empty = clip(24, pan=0, speed=3)
     for index, frame in enumerate(frames):

@@ -126,6 +126,11 @@ def grown(mask: np.ndarray, pixels: float) -> np.ndarray:
     return distance_to(mask) <= pixels if pixels > 0 else distance_to(~mask) > -pixels
 
 
+def closed(mask: np.ndarray, pixels: float) -> np.ndarray:
+    """A mask without the holes and gaps into which a disk of this radius does not fit."""
+    return grown(grown(mask, pixels), -pixels)
+
+
 def feathered(mask: np.ndarray, pixels: float) -> np.ndarray:
     """Alpha, float32 [H,W], that is 1 in a mask and falls to 0 over some pixels outside it."""
     return (1 - distance_to(mask) / np.float32(pixels + 1)).clip(min=0)

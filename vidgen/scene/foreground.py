@@ -3,18 +3,22 @@
 from __future__ import annotations
 
 import functools
+from typing import NamedTuple
 
 import numpy as np
 
 from vidgen import progress
 from vidgen.imaging.conditions import resize_labels
-from vidgen.imaging.masks import distance_to, grown, share_by_component
+from vidgen.imaging.masks import closed, distance_to, grown, share_by_component, union
 from vidgen.scene.camera import BackgroundMotion
+from vidgen.scene.changes import find_change
 from vidgen.scene.compositing import resized
 from vidgen.scene.edits import Selection
+from vidgen.scene.layout import objects_in
+from vidgen.scene.passers_by import Movers, find_movers, find_passers_by
 from vidgen.scene.shadows import find_shadow
 from vidgen.scene.store import CACHED_FRAMES, Scene
-from vidgen.scene.traces import find_traces
+from vidgen.scene.traces import traces_of
 
 _TRACE_SIDES = 0.006
 """Blur, chroma subsampling and errors of labels leave traces of an object this far outside its mask."""
@@ -28,8 +32,16 @@ _MIN_MOVING_SHARE = 0.5
 """A subject of which less moves is part of the background."""
 
 
+class _Surroundings(NamedTuple):
+    """What one frame tells about the cells around the objects. Shadow and traces may still hold parts of passers-by."""
+
+    shadow: np.ndarray
+    traces: np.ndarray
+    movers: Movers
+
+
 class Foreground:
-    """Each of its masks, bool [h,w], is made from those before it: objects, then motion, then shadow, then traces, then cells.
+    """Each of its masks, bool [h,w], is made from those before it: objects, motion, shadow and traces, passers-by, cells.
 
     Args:
         grow_pixels, has_shadows: `grow` and `shadows` of an `Edit`.
@@ -38,9 +50,7 @@ class Foreground:
         margin_pixels: how far the objects reach beyond their masks.
         objects: the cells of a frame that the selection covers.
         motion: of the background around those.
-        shadow: the cells that the selection darkens.
-        traces: the cells of what hangs on the objects outside their masks.
-        cells: all three, and those of other subjects that move.
+        cells: those that are `removed`, and those of other subjects that move.
     """
 
     def __init__(self, scene: Scene, selection: Selection, grow_pixels: float, has_shadows: bool, has_traces: bool = True) -> None:
@@ -51,13 +61,21 @@ class Foreground:
         self.margin_pixels = grow_pixels + max(1.0, _TRACE_SIDES * min(scene.size))
         self.objects = functools.lru_cache(CACHED_FRAMES)(self._objects)
         self.motion = BackgroundMotion(scene, self.objects)
-        self.shadow = functools.lru_cache(CACHED_FRAMES)(self._shadow)
-        self.traces = functools.lru_cache(CACHED_FRAMES)(self._traces)
+        self._surroundings = functools.lru_cache(CACHED_FRAMES)(self._find_surroundings)
+        self._passers_by = functools.lru_cache(CACHED_FRAMES)(self._find_passers_by)
         self.cells = functools.lru_cache(CACHED_FRAMES)(self._cells)
 
     def selected(self, index: int) -> np.ndarray:
         """The pixels of the selection, bool [H,W]."""
         return self._selection.mask(self._scene.maps(index))
+
+    def shadow(self, index: int) -> np.ndarray:
+        """The cells that the selection darkens."""
+        return self._surroundings(index).shadow & ~self._passers_by(index)
+
+    def traces(self, index: int) -> np.ndarray:
+        """The cells of what hangs on the objects outside their masks."""
+        return self._surroundings(index).traces & ~self._passers_by(index)
 
     def removed(self, index: int) -> np.ndarray:
         """The cells of the objects, their shadows and their traces."""
@@ -84,19 +102,25 @@ class Foreground:
         cells = resized(grown(self.selected(index), self.margin_pixels), self._scene.grid) > _MIN_COVERAGE
         return _without_gaps(cells)
 
-    def _shadow(self, index: int) -> np.ndarray:
+    def _find_surroundings(self, index: int) -> _Surroundings:
         objects = self.objects(index)
-        if not self._has_shadows or not objects.any():
-            return np.zeros_like(objects)
-        return grown(find_shadow(self._scene, self.motion, self.objects, index), _SHADOW_RIM_CELLS)
+        shadow = nothing = np.zeros_like(objects)
+        change = None
+        if self._has_shadows and objects.any():
+            shadow = grown(find_shadow(self._scene, self.motion, self.objects, index), _SHADOW_RIM_CELLS)
+        if self._has_traces and objects.any():
+            change = find_change(self._scene, self.motion, self.objects, index)
+        if change is None:
+            return _Surroundings(shadow, traces=nothing, movers=Movers(nothing))
+        known = objects | shadow
+        traces = union((traces_of(component, known, change) for component in objects_in(objects)), objects.shape)
+        traces |= _without_gaps(known | traces) & ~known
+        return _Surroundings(shadow, traces, find_movers(objects, shadow, change))
 
-    def _traces(self, index: int) -> np.ndarray:
-        objects = self.objects(index)
-        if not self._has_traces or not objects.any():
-            return np.zeros_like(objects)
-        known = objects | self.shadow(index)
-        traces = find_traces(self._scene, self.motion, self.objects, self.shadow(index), index)
-        return traces | (_without_gaps(known | traces) & ~known)
+    def _find_passers_by(self, index: int) -> np.ndarray:
+        shadow, traces, _ = self._surroundings(index)
+        claimed = (shadow | traces) & ~self.objects(index)
+        return find_passers_by(lambda other: self._surroundings(other).movers, index, self._scene.num_frames, claimed)
 
     def _cells(self, index: int) -> np.ndarray:
         labels = resize_labels(self._scene.maps(index).labels, self._scene.grid)
@@ -108,4 +132,4 @@ class Foreground:
 
 
 def _without_gaps(cells: np.ndarray) -> np.ndarray:
-    return grown(grown(cells, _MAX_GAP_CELLS / 2), -_MAX_GAP_CELLS / 2)
+    return closed(cells, _MAX_GAP_CELLS / 2)

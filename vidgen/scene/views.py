@@ -26,10 +26,10 @@ from vidgen.imaging.interpolation import interpolated
 from vidgen.imaging.masks import blurred, distance_to, feathered, grown
 from vidgen.imaging.motion import stays_inside, warp
 from vidgen.scene.camera import FLOW_SPILL_CELLS, stride_at
+from vidgen.scene.changes import CLEAR_CELLS
 from vidgen.scene.compositing import exposure_gain, length, over, resized
 from vidgen.scene.foreground import Foreground
 from vidgen.scene.store import CACHED_FRAMES, REACH_FRAMES, Scene, spread
-from vidgen.scene.traces import CLEAR_CELLS
 
 _NUM_VIEWS = 3
 """Frames on either side that are mixed in each place. The very nearest may still hold a trace of the object."""

@@ -3,7 +3,9 @@
     python tools/bench_objects.py DAVIS_FOLDER --only removal
 
 The folder has NAME/clip.mp4 and NAME/masks/*.png; see bench_tracking.py for the first table. For the second, the subject of each
-clip is pasted over the next clip, which is the truth, and removed again by its widened mask. PSNR is taken inside the subject.
+clip is pasted over another clip, which is the truth, and removed again by its widened mask. That clip's own subject is an unlabeled
+passer-by. PSNR is taken in the hole, and apart where the hole hid the passer-by and where it hid scenery. "Harmed" is the share of
+the passer-by's pixels outside the hole that change visibly.
 """
 
 from __future__ import annotations
@@ -30,6 +32,8 @@ from vidgen.scene.store import Scene
 from vidgen.system.heap import keep_freed_memory
 
 NUM_FRAMES, SHIFT, WIDENING = 40, 230, 3
+PASSER_BY_RIM_PIXELS = 8
+VISIBLE_LEVELS = 20
 
 
 def pasted(subject: np.ndarray, masks: np.ndarray, truth: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
@@ -40,7 +44,9 @@ def pasted(subject: np.ndarray, masks: np.ndarray, truth: np.ndarray) -> tuple[n
 
 
 def psnr(found: np.ndarray, truth: np.ndarray, masks: np.ndarray) -> float:
-    """In decibels, of all masked pixels together."""
+    """In decibels, of all masked pixels together; NaN if there are none."""
+    if not masks.any():
+        return np.nan
     return float(10 * np.log10(255**2 / np.mean(np.square(found[masks].astype(np.float32) - truth[masks]))))
 
 
@@ -93,22 +99,40 @@ def ours(frames: np.ndarray, holes: np.ndarray, shadows: bool) -> np.ndarray:
     return np.stack([renderer.frame(index, edit) for index in range(len(frames))])
 
 
-def removal_table(folders: Sequence[Path], shadows: bool) -> None:
-    """Print a line for each pair of clips, and the means."""
-    print("pair | vidgen dB | CPU s | textbook dB | CPU s")
-    rows = []
-    for front, back in itertools.pairwise([*folders, folders[0]]):
-        sources = open_source(front / "clip.mp4"), open_source(front / "masks", kind="labels"), open_source(back / "clip.mp4")
-        count = min(NUM_FRAMES, *(source.count() for source in sources))
-        subject, masks, truth = (np.stack([frame.pixels for frame in source.read(0, count)]) for source in sources)
-        frames, masks = pasted(subject, masks, truth)
-        holes, row = np.stack([grown(mask, WIDENING) for mask in masks]), list[float]()
-        for method in (functools.partial(ours, shadows=shadows), textbook):
+def scores(result: np.ndarray, truth: np.ndarray, masks: np.ndarray, passer_by: np.ndarray) -> list[float]:
+    """PSNR in the hole, on scenery and on the passer-by, and the percentage of the passer-by that is harmed."""
+    is_near = np.stack([grown(mask, PASSER_BY_RIM_PIXELS) for mask in passer_by])
+    visible = passer_by & ~masks
+    harmed = np.abs(result[visible].astype(int) - truth[visible]).max(axis=1) > VISIBLE_LEVELS
+    return [*(psnr(result, truth, part) for part in (masks, masks & ~is_near, masks & is_near)), 100 * harmed.mean()]
+
+
+def removal_table(folders: Sequence[Path], shadows: bool, pairing: int = 1) -> None:
+    """Print a line for each pair of clips and method, and the means. A subject goes over the clip `pairing` places later."""
+    print("pair | method | hole dB | scenery dB | passer-by dB | harmed % | CPU s")
+    methods = {"vidgen": functools.partial(ours, shadows=shadows), "textbook": textbook}
+    rows: dict[str, list[list[float]]] = {name: [] for name in methods}
+    for place, front in enumerate(folders):
+        back = folders[(place + pairing) % len(folders)]
+        count = min(NUM_FRAMES, *(open_source(folder / "clip.mp4").count() for folder in (front, back)))
+        truth, passer_by = read_clip(back, count)
+        frames, masks = pasted(*read_clip(front, count), truth)
+        holes = np.stack([grown(mask, WIDENING) for mask in masks])
+        for name, method in methods.items():
             began = time.process_time()
-            row += [psnr(method(frames, holes), truth, masks), time.process_time() - began]
-        rows.append(row)
-        print(f"{front.name} on {back.name}", *(f"{value:.1f}" for value in row), sep=" | ", flush=True)
-    print("mean", *(f"{value:.1f}" for value in np.mean(rows, axis=0)), sep=" | ")
+            result = method(frames, holes)
+            seconds = time.process_time() - began
+            rows[name].append([*scores(result, truth, masks, passer_by), seconds])
+            print(f"{front.name} on {back.name}", name, *(f"{value:.1f}" for value in rows[name][-1]), sep=" | ", flush=True)
+    for name in methods:
+        print("mean", name, *(f"{value:.1f}" for value in np.nanmean(rows[name], axis=0)), sep=" | ")
+
+
+def read_clip(folder: Path, count: int) -> tuple[np.ndarray, np.ndarray]:
+    """The first frames of a clip, and the masks of its subject."""
+    sources = open_source(folder / "clip.mp4"), open_source(folder / "masks", kind="labels")
+    frames, masks = (np.stack([frame.pixels for frame in source.read(0, count)]) for source in sources)
+    return frames, masks > 0
 
 
 if __name__ == "__main__":
@@ -119,6 +143,7 @@ if __name__ == "__main__":
     parser.add_argument("--methods", nargs="+", choices=METHODS, default=METHODS, help="of tracking")
     parser.add_argument("--frames", type=int, help="track only so many of each clip")
     parser.add_argument("--keep", type=Path, help="folder for the label maps")
+    parser.add_argument("--pairing", type=int, default=1, help="paste each subject over the clip so many places later")
     parser.add_argument("--no-shadows", action="store_true", help="look for none, as the textbook method")
     options = parser.parse_args()
     limit_threads(1)
@@ -132,4 +157,4 @@ if __name__ == "__main__":
     if options.only != "removal":
         tracking_table(clips, options.methods, options.keep, options.frames)
     if options.only != "tracking":
-        removal_table(clips, not options.no_shadows)
+        removal_table(clips, not options.no_shadows, options.pairing)

@@ -11,6 +11,7 @@ import cv2
 import numpy as np
 
 from vidgen.errors import InputError
+from vidgen.imaging.masks import distance_to
 from vidgen.labeling.overpainting import BACKGROUND
 from vidgen.labeling.painted import PaintedFrame, index_at
 from vidgen.media.frames import FrameSource
@@ -123,7 +124,7 @@ def painted_prompts(painted: PaintedFrame, table: LabelTable, background: int) -
         while left.any():
             largest = (sizes * left).argmax()
             paint = area & (groups == largest)
-            distances = cv2.distanceTransform((~paint).view(np.uint8), cv2.DIST_L2, 3)
+            distances = distance_to(paint, rough=True)
             is_near = np.isin(range(len(sizes)), groups[area & (distances < max(cv2.boundingRect(paint.view(np.uint8))[2:]))])
             own = left & is_near & (sizes < _FRAGMENT * sizes[largest])
             own[largest] = True

@@ -13,6 +13,7 @@ import numpy as np
 
 from vidgen.imaging.areas import numbered_areas
 from vidgen.imaging.conditions import resize_image, resize_labels
+from vidgen.imaging.masks import distance_to
 
 _SAME, _CHANGED = 6.0, (15.0, 40.0)
 """Difference, of 255, up to which a pixel looks the same; and from which it has changed at all, and surely."""
@@ -94,7 +95,7 @@ class PaintedView:
         if len(stayed) <= _LEAST_DETAIL * self._has_detail.sum() or stayed.mean() < _FIXED:
             return None
         inner = cv2.erode(is_same.view(np.uint8), _NEIGHBORS) > 0
-        is_trace = cv2.distanceTransform(is_still.view(np.uint8), cv2.DIST_L2, 3) <= _MARGIN * min(self._size)
+        is_trace = distance_to(~is_still, rough=True) <= _MARGIN * min(self._size)
         changed = np.interp(apart, _CHANGED, (0, 1)).astype(np.float32) * ~is_trace
         classes = self._by_size[self._stay(self._labels, is_same)[self._by_size]]
         return Stillness(self._classes, ~is_trace, inner & is_still, changed, classes)

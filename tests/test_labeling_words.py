@@ -122,6 +122,23 @@ def test_a_doubtful_box_around_other_things_is_no_object(detector, monkeypatch, 
     assert all(overlap(frame.classes > 0, disks(20, 90) > 0) > 0.9 for frame in vidgen.label("clip.mkv", find="balls"))
 
 
+def test_an_animal_that_looks_more_like_another_species_is_not_taken(detector, monkeypatch):
+    film([disks(20, 90)] * 2)
+    scores = {"horse": (0.6, 0.4), "brown horse": (0.3, 0.3), "camel": (0.4, 0.5), "elephant": (0, 0.25)}
+    select = detector.select
+
+    def scored(pixels, size, names, min_score):
+        balls = zip(select(pixels, size, ["ball"], min_score), scores.get(names[0], ()), strict=False)
+        return [Detection(names[0], score, ball.box) for ball, score in balls if score]
+
+    monkeypatch.setattr(detector, "select", scored)
+    for name in ("horses", "brown horses"):
+        assert all(overlap(frame.classes > 0, disks(20, 90) == 1) > 0.9 for frame in vidgen.label("clip.mkv", find=name))
+    with pytest.raises(InputError, match="found no 'elephant'") as refusal:
+        vidgen.label("clip.mkv", find="elephant")
+    assert "'camel'" in refusal.value.hint
+
+
 def boxes(**places):
     classes = np.zeros((120, 400), np.int64)
     for name, box in places.items():

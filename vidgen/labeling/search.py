@@ -5,6 +5,7 @@ from __future__ import annotations
 import functools
 import logging
 import math
+from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
@@ -16,6 +17,7 @@ from vidgen.labeling.crops import Box, crop_around, shared_boxes
 from vidgen.labeling.painted import frame_label
 from vidgen.labeling.riders import partners_of
 from vidgen.labeling.sightings import Sighting
+from vidgen.labeling.species import likelier_species
 from vidgen.labeling.words import NotFoundError, Query
 from vidgen.media.frames import FrameSource
 from vidgen.networks.owl_vit import Candidates
@@ -49,6 +51,7 @@ class Search:
         self._source = source
         self._spacing = max(1, round(_LOOK_SECONDS * source.frame_rate))
         self._candidates = functools.lru_cache(_CACHED_LOOKS)(self._propose)
+        self._lookalikes: dict[Query, Counter[str]] = defaultdict(Counter)
         self.bearers = functools.cache(self._bearers)
 
     def sightings(self, query: Query, parts: Sequence[range]) -> Iterator[list[Sighting]]:
@@ -63,10 +66,7 @@ class Search:
             is_found = True
             yield group
         if not is_found:
-            raise NotFoundError(
-                f"found no {query.phrase!r} in {self._source.name}",
-                hint="try another common English word, such as 'person' for 'walker'; or click it, with 'vidgen label --click'",
-            )
+            raise self._not_found(query)
 
     def looks(self, part: range) -> dict[int, range]:
         """The frames of a scene in which a plural is looked for, each with the frames up to the looks before and after it."""
@@ -91,6 +91,14 @@ class Search:
         taken = [each for query in others for each in self._seen(query.phrase, one.index)]
         partners = [partner for partner in partners_of(one, surely_seen) if not any(map(partner.is_same, taken))]
         return replace(one, partners=tuple(partners))
+
+    def _not_found(self, query: Query) -> NotFoundError:
+        advice = "try another common English word, such as 'person' for 'walker'"
+        if lookalikes := self._lookalikes[query]:
+            ((species, _),) = lookalikes.most_common(1)
+            advice = f"the detector takes the most similar animal for {species!r}, so try that word"
+        hint = f"{advice}; or click it, with 'vidgen label --click'"
+        return NotFoundError(f"found no {query.phrase!r} in {self._source.name}", hint=hint)
 
     def _every(self, query: Query, parts: Sequence[range]) -> Iterator[list[Sighting]]:
         indices = [index for part in parts for index in self.looks(part)]
@@ -127,7 +135,7 @@ class Search:
 
     def _look(self, query: Query, index: int) -> list[Sighting]:
         """The objects of a query in a frame, the best first."""
-        found = self._seen(query.phrase, index)
+        found = self._without_lookalikes(query, index)
         unexplained = without_part(self.bearers(query, index), found)
         crops = shared_boxes([crop_around(bearer.corners, self._source.size) for bearer in unexplained])
         for crop, members in crops[:_MAX_CLOSER_LOOKS]:
@@ -135,6 +143,16 @@ class Search:
                 if any(unexplained[member].holds(one) for member in members) and not any(other.holds(one) for other in found):
                     found.append(one)
         return [replace(one, name=query.name) for one in sorted(found, key=lambda one: -one.score)]
+
+    def _without_lookalikes(self, query: Query, index: int) -> list[Sighting]:
+        """What the detector takes for a query in a whole frame, apart from animals of another species."""
+        found = []
+        for one in self._seen(query.phrase, index):
+            if species := likelier_species(one, query.noun, functools.partial(self._seen, index=index)):
+                self._lookalikes[query][species] += 1
+            else:
+                found.append(one)
+        return found
 
     def _seen(self, phrase: str, index: int, crop: Box | None = None) -> list[Sighting]:
         """What the detector takes for a phrase in a frame, or in a crop of it; the best first."""

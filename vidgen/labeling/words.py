@@ -62,6 +62,12 @@ class Query:
         """The same for all names that mean the same."""
         return f"every {self.phrase}" if self.is_plural else self.phrase
 
+    @property
+    def noun(self) -> str:
+        """The word of the phrase that says what kind of thing it is."""
+        words = self.phrase.split()
+        return words[_place_of_noun(words)]
+
     @classmethod
     def parse(cls, text: str) -> Query:
         """Read a few English words.
@@ -81,7 +87,7 @@ class Query:
             raise ConfigError(f"{text!r}: expected the name of one kind of object in English, such as 'dog' or 'all red cars'")
         if words == [BACKGROUND]:
             raise ConfigError(f"{text}: is the name of what lies around the objects", hint="name the objects in front of it")
-        noun = next((place - 1 for place, word in enumerate(words) if place and _AFTER_NOUN.fullmatch(word)), len(words) - 1)
+        noun = _place_of_noun(words)
         singular = _singular(words[noun])
         is_plural = says_every or singular != words[noun] or singular in _PAIRS
         words[noun] = singular
@@ -114,6 +120,10 @@ def _meaning(text: str) -> tuple[str, bool] | None:
     except ConfigError:
         return None
     return query.phrase, query.is_plural
+
+
+def _place_of_noun(words: Sequence[str]) -> int:
+    return next((place - 1 for place, word in enumerate(words) if place and _AFTER_NOUN.fullmatch(word)), len(words) - 1)
 
 
 def _singular(noun: str) -> str:

@@ -25,6 +25,7 @@ from vidgen.weights import hub
 from vidgen.weights.detector import Detection
 
 KINDS = {"ball": range(1, 9), "first ball": [1], "second ball": [2], "person": [1], "face": [3], "horse": [4], "bicycle": [5]}
+KINDS["tennis racket"] = [6]
 
 
 class ColorDetector:
@@ -176,6 +177,26 @@ def test_a_rider_and_a_mount_are_one_object(detector, mount, feet, names, taken)
     (classes,) = film([boxes(**{mount: np.s_[50:100, 100:180], "person": np.s_[20:feet, 110:125]})])
     (frame,) = vidgen.label("clip.mkv", find=names)
     assert {number for number in (1, *KINDS[mount]) if (frame.classes[classes == number] == 1).mean() > 0.5} == taken
+
+
+@pytest.mark.parametrize(
+    ("left", "names", "is_taken"),
+    [(120, ["person"], True), (200, ["person"], False), (120, ["person", "tennis racket"], False)],
+    ids=["in the hand", "on the ground", "both named"],
+)
+def test_a_person_includes_what_they_carry(detector, left, names, is_taken):
+    (classes,) = film([boxes(**{"person": np.s_[20:100, 100:125], "tennis racket": np.s_[50:65, left : left + 25]})])
+    (frame,) = vidgen.label("clip.mkv", find=names)
+    assert ((frame.classes[classes == 6] == 1).mean() > 0.5) == is_taken
+
+
+def test_a_belonging_has_its_own_track_and_is_not_lost_while_it_is_hidden(detector):
+    person = {"person": np.s_[20:100, 100:125]}
+    maps = film([boxes(**person, **({"tennis racket": np.s_[50:65, 120:145]} if time < 5 else {})) for time in range(7)])
+    labeling = vidgen.label("clip.mkv", find="person")
+    assert labeling.save("maps.mkv")["lost"] == {}
+    for frame, right in zip(open_source("maps.mkv", kind="labels"), maps, strict=True):
+        assert overlap(frame.pixels > 0, right > 0) > 0.9
 
 
 def test_maps_that_are_older_than_their_clip_get_a_warning(detector, caplog):

@@ -11,13 +11,12 @@ import numpy as np
 
 from vidgen.imaging.conditions import resize_labels
 from vidgen.labeling.bearers import without_part
-from vidgen.labeling.objects import TrackedObjects
+from vidgen.labeling.objects import Outlined, TrackedObjects
 from vidgen.labeling.painted import frame_label
 from vidgen.labeling.previews import MAX_FRAMES, Masks, preview
 from vidgen.labeling.prompts import with_classes
 from vidgen.labeling.search import Search
 from vidgen.labeling.sightings import Sighting
-from vidgen.labeling.tracking import Mask
 from vidgen.labeling.words import Query
 from vidgen.media.frames import FrameSource
 from vidgen.media.labels import LabelTable
@@ -76,10 +75,10 @@ def track_named(
         number = table.names.index(query.name)
         for group in itertools.chain([first], groups):
             new = _outline_new(tracked, number, group, search, queries)
-            for sighting, mask in new:
-                _show(sighting, mask, source, shown)
-                sightings.append(sighting)
-            tracked.follow(number, [mask for _, mask in new], is_plural=query.is_plural)
+            for outlined in new:
+                _show(outlined, source, shown)
+                sightings.append(outlined.sighting)
+            tracked.follow(number, new, is_plural=query.is_plural)
         if query.is_plural and (frames := _overlooked(tracked, number, search, query, parts)):
             overlooked[query.name] = frames
     return Finds(sightings, preview(source, shown), overlooked)
@@ -96,14 +95,14 @@ def outline_named(source: FrameSource, queries: Sequence[Query]) -> Masks:
     tracked = TrackedObjects(hub.load(hub.SAM), source, parts, (), with_classes(None, ()), background=0)
     shown: Masks = {}
     for query in queries:
-        for sighting, mask in _outline_new(tracked, 1, next(search.sightings(query, parts)), search, queries):
-            _show(sighting, mask, source, shown)
+        for outlined in _outline_new(tracked, 1, next(search.sightings(query, parts)), search, queries):
+            _show(outlined, source, shown)
     return shown
 
 
 def _outline_new(
     tracked: TrackedObjects, number: int, group: Sequence[Sighting], search: Search, queries: Sequence[Query]
-) -> list[tuple[Sighting, Mask]]:
+) -> list[Outlined]:
     others = [query for query in queries if query.name != group[0].name]
     return tracked.outline_new(number, [search.with_partners(one, others) for one in group])
 
@@ -119,12 +118,14 @@ def _overlooked(tracked: TrackedObjects, number: int, search: Search, query: Que
     return sorted(frames)
 
 
-def _show(sighting: Sighting, mask: Mask, source: FrameSource, shown: Masks) -> None:
+def _show(outlined: Outlined, source: FrameSource, shown: Masks) -> None:
     """Say what was found, and keep its mask if the picture has room for it."""
+    sighting, own, belongings = outlined
     where = f"frame {frame_label(source, sighting.index)} of {source.name}"
     log.info("%s: found from %.0f,%.0f to %.0f,%.0f in %s (score %.2f)", sighting.name, *sighting.box, where, sighting.score)
-    for partner in sighting.partners:
+    for partner in (*sighting.partners, *belongings):
         log.info("%s: includes the %s from %.0f,%.0f to %.0f,%.0f", sighting.name, partner.name, *partner.box)
     if sighting.index in shown or len(shown) < MAX_FRAMES:
         masks = shown.setdefault(sighting.index, {})
-        masks[sighting.name] = resize_labels(mask.logits > 0, source.size) | masks.get(sighting.name, False)
+        for mask in (own, *belongings.values()):
+            masks[sighting.name] = resize_labels(mask.logits > 0, source.size) | masks.get(sighting.name, False)

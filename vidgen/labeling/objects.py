@@ -105,6 +105,14 @@ def _under_paint(
         yield prompt.name, prompt.paint if is_part else mask
 
 
+class Outlined(NamedTuple):
+    """A sighting with its mask, and with the masks of the belongings that are not part of that."""
+
+    sighting: Sighting
+    mask: Mask
+    belongings: dict[Sighting, Mask]
+
+
 class _Key(NamedTuple):
     """A key frame of a track: its `Mask` without the logits, and where those are in the file of masks."""
 
@@ -121,12 +129,14 @@ class _Track:
 
     Attributes:
         is_one_of_many: whether it ends when its object is gone, since the detector keeps looking for its kind.
+        is_belonging: whether it is carried by another. It is often hidden then, and that does not count as lost.
     """
 
     number: int
     start: int
     limits: range
     is_one_of_many: bool = False
+    is_belonging: bool = False
     keys: list[_Key] = field(default_factory=list)
 
     @property
@@ -189,7 +199,7 @@ class TrackedObjects:
         """For each class that is tracked, a frame in which it was pointed out."""
         return {track.number: track.start for track in reversed(self._tracks)}
 
-    def outline_new(self, number: int, sightings: Sequence[Sighting]) -> list[tuple[Sighting, Mask]]:
+    def outline_new(self, number: int, sightings: Sequence[Sighting]) -> list[Outlined]:
         """The outlines of the sightings of one frame, the best first, without the objects that their class has already."""
         index = sightings[0].index
         known = self._masks_of(number, index)
@@ -197,19 +207,26 @@ class TrackedObjects:
         masks: dict[Sighting, Mask] = {}
 
         def outline(sighting: Sighting) -> Work[None]:
-            if (box_overlaps(known_boxes, self._scale * sighting.corners.ravel()) > _SAME_BOX_OVERLAP).any():
-                return
             pieces = []
             for piece in (sighting, *sighting.partners):
                 pieces.append((yield from mask_in_box(self._sam, index, self._scale * piece.corners, self._size)))
             masks[sighting] = replace(pieces[0], logits=np.max([piece.logits for piece in pieces], axis=0))
 
-        run_together(self._sam, self._frame, map(outline, sightings))
+        def has_known_box(sighting: Sighting) -> bool:
+            return bool((box_overlaps(known_boxes, self._scale * sighting.corners.ravel()) > _SAME_BOX_OVERLAP).any())
+
+        unknown = [sighting for sighting in sightings if not has_known_box(sighting)]
+        run_together(self._sam, self._frame, [outline(each) for one in unknown for each in (one, *one.belongings)])
         new = []
-        for sighting in filter(masks.__contains__, sightings):
-            if _covered_share(masks[sighting], known) < _KNOWN_SHARE:
-                known.append(masks[sighting])
-                new.append((sighting, masks[sighting]))
+        for sighting in unknown:
+            if _covered_share(masks[sighting], known) >= _KNOWN_SHARE:
+                continue
+            known.append(masks[sighting])
+            new.append(Outlined(sighting, masks[sighting], belongings={}))
+            for thing in sighting.belongings:
+                if _covered_share(masks[thing], known) < _KNOWN_SHARE:
+                    known.append(masks[thing])
+                    new[-1].belongings[thing] = masks[thing]
         return new
 
     def boxes(self, number: int, index: int) -> list[tuple[float, float, float, float]]:
@@ -217,19 +234,22 @@ class TrackedObjects:
         corners = (mask.bounds / self._scale for mask in self._masks_of(number, index) if mask.bounds is not None)
         return [(left, top, right, bottom) for (top, left), (bottom, right) in corners]
 
-    def follow(self, number: int, masks: Sequence[Mask], *, is_plural: bool) -> None:
+    def follow(self, number: int, outlines: Sequence[Outlined], *, is_plural: bool) -> None:
         """Track further objects of a class through their scenes; see `outline_new`."""
         new = []
-        for mask in masks:
-            new.append(_Track(number, mask.index, next(part for part in self._parts if mask.index in part), is_plural))
-            self._store(new[-1], mask)
+        for _, own, belongings in outlines:
+            limits = next(part for part in self._parts if own.index in part)
+            for mask in (own, *belongings.values()):
+                new.append(_Track(number, own.index, limits, is_one_of_many=is_plural, is_belonging=mask is not own))
+                self._store(new[-1], mask)
         self._follow(new)
 
     def label(self, index: int, frame: Frame) -> LabeledFrame:
         """Label a frame. Small objects lie in front of large ones."""
-        masks = [(track.number, self._mask(track, index)) for track in self._tracks if index in track.span]
+        present = [(track, self._mask(track, index)) for track in self._tracks if index in track.span]
+        masks = [(track.number, mask) for track, mask in present]
         scores = {
-            number: min((mask.score for own, mask in masks if own == number), default=0.0)
+            number: min((mask.score for track, mask in present if track.number == number and not track.is_belonging), default=0.0)
             for number in {track.number for track in self._tracks}
         }
         if index in self._maps and all(number in self._maps[index] for number, _ in masks):

@@ -13,6 +13,7 @@ import numpy as np
 
 from vidgen import progress
 from vidgen.labeling.bearers import MIN_BEARER_PIXELS, bearers_of, without_part
+from vidgen.labeling.belongings import belongings_of
 from vidgen.labeling.crops import Box, crop_around, shared_boxes
 from vidgen.labeling.painted import frame_label
 from vidgen.labeling.riders import partners_of
@@ -83,14 +84,17 @@ class Search:
         return found
 
     def with_partners(self, one: Sighting, others: Sequence[Query]) -> Sighting:
-        """A sighting with its rider or vehicle, unless one of the other queries means that."""
+        """A sighting with its rider or vehicle and its belongings, unless one of the other queries means those."""
 
         def surely_seen(name: str) -> list[Sighting]:
             return [each for each in self._seen(name, one.index) if each.score >= _SURE_SCORE]
 
         taken = [each for query in others for each in self._seen(query.phrase, one.index)]
-        partners = [partner for partner in partners_of(one, surely_seen) if not any(map(partner.is_same, taken))]
-        return replace(one, partners=tuple(partners))
+
+        def untaken(found: list[Sighting]) -> tuple[Sighting, ...]:
+            return tuple(each for each in found if not any(map(each.is_same, taken)))
+
+        return replace(one, partners=untaken(partners_of(one, surely_seen)), belongings=untaken(belongings_of(one, surely_seen)))
 
     def _not_found(self, query: Query) -> NotFoundError:
         advice = "try another common English word, such as 'person' for 'walker'"

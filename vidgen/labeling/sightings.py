@@ -17,6 +17,7 @@ class Sighting:
 
     Attributes:
         partners: what counts as a part of it, such as its rider.
+        belongings: what it carries, such as a racket.
     """
 
     name: str
@@ -24,6 +25,7 @@ class Sighting:
     score: float
     box: tuple[float, float, float, float]
     partners: tuple[Sighting, ...] = ()
+    belongings: tuple[Sighting, ...] = ()
 
     @property
     def corners(self) -> np.ndarray:

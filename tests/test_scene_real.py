@@ -91,6 +91,17 @@ def test_a_shot_ends_at_a_cut_and_not_in_a_fast_pan(data_root):
     assert [index for index in range(1, 18) if motion.registration(index - 1, index) is None] == find_cuts(frames) == [6, 12]
 
 
+def test_a_whip_pan_that_drops_a_frame_is_no_cut(data_root):
+    folder = data_root / "davis/drift-straight"
+    frames, masks = (
+        np.stack([frame.pixels for frame in source.read(31, 33)])
+        for source in (open_source(folder / "clip.mp4"), open_source(folder / "masks", kind="labels"))
+    )
+    scene = scene_of(masks, frames)
+    motion = BackgroundMotion(scene, lambda index: cv2.resize(masks[index], scene.grid[::-1]) > 0)
+    assert motion.registration(0, 1).around[0, 2] == pytest.approx(32, abs=4)
+
+
 def test_the_layout_of_a_street_tells_traffic_from_scenery(data_root):
     names, layout = named("camvid").names, scene_of(camvid(data_root, 30)[1]).layout
     assert {"cyclist", "pedestrian"} <= {names[label] for label in layout.subjects}

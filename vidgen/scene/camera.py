@@ -152,8 +152,22 @@ class BackgroundMotion:
         return forward, inconsistency(forward, backward, _FLOW_TOLERANCE)
 
     def _register(self, first: int, second: int) -> Registration | None:
+        """Optical flow loses a whip pan. So frames are of different shots only if they do not match after a shift either."""
+        return self._fit(first, second, shift=np.zeros(2)) or self._fit(first, second, self._overall_shift(first, second))
+
+    def _overall_shift(self, first: int, second: int) -> np.ndarray:
+        """(dx, dy) of the background in cells, by phase correlation."""
+        here, there = (_smoothed_over(self._scene.gray(index), self._objects(index)) for index in (first, second))
+        window = cv2.createHanningWindow(here.shape[::-1], cv2.CV_32F)
+        pixels, _ = cv2.phaseCorrelate(here.astype(np.float32), there.astype(np.float32), window)
+        return np.rint(pixels) / FINE_PIXELS_PER_CELL
+
+    def _fit(self, first: int, second: int, shift: np.ndarray) -> Registration | None:
+        """The registration of two frames from the flow that is left after a shift, in cells; None if they do not match."""
         gray = self._scene.gray(first)
-        flow, doubt = self._checked_flow(gray, self._scene.gray(second))
+        shift_pixels = np.full((*gray.shape, 2), FINE_PIXELS_PER_CELL * shift, np.float32)
+        flow, doubt = self._checked_flow(gray, warp(self._scene.gray(second), shift_pixels))
+        flow += shift
         objects = self._objects(first) | self._objects(second)
         distance = distance_to(objects)
         corners = resized(cv2.cornerMinEigenVal(gray, _CORNER_WINDOW), objects.shape)

@@ -15,7 +15,7 @@ from vidgen.scene.changes import find_change
 from vidgen.scene.compositing import resized
 from vidgen.scene.edits import Selection
 from vidgen.scene.layout import objects_in
-from vidgen.scene.passers_by import Movers, find_movers, find_passers_by
+from vidgen.scene.passers_by import ChangedAreas, find_changed_areas, find_passers_by
 from vidgen.scene.shadows import find_shadow
 from vidgen.scene.store import CACHED_FRAMES, Scene
 from vidgen.scene.traces import traces_of
@@ -37,7 +37,7 @@ class _Surroundings(NamedTuple):
 
     shadow: np.ndarray
     traces: np.ndarray
-    movers: Movers
+    changed: ChangedAreas
 
 
 class Foreground:
@@ -111,16 +111,16 @@ class Foreground:
         if self._has_traces and objects.any():
             change = find_change(self._scene, self.motion, self.objects, index)
         if change is None:
-            return _Surroundings(shadow, traces=nothing, movers=Movers(nothing))
+            return _Surroundings(shadow, traces=nothing, changed=ChangedAreas(nothing))
         known = objects | shadow
         traces = union((traces_of(component, known, change) for component in objects_in(objects)), objects.shape)
         traces |= _without_gaps(known | traces) & ~known
-        return _Surroundings(shadow, traces, find_movers(objects, shadow, change))
+        return _Surroundings(shadow, traces, find_changed_areas(objects, shadow, change))
 
     def _find_passers_by(self, index: int) -> np.ndarray:
         shadow, traces, _ = self._surroundings(index)
         claimed = (shadow | traces) & ~self.objects(index)
-        return find_passers_by(lambda other: self._surroundings(other).movers, index, self._scene.num_frames, claimed)
+        return find_passers_by(lambda other: self._surroundings(other).changed, index, self._scene.num_frames, claimed)
 
     def _cells(self, index: int) -> np.ndarray:
         labels = resize_labels(self._scene.maps(index).labels, self._scene.grid)

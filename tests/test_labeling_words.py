@@ -123,9 +123,9 @@ def test_a_doubtful_box_around_other_things_is_no_object(detector, monkeypatch, 
     assert all(overlap(frame.classes > 0, disks(20, 90) > 0) > 0.9 for frame in vidgen.label("clip.mkv", find="balls"))
 
 
-def test_an_animal_that_looks_more_like_another_species_is_not_taken(detector, monkeypatch):
+def test_an_animal_that_looks_far_more_like_another_species_is_not_taken(detector, monkeypatch):
     film([disks(20, 90)] * 2)
-    scores = {"horse": (0.6, 0.4), "brown horse": (0.3, 0.3), "camel": (0.4, 0.5), "elephant": (0, 0.25)}
+    scores = {"horse": (0.5, 0.25), "brown horse": (0.2, 0.2), "camel": (0.55, 0.5), "elephant": (0, 0.25)}
     select = detector.select
 
     def scored(pixels, size, names, min_score):

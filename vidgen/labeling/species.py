@@ -8,10 +8,12 @@ from vidgen.labeling.sightings import Sighting
 
 SPECIES = ("bear", "bird", "camel", "cat", "cow", "deer", "dog", "elephant", "giraffe", "goat", "horse", "pig", "sheep", "zebra")
 """No animal is two of these, unlike a vehicle that is both `car` and `truck`."""
+_MIN_SHARE = 0.6
+"""Of the best species' score. From some angles a cow scores slightly higher as something else, and it must not be passed over."""
 
 
 def likelier_species(one: Sighting, noun: str, seen: Callable[[str], list[Sighting]]) -> str | None:
-    """The species that a sighting looks more like than the one in its name; None if there is none.
+    """The species that a sighting looks far more like than the one in its name; None if there is none.
 
     Args:
         noun: of its name, such as `horse` in `brown horse`.
@@ -20,5 +22,6 @@ def likelier_species(one: Sighting, noun: str, seen: Callable[[str], list[Sighti
     if noun not in SPECIES:
         return None
     readings = [each for species in SPECIES for each in seen(species) if one.is_same(each)]
+    own_score = max(each.score for each in (one, *readings) if each is one or each.name == noun)
     best = max([one, *readings], key=lambda each: each.score)
-    return None if best is one or best.name == noun else best.name
+    return best.name if own_score < _MIN_SHARE * best.score else None

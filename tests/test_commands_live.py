@@ -148,10 +148,10 @@ def test_a_stream_that_stops_is_said_after_a_while(edges: Path) -> None:
         released.wait(30)
 
     def grow_impatient(_: LiveImage) -> None:
-        running._patience = 0.01  # only now, since the first frame takes long on a busy machine
+        running._patience = 1.0  # only now, since the first frame takes long on a busy machine
 
     running = Live(Model.load(edges), stops(), patience=PATIENCE_SECONDS)
-    with pytest.raises(InputError, match=r"the stream sent no frame for \d+ s, after 1 frames"):
+    with pytest.raises(InputError, match="the stream sent no frame for 1 s, after 1 frames"):
         running.run(grow_impatient)
     released.set()
 

@@ -323,9 +323,9 @@ def test_a_video_bomb_is_refused_from_its_header(tmp_path, name):
 needs_proc = pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
 
 
-def resources() -> np.ndarray:
-    """Numbers of threads and of open files of this process. They may fall: what earlier tests left ends at any time."""
-    return np.array([len(os.listdir("/proc/self/task")), len(os.listdir("/proc/self/fd"))])
+def resources() -> tuple[int, int]:
+    """Threads and open files of this process."""
+    return len(os.listdir("/proc/self/task")), len(os.listdir("/proc/self/fd"))
 
 
 def resident_mib() -> float:
@@ -375,7 +375,7 @@ def test_sources_leave_no_threads_and_no_files_open(tmp_path):
             source.read(3, 5)
             with pytest.raises(InputError):
                 list(frames.open_source(broken))
-    assert (resources() <= before).all()
+    assert resources() == before
 
 
 @needs_proc
@@ -392,7 +392,7 @@ def test_sinks_leave_no_threads_and_no_files_open_also_after_a_failure(tmp_path)
     for _ in range(20):
         with pytest.raises(RuntimeError):
             fail()
-    assert (resources() <= before).all()
+    assert resources() == before
     assert os.listdir(tmp_path) == ["a.mp4"]
 
 

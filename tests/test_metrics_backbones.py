@@ -18,11 +18,6 @@ from vidgen.errors import CheckpointError
 from vidgen.metrics import backbones
 
 
-@pytest.fixture(autouse=True)
-def _seeded() -> None:
-    torch.manual_seed(0)
-
-
 @pytest.fixture
 def frames() -> tuple[Tensor, Tensor]:
     generator = torch.Generator().manual_seed(0)

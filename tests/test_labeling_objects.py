@@ -40,7 +40,7 @@ class ColorSam:
     def remember(self, pixels, mask, pointer=None):
         return np.median(pixels[mask > 0.5], axis=0)
 
-    def outline(self, pixels, points):
+    def outline(self, pixels, points, whole):
         x, y = np.mean(points, axis=0)[:2] * pixels.shape[1::-1]
         return [self.find(pixels, pixels[int(y), int(x)], ())]
 
@@ -245,7 +245,7 @@ def test_a_click_takes_one_object_and_a_further_one_never_shrinks_it():
     both = disks(20, 90) > 0
     tip = disks(-50, 90) > 0
 
-    def outline(_, points):
+    def outline(_, points, whole):
         return [Proposal(np.where(both if len(points) == 1 else tip, 8, -8).astype(np.float32), 0.9, None)]
 
     outliner, frame = Outliner(SimpleNamespace(outline=outline)), Embedding(TABLE.colorize(disks()), features=True)

@@ -128,7 +128,7 @@ def _proposals(sam: Sam, frame: Embedding, prompt: Prompt) -> list[np.ndarray]:
     box = prompt.box
     points = [] if box is None else [(box[0], box[1], TOP_LEFT), (box[2], box[3], BOTTOM_RIGHT)]
     points += [(x, y, INSIDE if is_inside else OUTSIDE) for x, y, is_inside in prompt.points]
-    found = sam.outline(frame.features, [(x / width, y / height, kind) for x, y, kind in points])
+    found = sam.outline(frame.features, [(x / width, y / height, kind) for x, y, kind in points], whole=not prompt.points)
     if len(found) > 1:
         found = [each for each in found if overlap(each.logits > 1, each.logits > -1) > _MIN_STABILITY]
     return [cv2.resize(each.logits, (width, height)) > 0 for each in found if each.score > _MIN_SCORE]

@@ -79,7 +79,7 @@ def mask_in_box(sam: Sam, index: int, corners: np.ndarray, size: tuple[int, ...]
     box, features = yield Request(index, crop_around(corners, size))
     origin = np.array([side.start for side in box])
     (top, left), (bottom, right) = (corners - origin) / [side.stop - side.start for side in box]
-    (found,) = sam.outline(features, [(left, top, TOP_LEFT), (right, bottom, BOTTOM_RIGHT)])
+    (found,) = sam.outline(features, [(left, top, TOP_LEFT), (right, bottom, BOTTOM_RIGHT)], whole=True)
     return Mask(index, _pasted(found.logits, box, size), 1)
 
 

@@ -6,7 +6,7 @@ Source: Ravi et al., "SAM 2: Segment Anything in Images and Videos", ICLR 2025.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import cv2
 import numpy as np
@@ -29,6 +29,8 @@ _RECENT = 2
 """Tracked frames whose features are attended to, besides the prompted one. The paper's six take twice the time."""
 _STABILITY_LOGITS, _MIN_STABILITY = 0.05, 0.98
 """The mask for an unambiguous prompt counts if it keeps this IoU when its threshold moves this far either way."""
+_SAME_OBJECT_OVERLAP = 0.75
+"""IoU from which two readings mean the same object, and differ only in a limb."""
 _NO_POINTS = ((0.0, 0.0, NO_POINT),)
 
 
@@ -71,11 +73,18 @@ class Sam:
         return Features([decoder["conv_s0"].convolve(fine), decoder["conv_s1"].convolve(middle), deep])
 
     @torch.inference_mode()
-    def outline(self, features: Features, points: Sequence[tuple[float, float, int]]) -> list[Proposal]:
-        """Masks for points (x and y in 0..1, kind): three for a single point, which is ambiguous, and one otherwise."""
+    def outline(self, features: Features, points: Sequence[tuple[float, float, int]], *, whole: bool = False) -> list[Proposal]:
+        """Masks for points (x and y in 0..1, kind): three for a single point, which is ambiguous, and one otherwise.
+
+        Args:
+            whole: add to that one the limbs that only SAM's other readings have. They may cover a point that is `OUTSIDE`.
+        """
         deep = features.levels[-1] + self._layers.tensor("no_memory_embedding").view(1, -1, 1, 1)
         decoded = self._decode(features, deep, points)
-        return _readings(decoded) if len(points) == 1 else [_only_reading(decoded)]
+        if len(points) == 1:
+            return _readings(decoded)
+        only = _only_reading(decoded)
+        return [with_all_limbs(only, decoded.logits.numpy()) if whole else only]
 
     @torch.inference_mode()
     def remember(self, features: Features, mask: np.ndarray, pointer: Tensor | None = None) -> Memory:
@@ -100,6 +109,15 @@ class Sam:
         self, features: Features, deep: Tensor, points: Sequence[tuple[float, float, int]] = _NO_POINTS, mask: Tensor | None = None
     ) -> Decoded:
         return decode(self._layers, [*features.levels[:-1], deep], torch.tensor(points, dtype=torch.float32), mask)
+
+
+def with_all_limbs(proposal: Proposal, readings: np.ndarray) -> Proposal:
+    """The union of a proposal and those readings, logits [N,h,w], that mean the same object.
+
+    This is for first masks: a limb that is missing there stays missing. In tracked frames it would take in the neighbors.
+    """
+    same = [logits for logits in readings if overlap(logits > 0, proposal.logits > 0) >= _SAME_OBJECT_OVERLAP]
+    return replace(proposal, logits=np.max([proposal.logits, *same], axis=0))
 
 
 def _proposal(decoded: Decoded, number: int) -> Proposal:

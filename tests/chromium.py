@@ -67,6 +67,7 @@ class Browser:
         os.close(from_browser)
         os.set_blocking(self._from, False)
         self._buffer, self._number, self._session = b"", 0, None
+        self._num_documents = 0
         self.requests: list[str] = []
         self.complaints: list[str] = []
         self.dialogs: list[str] = []
@@ -116,6 +117,8 @@ class Browser:
         if kind == "Network.requestWillBeSent":
             if not (address := details["request"]["url"]).startswith("data:"):
                 self.requests.append(address)
+        elif kind == "Page.frameNavigated" and "parentId" not in details["frame"]:
+            self._num_documents += 1
         elif kind == "Page.javascriptDialogOpening":
             self.dialogs.append(details["type"])
             self._send("Page.handleJavaScriptDialog", {"accept": True})
@@ -132,12 +135,30 @@ class Browser:
         self.resize(width, height)
         scheme = {"name": "prefers-color-scheme", "value": "dark" if dark else "light"}
         self.call("Emulation.setEmulatedMedia", features=[scheme])
-        self.call("Page.navigate", url=wanted)
+        self.navigate(wanted)
         self.wait(
             "document.readyState === 'complete' "
             "&& [...document.querySelectorAll('video:not([hidden])')].every((v) => v.readyState >= 2)"
         )
         self.requests = [address for address in self.requests if address != wanted]
+
+    def navigate(self, address: str) -> None:
+        """Go to an address, and wait until the old document is gone."""
+        before = self._num_documents
+        answer = self.call("Page.navigate", url=address)
+        if "loaderId" in answer:  # there is none if only the fragment changes
+            self._wait_for_document(after=before)
+
+    def reload(self) -> None:
+        """Load the page again, and wait until the old document is gone."""
+        before = self._num_documents
+        self.call("Page.reload")
+        self._wait_for_document(after=before)
+
+    def _wait_for_document(self, after: int) -> None:
+        """Listen rather than poll: a script that reaches a closing document fails."""
+        while self._num_documents == after:
+            self._note(self._receive())
 
     def resize(self, width: int, height: int) -> None:
         self.call("Emulation.setDeviceMetricsOverride", width=width, height=height, deviceScaleFactor=1, mobile=False)

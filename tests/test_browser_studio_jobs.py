@@ -69,9 +69,8 @@ class User:
         return self.text("#status")
 
     def reload(self) -> None:
-        self.page.ask("window.isOld = true")
-        self.page.call("Page.reload")
-        self.page.wait("!window.isOld && !!document.body?.dataset.mode")
+        self.page.reload()
+        self.page.wait("!!document.body?.dataset.mode")
 
     def save(self, name: str, most_clicks: int | None = None) -> np.ndarray:
         """Press Save video, and return the frames of the download."""

@@ -41,7 +41,7 @@ def pictures(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 def enter(chromium: Browser, page: Path, participant: str, *, width: int = 1280, height: int = 800, dark: bool = False) -> None:
     """Open a page afresh, and press Start."""
-    chromium.call("Page.navigate", url="about:blank")
+    chromium.navigate("about:blank")
     chromium.complaints.clear()
     chromium.open(page, width=width, height=height, dark=dark)
     chromium.ask("globalThis.media = JSON.parse(document.getElementById('data').textContent).media; 0")
@@ -183,7 +183,7 @@ def test_images_are_in_sight_for_a_second_and_then_gone(chromium: Browser, pictu
     assert [trial["answer"] for trial in trials] == ["left", "right"]
     assert trials[1]["exposure"] == trials[1]["milliseconds"] < 970
     chromium.dialogs.clear()
-    chromium.call("Page.navigate", url="about:blank")
+    chromium.navigate("about:blank")
     assert chromium.dialogs == ["beforeunload"]  # nothing was saved
 
 
@@ -227,14 +227,13 @@ def test_nothing_is_cut_off_or_fetched_and_the_surround_is_gray_for_everybody(
 
 def test_a_participant_in_the_address_is_kept(chromium: Browser, pictures: Path, tmp_path: Path) -> None:
     study_of(pictures, tmp_path / "page.html", "paired")
-    chromium.call("Page.navigate", url="about:blank")
-    chromium.wait("location.href === 'about:blank'")
-    chromium.call("Page.navigate", url=(tmp_path / "page.html").as_uri() + "#participant=anna")
+    chromium.navigate("about:blank")
+    chromium.navigate((tmp_path / "page.html").as_uri() + "#participant=anna")
     chromium.wait("document.readyState === 'complete' && !!document.getElementById('participant')")
     assert chromium.ask("[participant.value, participant.readOnly]") == ["anna", True]
     values = set()
     for _ in range(3):
-        chromium.call("Page.navigate", url="about:blank")
+        chromium.navigate("about:blank")
         chromium.open(tmp_path / "page.html")
         values.add(chromium.ask("participant.value"))
     assert len(values) > 1

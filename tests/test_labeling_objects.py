@@ -253,6 +253,25 @@ def test_a_click_takes_one_object_and_a_further_one_never_shrinks_it():
     assert np.array_equal(outliner.outline(frame, Prompt([(20, 30, True), (90, 30, True)])), both)
 
 
+def test_a_box_takes_every_limb_unless_a_click_excludes_one():
+    body, whole_object = np.zeros((2, 64, 64), bool)
+    body[20:40, 20:40], whole_object[14:40, 20:40] = True, True
+
+    def outline(_, points, whole=False):
+        return [Proposal(np.where(whole_object if whole else body, 8, -8).astype(np.float32), 0.9, None)]
+
+    sam, frame = SimpleNamespace(outline=outline), Embedding(np.zeros((64, 64, 3), np.uint8), features=True)
+    box = (20, 14, 40, 40)
+    assert np.array_equal(Outliner(sam).outline(frame, Prompt([], box)), whole_object)
+    assert np.array_equal(Outliner(sam).outline(frame, Prompt([(30, 16, False)], box)), body)
+
+    detected = tracking.mask_in_box(sam, 0, np.array([[14, 20], [40, 40]]), (64, 64))
+    next(detected)
+    with pytest.raises(StopIteration) as done:
+        detected.send(((slice(0, 64), slice(0, 64)), None))
+    assert np.array_equal(done.value.value.logits > 0, whole_object)
+
+
 def test_a_stroke_stands_for_the_object_under_it(clip):
     classes = np.full((64, 96), -1)
     classes[33:35, 10:30], classes[5:8, 10:80] = 1, 0

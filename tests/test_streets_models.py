@@ -11,7 +11,7 @@ import pytest
 
 import vidgen
 from tests.streets import CAR, SIZE, drive, maps
-from vidgen import cli, looks
+from vidgen import cli, durable, looks
 from vidgen.errors import ConfigError, InputError
 from vidgen.labeling import street
 from vidgen.media import images, labels
@@ -138,6 +138,15 @@ def test_a_changed_photo_or_a_damaged_cache_is_labeled_again(included, red_photo
     assert len(vidgen.street_like(red_photos, model=included).library.file.photos) == 2
     (red_photos / "1.png").unlink()
     assert len(vidgen.street_like(red_photos, model=included).library.file.photos) == 1
+
+
+def test_a_full_cache_spares_a_look_that_is_being_written(included, red_photos, monkeypatch):
+    monkeypatch.setattr(looks, "_MAX_CACHED", 1)
+    other = looks.cache_folder() / "looks" / "other.safetensors"
+    with durable.replacing(other) as unfinished:
+        unfinished.write_bytes(b"look")
+        vidgen.street_like(red_photos, model=included)
+    assert other.read_bytes() == b"look"
 
 
 def test_footage_that_is_no_drive_or_too_small_is_refused(included, red_photos):

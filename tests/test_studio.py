@@ -62,6 +62,16 @@ def clip(tmp_path: Path) -> Path:
     return write_clip(tmp_path / "clip.mkv", smooth_frames(3))
 
 
+def test_a_sample_is_shown_only_once_it_is_written(tmp_path: Path, clip: Path) -> None:
+    with serving(tmp_path / "projects") as address:
+        name = upload(address, clip)
+        route, samples = f"api/projects/{name}/sample", tmp_path / "projects" / name / "run" / "samples"
+        with durable.replacing(samples / "step-0000020.png") as unfinished:
+            unfinished.write_bytes(b"picture")
+            assert ask(address, route)[0] == 204
+        assert ask(address, route)[::2] == (200, b"picture")
+
+
 def test_the_page_is_small_and_may_load_nothing_from_elsewhere(studio: str) -> None:
     status, headers, page = ask(studio, "")
     files = [

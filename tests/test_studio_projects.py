@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from tests.media_clips import smooth_frames
+from vidgen import durable
 from vidgen.errors import InputError
 from vidgen.media import images
 from vidgen.studio.archives import packed
@@ -59,6 +60,29 @@ def test_the_content_of_the_labels_decides_whether_a_run_is_current(project: Pro
     assert not project.has_current_run  # this training failed to start
     write_run(project, "second")
     assert project.has_current_run
+
+
+def test_a_checkpoint_counts_only_once_it_is_written(project: Project) -> None:
+    before = project.content()
+    with durable.replacing(project.run / "checkpoints" / "step-0000001") as unfinished:
+        unfinished.mkdir()
+        (unfinished / "manifest.json").write_text("first")
+        assert (project.manifests, project.content()) == ([], before)
+    assert len(project.manifests) == 1
+    assert project.content() != before
+
+
+def test_a_checkpoint_may_be_pruned_while_the_project_is_read(project: Project, monkeypatch: pytest.MonkeyPatch) -> None:
+    def pruned_first(path: Path) -> durable.Fingerprint:
+        if path.name == "manifest.json":
+            path.unlink()
+        return durable.fingerprint(path)
+
+    untrained = project.content(), project.training()
+    monkeypatch.setattr("vidgen.studio.projects.fingerprint", pruned_first)
+    for read, expected in zip((project.content, project.training), untrained, strict=True):
+        write_run(project, "first")
+        assert read() == expected
 
 
 @pytest.mark.parametrize(("seconds", "is_current"), [(-60, False), (0, True), (60, True)])

@@ -12,11 +12,11 @@ import pytest
 import skimage.data
 
 from tests.study_people import answers_to, confused, prefers, study_in, study_of, write_scenes
-from vidgen import cli
+from vidgen import cli, durable
 from vidgen.commands.study import build, score
 from vidgen.errors import ConfigError, InputError, OutputExistsError
 from vidgen.evaluation.measure import evaluate
-from vidgen.evaluation.study import read_answers
+from vidgen.evaluation.study import json_files, read_answers
 from vidgen.media.frames import open_sink
 from vidgen.media.images import write_png
 
@@ -380,3 +380,9 @@ def test_answers_to_two_studies_or_twice_by_one_person_are_refused(
     with pytest.raises(InputError, match=r"real: has no \.json files"):
         score([pictures / "real"])
     assert any("was counted once" in remark for remark in score([first, copy]).remarks)
+
+
+def test_hidden_files_are_no_answers(tmp_path: Path):
+    for name in ("anna.json", "._anna.json", durable.part_path(tmp_path / "ben.json").name):
+        (tmp_path / name).write_text("{}")
+    assert json_files(tmp_path) == [tmp_path / "anna.json"]

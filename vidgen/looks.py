@@ -121,7 +121,8 @@ def _keep(place: Path, content: bytes) -> None:
     try:
         place.parent.mkdir(parents=True, exist_ok=True)
         durable.write_bytes(place, content)
-        newest_first = sorted(place.parent.glob("*.safetensors"), key=lambda file: -file.stat().st_mtime_ns)
+        complete = place.parent.glob("[!.]*.safetensors")
+        newest_first = sorted(complete, key=lambda file: -file.stat().st_mtime_ns)
         for file in newest_first[_MAX_CACHED:]:
             durable.operations.remove(file)
     except (OutputError, OSError) as error:

@@ -219,14 +219,14 @@ def read_answers(path: Path) -> Answers:
 
 
 def json_files(path: Path) -> list[Path]:
-    """The JSON files below a folder, in natural order; or the file itself.
+    """The visible JSON files below a folder, in natural order; or the file itself.
 
     Raises:
         InputError: the folder has none.
     """
     if not path.is_dir():
         return [path]
-    found = sorted((entry for entry in path.rglob("*.json") if entry.is_file()), key=paths.natural_key)
+    found = sorted((entry for entry in path.rglob("[!.]*.json") if entry.is_file()), key=paths.natural_key)
     if not found:
         raise InputError(f"{paths.display(path)}: has no .json files")
     return found

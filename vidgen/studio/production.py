@@ -127,8 +127,9 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
 
     @app.get("/api/projects/{name}/sample")
     def sample(name: str) -> Response:
-        """The latest sample from training."""
-        samples = sorted((studio.projects.get(name).run / "samples").glob("*.png"), key=lambda path: path.stat().st_mtime)
+        """The latest complete sample from training."""
+        folder = studio.projects.get(name).run / "samples"
+        samples = sorted(folder.glob("step-*.png"), key=lambda path: path.stat().st_mtime)
         if not samples:
             return Response(status_code=204)
         return FileResponse(samples[-1], media_type="image/png")

@@ -9,8 +9,8 @@ import re
 import shutil
 import threading
 from collections import OrderedDict
-from collections.abc import Iterator
-from contextlib import contextmanager
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
@@ -224,12 +224,12 @@ class Project:
 
     def training(self) -> Training:
         """What a training that starts now is based on."""
-        return Training(labels=fingerprint(self.labels).sha256, outdated=[fingerprint(path).sha256 for path in self.manifests])
+        return Training(labels=fingerprint(self.labels).sha256, outdated=list(_digests(self.manifests).values()))
 
     @property
     def manifests(self) -> list[Path]:
         """One file for each complete checkpoint."""
-        return sorted(self.run.glob("checkpoints/*/manifest.json"))
+        return sorted(self.run.glob("checkpoints/step-*/manifest.json"))
 
     @property
     def films(self) -> Path:
@@ -300,9 +300,18 @@ class Project:
         return LabelTable(names, tuple(one.color for one in classes), tuple(range(len(classes))), (UNKNOWN,))
 
 
+def _digests(paths: Iterable[Path]) -> dict[Path, str]:
+    """SHA-256 of the files that exist; a running training may prune a checkpoint at any moment."""
+    digests = {}
+    for path in filter(Path.is_file, paths):
+        with suppress(FileNotFoundError):
+            digests[path] = fingerprint(path).sha256
+    return digests
+
+
 def _fingerprint_of(*paths: Path) -> str:
-    files = [path for path in paths if path.is_file()]
-    return hashlib.sha256(" ".join(path.name + fingerprint(path).sha256 for path in files).encode()).hexdigest()
+    described = " ".join(path.name + digest for path, digest in _digests(paths).items())
+    return hashlib.sha256(described.encode()).hexdigest()
 
 
 class Clip:

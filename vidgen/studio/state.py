@@ -113,7 +113,7 @@ class Studio:
                 key, where = f":{project}", shipped()[project]
             elif project is not None:
                 key = project.id
-                newest = max((file.stat().st_mtime_ns for file in project.manifests), default=0)
+                newest = max((int(version_of(file)) for file in project.manifests), default=0)
                 if not newest:
                     raise InputError(f"{project.id}: has not learned anything yet")
                 where, classes, version = project.run, [one.name for one in project.details().classes], newest

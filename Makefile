@@ -23,7 +23,7 @@ test-long: .venv/.ready ## run the tests that take seconds each
 	.venv/bin/python -m pytest -n 2 -m 'long and not slow'
 
 test-promises: .venv/.ready ## of the slow tests, run the demo and check that memory does not grow
-	.venv/bin/python -m pytest -n 2 -m slow -k 'test_commands_demo or memory_does_not_grow'
+	.venv/bin/python -m pytest -n 2 -m slow -k 'test_demo.py or memory_does_not_grow'
 
 test-slow: .venv/.ready ## run the tests that take minutes
 	.venv/bin/python -m pytest -m slow

@@ -34,18 +34,17 @@ from vidgen.weights import hub
 
 REPOSITORY = Path(__file__).resolve().parents[1]
 LONGEST = (
-    "test_training_runs",
-    "test_examples",
-    "test_single_image",
-    "test_commands_",
-    "test_labeling",
-    "test_sketchygan",
-    "test_inference_export",
-    "test_configs",
-    "test_jobs",
-    "test_translators",
+    "training/test_runs",
+    "project/test_examples",
+    "single_image/",
+    "commands/",
+    "labeling/",
+    "inference/test_export",
+    "project/test_configs",
+    "jobs/",
+    "translators/",
 )
-"""Beginnings of the names of files that train and start programs."""
+"""Beginnings of the paths of files that train and start programs."""
 TIMEOUT_SECONDS, SLOW_TIMEOUT_SECONDS = 600, 7200
 """A test that takes longer counts as hanging, and fails."""
 _STARTED = time.monotonic()
@@ -54,7 +53,7 @@ _STARTED = time.monotonic()
 @pytest.fixture(scope="session")
 def parity_root() -> Path:
     """Weights, inputs and outputs of the original networks."""
-    return Path(__file__).with_name("data") / "parity"
+    return Path(__file__).with_name("fixtures") / "parity"
 
 
 @pytest.fixture(scope="session")
@@ -173,7 +172,7 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
         item.add_marker(pytest.mark.timeout(SLOW_TIMEOUT_SECONDS if item.get_closest_marker("slow") else TIMEOUT_SECONDS))
     _mark_further_cases_long([item for item in items if item.get_closest_marker("mostly_long")])
     order = {name: place for place, name in enumerate(LONGEST)}
-    items.sort(key=lambda item: next((order[name] for name in LONGEST if item.path.name.startswith(name)), len(LONGEST)))
+    items.sort(key=lambda item: next((order[name] for name in LONGEST if item.nodeid.startswith(f"tests/{name}")), len(LONGEST)))
 
 
 def _mark_further_cases_long(cases: list[pytest.Item]) -> None:

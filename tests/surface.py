@@ -1,6 +1,6 @@
 """What users type, set, import and call by name, as lines of text: `subject: words`.
 
-The files in `tests/data/surface` hold what earlier versions offered. `python -m tests.surface` adds what this version offers beyond
+The files in `tests/fixtures/surface` hold what earlier versions offered. `python -m tests.surface` adds what this version offers beyond
 that; nothing is ever taken out, because what worked once keeps working. It is all asked of the product, so that modules may move.
 """
 
@@ -29,7 +29,7 @@ from vidgen.errors import VidgenError
 from vidgen.media import labels
 
 REPOSITORY = Path(__file__).resolve().parents[1]
-FOLDER = REPOSITORY / "tests" / "data" / "surface"
+FOLDER = REPOSITORY / "tests" / "fixtures" / "surface"
 Facts = dict[str, list[str]]
 
 

@@ -5,7 +5,7 @@
     python -m tests.fuzz --only model --only scores --seed 7
     python -m tests.fuzz --count 300          # so many of each kind, however long that takes
 
-Files that make a reader fail are kept in tests/fuzz/crashes/KIND, where `tests/test_fuzz.py` tries them again for good.
+Files that make a reader fail are kept in tests/fuzz/crashes/KIND, where `tests/fuzz/test_readers.py` tries them again for good.
 """
 
 from __future__ import annotations

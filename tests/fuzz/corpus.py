@@ -97,7 +97,7 @@ def _whole_run(kind: str = "vid2vid") -> tuple[bytes, run_settings.RunSettings, 
 
 @functools.cache
 def _models() -> list[bytes]:
-    shipped = Path(__file__).parents[1] / "data" / "model_of_0.1.safetensors"
+    shipped = Path(__file__).parents[1] / "fixtures" / "model_of_0.1.safetensors"
     return [*(_whole_run(kind)[0] for kind in ("vid2vid", "pix2pix", "pix2pixhd")), shipped.read_bytes()]
 
 

@@ -1,0 +1,232 @@
+"""The canvas of a street: surfaces, markings, shading and light."""
+
+from __future__ import annotations
+
+import tracemalloc
+from typing import get_args
+
+import cv2
+import numpy as np
+import pytest
+
+from tests.street_scenes import (
+    BUILDING,
+    CAR,
+    CLASSES,
+    MARKING,
+    PAVEMENT,
+    ROAD,
+    SIZE,
+    SKY,
+    TREE,
+    canvases,
+    drive,
+    geometries,
+    gray_photo,
+    library,
+    library_of,
+    maps,
+    plain_street,
+)
+from vidgen.data.street import Street
+from vidgen.imaging.motion import warp
+from vidgen.media import labels
+from vidgen.streets import close_ups, markings, segments, trees
+from vidgen.streets.camera import CameraStep
+from vidgen.streets.canvas import Canvas
+from vidgen.streets.cards import Card, X, Y, shares_of, zoom_of
+from vidgen.streets.coordinates import grid, sample, scaling, transformed
+from vidgen.streets.daylight import DAYLIGHTS
+from vidgen.streets.library_file import Photo
+from vidgen.streets.roles import Role, roles_of
+from vidgen.streets.shading import shade
+from vidgen.streets.shutter import expose
+from vidgen.streets.textures import Texture, tiled
+from vidgen.types import DaylightName
+
+CENTER = np.array([0.5, 0.25])
+
+
+def test_a_close_up_enlarges_the_ground_around_the_vanishing_point():
+    point = np.array([[0.6, 0.35]])
+    close_up = close_ups.close_up_of(CameraStep(CENTER).ground, CENTER, zoom=2, disparity=0.1)
+    assert transformed(close_up, point)[0] == pytest.approx([0.7, 0.45])
+    assert zoom_of(close_up, point, Y) == pytest.approx([2])
+
+
+def test_ground_can_grow_until_it_reaches_the_bottom():
+    (frame,) = geometries([plain_street()])
+    heights = frame.camera.horizon + (0.6 - frame.camera.horizon) * np.array([0.1, 0.5, 1])
+    cells = np.stack([np.full(3, 0.5), heights], axis=1)
+    assert close_ups.remaining_zoom(Role.GROUND, frame, cells) == pytest.approx([close_ups.MAX_ZOOM, 2, 1])
+
+
+def test_a_later_card_lies_on_top_and_the_nearest_fills_a_gap():
+    def card(left, right):
+        box, texture = np.array([[left, -9.0], [right, 9.0]]), Texture(np.zeros((2, 2, 3), np.uint8))
+        return Card(0, texture, np.eye(3), np.eye(3), np.eye(3), box, np.zeros((1, 2)), opacity=1)
+
+    positions = np.array([[0.1, 0], [0.305, 0], [0.4, 0], [0.9, 0]])
+    shares = shares_of([card(0, 0.5), card(0.3, 0.7)], positions, seam=0.01)
+    assert shares == pytest.approx(np.array([[1, 0.5, 0, 0], [0, 0.5, 1, 1]]), abs=1e-4)
+
+
+def test_floors_of_a_wall_repeat_in_perspective():
+    known = np.ones((20, 100), bool)
+    _, upward, *_ = segments.repetitions(known, np.array([0.01, 0, 0.505]), X)
+    ends = np.array([[0.0, 0], [99, 0]])
+    assert transformed(upward, ends) - ends == pytest.approx(np.array([[0, 14 * 0.505], [0, 14 * 1.495]]))
+
+
+def test_unknown_pixels_get_shifted_copies_and_then_the_mean():
+    pixels, known = np.zeros((8, 60, 3), np.uint8), np.zeros((8, 60), bool)
+    pixels[:, :20], pixels[:, 5], known[:, :20] = 100, 200, True
+    covered = tiled(pixels, known, [scaling(1, np.array([-20, 0]))], feather_px=1)[4, :, 0]
+    assert covered[[5, 25, 30]].tolist() == [200, 200, 100]
+    assert covered[55] == pytest.approx(102, abs=4)
+
+
+def test_a_reduced_texture_does_not_alias():
+    stripes = np.zeros((64, 64, 3), np.uint8)
+    stripes[:, ::2] = 200
+    assert np.abs(Texture(stripes).view(scaling(4), (16, 16)).astype(int) - 100).max() <= 1
+
+
+@pytest.mark.long
+def test_the_same_seed_gives_the_same_bits_of_flow():
+    flows = {list(map(Canvas(library()).step, maps()[:3]))[-1].flow.tobytes() for _ in range(6)}
+    assert len(flows) == 1
+
+
+@pytest.mark.long
+def test_a_car_that_stands_shows_a_still_image():
+    video = maps()[:1] * 4
+    assert np.abs(geometries(video)[-1].flow).max() < 0.01
+    assert np.abs(np.diff(canvases(video).astype(int), axis=0)).mean() < 0.05
+
+
+@pytest.mark.parametrize("label", [ROAD, BUILDING])
+def test_texture_moves_with_its_surface(label):
+    before, now = canvases(maps())[-2:].astype(np.float32)
+    frame = drive()[-1]
+    inside = cv2.erode(((frame.labels == label) & ~frame.occluded).view(np.uint8), np.ones((5, 5))) > 0
+    moved = sample(before, grid(*SIZE) + frame.flow / SIZE[1])
+    assert np.abs(moved - now)[inside].mean() < 0.6 * np.abs(before - now)[inside].mean()
+
+
+@pytest.mark.long
+def test_the_flow_of_a_painting_leads_into_the_one_before():
+    *_, before, now = map(Canvas(library()).step, maps())
+    moved, still = (np.abs(image.astype(int) - now.image).mean() for image in (warp(before.image, now.flow), before.image))
+    assert moved < 0.5 * still
+
+
+def test_a_tree_has_a_trunk_and_gaps_at_the_rim_of_its_crown():
+    crown = np.zeros((200, 400), bool)
+    crown[20:100, 100:200] = crown[100:150, 148:153] = True
+    assert np.array_equal(np.argwhere(trees.trunks_in(crown, horizon=0.3))[[0, -1]], [[100, 148], [149, 152]])
+    leaves = np.random.default_rng(0).integers(0, 200, (100, 200, 3), np.uint8).repeat(2, 0).repeat(2, 1) * crown[..., None]
+    alpha = trees.leaf_alpha(leaves, trees.depth_into(crown, behind=~crown))
+    assert (alpha[25:95, 105:195] == 1).all()
+    assert not alpha[~crown].any()
+    assert alpha[21, 110:190].std() > 0.25
+
+
+def test_the_ground_is_dark_under_a_car_and_at_a_curb():
+    classes, image, car = plain_street(), np.full((*SIZE, 3), 100, np.uint8), np.zeros(SIZE, bool)
+    classes[40:70, :40] = PAVEMENT
+    car[42:70, 80:130] = car[70:75, 80:88] = car[70:75, 122:130] = True
+    shade(image, roles_of(CLASSES)[classes], classes == PAVEMENT, car, horizon=0.23)
+    assert image[73, 105, 0] < 50 < image[70, 20, 0] < 90 < 110 < image[69, 20, 0]
+    assert (image[85:] == 100).all()
+
+
+def test_only_what_rushes_past_is_blurred_and_only_along_its_way():
+    image, flow = np.zeros((40, 64, 3), np.uint8), np.zeros((40, 64, 2), np.float32)
+    image[:, 32], flow[20:, :, 0] = 200, 40
+    expose(image, flow, first_row=0)
+    assert image[10, :, 0].max() == 200
+    assert np.flatnonzero(image[30, :, 0]).tolist() == [29, 31, 33, 35]
+
+
+def test_labeled_markings_are_painted_where_they_are_and_no_lanes_are_added():
+    classes = plain_street()
+    classes[60:66, 30:120] = MARKING
+    image = Canvas(library_of([gray_photo()])).step(classes).image[..., 0]
+    assert image[62:64, 35:115].min() > 190
+    assert image[70:].max() < 105
+
+
+def lane_lines(bend, speed=0.0, num_frames=1):
+    x, y = np.moveaxis(grid(180, 320) - CENTER, -1, 0)
+    road = (y > 0.02) & (np.abs(x - bend / y) < 4.5 * y)
+    paint = markings.Markings(adds_lanes=True)
+    return [paint.step(np.zeros_like(road), road, CameraStep(CENTER, speed)) for _ in range(num_frames)][-1]
+
+
+@pytest.mark.parametrize("bend", [0, 0.002, -0.002])
+def test_lane_lines_follow_the_edges_of_the_road(bend):
+    rows, columns = np.nonzero(lane_lines(bend, num_frames=5) > 0.3)
+    x, y = (grid(180, 320)[rows, columns] - CENTER).T
+    assert {-1, 1} == set(np.sign(x - bend / y))
+    assert np.median(np.abs(np.abs(x - bend / y) / y - 1.3)) < 0.05  # half the width of a line
+
+
+def test_dashes_come_nearer_by_the_way_that_the_car_has_driven():
+    disparities = 1 / np.array([7.5, 9.0, 10.0, 13.5])
+    assert markings.dash_coverage(disparities, 1e-6, traveled=0).round().tolist() == [1, 1, 0, 0]
+    assert markings.dash_coverage(disparities, 1e-6, traveled=1).round().tolist() == [1, 0, 0, 1]
+    assert markings.dash_coverage(np.array([0.002]), 1e-3, traveled=0) == pytest.approx([1 / 3], abs=0.02)
+
+
+def test_photos_whose_roads_may_have_markings_get_no_more():
+    names = tuple("paint" if name == "lane marking" else name for name in CLASSES)
+    assert Canvas(library_of([gray_photo()], names=names)).step(plain_street()).image[50:].max() < 105
+    assert Canvas(library_of([gray_photo()])).step(plain_street()).image[50:].max() > 180
+
+
+def test_each_time_of_day_has_its_sky_and_headlights_light_the_night():
+    day, overcast, dusk, night = (
+        Canvas(library_of([gray_photo()]), daylight=DAYLIGHTS[name]).step(plain_street()).image.astype(float)
+        for name in get_args(DaylightName)
+    )
+    assert tuple(DAYLIGHTS) == get_args(DaylightName)
+    assert day[:15].mean(axis=(0, 1)).argmax() == 2
+    assert np.ptp(overcast[:15].mean(axis=(0, 1))) < 15
+    assert day[50:].mean() > overcast[50:].mean() > dusk[50:, :20].mean() > night[50:, :20].mean() > night[:15].mean()
+    assert night[80:, 75:85].mean() > 1.5 * night[45:50, :20].mean()
+
+
+def test_a_class_that_no_photo_shows_is_drawn_as_its_relative():
+    names, classes = (*CLASSES, "fence"), plain_street()
+    photo = Photo(np.random.default_rng(0).integers(0, 256, (*SIZE, 3), np.uint8), classes.copy())
+    classes[20:40, :60] = names.index("fence")
+    assert Canvas(library_of([photo], names=names)).step(classes).image[20:40, :60].std() > 10
+
+
+@pytest.mark.long
+def test_the_seed_chooses_the_street():
+    first, again, other = (canvases(maps()[:1], seed) for seed in (0, 0, 1))
+    assert np.array_equal(first, again)
+    assert (first != other).mean() > 0.1
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("size", [(8, 8), (37, 61), (90, 30), (16, 200)])
+def test_any_label_map_is_covered(size):
+    random = np.random.default_rng(0)
+    blobs = [cv2.resize(random.integers(0, 9, (side, side), np.uint8), size[::-1], interpolation=0) for side in (2, 3, 5, 20)]
+    video = [*(np.full(size, label) for label in (SKY, ROAD, ROAD, BUILDING, CAR, TREE)), *blobs]
+    assert canvases(video).any(axis=-1).mean() > 0.99
+    assert not canvases([np.full(size, labels.IGNORED)] * 2).any()
+
+
+@pytest.mark.slow
+def test_memory_does_not_grow_along_a_drive():
+    canvas, used = Canvas(library()), []
+    tracemalloc.start()
+    for frame in Street(5, *SIZE).frames(120):
+        canvas.step(frame.labels)
+        used.append(tracemalloc.get_traced_memory()[0])
+    tracemalloc.stop()
+    assert np.mean(used[80:]) < 1.2 * np.mean(used[30:70])

@@ -50,8 +50,8 @@ ABLATIONS = {
     "no learned flow": _without("vidgen.networks.canvas_generator.FlowHead.forward", lambda _, now, before: 0 * now[:, :2]),
     "no mask": _without("vidgen.networks.canvas_generator.occlusion_mask", lambda logit, *_: torch.ones_like(logit)),
     "no instances": _without("vidgen.inference.streets.StreetSession._instances_of", lambda *_: None),
-    "no camera": _without("vidgen.streets.odometry.Odometry.fit", lambda _, match, last: last),
-    "no close-ups": _without("vidgen.streets.close_ups.MAX_ZOOM", 1.0),
+    "no camera": _without("vidgen.streets.planning.odometry.Odometry.fit", lambda _, match, last: last),
+    "no close-ups": _without("vidgen.streets.drawing.close_ups.MAX_ZOOM", 1.0),
     "no shading": _without("vidgen.streets.canvas.shade", lambda *_: None),
 }
 EARLIER_NAMES = {"no network": "no generator", "no outline filter": "no mask"}

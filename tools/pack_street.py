@@ -20,8 +20,8 @@ import torch
 from vidgen import durable
 from vidgen.media import images, labels
 from vidgen.media.label_names import standard_name
-from vidgen.streets.depth import vanishing_point
-from vidgen.streets.library_file import Cutout, Photo, pack
+from vidgen.streets.library.library_file import Cutout, Photo, pack
+from vidgen.streets.planning.depth import vanishing_point
 from vidgen.streets.roles import roles_of
 from vidgen.weights import files
 from vidgen.weights.model_file import for_use, read_card, start_from

@@ -25,10 +25,9 @@ from vidgen.media.label_names import nearest_classes
 from vidgen.media.labels import LabelTable
 from vidgen.media.sampling import spread_over
 from vidgen.media.sources import ImageSource
-from vidgen.streets import library_file
-from vidgen.streets.leveling import leveled
-from vidgen.streets.library import Library
-from vidgen.streets.library_file import Photo
+from vidgen.streets.library import Library, library_file
+from vidgen.streets.library.leveling import leveled
+from vidgen.streets.library.library_file import Photo
 from vidgen.streets.roles import NO_CLASS, Role, roles_of
 from vidgen.weights.checkpoints import shipped
 

@@ -11,11 +11,11 @@ from tests.street_scenes import BUILDING, CAR, CLASSES, ROAD, SKY, TREE, drive, 
 from vidgen.imaging.motion import fine_flow
 from vidgen.media import labels
 from vidgen.media.frames import open_source
-from vidgen.streets import chamfer, cleaning, depth, odometry
 from vidgen.streets.camera import CameraStep, Rotation
 from vidgen.streets.coordinates import transformed
-from vidgen.streets.egomotion import EgoMotion
-from vidgen.streets.least_squares import Belief, cauchy_weights
+from vidgen.streets.planning import chamfer, cleaning, depth, odometry
+from vidgen.streets.planning.egomotion import EgoMotion
+from vidgen.streets.planning.least_squares import Belief, cauchy_weights
 from vidgen.streets.roles import Role, role_of, roles_of
 
 ROLES = roles_of(CLASSES)

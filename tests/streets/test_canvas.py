@@ -31,16 +31,16 @@ from tests.street_scenes import (
 from vidgen.data.street import Street
 from vidgen.imaging.motion import warp
 from vidgen.media import labels
-from vidgen.streets import close_ups, markings, segments, trees
 from vidgen.streets.camera import CameraStep
 from vidgen.streets.canvas import Canvas
-from vidgen.streets.cards import Card, X, Y, shares_of, zoom_of
 from vidgen.streets.coordinates import grid, sample, scaling, transformed
-from vidgen.streets.daylight import DAYLIGHTS
-from vidgen.streets.library_file import Photo
+from vidgen.streets.drawing import close_ups, markings, segments, trees
+from vidgen.streets.drawing.cards import Card, X, Y, shares_of, zoom_of
+from vidgen.streets.library.library_file import Photo
+from vidgen.streets.lighting.daylight import DAYLIGHTS
+from vidgen.streets.lighting.shading import shade
+from vidgen.streets.lighting.shutter import expose
 from vidgen.streets.roles import Role, roles_of
-from vidgen.streets.shading import shade
-from vidgen.streets.shutter import expose
 from vidgen.streets.textures import Texture, tiled
 from vidgen.types import DaylightName
 

@@ -7,8 +7,8 @@ import numpy as np
 import pytest
 
 from tests.street_scenes import BUILDING, CLASSES, ROAD
-from vidgen.streets.leveling import fit_tilt, leveled
-from vidgen.streets.library_file import Photo
+from vidgen.streets.library.leveling import fit_tilt, leveled
+from vidgen.streets.library.library_file import Photo
 from vidgen.streets.roles import roles_of
 
 

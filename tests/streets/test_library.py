@@ -27,9 +27,9 @@ from tests.street_scenes import (
 from vidgen.errors import CheckpointError
 from vidgen.streets.canvas import Canvas
 from vidgen.streets.library import Library
-from vidgen.streets.library_file import Photo
-from vidgen.streets.light import Light, casts_of
-from vidgen.streets.retrieval import Retrieval, distortion_of
+from vidgen.streets.library.library_file import Photo
+from vidgen.streets.library.light import Light, casts_of
+from vidgen.streets.library.retrieval import Retrieval, distortion_of
 
 STORED = Path(__file__).parents[1] / "fixtures" / "streets"
 

@@ -16,7 +16,7 @@ from vidgen.errors import ConfigError, InputError
 from vidgen.labeling import street
 from vidgen.media import images, labels
 from vidgen.media.frames import open_source
-from vidgen.streets.index import NO_PHOTO
+from vidgen.streets.library.index import NO_PHOTO
 
 STORED = Path(__file__).parents[1] / "fixtures" / "streets"
 AS_CITYSCAPES = np.array([23, 11, 17, 7, 8, 21, 35, 26, 24], np.uint8)

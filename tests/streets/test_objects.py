@@ -22,17 +22,17 @@ from tests.street_scenes import (
     plain_street,
 )
 from vidgen.imaging.masks import components
-from vidgen.streets import headings
-from vidgen.streets.blobs import blobs_of
 from vidgen.streets.canvas import Canvas
-from vidgen.streets.casting import Casting
-from vidgen.streets.following import Follower
-from vidgen.streets.library_file import Cutout, Photo
-from vidgen.streets.placement import overlaps, proposals
-from vidgen.streets.retrieval import Retrieval
-from vidgen.streets.solids import solids
-from vidgen.streets.sprite import Sprite
-from vidgen.streets.tracking import Track, geman_mcclure_weights
+from vidgen.streets.drawing import headings
+from vidgen.streets.drawing.blobs import blobs_of
+from vidgen.streets.drawing.casting import Casting
+from vidgen.streets.drawing.following import Follower
+from vidgen.streets.drawing.placement import overlaps, proposals
+from vidgen.streets.drawing.solids import solids
+from vidgen.streets.drawing.sprite import Sprite
+from vidgen.streets.drawing.tracking import Track, geman_mcclure_weights
+from vidgen.streets.library.library_file import Cutout, Photo
+from vidgen.streets.library.retrieval import Retrieval
 
 
 def with_cars(*boxes):

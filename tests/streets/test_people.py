@@ -8,8 +8,8 @@ import pytest
 from tests.street_scenes import PEDESTRIAN, gray_photo, library_of, plain_street
 from vidgen.imaging.masks import components
 from vidgen.streets.canvas import Canvas
-from vidgen.streets.crowds import people_in, posed
-from vidgen.streets.library_file import Cutout
+from vidgen.streets.drawing.crowds import people_in, posed
+from vidgen.streets.library.library_file import Cutout
 
 
 def group(*lefts, size=(96, 160)):

@@ -8,7 +8,7 @@ import pytest
 from vidgen.imaging.motion import warp
 from vidgen.streets.camera import CameraStep
 from vidgen.streets.coordinates import grid, transformed
-from vidgen.streets.wear import Wear, onto_the_ground
+from vidgen.streets.drawing.wear import Wear, onto_the_ground
 
 SIZE = (160, 320)
 CAMERA = CameraStep(np.array([0.5, 0.2]), speed=0.3)

@@ -13,7 +13,7 @@ from vidgen.errors import ConfigError
 from vidgen.imaging.conditions import resize_labels
 from vidgen.imaging.motion import resized_flow
 from vidgen.media.labels import LabelTable
-from vidgen.streets.egomotion import EgoMotion
+from vidgen.streets.planning.egomotion import EgoMotion
 from vidgen.streets.roles import has_geometry, roles_of
 
 _BLOCK_FRAMES = 16

@@ -18,7 +18,7 @@ from vidgen.media.labels import LabelTable
 from vidgen.media.sources import ArraySource
 from vidgen.streets.canvas import Canvas
 from vidgen.streets.library import Library
-from vidgen.streets.library_file import Photo, pack
+from vidgen.streets.library.library_file import Photo, pack
 from vidgen.streets.roles import has_geometry
 
 T = TypeVar("T")

@@ -29,7 +29,7 @@ from vidgen.metrics.identity import IdentityTracker
 from vidgen.metrics.outlines import OutlineMeter
 from vidgen.metrics.score import Score
 from vidgen.metrics.temporal import Frames
-from vidgen.streets.egomotion import EgoMotion
+from vidgen.streets.planning.egomotion import EgoMotion
 from vidgen.weights import hub
 
 log = logging.getLogger(__name__)

@@ -46,8 +46,8 @@ from vidgen.media.frames import (
 from vidgen.media.label_recognition import LabelReader
 from vidgen.media.labels import LabelTable
 from vidgen.scene.footage import Footage
-from vidgen.streets.daylight import DAYLIGHTS
 from vidgen.streets.library import Library
+from vidgen.streets.lighting.daylight import DAYLIGHTS
 from vidgen.weights.checkpoints import shipped
 
 if TYPE_CHECKING:

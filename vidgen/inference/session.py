@@ -24,7 +24,7 @@ from vidgen.media.label_recognition import LabelReader
 from vidgen.media.labels import LabelTable
 from vidgen.scene.footage import Footage
 from vidgen.scene.texturing import Texturer
-from vidgen.streets.egomotion import EgoMotion
+from vidgen.streets.planning.egomotion import EgoMotion
 
 Arrays = Mapping[str, np.ndarray]
 """The condition of one moment, by the names of `vidgen.types.Condition`: [1,1,...] each, int64 or float32 in -1..1; [1,...] for

@@ -18,8 +18,8 @@ from vidgen.media.frames import Frame
 from vidgen.media.label_names import nearest_classes
 from vidgen.media.labels import IGNORED, LabelTable, instance_ids
 from vidgen.streets.canvas import Canvas, PaintedCanvas
-from vidgen.streets.daylight import Daylight
 from vidgen.streets.library import Library
+from vidgen.streets.lighting.daylight import Daylight
 
 INSTANCES = "instances"
 """A further input that any street model may be given."""

@@ -26,7 +26,7 @@ from vidgen.scene.footage import Footage
 from vidgen.scene.layers import arranged_maps
 from vidgen.scene.patches import Patch, Patches
 from vidgen.scene.renderer import Renderer, with_generated
-from vidgen.streets.egomotion import EgoMotion, Geometry
+from vidgen.streets.planning.egomotion import EgoMotion, Geometry
 
 _CLASS_RIM_PIXELS = 2
 """Patches fade out over this distance from the border of their class. Pixels are those of the label maps."""

@@ -9,22 +9,22 @@ import numpy as np
 
 from vidgen.imaging.areas import values_of
 from vidgen.imaging.masks import nearest_filled
-from vidgen.streets import markings, trees
-from vidgen.streets.cards import CELL_PX
-from vidgen.streets.cleaning import specks_on_the_hood
 from vidgen.streets.coordinates import grid, transformed
-from vidgen.streets.daylight import Daylight, graded
-from vidgen.streets.egomotion import EgoMotion, Geometry
+from vidgen.streets.drawing import markings, trees
+from vidgen.streets.drawing.cards import CELL_PX
+from vidgen.streets.drawing.solids import solids
+from vidgen.streets.drawing.sprite import ObjectLayer
+from vidgen.streets.drawing.sprites import Sprites
+from vidgen.streets.drawing.surfaces import Surface
+from vidgen.streets.drawing.wear import Wear
 from vidgen.streets.library import Library
-from vidgen.streets.retrieval import Retrieval
+from vidgen.streets.library.retrieval import Retrieval
+from vidgen.streets.lighting.daylight import Daylight, graded
+from vidgen.streets.lighting.shading import shade
+from vidgen.streets.lighting.shutter import expose
+from vidgen.streets.planning.cleaning import specks_on_the_hood
+from vidgen.streets.planning.egomotion import EgoMotion, Geometry
 from vidgen.streets.roles import OBJECTS, Role, classes_in
-from vidgen.streets.shading import shade
-from vidgen.streets.shutter import expose
-from vidgen.streets.solids import solids
-from vidgen.streets.sprite import ObjectLayer
-from vidgen.streets.sprites import Sprites
-from vidgen.streets.surfaces import Surface
-from vidgen.streets.wear import Wear
 
 
 @dataclass(frozen=True)

@@ -13,15 +13,15 @@ import cv2
 import numpy as np
 
 from vidgen.imaging.masks import Component, blurred, components, feathered, grown
-from vidgen.streets.blobs import Blob, blobs_of, shifted
-from vidgen.streets.casting import Casting
-from vidgen.streets.crowds import posed
-from vidgen.streets.egomotion import Geometry
-from vidgen.streets.following import Follower
-from vidgen.streets.ownership import Ownership
-from vidgen.streets.retrieval import Retrieval
-from vidgen.streets.sprite import ObjectLayer, Reach, Sprite, Tier
-from vidgen.streets.tracking import SLACK_PX, Track
+from vidgen.streets.drawing.blobs import Blob, blobs_of, shifted
+from vidgen.streets.drawing.casting import Casting
+from vidgen.streets.drawing.crowds import posed
+from vidgen.streets.drawing.following import Follower
+from vidgen.streets.drawing.ownership import Ownership
+from vidgen.streets.drawing.sprite import ObjectLayer, Reach, Sprite, Tier
+from vidgen.streets.drawing.tracking import SLACK_PX, Track
+from vidgen.streets.library.retrieval import Retrieval
+from vidgen.streets.planning.egomotion import Geometry
 
 _MIN_OBJECT = 0.006
 """Frame widths. A speck with less area than a square of this side gets no sprite."""

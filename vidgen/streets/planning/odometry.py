@@ -1,7 +1,7 @@
 """Speed and rotation of the camera, fitted to outlines and filtered over time by recursive least squares.
 
 Four sources of knowledge add up: the outlines of this frame, the speeds of earlier ones, that cameras turn steadily, and that all
-cells move at one speed but for errors of their depth. `vidgen.streets.chamfer` explains cells and unknowns.
+cells move at one speed but for errors of their depth. `vidgen.streets.planning.chamfer` explains cells and unknowns.
 """
 
 from __future__ import annotations
@@ -12,8 +12,8 @@ import cv2
 import numpy as np
 
 from vidgen.streets.camera import CameraStep, Rotation
-from vidgen.streets.chamfer import NUM_CELLS, NUM_SECTORS, OutlineMatch
-from vidgen.streets.least_squares import Belief, cauchy_weights
+from vidgen.streets.planning.chamfer import NUM_CELLS, NUM_SECTORS, OutlineMatch
+from vidgen.streets.planning.least_squares import Belief, cauchy_weights
 from vidgen.streets.roles import STANDING, Role
 
 _SPEED_MEMORY = 0.85

@@ -17,9 +17,9 @@ import numpy as np
 
 from vidgen.imaging.line_segments import line_segments
 from vidgen.streets.coordinates import scaling, warped
-from vidgen.streets.depth import vanishing_point
-from vidgen.streets.least_squares import Belief, cauchy_weights
-from vidgen.streets.library_file import Photo
+from vidgen.streets.library.library_file import Photo
+from vidgen.streets.planning.depth import vanishing_point
+from vidgen.streets.planning.least_squares import Belief, cauchy_weights
 from vidgen.streets.roles import NO_CLASS, Role
 
 _MAX_SLOPE, _MIN_LENGTH = 0.5, 0.02

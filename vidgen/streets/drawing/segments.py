@@ -6,9 +6,9 @@ import cv2
 import numpy as np
 
 from vidgen.imaging.masks import distance_to
-from vidgen.streets.cards import X
-from vidgen.streets.close_ups import depth_axis_of
 from vidgen.streets.coordinates import scaling, transformed, warped
+from vidgen.streets.drawing.cards import X
+from vidgen.streets.drawing.close_ups import depth_axis_of
 from vidgen.streets.roles import PASSED, Role
 from vidgen.streets.textures import Texture, local_mean, tiled
 

@@ -10,7 +10,7 @@ import cv2
 import numpy as np
 
 from vidgen.streets.coordinates import grid, sample
-from vidgen.streets.depth import vanishing_point
+from vidgen.streets.planning.depth import vanishing_point
 from vidgen.streets.roles import NO_CLASS, Role
 
 LAYOUT_CELLS, LAYOUT_EXTENT = 96, 1.5

@@ -10,9 +10,9 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from vidgen.streets.cards import CELL_PX, X, Y, zoom_of
-from vidgen.streets.depth import MIN_DISPARITY
-from vidgen.streets.egomotion import Geometry
+from vidgen.streets.drawing.cards import CELL_PX, X, Y, zoom_of
+from vidgen.streets.planning.depth import MIN_DISPARITY
+from vidgen.streets.planning.egomotion import Geometry
 from vidgen.streets.roles import PASSED, Role
 
 MAX_ZOOM = 3.0

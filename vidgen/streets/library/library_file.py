@@ -17,7 +17,7 @@ from vidgen.errors import CheckpointError, InputError
 from vidgen.imaging.areas import values_of
 from vidgen.imaging.masks import Component, components, nearest_filled
 from vidgen.media import images
-from vidgen.streets.index import LAYOUT_CELLS, NO_PHOTO, SILHOUETTE_CELLS, ObjectIndex, PhotoIndex
+from vidgen.streets.library.index import LAYOUT_CELLS, NO_PHOTO, SILHOUETTE_CELLS, ObjectIndex, PhotoIndex
 from vidgen.streets.roles import OBJECTS, classes_in, roles_of
 from vidgen.streets.textures import OPAQUE
 

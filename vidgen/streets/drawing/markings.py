@@ -13,8 +13,8 @@ import numpy as np
 
 from vidgen.imaging.masks import blurred
 from vidgen.streets.camera import FOCAL_LENGTH, CameraStep
-from vidgen.streets.depth import MIN_DISPARITY
-from vidgen.streets.least_squares import Belief, cauchy_weights
+from vidgen.streets.planning.depth import MIN_DISPARITY
+from vidgen.streets.planning.least_squares import Belief, cauchy_weights
 
 _LINES = np.array([-3.9, -1.3, 1.3, 3.9])
 """Camera heights to the side: the car is in the middle of its lane."""

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 
 import numpy as np
 
-from vidgen.streets.sprite import Reach, Sprite
+from vidgen.streets.drawing.sprite import Reach, Sprite
 
 
 class Ownership:

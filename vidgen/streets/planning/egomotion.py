@@ -16,11 +16,11 @@ import numpy as np
 from vidgen.imaging.conditions import resize_labels
 from vidgen.imaging.cuts import CutRule
 from vidgen.streets.camera import CameraStep
-from vidgen.streets.chamfer import OutlineMatch, Outlines
-from vidgen.streets.cleaning import cleaned
 from vidgen.streets.coordinates import grid, sample
-from vidgen.streets.depth import Stixels, disparity_of, stixels_of, vanishing_point
-from vidgen.streets.odometry import Odometry
+from vidgen.streets.planning.chamfer import OutlineMatch, Outlines
+from vidgen.streets.planning.cleaning import cleaned
+from vidgen.streets.planning.depth import Stixels, disparity_of, stixels_of, vanishing_point
+from vidgen.streets.planning.odometry import Odometry
 from vidgen.streets.roles import OBJECTS, Role, has_geometry, roles_of
 
 _FITTING_WIDTH_PX = 320

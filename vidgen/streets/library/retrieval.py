@@ -11,10 +11,10 @@ from collections.abc import Sequence
 import numpy as np
 
 from vidgen.streets.coordinates import grid
-from vidgen.streets.depth import MIN_DISPARITY
-from vidgen.streets.egomotion import Geometry
-from vidgen.streets.library import Library
-from vidgen.streets.light import Light, casts_of, unusualness
+from vidgen.streets.library.collection import Library
+from vidgen.streets.library.light import Light, casts_of, unusualness
+from vidgen.streets.planning.depth import MIN_DISPARITY
+from vidgen.streets.planning.egomotion import Geometry
 from vidgen.streets.roles import Role
 
 _CONTEXT_WEIGHT = 0.5

@@ -10,7 +10,7 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
-from vidgen.streets.depth import MIN_DISPARITY
+from vidgen.streets.planning.depth import MIN_DISPARITY
 from vidgen.streets.roles import Role
 
 

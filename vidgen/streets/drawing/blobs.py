@@ -10,8 +10,8 @@ import numpy as np
 from vidgen.imaging.areas import box_of, values_of
 from vidgen.imaging.masks import Component, components, distance_to, nearest_filled
 from vidgen.streets.coordinates import MAX_SAMPLES
-from vidgen.streets.crowds import people_in
-from vidgen.streets.tracking import SLACK_PX
+from vidgen.streets.drawing.crowds import people_in
+from vidgen.streets.drawing.tracking import SLACK_PX
 
 _CROSS = cv2.getStructuringElement(cv2.MORPH_CROSS, (3, 3))
 _SQUARE = np.ones((3, 3), np.uint8)

@@ -6,12 +6,12 @@ import cv2
 import numpy as np
 
 from vidgen.imaging.conditions import resize_labels
-from vidgen.streets import close_ups, segments
-from vidgen.streets.cards import CELL_PX, CLOSE_UP_EXTENT, Card, Y, shares_of, zoom_of
-from vidgen.streets.close_ups import Piece
 from vidgen.streets.coordinates import grid, scaling, transformed
-from vidgen.streets.egomotion import Geometry
-from vidgen.streets.retrieval import Retrieval
+from vidgen.streets.drawing import close_ups, segments
+from vidgen.streets.drawing.cards import CELL_PX, CLOSE_UP_EXTENT, Card, Y, shares_of, zoom_of
+from vidgen.streets.drawing.close_ups import Piece
+from vidgen.streets.library.retrieval import Retrieval
+from vidgen.streets.planning.egomotion import Geometry
 from vidgen.streets.roles import Role
 from vidgen.streets.textures import Texture
 

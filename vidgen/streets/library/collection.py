@@ -15,9 +15,9 @@ import numpy as np
 
 from vidgen.imaging.masks import blurred, nearest_filled
 from vidgen.media.label_names import nearest_classes, standard_name
-from vidgen.streets.depth import MIN_DISPARITY
-from vidgen.streets.index import LAYOUT_CELLS, LAYOUT_EXTENT, NO_PHOTO, ObjectIndex, PhotoIndex
-from vidgen.streets.library_file import LibraryFile, Photo
+from vidgen.streets.library.index import LAYOUT_CELLS, LAYOUT_EXTENT, NO_PHOTO, ObjectIndex, PhotoIndex
+from vidgen.streets.library.library_file import LibraryFile, Photo
+from vidgen.streets.planning.depth import MIN_DISPARITY
 from vidgen.streets.roles import NO_CLASS, OBJECTS, Role, is_kind_of, roles_of
 
 _MIN_LABELED_SHARE = 2 / 3

@@ -11,7 +11,7 @@ import numpy as np
 
 from vidgen.imaging.masks import signed_distance
 from vidgen.streets.coordinates import scaling
-from vidgen.streets.least_squares import Belief
+from vidgen.streets.planning.least_squares import Belief
 
 SLACK_PX = 2
 """By which outlines are uncertain."""

@@ -6,8 +6,8 @@ import cv2
 import numpy as np
 
 from vidgen.imaging.masks import blurred, components
-from vidgen.streets.blobs import shifted
-from vidgen.streets.sprite import ObjectLayer, Tier
+from vidgen.streets.drawing.blobs import shifted
+from vidgen.streets.drawing.sprite import ObjectLayer, Tier
 
 _OUTLINE_BLUR_PX = 0.6
 _ROUNDNESS_PX = 1.5

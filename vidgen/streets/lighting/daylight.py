@@ -9,8 +9,8 @@ import numpy as np
 
 from vidgen.imaging.masks import blurred
 from vidgen.streets.coordinates import grid
-from vidgen.streets.egomotion import Geometry
-from vidgen.streets.retrieval import Retrieval
+from vidgen.streets.library.retrieval import Retrieval
+from vidgen.streets.planning.egomotion import Geometry
 from vidgen.streets.roles import Role
 
 Color = tuple[float, float, float]

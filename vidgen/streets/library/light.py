@@ -12,8 +12,8 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from vidgen.streets.index import NO_PHOTO
-from vidgen.streets.library import Library
+from vidgen.streets.library.collection import Library
+from vidgen.streets.library.index import NO_PHOTO
 from vidgen.streets.roles import PASSED, Role
 
 _USUAL_QUANTILE = 0.7

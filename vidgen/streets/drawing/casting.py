@@ -14,11 +14,11 @@ import numpy as np
 
 from vidgen.imaging.masks import Component
 from vidgen.media.label_names import lineage
-from vidgen.streets import headings
-from vidgen.streets.egomotion import Geometry
-from vidgen.streets.index import NO_PHOTO, cut_sides
-from vidgen.streets.placement import log_aspect, overlaps, proposals
-from vidgen.streets.retrieval import Retrieval, are_neighbors
+from vidgen.streets.drawing import headings
+from vidgen.streets.drawing.placement import log_aspect, overlaps, proposals
+from vidgen.streets.library.index import NO_PHOTO, cut_sides
+from vidgen.streets.library.retrieval import Retrieval, are_neighbors
+from vidgen.streets.planning.egomotion import Geometry
 from vidgen.streets.roles import Role
 from vidgen.streets.textures import OPAQUE, Texture
 
@@ -54,7 +54,7 @@ class ObjectView:
     Attributes:
         number: in the library.
         texture: with straight alpha as its fourth channel.
-        heading: see `vidgen.streets.headings`; NaN if unknown.
+        heading: see `vidgen.streets.drawing.headings`; NaN if unknown.
     """
 
     number: int

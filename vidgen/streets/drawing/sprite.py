@@ -8,10 +8,10 @@ from enum import IntEnum
 import cv2
 import numpy as np
 
-from vidgen.streets.casting import ObjectView
 from vidgen.streets.coordinates import grid, scaling
-from vidgen.streets.headings import Travel, turned_columns
-from vidgen.streets.tracking import SLACK_PX, Track
+from vidgen.streets.drawing.casting import ObjectView
+from vidgen.streets.drawing.headings import Travel, turned_columns
+from vidgen.streets.drawing.tracking import SLACK_PX, Track
 
 Window = tuple[slice, slice]
 

@@ -7,14 +7,14 @@ from collections.abc import Iterator
 import numpy as np
 
 from vidgen.imaging.association import associate
-from vidgen.streets import headings
-from vidgen.streets.blobs import Blob
-from vidgen.streets.casting import Casting
-from vidgen.streets.egomotion import Geometry
-from vidgen.streets.ownership import Ownership
-from vidgen.streets.placement import match_of
-from vidgen.streets.sprite import Sprite
-from vidgen.streets.tracking import SLACK_PX
+from vidgen.streets.drawing import headings
+from vidgen.streets.drawing.blobs import Blob
+from vidgen.streets.drawing.casting import Casting
+from vidgen.streets.drawing.ownership import Ownership
+from vidgen.streets.drawing.placement import match_of
+from vidgen.streets.drawing.sprite import Sprite
+from vidgen.streets.drawing.tracking import SLACK_PX
+from vidgen.streets.planning.egomotion import Geometry
 
 _SECOND_STEPS, _LATER_STEPS = 6, 3
 """Of fitting a sprite: while its velocity is unknown, and later."""

@@ -1,0 +1,1 @@
+"""Draws the surfaces and objects of a planned frame with the pieces of a library."""

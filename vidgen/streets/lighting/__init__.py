@@ -1,0 +1,1 @@
+"""Lights a drawn frame: contact shadows, motion blur and the time of day."""

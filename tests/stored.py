@@ -1,6 +1,6 @@
 """Write a small file of every kind that users keep: `python -m tests.stored FOLDER`.
 
-`tests/fixtures/stored` has a folder for each release, written by the code of that release; `tests/compatibility/test_stored_files.py` opens them.
+`tests/fixtures/stored` has a folder for each release, written by the code of that release; `tests/compatibility` opens them.
 `0.2/studio` is a project of a procedural street, painted with its exact labels, with a tiny network in its run.
 `0.2/deferred.head.safetensors` is the head of tracked objects, which holds the frames of `data/images/clip` and their labels.
 `0.2/streets` has rendered photos, a street model and a smaller run of them, its frames, and the result of `street_retouching`.

@@ -1,7 +1,7 @@
 """What users type, set, import and call by name, as lines of text: `subject: words`.
 
-The files in `tests/fixtures/surface` hold what earlier versions offered. `python -m tests.surface` adds what this version offers beyond
-that; nothing is ever taken out, because what worked once keeps working. It is all asked of the product, so that modules may move.
+The files in `tests/fixtures/surface` hold what earlier versions offered. `python -m tests.surface` adds what this version offers
+beyond that; nothing is ever taken out. It is all asked of the product, so that modules may move.
 """
 
 from __future__ import annotations

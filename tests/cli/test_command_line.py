@@ -395,7 +395,7 @@ def test_a_bug_is_one_line_and_a_traceback_only_with_debug(
     extra_command(lambda: 1 // 0)
     assert cli.main(["extra"]) == 1
     err = capsys.readouterr().err
-    assert err.startswith("bug: ZeroDivisionError in test_cli.py:")
+    assert err.startswith("bug: ZeroDivisionError in test_command_line.py:")
     assert "Traceback" not in err
     assert "--debug" in err
     assert cli.main(["extra", "--debug"]) == 1

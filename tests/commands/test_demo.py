@@ -9,8 +9,8 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from tests.media_clips import write_clip
 from tests.labeling.test_painted_frames import LENGTH, scene
+from tests.media_clips import write_clip
 from vidgen import cli
 from vidgen.commands import demo, demo_street
 from vidgen.errors import OutputError, OutputExistsError

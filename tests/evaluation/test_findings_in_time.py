@@ -9,8 +9,8 @@ import numpy as np
 import pytest
 from PIL import Image
 
-from tests.media_clips import write_clip
 from tests.evaluation.test_findings import inspect, kinds, pan
+from tests.media_clips import write_clip
 from tools import corrupt
 from vidgen.evaluation import answer
 from vidgen.media.frames import open_source

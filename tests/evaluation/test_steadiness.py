@@ -9,8 +9,8 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from tests.evaluation.test_measure import save_video
 from tests.evaluation.test_findings import inspect, pan
+from tests.evaluation.test_measure import save_video
 from tools import corrupt
 from vidgen.cli import main
 from vidgen.evaluation import Report, answer, read_reports

@@ -9,8 +9,8 @@ import cv2
 import numpy as np
 import pytest
 
-from tests.media_clips import write_clip
 from tests.labeling.test_painted_frames import COLORS, LENGTH, scene
+from tests.media_clips import write_clip
 from vidgen.commands import label as command
 from vidgen.errors import InputError
 from vidgen.imaging.cuts import find_cuts

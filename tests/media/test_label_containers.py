@@ -11,8 +11,8 @@ import numpy as np
 import pytest
 from PIL import Image
 
-from tests.media_clips import write_clip
 from tests.media.test_label_names import FINE
+from tests.media_clips import write_clip
 from vidgen.data.street import Street
 from vidgen.errors import InputError, LossyLabelsError
 from vidgen.media import images, labels

@@ -26,8 +26,8 @@ import torch
 
 from flow.files import write_flow
 from tests.conftest import REPOSITORY
-from tests.study_people import answers_to, confused, prefers, study_in
 from tests.networks.test_hed import line_detector
+from tests.study_people import answers_to, confused, prefers, study_in
 from vidgen import cli, durable
 from vidgen.cli.options import Command
 from vidgen.commands import demo_street

@@ -12,8 +12,8 @@ import skimage.data
 from PIL import Image
 
 import vidgen
-from tests.single_image.test_cinemagraph_fluids import EXAMPLES, LANDSCAPE, MASK, PHOTO, SIZE, flows, regions_of
 from tests.commands.test_images import run
+from tests.single_image.test_cinemagraph_fluids import EXAMPLES, LANDSCAPE, MASK, PHOTO, SIZE, flows, regions_of
 from vidgen.errors import ConfigError, InputError
 from vidgen.imaging.masks import distance_to
 from vidgen.media import images

@@ -18,8 +18,8 @@ from tests.chromium import until
 from tests.media_clips import smooth_frames, write_clip
 from tests.single_image.test_cinemagraph_fluids import PHOTO
 from tests.single_image.test_cinemagraph_wind_flames_camera import recognizing
-from tests.studio.test_server import ask, serving
 from tests.studio.test_edits import SIZE, Answer, Client, finish, frames_of, key, labels
+from tests.studio.test_server import ask, serving
 from tests.training.test_recipes import write_maps
 from vidgen.cli import main
 from vidgen.errors import InputError

@@ -15,10 +15,10 @@ import pytest
 
 from tests.chromium import Browser, browser, until
 from tests.media_clips import smooth_frames, write_clip
-from tests.studio.test_page_in_browser import floor, reach, shown
-from tests.studio.test_server import serving
 from tests.studio.test_edits import frames_of
 from tests.studio.test_jobs import EXAMPLES, flickering, small_drive, small_maps, write_folder
+from tests.studio.test_page_in_browser import floor, reach, shown
+from tests.studio.test_server import serving
 from vidgen.imaging.conditions import resize_image
 from vidgen.media import images
 

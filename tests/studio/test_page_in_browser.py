@@ -17,8 +17,8 @@ import pytest
 
 from tests.chromium import Browser, browser, until
 from tests.media_clips import smooth_frames, write_clip
-from tests.studio.test_server import ask, serving, upload
 from tests.studio.test_edits import frames_of
+from tests.studio.test_server import ask, serving, upload
 from tests.training.test_recipes import write_maps
 from vidgen.media import images
 from vidgen.studio.projects import Project

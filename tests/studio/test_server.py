@@ -1,4 +1,4 @@
-"""The studio's server: projects, painted frames and images while somebody draws. Its page is tested in test_browser_studio.py."""
+"""The studio's server: projects, painted frames and images while somebody draws. Its page is tested in test_page_in_browser.py."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Every loss of SketchyGAN as a number: by its formula, written out here, and as a literal; see `test_losses_literal`."""
+"""Every loss of SketchyGAN as a number: by its formula, written out here, and as a literal; see `test_loss_values`."""
 
 from __future__ import annotations
 

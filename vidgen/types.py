@@ -195,6 +195,7 @@ class Output:
         history: [B,P,3,H,W], results of earlier windows of the clip (detached), kept in training for temporal discriminators.
         extras: further values of a training window by name. Losses of one phase can store values for the next phase, such as
             features of the ground truth.
+        warped: [B,T,3,H,W], the previous frame of each, moved along the flow.
     """
 
     frames: Tensor
@@ -204,6 +205,7 @@ class Output:
     previous: Tensor | None = None
     history: Tensor | None = None
     extras: dict[str, Any] = field(default_factory=dict, compare=False)
+    warped: Tensor | None = None
 
 
 @dataclass(frozen=True)

@@ -18,10 +18,10 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 
 from flow.warp import in_frame
-from vidgen.networks.compact_embedding import LabelWindow
-from vidgen.networks.composite import Composition
+from vidgen.networks.compact import ADAM_BETAS
 from vidgen.networks.guidance import same_class
 from vidgen.networks.light import SLOPE, LightUNet, changed_image, convolution, subpixel_head
+from vidgen.networks.sequential import Composition, FrameInputs, SequentialGenerator
 from vidgen.networks.warps import warp_bicubic, warp_bilinear
 
 _NUM_INPUTS = 9
@@ -35,13 +35,15 @@ _MIN_CONTRAST = 1e-3
 """Squared gradient below which a window does not tell its motion."""
 
 
-class CanvasGenerator(nn.Module):
+class CanvasGenerator(SequentialGenerator):
     """One frame from the labels and canvases of two frames, the previous frame, and the camera's flow.
 
     Args:
         width, num_levels: see `LightUNet`.
         use_foreground: draw the foreground classes with layers of their own.
     """
+
+    adam_betas = ADAM_BETAS
 
     def __init__(self, num_labels: int, *, width: float, num_levels: int, use_foreground: bool) -> None:
         super().__init__()
@@ -57,26 +59,21 @@ class CanvasGenerator(nn.Module):
                 convolution(channels, channels // 2), nn.LeakyReLU(SLOPE), subpixel_head(channels // 2, 3, gain=0.02)
             )
 
-    def forward(
-        self, condition: LabelWindow, past: Tensor, *, camera_flow: Tensor, raw_only: Tensor | None, foreground_mask: Tensor | None
-    ) -> Composition:
-        """One frame per sample.
+    @property
+    def per_class_parameters(self) -> tuple[str, ...]:
+        return ("classes",)
 
-        Args:
-            condition: the previous frame and the present one; its extras are their canvases.
-            past: the previous frame, [N,3,H,W] in -1..1.
-            camera_flow: [N,2,H,W], pixels.
-            raw_only: bool [N,1,1,1]; True where there is no past.
-            foreground_mask: of both frames, [N,2,H,W] in 0..1.
-        """
-        assert condition.extras is not None
-        previous_canvas, canvas = condition.extras.float().split(3, dim=1)
-        labels = condition.labels[:, -1]
+    def compose(self, inputs: FrameInputs) -> Composition:
+        window, past, raw_only, camera_flow = inputs.window, inputs.past, inputs.raw_only, inputs.camera_flow
+        assert past is not None
+        assert camera_flow is not None
+        previous_canvas, canvas = window.extras.float().unbind(1)
+        labels = window.labels[:, -1].long()
 
         # What the camera's flow leaves unexplained tells the rest of the motion, and what is new.
         brightness = canvas.mean(1, keepdim=True)
         brightness_before = warp_bilinear(previous_canvas.mean(1, keepdim=True), camera_flow)
-        new_class = 1 - same_class(condition.labels, camera_flow)
+        new_class = 1 - same_class(window.labels, camera_flow)
         flow = camera_flow + self.flow_head(torch.cat([brightness, new_class], dim=1), brightness_before)
         warped = warp_bicubic(past, flow)
         has_past = in_frame(flow) if raw_only is None else in_frame(flow) & ~raw_only
@@ -89,14 +86,15 @@ class CanvasGenerator(nn.Module):
         change = _pixels(self.unet.head, features)
         min_mask = torch.full_like(brightness, _MIN_MASK)
         if self.foreground is not None:
-            assert foreground_mask is not None
-            was_foreground, is_foreground = foreground_mask.split(1, dim=1)
+            was_foreground, is_foreground = window.foreground_mask(0), window.foreground_mask(1)
+            assert was_foreground is not None
+            assert is_foreground is not None
             change = torch.lerp(change, _pixels(self.foreground, features), is_foreground)
             near_objects = torch.maximum(is_foreground, warp_bilinear(was_foreground, camera_flow))
             min_mask = min_mask + (_MIN_FOREGROUND_MASK - _MIN_MASK) * near_objects
         raw = changed_image(canvas, change)
         mask = occlusion_mask(_pixels(self.mask_head, features), min_mask, has_past)
-        return Composition(torch.lerp(warped, raw, mask), raw, flow, mask, features, None, None)
+        return Composition(torch.lerp(warped, raw, mask), raw, flow, mask, warped=warped)
 
 
 class FlowHead(nn.Module):

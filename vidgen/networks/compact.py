@@ -39,10 +39,10 @@ from vidgen.networks.compact_layers import (
     sharpened,
 )
 from vidgen.networks.compact_layers import space_to_depth as space_to_depth
-from vidgen.networks.composite import Composition
 from vidgen.networks.fast_convolution import convolved
 from vidgen.networks.guidance import GUIDED_FLOW_GAIN, reduced_flow, stabilized
 from vidgen.networks.layers import beside, is_plain_inference
+from vidgen.networks.sequential import Composition, FrameInputs, SequentialGenerator
 from vidgen.networks.warps import warp_bicubic, warp_nearest
 
 ADAM_BETAS = (0.5, 0.99)
@@ -111,8 +111,8 @@ def default_blocks(num_levels: int, *, lean: bool = False) -> tuple[int, ...]:
 
 def per_class_parameters(module: nn.Module) -> frozenset[str]:
     """Names of the parameters in `module` whose second axis begins with one entry per class."""
-    parts = module.named_modules()
-    return frozenset(f"{name}.embedding.weight" for name, part in parts if isinstance(part, CompactGenerator) and part.num_labels)
+    generators = {name: part for name, part in module.named_modules() if isinstance(part, SequentialGenerator)}
+    return frozenset(f"{name}.{parameter}" for name, part in generators.items() for parameter in part.per_class_parameters)
 
 
 def draw_noise_shift() -> tuple[int, int]:
@@ -121,7 +121,7 @@ def draw_noise_shift() -> tuple[int, int]:
     return int(down), int(right)
 
 
-class CompactGenerator(nn.Module):
+class CompactGenerator(SequentialGenerator):
     """One frame from a window of conditions and, if it has a past, from the previous frame moved along a predicted flow.
 
     The frame is `mask * raw + (1 - mask) * (warped past + repair)` with `use_flow`, where the repair is fine detail lost by
@@ -159,6 +159,7 @@ class CompactGenerator(nn.Module):
     """
 
     noise: Tensor
+    adam_betas = ADAM_BETAS
 
     def __init__(
         self,
@@ -234,7 +235,6 @@ class CompactGenerator(nn.Module):
 
     @property
     def has_anchor(self) -> bool:
-        """Whether it carries an `Anchor` from frame to frame."""
         return self.use_flow and (self.anchor_frames > 1 or self.past_enlargement is not None)
 
     @property
@@ -242,8 +242,11 @@ class CompactGenerator(nn.Module):
         """Heights and widths must be multiples of this."""
         return int(2**self.num_levels)
 
+    @property
+    def per_class_parameters(self) -> tuple[str, ...]:
+        return ("embedding.weight",) if self.num_labels else ()
+
     def learning_rates(self) -> dict[nn.Module, float]:
-        """Its parts, with a factor on the learning rate for each; empty if they all learn at the same rate."""
         if not self.lean:
             return {}
         return {part: LEAN_FLOW_RATE if isinstance(part, FlowBranch) else 1.0 for part in self.children()}
@@ -253,6 +256,22 @@ class CompactGenerator(nn.Module):
         screen.
         """
         return level >= self.num_levels - 1
+
+    def compose(self, inputs: FrameInputs) -> Composition:
+        window = inputs.window
+        extras = window.extras.flatten(1, 2) if self.num_extras else None
+        return self(
+            LabelWindow(window.labels.long(), extras) if window.has_ids else window.planes.flatten(1, 2),
+            inputs.past,
+            raw_only=inputs.raw_only,
+            foreground_mask=window.foreground_mask(),
+            anchor=inputs.anchor,
+            noise_shift=inputs.noise_shift or draw_noise_shift(),
+            place=inputs.place,
+            still=inputs.still,
+            with_features=False,
+            camera_flow=inputs.camera_flow,
+        )
 
     def forward(
         self,
@@ -293,8 +312,10 @@ class CompactGenerator(nn.Module):
         if past is not None and self.num_past_frames:
             prior = self._warp_past(condition, past, raw_only, anchor, place, still, camera_flow)
         drawn = self._draw(condition, present, prior, noise_shift, place, with_features)
-        frame, raw, mask, after = drawn.raw, drawn.raw, None, None
+        frame = raw = drawn.raw
+        flow = warped = mask = after = None
         if prior is not None and prior.flow is not None:
+            flow, warped = prior.flow, prior.frame
             frame, mask, after = self._blend(drawn, prior, raw_only)
         if self.use_foreground:
             assert foreground_mask is not None
@@ -302,7 +323,7 @@ class CompactGenerator(nn.Module):
             frame = foreground * foreground_mask + frame * (1 - foreground_mask)
             raw = foreground * foreground_mask + raw * (1 - foreground_mask)
         features = drawn.features.start if with_features else drawn.features.start[:, :0]
-        return Composition(frame, raw, None if prior is None else prior.flow, mask, features, None, None, after)
+        return Composition(frame, raw, flow, mask, features, anchor=after, warped=warped)
 
     def _warp_past(
         self,

@@ -7,42 +7,24 @@ from __future__ import annotations
 
 import itertools
 from collections.abc import Callable, Iterable
-from dataclasses import dataclass
 
 import torch
 from torch import Tensor, nn
 
 from flow.warp import warp
-from vidgen.networks.anchor import Anchor
 from vidgen.networks.choices import NormKind, Upsampling
 from vidgen.networks.encoding import IdWindow
 from vidgen.networks.fast_convolution import convolve_window
 from vidgen.networks.guidance import GUIDED_FLOW_GAIN, Guide
-from vidgen.networks.layers import ConvBlock, ResidualBlock, UpBlock, down, head, stem
+from vidgen.networks.layers import ConvBlock, ResidualBlock, UpBlock, down, head, is_plain_inference, pyramid, stem
+from vidgen.networks.sequential import Composition as Composition
+from vidgen.networks.sequential import FrameInputs, SequentialGenerator
 
 FLOW_SCALE = 20.0
 """Pixels per unit of the flow head, at the coarsest scale."""
 
 
-@dataclass(frozen=True)
-class Composition:
-    """One generated frame per sample, and the features used by the next finer scale.
-
-    frame, raw: [N,3,H,W] in -1..1; flow [N,2,H,W] pixels; mask [N,1,H,W], 1 = generated, 0 = warped;
-    features: [N,base_channels,H,W] each; anchor: source of pixels for the next frame of the compact generator.
-    """
-
-    frame: Tensor
-    raw: Tensor
-    flow: Tensor | None
-    mask: Tensor | None
-    image_features: Tensor
-    flow_features: Tensor | None
-    foreground_features: Tensor | None
-    anchor: Anchor | None = None
-
-
-class _Blending(nn.Module):
+class _Blending(SequentialGenerator):
     """Shared by the coarse and the local generator: from condition and past to the blended frame.
 
     In the local generator, the residual blocks are part of the decoders.
@@ -64,6 +46,18 @@ class _Blending(nn.Module):
     mask_head: nn.Module
     foreground_head: nn.Module
     flow_scale: float
+    max_generated: float
+
+    def compose(self, inputs: FrameInputs) -> Composition:
+        past, foreground_mask, guide = inputs.past, inputs.window.foreground_mask(), None
+        if past is not None and inputs.raw_only is not None:
+            past = torch.where(inputs.raw_only, torch.zeros_like(past), past)
+        if foreground_mask is not None:
+            foreground_mask = _halve(foreground_mask, inputs.num_halvings)
+        if inputs.camera_flow is not None:
+            guide = Guide.of(inputs.camera_flow, inputs.window.labels[:, -2:], self.max_generated).reduced(2**inputs.num_halvings)
+        condition = _condition_of(inputs)
+        return self(condition, past, raw_only=inputs.raw_only, foreground_mask=foreground_mask, coarse=inputs.coarse, guide=guide)
 
     def forward(
         self,
@@ -96,9 +90,9 @@ class _Blending(nn.Module):
         if self.use_foreground:
             foreground = _plus(_encoded(self.foreground_down, condition), coarse.foreground_features if coarse else None)
             foreground_features = self.foreground_up(self.foreground_blocks(foreground))
-        return self._compose(image_features, flow_features, foreground_features, past, raw_only, foreground_mask, guide)
+        return self._blend(image_features, flow_features, foreground_features, past, raw_only, foreground_mask, guide)
 
-    def _compose(
+    def _blend(
         self,
         image_features: Tensor,
         flow_features: Tensor | None,
@@ -109,7 +103,7 @@ class _Blending(nn.Module):
         guide: Guide | None,
     ) -> Composition:
         raw = torch.tanh(self.image_head(image_features).float())
-        frame, flow, mask = raw, None, None
+        frame, flow, mask, warped = raw, None, None, None
         if flow_features is not None:
             assert past is not None
             flow = self.flow_head(flow_features).float()
@@ -121,13 +115,14 @@ class _Blending(nn.Module):
                 mask = guide.max_mask * mask
             if raw_only is not None:
                 mask = torch.where(raw_only, torch.ones_like(mask), mask)
-            frame = raw * mask + warp(past[:, -3:].float(), flow) * (1 - mask)
+            warped = warp(past[:, -3:].float(), flow)
+            frame = raw * mask + warped * (1 - mask)
         if foreground_features is not None:
             assert foreground_mask is not None
             foreground = torch.tanh(self.foreground_head(foreground_features).float())
             frame = foreground * foreground_mask + frame * (1 - foreground_mask)
             raw = foreground * foreground_mask + raw * (1 - foreground_mask)
-        return Composition(frame, raw, flow, mask, image_features, flow_features, foreground_features)
+        return Composition(frame, raw, flow, mask, image_features, flow_features, foreground_features, warped=warped)
 
 
 class CompositeGenerator(_Blending):
@@ -140,6 +135,7 @@ class CompositeGenerator(_Blending):
         num_blocks: residual blocks from encoder to head; the first half (rounded up) is shared by images and flow.
         use_flow: whether there is a branch for flow and mask.
         use_foreground: whether there is a separate branch for the foreground classes.
+        max_generated: with the camera's flow, the largest new share of a pixel that keeps its class.
     """
 
     def __init__(
@@ -154,8 +150,10 @@ class CompositeGenerator(_Blending):
         upsampling: Upsampling = "transposed",
         use_flow: bool = True,
         use_foreground: bool = False,
+        max_generated: float = 0.25,
     ) -> None:
         super().__init__()
+        self.max_generated = max_generated
         self.flow_scale = FLOW_SCALE
         widths = [base_channels * 2**level for level in range(num_downsamplings + 1)]
 
@@ -214,8 +212,10 @@ class LocalCompositeGenerator(_Blending):
         use_flow: bool = True,
         use_foreground: bool = False,
         narrow_foreground: bool = True,
+        max_generated: float = 0.25,
     ) -> None:
         super().__init__()
+        self.max_generated = max_generated
         self.flow_scale = FLOW_SCALE * 2**scale
 
         def encoder(in_channels: int, width: int) -> nn.Sequential:
@@ -241,6 +241,21 @@ class LocalCompositeGenerator(_Blending):
             self.foreground_down = encoder(condition_channels, narrow)
             self.foreground_up = decoder(narrow)
             self.foreground_head = head(narrow, 3)
+
+
+def _condition_of(inputs: FrameInputs) -> Tensor | IdWindow:
+    """Return the condition window at the size of one scale."""
+    window = inputs.window
+    planes = window.planes.flatten(1, 2)
+    if not window.has_ids:
+        return _halve(planes, inputs.num_halvings)
+    with_ids = IdWindow(planes, window.planes.shape[1], window.num_labels)
+    is_only_scale = inputs.num_halvings == 0 and inputs.coarse is None
+    return with_ids if is_only_scale and is_plain_inference() else _halve(with_ids.expanded(), inputs.num_halvings)
+
+
+def _halve(planes: Tensor, num_halvings: int) -> Tensor:
+    return pyramid(planes, num_halvings + 1)[0]
 
 
 def _encoded(encoder: nn.Module, condition: Tensor | IdWindow) -> Tensor:

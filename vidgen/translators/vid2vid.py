@@ -21,13 +21,13 @@ from vidgen.errors import ConfigError
 from vidgen.networks import compact, composite, discriminators
 from vidgen.networks.anchor import Anchor
 from vidgen.networks.canvas_generator import CanvasGenerator
-from vidgen.networks.compact import ADAM_BETAS, CompactGenerator, LabelWindow, default_blocks, default_widths, draw_noise_shift
-from vidgen.networks.composite import CompositeGenerator, Composition, LocalCompositeGenerator
+from vidgen.networks.compact import CompactGenerator, default_blocks, default_widths, draw_noise_shift
+from vidgen.networks.composite import CompositeGenerator, LocalCompositeGenerator
 from vidgen.networks.discriminators import MultiscaleDiscriminator
-from vidgen.networks.encoding import IdWindow, encode, fold_time
-from vidgen.networks.guidance import Guide
+from vidgen.networks.encoding import encode, fold_time
 from vidgen.networks.layers import initialize, is_plain_inference, pyramid
 from vidgen.networks.references import KeptFootage, ReferenceFrames
+from vidgen.networks.sequential import Composition, ConditionWindow, FrameInputs, SequentialGenerator
 from vidgen.translators.base import Networks, Translator
 from vidgen.translators.losses.vid2vid import VideoLosses, temporal_windows
 from vidgen.translators.settings import feature_adversary, feature_phases
@@ -105,6 +105,16 @@ class _Training:
     place: Tensor | None
     noise_shift: tuple[int, int] | None = None
 
+    def vary(self, inputs: FrameInputs, *, is_first: bool) -> FrameInputs:
+        """Add the place and noise of the clip, and hide the past: of all samples early in training, and later of some."""
+        planes, raw_only = inputs.window.planes, inputs.raw_only
+        if not self.stage.uses_past:
+            raw_only = torch.ones(len(planes), 1, 1, 1, dtype=torch.bool, device=planes.device)
+        elif self.past.dropout > 0 and not is_first:
+            dropped = torch.rand(len(planes), 1, 1, 1, device=planes.device) < self.past.dropout
+            raw_only = dropped if raw_only is None else raw_only | dropped
+        return replace(inputs, raw_only=raw_only, place=self.place, noise_shift=self.noise_shift)
+
 
 class Vid2Vid(Translator[Vid2VidCarry]):
     """The sequential generator with its discriminators.
@@ -148,7 +158,7 @@ class Vid2Vid(Translator[Vid2VidCarry]):
         self.size_multiple = 2 ** (shape.num_downsamplings + shape.num_scales - 1)
         initialize(self)
         if shape.kind != "published":  # these and the discriminator on features begin with weights of their own
-            generator = _compact(config) if shape.kind == "compact" else _of_canvases(config)
+            generator = _light_generator(config)
             self.generator.append(generator)
             self.size_multiple = generator.size_multiple
         self.library = KeptFootage(0) if shape.kind == "canvas" else None
@@ -160,6 +170,10 @@ class Vid2Vid(Translator[Vid2VidCarry]):
     def num_active_scales(self) -> int:
         """Generator scales that have grown."""
         return int(self.active_scales)
+
+    @property
+    def _scales(self) -> list[SequentialGenerator]:
+        return cast(list[SequentialGenerator], list(self.generator))
 
     # -- generating frames --------------------------------------------------------------------------------------------
 
@@ -204,24 +218,13 @@ class Vid2Vid(Translator[Vid2VidCarry]):
             after[f"past_{name}"] = window[name][:, 1:]
         past = [state[f"generated_{scale}"] for scale in range(self.num_active_scales)]
         anchor = Anchor(*(state[f"anchor_{name}"] for name in Anchor._fields)) if self._has_anchor else None
-        seen, before = self._encode_for_generator(Condition(**window)), past
-        fresh: Tensor | None = begins
-        if self._has_references:
-            retrieved, real = self._retrieved(seen[:, -1])
-            seen, fresh = torch.where(begins.unsqueeze(1), retrieved, seen), None
-            before = [torch.where(begins.unsqueeze(1), one, other) for one, other in zip(real, past, strict=True)]
-        before = self._refreshed(before, seen[:, -2], anchor)
-        camera_flow = _at(_camera_flow(condition), 0)
-        generated = self._generate_frame(seen, before, 1, None, fresh, anchor, camera_flow)
-        if generated[-1].anchor is not None:
-            after |= {f"anchor_{name}": part for name, part in generated[-1].anchor._asdict().items()}
-        for scale, (given, refreshed) in enumerate(zip(past, before, strict=True)):
-            frames = torch.where(begins.unsqueeze(1), given, refreshed)
-            frame = generated[scale].frame.unsqueeze(1)
-            later = torch.cat([frames[:, 1:], frame], dim=1)
-            repeats = self.config.first_frame == "real"
-            after[f"generated_{scale}"] = torch.where(begins.unsqueeze(1), frame, later) if repeats else later
-        return generated[-1].frame.unsqueeze(1), {**after, "num_frames": state["num_frames"] + 1}
+        seen = self._window(self._encode_for_generator(Condition(**window)))
+        inputs = FrameInputs(seen, raw_only=begins, camera_flow=_at(_camera_flow(condition), 0), anchor=anchor)
+        generated, past = self._advance(inputs, past, begins, len(past))
+        if generated.anchor is not None:
+            after |= {f"anchor_{name}": part for name, part in generated.anchor._asdict().items()}
+        after |= {f"generated_{scale}": frames for scale, frames in enumerate(past)}
+        return generated.frame.unsqueeze(1), {**after, "num_frames": state["num_frames"] + 1}
 
     def rollout(self, batch: Batch, step: Step, carry: Vid2VidCarry | None = None) -> tuple[Output, Vid2VidCarry]:
         encoded = self._encode_for_generator(batch.window_condition)
@@ -252,102 +255,74 @@ class Vid2Vid(Translator[Vid2VidCarry]):
         num_scales: int,
         training: _Training | None = None,
     ) -> tuple[Output, Vid2VidCarry]:
-        retrieves = carry is None and training is None and self._has_references
+        """Run the recurrence over the conditions [B,T,C,H,W] of a window."""
         carry = carry or self._start(encoded, num_scales)
-        past, num_frames, anchor = list(carry.past), carry.num_frames, carry.anchor
-        window = torch.cat([carry.condition, encoded], dim=1)
+        past, anchor = list(carry.past), carry.anchor
+        conditions = torch.cat([carry.condition, encoded], dim=1)
+        begins = None
+        if carry.num_frames == 0:
+            begins = torch.ones(len(encoded), 1, 1, 1, dtype=torch.bool, device=encoded.device)
+        elif training is not None and training.fresh is not None:
+            begins = training.fresh
+            past = [torch.where(begins.unsqueeze(1), torch.zeros_like(frames), frames) for frames in past]
+
         compositions: list[Composition] = []
         previous: list[Tensor] = []
-        fresh = training.fresh if training is not None else None
-        if fresh is not None:
-            past = [torch.where(fresh.unsqueeze(1), torch.zeros_like(frames), frames) for frames in past]
         for time in range(encoded.shape[1]):
             if training is None or time % training.stage.backpropagate_frames == 0:
                 past = [frames.detach() for frames in past]
                 anchor = None if anchor is None else anchor.detach()
-            seen = window[:, time : time + self.num_past_frames + 1]
-            previous.append((past[-1][:, -1] if self.num_past_frames else torch.zeros_like(encoded[:, 0, :3])).detach())
-            begins = fresh if time == 0 else None
-            if retrieves and time == 0:
-                generated = self._generate_frame(*self._retrieved(seen[:, -1]), 1, None, None, None, _at(camera_flow, time))
-            else:
-                if training is None and anchor is not None:
-                    past = self._refreshed(past, seen[:, -2], anchor)
-                generated = self._generate_frame(seen, past, num_frames, training, begins, anchor, _at(camera_flow, time))
-            compositions.append(generated[-1])
-            anchor = generated[-1].anchor
-            if self.num_past_frames:
-                past = [self._append(frames, step.frame, num_frames, begins) for frames, step in zip(past, generated, strict=True)]
-            num_frames += 1
+            if past:
+                previous.append(past[-1][:, -1].detach())
+            window = self._window(conditions[:, time : time + self.num_past_frames + 1])
+            inputs = FrameInputs(window, raw_only=begins, camera_flow=_at(camera_flow, time), anchor=anchor)
+            if training is not None:
+                inputs = training.vary(inputs, is_first=carry.num_frames + time == 0)
+            generated, past = self._advance(inputs, past, begins, num_scales, training)
+            compositions.append(generated)
+            anchor, begins = generated.anchor, None
+
         output = Output(
             frames=torch.stack([step.frame for step in compositions], dim=1),
             raw=_stacked([step.raw for step in compositions]) if compositions[0].flow is not None else None,
             flow=_stacked([step.flow for step in compositions]),
             mask=_stacked([step.mask for step in compositions]),
-            previous=torch.stack(previous, dim=1) if self.num_past_frames else None,
+            previous=_stacked(previous),
             history=carry.history,
+            warped=_stacked([step.warped for step in compositions]),
         )
-        kept = window[:, window.shape[1] - self.num_past_frames :]
-        return output, Vid2VidCarry(kept, tuple(past), num_frames, carry.history, anchor)
+        kept = conditions[:, conditions.shape[1] - self.num_past_frames :]
+        return output, Vid2VidCarry(kept, tuple(past), carry.num_frames + len(compositions), carry.history, anchor)
 
-    def _generate_frame(
-        self,
-        seen: Tensor,
-        past: list[Tensor],
-        num_frames: int,
-        training: _Training | None,
-        fresh: Tensor | None,
-        anchor: Anchor | None,
-        camera_flow: Tensor | None,
-    ) -> list[Composition]:
-        """One frame at every active scale, coarsest first. `seen` is the condition window [B,K+1,C,H,W], as it was encoded for
-        the generator.
+    def _advance(
+        self, inputs: FrameInputs, past: list[Tensor], begins: Tensor | None, num_scales: int, training: _Training | None = None
+    ) -> tuple[Composition, list[Tensor]]:
+        """Take one step of the recurrence: generate a frame at every scale, and append it to the past.
+
+        Args:
+            inputs: without a past.
+            past: see `Vid2VidCarry`.
+            begins: bool [B,1,1,1], True where this is the first frame of a video; None if it is nowhere.
+
+        Returns:
+            the frame of the finest scale, and the past of the next frame.
         """
-        active = len(past) if self.num_past_frames else (training.stage.num_active_scales if training else self.num_active_scales)
-        windows = self._windows(seen, active)
-        masks = self._foreground_masks(seen, active)
-        raw_only = _raw_only(len(seen), num_frames, seen.device, training)
-        if fresh is not None:
-            raw_only = fresh if raw_only is None else fresh | raw_only
-        hidden = raw_only if self.config.generator.kind == "published" else None  # the compact one learns flow from it all the same
-        guide = self._guide(seen, camera_flow)
+        shown = past
+        if training is None and self._has_references:
+            past = self._refreshed(past, inputs.window.planes[:, -2], inputs.anchor)
+            inputs, shown = self._with_references(inputs, past, begins)
+
         generated: list[Composition] = []
-        for scale in range(active):
-            before = _corrupt(past[scale], hidden, training).flatten(1, 2) if self.num_past_frames else None
-            network = self.generator[scale]
-            further: dict[str, Any]
-            if isinstance(network, CanvasGenerator):
-                further = {"camera_flow": camera_flow}
-            elif isinstance(network, CompactGenerator):
-                further = {"anchor": anchor, "with_features": False, "camera_flow": camera_flow}
-                if training is None and self.references is not None and self._has_references:
-                    further["still"] = self.references.standing(seen[:, -2:, 0])
-                if training is not None:
-                    further |= {"noise_shift": training.noise_shift or draw_noise_shift(), "place": training.place}
-            else:
-                coarse = generated[-1] if generated else None
-                further = {"coarse": coarse, "guide": guide and guide.reduced(2 ** (active - 1 - scale))}
+        for scale, network in enumerate(self._scales[:num_scales]):
+            before = _with_noise(shown[scale], training).flatten(1, 2) if shown else None
+            coarse = generated[-1] if generated else None
             learning = (parameter.requires_grad for parameter in network.parameters())
-            with torch.set_grad_enabled(torch.is_grad_enabled() and (bool(generated) or any(learning))):
-                step = network(windows[scale], before, raw_only=raw_only, foreground_mask=masks[scale], **further)
-            generated.append(step)
-        return generated
+            with torch.set_grad_enabled(torch.is_grad_enabled() and (coarse is not None or any(learning))):
+                generated.append(network.compose(replace(inputs, past=before, coarse=coarse, num_halvings=num_scales - 1 - scale)))
+        return generated[-1], [self._append(frames, generated[scale].frame, begins) for scale, frames in enumerate(past)]
 
-    def _guide(self, seen: Tensor, camera_flow: Tensor | None) -> Guide | None:
-        """For the published generator, whose mask has no bounds of its own."""
-        if camera_flow is None or self.config.generator.kind != "published":
-            return None
-        labels = seen[:, -2:, 0] if self._has_ids else seen[:, -2:, : self.config.num_labels].argmax(2)
-        return Guide.of(camera_flow, labels, self.config.generator.max_generated)
-
-    def _windows(self, seen: Tensor, num_scales: int) -> Sequence[Tensor | LabelWindow | IdWindow]:
-        """The condition window of each scale, in the form that its generator takes."""
-        if not self._has_ids:
-            return pyramid(seen.flatten(1, 2), num_scales)
-        if self.config.generator.kind != "published":
-            return [LabelWindow(seen[:, :, 0].long(), seen[:, :, 1:].flatten(1, 2) if self._extras else None)]
-        window = IdWindow(seen.flatten(1, 2), seen.shape[1], self.config.num_labels)
-        return [window] if num_scales == 1 and is_plain_inference() else pyramid(window.expanded(), num_scales)
+    def _window(self, planes: Tensor) -> ConditionWindow:
+        return ConditionWindow(planes, self.config.num_labels, self._has_ids, self.config.generator.foreground_labels)
 
     @property
     def keeps_frames(self) -> bool:
@@ -358,11 +333,17 @@ class Vid2Vid(Translator[Vid2VidCarry]):
         """Whether there are real frames for a video to begin from; a model that was never trained has none yet."""
         return self.references is not None and len(self.references.pictures) > 0
 
-    def _retrieved(self, now: Tensor) -> tuple[Tensor, list[Tensor]]:
-        """Condition window and past of a first frame under `now` [B,C,H,W]: the most similar real frame came before it."""
+    def _with_references(self, inputs: FrameInputs, past: list[Tensor], begins: Tensor | None) -> tuple[FrameInputs, list[Tensor]]:
+        """Add what the kept real frames tell: a video begins as if the most similar one came before it."""
         assert self.references is not None
-        frame, before = (self._fill_past(found.unsqueeze(1)) for found in self.references.like(now))
-        return torch.cat([before, now.unsqueeze(1)], dim=1), _frame_pyramid(frame, self.num_active_scales)
+        planes = inputs.window.planes
+        if begins is not None:
+            frame, before = (self._fill_past(found.unsqueeze(1)) for found in self.references.like(planes[:, -1]))
+            is_first = begins.unsqueeze(1)
+            planes = torch.where(is_first, torch.cat([before, planes[:, -1:]], dim=1), planes)
+            past = [torch.where(is_first, real, own) for real, own in zip(_frame_pyramid(frame, len(past)), past, strict=True)]
+        still = self.references.standing(planes[:, -2:, 0]) if self._has_ids else None
+        return replace(inputs, window=self._window(planes), raw_only=None, still=still), past
 
     def _refreshed(self, past: list[Tensor], condition: Tensor, anchor: Anchor | None) -> list[Tensor]:
         """The past, whose last frame gets real texture when it is about to replace an anchor.
@@ -370,7 +351,7 @@ class Vid2Vid(Translator[Vid2VidCarry]):
         Args:
             condition: [B,C,H,W], under which the last frame was drawn.
         """
-        if anchor is None or self.references is None or not self._has_references:
+        if anchor is None or self.references is None:
             return past
         is_due = anchor.age >= self.config.generator.anchor_frames
         if not torch.compiler.is_exporting() and not is_due.any():
@@ -381,7 +362,7 @@ class Vid2Vid(Translator[Vid2VidCarry]):
 
     @property
     def _has_anchor(self) -> bool:
-        return any(network.has_anchor for network in self.generator if isinstance(network, CompactGenerator))
+        return any(network.has_anchor for network in self._scales)
 
     def _encode(self, condition: Condition, *, as_ids: bool = False) -> Tensor:
         config = self.config
@@ -392,30 +373,12 @@ class Vid2Vid(Translator[Vid2VidCarry]):
         return self._encode(condition, as_ids=self._has_ids)
 
     @property
-    def _extras(self) -> int:
-        """Channels of the condition beside the labels."""
-        return self.config.condition_channels + self.config.use_instances
-
-    @property
     def _has_ids(self) -> bool:
         """Whether conditions are carried with ids; one-hot channels of many classes would take up to a tenth of the time.
 
         The real frames in the files of a published generator are stored with one-hot channels.
         """
         return self.config.num_labels > 0 and (self.config.generator.kind == "compact" or self.references is None)
-
-    def _foreground_masks(self, seen: Tensor, num_scales: int) -> Sequence[Tensor | None]:
-        """For each scale, that of the present frame; for the canvas generator, that of the previous one before it."""
-        if not self.config.generator.foreground_labels:
-            return [None] * num_scales
-        frames = seen.unbind(1) if self.config.generator.kind == "canvas" else (seen[:, -1],)
-        return pyramid(torch.cat([self._foreground_mask(frame) for frame in frames], dim=1), num_scales)
-
-    def _foreground_mask(self, encoded: Tensor) -> Tensor:
-        if self._has_ids:
-            ids = torch.stack([encoded[:, :1] == label for label in self.config.generator.foreground_labels])
-            return ids.any(0).float()
-        return encoded[:, list(self.config.generator.foreground_labels)].sum(1, keepdim=True).clamp(0, 1)
 
     def _start(self, encoded: Tensor, num_scales: int) -> Vid2VidCarry:
         """The carry before the first frame: the condition's first frame repeated, zeros for the missing past."""
@@ -432,13 +395,12 @@ class Vid2Vid(Translator[Vid2VidCarry]):
         missing = self.num_past_frames - frames.shape[1]
         return torch.cat([frames[:, :1]] * missing + [frames], dim=1)
 
-    def _append(self, past: Tensor, frame: Tensor, num_frames: int, fresh: Tensor | None) -> Tensor:
+    def _append(self, past: Tensor, frame: Tensor, begins: Tensor | None) -> Tensor:
         """The past one frame later. A video that started from nothing repeats its first frame unless it was trained on zeros."""
-        repeated = frame.unsqueeze(1).expand(-1, self.num_past_frames, -1, -1, -1)
-        if num_frames == 0 and self.config.first_frame == "real":
-            return repeated
         later = torch.cat([past[:, 1:], frame.unsqueeze(1)], dim=1)
-        return later if fresh is None else torch.where(fresh.unsqueeze(1), repeated, later)
+        if begins is None or self.config.first_frame != "real":
+            return later
+        return torch.where(begins.unsqueeze(1), frame.unsqueeze(1).expand_as(later), later)
 
     @property
     def _reach(self) -> int:
@@ -457,17 +419,16 @@ class Vid2Vid(Translator[Vid2VidCarry]):
 
     @property
     def per_class_parameters(self) -> frozenset[str]:
-        is_of_canvases = self.config.generator.kind == "canvas"
-        return frozenset({"generator.0.classes"}) if is_of_canvases else compact.per_class_parameters(self)
+        return compact.per_class_parameters(self)
 
     def phases(self, stage: Stage) -> tuple[Phase, ...]:
-        generators = list(self.generator)[: stage.num_active_scales]
+        generators = self._scales[: stage.num_active_scales]
         if stage.learning == "finest":
             generators = generators[-1:]
         slow, fast, betas = (0.5, 2.0, (0.0, 0.9)) if self.config.two_time_scales else (1.0, 1.0, (0.5, 0.999))
         discriminating = OptimizerSettings(fast, betas)
-        rates = generators[0].learning_rates() if isinstance(generators[0], CompactGenerator) else {}
-        generating = OptimizerSettings(slow, self._generator_betas or betas, module_scales=tuple(rates.values()))
+        rates = generators[0].learning_rates()
+        generating = OptimizerSettings(slow, generators[0].adam_betas or betas, module_scales=tuple(rates.values()))
         phases = [Phase("generator", tuple(rates or generators), generating)]
         if stage.adversarial == (0.0, 0.0):
             return tuple(phases)
@@ -515,9 +476,14 @@ class Vid2Vid(Translator[Vid2VidCarry]):
             yield batch
         references.fill(frames, self.config.generator.num_references)
 
-    @property
-    def _generator_betas(self) -> tuple[float, float] | None:
-        return None if self.config.generator.kind == "published" else ADAM_BETAS
+
+def _light_generator(config: Config) -> CompactGenerator | CanvasGenerator:
+    """Build a generator of another kind than the published one."""
+    shape = config.generator
+    if shape.kind == "compact":
+        return _compact(config)
+    use_foreground = bool(shape.foreground_labels)
+    return CanvasGenerator(config.num_labels, width=shape.width, num_levels=shape.num_levels, use_foreground=use_foreground)
 
 
 def _published_scales(config: Config) -> list[nn.Module]:
@@ -530,6 +496,7 @@ def _published_scales(config: Config) -> list[nn.Module]:
         "upsampling": shape.upsampling,
         "use_flow": shape.flow == "learned",
         "use_foreground": bool(shape.foreground_labels),
+        "max_generated": shape.max_generated,
     }
     sizes = (shape.base_channels, shape.num_downsamplings, shape.num_blocks)
     scales: list[nn.Module] = [CompositeGenerator(window_channels, 3 * num_past_frames, *sizes, **common)]
@@ -562,12 +529,6 @@ def _compact(config: Config) -> CompactGenerator:
     )
 
 
-def _of_canvases(config: Config) -> CanvasGenerator:
-    shape = config.generator
-    use_foreground = bool(shape.foreground_labels)
-    return CanvasGenerator(config.num_labels, width=shape.width, num_levels=shape.num_levels, use_foreground=use_foreground)
-
-
 def _camera_flow(condition: Condition) -> Tensor | None:
     return condition.tensors.get("camera_flow")
 
@@ -579,6 +540,8 @@ def _at(values: Tensor | None, time: int) -> Tensor | None:
 def _stacked(values: Sequence[Tensor | None]) -> Tensor | None:
     """One per frame -> [B,T,...]; None where there are none."""
     present = [value for value in values if value is not None]
+    if len(present) == 1 and is_plain_inference():  # no copy
+        return present[0].unsqueeze(1)
     return torch.stack(present, dim=1) if present else None
 
 
@@ -587,21 +550,10 @@ def _frame_pyramid(frames: Tensor, num_scales: int) -> list[Tensor]:
     return [level.unflatten(0, frames.shape[:2]) for level in pyramid(fold_time(frames), num_scales)]
 
 
-def _raw_only(batch: int, num_frames: int, device: torch.device, training: _Training | None) -> Tensor | None:
-    """Which samples have no past: all at the start of a video; in training some by dropout, or all; bool [B,1,1,1]."""
-    if num_frames == 0 or (training is not None and not training.stage.uses_past):
-        return torch.ones(batch, 1, 1, 1, dtype=torch.bool, device=device)
-    if training is not None and training.past.dropout > 0:
-        return torch.rand(batch, 1, 1, 1, device=device) < training.past.dropout
-    return None
-
-
-def _corrupt(past: Tensor, raw_only: Tensor | None, training: _Training | None) -> Tensor:
-    if training is not None and training.past.noise > 0:
-        past = past + torch.randn_like(past) * training.past.noise
-    if raw_only is not None:
-        past = torch.where(raw_only.unsqueeze(1), torch.zeros_like(past), past)
-    return past
+def _with_noise(past: Tensor, training: _Training | None) -> Tensor:
+    if training is None or not training.past.noise:
+        return past
+    return past + torch.randn_like(past) * training.past.noise
 
 
 def build(config: Config, networks: Networks | None = None) -> Vid2Vid:

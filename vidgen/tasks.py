@@ -13,7 +13,7 @@ import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Annotated, Any, ClassVar, Literal, Self
+from typing import Annotated, Any, ClassVar, Literal, Self, get_args
 
 import pydantic
 from pydantic.fields import FieldInfo
@@ -37,12 +37,14 @@ class Option:
             all. `each`: a companion of a clip, or a folder with one for each. A suffix such as `.mkv`, or `./` for a folder: an
             additional output, or a folder with one for each. `never`: not allowed.
         decides: whether it can affect results. Changing other options does not restart a batch.
+        reads: False for a path that is no input, such as a further output; see `Task.input_options`.
     """
 
     metavar: str | None = None
     also: str | None = None
     several: str = "same"
     decides: bool = True
+    reads: bool = True
 
 
 @dataclass(frozen=True)
@@ -57,6 +59,7 @@ class Argument(Option):
 
 
 _PLAIN = Option()
+_FILE_PLACEHOLDER = re.compile(r"\b(FILES?|INPUT|IMAGE|PICTURE|NET)\b")
 
 
 class Task(Settings):
@@ -100,6 +103,21 @@ class Task(Settings):
         """The properties of an option."""
         return next((item for item in cls.model_fields[name].metadata if isinstance(item, Option)), _PLAIN)
 
+    @classmethod
+    def input_options(cls) -> list[str]:
+        """List the options that may name something to read, which no output may then replace.
+
+        These are all paths, and texts with a placeholder such as FILE, unless they are outputs: `out`, one with a suffix as its
+        `several`, or one with `reads=False`.
+        """
+        names = []
+        for name, field in cls.model_fields.items():
+            option = cls.option(name)
+            is_output = name == "out" or option.several.startswith(".") or not option.reads
+            if not is_output and (_holds_path(field.rebuild_annotation()) or _FILE_PLACEHOLDER.search(option.metavar or "")):
+                names.append(name)
+        return names
+
     def changed(self, **options: Any) -> Self:
         """A copy with some options changed and validated."""
         return type(self)(**{**{name.removesuffix("_"): value for name, value in self}, **options})
@@ -127,7 +145,7 @@ class Task(Settings):
         return ()
 
     def reads(self) -> Iterable[Path]:
-        """Input files, which outputs must not overwrite."""
+        """Further files that outputs must not overwrite; those that `input_options` name are protected anyway."""
         return ()
 
     def begin(self) -> Callable[[Self, durable.Claim], Result]:
@@ -148,6 +166,11 @@ class Task(Settings):
 
     def enforce(self, result: Result) -> None:
         """Fail if the result, which was already shown, is not good enough."""
+
+
+def _holds_path(annotation: Any) -> bool:
+    """Tell whether a type is or contains `Path` or `Source`."""
+    return annotation is Path or annotation is _PATH_AS_TEXT or any(map(_holds_path, get_args(annotation)))
 
 
 def _plain(value: Any) -> Any:
@@ -187,7 +210,8 @@ def _seconds(value: Any) -> Any:
     return parse_duration(value) if isinstance(value, str) else value
 
 
-Source = Annotated[str, pydantic.PlainValidator(_as_text, json_schema_input_type=str)]
+_PATH_AS_TEXT = pydantic.PlainValidator(_as_text, json_schema_input_type=str)
+Source = Annotated[str, _PATH_AS_TEXT]
 """A clip, an image, or a folder, glob or list of them, with an optional cut such as [10:90]; may contain non-Unicode bytes."""
 Clips = Annotated[tuple[Source, ...], pydantic.BeforeValidator(lambda value: (value,) if isinstance(value, str | Path) else value)]
 """One or several."""

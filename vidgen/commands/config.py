@@ -111,7 +111,7 @@ class NewConfiguration(Task):
     examples = "vidgen config new mine.yaml --model vid2vid"
     former: ClassVar = {"kind": "model"}
 
-    file: Annotated[Path, Argument("FILE")]
+    file: Annotated[Path, Argument("FILE", reads=False)]
     model: Annotated[str, Option("NAME")] = "vid2vid"
     """Translator; 'vidgen models list' lists them."""
     overwrite: Overwrite = False

@@ -46,7 +46,7 @@ class CheckData(Checked):
 
     config: Path | None = None
     """Also check the data section of this configuration."""
-    write_labels: Annotated[Path | None, Option("FILE")] = None
+    write_labels: Annotated[Path | None, Option("FILE", reads=False)] = None
     """Write a label table with all label values found."""
     overwrite: Overwrite = False
 

@@ -94,11 +94,11 @@ class Edit(EditOptions, EffectOptions, Compute, _Former):
     """Soften the edges of moved objects and of layers."""
     no_shadows: bool = False
     """Leave shadows where they are, and whatever else lies outside the masks."""
-    matte: Annotated[Source | None, Option("PATH")] = None
+    matte: Annotated[Source | None, Option("PATH", reads=False)] = None
     """Write the alpha of the objects, white on black."""
-    cutout: Annotated[Source | None, Option("PATH")] = None
+    cutout: Annotated[Source | None, Option("PATH", reads=False)] = None
     """Write the objects with alpha: .mov (ProRes 4444), .webm, .mkv or a folder of PNG files."""
-    plate: Annotated[Source | None, Option("PATH")] = None
+    plate: Annotated[Source | None, Option("PATH", reads=False)] = None
     """Write the clip without the objects."""
     select: Annotated[tuple[str, ...], Option("OBJECT")] = ()
     """Put an object into these layers and in front of --background, besides the edited ones.

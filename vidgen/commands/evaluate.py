@@ -124,13 +124,13 @@ class Evaluate(ClipTask):
     """How the label maps encode classes."""
     allow_trim: AllowTrim = False
     allow_truncated: AllowTruncated = False
-    cache: Annotated[Path | None, Option("FOLDER", several="all", decides=False)] = None
+    cache: Annotated[Path | None, Option("FOLDER", several="all", decides=False, reads=False)] = None
     """Cache folder for reference flow.  [default: ~/.cache/vidgen/flow]"""
     no_cache: Annotated[bool, Option(several="all", decides=False)] = False
     """Do not cache reference flow."""
-    csv: Annotated[Path | None, Option(several="never")] = None
+    csv: Annotated[Path | None, Option(several="never", reads=False)] = None
     """Write one row of scores per video."""
-    per_frame: Annotated[Path | None, Option(several="never")] = None
+    per_frame: Annotated[Path | None, Option(several="never", reads=False)] = None
     """Write the per-frame values as CSV."""
     compare: Annotated[tuple[str, ...], Option("NAME=INPUT", several="never")] = ()
     """Evaluate another video too and compare; repeatable."""

@@ -61,10 +61,6 @@ class Export(Conditioning):
         beside = [self.out.with_suffix(".bin")] if self.form == "openvino" else []
         return [durable.Output(place) for place in (self.out, *beside)]
 
-    def reads(self) -> list[Path]:
-        """The model."""
-        return [self.model]
-
     def run(self, claim: durable.Claim) -> dict[str, Any]:
         """Write one step of the model and compare it with torch; see `vidgen.inference.export`."""
         from vidgen.commands.inputs import further_inputs

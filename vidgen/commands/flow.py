@@ -54,7 +54,7 @@ class Estimate(EngineTask):
     second: Annotated[Source | None, Argument("[SECOND]")] = None
     out: Annotated[Source | None, Option("PATH", "-o")] = None
     """.flo, .pfm, .png or video file, or a folder of .flo files."""
-    occlusion: Annotated[Source | None, Option("OUT")] = None
+    occlusion: Annotated[Source | None, Option("OUT", reads=False)] = None
     """Write the occlusion mask: .png, video or folder."""
     into: Literal["previous", "next"] | None = None
     """Frame the flow points into.  [default: previous; next for two images]"""

@@ -86,10 +86,6 @@ class Live(Compute):
         """The video and its JSON file."""
         return [output_place(self.out), sidecar_place(self.out)] if self.out is not None and self.is_file else []
 
-    def reads(self) -> list[Path]:
-        """The source, if it is a file."""
-        return [Path(self.source)] if Path(self.source).exists() else []
-
     def run(self, claim: durable.Claim) -> dict[str, Any]:
         """Translate a stream until it ends, the time is up, or the user interrupts it.
 

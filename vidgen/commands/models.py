@@ -66,12 +66,6 @@ class SlimModel(Weights):
         """The file."""
         return [durable.Output(self.out)]
 
-    def reads(self) -> list[Path]:
-        """The model."""
-        from vidgen.commands.inputs import files_of_model
-
-        return files_of_model(self.model)
-
     def run(self, claim: durable.Claim) -> dict[str, Any]:
         """Write the weights; for a run, the averaged ones if available."""
         from vidgen.weights.files import pack
@@ -119,10 +113,6 @@ class ImportModel(Weights):
     @property
     def _styles(self) -> Path:
         return self.out.with_suffix(".styles.safetensors")
-
-    def reads(self) -> list[Path]:
-        """The published files."""
-        return [Path(file.rpartition("=")[2]) for file in self.files]
 
     def run(self, claim: durable.Claim) -> dict[str, Any]:
         """Convert the files; see `vidgen.weights.published`."""

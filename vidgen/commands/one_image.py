@@ -85,7 +85,7 @@ class OneImage(Task):
     """patch: nearest patches, no training; fast: small SinGAN, minutes; consingan, singan: as published."""
     time_limit: Duration | None = None
     """Training time, such as 90s, 5m, 1h30m."""
-    run_: Annotated[Path | None, Option("FOLDER", several="never")] = None
+    run_: Annotated[Path | None, Option("FOLDER", several="never", reads=False)] = None
     """Run folder: train into it, or reuse the model trained there."""
     max_size: Annotated[str, pydantic.AfterValidator(_side), Option("auto|N")] = "auto"
     """Downscale to this longer side first."""

@@ -32,7 +32,7 @@ class Report(Task):
     fps: FolderRate = None
     rank_by: Annotated[str, Option("SCORE")] = "warp_error_norm"
     """Score that ranks several outputs."""
-    allow_path: Annotated[tuple[Path, ...], Option("FOLDER")] = ()
+    allow_path: Annotated[tuple[Path, ...], Option("FOLDER", reads=False)] = ()
     """Also embed videos from this folder; repeatable."""
     overwrite: Overwrite = False
     threads: Threads = None

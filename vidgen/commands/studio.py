@@ -32,7 +32,7 @@ class Studio(Task):
 
     clip: Annotated[Path | None, Argument("[CLIP|MODEL]")] = None
     """A clip, a photo or label maps for a new project, or a trained model."""
-    folder: Annotated[Path, Option("PATH")] = Path("~/vidgen-studio")
+    folder: Annotated[Path, Option("PATH", reads=False)] = Path("~/vidgen-studio")
     """Folder of the projects."""
     port: Annotated[int, pydantic.Field(ge=0, le=65535)] = 8322
     """Port of the page; 0 for any free one."""
@@ -42,7 +42,7 @@ class Studio(Task):
     """Do not open the page in the browser."""
     time_limit: Duration | None = None
     """Stop after this time, such as 90s, 5m."""
-    render: Annotated[Path | None, Option("PATH")] = None
+    render: Annotated[Path | None, Option("PATH", reads=False)] = None
     """Do not open the page: write the edited video of the project whose folder is CLIP."""
     threads: Threads = None
 

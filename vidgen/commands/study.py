@@ -113,7 +113,7 @@ class Score(Task):
     """Scores of 'vidgen evaluate --json', or a folder of them, to correlate with the answers; repeatable."""
     max_failed_checks: Annotated[int, Field(ge=0)] = 0
     """Exclude participants with more failed attention checks."""
-    csv: Path | None = None
+    csv: Annotated[Path | None, Option(reads=False)] = None
     """Write one row per answer."""
     seed: Seed = 0
     overwrite: Overwrite = False
@@ -123,10 +123,11 @@ class Score(Task):
         return [] if self.csv is None else [durable.Output(self.csv)]
 
     def reads(self) -> list[Path]:
-        """Answers and scores."""
+        """The answers and scores in folders."""
         from vidgen.commands.inputs import named_input
 
-        return [*self.inputs, *(named_input(text)[1] for text in self.scores)]
+        places = [*self.inputs, *(named_input(text)[1] for text in self.scores)]
+        return [file for place in places for file in place.rglob("*.json")]
 
     def run(self, claim: durable.Claim) -> Any:
         """Summarize the answers of several people.

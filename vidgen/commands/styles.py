@@ -39,12 +39,6 @@ class StylesOfClasses(Compute):
         """The file."""
         return [durable.Output(self.out)]
 
-    def reads(self) -> list[Path]:
-        """The model."""
-        from vidgen.commands.inputs import files_of_model
-
-        return files_of_model(self.model)
-
     def run(self, claim: durable.Claim) -> dict[str, Any]:
         """Find the styles in the images of a data set with the layout of the model's training data.
 

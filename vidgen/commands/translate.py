@@ -104,7 +104,7 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
     """The label maps that the input was edited from; they tell which real frame belongs to each edited map."""
     invert: bool = False
     """Invert drawings that are light on dark."""
-    sheet: Annotated[Path | None, Option(several="all", decides=False)] = None
+    sheet: Annotated[Path | None, Option(several="all", decides=False, reads=False)] = None
     """Also write a contact sheet (.png): a row for each input, a column for each style and sample."""
     pretrained: Annotated[tuple[str, ...], Option("NAME=FILE", several="all")] = ()
     """Pretrained network that the model needs; repeatable."""

@@ -25,6 +25,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from vidgen.durable.inputs import protecting
 from vidgen.durable.locks import holder, lock
 from vidgen.durable.opening import NO_FOLLOW, describe_write_failure, open_to_write
 from vidgen.durable.places import (
@@ -63,6 +64,7 @@ __all__ = [
     "operations",
     "overwrite_bytes",
     "part_path",
+    "protecting",
     "remove_if_empty",
     "replacing",
     "replacing_output",
@@ -197,7 +199,7 @@ def claim(outputs: Sequence[Output | Path], *, inputs: Iterable[Path] = (), over
 
     Args:
         outputs: paths of files, and other places.
-        inputs: files and folders that the job reads.
+        inputs: files and folders that the job reads, besides those of `protecting`.
 
     Raises:
         OutputExistsError: an output exists and `overwrite` is off.

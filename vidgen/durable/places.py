@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Literal
 
+from vidgen.durable.inputs import InputFiles, protected_inputs
 from vidgen.durable.opening import describe_write_failure
 from vidgen.errors import OutputError, OutputExistsError, printable
 
@@ -200,33 +201,20 @@ def _check_distinct(outputs: Sequence[Output]) -> None:
 
 def _check_apart(outputs: Sequence[Output], inputs: Iterable[Path]) -> None:
     """Raise an error for outputs that would replace, or be mixed with, what is read."""
-    read = {Path(os.path.realpath(source)): source for source in inputs}
-    if not read:
-        return
-    identities = {identity: source for source in read if (identity := _identity(source)) is not None}
-    above = {parent: source for source in read for parent in source.parents}
+    given = InputFiles(inputs)
     for output in outputs:
-        place, source = output.location, None
-        if output.kind == "numbered":
-            numbered = (path for path in read if path.parent == place and output.matches(path.name))
-            source = place if place in read else next(numbered, None)
-        elif place in read:
-            source = place
-        elif (identity := _identity(place)) is not None and identity in identities:
-            source = identities[identity]
-        elif output.kind == "folder" and place in above:
-            source = above[place]
+        source = _input_at(output, given)
+        if source is None and os.path.lexists(output.location):
+            source = _input_at(output, protected_inputs())
         if source is not None:
-            raise OutputError(f"{output.label}: is also read as an input ({printable(read[source])})", hint="choose another name")
+            raise OutputError(f"{output.label}: is also read as an input ({printable(source)})", hint="choose another name")
 
 
-def _identity(path: Path) -> tuple[int, int] | None:
-    """A file's identity, whatever names and links lead to it."""
-    try:
-        status = path.stat()
-    except OSError:
-        return None
-    return status.st_dev, status.st_ino
+def _input_at(output: Output, inputs: InputFiles) -> Path | None:
+    place = output.location
+    if output.kind == "numbered":
+        return inputs.at(place) or inputs.named(place, output.matches)
+    return inputs.at(place) or (inputs.below(place) if output.kind == "folder" else None)
 
 
 @dataclass(frozen=True)

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from vidgen import durable
 from vidgen.errors import ConfigError
 from vidgen.jobs.clips import marked, parse_shard
-from vidgen.jobs.inputs import files_of
+from vidgen.jobs.inputs import declared_inputs, files_of
 from vidgen.media.frames import list_sources
 from vidgen.tasks import ClipTask, Result, Task
 
@@ -21,7 +21,12 @@ def run(task: Task) -> Result:
         PartialFailure: some of several clips failed; the others are done.
         VidgenError: it cannot be done.
     """
-    task.check()
+    with durable.protecting(lambda: declared_inputs(task)):
+        task.check()
+        return _run(task)
+
+
+def _run(task: Task) -> Result:
     if not isinstance(task, ClipTask):
         with durable.claim(task.places(), inputs=task.reads(), overwrite=getattr(task, "overwrite", False)) as claim:
             return task.begin()(task, claim)

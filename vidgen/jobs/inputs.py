@@ -6,12 +6,43 @@ import hashlib
 import json
 import os
 import stat
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import suppress
 from pathlib import Path
 
-from vidgen import durable
-from vidgen.media.frames import files_read
-from vidgen.tasks import ClipTask
+from vidgen import durable, file_types
+from vidgen.errors import InputError
+from vidgen.media import paths
+from vidgen.media.frames import files_read, list_sources
+from vidgen.media.places import table_path
+from vidgen.tasks import ClipTask, Task
+
+_FILES_OF_RUN = ("*.safetensors", "config.yaml", "metrics.jsonl", "checkpoints/*/*")
+
+
+def declared_inputs(task: Task) -> Iterator[Path]:
+    """Yield every file that the options of a task name as an input: directly, or by a folder, glob, list or `NAME=PATH`."""
+    yield from task.reads()
+    for name in task.input_options():
+        value = getattr(task, name)
+        for entry in filter(None, value if isinstance(value, tuple) else (value,)):
+            text = os.fspath(entry)
+            yield from _files_at(text)
+            if not os.path.lexists(text) and (path := text.partition("=")[2]):
+                yield from _files_at(path)
+
+
+def _files_at(where: str) -> Iterator[Path]:
+    path = Path(paths.expanded(where.removeprefix("@")))
+    if os.path.isfile(path):
+        yield path
+    if file_types.is_model(path):
+        yield from (file for pattern in _FILES_OF_RUN for file in path.glob(pattern))
+        return
+    with suppress(InputError, OSError):  # it names no clips; the task reports that, if it needs some
+        yield from filter(Path.is_file, files_read(where))
+        for clip in list_sources(where):
+            yield from filter(Path.is_file, [*files_read(clip), table_path(paths.split_cut(str(clip))[0])])
 
 
 def files_of(task: ClipTask) -> list[Path]:

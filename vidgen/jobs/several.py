@@ -32,7 +32,7 @@ from vidgen.jobs.clips import (
 )
 from vidgen.jobs.companions import Companion, OneSourceError
 from vidgen.jobs.engines import Engine, Work, in_processes, in_this_process
-from vidgen.jobs.inputs import files_of
+from vidgen.jobs.inputs import declared_inputs, files_of
 from vidgen.jobs.lists import Cell
 from vidgen.media import images, paths, video
 from vidgen.media.frames import OUTPUT_SUFFIXES, list_sources
@@ -71,8 +71,16 @@ def run_each(task: ClipTask) -> dict[str, Any]:
         shared.reads,
         functools.partial(earlier_ledgers.names_for, task),
     )
-    report = batch.run(job, clips, engine=engine_for(task), shard=shard, overwrite=task.overwrite, skip_existing=task.skip_existing)
-    task.finish(shared.task_for(clip) for clip in clips)
+
+    def all_inputs() -> Iterator[Path]:
+        """Include the clips that are done, or that another shard does."""
+        yield from declared_inputs(task.model_copy(update={"clips": ()}))
+        yield from (file for clip in clips if clip.fault is None for file in shared.reads(clip))
+
+    with durable.protecting(all_inputs):
+        engine = engine_for(task)
+        report = batch.run(job, clips, engine=engine, shard=shard, overwrite=task.overwrite, skip_existing=task.skip_existing)
+        task.finish(shared.task_for(clip) for clip in clips)
     if report.num_failed:
         typed = quoted(task.output)
         raise PartialFailure(

@@ -1,0 +1,96 @@
+"""No command writes over a file that it reads, however that file was named."""
+
+from __future__ import annotations
+
+import importlib
+import os
+import shlex
+from pathlib import Path
+from typing import get_origin
+
+import pytest
+
+from tests import tiny
+from tests.media_clips import smooth_frames, write_clip
+from vidgen import cli, durable
+from vidgen.cli.table import HEADINGS, Table
+from vidgen.errors import OutputError
+from vidgen.jobs import driver
+from vidgen.media.images import write_png
+from vidgen.tasks import Task
+
+
+def all_tasks() -> list[type[Task]]:
+    entries = [entry for group in HEADINGS.values() for entry in group.values()]
+    rows = [row for entry in entries for row in (entry.commands.values() if isinstance(entry, Table) else [entry])]
+    names = [row.task.split(":") for row in rows if row.task]
+    return [getattr(importlib.import_module(f"vidgen.commands.{file}"), name) for file, name in names]
+
+
+WAYS_TO_NAME = ("drives/a.mp4", "drives", "drives/*.mp4", "drives/a.mp4[0:1]", "@list.txt", "name=drives", "link.mp4", "~/drives")
+
+
+@pytest.fixture(autouse=True)
+def _in_a_home_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("HOME", str(tmp_path))
+    Path("drives").mkdir()
+    Path("drives/a.mp4").write_bytes(b"footage")
+    Path("list.txt").write_text("drives/a.mp4\n")
+    os.link("drives/a.mp4", "link.mp4")
+
+
+@pytest.mark.parametrize("kind", [kind for kind in all_tasks() if kind.input_options()], ids=lambda kind: kind.__name__)
+def test_every_input_of_every_command_is_protected(kind: type[Task], monkeypatch: pytest.MonkeyPatch) -> None:
+    """The work of each command is replaced by an attempt to write over the footage."""
+    monkeypatch.setattr(kind, "check", Task.check)
+    monkeypatch.setattr(kind, "reads", Task.reads)
+    monkeypatch.setattr(driver, "_run", lambda _: durable.check_places([durable.Output(Path("drives/a.mp4"))], overwrite=True))
+    without_inputs = dict.fromkeys(kind.input_options())
+    driver.run(kind.model_construct(**without_inputs))
+    for name in kind.input_options():
+        for way in WAYS_TO_NAME:
+            value = (way,) if get_origin(kind.model_fields[name].annotation) is tuple else way
+            with pytest.raises(OutputError, match="is also read as an input"):
+                driver.run(kind.model_construct(**without_inputs | {name: value}))
+
+
+def test_an_option_that_writes_is_no_input() -> None:
+    """Otherwise a second run could not replace its file. Mark it with `Option(reads=False)`."""
+    helps = {(kind, name): kind.model_fields[name].description or "" for kind in all_tasks() for name in kind.input_options()}
+    assert [option for option, text in helps.items() if text.startswith(("Write", "Also write", "Save"))] == []
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "translate street data/labels/clip0 --like drives -o drives/a.mp4",
+        "translate street data/labels/clip0 --like @list.txt -o drives/a.mp4",
+        "translate street data/labels/clip0/000.png --first-frame mask.png -o mask.png",
+        "translate street-world data/labels/clip0/000.png --instances mask.png -o out.png --sheet mask.png",
+        "animate photo.png --mask mask.png --save-mask mask.png",
+        "animate photo.png --depth mask.png --save-mask mask.png",
+        "evaluate drives --csv drives/b.mp4",
+        "evaluate @list.txt --csv list.txt",
+        "report drives/a.mp4 -o drives/a.mp4",
+        "study score answers --csv answers/anna.json",
+    ],
+)
+def test_a_command_refuses_to_replace_its_input(line: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    tiny.write_data(tmp_path / "data", 1, 2)
+    for name in ("a", "b"):
+        write_clip(Path(f"drives/{name}.mp4"), smooth_frames(2))
+    for name in ("photo", "mask"):
+        write_png(Path(f"{name}.png"), smooth_frames(1)[0])
+    durable.write_json(Path("answers/anna.json"), {})
+    before = tiny.contents(tmp_path)
+    assert cli.main([*shlex.split(line), "-y"]) == 1
+    assert "is also read as an input" in capsys.readouterr().err
+    assert tiny.contents(tmp_path) == before
+
+
+def test_a_file_that_only_lies_beside_the_inputs_is_replaced() -> None:
+    write_clip(Path("drives/a.mp4"), smooth_frames(2))
+    Path("drives/page.html").write_text("old")
+    assert cli.main(shlex.split("compare one=drives/*.mp4 other=link.mp4 -o drives/page.html -y")) == 0
+    assert "<html" in Path("drives/page.html").read_text()

@@ -16,6 +16,8 @@ from vidgen.media.frames import FrameSource, files_read, open_source
 from vidgen.scene.store import Cursor
 
 BLUR = "blur"
+_ROUNDING_SECONDS = Fraction(1, 1000)
+"""Matroska rounds times to this, which must not repeat a frame."""
 
 
 def open_backdrop(text: str, clip: FrameSource) -> Callable[[int], np.ndarray] | None:
@@ -38,8 +40,24 @@ def open_backdrop(text: str, clip: FrameSource) -> Callable[[int], np.ndarray] |
     count = source.count()
     cursor = Cursor(source)
     fitted = functools.lru_cache(1)(lambda index: _filling(cursor(index).pixels, clip.size))
-    speed = Fraction(source.frame_rate) / clip.frame_rate
-    return lambda index: fitted(int(index * speed) % count)
+    if count == 1:
+        return lambda _: fitted(0)
+    loop_seconds = _duration_seconds(source)
+    clip_cursor = Cursor(clip)
+    first_pts = clip_cursor(0).pts
+
+    def backdrop(index: int) -> np.ndarray:
+        seconds = (clip_cursor(index).pts - first_pts) * clip.time_base + _ROUNDING_SECONDS
+        return fitted(min(source.index_at(seconds % loop_seconds), count - 1))
+
+    return backdrop
+
+
+def _duration_seconds(source: FrameSource) -> Fraction:
+    """Measure a clip to the end of its last frame, which a GIF may hold for long."""
+    first, last = (source.read(index, index + 1)[0] for index in (0, source.count() - 1))
+    held = last.duration * source.time_base if last.duration else 1 / source.frame_rate
+    return (last.pts - first.pts) * source.time_base + held
 
 
 def _filling(image: np.ndarray, size: tuple[int, int]) -> np.ndarray:

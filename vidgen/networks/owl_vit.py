@@ -18,6 +18,8 @@ from vidgen.networks.named_layers import Layers, attend
 
 SIDE = 768
 """Pixels of the square that the network sees."""
+PATCH = 32
+"""Pixels of the side of a patch."""
 MAX_TOKENS = 16
 """Of a text, with those that mark its start and end."""
 _MEAN = (0.48145466, 0.4578275, 0.40821073)
@@ -57,12 +59,15 @@ def embed_text(layers: Layers, tokens: Tensor) -> Tensor:
 
 
 def propose(layers: Layers, image: Tensor) -> Candidates:
-    """The candidates of an image [3,SIDE,SIDE] in 0..1."""
+    """Propose a candidate for each patch of an image [3,H,SIDE] in 0..1; H is a multiple of `PATCH` up to `SIDE`.
+
+    The network learned from wide images that were padded below. Leaving out the patches of that padding saves their time.
+    """
     model = layers["owlvit.vision_model"]
     patching = model["embeddings.patch_embedding"]
     cells = patching.convolve(normalized(image[None], _MEAN, _DEVIATION), stride=patching.weight.shape[-1])
     states = torch.cat([model.tensor("embeddings.class_embedding")[None, None], cells.flatten(2).mT], dim=1)
-    states = model["pre_layernorm"].norm(states + model["embeddings.position_embedding"].weight)
+    states = model["pre_layernorm"].norm(states + model["embeddings.position_embedding"].weight[: states.shape[1]])
     states = model["post_layernorm"].norm(_encode(model, states, is_causal=False))[0]
     patches = layers["layer_norm"].norm(states[1:] * states[:1])
     head = layers["class_head"]
@@ -88,10 +93,12 @@ def _encode(model: Layers, states: Tensor, *, is_causal: bool) -> Tensor:
 
 def _boxes(head: Layers, patches: Tensor, num_columns: int) -> Tensor:
     """Boxes [N,4] in 0..1. The head predicts how the logits of center and size differ from those of a box at the patch itself."""
-    steps = torch.arange(1, num_columns + 1) / num_columns
-    centers = torch.cartesian_prod(steps, steps).flip(1)
+    steps = torch.arange(1, num_columns + 1, device=patches.device) / num_columns
+    centers = torch.cartesian_prod(steps, steps).flip(1)[: len(patches)]
     own = torch.cat([centers, torch.full_like(centers, 1 / num_columns)], dim=1)
     own_logits = torch.log(own + _LOGIT_EPSILON) - torch.log1p(_LOGIT_EPSILON - own)
     hidden = F.gelu(head["dense1"].linear(F.gelu(head["dense0"].linear(patches))))
     centers, sizes = torch.sigmoid(head["dense2"].linear(hidden) + own_logits).chunk(2, dim=1)
-    return torch.cat([centers - sizes / 2, centers + sizes / 2], dim=1).clamp(0, 1)
+    in_square = torch.cat([centers - sizes / 2, centers + sizes / 2], dim=1)
+    height = len(patches) / num_columns**2
+    return (in_square / torch.tensor([1, height, 1, height], device=patches.device)).clamp(0, 1)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
@@ -55,10 +56,16 @@ class Detector:
         return self.select(self.propose(pixels), pixels.shape[:2], names, min_score)
 
     @torch.inference_mode()
-    def propose(self, pixels: np.ndarray) -> Candidates:
-        """The slow half of `detect`, which does not depend on the names."""
-        square = resize_image(pixels, (owl_vit.SIDE, owl_vit.SIDE))
-        return owl_vit.propose(self._layers, torch.from_numpy(square).permute(2, 0, 1) / 255)
+    def propose(self, pixels: np.ndarray, *, keep_aspect: bool = False) -> Candidates:
+        """Run the slow half of `detect`, which does not depend on the names.
+
+        Args:
+            keep_aspect: do not stretch a wide image to a square. One that is twice as wide as high then takes half the time.
+        """
+        aspect = min(1, pixels.shape[0] / pixels.shape[1]) if keep_aspect else 1
+        height = owl_vit.PATCH * math.ceil(aspect * owl_vit.SIDE / owl_vit.PATCH)
+        image = torch.tensor(resize_image(pixels, (height, owl_vit.SIDE)))
+        return owl_vit.propose(self._layers, image.permute(2, 0, 1) / 255)
 
     @torch.inference_mode()
     def select(

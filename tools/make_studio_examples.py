@@ -21,6 +21,7 @@ from vidgen.imaging.conditions import resize_image
 from vidgen.labeling.writing import overlay
 from vidgen.media import images, labels
 from vidgen.media.frames import FrameKind, open_sink, open_source
+from vidgen.media.label_reports import clip_fingerprint
 
 HEIGHT, WIDTH, RATE, NUM_FRAMES = 360, 640, 24, 48
 COVER_SIZE = (270, 480)
@@ -60,6 +61,8 @@ def clip(folder: Path) -> None:
     write(folder / "walker.labels.mkv", masks, "labels", TRIPOD.fps)
     table = labels.LabelTable(("background", "walker"), ((0, 0, 0), (40, 200, 255)), (0, 1), (255,))
     durable.write_json(folder / "walker.labels.mkv.table.json", table.to_dict())
+    report = {"input": "walker.mp4", "clip_fingerprint": clip_fingerprint(open_source(folder / "walker.mp4"))}
+    durable.write_json(folder / "walker.labels.mkv.json", report)
 
 
 def flicker(folder: Path) -> None:

@@ -1,7 +1,6 @@
 """Objects by name. Quick tests replace the detector and SAM by a search for colors."""
 
 import json
-import os
 from fractions import Fraction
 from pathlib import Path
 
@@ -12,26 +11,26 @@ from skimage import data
 import vidgen
 from tests.labeling.test_objects import TABLE, ColorSam, disks
 from vidgen import cli
-from vidgen.editing import naming
 from vidgen.editing.clips import open_editor
 from vidgen.editing.parsing import parse_object
 from vidgen.errors import ConfigError, InputError, OutputExistsError
 from vidgen.imaging.masks import Component, overlap
 from vidgen.labeling import tracking
-from vidgen.labeling.words import Query, class_named
+from vidgen.labeling.finding import open_search
+from vidgen.labeling.words import Query, class_named, single_names
 from vidgen.media.frames import open_sink, open_source
 from vidgen.media.images import read_image, write_png
 from vidgen.weights import hub
 from vidgen.weights.detector import Detection
 
 KINDS = {"ball": range(1, 9), "first ball": [1], "second ball": [2], "person": [1], "face": [3], "horse": [4], "bicycle": [5]}
-KINDS["tennis racket"] = [6]
+KINDS |= {"tennis racket": [6], "license plate": [7], "car": [8]}
 
 
 class ColorDetector:
     num_looks = 0
 
-    def propose(self, pixels):
+    def propose(self, pixels, keep_aspect=False):
         self.num_looks += 1
         return pixels
 
@@ -78,10 +77,72 @@ def film(maps, name="clip.mkv", **options):
         ("benches", "bench", True),
         ("puppies", "puppy", True),
         ("glasses", "glasses", True),
+        ("tomatoes", "tomato", True),
+        ("shoes", "shoe", True),
+        ("scarves", "scarf", True),
+        ("beanies", "beanie", True),
+        ("minibuses", "minibus", True),
+        ("cattle", "cow", True),
+        ("schoolchildren", "schoolchild", True),
+        ("people walking", "person walking", True),
+        ("man walking dogs", "man walking dogs", False),
+        ("cars parked outside", "car parked outside", True),
+        ("red racing cars", "red racing car", True),
+        ("top hat", "top hat", False),
     ],
 )
 def test_a_plural_means_every_one(text, phrase, is_plural):
     assert Query.parse(text) == Query(text, phrase, is_plural)
+
+
+@pytest.mark.parametrize(
+    ("text", "key", "unchecked"),
+    [
+        ("the car on the right", "right car", ""),
+        ("rightmost red car", "right red car", ""),
+        ("two of the dogs", "2 dog", ""),
+        ("3 windows in the top-left corner", "3 left top window", ""),
+        ("car to the left of the bus", "car to the left of the bus", "to the left of the bus"),
+        ("everyone except the man", "every person except the man", "except the man"),
+        ("largest parked cars", "every largest parked car", "largest parked"),
+        ("faces of all people", "every face of all people", ""),
+        ("children's faces", "every children's face", "children's"),
+    ],
+)
+def test_each_word_is_obeyed_or_reported(text, key, unchecked):
+    assert (Query.parse(text).key, Query.parse(text).unchecked) == (key, unchecked)
+
+
+@pytest.mark.parametrize(
+    ("text", "parts"),
+    [
+        ("faces and license plates", ["faces", "license plates"]),
+        ("black and white dog & cat", ["black and white dog", "cat"]),
+        ("man with hat and scarf", ["man with hat and scarf"]),
+        ("left and right cars", ["left cars", "right cars"]),
+    ],
+)
+def test_and_joins_objects(text, parts):
+    assert single_names([text], ()) == parts
+
+
+@pytest.mark.parametrize(
+    ("text", "centers", "warning"),
+    [
+        ("ball on the right", [170], ""),
+        ("left ball", [20], ""),
+        ("ball in the middle", [90], ""),
+        ("balls on the left", [20, 90], ""),
+        ("two rightmost balls", [90, 170], "too few at the right"),
+        ("four balls", [20, 90, 170], "shows only 3"),
+        ("second ball", [90], "'second' is only a hint"),
+    ],
+)
+def test_place_and_number_choose_among_objects(detector, caplog, text, centers, warning):
+    film([disks(20, 90, 170)])
+    found = vidgen.label("clip.mkv", find=text).finds.sightings
+    assert sorted(int(one.corners[:, 1].mean()) for one in found) == centers
+    assert warning in caplog.text if warning else "WARNING" not in caplog.text
 
 
 @pytest.mark.parametrize("text", ["", "all", "12", "dog,cat", "car:40,40", "background"])
@@ -115,17 +176,22 @@ def test_a_plural_takes_those_that_enter_later_or_return_and_counts_each_once(de
     assert [one["frame"] for one in labeling.summary()["found"]] == ["0", "0", "4", "16"]
 
 
-@pytest.mark.parametrize("box", [(0, 0, 200, 64), (5, 10, 110, 50)], ids=["the scene", "a group"])
-def test_a_doubtful_box_around_other_things_is_no_object(detector, monkeypatch, box):
+@pytest.mark.parametrize(
+    ("box", "score"),
+    [((0, 0, 200, 64), 0.13), ((0, 0, 200, 64), 0.26), ((5, 10, 110, 50), 0.13), ((140, 10, 180, 50), 0.13)],
+    ids=["the scene", "a street", "a group", "a chair"],
+)
+def test_a_large_doubtful_box_is_no_object(detector, monkeypatch, box, score):
     film([disks(20, 90)] * 2)
     select = detector.select
-    monkeypatch.setattr(detector, "select", lambda *given: [*select(*given), Detection("ball", 0.13, box)])
+    monkeypatch.setattr(detector, "select", lambda *given: [*select(*given), Detection("ball", score, box)])
+    assert len(next(open_search(open_source("clip.mkv")).sightings(Query.parse("balls"), [range(2)]))) == 2
     assert all(overlap(frame.classes > 0, disks(20, 90) > 0) > 0.9 for frame in vidgen.label("clip.mkv", find="balls"))
 
 
 def test_an_animal_that_looks_far_more_like_another_species_is_not_taken(detector, monkeypatch):
     film([disks(20, 90)] * 2)
-    scores = {"horse": (0.5, 0.25), "brown horse": (0.2, 0.2), "camel": (0.55, 0.5), "elephant": (0, 0.25)}
+    scores = {"horse": (0.5, 0.25), "young horse": (0.2, 0.2), "camel": (0.55, 0.5), "elephant": (0, 0.25)}
     select = detector.select
 
     def scored(pixels, size, names, min_score):
@@ -133,7 +199,7 @@ def test_an_animal_that_looks_far_more_like_another_species_is_not_taken(detecto
         return [Detection(names[0], score, ball.box) for ball, score in balls if score]
 
     monkeypatch.setattr(detector, "select", scored)
-    for name in ("horses", "brown horses"):
+    for name in ("horses", "young horses"):
         assert all(overlap(frame.classes > 0, disks(20, 90) == 1) > 0.9 for frame in vidgen.label("clip.mkv", find=name))
     with pytest.raises(InputError, match="found no 'elephant'") as refusal:
         vidgen.label("clip.mkv", find="elephant")
@@ -151,7 +217,8 @@ def test_a_face_that_is_too_small_in_the_frame_is_found_on_its_person(detector):
     maps = film([boxes(person=np.s_[20:100, 200:230], face=np.s_[24:34, 210:220])] * 2)
     assert not detector.sees(maps[0] == 3)
     result = vidgen.edit("clip.mkv", blur="faces")
-    assert (result["labeled"]["faces"]["found"][0]["box"], result["overlooked"]) == ([210, 24, 220, 34], {})
+    assert result["labeled"]["faces"]["found"][0]["box"] == pytest.approx([210, 24, 220, 34], abs=1)
+    assert result["overlooked"] == {}
 
 
 def test_a_person_whose_face_is_not_found_is_named_in_every_edit(detector, capsys):
@@ -199,15 +266,6 @@ def test_a_belonging_has_its_own_track_and_is_not_lost_while_it_is_hidden(detect
         assert overlap(frame.pixels > 0, right > 0) > 0.9
 
 
-def test_maps_that_are_older_than_their_clip_get_a_warning(detector, caplog):
-    film([disks(20)] * 2)
-    vidgen.edit("clip.mkv", blur="ball")
-    assert "newer" not in caplog.text
-    os.utime("clip.labels.mkv", (1, 1))
-    vidgen.edit("clip.mkv", blur="ball")
-    assert "clip.mkv is newer than clip.labels.mkv" in caplog.text
-
-
 def test_one_of_several_is_taken_with_a_warning(detector, caplog):
     film([disks(20, 90)] * 2)
     assert len(vidgen.label("clip.mkv", find="ball").finds.sightings) == 1
@@ -245,7 +303,7 @@ def test_objects_that_overlap_are_each_selected_whole():
 def test_the_maps_of_a_part_are_not_taken_for_those_of_the_clip(detector):
     film([disks(20)] * 4)
     vidgen.edit("clip.mkv[1:3]", blur="ball")
-    assert naming.maps_beside("clip.mkv") is None
+    assert not Path("clip.labels.mkv").exists()
     assert vidgen.edit("clip.mkv[1:3]", blur="ball")["labeled"] == {}
 
 

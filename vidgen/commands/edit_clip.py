@@ -17,7 +17,7 @@ from vidgen import durable, file_types
 from vidgen.commands.answers import listed_runs, lost_lines, written_video
 from vidgen.commands.functions import call
 from vidgen.deprecation import deprecated
-from vidgen.editing.options import EditOptions, EffectOptions, object_names
+from vidgen.editing.options import EditOptions, EffectOptions, object_names, obscured_names
 from vidgen.errors import ConfigError, printable
 from vidgen.labeling.runs import runs_of
 from vidgen.system.platforms import quoted
@@ -38,6 +38,7 @@ from vidgen.tasks import (
 
 if TYPE_CHECKING:
     from vidgen.editing.clips import Editor
+    from vidgen.editing.kept_maps import KeptMaps
     from vidgen.editing.naming import NamedLabels
     from vidgen.scene import edits
 
@@ -66,7 +67,7 @@ class Edit(EditOptions, EffectOptions, Compute, _Former):
     """Remove, move, blur or cut out the objects of a clip.
 
     An OBJECT is a few English words: 'tennis player' is one, 'people' and 'all red cars' are every one. It is found and tracked,
-    and its label maps are kept next to the clip. A class of the maps there, such as those of 'vidgen label', comes first. LABELS
+    and its label maps are kept next to the clip. A class of the maps that 'vidgen label' has put there comes first. LABELS
     are other maps or masks; an OBJECT is then a class of these, or ids of the instance maps. Join several as in horse+rider.
 
     Shadows go with their objects. Everything else keeps the clip's pixels, size, rate, sound and bit depth. Without edits, the
@@ -122,31 +123,45 @@ class Edit(EditOptions, EffectOptions, Compute, _Former):
 
     def run(self, claim: durable.Claim) -> dict[str, Any]:
         """Write the edited video and the layers."""
-        from vidgen.editing import naming
+        from vidgen.editing.kept_maps import KeptMaps
         from vidgen.jobs import driver
-        from vidgen.labeling.previews import write_preview
         from vidgen.media.frames import folder_rate
 
         if (former := self.today()) is not self:
             return dict(driver.run(former))
-        started = time.monotonic()
         self._check_options()
-        if self.labels is None and self.background and not self.select and naming.maps_beside(self.clip) is None:
-            return self.changed(select=(_DEFAULT_SUBJECTS,)).run(claim)
-        names = [*object_names(self, self), *self.select]
+        kept = KeptMaps(self.clip, folder_rate(self.fps))
+        return self._with_defaults(kept)._run(kept)
+
+    def _with_defaults(self, kept: KeptMaps) -> Edit:
+        """Put people in front of a new background, unless label maps have subjects. Without edits, list even cached classes."""
+        if self.labels is not None:
+            return self
+        if self.background and not self.select and not kept.has_subjects:
+            return self.changed(select=(_DEFAULT_SUBJECTS,))
+        if kept.report.is_cache and not any(getattr(self, name) for name in _FOR_OBJECTS):
+            return self.changed(labels=kept.matching(kept.main_file))
+        return self
+
+    def _run(self, kept: KeptMaps) -> dict[str, Any]:
+        from vidgen.editing import naming
+        from vidgen.labeling.previews import write_preview
+
+        started = time.monotonic()
+        names, obscured = [*object_names(self, self), *self.select], obscured_names(self)
         if self.labels is None:
-            self._prepare_search(names)
-        frame_rate = folder_rate(self.fps)
+            self._prepare_search(kept, names)
         if self.preview:
-            picture = naming.first_outlines(self.clip, names, self.labels, frame_rate)
+            picture = naming.first_outlines(kept, names, obscured, self.labels)
             return {"output": str(write_preview(picture, self.clip, overwrite=self.overwrite))}
         given = None if self.labels is None else nullcontext(naming.NamedLabels(self.labels))
-        with given or naming.labeled(self.clip, names, frame_rate) as maps:
+        with given or naming.labeled(kept, names, obscured) as maps:
             result = self._write(self._editor(maps, names))
             if "output" not in result:
                 return result
             doubts = {"lost": naming.lost_frames(maps, names), "overlooked": naming.overlooked_frames(maps, names)}
-        return result | {"seconds": round(time.monotonic() - started, 1), "labeled": maps.found, **doubts}
+        absent = [name for name, where in maps.further.items() if where is None]
+        return result | {"seconds": round(time.monotonic() - started, 1), "labeled": maps.found, "absent": absent, **doubts}
 
     @property
     def _layers(self) -> dict[str, str]:
@@ -160,21 +175,20 @@ class Edit(EditOptions, EffectOptions, Compute, _Former):
         if self.select and not (self._layers or self.background or self.preview):
             raise ConfigError("`select`: only chooses the objects of `matte`, `cutout`, `plate` and `background`")
 
-    def _prepare_search(self, names: Sequence[str]) -> None:
+    def _prepare_search(self, kept: KeptMaps, names: Sequence[str]) -> None:
         """Tracking takes minutes, so whatever would fail after it fails now."""
         from vidgen.editing import naming
         from vidgen.editing.backdrops import open_backdrop
         from vidgen.editing.parsing import check_syntax
-        from vidgen.media.frames import check_alpha, files_read, folder_rate, open_source, output_place
+        from vidgen.media.frames import check_alpha, files_read, output_place
 
-        clip = open_source(self.clip, frame_rate=folder_rate(self.fps))
-        needs_search = naming.needs_search(self.clip, names)
-        if names and (needs_search or naming.maps_beside(self.clip) is None):
-            check_syntax(self, self, clip)
+        needs_search = not all(map(kept.cached, naming.missing_objects(kept, names, obscured_names(self))))
+        if names and (needs_search or kept.labels is None):
+            check_syntax(self, self, kept.source)
         if not needs_search:
             return
         if self.background:
-            open_backdrop(self.background, clip)
+            open_backdrop(self.background, kept.source)
         if self.cutout is not None:
             check_alpha(self.cutout)
         if not self.preview:

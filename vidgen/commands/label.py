@@ -17,10 +17,11 @@ from vidgen.labeling.painted import find_table, frame_label, read_map, read_pain
 from vidgen.labeling.places import output_places
 from vidgen.labeling.previews import preview, write_preview
 from vidgen.labeling.prompts import Method, typed_prompts, with_classes
-from vidgen.labeling.words import Query
-from vidgen.media import images
+from vidgen.labeling.words import parse_queries
+from vidgen.media import images, paths
 from vidgen.media import labels as tables
 from vidgen.media.frames import files_read, folder_rate, open_source, sidecar_path
+from vidgen.media.label_reports import LabelReport
 from vidgen.media.labels import LabelTable
 from vidgen.media.places import guesses_beside, labels_beside, table_path
 from vidgen.system.platforms import quoted
@@ -131,8 +132,7 @@ class Label(Cut, ClipTask):
             raise ConfigError("a saved head takes no clicks or boxes", hint="leave out `apply`")
         if self.apply is not None and (self.find or self.preview):
             raise ConfigError(f"`{'find' if self.find else 'preview'}` has no effect with a saved head", hint="leave out `apply`")
-        for text in self.find:
-            Query.parse(text)
+        parse_queries(self.find)
         if self.at and not self.painted and (self.click or self.box):
             raise ConfigError("`at` is the time of a painted frame", hint="a click has its own, as in car:410,220@1.5s")
         if self.count is not None and self.instances is None:
@@ -152,9 +152,11 @@ class Label(Cut, ClipTask):
                 )
 
     def placed(self) -> Label:
-        """Set the default output, next to the clip; unchanged earlier results may be replaced."""
+        """Set the default output, next to the clip; unchanged earlier results for this clip may be replaced."""
         maps = labels_beside(Path(self.clip))
-        return self.changed(out=maps, overwrite=self.overwrite or (_is_untouched(maps) and not self.preview))
+        is_of_sibling = LabelReport.beside(maps).names_sibling(Path(paths.split_cut(self.clip)[0]))
+        is_replaceable = _is_untouched(maps) and not is_of_sibling and not self.preview
+        return self.changed(out=maps, overwrite=self.overwrite or is_replaceable)
 
     def suffix(self, *, picture: bool) -> str:
         """The suffix of lossless label maps."""
@@ -199,7 +201,7 @@ class Label(Cut, ClipTask):
         limit_threads(self.threads)
         if self.apply is None:
             assert table is not None
-            prompts: dict[str, Any] = {"queries": list(map(Query.parse, self.find)), "typed": typed, "method": self.method}
+            prompts: dict[str, Any] = {"queries": parse_queries(self.find), "typed": typed, "method": self.method}
             if self.preview:
                 return self._previewed(clips.first_outlines(source, painted=found, table=table, **prompts))
             labeling = clips.learn(source, found, table, weights=self.weights, seed=self.seed, teacher=self.teacher, **prompts)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 import os
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -22,12 +23,15 @@ from vidgen.errors import ConfigError, InputError
 from vidgen.imaging.cuts import frame_difference
 from vidgen.imaging.motion import fine_flow, inconsistency, stays_inside
 from vidgen.media import images, masks_beside, paths, video
-from vidgen.media.frames import open_source
+from vidgen.media.frames import open_source, sidecar_path
 from vidgen.media.label_names import is_street
 from vidgen.media.label_recognition import can_read, recognize, sample_frames
+from vidgen.media.label_reports import LabelReport, clip_fingerprint
 from vidgen.media.labels import LabelTable, is_named, named
 from vidgen.media.places import LABELS_MARK, is_generated, labels_beside
 from vidgen.media.sampling import spread_over
+
+log = logging.getLogger(__name__)
 
 _NUM_COMPARED = 12
 _UNLIKE_LEVELS = 25.0
@@ -165,9 +169,27 @@ def _clips_at(path: Path) -> DataSettings | None:
     return None
 
 
+def _has_labels(clip: Path) -> bool:
+    """Whether a clip has label maps beside it to learn from. The boxes that an edit has kept of blurred faces are none.
+
+    Raises:
+        InputError: they are those of another clip.
+    """
+    maps = labels_beside(clip)
+    report = LabelReport.beside(maps)
+    if not maps.exists() or (report.is_cache and report.boxes):
+        return False
+    if report.clip_fingerprint is not None and report.clip_fingerprint != clip_fingerprint(open_source(clip)):
+        hint = f"label this clip; or, if it shows the same, delete {paths.display(sidecar_path(maps))}"
+        raise InputError(f"{paths.display(maps)}: was made for other footage than {paths.display(clip)}", hint=hint)
+    if report.is_cache:
+        log.warning("learning from %s, which an edit has kept; delete it to learn without labels", paths.display(maps))
+    return True
+
+
 def _of_clips(root: Path, clips: Sequence[Path]) -> DataSettings:
     """Clips in one folder, with the label maps next to them."""
-    labeled = [clip for clip in clips if labels_beside(clip).exists()]
+    labeled = [clip for clip in clips if _has_labels(clip)]
     if len(clips) == 1:
         clip = clips[0]
         condition = {}

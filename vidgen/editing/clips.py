@@ -171,7 +171,7 @@ def open_editor(
     seed: int = 0,
     frame_rate: Fraction = FOLDER_FRAME_RATE,
     has_own_table: bool = False,
-    further: Mapping[str, Place] | None = None,
+    further: Mapping[str, Place | None] | None = None,
     names: Sequence[str] = (),
 ) -> Editor:
     """Open label maps for editing.
@@ -182,7 +182,7 @@ def open_editor(
         model: draws what is repainted.
         frame_rate: of a clip that is a folder. Folders of maps take the rate of the clip.
         has_own_table: whether the maps' own table comes before the model's.
-        further: by name, the masks of objects that the maps lack.
+        further: by name, the masks of objects that the maps lack; None for one that no frame shows.
         names: the objects that the edit names. Those of the maps stay whole where further ones cover them.
 
     Raises:
@@ -199,7 +199,7 @@ def open_editor(
     else:
         table = reader = table or table_of(labels, sources.labels)
     read_labels, read_ids = Cursor(sources.labels), Cursor(sources.instances) if sources.instances else None
-    read_further = [Cursor(_open(clip, where, None, frame_rate).labels) for where in (further or {}).values()]
+    read_further = [Cursor(_open(clip, where, None, frame_rate).labels) if where else None for where in (further or {}).values()]
     kept = {label for name in single_names(names, table.names) if (label := class_named(name, table.names)) is not None}
     overlaps = Overlaps(table, list(further), sorted(kept)) if further else None
     table = overlaps.table if overlaps else table
@@ -210,7 +210,8 @@ def open_editor(
             raise InputError(f"{ids.name}: an instance map must have one channel of whole numbers, found a color image")
         classes = reader.read(read_labels(index))
         if overlaps:
-            classes = overlaps.merged(classes, [read(index).pixels > 0 for read in read_further])
+            masks = [read(index).pixels > 0 if read else np.zeros(classes.shape, bool) for read in read_further]
+            classes = overlaps.merged(classes, masks)
         return Maps(classes, None if ids is None else ids.pixels)
 
     count, size, frames = sources.labels.count(), sources.labels.size, None

@@ -41,10 +41,19 @@ class EffectOptions(Task):
     pixelate: Annotated[tuple[str, ...], Option("OBJECT[:PIXELS][@START-END]")] = ()
     """Cover an object with blocks."""
     background: Annotated[str | None, Option("blur|COLOR|FILE")] = None
-    """Blur or replace all but the selected objects.  [default objects: the labeled subjects, or else people]"""
+    """Blur or replace all but the selected objects.  [default objects: the subjects of label maps that you made, or else people]"""
 
 
 def object_names(options: EditOptions, effects: EffectOptions) -> list[str]:
     """The objects that some options name, as they were typed."""
     moves = (*options.move, *options.scale, *options.rotate, *options.bend, *options.copy_)
-    return [re.split("[:@]", text)[0] for text in (*options.remove, *moves, *options.set_class, *effects.blur, *effects.pixelate)]
+    return _names((*options.remove, *moves, *options.set_class)) + obscured_names(effects)
+
+
+def obscured_names(effects: EffectOptions) -> list[str]:
+    """List the objects to blur or pixelate, as they were typed."""
+    return _names((*effects.blur, *effects.pixelate))
+
+
+def _names(values: tuple[str, ...]) -> list[str]:
+    return [re.split("[:@]", text)[0] for text in values]

@@ -9,6 +9,7 @@ import numpy as np
 from vidgen.errors import ConfigError
 from vidgen.imaging.areas import values_of
 from vidgen.labeling.prompts import with_classes
+from vidgen.labeling.words import names_identifier
 from vidgen.media.labels import LabelTable
 
 AND = " ∩ "
@@ -47,17 +48,20 @@ class Overlaps:
         self.table = with_classes(table, combined)
         self._classes = np.array([-1, *map(self.table.names.index, combined)])
         self._kept = kept
+        self._boxes = {label for label, name in enumerate(table.names) if names_identifier(name)}
 
     def merged(self, labels: np.ndarray, masks: Sequence[np.ndarray]) -> np.ndarray:
         """A label map, int [H,W], with the masks of the objects, bool [H,W]."""
-        members = [*(_with_remains(mask, labels) for mask in masks), *(labels == label for label in self._kept)]
+        members = [*(_with_remains(mask, labels, self._boxes) for mask in masks), *(labels == label for label in self._kept)]
         codes = sum(member.astype(np.uint8) << bit for bit, member in enumerate(members))
         return np.where(codes, self._classes[codes], labels)
 
 
-def _with_remains(mask: np.ndarray, labels: np.ndarray) -> np.ndarray:
+def _with_remains(mask: np.ndarray, labels: np.ndarray, boxes: set[int]) -> np.ndarray:
     """Two outlines of one object never agree, and what is left of the other would be protected as a subject."""
     for label in values_of(labels[mask]).tolist() if mask.any() else ():
+        if label in boxes:  # those of faces and plates reach beyond their owners
+            continue
         if mask[labels == label].mean() > _SAME_OBJECT_SHARE and not _borders(labels == label):
             mask = mask | (labels == label)
     return mask

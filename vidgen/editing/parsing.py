@@ -16,7 +16,7 @@ from vidgen.editing.overlaps import AND, classes_of
 from vidgen.errors import ConfigError, InputError
 from vidgen.labeling.overpainting import BACKGROUND
 from vidgen.labeling.prompts import with_classes
-from vidgen.labeling.words import class_named
+from vidgen.labeling.words import class_named, single_names
 from vidgen.media import paths
 from vidgen.media.frames import FrameSource
 from vidgen.media.labels import LabelTable
@@ -106,7 +106,7 @@ def check_syntax(options: EditOptions, effects: EffectOptions, clip: FrameSource
     Raises:
         ConfigError: an option is invalid.
     """
-    anything = _Anything(clip, with_classes(None, object_names(options, effects)))
+    anything = _Anything(clip, with_classes(None, single_names(object_names(options, effects), ())))
     removals = [text for text in options.remove if ":" not in text]
     options = options.model_copy(update={"set_class": (), "paint": (), "remove": removals})  # those name classes too
     parse_edit(options, anything)
@@ -226,7 +226,7 @@ class _Parser:
 
     def _named(self, name: str, where: str) -> Selection:
         names = self._editable.table.names
-        parts = [name] if name in names else [part.strip() for part in name.split("+")]
+        parts = single_names([name], names)
         if not all(part.isdecimal() and (self._is_still or part not in names) for part in parts):
             return Selection.union(Selection(classes_of(self._class(part, where), names)) for part in parts)
         if self._scene.maps(0).instances is not None:

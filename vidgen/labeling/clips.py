@@ -37,8 +37,9 @@ from vidgen.labeling.previews import Masks, preview
 from vidgen.labeling.prompts import Method, Prompt, background_of, shows_objects, typed_prompts, with_classes
 from vidgen.labeling.propagation import SceneLabeler
 from vidgen.labeling.runs import Runs, extend, runs_of
+from vidgen.labeling.search import Search
 from vidgen.labeling.teacher import Teacher
-from vidgen.labeling.words import Query
+from vidgen.labeling.words import Query, parse_queries
 from vidgen.labeling.writing import LabeledFrame, overlay
 from vidgen.media.frames import FOLDER_FRAME_RATE, FrameSource, open_source
 from vidgen.media.labels import LabelTable
@@ -182,7 +183,7 @@ class Labeling:
             "classes": [self.table.names[value] for value in self.head.classes],
             "cuts": [self.frame_label(part.start) for part in self.parts[1:]],
             "confidence": float(np.mean(self._confidences)) if self._confidences else None,
-            "method": "sam" if self.tracked else "dinov2" if self.teacher else "head",
+            "method": self.tracked.method if self.tracked else "dinov2" if self.teacher else "head",
             "lost": self.lost,
             **(self._described(self.finds) if self.finds else {}),
             **({"teacher": str(self.teacher)} if self.teacher else {}),
@@ -193,7 +194,8 @@ class Labeling:
             {"name": one.name, "frame": self.frame_label(one.index), "score": round(one.score, 2), "box": list(map(round, one.box))}
             for one in finds.sightings
         ]
-        return {"found": found, "overlooked": {name: runs_of(frames) for name, frames in finds.overlooked.items()}}
+        overlooked = {name: runs_of(frames) for name, frames in finds.overlooked.items()}
+        return {"found": found, "overlooked": overlooked, "boxes": finds.boxes}
 
 
 def label(
@@ -247,7 +249,7 @@ def label(
         raise InputError(f"{clip}: no painted frame and no head to label it with", hint="click an object, or paint one frame")
     source = open_source(clip, start=start, end=end, frame_rate=frame_rate)
     typed = typed_prompts(source, clicks, outside, boxes)
-    queries = [Query.parse(text) for text in ([find] if isinstance(find, str) else find)]
+    queries = parse_queries([find] if isinstance(find, str) else find)
     if head is None:
         found, known = read_painted(painted, source, table, at=at) if painted else ([], with_classes(table, ()))
         return learn(source, found, known, weights=weights, seed=seed, teacher=teacher, typed=typed, method=method, queries=queries)
@@ -272,8 +274,12 @@ def learn(
     typed: Sequence[Prompt] = (),
     method: Method = "auto",
     queries: Sequence[Query] = (),
+    search: Search | None = None,
 ) -> Labeling:
     """Like `label`, from painted frames and prompts that have already been read.
+
+    Args:
+        search: for the queries, if several calls share their detections.
 
     Raises:
         InputError, ConfigError, CheckpointError: like `label`.
@@ -283,7 +289,7 @@ def learn(
     if queries and method not in ("auto", "sam"):
         raise ConfigError(f"objects that are found by name are tracked by SAM, not by the method {method}")
     method = "sam" if queries else method
-    search = open_search(source) if queries else None
+    search = (search or open_search(source, queries)) if queries else None
     features = features or FrameFeatures.load(weights)
     warn_of_misfits(found, source)
     if head is not None:
@@ -295,7 +301,8 @@ def learn(
     table = output_table(known)
     complete = [item.index for item in found if item.is_complete]
     sam = None
-    if background is not None:
+    has_only_boxes = bool(queries) and all(query.uses_boxes for query in queries) and not (found or typed)
+    if background is not None and not has_only_boxes:
         outliner = _outliner(method)
         found = list(outlined(outliner, source, found, typed, table, background))
         sam = outliner.sam
@@ -306,7 +313,7 @@ def learn(
         _warn_of_bare_scenes(source, parts, found, is_tracked=sam is not None)
 
     tracked = finds = None
-    if sam is not None and background is not None:
+    if (sam is not None or has_only_boxes) and background is not None:
         tracked = TrackedObjects(sam, source, parts, found, table, background, complete)
         finds = None if search is None else track_named(tracked, search, queries, source, parts, table)
         head = teach.from_tracks(tracked, background, parts)

@@ -1,4 +1,4 @@
-"""From names to tracked objects: what the detector sees, SAM outlines and follows."""
+"""From names to tracked objects: what the detector sees, SAM outlines and follows. Faces and plates keep their boxes."""
 
 from __future__ import annotations
 
@@ -10,14 +10,15 @@ from dataclasses import dataclass, field
 import numpy as np
 
 from vidgen.imaging.conditions import resize_labels
-from vidgen.labeling.bearers import without_part
+from vidgen.labeling.absences import Absences
+from vidgen.labeling.box_tracking import box_mask
 from vidgen.labeling.objects import Outlined, TrackedObjects
 from vidgen.labeling.painted import frame_label
 from vidgen.labeling.previews import MAX_FRAMES, Masks, preview
 from vidgen.labeling.prompts import with_classes
 from vidgen.labeling.search import Search
 from vidgen.labeling.sightings import Sighting
-from vidgen.labeling.words import Query
+from vidgen.labeling.words import Query, warn_of_unchecked_words
 from vidgen.media.frames import FrameSource
 from vidgen.media.labels import LabelTable
 from vidgen.weights import hub
@@ -33,21 +34,23 @@ class Finds:
         sightings: each where it was first seen.
         picture: of the first ones, uint8 [h,w,3].
         overlooked: by name, the frames in which someone's face or plate was not found, in order.
+        boxes: the names whose masks are widened boxes.
     """
 
     sightings: list[Sighting]
     picture: np.ndarray
     overlooked: dict[str, list[int]] = field(default_factory=dict)
+    boxes: list[str] = field(default_factory=list)
 
 
-def open_search(source: FrameSource) -> Search:
+def open_search(source: FrameSource, planned: Sequence[Query] = ()) -> Search:
     """A search with the published detector.
 
     Raises:
         OfflineError, CheckpointError: it cannot be downloaded.
     """
     try:
-        return Search(hub.load(hub.OWL_VIT), source)
+        return Search(hub.load(hub.OWL_VIT), source, planned)
     except hub.OfflineError as error:
         hint = error.hint or "finding by name needs this download once; 'vidgen label --click' works without it"
         raise hub.OfflineError(str(error), hint=hint) from error
@@ -64,13 +67,14 @@ def track_named(
     """Add the objects of some queries, whose names are classes of the table, to the tracked ones.
 
     Raises:
-        NotFoundError: a query means nothing in the clip.
+        NotFoundError: a query means nothing in the clip. Absent faces or plates only get a warning, if something else is found.
     """
-    searches = [(query, search.sightings(query, parts)) for query in queries]
+    for query in queries:
+        warn_of_unchecked_words(query)
+    searches = [(query, search.sightings(query, parts)) for query in queries if not query.uses_boxes]
     firsts = [next(groups) for _, groups in searches]  # nobody should wait for one object to learn that another is missing
     sightings: list[Sighting] = []
     shown: Masks = {}
-    overlooked = {}
     for (query, groups), first in zip(searches, firsts, strict=True):
         number = table.names.index(query.name)
         for group in itertools.chain([first], groups):
@@ -79,9 +83,23 @@ def track_named(
                 _show(outlined, source, shown)
                 sightings.append(outlined.sighting)
             tracked.follow(number, new, is_plural=query.is_plural)
-        if query.is_plural and (frames := _overlooked(tracked, number, search, query, parts)):
-            overlooked[query.name] = frames
-    return Finds(sightings, preview(source, shown), overlooked)
+
+    with_boxes = [query for query in queries if query.uses_boxes]
+    absences = Absences()
+    for query in with_boxes:
+        with absences.tolerate(query):
+            tracks = search.box_tracks(query, parts)
+            tracked.add_boxes(table.names.index(query.name), tracks)
+            for track in tracks:
+                _show_box(track.detections[0], source, shown)
+                sightings.append(track.detections[0])
+    absences.report(has_others=bool(sightings))
+
+    overlooked: dict[str, list[int]] = {}
+    for query in queries:
+        if frames := search.overlooked(query, parts):
+            overlooked[query.name] = sorted({*frames, *overlooked.get(query.name, ())})
+    return Finds(sightings, preview(source, shown), overlooked, sorted({query.name for query in with_boxes}))
 
 
 def outline_named(source: FrameSource, queries: Sequence[Query]) -> Masks:
@@ -92,11 +110,20 @@ def outline_named(source: FrameSource, queries: Sequence[Query]) -> Masks:
     """
     search = open_search(source)
     parts = [range(source.count())]
-    tracked = TrackedObjects(hub.load(hub.SAM), source, parts, (), with_classes(None, ()), background=0)
+    tracked = TrackedObjects(None, source, parts, (), with_classes(None, ()), background=0)
     shown: Masks = {}
+    absences = Absences()
     for query in queries:
-        for outlined in _outline_new(tracked, 1, next(search.sightings(query, parts)), search, queries):
-            _show(outlined, source, shown)
+        warn_of_unchecked_words(query)
+        with absences.tolerate(query):
+            group = next(search.sightings(query, parts))
+            if query.uses_boxes:
+                for one in group:
+                    _show_box(one, source, shown)
+            else:
+                for outlined in _outline_new(tracked, 1, group, search, queries):
+                    _show(outlined, source, shown)
+    absences.report(has_others=bool(shown))
     return shown
 
 
@@ -107,25 +134,22 @@ def _outline_new(
     return tracked.outline_new(number, [search.with_partners(one, others) for one in group])
 
 
-def _overlooked(tracked: TrackedObjects, number: int, search: Search, query: Query, parts: Sequence[range]) -> list[int]:
-    """The frames around each look at which some bearer has no tracked object of a class."""
-    frames: set[int] = set()
-    for part in parts:
-        for index, around in search.looks(part).items():
-            if bearers := search.bearers(query, index):
-                covered = [Sighting(query.name, index, 1, box) for box in tracked.boxes(number, index)]
-                frames.update(around if without_part(bearers, covered) else ())
-    return sorted(frames)
-
-
 def _show(outlined: Outlined, source: FrameSource, shown: Masks) -> None:
-    """Say what was found, and keep its mask if the picture has room for it."""
     sighting, own, belongings = outlined
-    where = f"frame {frame_label(source, sighting.index)} of {source.name}"
-    log.info("%s: found from %.0f,%.0f to %.0f,%.0f in %s (score %.2f)", sighting.name, *sighting.box, where, sighting.score)
+    mask = np.any([each.logits > 0 for each in (own, *belongings.values())], axis=0)
+    _report(sighting, resize_labels(mask, source.size), source, shown)
     for partner in (*sighting.partners, *belongings):
         log.info("%s: includes the %s from %.0f,%.0f to %.0f,%.0f", sighting.name, partner.name, *partner.box)
+
+
+def _show_box(sighting: Sighting, source: FrameSource, shown: Masks) -> None:
+    _report(sighting, box_mask([np.array(sighting.box)], source.size), source, shown)
+
+
+def _report(sighting: Sighting, mask: np.ndarray, source: FrameSource, shown: Masks) -> None:
+    """Say what was found, and keep its mask if the picture has room for it."""
+    where = f"frame {frame_label(source, sighting.index)} of {source.name}"
+    log.info("%s: found from %.0f,%.0f to %.0f,%.0f in %s (score %.2f)", sighting.name, *sighting.box, where, sighting.score)
     if sighting.index in shown or len(shown) < MAX_FRAMES:
         masks = shown.setdefault(sighting.index, {})
-        for mask in (own, *belongings.values()):
-            masks[sighting.name] = resize_labels(mask.logits > 0, source.size) | masks.get(sighting.name, False)
+        masks[sighting.name] = mask | masks.get(sighting.name, False)

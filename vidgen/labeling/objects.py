@@ -20,6 +20,7 @@ from vidgen import progress
 from vidgen.errors import InputError
 from vidgen.imaging.association import box_overlaps
 from vidgen.imaging.motion import reduced, rough_flow
+from vidgen.labeling.box_tracking import BoxTrack, box_mask
 from vidgen.labeling.colors import by_colors
 from vidgen.labeling.crops import Work, run_together
 from vidgen.labeling.outlines import Embedding, Outliner, points_on
@@ -32,6 +33,7 @@ from vidgen.labeling.tracking import CERTAIN, Mask, Tracker, between, mask_in_bo
 from vidgen.labeling.writing import LabeledFrame
 from vidgen.media.frames import Frame, FrameSource
 from vidgen.media.labels import LabelTable
+from vidgen.weights import hub
 from vidgen.weights.sam import Sam
 
 log = logging.getLogger(__name__)
@@ -161,13 +163,14 @@ class TrackedObjects:
     Each frame takes the objects of a class from the nearest label map of its scene that has that class.
 
     Args:
+        sam: None for the published one, which is loaded only if something needs an outline.
         parts: the frames of each scene.
         complete: indices of the label maps whose missing classes are really absent.
     """
 
     def __init__(
         self,
-        sam: Sam,
+        sam: Sam | None,
         source: FrameSource,
         parts: Sequence[range],
         maps: Sequence[PaintedFrame],
@@ -175,7 +178,9 @@ class TrackedObjects:
         background: int,
         complete: Sequence[int] = (),
     ) -> None:
-        self._sam = sam
+        self._given_sam = sam
+        self._boxes: dict[int, dict[int, list[np.ndarray]]] = {}
+        """By class and frame."""
         self._source = source
         self._parts = parts
         self._background = background
@@ -194,10 +199,20 @@ class TrackedObjects:
             self._store(new[-1], self._painted_mask(prompt))
         self._follow(new)
 
+    @functools.cached_property
+    def _sam(self) -> Sam:
+        return self._given_sam or hub.load(hub.SAM)
+
+    @property
+    def method(self) -> str:
+        """`sam`, or `boxes` if nothing has an outline."""
+        return "boxes" if self._boxes and not self._tracks else "sam"
+
     @property
     def first_frames(self) -> dict[int, int]:
         """For each class that is tracked, a frame in which it was pointed out."""
-        return {track.number: track.start for track in reversed(self._tracks)}
+        of_boxes = {number: min(frames) for number, frames in self._boxes.items()}
+        return of_boxes | {track.number: track.start for track in reversed(self._tracks)}
 
     def outline_new(self, number: int, sightings: Sequence[Sighting]) -> list[Outlined]:
         """The outlines of the sightings of one frame, the best first, without the objects that their class has already."""
@@ -229,10 +244,11 @@ class TrackedObjects:
                     new[-1].belongings[thing] = masks[thing]
         return new
 
-    def boxes(self, number: int, index: int) -> list[tuple[float, float, float, float]]:
-        """(left, top, right, bottom) of each object of a class that a frame shows, in its pixels."""
-        corners = (mask.bounds / self._scale for mask in self._masks_of(number, index) if mask.bounds is not None)
-        return [(left, top, right, bottom) for (top, left), (bottom, right) in corners]
+    def add_boxes(self, number: int, tracks: Sequence[BoxTrack]) -> None:
+        """Add objects of a class whose masks are their widened boxes. They lie in front of all others."""
+        for track in tracks:
+            for index, box in track.boxes.items():
+                self._boxes.setdefault(number, {}).setdefault(index, []).append(box)
 
     def follow(self, number: int, outlines: Sequence[Outlined], *, is_plural: bool) -> None:
         """Track further objects of a class through their scenes; see `outline_new`."""
@@ -254,8 +270,14 @@ class TrackedObjects:
         }
         if index in self._maps and all(number in self._maps[index] for number, _ in masks):
             classes, confidence = self._maps[index], np.ones(self._source.size, np.float32)
-        else:
+        elif masks:
             classes, confidence = self._composed(masks, scores, index, frame.pixels)
+        else:
+            classes, confidence = np.full(self._source.size, self._background), np.ones(self._source.size, np.float32)
+        for number, boxes in self._boxes.items():
+            if (covered := box_mask(boxes.get(index, ()), self._source.size)).any():
+                classes = np.where(covered, number, classes)
+                scores.setdefault(number, 1.0)
         flow = None
         if all(index != part.start for part in self._parts):
             flow = rough_flow(*(reduced(self._frame(at), _FLOW_HEIGHT) for at in (index, index - 1))).transpose(2, 0, 1)

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import functools
 import logging
-import math
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
@@ -12,17 +11,18 @@ from dataclasses import replace
 import numpy as np
 
 from vidgen import progress
-from vidgen.labeling.bearers import MIN_BEARER_PIXELS, bearers_of, without_part
 from vidgen.labeling.belongings import belongings_of
-from vidgen.labeling.crops import Box, crop_around, shared_boxes
+from vidgen.labeling.box_tracking import BoxTrack, BoxTracker
+from vidgen.labeling.detections import SURE_SCORE, ClipDetector
+from vidgen.labeling.identifier_search import detect_identifiers
 from vidgen.labeling.painted import frame_label
+from vidgen.labeling.qualifiers import has_color, prominence
 from vidgen.labeling.riders import partners_of
 from vidgen.labeling.sightings import Sighting
 from vidgen.labeling.species import likelier_species
 from vidgen.labeling.words import NotFoundError, Query
 from vidgen.media.frames import FrameSource
-from vidgen.networks.owl_vit import Candidates
-from vidgen.weights.detector import MIN_SCORE, Detector
+from vidgen.weights.detector import Detector
 
 log = logging.getLogger(__name__)
 
@@ -30,30 +30,26 @@ _LOOK_SECONDS = 0.5
 """Between the frames in which the detector looks. What is in view for a shorter time may be missed."""
 _MIN_LOOKS, _MAX_LOOKS = 3, 15
 """Frames of a scene in which one object is looked for: as long as the detector is in doubt, and as long as it sees nothing."""
-_SURE_SCORE = 0.2
 _RIVAL_SHARE = 0.6
 """A detection with this share of the best score may be meant just as well."""
-_SCENE_SHARE = 0.7
-"""Of the frame's area."""
-_MAX_CLOSER_LOOKS = 4
-"""Crops of a frame in which faces or plates are looked for, those of the largest bearers first."""
-_CACHED_LOOKS = 64
 
 
 class Search:
-    """Finds objects by name in a clip. Each frame goes through the detector once, however many names are asked for.
+    """Finds objects by name in a clip.
 
-    Attributes:
-        bearers: for a query and a frame, those who should have such an object: people for faces, and vehicles for plates.
+    Args:
+        planned: queries that will be asked for. Their faces and plates are detected together, in one pass through the clip.
     """
 
-    def __init__(self, detector: Detector, source: FrameSource) -> None:
-        self._detector = detector
+    def __init__(self, detector: Detector, source: FrameSource, planned: Sequence[Query] = ()) -> None:
+        self._detector = ClipDetector(detector, source)
         self._source = source
         self._spacing = max(1, round(_LOOK_SECONDS * source.frame_rate))
-        self._candidates = functools.lru_cache(_CACHED_LOOKS)(self._propose)
         self._lookalikes: dict[Query, Counter[str]] = defaultdict(Counter)
-        self.bearers = functools.cache(self._bearers)
+        self._in_other_colors: set[Query] = set()
+        self._warned_of_weak: set[Query] = set()
+        self._identifiers = functools.cache(functools.partial(detect_identifiers, self._detector))
+        self._planned_kinds = {query.identifier for query in planned if query.uses_boxes}
 
     def sightings(self, query: Query, parts: Sequence[range]) -> Iterator[list[Sighting]]:
         """What a query means in the scenes of a clip, frame by frame. An object of a plural is seen again and again.
@@ -61,7 +57,7 @@ class Search:
         Raises:
             NotFoundError: there is nothing.
         """
-        groups = self._every(query, parts) if query.is_plural else ([one] for one in self._one_in_each(query, parts))
+        groups = self._every(query, parts) if query.is_plural else self._best_in_each(query, parts)
         is_found = False
         for group in groups:
             is_found = True
@@ -69,27 +65,47 @@ class Search:
         if not is_found:
             raise self._not_found(query)
 
+    def box_tracks(self, query: Query, parts: Sequence[range]) -> list[BoxTrack]:
+        """Track the boxes of faces or plates through the scenes of a clip.
+
+        Raises:
+            NotFoundError: there is nothing.
+        """
+        tracks = []
+        frames = (frame.pixels for frame in self._source)
+        with progress.task(f"looking for {query.name}", parts[-1].stop) as report:
+            for part in parts:
+                tracker = BoxTracker(frames, part.start)
+                for index in self.looks(part):
+                    tracker.update(index, self._look(query, index))
+                    for kind in self._planned_kinds:  # while the frame's candidates are at hand
+                        self._identifiers(kind, index)
+                    report(index + 1)
+                tracks += tracker.tracks if query.is_plural else self._choose_tracks(query, tracker.tracks)
+        if not tracks:
+            raise self._not_found(query)
+        return tracks
+
     def looks(self, part: range) -> dict[int, range]:
         """The frames of a scene in which a plural is looked for, each with the frames up to the looks before and after it."""
         indices = sorted({*part[:: self._spacing], part[-1]})
         limits = [part.start - 1, *indices, part.stop]
         return {index: range(limits[place] + 1, limits[place + 2]) for place, index in enumerate(indices)}
 
-    def _bearers(self, query: Query, index: int) -> list[Sighting]:
-        found: list[Sighting] = []
-        for name in bearers_of(query.phrase):
-            for one in self._seen(name, index):
-                if np.ptp(one.corners, axis=0).max() >= MIN_BEARER_PIXELS and not any(map(one.is_same, found)):
-                    found.append(one)
-        return found
+    def overlooked(self, query: Query, parts: Sequence[range]) -> list[int]:
+        """List the frames around each look at which someone's face or plate was not detected, if all of them are wanted."""
+        if query.identifier is None or not query.is_plural:
+            return []
+        looks = (look for part in parts for look in self.looks(part).items())
+        return sorted({at for index, around in looks if self._identifiers(query.identifier, index).unmatched for at in around})
 
     def with_partners(self, one: Sighting, others: Sequence[Query]) -> Sighting:
         """A sighting with its rider or vehicle and its belongings, unless one of the other queries means those."""
 
         def surely_seen(name: str) -> list[Sighting]:
-            return [each for each in self._seen(name, one.index) if each.score >= _SURE_SCORE]
+            return [each for each in self._detector.detect(name, one.index) if each.score >= SURE_SCORE]
 
-        taken = [each for query in others for each in self._seen(query.phrase, one.index)]
+        taken = [each for query in others for each in self._detector.detect(query.phrase, one.index)]
 
         def untaken(found: list[Sighting]) -> tuple[Sighting, ...]:
             return tuple(each for each in found if not any(map(each.is_same, taken)))
@@ -101,8 +117,13 @@ class Search:
         if lookalikes := self._lookalikes[query]:
             ((species, _),) = lookalikes.most_common(1)
             advice = f"the detector takes the most similar animal for {species!r}, so try that word"
+        elif query in self._in_other_colors:
+            advice = f"each {query.noun} seems to have another color, so leave that out"
+        elif query.identifier:
+            advice = "it may be too small, or turned away"
         hint = f"{advice}; or click it, with 'vidgen label --click'"
-        return NotFoundError(f"found no {query.phrase!r} in {self._source.name}", hint=hint)
+        where = f" ({' '.join(query.places)})" if query.places else ""
+        return NotFoundError(f"found no {query.phrase!r}{where} in {self._source.name}", hint=hint)
 
     def _every(self, query: Query, parts: Sequence[range]) -> Iterator[list[Sighting]]:
         indices = [index for part in parts for index in self.looks(part)]
@@ -110,66 +131,120 @@ class Search:
             if found := self._look(query, index):
                 yield found
 
-    def _one_in_each(self, query: Query, parts: Sequence[range]) -> list[Sighting]:
-        """One object for each scene, unless it is far less convincing than that of another scene."""
+    def _best_in_each(self, query: Query, parts: Sequence[range]) -> list[list[Sighting]]:
+        """Choose the objects of each scene, unless they are far less convincing than those of another scene."""
         seen = [found for part in parts if (found := self._best_frame(query, part))]
-        least = _RIVAL_SHARE * min(2 * _SURE_SCORE, max((found[0].score for found in seen), default=0))
-        return [self._chosen(query, found) for found in seen if found[0].score >= least]
+        least = _RIVAL_SHARE * min(2 * SURE_SCORE, max((found[0].score for found in seen), default=0))
+        return [self._choose(query, found) for found in seen if found[0].score >= least]
 
     def _best_frame(self, query: Query, part: range) -> list[Sighting]:
+        """Return the detections of a frame that shows as many objects as are wanted, where they are wanted."""
+
+        def rating(found: list[Sighting]) -> tuple[int, float]:
+            wanted = [one for one in found if self._prominence(query, one) > 0][: query.count]
+            return len(wanted), min((one.score for one in wanted or found), default=0)
+
         best: list[Sighting] = []
         indices = coarse_to_fine(part, self._spacing)[:_MAX_LOOKS]
-        for count, index in enumerate(progress.follow(indices, f"looking for {query.name}"), 1):
-            best = max(best, self._look(query, index), key=lambda found: found[0].score if found else 0)
-            if best and (best[0].score >= _SURE_SCORE or count >= _MIN_LOOKS):
+        for num_looks, index in enumerate(progress.follow(indices, f"looking for {query.name}"), 1):
+            best = max(best, self._look(query, index), key=rating)
+            if best and (rating(best) >= (query.count, SURE_SCORE) or num_looks >= _MIN_LOOKS):
                 break
         return best
 
-    def _chosen(self, query: Query, found: Sequence[Sighting]) -> Sighting:
-        """The largest of the convincing sightings of a frame, of which the best comes first."""
-        rivals = [one for one in found if one.score >= _RIVAL_SHARE * found[0].score]
-        chosen = max(rivals, key=lambda one: one.area)
-        where = f"frame {frame_label(self._source, chosen.index)}"
-        if others := [one for one in found if one.score >= min(_SURE_SCORE, rivals[-1].score) and not chosen.holds(one)]:
-            every = f"'every {query.phrase}' takes all"
-            log.warning("%s: %s shows %d; the most prominent one is taken, and %s", query.name, where, len(others) + 1, every)
-        if found[0].score < _SURE_SCORE:
+    def _choose(self, query: Query, found: Sequence[Sighting]) -> list[Sighting]:
+        """Choose the most prominent of the convincing detections of a frame, of which the best comes first."""
+        rival_score = _RIVAL_SHARE * found[: query.count][-1].score
+        credible = [one for one in found if one.score >= min(SURE_SCORE, rival_score)]
+        if query.places or query.count > 1:
+            rivals = [one for rank, one in enumerate(credible) if not any(map(one.is_nested, credible[:rank]))]
+        else:
+            rivals = [one for one in credible if one.score >= rival_score]
+        chosen = sorted(rivals, key=lambda one: -self._prominence(query, one))[: query.count]
+        others = [one for one in credible if not any(each.holds(one) for each in chosen)]
+        where = f"frame {frame_label(self._source, found[0].index)}"
+        self._warn_of_choice(query, where, chosen, len(others))
+        if found[0].score < SURE_SCORE:
             log.warning("%s: the detector is not sure of what it found in %s; check the result", query.name, where)
         return chosen
 
+    def _choose_tracks(self, query: Query, tracks: Sequence[BoxTrack]) -> list[BoxTrack]:
+        """Choose the most prominent tracks, up to the wanted number at a time: a face that returns has a new track."""
+
+        def rating(track: BoxTrack) -> float:
+            fits = [self._prominence(query, one) for one in track.detections]
+            return float(np.mean(fits) if query.places else np.dot(fits, [one.score for one in track.detections]))
+
+        def is_sure(track: BoxTrack) -> bool:
+            return any(one.score >= SURE_SCORE for one in track.detections)
+
+        chosen = []
+        num_taken: Counter[int] = Counter()
+        for track in sorted(tracks, key=lambda track: (rating(track) > 0, is_sure(track), rating(track)), reverse=True):
+            if all(num_taken[index] < query.count for index in track.span):
+                num_taken.update(track.span)
+                chosen.append(track)
+        if chosen:
+            self._warn_of_choice(query, self._source.name, [track.detections[0] for track in chosen], len(tracks) - len(chosen))
+        return chosen
+
+    def _warn_of_choice(self, query: Query, where: str, chosen: Sequence[Sighting], num_others: int) -> None:
+        if len(chosen) < query.count:
+            log.warning("%s: %s shows only %d", query.name, where, len(chosen))
+        if any(self._prominence(query, one) < 0 for one in chosen):
+            log.warning("%s: %s shows too few at the %s; the next best is taken", query.name, where, " ".join(query.places))
+        if num_others and not query.places:
+            taken = "the most prominent one is" if query.count == 1 else f"the {query.count} most prominent ones are"
+            every = f"'every {query.phrase}' takes all"
+            log.warning("%s: %s shows %d; %s taken, and %s", query.name, where, len(chosen) + num_others, taken, every)
+
+    def _prominence(self, query: Query, one: Sighting) -> float:
+        return prominence(one, query.places, self._source.size)
+
     def _look(self, query: Query, index: int) -> list[Sighting]:
-        """The objects of a query in a frame, the best first."""
-        found = self._without_lookalikes(query, index)
-        unexplained = without_part(self.bearers(query, index), found)
-        crops = shared_boxes([crop_around(bearer.corners, self._source.size) for bearer in unexplained])
-        for crop, members in crops[:_MAX_CLOSER_LOOKS]:
-            for one in self._seen(query.phrase, index, crop):
-                if any(unexplained[member].holds(one) for member in members) and not any(other.holds(one) for other in found):
-                    found.append(one)
-        return [replace(one, name=query.name) for one in sorted(found, key=lambda one: -one.score)]
+        """Detect the objects of a query in a frame, the best first."""
+        if query.identifier is None:
+            found = self._in_colors(query, self._without_weak(query, self._without_lookalikes(query, index)))
+        else:
+            seen = self._identifiers(query.identifier, index)
+            found = [*seen.detected, *(seen.estimated if query.uses_boxes else ())]
+        return [replace(one, name=query.name) for one in found if not query.is_plural or self._prominence(query, one) > 0]
+
+    def _without_weak(self, query: Query, found: list[Sighting]) -> list[Sighting]:
+        """Drop weak detections, and say so once if every object is wanted."""
+        kept = self._detector.without_weak(found)
+        weak = [one for one in found if not any(map(one.is_nested, kept))]
+        if weak and query.is_plural and query not in self._warned_of_weak:
+            self._warned_of_weak.add(query)
+            y, x = weak[0].corners.mean(axis=0)
+            where = f"{x:.0f},{y:.0f} in frame {frame_label(self._source, weak[0].index)}"
+            log.warning("%s: weak detections are left out, the first at %s (score %.2f)", query.name, where, weak[0].score)
+        return kept
+
+    def _in_colors(self, query: Query, found: list[Sighting]) -> list[Sighting]:
+        """Keep the detections that have a color of a query, if it names any."""
+
+        def matches(one: Sighting) -> bool:
+            def score_as(color: str) -> float:
+                readings = self._detector.detect(f"{color} {query.noun}", one.index)
+                return max((each.score for each in readings if one.is_same(each)), default=0)
+
+            return any(has_color(one, color, self._detector.pixels(one.index), score_as) for color in query.colors)
+
+        kept = list(filter(matches, found)) if query.colors else found
+        if len(kept) < len(found):
+            self._in_other_colors.add(query)
+        return kept
 
     def _without_lookalikes(self, query: Query, index: int) -> list[Sighting]:
         """What the detector takes for a query in a whole frame, apart from animals of another species."""
         found = []
-        for one in self._seen(query.phrase, index):
-            if species := likelier_species(one, query.noun, functools.partial(self._seen, index=index)):
+        for one in self._detector.detect(query.phrase, index):
+            if species := likelier_species(one, query.noun, functools.partial(self._detector.detect, index=index)):
                 self._lookalikes[query][species] += 1
             else:
                 found.append(one)
         return found
-
-    def _seen(self, phrase: str, index: int, crop: Box | None = None) -> list[Sighting]:
-        """What the detector takes for a phrase in a frame, or in a crop of it; the best first."""
-        rows, columns = crop or np.s_[0 : self._source.size[0], 0 : self._source.size[1]]
-        candidates = self._candidates(index, rows.start, rows.stop, columns.start, columns.stop)
-        size = rows.stop - rows.start, columns.stop - columns.start
-        origin = np.tile([columns.start, rows.start], 2)
-        detections = self._detector.select(candidates, size, [phrase], MIN_SCORE)
-        found = [Sighting(phrase, index, one.score, tuple((origin + one.box).tolist())) for one in detections]
-        return [one for place, one in enumerate(found) if not _is_surroundings(one, found[:place], math.prod(size))]
-
-    def _propose(self, index: int, top: int, bottom: int, left: int, right: int) -> Candidates:
-        return self._detector.propose(self._source.read(index, index + 1)[0].pixels[top:bottom, left:right])
 
 
 def coarse_to_fine(part: range, spacing: int) -> list[int]:
@@ -185,14 +260,3 @@ def coarse_to_fine(part: range, spacing: int) -> list[int]:
         indices += [part[len(part) * odd // num_pieces] for odd in range(1, num_pieces, 2)]
         num_pieces *= 2
     return list(dict.fromkeys([*indices, part[0], part[-1]]))
-
-
-def _is_surroundings(one: Sighting, better: Sequence[Sighting], frame_pixels: int) -> bool:
-    """Whether a doubtful box is that of the whole scene, or of a group: a street gets a low score for `car` too.
-
-    SAM would outline the ground in it.
-    """
-    if one.score >= _SURE_SCORE:
-        return False
-    holds_another = any(other.area < one.area and one.holds(other) for other in better)
-    return holds_another or one.area > _SCENE_SHARE * frame_pixels

@@ -9,6 +9,7 @@ import numpy as np
 from vidgen.imaging.association import box_overlaps
 
 _SAME_BOX_OVERLAP = 0.5
+_NESTED_SHARE = 0.85
 
 
 @dataclass(frozen=True)
@@ -38,11 +39,25 @@ class Sighting:
         left, top, right, bottom = self.box
         return (right - left) * (bottom - top)
 
+    @property
+    def length(self) -> float:
+        """The longer side of its box, in pixels."""
+        return float(np.ptp(self.corners, axis=0).max())
+
     def holds(self, other: Sighting) -> bool:
         """Whether the middle of another box lies within its own."""
         low, high = self.corners
         middle = other.corners.mean(axis=0)
         return bool((low <= middle).all() and (middle <= high).all())
+
+    def lies_within(self, other: Sighting) -> bool:
+        """Whether nearly all of its box lies within another."""
+        shared = np.minimum(self.corners[1], other.corners[1]) - np.maximum(self.corners[0], other.corners[0])
+        return bool(shared.clip(min=0).prod() > _NESTED_SHARE * self.area)
+
+    def is_nested(self, other: Sighting) -> bool:
+        """Whether one of two boxes lies within the other, as those of a part or of a group do."""
+        return self.lies_within(other) or other.lies_within(self)
 
     def is_same(self, other: Sighting) -> bool:
         """Whether both are one object, perhaps under two names."""

@@ -1,40 +1,39 @@
-"""What people type to name objects: `dog` is one dog; `dogs`, `all dogs` and `people` are every one."""
+"""What people type to name objects: `dog` is one dog, `people` are every one, and `two red cars on the left` are two."""
 
 from __future__ import annotations
 
+import logging
 import re
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from vidgen.errors import ConfigError, InputError
+from vidgen.labeling import plurals
+from vidgen.labeling.identifiers import FACE, IDENTIFIERS, PLATE, Identifier, identifier_named
 from vidgen.labeling.overpainting import BACKGROUND
+from vidgen.labeling.qualifiers import COLORS, NEUTRALS, PLACES, SIZES
+
+log = logging.getLogger(__name__)
 
 _EVERY = ("all", "every", "each", "both", "any")
 _ARTICLES = ("the", "a", "an", "of")
-_AFTER_NOUN = re.compile(r"in|on|at|of|with|without|from|near|behind|under|by|that|who|wearing|holding|riding|carrying")
+_CONJUNCTIONS = ("and", "or", "&")
+_NUMBERS = ("one", "two", "three", "four", "five", "six", "seven", "eight", "nine", "ten")
+_AFTER_NOUN = re.compile(
+    r"in|on|at|of|to|with|without|from|near|next|beside|between|behind|under|above|below|by|inside|outside|ahead|along|across"
+    r"|that|who|which|except|but|not|wearing|holding|riding|carrying"
+)
 """Words that end the noun of a phrase, as in `men in red`."""
-_IRREGULAR = {
-    **dict.fromkeys(("people", "everyone", "everybody", "passersby", "passers-by"), "person"),
-    "children": "child",
-    "feet": "foot",
-    "geese": "goose",
-    "mice": "mouse",
-    "teeth": "tooth",
-    "buses": "bus",
-    "knives": "knife",
-    "leaves": "leaf",
-    "wolves": "wolf",
-    "calves": "calf",
-    "ties": "tie",
-    "cookies": "cookie",
-    "skis": "ski",
-    "taxis": "taxi",
-}
-_ENDINGS = ((r"men$", "man"), (r"(?<=[^aeiou])ies$", "y"), (r"(?<=ss|sh|ch)es$|(?<=x)es$", ""), (r"(?<![sui])s$", ""))
-"""Of plurals, and what takes their place in the singular."""
-_PAIRS = ("glasses", "sunglasses", "headphones", "jeans", "pants", "scissors", "shorts", "stairs", "trousers")
-"""Plurals whose singular is another thing."""
-_SINGULARS = ("lens", "canvas", "gas", "ramen", "specimen")
+_PARTICIPLE = re.compile(r".*[aeiouy].*ing|parked|seated|dressed|stopped")
+_NOUN_IN_ING = re.compile(r"(build|paint|draw|ceil|rail|awn|cloth|earr|duckl|dumpl|pudd|mark|lightn|cross)ing")
+_PERSONS = ("person", "man", "woman", "boy", "girl", "child")
+_PLACE = f"(?:{'|'.join(PLACES)})"
+_PLACE_BEFORE = re.compile(rf"^(?:far )?(?:{_PLACE}[ -])+(?!hats?\b|aged\b)")
+_PLACE_AFTER = re.compile(
+    rf" (?:on|in|at|to)(?: the)?(?: far)?(?:[ -]{_PLACE})+(?:[ -]hand)?(?: side| half| corner)?"
+    r"(?: of the (?:frame|image|picture|screen|video))?$"
+)
+_PLATE_SPELLINGS = re.compile(rf"\b({'|'.join(PLATE.implied)})-?plate")
 _FORBIDDEN = ":@+,"
 """These separate the name of an object from what follows it in an option."""
 
@@ -49,37 +48,32 @@ class Query:
 
     Attributes:
         name: as it was typed, which becomes the name of its class.
-        phrase: in the singular, for the detector.
+        phrase: in the singular and without number and place, for the detector.
         is_plural: whether every such object is meant.
+        count: how many are meant otherwise.
+        places: where they are in the frame; values of `PLACES`.
+        is_obscured: whether it will be blurred or pixelated; None if that is not known.
     """
 
     name: str
     phrase: str
     is_plural: bool
-
-    @property
-    def key(self) -> str:
-        """The same for all names that mean the same."""
-        return f"every {self.phrase}" if self.is_plural else self.phrase
-
-    @property
-    def noun(self) -> str:
-        """The word of the phrase that says what kind of thing it is."""
-        words = self.phrase.split()
-        return words[_place_of_noun(words)]
+    count: int = 1
+    places: tuple[str, ...] = ()
+    is_obscured: bool | None = None
 
     @classmethod
     def parse(cls, text: str) -> Query:
         """Read a few English words.
 
         Example:
-            >>> Query.parse("all red buses"), Query.parse("the man with dogs").is_plural
-            (Query(name='all red buses', phrase='red bus', is_plural=True), False)
+            >>> Query.parse("all red buses").key, Query.parse("the two men on the left").key
+            ('every red bus', '2 left man')
 
         Raises:
             ConfigError: they name no object.
         """
-        words = text.lower().replace("_", " ").split()
+        words = _words(text)
         says_every = bool(words) and words[0] in _EVERY
         while words and words[0] in (*_EVERY, *_ARTICLES):
             words.pop(0)
@@ -87,11 +81,76 @@ class Query:
             raise ConfigError(f"{text!r}: expected the name of one kind of object in English, such as 'dog' or 'all red cars'")
         if words == [BACKGROUND]:
             raise ConfigError(f"{text}: is the name of what lies around the objects", hint="name the objects in front of it")
-        noun = _place_of_noun(words)
-        singular = _singular(words[noun])
-        is_plural = says_every or singular != words[noun] or singular in _PAIRS
-        words[noun] = singular
-        return cls(text.strip(), " ".join(words), is_plural)
+        count, words = _split_count(words)
+        places, words = _split_places(words)
+        noun = _index_of_noun(words)
+        is_plural = count is None and (says_every or plurals.is_plural(words[noun]))
+        words[noun] = plurals.singular(words[noun])
+        return cls(text.strip(), " ".join(words), is_plural, count or 1, places)
+
+    @property
+    def key(self) -> str:
+        """The same for all names that mean the same."""
+        number = ["every"] if self.is_plural else [str(self.count)] if self.count > 1 else []
+        return " ".join([*number, *self.places, self.phrase])
+
+    @property
+    def noun(self) -> str:
+        """The word of the phrase that says what kind of thing it is."""
+        return self._around_noun[1]
+
+    @property
+    def colors(self) -> list[str]:
+        """The colors of which the object must have one."""
+        return [] if self.identifier else [word for word in self._around_noun[0] if word in COLORS]
+
+    @property
+    def identifier(self) -> Identifier | None:
+        """The kind of face or license plate that is meant, if any."""
+        before, noun, after = self._around_noun
+        owner = after[: _index_of_noun(after) + 1] if after[:1] == ["of"] else []
+        kind = identifier_named(noun, [_stem(word) for word in (*before, *owner)])
+        if kind is PLATE and {*PLATE.implied, *PLATE.owners}.isdisjoint(map(_stem, (*before, *after))):  # it may be a dish
+            is_on_vehicle = self.is_plural and not (before or after) if self.is_obscured is None else self.is_obscured
+            return PLATE if is_on_vehicle else None
+        return kind
+
+    @property
+    def uses_boxes(self) -> bool:
+        """Whether its mask is a widened box. An outline may leave out a part of a face, so it is only for other edits."""
+        if self.identifier is None:
+            return False
+        return self.is_plural or self.identifier in (FACE, PLATE) if self.is_obscured is None else self.is_obscured
+
+    @property
+    def unchecked(self) -> str:
+        """The words that nothing makes sure of."""
+        before, _, after = self._around_noun
+        known = (*self.colors, *_ARTICLES, *_CONJUNCTIONS, *_EVERY, *(self.identifier.implied if self.identifier else ()))
+        sizes = [place for place in self.places if place in SIZES and self.is_plural]
+        says_more = any(_stem(word) not in known for word in after)
+        return " ".join([*sizes, *(word for word in before if _stem(word) not in known), *(after if says_more else ())])
+
+    @property
+    def _around_noun(self) -> tuple[list[str], str, list[str]]:
+        words = self.phrase.split()
+        noun = _index_of_noun(words)
+        return words[:noun], words[noun], words[noun + 1 :]
+
+
+def parse_queries(texts: Sequence[str]) -> list[Query]:
+    """Read some names. The objects of one such as `faces and plates` share its class."""
+    return [replace(Query.parse(part), name=text.strip()) for text in texts for part in _split_conjunctions(text)]
+
+
+def warn_of_unchecked_words(query: Query) -> None:
+    """Say which words of a query may not be obeyed."""
+    if query.unchecked and query.identifier:
+        log.warning("%s: %r is ignored; any %s is taken", query.name, query.unchecked, query.identifier.phrase)
+    elif query.unchecked:
+        log.warning("%s: %r is only a hint to the detector, and may be ignored; check the result", query.name, query.unchecked)
+    if set(query.colors) & set(NEUTRALS):
+        log.warning("%s: black, gray, silver and white are told apart only roughly; check the result", query.name)
 
 
 def class_named(text: str, names: Sequence[str]) -> int | None:
@@ -103,32 +162,92 @@ def class_named(text: str, names: Sequence[str]) -> int | None:
         return names.index(text)
     if (wanted := _meaning(text)) is None:
         return None
-    phrase, is_plural = wanted
     meanings = [_meaning(name) for name in names]
-    accepted = [wanted] if BACKGROUND in names else [wanted, (phrase, not is_plural)]
+    accepted = [wanted] if BACKGROUND in names else [wanted, replace(wanted, is_plural=not wanted.is_plural)]
     return next((meanings.index(meaning) for meaning in accepted if meaning in meanings), None)
 
 
 def single_names(names: Sequence[str], known: Sequence[str]) -> list[str]:
-    """Each object of some names such as `horse+rider`. The name of a known class stays whole."""
-    return [part for name in names for part in ([name] if name in known else map(str.strip, name.split("+")))]
+    """Split names such as `horse+rider` and `faces and plates` into their objects. The name of a known class stays whole."""
+    terms = [term for name in names for term in ([name] if name in known else map(str.strip, name.split("+")))]
+    return [part for term in terms for part in ([term] if term in known else _split_conjunctions(term))]
 
 
-def _meaning(text: str) -> tuple[str, bool] | None:
+def names_identifier(name: str) -> bool:
+    """Whether the name of a class means faces or license plates."""
+    query = _meaning(name)
+    return query is not None and query.uses_boxes
+
+
+def _meaning(text: str) -> Query | None:
     try:
-        query = Query.parse(text)
+        return replace(Query.parse(text), name="")
     except ConfigError:
         return None
-    return query.phrase, query.is_plural
 
 
-def _place_of_noun(words: Sequence[str]) -> int:
-    return next((place - 1 for place, word in enumerate(words) if place and _AFTER_NOUN.fullmatch(word)), len(words) - 1)
+def _words(text: str) -> list[str]:
+    plain = text.lower().replace("_", " ").replace("\N{RIGHT SINGLE QUOTATION MARK}", "'")
+    return _PLATE_SPELLINGS.sub(r"\1 plate", plain).split()
 
 
-def _singular(noun: str) -> str:
-    if noun in (*_PAIRS, *_SINGULARS):
-        return noun
-    if noun in _IRREGULAR:
-        return _IRREGULAR[noun]
-    return next((re.sub(ending, other, noun) for ending, other in _ENDINGS if re.search(ending, noun)), noun)
+def _stem(word: str) -> str:
+    return plurals.singular(re.sub("'s?$", "", word))
+
+
+def _split_conjunctions(text: str) -> list[str]:
+    """Split at each `and` that joins two objects, unlike those in `black and white dog` and `man with hat and scarf`."""
+    first, *rest = re.split(rf"(\s+(?:{'|'.join(_CONJUNCTIONS)})\s+)", text.strip(), flags=re.IGNORECASE)
+    parts = [first]
+    for conjunction, following in zip(rest[::2], rest[1::2], strict=True):
+        before, after = _words(parts[-1]), _words(following)
+        joins_adjectives = bool(before and after) and before[-1] in COLORS and after[0] in COLORS
+        joins_belongings = not {"with", "wearing", "holding", "carrying", "between"}.isdisjoint(before)
+        if joins_adjectives or (joins_belongings and IDENTIFIERS.keys().isdisjoint(map(_stem, after))):
+            parts[-1] += conjunction + following
+        else:
+            parts.append(following)
+    # In `left and right cars`, the first place borrows the noun of the second.
+    if len(parts) == 2 and re.fullmatch(rf"(the )?{_PLACE}", parts[0].lower()) and (rest := _words(parts[1])):
+        parts[0] = " ".join([parts[0], *_split_places(rest)[1]])
+    return parts
+
+
+def _split_count(words: list[str]) -> tuple[int | None, list[str]]:
+    """Take the number out of `two dogs`, `2 of the dogs` or `left two dogs`."""
+    index = int(words[0] in PLACES)
+    rest = words[index + 1 :]
+    while rest and rest[0] in _ARTICLES:
+        rest.pop(0)
+    if not rest or not (words[index] in _NUMBERS or re.fullmatch("[1-9][0-9]?", words[index])):
+        return None, words
+    count = _NUMBERS.index(words[index]) + 1 if words[index] in _NUMBERS else int(words[index])
+    return count, [*words[:index], *rest]
+
+
+def _split_places(words: list[str]) -> tuple[tuple[str, ...], list[str]]:
+    """Take the places out of `top left window` or `car on the right`."""
+    text = " ".join(words)
+    places: set[str] = set()
+    for pattern in (_PLACE_AFTER, _PLACE_BEFORE):
+        if (match := pattern.search(text)) and (rest := pattern.sub("", text)):
+            places.update(PLACES[word] for word in re.split("[ -]", match[0]) if word in PLACES)
+            text = rest
+    return tuple(sorted(places)), text.split()
+
+
+def _index_of_noun(words: Sequence[str]) -> int:
+    return next((index - 1 for index in range(1, len(words)) if _follows_noun(words, index)), len(words) - 1)
+
+
+def _follows_noun(words: Sequence[str], index: int) -> bool:
+    """Whether a word begins what is said about the noun, as in `dog running` but not in `red racing car` or `tall building`."""
+    previous, word, *rest = words[index - 1 :]
+    if _AFTER_NOUN.fullmatch(word):
+        return True
+    if not _PARTICIPLE.fullmatch(word):
+        return False
+    if plurals.singular(previous) in _PERSONS or plurals.is_plural(previous):
+        return True
+    is_before_noun = bool(rest) and rest[0] not in _ARTICLES and not _AFTER_NOUN.fullmatch(rest[0])
+    return not (is_before_noun or _NOUN_IN_ING.fullmatch(word))

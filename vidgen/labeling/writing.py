@@ -20,6 +20,7 @@ from vidgen.labeling.head import BACKBONE, DeferredHead, TrainedHead
 from vidgen.labeling.instances import InstanceTracker
 from vidgen.media import images
 from vidgen.media.frames import FrameSource, open_source, sidecar_path, sink_like
+from vidgen.media.label_reports import clip_fingerprint
 from vidgen.media.labels import LabelTable
 from vidgen.media.places import finds_path, head_path, table_path
 from vidgen.media.video import FrameKind
@@ -162,6 +163,7 @@ def save(
     details = {
         "vidgen": vidgen.__version__,
         "input": source.name,
+        "clip_fingerprint": clip_fingerprint(source),
         **labeling.summary(),
         "table": str(table_path(out)),
         **({"head": str(head_path(out)), "backbone": BACKBONE} if has_head else {}),

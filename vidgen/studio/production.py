@@ -189,7 +189,8 @@ def _start_tracking(studio: Studio, project: Project, words: str | None = None) 
         overlooked = {name: list(map(tuple, runs)) for name, runs in job.result.get("overlooked", {}).items()}
         lost = [first for runs in (*job.result.get("lost", {}).values(), *overlooked.values()) for first, _ in runs]
         suggested = [int(frame) for frame in job.result.get("paint_next", ()) if frame.isdecimal()]  # a photo has a name
-        project.update(doubts=sorted(set(lost if job.result.get("method") == "sam" else suggested)), overlooked=overlooked)
+        is_tracked = job.result.get("method") in ("sam", "boxes")
+        project.update(doubts=sorted(set(lost if is_tracked else suggested)), overlooked=overlooked)
         if words:
             job.result = {**job.result, "class": _adopt_classes(project, words)}
 

@@ -26,6 +26,7 @@ from vidgen.labeling.street.labels import StreetLabels, shows_street
 from vidgen.labeling.street.network import work_size
 from vidgen.labeling.writing import LabeledFrame, label_files
 from vidgen.media.frames import FrameSource, sidecar_path
+from vidgen.media.label_reports import clip_fingerprint
 from vidgen.media.places import table_path
 from vidgen.media.sampling import spread_over
 
@@ -115,6 +116,7 @@ def save(
     details = {
         "vidgen": vidgen.__version__,
         "input": source.name,
+        "clip_fingerprint": clip_fingerprint(source),
         "frames": num_frames,
         "classes": [TABLE.names[label] for label in sorted(seen)],
         "cuts": [frame_label(source, scene.start) for scene in drive.scenes[1:]],

@@ -1,0 +1,52 @@
+"""Boxes between the looks of the detector."""
+
+import cv2
+import numpy as np
+import pytest
+
+from vidgen.labeling.box_tracking import BoxTracker, box_mask
+from vidgen.labeling.sightings import Sighting
+
+SIZE = (120, 240)
+
+
+def texture(seed, height, width):
+    return cv2.resize(np.random.default_rng(seed).integers(0, 255, (height // 4, width // 4, 3), np.uint8), (width, height))
+
+
+def true_box(index):
+    """It jumps between the looks, where no straight line would find it."""
+    left, top = 10 + 5 * index, 70 - round(16 * abs(np.sin(np.pi * index / 8)))
+    return left, top, left + 28, top + 28
+
+
+def frames():
+    for left, top, right, bottom in map(true_box, range(33)):
+        frame = texture(0, *SIZE) // 2
+        frame[top:bottom, left:right] = texture(1, 28, 28)
+        yield frame
+
+
+def tracks(detected):
+    tracker = BoxTracker(frames(), 0)
+    for index in range(0, 33, 8):
+        tracker.update(index, [Sighting("face", index, 0.5, true_box(index))] if index in detected else [])
+    return tracker.tracks
+
+
+@pytest.mark.parametrize("detected", [(0, 8, 16, 24, 32), (0, 16, 32), (16,)])
+def test_a_face_is_covered_in_every_frame_although_looks_miss_it(detected):
+    (track,) = tracks(detected)
+    for index in range(33):
+        left, top, right, bottom = true_box(index)
+        mask = box_mask([track.boxes[index]], SIZE)
+        assert mask[top:bottom, left:right].all()
+        assert mask.sum() < 3 * 28**2
+
+
+def test_a_box_that_is_not_detected_again_ends():
+    assert sorted(tracks([0])[0].boxes) == list(range(17))
+
+
+def test_a_box_that_has_left_the_frame_covers_nothing():
+    assert not box_mask([np.array([-60.0, 10, -30, 40])], SIZE).any()

@@ -1,0 +1,86 @@
+"""Faces and license plates are hidden whole, however they are named."""
+
+import numpy as np
+import pytest
+
+import vidgen
+from tests.labeling.test_words import ColorDetector, boxes, film
+from vidgen.errors import InputError
+from vidgen.labeling.identifiers import FACE, PLATE
+from vidgen.labeling.words import Query
+from vidgen.media.frames import open_source
+from vidgen.weights import hub
+from vidgen.weights.detector import Detection
+
+A_FACE, A_PLATE = np.s_[20:50, 20:50], np.s_[80:95, 300:340]
+
+
+@pytest.fixture(autouse=True)
+def detector(tmp_path, monkeypatch):
+    """There is no SAM."""
+    monkeypatch.chdir(tmp_path)
+    networks = {hub.OWL_VIT: ColorDetector()}
+    monkeypatch.setattr(hub, "load", networks.__getitem__)
+    return networks[hub.OWL_VIT]
+
+
+def covered(result):
+    return np.any([open_source(maps["output"], kind="labels").read(0, 1)[0].pixels for maps in result["labeled"].values()], axis=0)
+
+
+@pytest.mark.parametrize(
+    ("texts", "kind"),
+    [
+        (["People\u2019s faces", "every human face", "faces of pedestrians", "faces near the dog"], FACE),
+        (["plates", "number plates", "numberplates", "licence-plate", "plates of the trucks"], PLATE),
+        (["dog's face", "faces of the cats", "clock face", "dinner plates", "plate", "face masks"], None),
+    ],
+)
+def test_the_noun_decides_what_is_searched(texts, kind):
+    assert [Query.parse(text).identifier for text in texts] == [kind] * len(texts)
+
+
+@pytest.mark.parametrize("words", ["faces and license plates", "people's faces+plates", "face & plate"])
+def test_whole_boxes_are_covered_after_one_pass_of_the_detector(detector, words):
+    (classes,) = film([boxes(**{"face": A_FACE, "license plate": A_PLATE})])
+    mask = covered(vidgen.edit("clip.mkv", blur=words))
+    assert mask[classes > 0].all()
+    assert not mask[:, 60:285].any()
+    assert detector.num_looks == 1
+
+
+@pytest.mark.parametrize("options", [{"blur": "plates and faces"}, {"blur": "plates", "pixelate": "faces"}])
+def test_an_absent_thing_does_not_stop_the_other(caplog, options):
+    film([boxes(face=A_FACE)])
+    result = vidgen.edit("clip.mkv", "out/", **options)
+    before, after = (open_source(name).read(0, 1)[0].pixels for name in ("clip.mkv", "out"))
+    assert (before != after)[A_FACE].any()
+    assert result["absent"] == ["plates"]
+    assert "found no 'plate'" in caplog.text
+    assert vidgen.label("clip.mkv", find="plates and faces").summary()["method"] == "boxes"
+
+
+def test_it_is_an_error_if_nothing_can_be_hidden():
+    film([boxes()])
+    with pytest.raises(InputError, match="found no 'face'"):
+        vidgen.edit("clip.mkv", blur=["faces@0f-1f", "faces and plates"])
+
+
+def test_the_head_of_a_person_without_a_detected_face_is_covered():
+    film([boxes(person=np.s_[20:100, 200:230])])
+    result = vidgen.edit("clip.mkv", blur="faces")
+    assert covered(result)[20:35, 207:223].all()
+    assert not covered(result)[45:].any()
+    assert result["overlooked"] == {"faces": [[0, 0]]}
+
+
+def test_a_doubtful_plate_of_the_size_of_its_car_is_dropped(detector, monkeypatch):
+    film([boxes(**{"car": np.s_[20:100, 20:180], "license plate": A_PLATE})])
+    select = detector.select
+
+    def with_whole_car(pixels, size, names, min_score):
+        cars = select(pixels, size, ["car"], min_score) if names == ["license plate"] else []
+        return [*select(pixels, size, names, min_score), *(Detection(names[0], 0.13, car.box) for car in cars)]
+
+    monkeypatch.setattr(detector, "select", with_whole_car)
+    assert not covered(vidgen.edit("clip.mkv", blur="number plates"))[:, :200].any()

@@ -1,0 +1,151 @@
+"""Tracks boxes between the frames in which the detector has looked, without a network.
+
+Boxes follow the optical flow forward from one look, and backward from the next. Two paths that meet are one object, and are
+blended. A path that meets none is kept too, since the detector may have missed its object. Boxes are (left, top, right, bottom).
+
+Source: Kalal et al., "Forward-Backward Error: Automatic Detection of Tracking Failures", ICPR 2010 (Median Flow).
+"""
+
+from __future__ import annotations
+
+import itertools
+from collections import deque
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, field
+
+import cv2
+import numpy as np
+
+from vidgen.imaging.association import associate, box_overlaps
+from vidgen.labeling.sightings import Sighting
+
+_PATIENCE_LOOKS = 2
+"""A box is followed for this many looks before its first detection, and after its last."""
+_MIN_IOU = 0.2
+_MARGIN = 0.2
+"""A mask reaches this share of a box's width and height beyond each of its sides."""
+_PATCH_PIXELS, _BOX_PIXELS = 128, 24
+"""Flow is computed in a patch, which is reduced until the box has at most this size in it."""
+_WINDOW_PIXELS, _PYRAMID_LEVELS = 11, 2
+_MAX_ERROR_PIXELS = 2
+"""Of a point that is followed into the next patch and back."""
+_GRID = np.array(list(itertools.product(np.linspace(-0.3, 0.3, 5), repeat=2)))
+"""The points that are followed, from the center of a box, in its width and height."""
+
+
+@dataclass
+class BoxTrack:
+    """One object: its detections in order, and its box in each frame."""
+
+    detections: list[Sighting] = field(default_factory=list)
+    boxes: dict[int, np.ndarray] = field(default_factory=dict)
+
+    @property
+    def span(self) -> range:
+        """The frames from its first detection to its last."""
+        return range(self.detections[0].index, self.detections[-1].index + 1)
+
+
+class BoxTracker:
+    """Links the detections of one scene into tracks. It holds only the frames since the last few looks.
+
+    Args:
+        frames: those of the scene, uint8 [H,W,3].
+        start: the index of the first.
+    """
+
+    def __init__(self, frames: Iterator[np.ndarray], start: int) -> None:
+        self.tracks: list[BoxTrack] = []
+        self._frames = enumerate(frames, start)
+        self._grays: dict[int, np.ndarray] = {}
+        self._looks = deque([start], maxlen=_PATIENCE_LOOKS)
+        self._active: list[BoxTrack] = []
+
+    def update(self, index: int, detections: Sequence[Sighting]) -> None:
+        """Extend the tracks to the next look, and start new ones."""
+        self._read_until(index)
+        between = range(self._looks[-1], index + 1)
+        forward = [self._follow(track.boxes[between[0]], between) for track in self._active]
+        backward = [self._follow(np.array(one.box), between[::-1])[::-1] for one in detections]
+        ious = [box_overlaps(_boxes_at(forward, step), _boxes_at(backward, step)) for step in range(len(between))]
+        matches = associate(np.max(ious, axis=0), _MIN_IOU)
+
+        for place in matches.lost:
+            self._active[place].boxes.update(zip(between, forward[place], strict=True))
+        for one, path, match in zip(detections, backward, matches.previous, strict=True):
+            track = self._start_track(path[0]) if match is None else self._active[match]
+            track.boxes.update(zip(between, path if match is None else _blend(forward[match], path), strict=True))
+            track.detections.append(one)
+
+        self._looks.append(index)
+        self._active = [track for track in self._active if track.span[-1] >= self._looks[0]]
+
+    def _start_track(self, box: np.ndarray) -> BoxTrack:
+        """Add the track of an object that had this box at the previous look."""
+        earlier = range(self._looks[-1], self._looks[0] - 1, -1)
+        track = BoxTrack(boxes=dict(zip(earlier, self._follow(box, earlier), strict=True)))
+        self.tracks.append(track)
+        self._active.append(track)
+        return track
+
+    def _read_until(self, index: int) -> None:
+        self._grays = {at: gray for at, gray in self._grays.items() if at >= self._looks[0]}
+        while index not in self._grays:
+            at, pixels = next(self._frames)
+            self._grays[at] = cv2.cvtColor(pixels, cv2.COLOR_RGB2GRAY)
+
+    def _follow(self, box: np.ndarray, indices: range) -> np.ndarray:
+        """Return the path [T,4] of a box through some frames, from the first of them."""
+        path = [box]
+        velocity = np.zeros(2)
+        for here, there in itertools.pairwise(indices):
+            velocity = median_flow(self._grays[here], self._grays[there], path[-1], velocity)
+            path.append(path[-1] + np.tile(velocity, 2))
+        return np.array(path)
+
+
+def median_flow(here: np.ndarray, there: np.ndarray, box: np.ndarray, expected: np.ndarray) -> np.ndarray:
+    """Estimate the motion (dx, dy) of a box between two gray frames. Where nothing can be followed, it is the expected one."""
+    center, extent = (box[:2] + box[2:]) / 2, box[2:] - box[:2]
+    side = max(_PATCH_PIXELS, round(np.sqrt(extent.prod()) * _PATCH_PIXELS / _BOX_PIXELS))
+    scale = _PATCH_PIXELS / side
+    first, second = _patch(here, center, side), _patch(there, center + expected, side)
+    points = (_PATCH_PIXELS / 2 + _GRID * extent * scale).astype(np.float32)
+    ahead, is_found = _lucas_kanade(first, second, points)
+    back, is_found_again = _lucas_kanade(second, first, ahead)
+    is_reliable = is_found & is_found_again & (np.linalg.norm(back - points, axis=1) < _MAX_ERROR_PIXELS)
+    return expected + np.median((ahead - points)[is_reliable], axis=0) / scale if is_reliable.any() else expected
+
+
+def box_mask(boxes: Sequence[np.ndarray], size: tuple[int, int]) -> np.ndarray:
+    """Draw boxes with their margins into a mask of (height, width)."""
+    mask = np.zeros(size, bool)
+    for box in boxes:
+        margin = _MARGIN * (box[2:] - box[:2])
+        left, top = np.floor(box[:2] - margin).clip(min=0).astype(int)
+        right, bottom = np.ceil(box[2:] + margin).clip(min=0).astype(int)
+        mask[top:bottom, left:right] = True
+    return mask
+
+
+def _boxes_at(paths: Sequence[np.ndarray], step: int) -> np.ndarray:
+    return np.array([path[step] for path in paths])
+
+
+def _blend(forward: np.ndarray, backward: np.ndarray) -> np.ndarray:
+    """Fade from one path [T,4] to another. Either may have drifted, so halfway between the looks the box holds both."""
+    time = np.linspace(0, 1, len(forward))[:, None]
+    early, late = (forward + weight.clip(0, 1) * (backward - forward) for weight in (2 * time, 2 * time - 1))
+    return np.hstack([np.minimum(early, late)[:, :2], np.maximum(early, late)[:, 2:]])
+
+
+def _patch(gray: np.ndarray, center: np.ndarray, side: int) -> np.ndarray:
+    square = cv2.getRectSubPix(gray, (side, side), center.tolist())
+    return cv2.resize(square, (_PATCH_PIXELS,) * 2, interpolation=cv2.INTER_AREA)
+
+
+def _lucas_kanade(first: np.ndarray, second: np.ndarray, points: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+    """Return where some points [N,2] are in the second image, and which of them were found."""
+    window = (_WINDOW_PIXELS, _WINDOW_PIXELS)
+    moved, status, _ = cv2.calcOpticalFlowPyrLK(first, second, points, points.copy(), winSize=window, maxLevel=_PYRAMID_LEVELS)
+    return moved, status.ravel() > 0

@@ -1,0 +1,98 @@
+"""Finds the faces or license plates of a frame. They are often too small for the detector, but their owners are not.
+
+1. Detect them, and their owners, in the whole frame.
+2. Zoom in on the owners that have none yet.
+3. For upright people who still have no face, estimate where the head is: a needless blur does less harm than a missing one.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+import numpy as np
+
+from vidgen.imaging.association import box_overlaps
+from vidgen.labeling.crops import Box
+from vidgen.labeling.detections import SURE_SCORE, ClipDetector
+from vidgen.labeling.identifiers import Identifier, estimate_head, search_area, unmatched_owners
+from vidgen.labeling.sightings import Sighting
+from vidgen.weights.detector import MIN_SCORE
+
+_MIN_OWNER_PIXELS = 48
+"""Of the longer side. The face or plate of a smaller owner has under ten pixels, which identify nobody."""
+_MIN_ZOOM_PIXELS = 80
+"""The detector finds nothing on a smaller owner, however much it is enlarged."""
+_FAINT_PERSON_SCORE, _FAINT_FACE_SCORE = 0.05, 0.03
+"""A pedestrian in plain view may score 0.06, and a runner's face 0.04. So faint a face counts only where a head is expected."""
+_MAX_ZOOMS = 18
+_ZOOM_MARGIN = 0.1
+
+
+@dataclass(frozen=True)
+class IdentifierDetections:
+    """The faces or plates of one frame.
+
+    Attributes:
+        detected: the best first.
+        unmatched: the owners on which none was detected.
+        estimated: the heads of upright people, where no face was detected.
+    """
+
+    detected: list[Sighting]
+    unmatched: list[Sighting]
+    estimated: list[Sighting]
+
+
+def detect_identifiers(detector: ClipDetector, kind: Identifier, index: int) -> IdentifierDetections:
+    """Find the faces or the plates of a frame."""
+    owners = _detect_owners(detector, kind, index)
+    found = [one for one in detector.detect(kind.phrase, index) if _is_plausible(one, kind, owners, detector)]
+
+    large = [owner for owner in unmatched_owners(owners, found) if owner.length >= _MIN_ZOOM_PIXELS]
+    zoomed = sorted(large, key=lambda owner: -owner.area)[:_MAX_ZOOMS]
+    crops = [_zoom_crop(search_area(owner), detector.size) for owner in zoomed]
+    for one in detector.detect_in_crops(kind.phrase, index, crops, _FAINT_FACE_SCORE if kind.is_on_people else MIN_SCORE):
+        is_faint = one.score < MIN_SCORE
+        places = [estimate_head(owner) or owner for owner in unmatched_owners(zoomed, found)] if is_faint else zoomed
+        is_new = not any(other.holds(one) for other in found)
+        if is_new and any(place.holds(one) for place in places) and _is_plausible(one, kind, owners, detector):
+            found.append(one)
+
+    unmatched = [owner for owner in unmatched_owners(owners, found) if owner.length >= _MIN_OWNER_PIXELS]
+    heads = [head for owner in unmatched if kind.is_on_people and (head := estimate_head(owner))]
+    return IdentifierDetections(
+        detected=sorted(found, key=lambda one: -one.score),
+        unmatched=unmatched,
+        estimated=[head for head in heads if not any(head.holds(one) or one.holds(head) for one in found)],
+    )
+
+
+def _detect_owners(detector: ClipDetector, kind: Identifier, index: int) -> list[Sighting]:
+    detections = [one for name in kind.owners for one in detector.detect(name, index)]
+    if kind.is_on_people:
+        faint = detector.detect("person", index, _FAINT_PERSON_SCORE, keep_groups=True)
+        detections += filter(estimate_head, detector.without_weak(faint))
+    owners: list[Sighting] = []
+    for one in detections:
+        is_body_part = one.score < MIN_SCORE and any(map(one.lies_within, owners))
+        if not is_body_part and not any(map(one.is_same, owners)):
+            owners.append(one)
+    return owners
+
+
+def _is_plausible(one: Sighting, kind: Identifier, owners: Sequence[Sighting], detector: ClipDetector) -> bool:
+    """Whether a detection is sure, or small enough: with a low score, the detector takes a whole car for its plate."""
+    if one.score >= SURE_SCORE:
+        return True
+    if holders := [owner for owner in owners if owner.holds(one)]:
+        return bool(box_overlaps(np.array([owner.box for owner in holders]), np.array(one.box)).max() <= kind.max_share)
+    return kind.is_on_people or not detector.is_large(one)
+
+
+def _zoom_crop(area: Sighting, size: Sequence[int]) -> Box:
+    """Return a square around a vehicle or an upper body, as far as it fits into a frame of (height, width)."""
+    center = area.corners.mean(axis=0)
+    sides = np.minimum(round((1 + 2 * _ZOOM_MARGIN) * area.length), size)
+    top, left = np.clip(center - sides / 2, 0, size - sides).astype(int)
+    return np.s_[top : top + sides[0], left : left + sides[1]]

@@ -155,3 +155,7 @@ def test_the_adapter_runs_a_function_on_each_thread_of_intels_openmp():
     function = ctypes.CFUNCTYPE(None, pointer)(arguments.append)
     openmp.adapted(library, machine_code.compiled)(ctypes.cast(function, pointer).value, 1 << 40, 3, 0)
     assert arguments == [1 << 40] * 3
+
+
+def test_a_path_in_a_command_is_never_taken_for_an_option():
+    assert [platforms.quoted(word) for word in (Path("./-take1.mp4"), Path("-"), "--loop")] == ["./-take1.mp4", "-", "--loop"]

@@ -117,7 +117,7 @@ class Train(Compute):
         from vidgen.commands import answers
 
         if self.street:
-            model = result["model"]
+            model = Path(result["model"])
             return f"{printable(model)}\nthe look of {result['stills']} stills\nuse it: vidgen translate {quoted(model)} LABELS"
         return answers.plan(result) if "stages" in result else answers.run(result)
 

@@ -6,8 +6,6 @@ do not know.  `scores.schema.json` is the shipped copy of `json_schema()`.
 
 from __future__ import annotations
 
-import csv
-import io
 import json
 import math
 import os
@@ -41,6 +39,7 @@ from vidgen import durable, file_types
 from vidgen.errors import ConfigError, InputError, PartialFailure, QualityGateError, printable
 from vidgen.evaluation.kinds import KINDS, Severity
 from vidgen.media import paths
+from vidgen.media.tables import to_csv
 from vidgen.metrics.score import METRICS, RENAMED, Better, Score, base_of, metric_of
 
 SCHEMA_VERSION = 1
@@ -560,10 +559,4 @@ def frames_csv(columns: Mapping[str, np.ndarray]) -> str:
 def scores_csv(reports: Mapping[str, Report]) -> str:
     """One line per video; empty cells for missing scores."""
     keys = list(dict.fromkeys(key for report in reports.values() for key in report.all_scores()))
-    buffer = io.StringIO()
-    writer = csv.writer(buffer, lineterminator="\n")
-    writer.writerow(["video", *keys])
-    for name, report in reports.items():
-        values = map(report.get, keys)
-        writer.writerow([name, *("" if value is None else repr(value) for value in values)])
-    return buffer.getvalue()
+    return to_csv([["video", *keys], *([name, *map(report.get, keys)] for name, report in reports.items())])

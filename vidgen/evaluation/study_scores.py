@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import csv
-import io
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass, field
 from itertools import combinations
@@ -17,6 +15,7 @@ from vidgen.evaluation.compare import distance_from_best
 from vidgen.evaluation.report import Report, read_reports
 from vidgen.evaluation.study import Answers, Kind, Method, Study, json_files
 from vidgen.media import paths
+from vidgen.media.tables import to_csv
 from vidgen.metrics import perception
 from vidgen.metrics.score import METRICS, base_of, metric_of
 
@@ -220,9 +219,8 @@ def score(
 
 def answers_csv(answers: Mapping[Path, Answers], *, max_failed_checks: int = 0) -> str:
     """One line per trial, for your own statistics."""
-    buffer = io.StringIO()
-    writer = csv.writer(buffer, lineterminator="\n")
-    writer.writerow(["participant", "excluded", "trial", "check", "left", "right", "name", "answer", "milliseconds", "exposure"])
+    header = ["participant", "excluded", "trial", "check", "left", "right", "name", "answer", "milliseconds", "exposure"]
+    rows = []
     for item in answers.values():
         excluded = int(item.num_failed_checks > max_failed_checks)
         for number, trial in enumerate(item.trials):
@@ -231,10 +229,8 @@ def answers_csv(answers: Mapping[Path, Answers], *, max_failed_checks: int = 0) 
             name = shown[0].name if shown else ""
             cells = [*sides, "", ""][:2]
             check = int(item.is_check(trial))
-            writer.writerow(
-                [item.participant, excluded, number, check, *cells, name, trial.answer, trial.milliseconds, trial.exposure]
-            )
-    return buffer.getvalue()
+            rows.append([item.participant, excluded, number, check, *cells, name, trial.answer, trial.milliseconds, trial.exposure])
+    return to_csv([header, *rows])
 
 
 def _is_hurried(answers: Answers) -> bool:

@@ -5,13 +5,28 @@ from __future__ import annotations
 import csv
 import io
 import re
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import TypeVar
 
 Columns = TypeVar("Columns")
 
 _SEPARATORS = ",;\t|"
 _MOST_LINES_ABOVE = 10
+_FORMULA_SIGNS = ("=", "+", "-", "@")
+
+
+def to_csv(rows: Iterable[Iterable[object]]) -> str:
+    """Format rows as CSV; None is an empty cell. Text that a spreadsheet would run as a formula gets an apostrophe in front."""
+    buffer = io.StringIO()
+    csv.writer(buffer, lineterminator="\n").writerows(map(_escape_formula, row) for row in rows)
+    return buffer.getvalue()
+
+
+def _escape_formula(cell: object) -> object:
+    if not isinstance(cell, str):
+        return cell
+    text = cell.replace("\r", " ")  # the writer would not quote it, and a spreadsheet would begin a row there
+    return f"'{text}" if text.lstrip().startswith(_FORMULA_SIGNS) else text
 
 
 def find_header(

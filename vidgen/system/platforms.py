@@ -30,8 +30,13 @@ _BY_INPUT = "_VIDGEN_INTERRUPT_BY_INPUT"
 
 
 def quoted(text: str | os.PathLike[str]) -> str:
-    """A word for a command that the user may paste into a shell. cmd.exe knows no single quotes."""
+    """A word for a command that the user may paste into a shell. cmd.exe knows no single quotes.
+
+    A `Path` that would be taken for an option gets `./` in front.
+    """
     word = os.fspath(text)
+    if isinstance(text, os.PathLike) and word.startswith("-") and word != "-":
+        word = f"./{word}"
     if sys.platform != "win32":
         return shlex.quote(word)
     if re.fullmatch(r"[\w+:./\\-]+", word):

@@ -40,7 +40,7 @@ _KINDS = {
     ".apng": FileKind("an image", "PNG", "PNG"),
     ".webp": FileKind("an image", "WEBP", "WEBP"),
     ".png": FileKind("an image", "PNG", "PNG"),
-    **dict.fromkeys((".jpg", ".jpeg"), FileKind("an image", "JPEG")),
+    **dict.fromkeys((".jpg", ".jpeg", ".jfif", ".jpe"), FileKind("an image", "JPEG")),
     **dict.fromkeys((".tif", ".tiff"), FileKind("an image", "TIFF")),
     **dict.fromkeys((".ppm", ".pgm"), FileKind("an image", "PPM")),
     ".bmp": FileKind("an image", "BMP"),

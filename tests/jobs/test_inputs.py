@@ -73,6 +73,7 @@ def test_an_option_that_writes_is_no_input() -> None:
         "evaluate drives --csv drives/b.mp4",
         "evaluate @list.txt --csv list.txt",
         "report drives/a.mp4 -o drives/a.mp4",
+        "data preview data -o data/images/clip0/000.png",
         "study score answers --csv answers/anna.json",
     ],
 )

@@ -180,7 +180,7 @@ def test_a_video_from_standard_input_is_kept_in_a_file_that_goes_with_the_source
         ("absent*.png", "matches nothing"),
         ("https://example.org/a.mp4", "cannot read from addresses"),
         ("empty", "holds no images"),
-        ("mixed", "holds 1 images and 1 videos"),
+        ("mixed", "holds no frames, but 1 clip"),
         ("videos", "holds no images"),
         ("videos/*.mp4", "matches 2 files"),
         ("notes.txt", "damaged or not a readable video"),
@@ -457,7 +457,7 @@ def test_an_animation_keeps_equal_frames_and_is_read_back(tmp_path, suffix):
     cut = list(frames.open_source(f"{path}[2:4]"))
     assert [frame.pts for frame in cut] == [0, 100]
     assert np.array_equal(cut[0].pixels, source.read(2, 3)[0].pixels)
-    assert frames.list_sources(tmp_path) == [tmp_path if suffix == ".webp" else path]
+    assert frames.list_sources(tmp_path) == [path]
 
 
 @pytest.mark.parametrize("suffix", [".apng", ".webp"])

@@ -193,7 +193,7 @@ def _run(arguments: list[str], screen: Screen) -> int:
             screen.show_error("out of memory", hint=_MEMORY_HINT)
             return 1
         if isinstance(error, VidgenError | FlowError):
-            hint = next((hint for kind, hint in _FLAG_HINTS.items() if isinstance(error, kind)), error.hint)
+            hint = _hint_for(error)
             screen.show_error(str(error), hint=hint, word="stopped" if isinstance(error, Terminated | Unfinished) else "error")
             return error.exit_code
         place = traceback.extract_tb(error.__traceback__)[-1]
@@ -205,10 +205,14 @@ def _run(arguments: list[str], screen: Screen) -> int:
 
 # Hints with flags belong here, since the library does not know the command line.
 _MEMORY_HINT = "close other programs, raise the memory limit, or use smaller images, smaller batches or fewer --workers"
-_FLAG_HINTS: dict[type[Exception], str] = {
-    OutputExistsError: "add --overwrite to replace it, or choose another name with -o",
-    DamagedVideoError: "with --allow-truncated, animate and evaluate use the available frames",
-}
+
+
+def _hint_for(error: VidgenError | FlowError) -> str | None:
+    if isinstance(error, OutputExistsError):
+        return "add --overwrite to replace it, or choose another name with -o"
+    if isinstance(error, DamagedVideoError) and error.hint is None:
+        return "with --allow-truncated, animate and evaluate use the available frames"
+    return error.hint
 
 
 def _usage_hint(error: click.ClickException) -> str | None:

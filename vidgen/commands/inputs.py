@@ -10,9 +10,11 @@ from typing import TYPE_CHECKING, Any
 
 from vidgen import config, file_types
 from vidgen.errors import ConfigError, InputError
-from vidgen.media import images, paths
+from vidgen.jobs.clips import is_still_image
+from vidgen.media import paths
 from vidgen.media.frames import list_sources
 from vidgen.media.places import LABELS_MARK, free, result_beside
+from vidgen.system.platforms import quoted
 from vidgen.tasks import Compute
 from vidgen.weights.checkpoints import shipped
 
@@ -76,8 +78,7 @@ def check_training(path: Path | None) -> None:
 def place_of_result(model: Path, clip: str) -> str:
     """The default path of a translation, not yet in use: in `results` of the run, or else next to the input."""
     several = len(list_sources(clip)) > 1
-    is_still_image = images.is_image(Path(clip)) and os.path.isfile(clip)
-    suffix = "" if several else ".png" if is_still_image else ".mp4"
+    suffix = "" if several else ".png" if is_still_image(clip) else ".mp4"
     beside = result_beside(clip, suffix, "-translated")
     if file_types.kind_of(model) != "a run folder":
         return str(beside)
@@ -144,4 +145,4 @@ def files_of_model(model: Path) -> list[Path]:
 
 def suggestion(output: Path, suffix: str) -> str | None:
     """A suggestion for an output name with the right suffix."""
-    return f"-o {output.with_suffix(suffix)}" if output.name not in ("", "..") else None
+    return f"-o {quoted(output.with_suffix(suffix))}" if output.name not in ("", "..") else None

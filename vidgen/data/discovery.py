@@ -22,7 +22,8 @@ from vidgen.data.settings import DataSettings, label_table
 from vidgen.errors import ConfigError, InputError
 from vidgen.imaging.cuts import frame_difference
 from vidgen.imaging.motion import fine_flow, inconsistency, stays_inside
-from vidgen.media import images, masks_beside, paths, video
+from vidgen.media import images, masks_beside, paths
+from vidgen.media.folders import videos_in
 from vidgen.media.frames import open_source, sidecar_path
 from vidgen.media.label_names import is_street
 from vidgen.media.label_recognition import can_read, recognize, sample_frames
@@ -154,8 +155,7 @@ def _clips_at(path: Path) -> DataSettings | None:
     entries = paths.list_folder(path)
     if any(entry.is_dir() and (SPLITS.get(entry.name) == "train" or entry.name == "LabeledApproved_full") for entry in entries):
         return None  # files beside the splits are previews, or the videos that frames were taken from
-    clips = [entry for entry in entries if entry.is_file() and (video.is_video(entry) or images.is_animation(entry))]
-    clips = [clip for clip in clips if not clip.stem.endswith(LABELS_MARK) and not is_generated(clip)]
+    clips = [clip for clip in videos_in(path) if not clip.stem.endswith(LABELS_MARK) and not is_generated(clip)]
     if clips and not any(entry.is_dir() and entry.name in ("images", "labels") for entry in entries):
         return _of_clips(path, clips)
     if image_files := list(filter(images.is_still, entries)):

@@ -188,7 +188,7 @@ def _holds_frames(entry: Path) -> bool:
     if not entry.is_dir():
         return (video.is_video(entry) or images.is_still(entry)) and _kind_by_name(entry.name) is not None
     try:
-        return bool(list_sources(entry))
+        return bool(list_sources(entry, nested=False))
     except InputError as error:
         return ": holds no " not in str(error)
 
@@ -239,7 +239,7 @@ def _covers(name: str, places: Listed[str]) -> bool:
 def _holds_label_maps(place: Path) -> bool:
     """Whether the first frames at a place are lossless, and consist of regions in a few values; drawings and masks have two."""
     try:
-        clip = list_sources(place)[0]
+        clip = list_sources(place, nested=False)[0]
         frames = sample_frames(open_source(next(iter(_images_of(clip)), clip), kind="labels"))
     except InputError:
         return False
@@ -254,7 +254,7 @@ def _table_of(root: Path, folder: str) -> str:
 
 def _holds_ids(folder: Path) -> bool:
     """Whether the content of the first image in a folder is a label map of ids."""
-    first = next((entry for clip in list_sources(folder) for entry in _images_of(clip)), None)
+    first = next((entry for clip in list_sources(folder, nested=False) for entry in _images_of(clip)), None)
     with suppress(InputError):
         values = np.unique(images.read_labels(first)) if first is not None else np.zeros(0)
         return first is not None and images.read_labels(first).ndim == 2 and 1 < len(values) <= _FEW_VALUES
@@ -278,7 +278,7 @@ def _differ_in_size(folder: Path) -> bool:
     """Whether the images in a folder have different sizes and thus are not a clip."""
     if not folder.is_dir():
         return False
-    for clip in list_sources(folder):
+    for clip in list_sources(folder, nested=False):
         files = _images_of(clip)
         try:
             if len({images.read_size(path) for path in files}) > 1:

@@ -24,6 +24,7 @@ from vidgen.errors import ConfigError, InputError, VidgenError
 from vidgen.imaging import conditions
 from vidgen.media import images, video
 from vidgen.media import paths as names_of
+from vidgen.media.folders import videos_in
 from vidgen.media.frames import Frame, FrameSource, MappedSource, list_sources, open_source
 from vidgen.media.images import GRAY_LEVELS
 from vidgen.media.label_images import Palettes
@@ -403,7 +404,7 @@ def paths_of(settings: DataSettings, role: FileInput) -> dict[str, Path]:
     elif role.folder == "." and (clips := _clips_beside(settings, role)):
         found = clips
     else:
-        found = _by_name(where, list_sources(where))
+        found = _by_name(where, list_sources(where, nested=False))
     return {names_of.comparable(name): path for name, path in found.items()}
 
 
@@ -414,7 +415,8 @@ def _clips_beside(settings: DataSettings, role: FileInput) -> dict[str, Path]:
     """
     videos = [entry for entry in names_of.list_folder(settings.root) if video.is_video(entry) and entry.is_file()]
     marked = {entry.stem.removesuffix(LABELS_MARK): entry for entry in videos if entry.stem.endswith(LABELS_MARK)}
-    clips = {entry.stem: entry for entry in videos if not entry.stem.endswith(LABELS_MARK) and not is_generated(entry)}
+    footage = videos_in(settings.root)
+    clips = {entry.stem: entry for entry in footage if not entry.stem.endswith(LABELS_MARK) and not is_generated(entry)}
     labels = settings.condition.labels
     if labels is not None and labels.folder == ".":
         clips = {name: path for name, path in clips.items() if name in marked}

@@ -11,8 +11,9 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from vidgen import progress
-from vidgen.errors import InputError, PartialFailure, QualityGateError, printable
+from vidgen.errors import DamagedVideoError, InputError, PartialFailure, QualityGateError, printable
 from vidgen.evaluation.report import Report, aligned
+from vidgen.file_types import kind_of
 from vidgen.media.frames import list_sources, open_source
 from vidgen.media.paths import split_cut
 
@@ -23,15 +24,20 @@ CONFIDENCE = 0.95
 
 @dataclass(frozen=True)
 class Standings:
-    """Videos, by name, in the order of their steadiness; those without one come last."""
+    """Videos, by name, in the order of their steadiness; those without one come last.
+
+    Attributes:
+        unreadable: the error of each video that was left out.
+    """
 
     reports: Mapping[str, Report]
+    unreadable: Sequence[str] = ()
 
     @staticmethod
-    def of(reports: Mapping[str, Report]) -> Standings:
+    def of(reports: Mapping[str, Report], unreadable: Sequence[str] = ()) -> Standings:
         """Put reports in order."""
         order = sorted(reports.items(), key=lambda item: math.inf if item[1].steadiness is None else -item[1].steadiness)
-        return Standings(dict(order))
+        return Standings(dict(order), unreadable)
 
     def table(self) -> list[str]:
         """A line for each video, after a heading."""
@@ -56,16 +62,17 @@ class Standings:
         return "; ".join(clauses) + "."
 
     def lines(self) -> list[str]:
-        """The table and the conclusion."""
-        return [*self.table(), self.conclusion()]
+        """The table, what was left out, and the conclusion."""
+        return [*self.table(), *(f"Left out: {error}." for error in self.unreadable), self.conclusion()]
 
     def to_dict(self) -> dict[str, Any]:
         """As JSON values."""
-        return {"conclusion": self.conclusion(), "videos": {name: report.to_dict() for name, report in self.reports.items()}}
+        videos = {name: report.to_dict() for name, report in self.reports.items()}
+        return {"conclusion": self.conclusion(), "unreadable": list(self.unreadable), "videos": videos}
 
     def enforce(self, *, strict: bool = False) -> None:
         """`Report.enforce` for every video."""
-        _enforce(self.reports, strict=strict)
+        _enforce(self.reports, self.unreadable, strict=strict)
 
 
 class Lead(NamedTuple):
@@ -84,11 +91,13 @@ class ModelComparison:
         names: of the models.
         clips: by name, the report on each model's video.
         unpaired: videos that only one of them has.
+        unreadable: the error of each video that was left out, with its partner.
     """
 
     names: tuple[str, str]
     clips: Mapping[str, tuple[Report, Report]]
     unpaired: Sequence[str] = ()
+    unreadable: Sequence[str] = ()
 
     @property
     def reports(self) -> dict[str, Report]:
@@ -131,6 +140,7 @@ class ModelComparison:
         rows = [(printable(clip), *(_points(report.steadiness) for report in pair)) for clip, pair in self.clips.items()]
         left_out = [f"{name} ({_remark(report)})" for name, report in self.reports.items() if report.steadiness is None]
         left_out += [f"{name} (no video of that name in the other folder)" for name in self.unpaired]
+        left_out += self.unreadable
         table = aligned([("clip", *map(printable, self.names)), *rows])
         return [*table, *(f"Left out: {printable(text)}." for text in left_out), self.conclusion()]
 
@@ -142,12 +152,13 @@ class ModelComparison:
             "models": list(self.names),
             "lead": None if lead is None else lead._asdict(),
             "unpaired": list(self.unpaired),
+            "unreadable": list(self.unreadable),
             "videos": {name: report.to_dict() for name, report in self.reports.items()},
         }
 
     def enforce(self, *, strict: bool = False) -> None:
         """`Report.enforce` for every video."""
-        _enforce(self.reports, strict=strict)
+        _enforce(self.reports, self.unreadable, strict=strict)
 
     def _points(self) -> np.ndarray:
         """[N,2], of the clips that have both."""
@@ -159,28 +170,50 @@ def rank_videos(places: Sequence[str | Path], **options: Any) -> Standings:
     """Measure videos, folders of videos or patterns, and rank them; `options` are those of `evaluate`.
 
     Raises:
-        InputError: a video cannot be read.
+        InputError: unreadable videos leave fewer than two.
     """
-    clips = list(dict.fromkeys(clip for place in places for clip in list_sources(place)))
-    return Standings.of(dict(zip(short_names(clips), _measured(clips, options), strict=True)))
+    clips = list(dict.fromkeys(clip for place in places for clip in _clips_at(place)))
+    reports, unreadable = _measure_all(clips, options)
+    names = dict(zip(clips, short_names(clips), strict=True))
+    return Standings.of({names[clip]: report for clip, report in reports.items()}, unreadable)
+
+
+def _clips_at(place: str | Path) -> list[Path]:
+    """List the clips at a place. A video that is still empty is one of them, and fails when it is opened."""
+    return [Path(place)] if kind_of(place) == "a video" else list_sources(place)
 
 
 def compare_models(first: str | Path, second: str | Path, **options: Any) -> ModelComparison:
     """Measure the videos of two folders that have the same names, apart from suffixes; `options` are those of `evaluate`.
 
     Raises:
-        InputError: no name is in both, or a video cannot be read.
+        InputError: no name is in both, or unreadable videos leave fewer than two.
     """
     name, other_name = short_names([Path(first), Path(second)])
-    ours, theirs = (dict(zip(short_names(clips), clips, strict=True)) for clips in map(list_sources, (first, second)))
+    ours, theirs = _clips_by_name(first, second)
     shared = [clip for clip in ours if clip in theirs]
     if not shared:
         hint = "give the videos of a clip the same name in both; to rank all of them instead, name each video"
         raise InputError(f"{printable(first)} and {printable(second)}: no video has the same name in both", hint=hint)
-    reports = _measured([folder[clip] for clip in shared for folder in (ours, theirs)], options)
+    reports, unreadable = _measure_all([folder[clip] for clip in shared for folder in (ours, theirs)], options)
     unpaired = [f"{model}/{clip}" for model, clips in ((name, ours), (other_name, theirs)) for clip in clips if clip not in shared]
-    pairs = zip(reports[::2], reports[1::2], strict=True)
-    return ModelComparison((name, other_name), dict(zip(shared, pairs, strict=True)), unpaired)
+    complete = [clip for clip in shared if ours[clip] in reports and theirs[clip] in reports]
+    pairs = {clip: (reports[ours[clip]], reports[theirs[clip]]) for clip in complete}
+    return ModelComparison((name, other_name), pairs, unpaired, unreadable)
+
+
+def _clips_by_name(*places: str | Path) -> list[dict[str, Path]]:
+    """Name the clips of several folders alike: with their subfolders, if any folder needs those to tell its clips apart."""
+    found = [dict(zip(short_names(clips), clips, strict=True)) for clips in map(list_sources, places)]
+    needs_subfolders = any(len(Path(name).parts) > 1 for clips in found for name in clips)
+    if not (needs_subfolders and all(Path(place).is_dir() for place in places)):
+        return found
+    return [_by_relative_path(list(clips.values()), Path(place)) for clips, place in zip(found, places, strict=True)]
+
+
+def _by_relative_path(clips: Sequence[Path], folder: Path) -> dict[str, Path]:
+    without_suffix = {(clip if clip.is_dir() else clip.with_suffix("")).relative_to(folder).as_posix(): clip for clip in clips}
+    return without_suffix if len(without_suffix) == len(clips) else {clip.relative_to(folder).as_posix(): clip for clip in clips}
 
 
 def short_names(clips: Sequence[Path]) -> list[str]:
@@ -204,16 +237,33 @@ def student_quantile(confidence: float, degrees: int) -> float:
     return math.sqrt(degrees) * math.tan(np.interp(confidence * mass[-1], mass, angles))
 
 
-def _measured(clips: Sequence[Path], options: Mapping[str, Any]) -> list[Report]:
+def _measure_all(clips: Sequence[Path], options: Mapping[str, Any]) -> tuple[dict[Path, Report], list[str]]:
+    """Measure the clips that can be read, and collect the errors of the others."""
     from vidgen.evaluation.measure import evaluate
 
-    for clip in clips:  # so that a damaged file stops the work before it begins
-        if clip != Path("-"):
-            open_source(clip, allow_truncated=options.get("allow_truncated", False))
-    return [evaluate(clip, **{**options, "findings": True}) for clip in progress.follow(clips, "measuring videos", len(clips))]
+    errors: dict[Path, InputError] = {}
+
+    def leave_out(clip: Path, error: InputError) -> None:
+        errors[clip] = error
+        if len(clips) - len(errors) < 2:
+            raise error
+
+    for clip in clips:
+        try:
+            if clip != Path("-"):
+                open_source(clip, allow_truncated=options.get("allow_truncated", False))
+        except InputError as error:
+            leave_out(clip, error)
+    reports, readable = {}, [clip for clip in clips if clip not in errors]
+    for clip in progress.follow(readable, "measuring videos", len(readable)):
+        try:
+            reports[clip] = evaluate(clip, **{**options, "findings": True})
+        except DamagedVideoError as error:
+            leave_out(clip, error)
+    return reports, list(map(str, errors.values()))
 
 
-def _enforce(reports: Mapping[str, Report], *, strict: bool) -> None:
+def _enforce(reports: Mapping[str, Report], unreadable: Sequence[str], *, strict: bool) -> None:
     if faults := [f"{printable(name)}: {fault}" for name, report in reports.items() for fault in report.faults]:
         raise QualityGateError("; ".join(faults))
     for name, report in reports.items():
@@ -221,6 +271,8 @@ def _enforce(reports: Mapping[str, Report], *, strict: bool) -> None:
             report.enforce(strict=strict)
         except PartialFailure as error:
             raise PartialFailure(f"{printable(name)}: {error}") from error
+    if unreadable:
+        raise PartialFailure(f"{len(unreadable)} of the videos could not be read; first error: {unreadable[0]}")
 
 
 def _points(steadiness: float | None) -> str:

@@ -185,7 +185,8 @@ def marked(out: str, mark: str) -> str:
 
 def is_still_image(place: str) -> bool:
     """Whether the input at a place from `place_of` is a single image, whose result is an image as well."""
-    return place.lower().endswith(tuple(images.SUFFIXES)) and os.path.isfile(place)
+    is_image = place.lower().endswith(tuple(images.SUFFIXES)) and os.path.isfile(place)
+    return is_image and not images.is_animation(Path(place))
 
 
 def check_distinct(clips: Sequence[Clip]) -> None:

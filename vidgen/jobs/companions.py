@@ -34,7 +34,7 @@ class Companion:
         self._candidates: list[Path] = []
         if not self._is_single:
             try:
-                self._candidates = list_sources(self._text)
+                self._candidates = list_sources(self._text, nested=False)
             except InputError:
                 if not (several and self._folder.is_dir() and any(entry.is_dir() for entry in paths.list_folder(self._folder))):
                     raise  # or it has the tree of the inputs

@@ -15,7 +15,7 @@ import pydantic
 
 from vidgen import durable
 from vidgen.errors import ConfigError, InputError, OutputError, PartialFailure
-from vidgen.jobs import batch, earlier_ledgers
+from vidgen.jobs import batch, earlier_ledgers, ledger
 from vidgen.jobs.clips import (
     MAX_CLIPS,
     Clip,
@@ -82,7 +82,7 @@ def run_each(task: ClipTask) -> dict[str, Any]:
         report = batch.run(job, clips, engine=engine, shard=shard, overwrite=task.overwrite, skip_existing=task.skip_existing)
         task.finish(shared.task_for(clip) for clip in clips)
     if report.num_failed:
-        typed = quoted(task.output)
+        typed = quoted(Path(task.output))
         raise PartialFailure(
             f"{report.num_failed} of {report.num_clips} inputs failed; first error: {report.failures[0]}",
             hint=f"`vidgen jobs status {typed}` lists them, `vidgen jobs retry {typed}` tries them again",
@@ -182,7 +182,7 @@ def find_sources(task: ClipTask) -> list[Source]:
     sources: list[Source] = []
     for where in task.clips:
         try:
-            sources += [Source(str(clip)) for clip in list_sources(where)]
+            sources += [Source(str(clip)) for clip in _without_results(list_sources(where), where, task.out)]
         except InputError as error:
             if len(task.clips) == 1 and task.inputs is None:
                 raise
@@ -192,6 +192,17 @@ def find_sources(task: ClipTask) -> list[Source]:
     if len(sources) > MAX_CLIPS:
         raise InputError(f"{len(sources):,} inputs: a batch can have at most {MAX_CLIPS:,}", hint="run it in parts")
     return sources
+
+
+def _without_results(clips: list[Path], where: str, out: str | None) -> list[Path]:
+    """Drop the results of earlier starts from the clips of a folder that contains the output folder."""
+    if out is None or not os.path.isdir(outer := place_of(paths.expanded(where))):
+        return clips
+    folder = Path(os.path.abspath(paths.expanded(out)))
+    if Path(outer) not in folder.parents:
+        return clips
+    results = {str(folder / key) for key, entry in ledger.read(folder).entries.items() if not entry.get("foreign")}
+    return [clip for clip in clips if place_of(str(clip)) not in results] or clips
 
 
 def _listed(task: ClipTask, listed: Path) -> Iterator[Source]:

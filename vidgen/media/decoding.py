@@ -518,7 +518,8 @@ def open_container(path: Path) -> Iterator[Any]:
 def _unopenable(path: Path, error: Exception) -> InputError:
     name = paths.display(path)
     if missing := integrity.missing_bytes(path):
-        return DamagedVideoError(f"{name}: truncated: {missing} bytes are missing at the end, including the index")
+        hint = "no frame can be read without it; write or copy the file again"
+        return DamagedVideoError(f"{name}: truncated: {missing} bytes are missing at the end, including the index", hint=hint)
     return paths.foreign_content(path) or InputError(f"{name}: damaged or not a readable video ({reason_of(error)})")
 
 

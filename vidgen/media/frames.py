@@ -12,7 +12,7 @@ from pathlib import Path
 
 from vidgen import file_types
 from vidgen.errors import InputError
-from vidgen.media import images, masks_beside, paths, video
+from vidgen.media import folders, images, masks_beside, paths
 from vidgen.media.sinks import (
     OUTPUT_SUFFIXES,
     FrameSink,
@@ -39,6 +39,7 @@ from vidgen.media.sources import (
     VideoSource,
 )
 from vidgen.media.video import FrameKind, Quality
+from vidgen.system.platforms import quoted
 
 __all__ = [
     "FOLDER_FRAME_RATE",
@@ -123,41 +124,32 @@ def _check_kind(path: Path) -> None:
         raise error
 
 
-def list_sources(where: str | Path) -> list[Path]:
+def list_sources(where: str | Path, *, nested: bool = True) -> list[Path]:
     """The clips at `where`, each for `open_source`.
 
     A folder of videos or of frame folders holds several clips, as do a glob and `@list.txt`, which names one per line. A folder of
     images, a glob of images, a video and an image are each one clip. A cut such as `[10:90]` applies to every clip.
+    `vidgen.media.folders` has the rule for folders, and the meaning of `nested`.
 
     Raises:
         InputError: there is nothing readable.
     """
     where = paths.expanded(where)
     if where.startswith("@") and not os.path.lexists(where):
-        return [clip for line in _listed(Path(os.fspath(where)[1:])) for clip in list_sources(line)]
+        return [clip for line in _listed(Path(os.fspath(where)[1:])) for clip in list_sources(line, nested=nested)]
     location, _ = paths.split_cut(where)
     suffix = where[len(location) :]
-    return [Path(f"{clip}{suffix}") for clip in _clips_at(location)]
+    return [Path(f"{clip}{suffix}") for clip in _clips_at(location, nested)]
 
 
-def _clips_at(location: str) -> list[Path]:
+def _clips_at(location: str, nested: bool) -> list[Path]:
     path = Path(location)
     if location == "-" or _is_image_pattern(location):
         return [path]
     if path.is_dir():
-        return [path] if _images_in(path) else _clips_in(path)
+        return _clips_in(path, nested)
     if not os.path.lexists(path) and paths.is_glob(location):
-        matches = paths.matching_glob(location)
-        if matches and all(map(_is_frame, matches)):
-            return [path]
-        if "**" in Path(location).parts:  # matches the folders and also their contents
-            clips = [match for match in matches if _is_clip(match) and (match.is_file() or _holds_images_alone(match))]
-        else:
-            clips = [clip for match in matches if _is_clip(match) for clip in _clips_at(os.fspath(match))]
-        clips = paths.unique(clips)
-        if not clips:
-            raise InputError(f"{paths.display(location)}: matches no videos or folders of images")
-        return clips
+        return _clips_matching(location, nested)
     paths.check_file(path)
     _check_kind(path)
     return [path]
@@ -179,37 +171,30 @@ def _is_frame(path: Path) -> bool:
     return images.is_still(path) or images.is_dpx_or_exr(path)
 
 
-def _is_clip(path: Path) -> bool:
-    return path.is_dir() or ((video.is_video(path) or images.is_animation_name(path)) and path.is_file())
+def _are_frames(matches: list[Path]) -> bool:
+    return bool(matches) and all(map(_is_frame, matches)) and not images.is_animation(matches[0])
 
 
-def _images_in(folder: Path) -> list[Path]:
-    """The images of a folder in natural order; empty if it holds anything else.
-
-    Raises:
-        InputError: it holds both images and videos, which is ambiguous.
-    """
-    entries = paths.list_folder(folder)
-    pictures = [entry for entry in entries if images.is_still(entry)]
-    num_videos = sum(map(video.is_video, entries)) - sum(map(video.is_video, pictures))
-    if num_videos and not any(map(images.is_image, pictures)):
-        return []  # a GIF among videos is one of them
-    if pictures and num_videos:
-        raise InputError(
-            f"{paths.display(folder)}: holds {len(pictures)} images and {num_videos} videos",
-            hint=f"choose one, as in '{paths.display(folder)}/*{pictures[0].suffix}'",
-        )
-    # Next to other images, EXR files are render passes such as depth.
-    return pictures or list(filter(images.is_dpx_or_exr, entries))
+def _clips_matching(pattern: str, nested: bool) -> list[Path]:
+    matches = paths.matching_glob(pattern)
+    if _are_frames(matches):
+        return [Path(pattern)]
+    videos = {*folders.sort_media(matches).videos, *filter(images.is_animation_name, matches)}
+    clips = []
+    for match in folders.without_side_files([match for match in matches if match in videos or match.is_dir()]):
+        if match in videos:
+            clips.append(match)
+        elif "**" not in Path(pattern).parts:
+            clips += _clips_in(match, nested)
+        elif folders.frames_in(match) and folders.clips_in(match) == [match]:  # `**` matches the contents of the others
+            clips.append(match)
+    if not clips:
+        raise InputError(f"{paths.display(pattern)}: matches no videos or folders of images")
+    return paths.unique(clips)
 
 
-def _holds_images_alone(folder: Path) -> bool:
-    return any(map(_is_frame, paths.list_folder(folder))) and bool(_images_in(folder))
-
-
-def _clips_in(folder: Path) -> list[Path]:
-    entries = [entry for entry in paths.list_folder(folder) if _is_clip(entry)]
-    clips = [entry for entry in entries if not entry.is_dir() or _images_in(entry)]
+def _clips_in(folder: Path, nested: bool) -> list[Path]:
+    clips = folders.clips_in(folder, nested=nested)
     if not clips:
         if file_types.is_model(folder):
             raise InputError(
@@ -217,7 +202,7 @@ def _clips_in(folder: Path) -> list[Path]:
             )
         others = _foreign_among(folder)
         raise InputError(f"{paths.display(folder)}: holds no images, no videos and no folders of images{others}")
-    return paths.unique(clips)
+    return clips
 
 
 def _foreign_among(folder: Path) -> str:
@@ -233,15 +218,18 @@ def _image_files(path: Path) -> list[Path] | None:
     """The images of the sequence at `path`; None if it is a video."""
     location = os.fspath(path)
     if path.is_dir():
-        pictures = _images_in(path)
-        if not pictures:
+        pictures = folders.frames_in(path)
+        if len(pictures) < 2 and (clips := folders.clips_in(path)) != [path]:  # one image may be a cover
             if file_types.is_model(path):
                 raise InputError(
                     f"{paths.display(path)}: is {file_types.kind_of(path)}; a video or a folder of images was expected"
                 )
-            clips = [clip.name for clip in paths.list_folder(path) if _is_clip(clip)]
-            hint = f"give one of its clips, such as {paths.display(path / clips[0])}" if clips else None
-            raise InputError(f"{paths.display(path)}: the folder holds no images{_foreign_among(path)}", hint=hint)
+            if clips:
+                hint = f"give one of its clips, such as {paths.display(quoted(clips[0]))}"
+                raise InputError(
+                    f"{paths.display(path)}: holds no frames, but {len(clips)} clip{'s' * (len(clips) > 1)}", hint=hint
+                )
+            raise InputError(f"{paths.display(path)}: the folder holds no images{_foreign_among(path)}")
         return pictures
     if _is_image_pattern(location):
         files = paths.matching_pattern(location)
@@ -250,7 +238,7 @@ def _image_files(path: Path) -> list[Path] | None:
         return files
     if paths.is_glob(location) and not os.path.lexists(path):
         matches = paths.matching_glob(location)
-        return matches if matches and all(map(_is_frame, matches)) else None
+        return matches if _are_frames(matches) else None
     return [path] if _has_frame_suffix(path) and not images.is_animation(path) else None
 
 

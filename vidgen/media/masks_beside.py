@@ -21,7 +21,7 @@ _MASK_WORDS = (
     "|annotations?|annot|matte|lesion|l"
 )
 _PHOTO_WORDS = "images?|img|photos?|pictures?|pic|rgb|sat|original|input|color"
-_FOR_PHOTOS = (".jpg", ".jpeg", ".webp")
+_FOR_PHOTOS = (".jpg", ".jpeg", ".jfif", ".jpe", ".webp")
 _MOST_CLASSES = 64
 _MANY = 0.5
 _SAMPLED = 1 << 16

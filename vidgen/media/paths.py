@@ -233,6 +233,11 @@ def matching_glob(pattern: str) -> list[Path]:
     return sorted((path for path in matches if not any(map(is_of_system, {*path.parts} - named))), key=natural_key)
 
 
+def glob_in(folder: Path, pattern: str) -> Path:
+    """Make a glob within a folder whose own name may hold wildcards."""
+    return Path(glob.escape(os.fspath(folder)), pattern)
+
+
 def is_glob(name: str) -> bool:
     """Whether `name` holds shell wildcards."""
     return glob.has_magic(name)

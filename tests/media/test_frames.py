@@ -181,7 +181,7 @@ def test_a_video_from_standard_input_is_kept_in_a_file_that_goes_with_the_source
         ("https://example.org/a.mp4", "cannot read from addresses"),
         ("empty", "holds no images"),
         ("mixed", "holds no frames, but 1 clip"),
-        ("videos", "holds no images"),
+        ("videos", "holds no frames, but 2 clips"),
         ("videos/*.mp4", "matches 2 files"),
         ("notes.txt", "damaged or not a readable video"),
     ],

@@ -15,6 +15,7 @@ from vidgen.labeling.painted import read_painted, warn_of_misfits, with_names
 from vidgen.media.frames import open_source
 from vidgen.media.images import write_png
 from vidgen.media.labels import LabelTable
+from vidgen.media.sources import ArraySource
 
 RED, GREEN, BLUE, WHITE = (255, 0, 0), (0, 255, 0), (0, 0, 255), (255, 255, 255)
 
@@ -180,3 +181,16 @@ def test_the_transparent_part_of_a_gif_is_not_painted(clip, tmp_path):
     Image.fromarray(layer).save(tmp_path / "f000.gif")
     (painted,), table = read_painted([tmp_path / "f000.gif"], open_source(clip))
     assert names(painted, table, (34, 20), (5, 80)) == ["color 255,0,0", "background"]
+
+
+@pytest.mark.parametrize("num_colors", [32, 256])
+def test_a_smooth_frame_that_a_palette_turned_into_bands_is_no_label_map(tmp_path: Path, num_colors: int) -> None:
+    rows, columns = np.mgrid[:96, :160]
+    frames = np.uint8(np.dstack([60 + columns, 60 + 1.5 * rows, 200 - (rows + columns) / 2]))[None].repeat(3, axis=0)
+    cars = [(abs(rows - 54) < 14) & (abs(columns - 40 - 10 * index) < 20) for index in range(3)]
+    frames[np.array(cars)] = (170, 70, 50)
+    painting = np.where(cars[1][..., None], np.uint8([255, 0, 0]), frames[1])
+    Image.fromarray(painting).quantize(num_colors).save(tmp_path / "car.png")
+    (found,), table = read_painted([tmp_path / "car.png"], ArraySource(frames))
+    assert (found.index, table.num_classes) == (1, 2)
+    assert np.array_equal(found.classes == table.colors.index((255, 0, 0)), cars[1])

@@ -40,6 +40,8 @@ _FIXED_LEVELS, _DITHER_SIGMA_PIXELS = 8, 1.0
 """The levels of a channel in a fixed palette, and the blur that undoes its dithering."""
 _MOST_QUANTIZATION_ERROR = 128
 """RGB distance; rare colors of a frame end up this far from their entry in a palette."""
+_MIN_BANDS, _BAND_LEVELS = 12, 24
+"""A frame that was saved with a palette has at least so many colors, which differ from its own by at most so many levels."""
 _STROKE, _GAPS = 4, 0.25
 """A stroke is this many times as long as it is wide. Up to the second share of a frame, unpainted places are just gaps."""
 _SQUARE = np.ones((3, 3), np.uint8)
@@ -114,6 +116,9 @@ def overpaintings(layers: Mapping[int, Frame], source: FrameSource, table: Label
         for key in photos:
             if (alike := _correlation(details[key], detail, shown[key])) > best.get(key, (_SAME_FRAME,))[0]:
                 best[key] = alike, number, frame.pixels
+    for key in layers.keys() - best.keys():
+        if opaque[key].all() and (match := _match_by_color(colors[key], source)):
+            best[key] = match
     found, known = {}, list(table.colors if table else ())
     for key, item in layers.items():
         if key in best and opaque[key].all():
@@ -132,6 +137,21 @@ def overpaintings(layers: Mapping[int, Frame], source: FrameSource, table: Label
         known += areas
         found[key] = Overpainting(item.name, _filled(areas), best[key][1] if key in best else None, shown[key], details[key])
     return found
+
+
+def _match_by_color(painting: np.ndarray, source: FrameSource) -> tuple[float, int, np.ndarray] | None:
+    """Find the frame in a painting whose palette turned smooth areas into bands, so that no detail is left to compare.
+
+    Returns:
+        the share of pixels that have the frame's color, the frame's index, and its pixels.
+    """
+    if not _MIN_BANDS <= len(np.unique(codes_of(painting))) <= MAX_CLASSES:
+        return None
+    frames = enumerate(progress.follow(source, "finding the painted frames", source.num_frames))
+    index, frame = min(frames, key=lambda item: cv2.absdiff(painting, item[1].pixels).clip(max=SAME_COLOR_DISTANCE).mean())
+    is_same = cv2.absdiff(painting, frame.pixels).max(axis=2) <= _BAND_LEVELS
+    num_bands = len(np.unique(codes_of(painting[is_same])))  # a black background agrees with any dark frame
+    return (float(is_same.mean()), index, frame.pixels) if is_same.mean() > 0.5 and num_bands >= _MIN_BANDS else None
 
 
 def background_color(found: Sequence[Overpainting], table: LabelTable | None) -> Color | None:

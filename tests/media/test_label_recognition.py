@@ -194,3 +194,35 @@ def test_ids_that_differ_from_the_models_only_in_small_classes_are_not_misread(c
     (frame,) = Street(2, 96, 160).frames(1)
     assert np.array_equal(as_camvid(frame.labels), as_camvid(frame.labels, labels.STREET))
     assert not caplog.messages
+
+
+@pytest.mark.parametrize("name", ["camvid", "cityscapes", "cityscapes_train_ids", "carla"])
+@pytest.mark.parametrize("hidden", [("building", "sidewalk", "person"), ("building", "sidewalk", "person", "car")])
+def test_a_country_road_with_few_classes_is_recognized(name, hidden):
+    ids, expected = street(name), street("camvid")
+    for pixels in (ids, expected):
+        for other in hidden:
+            pixels[SHOWN[other]] = pixels[SHOWN["tree"]][0, 0]
+    assert np.array_equal(as_camvid(ids), expected)
+
+
+def test_an_unknown_id_points_to_the_option_that_reads_it():
+    with pytest.raises(InputError) as refusal:
+        as_camvid(street("cityscapes")[::-1])
+    assert "`label_encoding`" in refusal.value.hint
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "Category r g b\nSky 90 200 255\nTrafficSign 255 255 0\nCar 255 127 80\n",
+        "Category(:id) r g b\nSky 90 200 255\nTrafficSign 255 255 0\nCar:12 255 127 80\n",
+        "sky  90 200 255\ntraffic sign\t255 255 0\ncar 255 127 80\n",
+        "name,r,g,b\nsky,90,200,255\nsign,255,255,0\ncar,255,127,80\n",
+    ],
+)
+def test_a_text_file_may_have_its_colors_after_the_names(tmp_path, text):
+    (tmp_path / "colors.txt").write_text(text)
+    colors = np.uint8([[(255, 127, 80), (90, 200, 255), (255, 255, 0)]])
+    classes = as_camvid(colors, labels.find(str(tmp_path / "colors.txt")))
+    assert [labels.CAMVID.names[index] for index in classes[0]] == ["car", "sky", "sign"]

@@ -19,6 +19,7 @@ from vidgen.media import labels
 from vidgen.media.frames import Frame
 from vidgen.media.label_recognition import LabelReader
 from vidgen.media.labels import LabelTable
+from vidgen.media.panoptic import split_panoptic
 
 if TYPE_CHECKING:
     from vidgen.types import Condition
@@ -120,7 +121,9 @@ class ConditionBuilder:
                 classes = self.table.read(frame)
                 layers["labels"] = conditions.resize_labels(classes, size)
                 if with_areas:
-                    layers["instances"] = conditions.resize_labels(numbered_areas(classes), size)
+                    panoptic = split_panoptic(frame.pixels)
+                    objects = numbered_areas(classes) if panoptic is None else panoptic.instances
+                    layers["instances"] = conditions.resize_labels(objects, size)
             elif item.kind == "instances":
                 layers["instances"] = conditions.resize_labels(labels.instance_ids(frame.pixels, frame.name), size)
             elif item.kind == "edges":

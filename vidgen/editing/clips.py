@@ -35,7 +35,7 @@ from vidgen.media.frames import (
     write_like,
 )
 from vidgen.media.label_recognition import LabelReader
-from vidgen.media.labels import LabelTable
+from vidgen.media.labels import LabelTable, instance_ids
 from vidgen.media.mattes import open_masks
 from vidgen.media.places import table_path
 from vidgen.scene.edits import Edit, Maps, Selection
@@ -206,13 +206,11 @@ def open_editor(
 
     def read_maps(index: int) -> Maps:
         ids = read_ids(index) if read_ids else None
-        if ids is not None and ids.pixels.ndim != 2:
-            raise InputError(f"{ids.name}: an instance map must have one channel of whole numbers, found a color image")
         classes = reader.read(read_labels(index))
         if overlaps:
             masks = [read(index).pixels > 0 if read else np.zeros(classes.shape, bool) for read in read_further]
             classes = overlaps.merged(classes, masks)
-        return Maps(classes, None if ids is None else ids.pixels)
+        return Maps(classes, None if ids is None else instance_ids(ids.pixels, ids.name))
 
     count, size, frames = sources.labels.count(), sources.labels.size, None
     if sources.clip is not None:

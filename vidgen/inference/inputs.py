@@ -74,7 +74,7 @@ def check_further(inputs: Sequence[FileInput], main: str, named: Mapping[str, An
         raise InputError(f"{main}: this model has no further input {unknown}; {reads}")
     missing = next((item for item in inputs[1:] if item.name not in named), None)
     if missing is not None and missing.kind == "instances" and inputs[0].kind == "labels":
-        log.info("%s: without instance maps, each connected area of a class counts as one object", main)
+        log.info("%s: without instance maps, each connected area of a class counts as one object, except in panoptic maps", main)
     elif missing is not None:
         raise InputError(f"{main}: this model also needs {missing.description}", hint=f"`further` {missing.name}=PATH")
 

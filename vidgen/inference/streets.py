@@ -17,6 +17,7 @@ from vidgen.inference.session import Arrays, Backend, Session, fit, flow_array, 
 from vidgen.media.frames import Frame
 from vidgen.media.label_names import nearest_classes
 from vidgen.media.labels import IGNORED, LabelTable, instance_ids
+from vidgen.media.panoptic import split_panoptic
 from vidgen.streets.canvas import Canvas, PaintedCanvas
 from vidgen.streets.library import Library
 from vidgen.streets.lighting.daylight import Daylight
@@ -87,9 +88,10 @@ class StreetSession(Session):
 
     def build(self, frames: Mapping[str, Frame]) -> Arrays:
         arrays = super().build(frames)
-        if INSTANCES not in frames:
+        labels = frames[self.main_input]
+        if INSTANCES not in frames and split_panoptic(labels.pixels) is None:
             return arrays
-        instances, labels = frames[INSTANCES], frames[self.main_input]
+        instances = frames.get(INSTANCES, labels)
         if instances.pixels.shape[:2] != labels.pixels.shape[:2]:
             raise InputError(f"{instances.name}: differs in size from {labels.name}; matching frames must have equal sizes")
         ids = instance_ids(resize_labels(instances.pixels, self.work_size), instances.name)

@@ -20,7 +20,7 @@ MAX_CLIPS = 1_000_000
 """Maximum size of one batch; longer lists must be split."""
 
 
-_FRAME_SUFFIXES = (*images.SUFFIXES, *video.SUFFIXES, images.ANIMATION_SUFFIX)
+_FRAME_SUFFIXES = (*images.SUFFIXES, *video.SUFFIXES, images.ANIMATION_SUFFIX, ".npy", ".npz")
 
 
 @contextmanager

@@ -12,7 +12,7 @@ from pathlib import Path
 
 from vidgen import file_types
 from vidgen.errors import InputError
-from vidgen.media import folders, images, masks_beside, paths
+from vidgen.media import folders, images, label_arrays, masks_beside, paths
 from vidgen.media.sinks import (
     OUTPUT_SUFFIXES,
     FrameSink,
@@ -35,6 +35,7 @@ from vidgen.media.sources import (
     ImageSource,
     MappedSource,
     NegativeSource,
+    NumpySource,
     StandardInput,
     VideoSource,
 )
@@ -102,6 +103,10 @@ def open_source(
     if location == "-":
         return StandardInput(kind, cut, allow_truncated)
     path = Path(location)
+    if arrays := _array_files(path):
+        if kind != "labels":
+            raise InputError(f"{paths.display(path)}: NumPy arrays are only read as label maps", hint="save pictures as PNG")
+        return NumpySource(paths.display(location), arrays, cut, frame_rate)
     files = _image_files(path)
     if files is None and kind == "labels" and images.is_still(path) and not images.is_animation(path):
         files = [path]
@@ -113,6 +118,18 @@ def open_source(
     if images.is_animation(path):
         return AnimationSource(path, kind, cut)
     return VideoSource(path, kind, cut, allow_truncated)
+
+
+def _array_files(path: Path) -> list[Path]:
+    """List the NumPy files that a name stands for. In a folder, they only count if it has no other footage."""
+    if path.is_dir():
+        arrays = list(filter(label_arrays.is_array, paths.list_folder(path))) if any(path.glob("*.np[yz]")) else []
+        return arrays if arrays and not folders.clips_in(path, nested=False) else []
+    if not label_arrays.is_array(path):
+        return []
+    if os.path.lexists(path):
+        return [path]
+    return paths.matching_pattern(str(path)) if paths.is_pattern(str(path)) else paths.matching_glob(str(path))
 
 
 def _check_kind(path: Path) -> None:
@@ -144,7 +161,7 @@ def list_sources(where: str | Path, *, nested: bool = True) -> list[Path]:
 
 def _clips_at(location: str, nested: bool) -> list[Path]:
     path = Path(location)
-    if location == "-" or _is_image_pattern(location):
+    if location == "-" or _is_image_pattern(location) or (nested and _array_files(path)):
         return [path]
     if path.is_dir():
         return _clips_in(path, nested)
@@ -185,7 +202,7 @@ def _clips_matching(pattern: str, nested: bool) -> list[Path]:
         if match in videos:
             clips.append(match)
         elif "**" not in Path(pattern).parts:
-            clips += _clips_in(match, nested)
+            clips += _clips_at(os.fspath(match), nested)
         elif folders.frames_in(match) and folders.clips_in(match) == [match]:  # `**` matches the contents of the others
             clips.append(match)
     if not clips:
@@ -207,6 +224,8 @@ def _clips_in(folder: Path, nested: bool) -> list[Path]:
 
 def _foreign_among(folder: Path) -> str:
     """A note about files of known but unsupported formats."""
+    if _array_files(folder):
+        return "; its NumPy arrays are only read as the label maps of one clip"
     suffixes = Counter(entry.suffix.lower() for entry in paths.list_folder(folder) if paths.foreign_kind(entry) is not None)
     if not suffixes:
         return ""
@@ -257,6 +276,8 @@ def files_read(where: str | Path) -> list[Path]:
     location, _ = paths.split_cut(paths.expanded(where))
     if location == "-":
         return []
+    if arrays := _array_files(Path(location)):
+        return [*filter(Path.is_dir, [Path(location)]), *arrays]
     if not os.path.lexists(location):
         if _is_image_pattern(location):
             return paths.matching_pattern(location)

@@ -37,6 +37,7 @@ from vidgen.media.color import (
     without_opaque_alpha,
 )
 from vidgen.media.conversion import decode_image, log_once
+from vidgen.media.panoptic import from_bdd_bitmask
 
 log = logging.getLogger(__name__)
 
@@ -359,6 +360,8 @@ def read_label_image(path: Path) -> tuple[np.ndarray, np.ndarray | None]:
                 return levels, None
         if image.mode in ("LA", "RGBA"):
             if np.ptp(pixels[:, :, -1]) > 0:
+                if image.mode == "RGBA" and (panoptic := from_bdd_bitmask(pixels)) is not None:
+                    return panoptic, None
                 raise InputError(f"{name}: a label map with transparent parts", hint="save it without an alpha channel")
             pixels = pixels[:, :, 0] if image.mode == "LA" else pixels
         if image.mode in ("RGB", "RGBA"):

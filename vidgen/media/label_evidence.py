@@ -114,6 +114,10 @@ class Reading:
         self._kinds = np.array([_kind(names) for names in self.lineages])
 
     @property
+    def num_regions(self) -> int:
+        return len(self.lineages)
+
+    @property
     def is_complete(self) -> bool:
         """Whether the table has every value."""
         return all(self.lineages)

@@ -16,7 +16,7 @@ from vidgen.media import paths, tables
 Color = tuple[int, int, int]
 
 _HEADINGS = {
-    "name": {"name", "class", "label", "classname", "labelname"},
+    "name": {"name", "class", "label", "classname", "labelname", "category"},
     "id": {"id", "value", "pixelvalue", "classid", "labelid", "index"},
     "r": {"r", "red"},
     "g": {"g", "green"},
@@ -28,6 +28,14 @@ _IGNORED = {"ignore", "__ignore__"}
 _CONVENTIONAL_IGNORE = 255
 _CVAT_LINE = re.compile(r"(?P<name>.+):(?P<color>[^:]*):[^:]*:[^:]*")
 _CAMVID_LINE = re.compile(r"(?P<color>\S+\s+\S+\s+\S+)\s+(?P<name>\S.*)")
+_VIRTUAL_KITTI_LINE = re.compile(r"(?P<name>\S.*?)\s(?P<color>\S+\s+\S+\s+\S+)")
+_COLORED_LINES = (
+    (_CVAT_LINE, ":[^:]*:[^:]*:"),
+    (_CAMVID_LINE, r"^\d+\s+\d+\s+\d+\s"),
+    (_VIRTUAL_KITTI_LINE, r"\s\d+\s+\d+\s+\d+$"),
+)
+"""Each form of a line, with what tells that a file has it."""
+_COLOR_HEADER = re.compile(r"(^|\s)r\s+g\s+b(\s|$)", re.IGNORECASE)
 
 
 @dataclass(frozen=True)
@@ -133,15 +141,17 @@ def _number(cell: str, column: str, line: int, most: int) -> int:
 def from_lines(text: str) -> ClassList:
     """The classes of a .txt.
 
-    CVAT's `labelmap.txt` and CamVid's `label_colors.txt` are for files that hold the colors; a name a line, as in LabelMe's
-    `class_names.txt`, is for files that hold the ids 0, 1, ...
+    CVAT's `labelmap.txt`, CamVid's `label_colors.txt` and Virtual KITTI's `colors.txt` are for files that hold the colors; a name
+    a line, as in LabelMe's `class_names.txt`, is for files that hold the ids 0, 1, ... It may also be a table for `from_csv`.
 
     Raises:
         InputError: it is not such a list.
     """
+    if tables.find_header(text, _places) is not None:
+        return from_csv(text)
     lines = [(number, line.strip()) for number, line in enumerate(text.splitlines(), 1)]
-    lines = [(number, line) for number, line in lines if line and not line.startswith("#")]
-    for form, is_known in ((_CVAT_LINE, ":[^:]*:[^:]*:"), (_CAMVID_LINE, r"^\d+\s+\d+\s+\d+\s")):
+    lines = [(number, line) for number, line in lines if line and not line.startswith("#") and not _COLOR_HEADER.search(line)]
+    for form, is_known in _COLORED_LINES:
         if any(re.search(is_known, line) for _, line in lines):
             names, colors = zip(*(_colored_line(form, line, number) for number, line in lines), strict=True)
             return ClassList(names, colors, None)

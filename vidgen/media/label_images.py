@@ -16,9 +16,9 @@ import cv2
 import numpy as np
 
 from vidgen.errors import InputError
-from vidgen.imaging.areas import flat_share
 from vidgen.media.frames import Frame
 from vidgen.media.images import GRAY_LEVELS
+from vidgen.media.panoptic import split_panoptic
 
 MAX_CLASSES = 256
 SAME_COLOR_DISTANCE = 48
@@ -27,8 +27,6 @@ SAME_COLOR_DISTANCE = 48
 _MAX_SHADES = 1 << 16
 _HIGHEST_COUNTED = 128
 """Highest id that numbers a class; if blends have higher ones, values are gray levels."""
-_HIGHEST_TAG, _LEAST_TAGS = 31, 4
-"""Of CARLA's instance camera: the range of red, and its number of levels."""
 _LEAST_FLAT = 0.75
 """Share of the pixels of a label map that equal their neighbor."""
 _LEAST_OUTLINE_PIXELS, _MOST_RAMPS = 200, 0.09
@@ -72,13 +70,13 @@ def colors_of(frame: Frame) -> np.ndarray:
 def ids_in_channels(pixels: np.ndarray) -> np.ndarray | None:
     """The ids [H,W] of an RGB image that stores ids; None if it holds colors.
 
-    Ids are in all three channels, or in red, as CARLA writes them. Its instance camera numbers the objects in green and blue.
+    Ids are in all three channels, or in red, as CARLA writes them. Of a panoptic map, they are its classes.
     """
     red = pixels[:, :, 0]
     if not pixels[:, :, 1:].any() or (pixels == red[:, :, None]).all():
         return red
-    has_tags = red.max() <= _HIGHEST_TAG and len(np.unique(red)) >= _LEAST_TAGS
-    return red if has_tags and flat_share(pixels) > _LEAST_FLAT else None
+    panoptic = split_panoptic(pixels)
+    return None if panoptic is None else panoptic.classes
 
 
 def has_regions(pixels: np.ndarray) -> bool:

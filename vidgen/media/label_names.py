@@ -27,12 +27,12 @@ _SYNONYMS = {
     "rider": "cyclist, bicyclist",
     "bicycle": "bike",
     "motorcycle": "motorcycle scooter, motorbike, minibike, motor, scooter",
-    UNLABELED: "unlabelled, void, none",
+    UNLABELED: "unlabelled, void, none, undefined",
 }
 _SUBCLASSES = {
     "building": "house, skyscraper, tower, garage, wall, archway, bridge, tunnel, fence",
     "wall": "wall brick, wall concrete, wall other, wall stone",
-    "fence": "guard rail, barrier, railing, temporary barrier",
+    "fence": "guard rail, barrier, railing, temporary barrier, lane divider",
     "tree": "vegetation misc, plant, bush, palm, terrain, mountain, hill",
     "terrain": "grass, field, earth, land, sand, snow",
     "road": "lane marking, parking, ground, road shoulder, rail track, railroad, bike lane, service lane, driveway,"
@@ -41,7 +41,7 @@ _SUBCLASSES = {
     "lane marking": "crosswalk",
     "ego vehicle": "car mount",
     "sidewalk": "path, curb, curb cut, pedestrian area, traffic island, parking block",
-    "pole": "pole group, utility pole, street light, traffic sign frame, traffic cone, sign",
+    "pole": "pole group, utility pole, street light, traffic sign frame, traffic cone, traffic device, sign",
     "sign": "traffic light, traffic sign back, stop sign, parking sign, misc text, billboard, banner",
     "car": "suv pickup truck, van, truck, other vehicle, other moving, wheeled slow, license plate",
     "truck": "bus, caravan, trailer",
@@ -49,7 +49,7 @@ _SUBCLASSES = {
     "person": "child, person group, cart luggage pram, rider",
     "rider": "motorcyclist, other rider, bicycle",
     "bicycle": "motorcycle",
-    UNLABELED: "static, dynamic, other, out of roi, rectification border",
+    UNLABELED: "static, dynamic, other, misc, out of roi, rectification border",
 }
 """The classes that each one replaces where they are missing. The ego vehicle's hood hides road, so road is drawn there."""
 
@@ -60,8 +60,8 @@ _STANDARD = {
     for other in (name, *_SYNONYMS.get(name, name).split(", "))
 }
 """By any spelling in lower case without spaces."""
-_QUALIFIER = re.compile(r" - .*| \(.*")
-"""The rest of "Lane Marking - Dashed Line" and of "Traffic Sign (Front)"."""
+_QUALIFIER = re.compile(r" - .*| \(.*|:\d+$")
+"""The rest of "Lane Marking - Dashed Line", of "Traffic Sign (Front)" and of "Car:12"."""
 
 
 def standard_name(name: str) -> str:

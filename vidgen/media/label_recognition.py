@@ -22,6 +22,7 @@ from vidgen.media.label_evidence import Reading, Regions
 from vidgen.media.label_images import are_ids_blended, codes_of, colors_of, ids_in_channels
 from vidgen.media.label_names import UNLABELED, is_street, nearest_classes
 from vidgen.media.labels import IGNORED, LabelTable
+from vidgen.media.panoptic import split_panoptic
 from vidgen.media.places import table_path
 
 log = logging.getLogger(__name__)
@@ -37,6 +38,8 @@ _SLIGHT = 0.01
 """Share of the frame on which two tables may disagree, and still count as the same choice."""
 _LEAST_CLASSES = 5
 """With fewer ids, any mask looks like a street by some table."""
+_LEAST_CLASSES_OF_STREET = 2
+"""Enough for maps that are known to show a street, because a model of streets reads them."""
 _MOST_INDICES = 64
 """An indexed image that uses more entries of its palette holds shades, not ids."""
 _NUM_SAMPLES, _SAMPLED_ROWS = 5, 128
@@ -101,7 +104,10 @@ def _subsampled(frame: Frame) -> Frame:
 
 
 def _ids_of(frame: Frame) -> np.ndarray | None:
-    return frame.pixels if frame.pixels.ndim == 2 else ids_in_channels(frame.pixels)
+    if frame.pixels.ndim == 3:
+        return ids_in_channels(frame.pixels)
+    panoptic = split_panoptic(frame.pixels)
+    return frame.pixels if panoptic is None else panoptic.classes
 
 
 def has_voc_palette(frame: Frame) -> bool:
@@ -150,9 +156,11 @@ class _Ranking:
     rivals: Sequence[str] = ()
 
 
-def _rank_tables_of_ids(frames: Sequence[Frame], expected: Mapping[str, LabelTable]) -> _Ranking:
+def _rank_tables_of_ids(
+    frames: Sequence[Frame], expected: Mapping[str, LabelTable], least_classes: int = _LEAST_CLASSES
+) -> _Ranking:
     maps = [ids for frame in frames if (ids := _ids_of(_subsampled(frame))) is not None]
-    if len(maps) < len(frames) or len((regions := Regions.of(maps)).values) < _LEAST_CLASSES:
+    if len(maps) < len(frames) or len((regions := Regions.of(maps)).values) < least_classes:
         return _Ranking({})
     tables = {**expected, **{name: labels.named(name) for name in labels.NAMES}}
     readings = {name: Reading(regions, table) for name, table in tables.items()}
@@ -228,6 +236,9 @@ class LabelReader:
         try:
             return choice.read(frame)
         except InputError as error:
+            if self._stated is None and _ids_of(frame) is not None:
+                hint = "if these are the ids of another table, give its name or its file as `label_encoding`"
+                raise InputError(str(error), hint=hint) from error
             if self._stated is None or self._stated.name == _GIVEN:
                 raise
             hint = f"correct {choice.name}, or give another table as `label_encoding`"
@@ -303,7 +314,8 @@ class LabelReader:
         if is_street(self._own.names) and (ids := _ids_of(frames[0])) is not None and are_ids_blended(ids):
             problem = "holds ids that were resized smoothly or compressed, which made other ids of their outlines"
             raise LossyLabelsError(f"{where}: {problem}", hint=EXPORT_IDS_AGAIN)
-        ranked = _rank_tables_of_ids(frames, {OWN_TABLE: self._own} if has_own_ids else {})
+        least_classes = _LEAST_CLASSES_OF_STREET if is_street(self._own.names) else _LEAST_CLASSES
+        ranked = _rank_tables_of_ids(frames, {OWN_TABLE: self._own} if has_own_ids else {}, least_classes)
         own = ranked.readings.get(OWN_TABLE)
         if ranked.best is None:
             if fits and own is not None:
@@ -320,6 +332,11 @@ class LabelReader:
             return None
         if ranked.best == OWN_TABLE:
             return None
+        if fits and best.num_regions < _LEAST_CLASSES:  # too few to overrule the model's table silently
+            if ranked.rivals:
+                log.warning("%s: read as the model's own ids; if they are other ids, set a label encoding", where)
+                return None
+            log.warning("%s: its few classes fit %s best; for the model's own, set the label encoding ids", where, ranked.best)
         if ranked.rivals:
             names = [name if name != OWN_TABLE else "ids" for name in (ranked.best, *ranked.rivals)]
             raise InputError(

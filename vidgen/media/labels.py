@@ -19,6 +19,7 @@ import numpy as np
 
 from vidgen import file_types
 from vidgen.errors import InputError
+from vidgen.imaging.areas import flat_share
 from vidgen.imaging.masks import nearest_filled
 from vidgen.media import label_files, paths
 from vidgen.media.conversion import log_once
@@ -36,6 +37,7 @@ from vidgen.media.label_images import (
     packed,
     strips,
 )
+from vidgen.media.panoptic import split_panoptic
 
 log = logging.getLogger(__name__)
 
@@ -52,10 +54,12 @@ _MAX_TABLE_BYTES = 16 << 20
 _MAX_COUNTED = 1 << 20
 _STRIP_PIXELS = 1 << 20
 _LEAST_SHARE = 0.005
+_MIN_FLAT_SHARE = 0.5
+"""Of an instance map: the pixels that equal their neighbor."""
 _GOLDEN_RATIO = 0.618033988749895
 _FOLDER = Path(__file__).with_name("label_tables")
 _PALETTE = "palette:"
-_WITHOUT_COLORS = ("coco_stuff", "synthia")
+_WITHOUT_COLORS = ("coco_stuff", "synthia", "bdd100k_panoptic")
 _BORROWED = ("palette:synthia_video", "palette:carla_8", "palette:cityscapes_lanes")
 """Palettes that took most of their colors from better-known ones, which are suggested first."""
 
@@ -78,6 +82,7 @@ NAMES = (
     "synthia",
     "synthia_video",
     "cityscapes_lanes",
+    "bdd100k_panoptic",
 )
 """The tables that come with vidgen, for files of ids. Sources: Cordts et al., Cityscapes, 2016; Brostow et al., CamVid, 2009, in
 the order of its label_colors.txt (32 classes) or as grouped by Badrinarayanan et al., SegNet, 2017 (12, or 11 and one ignored);
@@ -85,7 +90,7 @@ Zhou et al., ADE20K, 2017 (SceneParse150: 1..150, and 0 ignored; networks count 
 of the 171 classes in use); Ros et al., SYNTHIA, 2016 (RAND-CITYSCAPES, and the video sequences);
 Everingham et al., Pascal VOC, 2012; Neuhold et al., Mapillary Vistas, 2017 (version 1.2); Dosovitskiy et al.,
 CARLA, 2017 (13 tags up to 0.9.9, where the sky has tag 0; 23 up to 0.9.13; the colors of the Python client of 0.8);
-the procedural street; Cityscapes with lane markings, as the labeler of drives writes it."""
+the procedural street; Cityscapes with lane markings, as the labeler of drives writes it; Yu et al., BDD100K, 2020."""
 
 PALETTES = tuple(_PALETTE + name for name in NAMES if name not in _WITHOUT_COLORS)
 """The tables for files that hold the colors of those classes."""
@@ -206,8 +211,12 @@ class LabelTable:
         pixels, palette = frame.pixels, frame.palette
         if pixels.ndim == 3:
             ids = None if self.values is None else ids_in_channels(pixels)
-            lowest = IGNORED if pixels[:, :, 1:].any() else 0  # pure red is a color, although 255 is an ignored id
-            return ids if ids is not None and self._class_of_id[ids].min() >= lowest else pixels
+            if ids is None:
+                return pixels
+            is_red_mask = not pixels[:, :, 1:].any() and not (ids % 255).any()  # pure red is a color, although 255 is an ignored id
+            return ids if self._class_of_id[ids].min() >= (0 if is_red_mask else IGNORED) else pixels
+        if (panoptic := split_panoptic(pixels)) and self.values is not None and max(self.values) < MAX_CLASSES:
+            return panoptic.classes
         if palette is None or (palette is GRAY_LEVELS and self.values is not None):
             return pixels
         used = np.unique(pixels)
@@ -414,14 +423,19 @@ def _without_blends(classes: np.ndarray, colors: np.ndarray) -> np.ndarray:
 
 
 def instance_ids(pixels: np.ndarray, where: str) -> np.ndarray:
-    """The objects of an instance map, int64 [H,W].
+    """Read the objects of an instance map, int64 [H,W]: its ids, those of a panoptic map, or one for each color.
 
     Raises:
-        InputError: it holds colors.
+        InputError: it is a photo.
     """
-    if pixels.ndim != 2:
-        raise InputError(f"{where}: an instance map must have one channel of whole numbers, found a color image")
-    return pixels.astype(np.int64)
+    if pixels.ndim == 2:
+        return pixels.astype(np.int64)
+    if panoptic := split_panoptic(pixels):
+        return panoptic.instances
+    if flat_share(pixels) < _MIN_FLAT_SHARE:
+        raise InputError(f"{where}: looks like a photo; an instance map has one id or one flat color for each object")
+    ids = ids_in_channels(pixels)
+    return packed(pixels if ids is None else ids)
 
 
 def _whole(value: Any) -> int:

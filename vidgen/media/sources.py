@@ -19,7 +19,7 @@ import numpy as np
 
 from vidgen import durable
 from vidgen.errors import DamagedVideoError, InputError, LossyLabelsError
-from vidgen.media import images, paths, tracks, video
+from vidgen.media import images, label_arrays, paths, tracks, video
 from vidgen.media.color import SRGB, Color
 from vidgen.media.video import FrameKind
 
@@ -238,6 +238,44 @@ class ArraySource(FrameSource):
     def read(self, start: int, stop: int) -> list[Frame]:
         _check_range(self.name, start, stop, len(self._frames))
         return self._frames[start:stop]
+
+
+class NumpySource(FrameSource):
+    """Label maps in NumPy files: one for each frame, or one for the whole clip."""
+
+    def __init__(self, name: str, files: Sequence[Path], cut: paths.Cut, frame_rate: Fraction) -> None:
+        if gap := paths.numbering_gap(files):
+            log.warning("%s: numbers are missing: %s", name, gap)
+        self._files, self._first_maps = files, label_arrays.open_maps(files[0])
+        total = len(files) if len(files) > 1 else len(self._first_maps)
+        self._indices = range(*_cut_range(name, np.arange(total), 1 / frame_rate, cut))
+        self.name, self.paths, self.size = name, tuple(files), self._first_maps.shape[1:3]
+        self.time_base, self.frame_rate, self.num_frames = 1 / frame_rate, frame_rate, len(self._indices)
+        self.single = total == 1 and name == paths.display(files[0])
+        if total == len(files):
+            self.paths = tuple(files[index] for index in self._indices)
+            self.frame_names = _result_names(self.paths)
+
+    def __iter__(self) -> Iterator[Frame]:
+        return map(self._frame, self._indices)
+
+    def count(self) -> int:
+        return len(self._indices)
+
+    def read(self, start: int, stop: int) -> list[Frame]:
+        _check_range(self.name, start, stop, self.count())
+        return list(map(self._frame, self._indices[start:stop]))
+
+    def _frame(self, index: int) -> Frame:
+        if len(self._files) == 1:
+            name = f"{self.name} frame {index}"
+            return Frame(label_arrays.to_ids(self._first_maps[index], name), index - self._indices.start, name)
+        name, maps = paths.display(self._files[index]), label_arrays.open_maps(self._files[index])
+        ids = label_arrays.to_ids(maps[0], name)
+        if maps.shape[:3] != (1, *self.size):
+            hint = "if the files are separate clips, name each as an input"
+            raise InputError(f"{name}: is {list(maps.shape)}; expected one map of {self.size[1]}x{self.size[0]}", hint=hint)
+        return Frame(ids, index - self._indices.start, name)
 
 
 class MappedSource(FrameSource):

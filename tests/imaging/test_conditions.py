@@ -90,3 +90,8 @@ def test_padding_repeats_the_edge_to_the_right_and_below(shape):
     assert padded.shape[-1] % 16 == 0
     assert (padded[..., height:, :width] == array[..., -1:, :]).all()
     assert np.array_equal(padded[..., :height, :width], array)
+
+
+def test_a_side_that_shrinks_is_averaged_although_the_other_grows() -> None:
+    stripes = np.tile(np.uint8([240, 0, 0, 0])[:, None], (8, 8, 3))
+    assert np.array_equal(conditions.resize_image(stripes, (10, 8)), np.full((10, 8, 3), 60))

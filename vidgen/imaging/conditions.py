@@ -29,6 +29,9 @@ def canny_edges(pixels: np.ndarray, low: float = 100, high: float = 200, blur: f
 def resize_image(pixels: np.ndarray, size: tuple[int, int]) -> np.ndarray:
     """An image uint8 [H,W,3] at `size` (height, width): area averages to shrink, bicubic to enlarge."""
     height, width = size
+    smallest = min(height, pixels.shape[0]), min(width, pixels.shape[1])
+    if smallest not in (tuple(size), pixels.shape[:2]):  # OpenCV only averages if neither side grows
+        pixels = resize_image(pixels, smallest)
     shrinks = height * width < pixels.shape[0] * pixels.shape[1]
     return cv2.resize(pixels, (width, height), interpolation=cv2.INTER_AREA if shrinks else cv2.INTER_CUBIC)
 

@@ -16,7 +16,8 @@ let chosen = null; // a reel
 let spotted = null; // the finding whose place is shown
 
 const checkOf = (id) => checks.videos.find((video) => video.id === id);
-const points = (video) => video?.steadiness?.toFixed(0) ?? "–";
+const roundHalfToEven = (value) => (value % 2 === 0.5 ? value - 0.5 : Math.round(value)); // as the server does in its sentences
+const points = (video) => (video?.steadiness == null ? "–" : String(roundHalfToEven(video.steadiness)));
 const candidates = () => state.project.reels.filter(canBeChecked);
 
 async function spot(finding) {

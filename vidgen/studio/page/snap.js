@@ -5,12 +5,22 @@ const MARGIN = 24;
 const FLAT = 1;
 const SHARP = 0.04;
 
+// Blurs RGBA pixels with a binomial kernel, whose deviation is one pixel. WebKit has no `filter` for a canvas.
+function blur(pixels, width, height) {
+  const along = (values, stride, length) =>
+    values.map((value, at) => {
+      const place = Math.floor(at / stride) % length;
+      if (place < 2 || place >= length - 2) return value;
+      return (6 * value + 4 * (values[at - stride] + values[at + stride]) + values[at - 2 * stride] + values[at + 2 * stride]) / 16;
+    });
+  return along(along(pixels, 4, width), 4 * width, height);
+}
+
 // The cost of each pixel, low on strong edges.
 export function costs(photo, width, height) {
   const context = new OffscreenCanvas(width, height).getContext("2d", { willReadFrequently: true });
-  context.filter = "blur(1px)";
   context.drawImage(photo, 0, 0, width, height);
-  const { data } = context.getImageData(0, 0, width, height);
+  const data = blur(context.getImageData(0, 0, width, height).data, width, height);
   const strength = new Float32Array(width * height);
   let total = 0;
   for (let y = 1; y + 1 < height; y++) {

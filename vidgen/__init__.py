@@ -7,13 +7,16 @@ from __future__ import annotations
 
 import importlib
 import os
+import warnings
 from typing import TYPE_CHECKING, Any
 
-from vidgen.system import cpus, telemetry
+from vidgen.system import cpus, shadowing, telemetry
 
 cpus.settle()  # before torch is imported, which reads its settings once
 telemetry.opt_out()
 os.environ.setdefault("PYTORCH_ENABLE_MPS_FALLBACK", "1")  # before 2.13, torch has no gradient of a warp on Apple's GPUs
+if _clash := shadowing.describe_hidden_flow():
+    warnings.warn(_clash, RuntimeWarning, stacklevel=2)  # no error, since parts of vidgen work without it
 
 __version__ = "0.2.0.dev0"
 

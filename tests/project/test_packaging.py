@@ -14,12 +14,15 @@ from pathlib import Path
 
 import numpy as np
 import pytest
+from packaging.requirements import Requirement
 
 import vidgen
 from tests import tiny
 from tests.conftest import REPOSITORY
 from vidgen import errors
 from vidgen.media import images
+from vidgen.studio.jobs import Job
+from vidgen.system.shadowing import describe_hidden_flow
 
 PROJECT = tomllib.loads((REPOSITORY / "pyproject.toml").read_text(encoding="utf-8"))["project"]
 LOCKED_EXTRAS = ("export", "test", "dev", "docs", "track", "metrics", "cluster")
@@ -45,6 +48,32 @@ def test_the_lock_holds_every_dependency() -> None:
     extras = [name for extra in LOCKED_EXTRAS for name in PROJECT["optional-dependencies"][extra]]
     wanted = {re.split(r"[\[<>=!~ ;]", line)[0].lower() for line in [*PROJECT["dependencies"], *extras]} - {errors.DISTRIBUTION}
     assert wanted <= locked
+
+
+def test_every_dependency_has_a_lower_bound_that_the_lock_meets() -> None:
+    locked = re.findall(r"(?m)^([\w.-]+)==(\S+)", (REPOSITORY / "requirements.lock").read_text(encoding="ascii"))
+    for needed in map(Requirement, PROJECT["dependencies"]):
+        assert ">=" in str(needed.specifier), needed
+        assert all(version in needed.specifier for name, version in locked if name == needed.name), needed
+
+
+@pytest.mark.parametrize("file", ["flow.py", "flow/__init__.py"])
+def test_a_module_of_the_user_that_hides_flow_is_named(tmp_path: Path, file: str) -> None:
+    (tmp_path / file).parent.mkdir(exist_ok=True)
+    (tmp_path / file).write_text("raise SystemExit('it was run')")
+    environment = {**os.environ, "PYTHONPATH": str(REPOSITORY)}
+    line = [sys.executable, "-c", "import vidgen"]
+    done = subprocess.run(line, cwd=tmp_path, env=environment, capture_output=True, text=True, check=True, timeout=300)
+    assert f"{tmp_path / Path(file).parts[0]} hides the package 'flow'" in done.stderr
+    assert describe_hidden_flow() is None
+
+
+def test_a_flow_py_in_the_working_folder_does_not_reach_child_processes(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+    Path("flow.py").write_text("raise SystemExit('it was run')")
+    job = Job("list")
+    job.call(["config", "list"])
+    assert "vid2vid/street" in job.result
 
 
 def test_the_console_script_gives_the_version() -> None:
@@ -167,7 +196,7 @@ def test_set_up_refuses_an_old_python_in_one_line(tmp_path: Path) -> None:
         env={"PATH": "/usr/bin:/bin", "PYTHON": str(tmp_path / "old")},
     )
     assert done.returncode == 1
-    assert done.stderr.startswith("error: Python 3.11 or newer is needed, found ")
+    assert done.stderr.startswith("error: Python 3.11 to 3.14 is needed, found ")
     assert len(done.stderr.splitlines()) == 1
     assert not (tmp_path / ".venv").exists()
 

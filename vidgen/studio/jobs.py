@@ -22,6 +22,7 @@ from vidgen.errors import InputError, VidgenError
 from vidgen.progress import Update
 from vidgen.studio.projects import describe_failure
 from vidgen.system import platforms
+from vidgen.system.shadowing import variables_for_child
 
 log = logging.getLogger(__name__)
 
@@ -89,7 +90,7 @@ class Job:
     def call(self, arguments: Sequence[object]) -> None:
         """Run `vidgen ARGUMENTS` and follow its output; raises `InputError` if it fails."""
         command = [sys.executable, "-m", "vidgen", "--json", *map(str, arguments)]
-        options = platforms.interruptible({**os.environ, "VIDGEN_PROGRESS": "json"})
+        options = platforms.interruptible({**os.environ, **variables_for_child(), "VIDGEN_PROGRESS": "json"})
         with tempfile.TemporaryFile() as output:
             with subprocess.Popen(
                 command, stdout=output, stderr=subprocess.PIPE, text=True, errors="replace", **options

@@ -15,6 +15,7 @@ from pathlib import Path
 
 from vidgen.system import control_groups
 from vidgen.system.control_groups import quota as quota
+from vidgen.system.shadowing import variables_for_child
 
 _NUM_THREADS = "OMP_NUM_THREADS"
 _OPENCV_THREADS = "OPENCV_FOR_THREADS_NUM"
@@ -102,7 +103,7 @@ def environment(num_processes: int, threads: int | None = None) -> dict[str, str
         threads: per process; by default OMP_NUM_THREADS or an equal share.
     """
     share = threads or stated_threads() or max(1, available() // num_processes)
-    variables = {**os.environ, _NUM_THREADS: str(share)}
+    variables = {**os.environ, **variables_for_child(), _NUM_THREADS: str(share)}
     if variables.get(_OPENCV_THREADS) in (None, str(stated_threads())):  # any other number is the user's, not that of `settle`
         variables[_OPENCV_THREADS] = str(share)
     return variables

@@ -224,3 +224,7 @@ def test_a_message_that_does_not_fit_the_map_ends_the_connection(studio: str) ->
         socket.send(message(1, np.zeros((64, 128), np.uint8), x=1))
         with pytest.raises(Exception, match="does not fit"):
             socket.recv(timeout=60)
+
+
+def test_a_range_of_a_file_is_served_as_safari_needs_it(studio: str) -> None:
+    assert ask(studio, "api/examples/photo", Range="bytes=0-1")[::2] == (206, b"\xff\xd8")

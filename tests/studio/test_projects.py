@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
+import json
 import os
+import shutil
 import zipfile
 from pathlib import Path
 
 import pytest
 
 from tests.media_clips import smooth_frames
-from vidgen import durable
+from vidgen import config, durable
 from vidgen.errors import InputError
 from vidgen.media import images
 from vidgen.studio.archives import packed
@@ -105,3 +107,26 @@ def test_a_damaged_archive_is_refused_and_leaves_nothing(project: Project, tmp_p
     with pytest.raises(InputError, match="damaged"):
         imported(content[:49] + replacement + content[57:], tmp_path)
     assert not os.listdir(tmp_path / "there")
+
+
+def test_a_project_is_listed_once_it_is_complete_and_a_killed_one_is_removed(tmp_path: Path) -> None:
+    projects = Projects(tmp_path)
+    with projects.creating("growing") as growing:
+        shutil.copytree(growing.folder, tmp_path / "killed")  # the same files, but nobody holds their lock
+        assert list(projects) == []
+        projects.remove_leftovers()
+    assert (list(projects), os.listdir(tmp_path)) == ([growing], ["growing"])
+
+
+def test_a_video_that_another_process_still_writes_keeps_its_number(project: Project) -> None:
+    with durable.claim([project.films / "001.mov"]), project.new_video() as path:
+        assert path.name == "002.mp4"
+
+
+@pytest.mark.parametrize("folder", ["/home/zoë/clip/studio/clip/", "C:\\Users\\Zoë\\clip\\", "/" + "long name " * 30 + "/clip/"])
+def test_a_backup_does_not_tell_where_the_project_lay(project: Project, tmp_path: Path, folder: str) -> None:
+    durable.write_json(project.films / "001.mp4.json", {"input": f"{folder}clip.png", "classes": ["/", "a/clip/b"]})
+    durable.write_text(project.run / "config.yaml", config.to_yaml({"data": {"root": folder[:-1], "target": "clip.png"}}))
+    there = imported(b"".join(packed(project.folder)), tmp_path)
+    assert json.loads((there.films / "001.mp4.json").read_text()) == {"input": "clip.png", "classes": ["/", "a/clip/b"]}
+    assert (there.run / "config.yaml").read_text() == config.to_yaml({"data": {"root": ".", "target": "clip.png"}})

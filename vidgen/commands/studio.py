@@ -54,10 +54,16 @@ class Studio(Task):
             return
         if self.clip is None or self._is_model or self.clip.suffix.lower() == ".zip":
             return
-        if kind_of(self.clip) not in ("a video", "an image", "a folder of images"):
+        if kind_of(self.clip) not in ("a video", "an image", "a folder of images") and not self._holds_videos:
             raise InputError(
                 f"{self.clip}: is {kind_of(self.clip)}; expected a video, an image, a folder of images or a trained model"
             )
+
+    @property
+    def _holds_videos(self) -> bool:
+        from vidgen.media.folders import videos_in
+
+        return self.clip is not None and self.clip.is_dir() and bool(videos_in(self.clip))
 
     @property
     def _is_model(self) -> bool:

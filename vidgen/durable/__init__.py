@@ -68,6 +68,8 @@ __all__ = [
     "remove_if_empty",
     "replacing",
     "replacing_output",
+    "scratch_folder",
+    "sweep",
     "together",
     "write_bytes",
     "write_folder",
@@ -218,7 +220,7 @@ def claim(outputs: Sequence[Output | Path], *, inputs: Iterable[Path] = (), over
                     f"{place.label}: {str(error).partition(': ')[2]}", hint="wait for it, or choose another name"
                 ) from error
             _swept_folders.discard(os.fspath(place.folder))
-            _sweep(place.folder)
+            sweep(place.folder)
             check_place(place, overwrite=overwrite)  # check again: its last writer may have finished in between
         yield Claim(places)
 
@@ -272,7 +274,7 @@ def part_path(path: Path) -> Path:
     return path.with_name(f".{short_name(path.stem)}.{_MACHINE}-{os.getpid()}-{next(_numbers)}{PART}{path.suffix}")
 
 
-def _sweep(folder: Path) -> None:
+def sweep(folder: Path) -> None:
     """Remove what killed processes of this machine left in a folder, once per process."""
     key = os.path.realpath(folder)  # a folder can have several names, and files in use must be recognized under all of them
     if key in _swept_folders:
@@ -302,6 +304,18 @@ def _restore(aside: Path, path: Path) -> None:
             operations.replace(aside, path)
     except OSError:
         pass
+
+
+@contextmanager
+def scratch_folder(parent: Path) -> Iterator[Path]:
+    """Yield a hidden temporary folder in `parent`. If the process is killed, the next `sweep` there removes it.
+
+    Raises:
+        OutputError: an operation failed.
+    """
+    with _temporary(parent / "scratch") as folder:
+        operations.make_folder(folder)
+        yield folder
 
 
 @contextmanager
@@ -438,7 +452,7 @@ def _put_back(source: Path, target: Path) -> None:
 
 
 def _aside(path: Path) -> Path:
-    """A name under which an old output waits. If its process is killed, the next one puts it back; see `_sweep`."""
+    """A name under which an old output waits. If its process is killed, the next one puts it back; see `sweep`."""
     return path.with_name(f".{path.name}.old.{_MACHINE}-{os.getpid()}-{next(_numbers)}{PART}")
 
 
@@ -448,7 +462,7 @@ def _temporary(path: Path) -> Iterator[Path]:
     in_use = os.path.join(os.path.realpath(temporary.parent), temporary.name)
     try:
         operations.make_folder(path.parent)
-        _sweep(path.parent)
+        sweep(path.parent)
         _parts_in_use.add(in_use)
         yield temporary
     except OSError as error:

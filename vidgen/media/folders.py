@@ -46,11 +46,17 @@ def sort_media(files: Sequence[Path]) -> Media:
     stems = {file.stem for file in videos}
     stills = [file for file in stills if file.stem not in stems]
     videos = without_side_files(sorted(videos, key=paths.natural_key))
-    numbered = [file for file in stills if _is_numbered(file) and _WORDS_AT_END.sub("", file.stem) not in stems]
-    if len(numbered) <= len(videos):
+    if not are_frames(stills, videos):
         return Media(videos, [])
     are_previews = not any(map(video.is_video, videos))  # animated images, made of the frames
     return Media([] if are_previews else videos, stills)
+
+
+def are_frames(stills: Sequence[Path], videos: Sequence[Path]) -> bool:
+    """Tell by their names whether the images beside some videos are a sequence, rather than thumbnails and covers."""
+    stems = {file.stem for file in videos}
+    unrelated = [file for file in stills if stems.isdisjoint({file.stem, _WORDS_AT_END.sub("", file.stem)})]
+    return sum(map(_is_numbered, unrelated)) > len(videos)
 
 
 def _animations_among(stills: Sequence[Path]) -> list[Path]:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import mimetypes
-import shutil
 from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager
 from importlib import resources
@@ -16,6 +15,7 @@ from fastapi.exceptions import RequestValidationError
 from fastapi.responses import FileResponse, JSONResponse
 from fastapi.staticfiles import StaticFiles
 from pydantic import BaseModel, ConfigDict, Field
+from starlette.requests import ClientDisconnect
 
 from vidgen.errors import InputError, OutputError, VidgenError
 from vidgen.pages.guard import Guard
@@ -75,6 +75,10 @@ def create_app(
         first = error.errors()[0]
         place = ".".join(str(part) for part in first["loc"][1:])
         return JSONResponse({"error": f"{place}: {first['msg'].removeprefix('Value error, ')}"}, 400)
+
+    @app.exception_handler(ClientDisconnect)
+    async def end_quietly(*_: object) -> JSONResponse:
+        return JSONResponse({"error": "the upload was stopped"}, 400)
 
     page = Path(str(resources.files("vidgen.studio") / "page"))
 
@@ -171,8 +175,6 @@ def _add_projects(app: FastAPI, studio: Studio) -> None:
     @app.delete("/api/projects/{name}")
     def delete_project(name: str) -> dict[str, Any]:
         project = studio.projects.get(name)
-        job = studio.jobs.get(project.id)
-        if job is not None and job.state == "running":
-            raise InputError(f"{name}: is busy; stop it first")
-        shutil.rmtree(project.folder)
+        studio.jobs.check_idle(project.id)
+        studio.projects.delete(project)
         return {}

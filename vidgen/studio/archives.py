@@ -24,6 +24,10 @@ _NAME = re.compile(r"(?!.*\.\.)[\w][\w .+-]*(/[\w][\w .+-]*)*")
 """Relative names without `..`, hidden files and backslashes."""
 _METADATA = re.compile(r"(^|/)(__MACOSX/|\.[^./])")
 """What file managers add to a folder or an archive."""
+_RECORD = re.compile(r"(?!run/checkpoints/).*\.json")
+"""What commands wrote about their results. The files of a checkpoint have checksums, and stay as they are."""
+_RUN_CONFIG = "run/config.yaml"
+_DATA_ROOT = re.compile(rb"^  root: .*(\n    .*)*", re.MULTILINE)
 
 
 class _Pipe(io.RawIOBase):
@@ -57,10 +61,21 @@ def packed(folder: Path) -> Iterator[bytes]:
             except FileNotFoundError:  # replaced by a running job
                 continue
             with source, archive.open(info, "w", force_zip64=True) as entry:
+                if _RECORD.fullmatch(name):
+                    entry.write(_with_relative_paths(source.read(), folder.name))
+                elif name == _RUN_CONFIG:
+                    entry.write(_DATA_ROOT.sub(b"  root: .", source.read()))
                 while part := source.read(_PART):
                     entry.write(part)
                     yield pipe.take()
     yield pipe.take()
+
+
+def _with_relative_paths(record: bytes, project_id: str) -> bytes:
+    """Cut the project's folder, wherever it lay then, from the paths in JSON. It would tell the name of the user."""
+    separator = r"(?:/|\\\\)"
+    folder = rf'(?<=")(?:[A-Za-z]:)?{separator}(?:[^"\n]*{separator})?{re.escape(project_id)}{separator}'
+    return re.sub(folder.encode(), b"", record)
 
 
 def unpack(archive: Path, folder: Path) -> None:

@@ -14,16 +14,17 @@ from fastapi.concurrency import run_in_threadpool
 from fastapi.responses import FileResponse
 
 from vidgen.errors import CheckpointError, InputError
-from vidgen.media import images, video
+from vidgen.media import images
 from vidgen.media.frames import open_source
 from vidgen.media.labels import LabelTable
+from vidgen.media.paths import list_folder
 from vidgen.media.places import table_path
 from vidgen.media.sampling import spread_over
 from vidgen.studio import archives
 from vidgen.studio.projects import Clip, PaintClass, Project, Projects, copy_file
 from vidgen.studio.recognition import shows_drive
 from vidgen.studio.state import Studio
-from vidgen.studio.uploads import Upload, received_files
+from vidgen.studio.uploads import Upload, received_files, without_side_files
 
 MAX_VIDEOS = 50
 _NUM_SIZES_COMPARED = 50
@@ -118,11 +119,11 @@ def add_example(projects: Projects, example: ExampleProject) -> Project:
 
 def add_path(projects: Projects, path: Path) -> Project:
     """A project of a file or a folder of this machine, with the label table beside it."""
-    files = sorted(file for file in path.iterdir() if file.is_file()) if path.is_dir() else [path]
+    files = list(filter(Path.is_file, list_folder(path))) if path.is_dir() else [path]
     uploads = [Upload(file, file.name, path.absolute().name if path.is_dir() else "") for file in files]
     if (table := table_path(path)).is_file():
         uploads.append(Upload(table, table.name, ""))
-    return add_dropped(projects, uploads)
+    return add_dropped(projects, without_side_files(uploads))
 
 
 def add_dropped(projects: Projects, uploads: Sequence[Upload]) -> Project:
@@ -158,8 +159,8 @@ def add_dropped(projects: Projects, uploads: Sequence[Upload]) -> Project:
 
 def _media(uploads: Sequence[Upload]) -> tuple[list[Upload], list[Upload]]:
     """The images and the videos among some files, of which there is only one kind."""
-    videos = [one for one in uploads if video.is_video(Path(one.name))]
-    stills = [one for one in uploads if images.is_image(Path(one.name)) and not video.is_video(Path(one.name))]
+    videos = [one for one in uploads if one.is_video]
+    stills = [one for one in uploads if one.is_still]
     if stills and videos:
         raise InputError(f"these are {len(stills)} images and {len(videos)} videos; drop the frames of one clip, or videos")
     if not stills and not videos:

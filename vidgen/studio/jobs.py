@@ -12,12 +12,12 @@ import threading
 import time
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Literal
 
-from vidgen import progress
+from vidgen import durable, progress
 from vidgen.errors import InputError, VidgenError
 from vidgen.progress import Update
 from vidgen.studio.projects import describe_failure
@@ -130,6 +130,17 @@ class Jobs:
         """The latest job of a project."""
         return self._jobs.get(project)
 
+    def check_idle(self, project: str) -> None:
+        """Raise `InputError` if this studio or another one runs a job of a project."""
+        present = self._jobs.get(project)
+        if present is not None and present.state == "running":
+            raise InputError(f"{project}: is busy; wait for the job or stop it first")
+        if owner := durable.holder(self._lock_path(project)):
+            raise InputError(f"{project}: is busy in another studio ({owner}); wait for the job or stop it there")
+
+    def _lock_path(self, project: str) -> Path:
+        return self._folder / f".{project}.lock"
+
     def start(self, project: str, kind: str, work: Callable[[Job], None]) -> dict[str, Any]:
         """Start work for a project, and describe its job.
 
@@ -137,11 +148,11 @@ class Jobs:
             InputError: the project is busy.
         """
         with self._lock:
-            present = self._jobs.get(project)
-            if present is not None and present.state == "running":
-                raise InputError(f"{project}: is busy; wait for the job or stop it first")
+            self.check_idle(project)
+            reservation = ExitStack()
+            reservation.enter_context(durable.lock(self._lock_path(project)))
             job = self._jobs[project] = Job(kind)
-        threading.Thread(target=self._run, args=(job, work), name="vidgen-studio-job", daemon=True).start()
+        threading.Thread(target=self._run, args=(job, work, reservation), name="vidgen-studio-job", daemon=True).start()
         return job.describe()
 
     def stop(self, project: str) -> None:
@@ -163,9 +174,9 @@ class Jobs:
             except subprocess.TimeoutExpired:
                 job.process.kill()
 
-    def _run(self, job: Job, work: Callable[[Job], None]) -> None:
+    def _run(self, job: Job, work: Callable[[Job], None], reservation: ExitStack) -> None:
         try:
-            with progress.shown_on(job):
+            with reservation, progress.shown_on(job):
                 work(job)
             job.state = "done"
         except Stopped:

@@ -43,8 +43,11 @@ _NEAR, _NUM_RECENT = 16, 6
 """Frames to decode in passing instead of seeking, and frames to keep."""
 
 _FILE = "project.json"
+_UNFINISHED = ".vidgen-unfinished"
+"""In a project that is being deleted, or created; the process that creates it holds this file's lock."""
 _UPDATING = threading.Lock()
 _ID = re.compile(r"[a-z0-9][a-z0-9-]{0,63}")
+_SCRATCH_FOLDER = re.compile(r"\.scratch\.[\w-]+\.part[/\\]")
 _SAVED = re.compile(r"\d+\.(mp4|mov|mkv)")
 _FILE_ID = re.compile(r"\d+/\w[\w +-]*(\.\w+)?")
 _FileName = Annotated[str, Field(pattern=r"^[^/\\:.][^/\\:]*$")]
@@ -265,7 +268,10 @@ class Project:
         """The path of the next video; once one that shows the edits is written, the project records what it shows."""
         self.films.mkdir(exist_ok=True)
         content, last = self.content(), max((int(path.stem) for path in self.saved_files()), default=0)
-        path = self.films / f"{last + 1:03d}{suffix}"
+        number = last + 1
+        while any(map(durable.holder, self.films.glob(f".{number:03d}.*.lock"))):  # by a command that outlived its studio
+            number += 1
+        path = self.films / f"{number:03d}{suffix}"
         for leftover in self.films.glob(f"{path.stem}.*"):  # of an attempt that failed
             leftover.unlink()
         yield path
@@ -400,7 +406,7 @@ class Projects:
 
     def __iter__(self) -> Iterator[Project]:
         """Projects, the most recently changed first."""
-        files = [path for path in self.folder.glob(f"*/{_FILE}") if _ID.fullmatch(path.parent.name)]
+        files = [path for path in self.folder.glob(f"*/{_FILE}") if self._has(path.parent.name)]
         yield from (Project(path.parent) for path in sorted(files, key=lambda path: path.stat().st_mtime, reverse=True))
 
     def get(self, name: str) -> Project:
@@ -409,12 +415,27 @@ class Projects:
         Raises:
             InputError: there is no such project.
         """
-        if _ID.fullmatch(name) and (self.folder / name / _FILE).is_file():
+        if self._has(name):
             return Project(self.folder / name)
         raise InputError(f"{name}: no such project")
 
-    def create(self, name: str) -> Project:
-        """A new project; its folder is named after it."""
+    def _has(self, name: str) -> bool:
+        folder = self.folder / name
+        return bool(_ID.fullmatch(name)) and (folder / _FILE).is_file() and not (folder / _UNFINISHED).exists()
+
+    def remove_leftovers(self) -> None:
+        """Remove the uploads and the unfinished projects of studios that were killed."""
+        durable.sweep(self.folder)
+        for mark in self.folder.glob(f"*/{_UNFINISHED}"):
+            if durable.holder(mark) is None and mark.exists():
+                _remove(mark.parent)
+
+    def delete(self, project: Project) -> None:
+        """Remove a project; an interruption leaves no part of it listed."""
+        durable.operations.replace(project.folder / _FILE, project.folder / _UNFINISHED)  # works on a full disk too
+        _remove(project.folder)
+
+    def _new_folder(self, name: str) -> Path:
         stem = re.sub(r"[^a-z0-9]+", "-", name.lower()).strip("-")[:48] or "project"
         self.folder.mkdir(parents=True, exist_ok=True)
         for number in range(1, 10_000):
@@ -423,17 +444,18 @@ class Projects:
                 folder.mkdir()
             except FileExistsError:
                 continue
-            project = Project(folder)
-            project.save(Details(name=name[:200], classes=_PALETTE))
-            return project
+            return folder
         raise InputError(f"{name}: too many projects of this name")
 
     @contextmanager
     def creating(self, name: str) -> Iterator[Project]:
-        """A new project, of which nothing stays if the context fails."""
-        project = self.create(name)
+        """Make a project, which is listed once the context ends. Nothing stays of it if the context fails."""
+        project = Project(self._new_folder(name))
         try:
-            yield project
+            with durable.lock(project.folder / _UNFINISHED):
+                project.save(Details(name=name[:200], classes=_PALETTE))
+                yield project
+            durable.operations.sync(project.folder)
         except BaseException:
             shutil.rmtree(project.folder, ignore_errors=True)
             raise
@@ -461,6 +483,11 @@ class Projects:
                 copy_file(clip, project.folder / f"clip{suffix}")
                 project.adopt(f"clip{suffix}", table)
         return project
+
+
+def _remove(folder: Path) -> None:
+    (folder / _FILE).unlink(missing_ok=True)
+    shutil.rmtree(folder, ignore_errors=True)
 
 
 def copy_file(source: Path, target: Path) -> None:
@@ -526,4 +553,4 @@ def describe_failure(error: Exception, folder: Path | None = None) -> str:
     """An error as shown on the page, with paths relative to `folder`."""
     hint = error.hint if isinstance(error, VidgenError) else None
     text = f"{error} ({hint})" if hint else str(error) or type(error).__name__
-    return text if folder is None else text.replace(f"{folder}{os.sep}", "")
+    return text if folder is None else _SCRATCH_FOLDER.sub("", text.replace(f"{folder}{os.sep}", ""))

@@ -39,6 +39,7 @@ class Studio:
         self, folder: Path, model: Path, threads: int | None = None, tasks: Mapping[str, type[Task]] | None = None
     ) -> None:
         self.projects = Projects(folder.absolute())
+        self.projects.remove_leftovers()
         self.tasks = tasks or {}
         self.model = model
         self.jobs = Jobs(self.projects.folder)

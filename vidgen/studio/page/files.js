@@ -6,6 +6,8 @@ import { all, guarded, say } from "./ui.js";
 
 const targets = new Map(); // elements that take a drop, and what they do with it; null stands for the rest of the window
 
+const MAX_GIB = 8; // the server refuses more at once, but a browser only shows that answer after it has sent everything
+
 const isHidden = (name) => name.startsWith(".");
 const promised = (call) => new Promise(call);
 
@@ -44,6 +46,9 @@ export const takeDrops = (element, take) => targets.set(element, take);
 // Sends files as one request, which can be stopped, and returns the id that the server gives them.
 export function send(path, files) {
   const what = files.length > 1 ? `${files.length.toLocaleString("en")} files` : files[0].path;
+  if (files.reduce((sum, { file }) => sum + file.size, 0) > MAX_GIB * 2 ** 30) {
+    return Promise.reject(new Error(`${what}: larger than ${MAX_GIB} GiB (open it with 'vidgen studio FILE')`));
+  }
   const list = JSON.stringify(files.map(({ path, file }) => [path, file.size]));
   const request = new XMLHttpRequest();
   const show = (done, total) => showProgress(request, { what: `Opening ${what}`, done, total }, () => request.abort());

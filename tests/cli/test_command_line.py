@@ -78,11 +78,11 @@ def start(code: str, **options: Any) -> subprocess.Popen[str]:
 
 @pytest.mark.parametrize("words", [(), ("config",), *verbs()], ids=" ".join)
 def test_help_is_whole_and_gives_an_example(words: tuple[str, ...], capsys: pytest.CaptureFixture[str]) -> None:
-    assert cli.main([*words, "-h"]) == 0
+    assert cli.main([*words, "--help"]) == 0
     out, err = capsys.readouterr()
     assert out.startswith(f"Usage: {' '.join(('vidgen', *words))}")
     assert "..." not in re.sub(r"[A-Z],?\]?\.\.\.|0,\s+1,\s+\.\.\.\s+from", "", out)  # arguments that repeat
-    assert "Example:\n    " in out or "Examples:\n    " in out or words == ("config",)
+    assert re.search(r"Examples?:\n  ", out) or words == ("config",)
     assert err == ""
 
 

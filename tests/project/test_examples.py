@@ -47,7 +47,7 @@ LONG = tuple(
     f"vidgen {command}"
     for command in (
         *("export", "sample", "label", "keyframes", "animate", "live", "train", "edit", "super-resolve", "paint"),
-        *("evaluate", "deflicker", "class-scores"),
+        *("evaluate", "deflicker", "class-scores", "translate street"),
     )
 )
 NEED_DOWNLOADS = re.compile(r"^vidgen label .*--street")

@@ -19,10 +19,11 @@ import click
 
 import vidgen
 from flow.errors import FlowError
+from vidgen.cli.help import option_headings, suggest_line
 from vidgen.cli.screen import Log, Screen, global_options
 from vidgen.cli.table import HEADINGS, Row, Table
 from vidgen.commands.answers import summarize
-from vidgen.errors import DamagedVideoError, OutputExistsError, Terminated, Unfinished, VidgenError, is_out_of_memory
+from vidgen.errors import ConfigError, DamagedVideoError, OutputExistsError, Terminated, Unfinished, VidgenError, is_out_of_memory
 from vidgen.system.platforms import is_closed_pipe
 from vidgen.system.tuning import tune_process
 
@@ -74,6 +75,8 @@ def _load(words: tuple[str, ...], row: Row | Table) -> click.Command:
     task: type[Task] = getattr(importlib.import_module(f"vidgen.commands.{module}"), kind)
     command = command_for(name, task, run)
     command.params += old_options(" ".join(words), command.params)
+    if headings := option_headings(" ".join(words)):
+        command.group_options(headings)
     return command
 
 
@@ -117,6 +120,13 @@ class Group(click.Group):
             arguments = [self.default, *arguments]
         return super().parse_args(context, arguments)
 
+    def resolve_command(self, context: click.Context, arguments: list[str]) -> tuple[str | None, click.Command | None, list[str]]:
+        """Answer the name of a job, such as `blur`, with the line that does it."""
+        word = arguments[0]
+        if context.parent is None and not context.resilient_parsing and word not in self.commands and (line := suggest_line(word)):
+            raise ConfigError(f"No such command {word!r}.", hint=f"try: {line}")
+        return super().resolve_command(context, arguments)
+
     def list_commands(self, context: click.Context) -> list[str]:
         """Command names in the order of the table."""
         return list(self.commands)
@@ -134,8 +144,11 @@ cli = Group(
     HEADINGS,
     context_settings={"help_option_names": ["-h", "--help"], "auto_envvar_prefix": "VIDGEN", "max_content_width": 110},
     params=global_options(hidden=False),
-    help="Turn label maps into streets, animate photos, and measure and edit videos.",
-    epilog="\b\nExample:\n  vidgen demo\nEvery option can also be set in the environment: VIDGEN_TRANSLATE_DEVICE=cpu.",
+    help="Turn label maps into streets, make loops of photos and clips, and measure and edit videos, without a GPU.\n\n"
+    "vidgen also trains and runs vid2vid, pix2pixHD and SinGAN. 'vidgen COMMAND -h' shows a command's usual options, and --help"
+    " all of them. Each can also be set in the environment: VIDGEN_TRANSLATE_DEVICE=cpu.",
+    epilog="\b\nExamples:\n  vidgen demo\n  vidgen translate street segmentation.mkv -o drive.mp4\n"
+    "  vidgen animate lake.jpg --loop\n  vidgen evaluate drive.mp4",
 )
 click.version_option(vidgen.__version__, message="%(prog)s %(version)s")(cli)
 

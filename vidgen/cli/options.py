@@ -14,6 +14,7 @@ from typing import Annotated, Any, Literal, Union, get_args, get_origin
 import click
 from pydantic.fields import FieldInfo
 
+from vidgen.cli.help import USUAL_HEADING
 from vidgen.cli.progress import display
 from vidgen.cli.screen import Screen, global_options
 from vidgen.commands.answers import summarize
@@ -22,6 +23,8 @@ from vidgen.errors import VidgenError
 from vidgen.media.paths import expanded
 from vidgen.progress import shown_on
 from vidgen.tasks import Argument, Duration, Task
+
+_NUM_SHORT_EXAMPLES = 3
 
 
 class FilePath(click.Path):
@@ -152,9 +155,8 @@ class Command(click.Command):
     """A command with an example and options grouped by section."""
 
     def __init__(self, name: str, *, example: str, **options: Any) -> None:
-        lines = example.splitlines()
-        super().__init__(name, epilog="\n  ".join(["\b\nExample:" if len(lines) == 1 else "\b\nExamples:", *lines]), **options)
-        self.examples = lines
+        super().__init__(name, **options)
+        self.examples = example.splitlines()
         self.headings: Mapping[str, str] = {}
         self.params += global_options(hidden=True)
 
@@ -179,16 +181,50 @@ class Command(click.Command):
         """Print a result."""
         screen.show(result)
 
+    def group_options(self, headings: Mapping[str, str]) -> None:
+        """Put options under headings, ahead of their sections'. From then on, `-h` shows only the usual ones."""
+        self.headings = {**headings, **{name: heading for name, heading in self.headings.items() if name not in headings}}
+        flag: dict[str, Any] = {"is_flag": True, "is_eager": True, "expose_value": False, "allow_from_autoenv": False}
+        self.params.append(click.Option(["-h"], callback=self._show_short_help, help="Show only the usual options.", **flag))
+
+    def _show_short_help(self, context: click.Context, _: click.Parameter, is_asked: bool) -> None:
+        if not is_asked or context.resilient_parsing:
+            return
+        formatter = context.make_formatter()
+        self.format_usage(context, formatter)
+        self.format_help_text(context, formatter)
+        with formatter.section(USUAL_HEADING):
+            formatter.write_dl(self._help_by_heading(context)[USUAL_HEADING])
+        _write_examples(self.examples[:_NUM_SHORT_EXAMPLES], formatter)
+        formatter.write(f"\n'{context.command_path} --help' shows all options.")
+        click.echo(formatter.getvalue())
+        context.exit()
+
     def format_options(self, context: click.Context, formatter: click.HelpFormatter) -> None:
-        """Write the command's options, then those of sections with a heading."""
-        groups: dict[str, list[tuple[str, str]]] = {"Options": []}
-        for parameter in self.get_params(context):
-            record = parameter.get_help_record(context) if isinstance(parameter, click.Option) else None
-            if record is not None:
-                groups.setdefault(self.headings.get(parameter.name or "", "Options"), []).append(record)
-        for heading, records in groups.items():
+        """Write all options, in groups."""
+        for heading, records in self._help_by_heading(context).items():
             with formatter.section(heading):
                 formatter.write_dl(records)
+
+    def format_epilog(self, context: click.Context, formatter: click.HelpFormatter) -> None:
+        """Write all examples."""
+        _write_examples(self.examples, formatter)
+
+    def _help_by_heading(self, context: click.Context) -> dict[str, list[tuple[str, str]]]:
+        options = [parameter for parameter in self.get_params(context) if isinstance(parameter, click.Option)]
+        records = {option.name: record for option in options if (record := option.get_help_record(context))}
+        groups: dict[str, list[tuple[str, str]]] = {}
+        for name, heading in self.headings.items():
+            if name in records:
+                groups.setdefault(heading, []).append(records.pop(name))
+        others = list(records.values())
+        return {**groups, "Other options": others} if USUAL_HEADING in groups else {"Options": others, **groups}
+
+
+def _write_examples(lines: Sequence[str], formatter: click.HelpFormatter) -> None:
+    """Write command lines without wrapping them, so that they can be copied."""
+    with formatter.section("Example" if len(lines) == 1 else "Examples"):
+        formatter.write("".join(f"  {line}\n" for line in lines))
 
 
 def _set_each(args: Sequence[str]) -> list[str]:

@@ -39,7 +39,7 @@ class Table:
 HEADINGS: Mapping[str, Mapping[str, Row | Table]] = {
     "Start": {
         "demo": Row("demo:Demo", "Translate a drive, animate a photo, and measure both."),
-        "translate": Row("translate:Translate", "Translate label, edge or pose videos with a model."),
+        "translate": Row("translate:Translate", "Make a street of label maps, or run a model of your own."),
         "animate": Row("animate:Animate", "Animate a still image, or extend a short clip."),
         "evaluate": Row("evaluate:Evaluate", "Check whether a video is steady, and measure its quality."),
         "studio": Row("studio:Studio", "Make streets, animate photos, check and edit clips in the browser."),
@@ -53,14 +53,14 @@ HEADINGS: Mapping[str, Mapping[str, Row | Table]] = {
     "Work with one image": {
         "sample": Row("images:Sample", "Generate new images in the style of a single image."),
         "super-resolve": Row("images:SuperResolve", "Enlarge an image with detail from the image itself."),
-        "edit-image": Row("images:EditImage", "Remove the seams of an edited image."),
+        "edit-image": Row("images:EditImage", "Hide the seams in a photo whose parts you moved by hand."),
         "harmonize": Row("images:Harmonize", "Blend a pasted object into an image."),
         "paint": Row("images:Paint", "Render a rough painting in the style of an image."),
     },
     "Compare and measure": {
-        "compare": Row("compare:Compare", "Compare videos side by side, synchronized."),
-        "report": Row("report:Report", "Build one HTML report of videos, scores and training runs."),
-        "class-scores": Row("evaluate:ClassScores", "Measure generated images with classes."),
+        "compare": Row("compare:Compare", "Play videos side by side, to judge them by eye."),
+        "report": Row("report:Report", "Put scores, findings and training curves on one page."),
+        "class-scores": Row("evaluate:ClassScores", "Count the generated images that a classifier recognizes."),
         "study": Table(
             "Run perceptual studies with people.",
             {
@@ -120,7 +120,7 @@ HEADINGS: Mapping[str, Mapping[str, Row | Table]] = {
                 "info": Row("models:Info", "Describe a weights file or run."),
             },
         ),
-        "edit-labels": Row("edit:EditLabels", "Edit objects in a label map and render the result."),
+        "edit-labels": Row("edit:EditLabels", "Change objects in label maps, and let a model draw them."),
         "live": Row("live:Live", "Translate a camera or a stream in real time."),
         "export": Row("export:Export", "Export one step of a model to run without vidgen."),
         "bench": Row("bench:Bench", "Measure the speed and accuracy of every backend."),

@@ -18,7 +18,7 @@ from vidgen.tasks import AllowTrim, Argument, FolderRate, Open, Option, Overwrit
 
 
 class Compare(Task):
-    """Compare videos side by side, synchronized."""
+    """Play videos side by side, to judge them by eye."""
 
     examples = "vidgen compare ours=street.mp4 theirs=other.mp4 real=frames -o compare.html"
 

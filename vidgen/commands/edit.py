@@ -31,7 +31,7 @@ FOR_IMAGES = ("set_style", "variants", "styles", "style", "reference")
 
 
 class EditLabels(EditOptions, Conditioning, Styles, Compute):
-    """Edit objects in a label map and render the result.
+    """Change objects in label maps, and let a model draw them.
 
     An OBJECT is one or more classes (head+beak), or IDs of the instance map. In a single image without an instance map, each
     connected region of a class is an object, numbered CLASS * 1000 + 0, 1, ... from the largest. Without edit options, only list

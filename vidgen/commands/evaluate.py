@@ -390,7 +390,7 @@ def _listed(text: str) -> list[int]:
 
 
 class ClassScores(Task):
-    """Measure generated images with classes.
+    """Count the generated images that a classifier recognizes.
 
     GENERATED contains one folder per class. A classifier trained on the real images measures how many are recognized as their
     class. Numbers at the end of names (car-1.png) count samples of one sketch. '--pretrained inception=FILE' adds Inception Score

@@ -108,7 +108,7 @@ class SuperResolve(ToImage):
 
 
 class EditImage(ToImage):
-    """Remove the seams of an edited image.
+    """Hide the seams in a photo whose parts you moved by hand.
 
     IMAGE is the original, EDITED its copy with parts copied or moved.
     """

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 
 class Report(Task):
-    """Build one HTML report of videos, scores and training runs."""
+    """Put scores, findings and training curves on one page."""
 
     examples = "vidgen report scores.json runs/street -o report.html"
 

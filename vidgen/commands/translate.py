@@ -51,13 +51,15 @@ STYLE = "style"
 
 
 class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
-    """Translate label, edge or pose videos with a model.
+    """Make a street of label maps, or run a model of your own.
 
     MODEL is a run folder, a weights file, or the name of an included model: 'street' makes a drive from any segmentation video of
     a street. 'vidgen models list' lists the others.
     """
 
     examples = (
+        "vidgen translate street segmentation.mkv -o town.mp4\n"
+        "vidgen translate street segmentation.mkv -o dusk.mp4 --light dusk --end 2f\n"
         "vidgen translate runs/street labels.mkv -o street.mp4 --side-by-side\n"
         "vidgen translate runs/street 'clips/*.mkv' -o results --skip-existing"
     )

@@ -1,0 +1,67 @@
+"""What the help shows first, how it groups the rest, and what a mistaken command is pointed to."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+USUAL_HEADING = "Usual options"
+
+_GROUPS: Mapping[str, Mapping[str, str]] = {
+    "translate": {
+        USUAL_HEADING: "out like light instances label_encoding side_by_side start end seed open overwrite",
+        "Further inputs of a model": "first_frame input class unedited invert styles style reference",
+    },
+    "animate": {
+        USUAL_HEADING: "out loop num_frames camera strength arrow find aspect seed open overwrite",
+        "What moves in a photo": "only depth click mask freeze save_mask direction flow",
+        "Methods and training": "method start_scale alpha beta motion score time_limit run max_size dry_run",
+    },
+    "evaluate": {
+        USUAL_HEADING: "open table source target fast csv fail_if fail_on_findings out overwrite",
+        "Other metrics": "metrics list_metrics identity reference_set styles pretrained strict",
+        "Optical flow": "flow flow_weights flow_from strides cache no_cache",
+        "Segmentation": "label_maps label_encoding segmenter segmenter_range segmenter_classes",
+    },
+    "label": {USUAL_HEADING: "out find click not box street preview overlay instances open overwrite"},
+    "edit": {USUAL_HEADING: "out remove blur pixelate background move select cutout preview open overwrite"},
+    "edit-labels": {USUAL_HEADING: "out remove move scale set_class paint instances over open overwrite"},
+    "keyframes": {USUAL_HEADING: "out at time_limit quality start end open overwrite"},
+    "deflicker": {USUAL_HEADING: "out strength quality start end open overwrite"},
+    "sample": {USUAL_HEADING: "out num_samples size aspect method time_limit seed overwrite"},
+    "train": {
+        USUAL_HEADING: "out time_limit steps resume street init set dry_run device overwrite",
+        "Several processes and machines": "devices hosts rendezvous restarts requeue",
+    },
+    "condition": {USUAL_HEADING: "to out points people line_width crop start end overwrite"},
+    "live": {USUAL_HEADING: "source out to apply label_encoding port time_limit overwrite"},
+}
+"""For the commands with many options. The others show all of theirs in one list."""
+_SHARED_GROUPS = {"Speed and hardware": "device precision threads backend compile"}
+
+_SUGGESTIONS = {
+    "street drive": "translate street LABELS -o street.mp4",
+    "upscale enlarge": "super-resolve PHOTO -o large.png",
+    "loop cinemagraph": "animate PHOTO_OR_CLIP --loop",
+    "blur anonymize": "edit CLIP --blur faces",
+    "remove erase": "edit CLIP --remove OBJECT",
+    "segment track": "label CLIP --find OBJECT",
+    "rank check measure": "evaluate VIDEO...",
+    "restyle stylize": "keyframes CLIP PAINTED_FRAME",
+    "singan": "sample PHOTO --method singan -o samples.png",
+    "vid2vid pix2pixhd pix2pix": "config list",
+}
+"""By the words that people try as commands."""
+
+
+def option_headings(command: str) -> dict[str, str]:
+    """Map the options of a command to their headings, in the order of the help; empty if it has few."""
+    headings: dict[str, str] = {}
+    if command in _GROUPS:
+        for heading, names in {**_GROUPS[command], **_SHARED_GROUPS}.items():
+            headings |= {name: heading for name in names.split() if name not in headings}
+    return headings
+
+
+def suggest_line(word: str) -> str | None:
+    """Find the command line that does what a mistaken command asks for."""
+    return next((f"vidgen {line}" for words, line in _SUGGESTIONS.items() if word.lower() in words.split()), None)

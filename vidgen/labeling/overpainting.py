@@ -145,12 +145,14 @@ def _match_by_color(painting: np.ndarray, source: FrameSource) -> tuple[float, i
     Returns:
         the share of pixels that have the frame's color, the frame's index, and its pixels.
     """
-    if not _MIN_BANDS <= len(np.unique(codes_of(painting))) <= MAX_CLASSES:
+    codes = codes_of(painting)
+    in_band = _is_flat(painting) | is_dithered(painting)  # not the shades of a smoothed outline
+    if len(np.unique(codes)) > MAX_CLASSES or len(np.unique(codes[in_band])) < _MIN_BANDS:
         return None
     frames = enumerate(progress.follow(source, "finding the painted frames", source.num_frames))
     index, frame = min(frames, key=lambda item: cv2.absdiff(painting, item[1].pixels).clip(max=SAME_COLOR_DISTANCE).mean())
     is_same = cv2.absdiff(painting, frame.pixels).max(axis=2) <= _BAND_LEVELS
-    num_bands = len(np.unique(codes_of(painting[is_same])))  # a black background agrees with any dark frame
+    num_bands = len(np.unique(codes[is_same & in_band]))  # a black background agrees with any dark frame
     return (float(is_same.mean()), index, frame.pixels) if is_same.mean() > 0.5 and num_bands >= _MIN_BANDS else None
 
 

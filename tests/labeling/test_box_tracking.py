@@ -50,3 +50,13 @@ def test_a_box_that_is_not_detected_again_ends():
 
 def test_a_box_that_has_left_the_frame_covers_nothing():
     assert not box_mask([np.array([-60.0, 10, -30, 40])], SIZE).any()
+
+
+def test_a_face_that_moves_by_its_own_width_is_followed():
+    clip = np.stack([texture(0, *SIZE)] * 7)
+    for index, frame in enumerate(clip):
+        frame[40:64, 20 + 26 * index : 44 + 26 * index] = texture(1, 24, 24)
+    tracker = BoxTracker(iter(clip), 0)
+    tracker.update(0, [Sighting("face", 0, 0.5, (20, 40, 44, 64))])
+    tracker.update(6, [])
+    assert tracker.tracks[0].boxes[6] == pytest.approx([176, 40, 200, 64], abs=2)

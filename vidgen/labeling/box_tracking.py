@@ -26,6 +26,7 @@ _MARGIN = 0.2
 """A mask reaches this share of a box's width and height beyond each of its sides."""
 _PATCH_PIXELS, _BOX_PIXELS = 128, 24
 """Flow is computed in a patch, which is reduced until the box has at most this size in it."""
+_REACH_PIXELS = 32
 _WINDOW_PIXELS, _PYRAMID_LEVELS = 11, 2
 _MAX_ERROR_PIXELS = 2
 """Of a point that is followed into the next patch and back."""
@@ -97,7 +98,7 @@ class BoxTracker:
     def _follow(self, box: np.ndarray, indices: range) -> np.ndarray:
         """Return the path [T,4] of a box through some frames, from the first of them."""
         path = [box]
-        velocity = np.zeros(2)
+        velocity = _match_template(self._grays[indices[0]], self._grays[indices[1]], box) if len(indices) > 1 else np.zeros(2)
         for here, there in itertools.pairwise(indices):
             velocity = median_flow(self._grays[here], self._grays[there], path[-1], velocity)
             path.append(path[-1] + np.tile(velocity, 2))
@@ -107,7 +108,7 @@ class BoxTracker:
 def median_flow(here: np.ndarray, there: np.ndarray, box: np.ndarray, expected: np.ndarray) -> np.ndarray:
     """Estimate the motion (dx, dy) of a box between two gray frames. Where nothing can be followed, it is the expected one."""
     center, extent = (box[:2] + box[2:]) / 2, box[2:] - box[:2]
-    side = max(_PATCH_PIXELS, round(np.sqrt(extent.prod()) * _PATCH_PIXELS / _BOX_PIXELS))
+    side = _patch_side(extent)
     scale = _PATCH_PIXELS / side
     first, second = _patch(here, center, side), _patch(there, center + expected, side)
     points = (_PATCH_PIXELS / 2 + _GRID * extent * scale).astype(np.float32)
@@ -133,10 +134,30 @@ def _boxes_at(paths: Sequence[np.ndarray], step: int) -> np.ndarray:
 
 
 def _blend(forward: np.ndarray, backward: np.ndarray) -> np.ndarray:
-    """Fade from one path [T,4] to another. Either may have drifted, so halfway between the looks the box holds both."""
+    """Fade from one path [T,4] to another.
+
+    Either may have stuck to the background, so the box holds both halfway, and also the first with its drift spread evenly.
+    """
     time = np.linspace(0, 1, len(forward))[:, None]
     early, late = (forward + weight.clip(0, 1) * (backward - forward) for weight in (2 * time, 2 * time - 1))
-    return np.hstack([np.minimum(early, late)[:, :2], np.maximum(early, late)[:, 2:]])
+    corrected = forward + time * (backward[-1] - forward[-1])
+    paths = np.stack([early, late, corrected])
+    return np.hstack([paths.min(axis=0)[:, :2], paths.max(axis=0)[:, 2:]])
+
+
+def _match_template(here: np.ndarray, there: np.ndarray, box: np.ndarray) -> np.ndarray:
+    """Search for a box in the next frame, and return its motion. Flow alone loses a head that moves by its own width."""
+    center, side = (box[:2] + box[2:]) / 2, _patch_side(box[2:] - box[:2])
+    template = cv2.getRectSubPix(_patch(here, center, side), (_BOX_PIXELS,) * 2, (_PATCH_PIXELS / 2,) * 2)
+    window = cv2.getRectSubPix(_patch(there, center, side), (_BOX_PIXELS + 2 * _REACH_PIXELS,) * 2, (_PATCH_PIXELS / 2,) * 2)
+    errors = cv2.matchTemplate(window, template, cv2.TM_SQDIFF)
+    least, _, best, _ = cv2.minMaxLoc(errors)
+    has_moved = least + template.size < errors[_REACH_PIXELS, _REACH_PIXELS]  # by more than noise of one level
+    return np.subtract(best, _REACH_PIXELS) * side / _PATCH_PIXELS if has_moved else np.zeros(2)
+
+
+def _patch_side(extent: np.ndarray) -> int:
+    return max(_PATCH_PIXELS, round(np.sqrt(extent.prod()) * _PATCH_PIXELS / _BOX_PIXELS))
 
 
 def _patch(gray: np.ndarray, center: np.ndarray, side: int) -> np.ndarray:

@@ -4,6 +4,7 @@ Its tensors do not mix with those of the CPU, autocast follows the rules of CUDA
 nothing about speed, memory or the rounding of real kernels. It cannot be uninstalled, so it needs a process of its own.
 """
 
+import functools
 import re
 from pathlib import Path
 
@@ -130,6 +131,7 @@ class _Backend(backends._DummyBackendModule):
         return [torch.bfloat16]
 
 
+@functools.cache
 def install():
     """Add the device to PyTorch, and return its name."""
     backends._setup_privateuseone_for_python_backend(NAME, _Backend())

@@ -55,7 +55,7 @@ def device_fault(device: torch.device) -> str | None:
     expected = torch.conv2d(image, weight).relu()
     try:
         found = torch.conv2d(image.to(device), weight.to(device)).relu().cpu()
-    except (RuntimeError, AssertionError) as error:
+    except (RuntimeError, AssertionError, ImportError) as error:
         return str(error).strip().partition("\n")[0] or type(error).__name__
     return None if (found - expected).abs().max() <= _TRIAL_TOLERANCE * expected.max() else "it computes wrong results"
 
@@ -86,9 +86,14 @@ def _named_device(name: str) -> torch.device:
         raise ConfigError(f"--device {device}: PyTorch finds {torch.cuda.device_count()} CUDA devices", hint="use --device cpu")
     if device.type == "mps" and not torch.backends.mps.is_available():
         raise ConfigError("--device mps: not available here", hint="use --device cpu")
-    if device.type in ("cuda", "mps") and (fault := device_fault(device)):
+    if device.type != "cpu" and (fault := device_fault(device)):
         raise ConfigError(f"--device {device}: does not work ({fault})", hint="use --device cpu")
     return device
+
+
+def choose_device(name: str) -> torch.device:
+    """Resolve "auto", or check a device by its name; see `Runtime.choose`."""
+    return _best_device() if name == "auto" else _named_device(name)
 
 
 @dataclass(frozen=True)
@@ -106,7 +111,7 @@ class Runtime:
             ConfigError: the device is not available, or does not work.
         """
         limit_threads(threads)
-        chosen = _best_device() if device == "auto" else _named_device(device)
+        chosen = choose_device(device)
         use_bf16 = precision == "bf16" or (precision == "auto" and bf16_is_fast(chosen))
         return cls(chosen, use_bf16)
 

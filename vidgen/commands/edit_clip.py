@@ -35,6 +35,7 @@ from vidgen.tasks import (
     Task,
     VideoQuality,
 )
+from vidgen.weights.devices import on_device
 
 if TYPE_CHECKING:
     from vidgen.editing.clips import Editor
@@ -131,7 +132,8 @@ class Edit(EditOptions, EffectOptions, Compute, _Former):
             return dict(driver.run(former))
         self._check_options()
         kept = KeptMaps(self.clip, folder_rate(self.fps))
-        return self._with_defaults(kept)._run(kept)
+        with on_device(self.device):
+            return self._with_defaults(kept)._run(kept)
 
     def _with_defaults(self, kept: KeptMaps) -> Edit:
         """Put people in front of a new background, unless label maps have subjects. Without edits, list even cached classes."""
@@ -174,6 +176,8 @@ class Edit(EditOptions, EffectOptions, Compute, _Former):
             raise ConfigError(f"`{'paint' if self.paint else 'set_class'}`: repainting needs a trained `model`")
         if self.select and not (self._layers or self.background or self.preview):
             raise ConfigError("`select`: only chooses the objects of `matte`, `cutout`, `plate` and `background`")
+        if (self.blur or self.pixelate) and (layers := [path for path in (self.cutout, self.plate) if path]):
+            log.warning("%s: nothing is blurred or pixelated in a layer, only in the edited video", ", ".join(layers))
 
     def _prepare_search(self, kept: KeptMaps, names: Sequence[str]) -> None:
         """Tracking takes minutes, so whatever would fail after it fails now."""

@@ -25,12 +25,14 @@ from vidgen.tasks import (
     Clips,
     ClipTask,
     Count,
+    Device,
     MetricNetworks,
     Option,
     Source,
     Task,
     Threads,
 )
+from vidgen.weights.devices import on_device
 
 if TYPE_CHECKING:
     from vidgen.evaluation.report import Report
@@ -138,6 +140,7 @@ class Evaluate(ClipTask):
     """Exit with code 4 if the condition holds, such as 'steadiness<80'; repeatable."""
     strict: bool = False
     """Exit with code 3 if a metric has no value."""
+    device: Device = "cpu"
     threads: Threads = None
     list_metrics: Annotated[bool, Option(several="never")] = False
     """List all metrics and exit."""
@@ -200,6 +203,10 @@ class Evaluate(ClipTask):
             from vidgen.evaluation.report import json_schema
 
             return json_schema()
+        with on_device(self.device):
+            return self._evaluate()
+
+    def _evaluate(self) -> Any:
         others, options = self._others(), self._options()
         if self.out is None and self._ranks():
             standings = self._rank(others, options)

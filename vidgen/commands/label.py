@@ -25,7 +25,8 @@ from vidgen.media.label_reports import LabelReport
 from vidgen.media.labels import LabelTable
 from vidgen.media.places import guesses_beside, labels_beside, table_path
 from vidgen.system.platforms import quoted
-from vidgen.tasks import ENCODINGS, Argument, Clips, ClipTask, Cut, ImageRate, Open, Option, Seed, Source, Threads
+from vidgen.tasks import ENCODINGS, Argument, Clips, ClipTask, Cut, Device, ImageRate, Open, Option, Seed, Source, Threads
+from vidgen.weights.devices import on_device
 
 _NOT_FOR_STREETS = (
     "find",
@@ -112,6 +113,7 @@ class Label(Cut, ClipTask):
     teacher: Annotated[Path | None, Option("DINOV2")] = None
     """Folder or file of DINOv2, in place of the downloaded one; chooses that method for painted frames."""
     fps: ImageRate = None
+    device: Device = "auto"
     threads: Threads = None
     seed: Seed = 0
 
@@ -179,6 +181,10 @@ class Label(Cut, ClipTask):
 
     def run(self, claim: durable.Claim) -> dict[str, Any]:
         """Label a clip; see `vidgen.labeling.clips.label`. Without painted frames, write a frame to paint."""
+        with on_device(self.device):
+            return self._label(claim)
+
+    def _label(self, claim: durable.Claim) -> dict[str, Any]:
         if self._only_offers and self.preview:
             return self._previewed(preview(open_source(self.clip, start=self.start, end=self.end), {}))
         if self._only_offers:

@@ -13,6 +13,7 @@ import pydantic
 from vidgen import durable
 from vidgen.errors import ConfigError, InputError
 from vidgen.tasks import Device, Duration, Option, Overwrite, Seed, Task, Threads
+from vidgen.weights.devices import on_device
 
 if TYPE_CHECKING:
     import numpy as np
@@ -120,7 +121,8 @@ class OneImage(Task):
         limit_threads(self.threads)
         if self.dry_run:
             return library.plan(*self.planned(), self.settings()).report()
-        values = self.make(claim)
+        with on_device(self.device):
+            values = self.make(claim)
         out = str(dict(self)["out"])
         method = "patch" if self.method == "auto" else self.method
         return {"output": out, "method": method, **values, "seconds": round(time.monotonic() - started, 1)}

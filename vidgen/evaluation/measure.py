@@ -44,6 +44,7 @@ from vidgen.metrics.motion import Engine, MotionCache
 from vidgen.metrics.programs import load_program
 from vidgen.metrics.score import METRICS, RENAMED, Need, Score, base_of
 from vidgen.metrics.segmentation import InputRange, SegmentationMeter, Segmenter, accuracy
+from vidgen.weights.devices import current_device
 
 log = logging.getLogger(__name__)
 
@@ -360,7 +361,7 @@ class _Evaluator:
             chosen=chosen,
             only_set=only_set,
             strides=_checked_strides((1,) if options.fast else options.strides),
-            engine=Engine.create(options.flow, options.flow_weights, fast=options.fast),
+            engine=Engine.create(options.flow, options.flow_weights, fast=options.fast, device=str(current_device())),
             flow_from=_choose_reference(options.flow_from, available),
             networks=networks,
             weights_used=weights_used,

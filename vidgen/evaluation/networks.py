@@ -31,6 +31,7 @@ from vidgen.metrics.learned import MetricNetworks
 from vidgen.metrics.programs import is_torchscript, load_torchscript
 from vidgen.networks.efficientnet import EfficientNetFeatures
 from vidgen.types import Pretrained
+from vidgen.weights.devices import current_device, offload
 from vidgen.weights.pretrained import load as load_pretrained
 from vidgen.weights.state_dicts import read_state_dict
 
@@ -167,7 +168,7 @@ class _Loader:
                 "clip": ClipTransformer,
                 "dino": DinoTransformer,
             }
-            setattr(self.networks, name, build[name](tensors))
+            setattr(self.networks, name, _offload_layers(build[name](tensors)))
         except CheckpointError as error:
             raise _named(name, path, error) from error
 
@@ -178,9 +179,9 @@ class _Loader:
             backbone = self._tensors(name)
             if name == "lpips":
                 heads = self._small("lpips-heads", _HEADS[lpips_backbone(backbone)])
-                self.networks.lpips = Lpips(backbone, heads)
+                self.networks.lpips = Lpips(backbone, heads).to(current_device())
             else:
-                self.networks.dists = Dists(backbone, self._small("dists-weights"))
+                self.networks.dists = Dists(backbone, self._small("dists-weights")).to(current_device())
         except CheckpointError as error:
             raise _named(name, path, error) from error
 
@@ -190,7 +191,7 @@ class _Loader:
         loaded = load_pretrained([Pretrained(_PACKAGED, "`metrics`")], files)
         features = loaded.networks[_PACKAGED]
         assert isinstance(features, EfficientNetFeatures)
-        self.networks.features = partial(features, fused=False)  # kernels round differently on each CPU
+        self.networks.features = partial(offload(features), fused=False)  # kernels round differently on each CPU
         if not files:
             self.used[_PACKAGED] = WeightsUsed(path=f"package {_PACKAGED}", sha256=loaded.sha256[_PACKAGED], published=True)
 
@@ -230,6 +231,13 @@ class _Loader:
         return path
 
 
+def _offload_layers(network: torch.nn.Module) -> torch.nn.Module:
+    """Move the layers of a network to the current device. Its resizing, which published scores depend on, stays on the CPU."""
+    for layers in network.children():
+        offload(layers)
+    return network
+
+
 def _named(name: str, path: Path, error: CheckpointError) -> CheckpointError:
     message = str(error)
     return CheckpointError(f"`weights` {name}: {message if str(path) in message else f'{path}: {message}'}", hint=error.hint)
@@ -243,12 +251,13 @@ def _run_program(name: str, path: Path) -> torch.nn.Module:
 
 def _scripted_i3d(path: Path) -> Callable[[Tensor], Tensor]:
     """StyleGAN-V's port; it can scale and resize by itself, but frames are already scaled and resized."""
-    module = _run_program("i3d", path)
+    device = current_device()
+    module = _run_program("i3d", path).to(device)
 
     @torch.no_grad()
     def run(clips: Tensor) -> Tensor:
         try:
-            return module(clips, rescale=False, resize=False, return_features=True)
+            return module(clips.to(device), rescale=False, resize=False, return_features=True).cpu()
         except RuntimeError as error:
             text = " ".join(str(error).split())[:160]
             raise CheckpointError(f"`weights` i3d: {path}: is not the I3D of StyleGAN-V, or cannot run ({text})") from error

@@ -45,6 +45,7 @@ from vidgen.media.frames import FOLDER_FRAME_RATE, FrameSource, open_source
 from vidgen.media.labels import LabelTable
 from vidgen.media.places import labels_beside
 from vidgen.weights import hub
+from vidgen.weights.devices import on_device
 
 __all__ = ["LabeledFrame", "Labeling", "label", "learn", "overlay"]
 
@@ -216,6 +217,7 @@ def label(
     boxes: Sequence[str] = (),
     method: Method = "auto",
     find: str | Sequence[str] = (),
+    device: str = "auto",
 ) -> Labeling:
     """Label a clip from names, clicks, boxes or painted frames, or with a saved head; then iterate over the result.
 
@@ -234,6 +236,7 @@ def label(
         method: `sam` tracks objects, `dinov2` teaches a head, and `head` needs no download. `auto` takes the first for objects,
             the second for scenes, and the third offline.
         find: objects by their English names: `dog` is the most prominent one, `dogs` and `all red cars` are every one.
+        device: of the pretrained networks, such as `cuda`.
 
     Raises:
         InputError: the clip or a painted frame cannot be used, or a named object is not in the clip.
@@ -250,15 +253,18 @@ def label(
     source = open_source(clip, start=start, end=end, frame_rate=frame_rate)
     typed = typed_prompts(source, clicks, outside, boxes)
     queries = parse_queries([find] if isinstance(find, str) else find)
-    if head is None:
-        found, known = read_painted(painted, source, table, at=at) if painted else ([], with_classes(table, ()))
-        return learn(source, found, known, weights=weights, seed=seed, teacher=teacher, typed=typed, method=method, queries=queries)
-    if typed or queries:
-        raise ConfigError("a saved head takes no clicks or boxes, and finds nothing by name")
-    features = FrameFeatures.load(weights)
-    loaded = TrainedHead.load(Path(head), features)
-    found, known = read_painted(painted, source, table or loaded.table, at=at) if painted else ([], table or loaded.table)
-    return learn(source, found, known, features=features, head=loaded)
+    with on_device(device):
+        if head is None:
+            found, known = read_painted(painted, source, table, at=at) if painted else ([], with_classes(table, ()))
+            return learn(
+                source, found, known, weights=weights, seed=seed, teacher=teacher, typed=typed, method=method, queries=queries
+            )
+        if typed or queries:
+            raise ConfigError("a saved head takes no clicks or boxes, and finds nothing by name")
+        features = FrameFeatures.load(weights)
+        loaded = TrainedHead.load(Path(head), features)
+        found, known = read_painted(painted, source, table or loaded.table, at=at) if painted else ([], table or loaded.table)
+        return learn(source, found, known, features=features, head=loaded)
 
 
 def learn(

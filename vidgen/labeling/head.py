@@ -29,6 +29,7 @@ from vidgen.networks.efficientnet import EfficientNetFeatures
 from vidgen.networks.optimizers import uncompiled
 from vidgen.types import Pretrained
 from vidgen.weights import pretrained
+from vidgen.weights.devices import offload
 from vidgen.weights.files import load_into, pack, read_weights
 from vidgen.weights.images import packed
 
@@ -95,7 +96,7 @@ class FrameFeatures:
         declared = [Pretrained(BACKBONE, "labels from painted frames")]
         network = pretrained.load(declared, {BACKBONE: file} if file is not None else {}).networks[BACKBONE]
         assert isinstance(network, EfficientNetFeatures)
-        return cls(network)
+        return cls(offload(network))
 
     @torch.inference_mode()
     def __call__(self, images: Tensor) -> list[Tensor]:

@@ -74,13 +74,13 @@ class Lpips(nn.Module):
     @torch.no_grad()
     def features(self, frames: Tensor) -> list[Tensor]:
         """[N,3,H,W] in 0..1 -> the feature maps to compare, with unit length at every position."""
-        values = normalized(frames * 2 - 1, _LPIPS_MEAN, _LPIPS_DEVIATION)
+        values = normalized(frames * 2 - 1, _LPIPS_MEAN, _LPIPS_DEVIATION).to(next(self.parameters()).device)
         taps = []
         for index, layer in enumerate(self._layers.children()):
             values = layer(values)
             if index in self._taps:
                 taps.append(values / (values.square().sum(dim=1, keepdim=True) + 1e-8).sqrt())
-        return taps
+        return [tap.cpu() for tap in taps]
 
     def distance(self, first: list[Tensor], second: list[Tensor]) -> Tensor:
         """Distance between the frames behind two results of `features`, float64 [N]."""
@@ -130,11 +130,11 @@ class Dists(nn.Module):
         return 1 - similarity
 
     def _features(self, frames: Tensor) -> list[Tensor]:
-        values, taps = normalized(frames, IMAGENET_MEAN, IMAGENET_DEVIATION), [frames]
+        values, taps = normalized(frames, IMAGENET_MEAN, IMAGENET_DEVIATION).to(next(self.parameters()).device), [frames]
         for index, layer in enumerate(self._layers.children()):
             values = _root_mean_square_pool(values) if index in self._POOLS else layer(values)
             if index in self._TAPS:
-                taps.append(values)
+                taps.append(values.cpu())
         return taps
 
 
@@ -179,7 +179,7 @@ class FidInception(nn.Module):
     @torch.no_grad()
     def probabilities(self, features: Tensor) -> Tensor:
         """Class probabilities [N,1008] for the Inception Score; computed without the bias, as in torch-fidelity."""
-        return F.linear(features, self._classes.weight).softmax(1)
+        return F.linear(features, self._classes.weight.cpu()).softmax(1)
 
     @torch.no_grad()
     def forward(self, frames: Tensor) -> Tensor:

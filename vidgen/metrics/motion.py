@@ -14,7 +14,7 @@ import torch
 from torch import Tensor
 from torch.utils.weak import WeakIdKeyDictionary
 
-from flow.engines import Dis, create_engine, describe
+from flow.engines import Dis, Learned, Raft, create_engine, describe
 from vidgen import durable
 from vidgen.errors import ConfigError, OutputError
 from vidgen.metrics import temporal
@@ -42,8 +42,8 @@ class Engine:
     estimate: temporal.FlowEstimator
 
     @staticmethod
-    def create(name: str, weights: Path | None, *, fast: bool) -> Engine:
-        """The engine `name` of `flow.engines`, or OpenCV's medium preset if `fast`.
+    def create(name: str, weights: Path | None, *, fast: bool, device: str = "cpu") -> Engine:
+        """The engine `name` of `flow.engines`, or OpenCV's medium preset if `fast`. A network computes on `device`.
 
         Raises:
             ConfigError: it cannot be used for measuring.
@@ -53,7 +53,9 @@ class Engine:
             raise ConfigError("`flow` folder: measuring needs flow both ways and at every stride, and a folder holds one of them")
         if fast and name == "dis":
             return Engine("dis (medium preset)", _rounded(Dis(finest_scale=None, num_variational_iterations=None)))
-        return Engine(describe(name, weights), _rounded(create_engine(name, path=weights)))
+        engine = create_engine(name, path=weights)
+        device = device if isinstance(engine, Learned | Raft) else "cpu"
+        return Engine(describe(name, weights), _rounded(lambda first, second: engine(first.to(device), second.to(device)).cpu()))
 
 
 def _rounded(estimate: temporal.FlowEstimator) -> temporal.FlowEstimator:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+import torch
 from torch import Tensor
 from torch.nn import functional as F
 
@@ -28,6 +29,11 @@ class Layers:
     def tensor(self, name: str) -> Tensor:
         """One tensor, by the rest of its name."""
         return self.tensors[self.prefix + name]
+
+    @property
+    def device(self) -> torch.device:
+        """The device of all tensors."""
+        return next(iter(self.tensors.values())).device
 
     @property
     def weight(self) -> Tensor:

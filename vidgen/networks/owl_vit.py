@@ -44,6 +44,10 @@ class Candidates:
     shifts: Tensor
     scales: Tensor
 
+    def cpu(self) -> Candidates:
+        """Copy them to the CPU."""
+        return Candidates(self.boxes.cpu(), self.embeddings.cpu(), self.shifts.cpu(), self.scales.cpu())
+
     def scores(self, texts: Tensor) -> Tensor:
         """[N,T] in 0..1 for the embeddings of texts [T,C]: sigmoid((cosine + shift) * scale)."""
         return torch.sigmoid((self.embeddings @ texts.T + self.shifts) * self.scales)
@@ -54,7 +58,7 @@ def embed_text(layers: Layers, tokens: Tensor) -> Tensor:
     model = layers["owlvit.text_model"]
     states = model["embeddings.token_embedding"].weight[tokens] + model["embeddings.position_embedding"].weight[: tokens.shape[1]]
     states = model["final_layer_norm"].norm(_encode(model, states, is_causal=True))
-    ends = states[torch.arange(len(tokens)), tokens.argmax(dim=1)]
+    ends = states[torch.arange(len(tokens), device=tokens.device), tokens.argmax(dim=1)]
     return F.normalize(layers["owlvit.text_projection"].linear(ends), dim=-1)
 
 

@@ -52,7 +52,7 @@ def decode(model: Layers, levels: Sequence[Tensor], points: Tensor, mask: Tensor
     outputs = [decoder[name].weight for name in ("obj_score_token", "iou_token", "mask_tokens")]
     tokens = torch.cat([*outputs, _point_tokens(model["prompt_encoder"], points)])[None]
     cells = (deep + _mask_embedding(model, mask)).flatten(2).mT
-    centers = (F.affine_grid(torch.eye(2, 3)[None], list(deep.shape), align_corners=False).flatten(1, 2) + 1) / 2
+    centers = (F.affine_grid(torch.eye(2, 3).to(deep)[None], list(deep.shape), align_corners=False).flatten(1, 2) + 1) / 2
     tokens, cells = _two_way(decoder["transformer"], tokens, cells, _fourier(model["shared_image_embedding"], centers))
 
     grid = _doubled(decoder["upscale_conv1"], cells.mT.unflatten(2, deep.shape[2:])) + middle
@@ -72,7 +72,7 @@ def decode(model: Layers, levels: Sequence[Tensor], points: Tensor, mask: Tensor
 
 def _point_tokens(encoder: Layers, points: Tensor) -> Tensor:
     """[N+1,C]; the last one pads."""
-    points = torch.cat([points, torch.tensor([[0, 0, NO_POINT]])])
+    points = torch.cat([points, torch.tensor([[0, 0, NO_POINT]]).to(points)])
     kinds = points[:, 2].long()
     placed = _fourier(encoder["shared_embedding"], points[:, :2] + _HALF_PIXEL) + encoder["point_embed"].weight[kinds]
     return torch.where(kinds[:, None] == NO_POINT, encoder["not_a_point_embed"].weight, placed)

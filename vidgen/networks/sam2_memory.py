@@ -50,7 +50,7 @@ def recall(model: Layers, deep: Tensor, by_age: Mapping[int, Tensor], pointers: 
     """
     _, channels, side, _ = deep.shape
     memory, positions = _bank(model, by_age, pointers, side)
-    cells = deep.flatten(2).mT + _POSITION_WEIGHT * _grid_positions(side, channels)
+    cells = deep.flatten(2).mT + _POSITION_WEIGHT * _grid_positions(side, channels, deep.device)
     for block in model["memory_attention.layers"].numbered():
         inner = block["layer_norm1"].norm(cells)
         cells = cells + _rotary_attention(block["self_attn"], inner, inner, inner, num_grids=1)
@@ -66,16 +66,19 @@ def _bank(model: Layers, by_age: Mapping[int, Tensor], pointers: Tensor, side: i
     width = times.shape[-1]
     num_pointers, channels = pointers.shape
     angles = torch.arange(1, num_pointers + 1)[:, None] / (MAX_POINTERS - 1) * _frequencies(channels // 4).repeat_interleave(2)
-    ages = model["temporal_positional_encoding_projection_layer"].linear(torch.cat([angles.sin(), angles.cos()], dim=1))
+    ages = model["temporal_positional_encoding_projection_layer"].linear(torch.cat([angles.sin(), angles.cos()], dim=1).to(times))
     tokens = [*by_age.values(), pointers.view(1, -1, width)]
-    positions = [*(_grid_positions(side, width) + times[age] for age in by_age), ages.repeat_interleave(channels // width, 0)[None]]
+    positions = [
+        *(_grid_positions(side, width, times.device) + times[age] for age in by_age),
+        ages.repeat_interleave(channels // width, 0)[None],
+    ]
     return torch.cat(tokens, dim=1), torch.cat(positions, dim=1)
 
 
 def _rotary_attention(layers: Layers, queries: Tensor, keys: Tensor, values: Tensor, *, num_grids: int) -> Tensor:
     """Attention with one head. The keys begin with some grids like that of the queries; those that follow have no place."""
     _, num_cells, channels = queries.shape
-    turns = _turns(math.isqrt(num_cells), channels)
+    turns = _turns(math.isqrt(num_cells), channels, queries.device)
     queries = _turned(layers["q_proj"].linear(queries), turns)
     keys = layers["k_proj"].linear(keys)
     keys[:, : num_grids * num_cells] = _turned(keys[:, : num_grids * num_cells], turns.repeat(num_grids, 1))
@@ -90,19 +93,19 @@ def _turned(tokens: Tensor, turns: Tensor) -> Tensor:
 
 
 @functools.cache
-def _turns(side: int, channels: int) -> Tensor:
+def _turns(side: int, channels: int, device: torch.device) -> Tensor:
     """exp(i place frequency), complex [hw,C/2]: half of them by the column, and half by the row."""
     places = torch.cartesian_prod(torch.arange(side), torch.arange(side)).flip(1)
     angles = (places[..., None] * _frequencies(channels // 4)).flatten(1)
-    return torch.polar(torch.ones_like(angles), angles)
+    return torch.polar(torch.ones_like(angles), angles).to(device)
 
 
 @functools.cache
-def _grid_positions(side: int, channels: int) -> Tensor:
+def _grid_positions(side: int, channels: int, device: torch.device) -> Tensor:
     """Sines and cosines in turn, [1,hw,C]: half of them of the row, and half of the column."""
     steps = 2 * math.pi * torch.arange(1, side + 1) / side
     angles = torch.cartesian_prod(steps, steps)[..., None] * _frequencies(channels // 4)
-    return torch.stack([angles.sin(), angles.cos()], dim=-1).flatten(1)[None]
+    return torch.stack([angles.sin(), angles.cos()], dim=-1).flatten(1)[None].to(device)
 
 
 def _frequencies(count: int) -> Tensor:

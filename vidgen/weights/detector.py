@@ -64,8 +64,8 @@ class Detector:
         """
         aspect = min(1, pixels.shape[0] / pixels.shape[1]) if keep_aspect else 1
         height = owl_vit.PATCH * math.ceil(aspect * owl_vit.SIDE / owl_vit.PATCH)
-        image = torch.tensor(resize_image(pixels, (height, owl_vit.SIDE)))
-        return owl_vit.propose(self._layers, image.permute(2, 0, 1) / 255)
+        image = torch.tensor(resize_image(pixels, (height, owl_vit.SIDE))).to(self._layers.device)
+        return owl_vit.propose(self._layers, image.permute(2, 0, 1) / 255).cpu()
 
     @torch.inference_mode()
     def select(
@@ -86,7 +86,7 @@ class Detector:
             tokens = [self._tokenizer.token_to_id(_START), *caption, self._tokenizer.token_to_id(_END)]
             if len(tokens) > owl_vit.MAX_TOKENS:
                 raise ConfigError(f"{name!r} is too long for the detector; expected a few English words, such as 'red car'")
-            self._texts[name] = owl_vit.embed_text(self._layers, torch.tensor([tokens]))
+            self._texts[name] = owl_vit.embed_text(self._layers, torch.tensor([tokens]).to(self._layers.device)).cpu()
         return self._texts[name]
 
 

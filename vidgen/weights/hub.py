@@ -23,6 +23,7 @@ from urllib.parse import urlsplit
 
 from vidgen import durable, progress
 from vidgen.errors import CheckpointError, OutputError
+from vidgen.weights.devices import current_device, offload
 
 if TYPE_CHECKING:
     from vidgen.networks.dinov2 import Dinov2Features
@@ -85,7 +86,7 @@ def load_dinov2(path: Path) -> Dinov2Features:
         raise CheckpointError(f"{file}: no such weights file")
     tensors = read_state_dict(file)
     try:
-        return Dinov2Features(tensors)
+        return offload(Dinov2Features(tensors))
     except CheckpointError as error:
         raise CheckpointError(f"{file}: {error}") from error
 
@@ -110,9 +111,10 @@ def _layers(folder: Path) -> Layers:
     from vidgen.networks.named_layers import Layers
 
     try:
-        return Layers(load_file(folder / WEIGHTS))
+        tensors = load_file(folder / WEIGHTS)
     except (OSError, RuntimeError, SafetensorError):  # some network and FUSE mounts cannot map files
-        return Layers(load((folder / WEIGHTS).read_bytes()))
+        tensors = load((folder / WEIGHTS).read_bytes())
+    return Layers({name: tensor.to(current_device()) for name, tensor in tensors.items()})
 
 
 SAM = Network(
@@ -144,13 +146,13 @@ NETWORKS: dict[str, Network[Any]] = {network.name: network for network in (SAM, 
 
 
 def load(network: Network[Built]) -> Built:
-    """A network, ready for use on the CPU. All callers in a process share it, so none may move or change it.
+    """A network, ready for use on the `current_device`. All callers in a process share it, so none may move or change it.
 
     Raises:
         OfflineError, CheckpointError: as for `fetch`.
     """
     with _LOADING:
-        built: Built = _built(network, fetch(network))
+        built: Built = _built(network, fetch(network), str(current_device()))
     return built
 
 
@@ -160,7 +162,7 @@ def load_if_available(network: Network[Built], *, otherwise: str) -> Built | Non
 
 
 @functools.cache
-def _built(network: Network[Any], folder: Path) -> Any:
+def _built(network: Network[Any], folder: Path, _device: str) -> Any:
     import torch
 
     # Neither the caller's random numbers nor the network may depend on who came first.

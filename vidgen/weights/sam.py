@@ -67,7 +67,7 @@ class Sam:
     @torch.inference_mode()
     def embed(self, pixels: np.ndarray, side: int = SIDE) -> Features:
         """Features of an image, uint8 [H,W,3], which is squeezed into a square whose side is a multiple of 32."""
-        image = torch.tensor(resize_image(pixels, (side, side))).permute(2, 0, 1)[None] / 255
+        image = torch.tensor(resize_image(pixels, (side, side))).to(self._layers.device).permute(2, 0, 1)[None] / 255
         fine, middle, deep = hiera.pyramid(self._layers["vision_encoder"], normalized(image, IMAGENET_MEAN, IMAGENET_DEVIATION))
         decoder = self._layers["mask_decoder"]
         return Features([decoder["conv_s0"].convolve(fine), decoder["conv_s1"].convolve(middle), deep])
@@ -90,7 +90,7 @@ class Sam:
     def remember(self, features: Features, mask: np.ndarray, pointer: Tensor | None = None) -> Memory:
         """The memory of a mask, float32 [h,w] in 0..1 at any size, with the `pointer` of its proposal if it has one."""
         deep = features.levels[-1]
-        square = torch.from_numpy(cv2.resize(mask, (SIDE, SIDE)))[None, None]
+        square = torch.from_numpy(cv2.resize(mask, (SIDE, SIDE))).to(deep.device)[None, None]
         if pointer is None:
             pointer = self._decode(features, deep, mask=square).pointers[0]
         return Memory(sam2_memory.encode(self._layers, deep, square), pointer)
@@ -108,7 +108,10 @@ class Sam:
     def _decode(
         self, features: Features, deep: Tensor, points: Sequence[tuple[float, float, int]] = _NO_POINTS, mask: Tensor | None = None
     ) -> Decoded:
-        return decode(self._layers, [*features.levels[:-1], deep], torch.tensor(points, dtype=torch.float32), mask)
+        decoded = decode(
+            self._layers, [*features.levels[:-1], deep], torch.tensor(points, dtype=torch.float32).to(deep.device), mask
+        )
+        return decoded._replace(logits=decoded.logits.cpu(), scores=decoded.scores.cpu())
 
 
 def with_all_limbs(proposal: Proposal, readings: np.ndarray) -> Proposal:

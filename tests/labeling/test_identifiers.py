@@ -9,6 +9,7 @@ from vidgen.errors import InputError
 from vidgen.labeling.identifiers import FACE, PLATE
 from vidgen.labeling.words import Query
 from vidgen.media.frames import open_source
+from vidgen.scene.effects import obscured
 from vidgen.weights import hub
 from vidgen.weights.detector import Detection
 
@@ -84,3 +85,18 @@ def test_a_doubtful_plate_of_the_size_of_its_car_is_dropped(detector, monkeypatc
 
     monkeypatch.setattr(detector, "select", with_whole_car)
     assert not covered(vidgen.edit("clip.mkv", blur="number plates"))[:, :200].any()
+
+
+def test_a_near_face_does_not_widen_the_blur_of_a_far_one():
+    frame = np.random.default_rng(0).integers(0, 255, (240, 400, 3), np.uint8)
+    mask = np.zeros((240, 400), bool)
+    mask[20:212, 20:212] = mask[100:116, 320:336] = True
+    result = obscured(frame, mask, "blur", block=32)
+    assert result[mask].std() < 3
+    assert np.array_equal(result[124:, 280:], frame[124:, 280:])
+
+
+def test_a_layer_with_sharp_faces_gets_a_warning(caplog):
+    film([boxes(face=A_FACE)])
+    vidgen.edit("clip.mkv", blur="faces", cutout="layer/")
+    assert "nothing is blurred or pixelated in a layer" in caplog.text

@@ -25,6 +25,8 @@ _MIN_ZOOM_PIXELS = 80
 """The detector finds nothing on a smaller owner, however much it is enlarged."""
 _FAINT_PERSON_SCORE, _FAINT_FACE_SCORE = 0.05, 0.03
 """A pedestrian in plain view may score 0.06, and a runner's face 0.04. So faint a face counts only where a head is expected."""
+_MAX_FAINT_FACE_SHARE = 0.2
+"""Of the box of its person."""
 _MAX_ZOOMS = 18
 _ZOOM_MARGIN = 0.1
 
@@ -53,10 +55,12 @@ def detect_identifiers(detector: ClipDetector, kind: Identifier, index: int) -> 
     zoomed = sorted(large, key=lambda owner: -owner.area)[:_MAX_ZOOMS]
     crops = [_zoom_crop(search_area(owner), detector.size) for owner in zoomed]
     for one in detector.detect_in_crops(kind.phrase, index, crops, _FAINT_FACE_SCORE if kind.is_on_people else MIN_SCORE):
-        is_faint = one.score < MIN_SCORE
-        places = [estimate_head(owner) or owner for owner in unmatched_owners(zoomed, found)] if is_faint else zoomed
+        if one.score < MIN_SCORE:
+            has_owner = any(_may_be_head(one, owner) for owner in unmatched_owners(zoomed, found))
+        else:
+            has_owner = any(owner.holds(one) for owner in zoomed)
         is_new = not any(other.holds(one) for other in found)
-        if is_new and any(place.holds(one) for place in places) and _is_plausible(one, kind, owners, detector):
+        if is_new and has_owner and _is_plausible(one, kind, owners, detector):
             found.append(one)
 
     unmatched = [owner for owner in unmatched_owners(owners, found) if owner.length >= _MIN_OWNER_PIXELS]
@@ -79,6 +83,10 @@ def _detect_owners(detector: ClipDetector, kind: Identifier, index: int) -> list
         if not is_body_part and not any(map(one.is_same, owners)):
             owners.append(one)
     return owners
+
+
+def _may_be_head(one: Sighting, person: Sighting) -> bool:
+    return (estimate_head(person) or person).holds(one) and one.area <= _MAX_FAINT_FACE_SHARE * person.area
 
 
 def _is_plausible(one: Sighting, kind: Identifier, owners: Sequence[Sighting], detector: ClipDetector) -> bool:

@@ -42,10 +42,9 @@ def obscured(frame: np.ndarray, mask: np.ndarray, style: ObscuringStyle, block: 
     """A frame in which a mask, with its small holes and a margin, keeps no detail finer than `block` pixels."""
     if not mask.any():
         return frame
-    margin_pixels = _MARGIN_BLOCKS * block
-    covered = _without_holes(grown(mask, margin_pixels), block)
     if style == "blur":
-        return over(frame, widely_blurred(frame, _SIGMA_BLOCKS * block), feathered(covered, margin_pixels))
+        return over(frame, widely_blurred(frame, _SIGMA_BLOCKS * block), _blur_alpha(mask, block))
+    margin_pixels = _MARGIN_BLOCKS * block
     whole_blocks = _block_means(_without_holes(grown(mask, margin_pixels / 2), block), block) > 0
     return over(frame, np.rint(_block_means(frame, block)).astype(np.uint8), whole_blocks)
 
@@ -70,6 +69,19 @@ def widely_blurred(image: np.ndarray, sigma_pixels: float) -> np.ndarray:
     scale = min(1.0, _SMALL_SIGMA_PIXELS / sigma_pixels)
     small = resized(image, tuple(max(1, round(scale * length)) for length in image.shape[:2]))
     return np.rint(resized(blurred(small, scale * sigma_pixels), image.shape)).astype(np.uint8)
+
+
+def _blur_alpha(mask: np.ndarray, block: int) -> np.ndarray:
+    """Dilate and feather a mask. Small areas get narrower margins, or one near face would fog the whole of each far person."""
+    _, numbers, statistics, _ = cv2.connectedComponentsWithStats(mask.astype(np.uint8))
+    own_blocks = np.maximum(np.sqrt(statistics[:, cv2.CC_STAT_AREA]) / _BLOCKS_PER_OBJECT, _MIN_BLOCK_PIXELS)
+    halvings = np.floor(np.log2(block / own_blocks)).clip(min=0)  # areas of about the same size are done together
+    alpha = np.zeros(mask.shape, np.float32)
+    for count in np.unique(halvings[1:]).tolist():
+        margin_pixels = _MARGIN_BLOCKS * block / 2**count
+        covered = _without_holes(grown(mask & (halvings == count)[numbers], margin_pixels), block)
+        np.maximum(alpha, feathered(covered, margin_pixels), out=alpha)
+    return alpha
 
 
 def _block_means(values: np.ndarray, block: int) -> np.ndarray:

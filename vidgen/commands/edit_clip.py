@@ -45,7 +45,7 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-_IMAGE_SUFFIXES = (".png", ".jpg", ".jpeg", ".webp", ".bmp", ".tif", ".tiff")
+_IMAGE_SUFFIXES = (".png", ".jpg", ".jpeg", ".jfif", ".webp", ".bmp", ".tif", ".tiff")
 _LAYERS = ("matte", "cutout", "plate")
 _FOR_OBJECTS = (*EditOptions.model_fields, *EffectOptions.model_fields, *_LAYERS, "select", "preview")
 _DEFAULT_SUBJECTS = "people"

@@ -265,7 +265,7 @@ def _offer(clip: str) -> dict[str, Any]:
     if not image.exists():
         images.write_png(image, source.read(index, index + 1)[0].pixels)
     painted = folder / f"{name}.png"
-    return {"paint": str(image), "save_as": str(painted), "next": f"vidgen label {quoted(clip)} {quoted(painted)}"}
+    return {"paint": str(image), "save_as": str(painted), "next": f"vidgen label {quoted(Path(clip))} {quoted(painted)}"}
 
 
 def _named_as_before(table: LabelTable, earlier: LabelTable) -> LabelTable:

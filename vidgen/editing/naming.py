@@ -110,7 +110,7 @@ def labeled(kept: KeptMaps, names: Sequence[str], obscured: Sequence[str] = ()) 
 def _no_maps(kept: KeptMaps) -> InputError:
     if kept.main_file.exists():
         return InputError(f"{kept.source.name}: no object is named", hint="name one, as in `remove` dog or `select` dog")
-    hint = f"name an object, as in `remove` dog; or click it: vidgen label {quoted(kept.clip)} --click NAME:X,Y@0f"
+    hint = f"name an object, as in `remove` dog; or click it: vidgen label {quoted(Path(kept.clip))} --click NAME:X,Y@0f"
     return InputError(f"{kept.source.name}: has no label maps; expected {paths.display(kept.main_file)}", hint=hint)
 
 

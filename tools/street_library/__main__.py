@@ -12,7 +12,7 @@ import bpy
 import numpy as np
 from PIL import Image
 
-from street_library import cutouts, develop, people, sky, vehicles
+from street_library import cutouts, develop, fleet, people, sky, vehicles
 from street_library.assets import Assets
 from street_library.attribution import attribution
 from street_library.stage import Stage
@@ -110,7 +110,7 @@ def main() -> None:
     parser.add_argument("output", type=Path, help="folder of the library")
     parser.add_argument("work", type=Path, help="folder of the assets and renderings")
     parser.add_argument("--stills", type=int, default=24, help="how many streets to render")
-    parser.add_argument("--only", choices=("objects", "stills"), help="leave the other part as it is")
+    parser.add_argument("--only", choices=("objects", "stills", "fleet"), help="leave the other parts as they are")
     parser.add_argument("--threads", type=int, help="default: one for each CPU")
     options = parser.parse_args()
     if options.stills < 1:
@@ -120,11 +120,14 @@ def main() -> None:
         bpy.context.scene.render.threads = options.threads
 
     renderings = Renderings(options.work.resolve())
-    if options.only != "stills":
+    if options.only in (None, "objects"):
         write_objects(renderings, options.output / "objects")
-    if options.only != "objects":
+    if options.only in (None, "stills"):
         write_stills(renderings, options.stills, options.output / "stills")
-    models = [model.name for model, _ in vehicles.FLEET]
+    if options.only in (None, "fleet"):
+        options.output.mkdir(parents=True, exist_ok=True)
+        fleet.write(renderings.assets, renderings.panorama(), options.output / "fleet.safetensors")
+    models = [model.name for model, _ in vehicles.TWO_WHEELERS] + [body.model for body in fleet.BODIES if body.model]
     models += [person.model for person in (*people.PEDESTRIANS, *people.RIDERS)]
     models += [people.BACKPACK, *(model for model, _ in PHOTOS.values())]
     (options.output / "credits.txt").write_text(attribution(renderings.assets, models))

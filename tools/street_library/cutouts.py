@@ -1,4 +1,4 @@
-"""Vehicles, people and street furniture, each rendered alone from several sides, amid the panorama of a street."""
+"""Two-wheelers, people and street furniture, each rendered alone from several sides, amid the panorama of a street."""
 
 from __future__ import annotations
 
@@ -16,8 +16,6 @@ from street_library.classes import Label
 from street_library.mesh import Material, Mesh, gray
 from street_library.stage import CAMERA_HEIGHT_M, Stage, View, points_of
 
-CAR_HEADINGS = (0, 12, 25, 40, 60, 90, 120, 145, 165, 180)
-_TRUCK_HEADINGS = (0, 12, 30, 90, 150, 168, 180)
 _BICYCLE_HEADINGS = (0, 20, 50, 90, 130, 160, 180)
 _PERSON_HEADINGS = (0, 45, 90, 135, 180)
 _GAP_M = 10.0
@@ -40,14 +38,9 @@ class Subject:
 
 def subjects(assets: Assets) -> Iterator[Subject]:
     """Everything that the library has cutouts of."""
-    for number, (model, paint) in enumerate(vehicles.FLEET):
-        build = partial(vehicles.add_vehicle, model, paint, assets=assets, rng=np.random.default_rng(number))
-        headings = {Label.CAR: CAR_HEADINGS, Label.TRUCK: _TRUCK_HEADINGS, Label.BUS: _TRUCK_HEADINGS}
-        height_px = 210 if model.label in headings else 150
-        yield Subject(
-            f"{model.label.class_name}{number}", model.label, build, headings.get(model.label, _BICYCLE_HEADINGS), height_px
-        )
-    yield Subject("tram", Label.TRAIN, vehicles.add_tram, _TRUCK_HEADINGS, 200)
+    for number, (model, paint) in enumerate(vehicles.TWO_WHEELERS):
+        build = partial(vehicles.add_vehicle, model, paint, assets=assets)
+        yield Subject(f"{model.label.class_name}{number}", model.label, build, _BICYCLE_HEADINGS, 150)
 
     for number, person in enumerate(people.PEDESTRIANS):
         build = partial(people.add_person, person, assets=assets)
@@ -77,7 +70,7 @@ def _add_mesh(mesh: Mesh, stage: Stage) -> None:
 
 
 def _add_cyclist(person: people.Person, assets: Assets, stage: Stage) -> None:
-    vehicles.add_vehicle(vehicles.BICYCLE, "black", stage, assets, np.random.default_rng(0))
+    vehicles.add_vehicle(vehicles.BICYCLE, "black", stage, assets)
     people.add_person(person, stage, assets)
 
 

@@ -37,6 +37,7 @@ from vidgen.streets.coordinates import grid, sample, scaling, transformed
 from vidgen.streets.drawing import close_ups, markings, segments, trees
 from vidgen.streets.drawing.cards import Card, X, Y, shares_of, zoom_of
 from vidgen.streets.library.library_file import Photo
+from vidgen.streets.library.retrieval import Retrieval
 from vidgen.streets.lighting.daylight import DAYLIGHTS
 from vidgen.streets.lighting.shading import shade
 from vidgen.streets.lighting.shutter import expose
@@ -83,7 +84,12 @@ def test_unknown_pixels_get_shifted_copies_and_then_the_mean():
     pixels[:, :20], pixels[:, 5], known[:, :20] = 100, 200, True
     covered = tiled(pixels, known, [scaling(1, np.array([-20, 0]))], feather_px=1)[4, :, 0]
     assert covered[[5, 25, 30]].tolist() == [200, 200, 100]
-    assert covered[55] == pytest.approx(102, abs=4)
+    assert int(covered[55]) == pytest.approx(102, abs=4)
+
+
+def test_a_texture_can_be_seen_up_to_the_horizon_of_its_plane():
+    across_the_horizon = np.array([[1, 0, 0], [0, 0, 1], [0, 1, -8.5]])
+    assert (Texture(np.full((8, 8, 3), 9, np.uint8)).view(across_the_horizon, (64, 64)) == 9).all()
 
 
 def test_a_reduced_texture_does_not_alias():
@@ -132,13 +138,71 @@ def test_a_tree_has_a_trunk_and_gaps_at_the_rim_of_its_crown():
     assert alpha[21, 110:190].std() > 0.25
 
 
-def test_the_ground_is_dark_under_a_car_and_at_a_curb():
-    classes, image, car = plain_street(), np.full((*SIZE, 3), 100, np.uint8), np.zeros(SIZE, bool)
-    classes[40:70, :40] = PAVEMENT
-    car[42:70, 80:130] = car[70:75, 80:88] = car[70:75, 122:130] = True
-    shade(image, roles_of(CLASSES)[classes], classes == PAVEMENT, car, horizon=0.23)
-    assert image[73, 105, 0] < 50 < image[70, 20, 0] < 90 < 110 < image[69, 20, 0]
+def test_a_crown_whose_leaves_are_labeled_keeps_its_area():
+    random, crown = np.random.default_rng(0), np.zeros((200, 640), bool)
+    crown[20:150, 100:300] = random.random((130, 200)) > 0.08
+    leaves = random.integers(0, 200, (200, 640, 3), np.uint8) * crown[..., None]
+    assert trees.leaf_alpha(leaves, trees.depth_into(crown, behind=~crown))[crown].mean() > 0.97
+
+
+def test_the_ground_is_dark_between_two_wheels():
+    image, scooter = np.full((*SIZE, 3), 100, np.uint8), np.zeros(SIZE, bool)
+    scooter[42:70, 80:130] = scooter[70:75, 80:88] = scooter[70:75, 122:130] = True
+    shade(image, roles_of(CLASSES)[plain_street()], scooter, horizon=0.23)
+    assert image[73, 105, 0] < 50
     assert (image[85:] == 100).all()
+
+
+def test_the_curb_lies_where_the_labels_have_it_and_not_where_the_photo_has():
+    photo, classes = gray_photo(), plain_street()
+    photo.labels[40:, :50], photo.image[60:, 47:50] = PAVEMENT, (255, 0, 0)
+    classes[40:, :90] = PAVEMENT
+    image = Canvas(library_of([photo])).step(classes).image.astype(int)
+    assert np.ptp(image[50:, :80, 0] - image[50:, :80, 1]) < 25
+    face, top, paving = image[90, [88, 85, 70], 1]
+    assert face + 15 < paving < top - 15
+
+
+def test_a_house_ends_in_a_roof():
+    image = Canvas(library_of([gray_photo()])).step(plain_street((192, 320))).image
+    assert image[41].mean() < 75 < 95 < image[55].mean()
+
+
+@pytest.mark.parametrize("side", [1, -1])
+def test_a_facade_is_not_mirrored_to_fit_the_other_side_of_the_street(side):
+    photo = gray_photo()
+    photo.labels[:40, 80:] = SKY
+    photo.image[:] = (np.arange(160) % 16 * 12 + 20)[:, None]  # it rises slowly to the right
+    classes = photo.labels[:, ::side].copy()
+    row = Canvas(library_of([photo])).step(classes).image[32, classes[32] == BUILDING, 0]
+    assert np.median(np.diff(row.astype(int))) > 2
+
+
+@pytest.mark.parametrize(("slope", "wanted"), [(0.0, 0), (0.4, 2)])
+def test_a_facade_faces_the_way_that_its_foot_line_says(slope, wanted):
+    x, y = np.moveaxis(grid(*SIZE) - CENTER, -1, 0)
+    feet = (0.12, 0.4 * np.abs(x))
+    photos = [Photo(gray_photo().image, np.where(y < foot, BUILDING, ROAD).astype(np.uint8), horizon=0.25) for foot in feet]
+    retrieval = Retrieval(library_of(photos), geometries([plain_street()])[0], seed=0)
+    photo, _ = retrieval.surface(BUILDING, np.array([[0.3, 0]]), np.uint8([BUILDING]), np.array([slope, 0, 0.12 - 0.3 * slope]), [])
+    assert photo == wanted
+
+
+@pytest.mark.parametrize(("blur_px", "in_view", "is_taken"), [(0.3, [], True), (0.3, [0], False), (4, [], False)])
+def test_a_facade_of_the_footage_is_taken_only_if_it_is_sharp_and_not_in_view(blur_px, in_view, is_taken):
+    classes = np.where(plain_street() == SKY, BUILDING, plain_street()).astype(np.uint8)
+    windows = np.random.default_rng(0).integers(0, 256, (12, 20, 3), np.uint8).repeat(8, 0).repeat(8, 1)
+    footage = [Photo(cv2.GaussianBlur(windows, (0, 0), blur_px), classes)] * 6
+    both = library_of(footage, fallback=library_of([Photo(windows, classes)]))
+    retrieval = Retrieval(both, geometries([classes])[0], seed=0)
+    photo, _ = retrieval.surface(BUILDING, np.array([[0.2, -0.1]]), np.uint8([BUILDING]), np.array([0, 0, 0.02]), in_view)
+    assert both.is_fallback_photo[photo] != is_taken
+
+
+def test_an_unlabeled_bin_on_the_ground_is_drawn():
+    classes = plain_street()
+    classes[55:75, 120:130] = 255
+    assert Canvas(library_of([gray_photo()])).step(classes).labels[65, 125] == CLASSES.index("pole")
 
 
 def test_only_what_rushes_past_is_blurred_and_only_along_its_way():
@@ -170,6 +234,14 @@ def test_lane_lines_follow_the_edges_of_the_road(bend):
     x, y = (grid(180, 320)[rows, columns] - CENTER).T
     assert {-1, 1} == set(np.sign(x - bend / y))
     assert np.median(np.abs(np.abs(x - bend / y) / y - 1.3)) < 0.05  # half the width of a line
+
+
+def test_lane_lines_stop_at_a_junction():
+    x, y = np.moveaxis(grid(180, 320) - CENTER, -1, 0)
+    road, crossing = (y > 0.02) & (np.abs(x) < 3.5 * y), (y > 0.04) & (y < 0.052)
+    plain, crossed = (markings.Markings(True).step(np.zeros_like(road), one, CameraStep(CENTER)) for one in (road, road | crossing))
+    assert crossed[crossing].sum() == 0 < plain[crossing].sum()
+    assert crossed[y > 0.1].sum() == pytest.approx(plain[y > 0.1].sum(), rel=0.1)
 
 
 def test_dashes_come_nearer_by_the_way_that_the_car_has_driven():

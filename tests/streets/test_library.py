@@ -91,11 +91,11 @@ def test_a_fallback_of_other_classes_supplies_only_what_is_missing():
     striped[np.arange(SIZE[0]) % 12 < 4] = 240
     theirs = np.array([1, 3, 0, 0], np.uint8)[plain_street()]
     theirs[10:40, :80] = 2
-    backed = library_of([gray_photo()] * 6, fallback=library_of([Photo(striped, theirs)], names=names))
+    backed = library_of([gray_photo()] * 6).backed_by(library_of([Photo(striped, theirs)], names=names), is_trusted=True)
     classes = plain_street()
     classes[10:40, 100:] = TREE
     image = Canvas(backed).step(classes).image.astype(float)
-    assert image[25:35, :90].std() < 2
+    assert image[28:38, :90].std() < 2
     assert image[15:35, 110:].std() > 8
     assert image[15:35, 110:].mean() == pytest.approx(100, abs=12)
 

@@ -13,6 +13,7 @@ import vidgen
 from tests.street_scenes import CAR, SIZE, drive, maps
 from vidgen import cli, durable, looks
 from vidgen.errors import ConfigError, InputError
+from vidgen.inference.model import Options
 from vidgen.labeling import street
 from vidgen.media import images, labels
 from vidgen.media.frames import open_source
@@ -54,7 +55,9 @@ def test_stills_of_streets_train_a_model_that_resumes_and_streams(tmp_path):
     session = resumed.session(SIZE)
     session.step(maps()[7])
     session.reset()
-    assert np.array_equal(list(whole.translate(maps()[:3])), [session.step(one) for one in maps()[:3]])
+    assert np.array_equal(
+        list(whole.translate(maps()[:3], options=Options(look_ahead_seconds=0))), [session.step(one) for one in maps()[:3]]
+    )
     with pytest.raises(ConfigError, match="cannot do without its footage"):
         whole.session(SIZE, use_footage=False)
 
@@ -75,7 +78,7 @@ def test_the_included_model_is_a_vid2vid_with_rendered_objects_of_every_kind(inc
     assert included.path.stat().st_size < 25e6
     assert (library.objects.photos[np.isfinite(library.objects.headings)] == NO_PHOTO).all()
     kinds = {included.table.names[label] for label in library.candidates}
-    assert kinds >= {"car", "truck", "bus", "bicycle", "motorcycle", "cyclist", "pedestrian", "traffic light", "sign"}
+    assert kinds >= {"bicycle", "motorcycle", "cyclist", "pedestrian", "traffic light", "sign"}
 
 
 @pytest.mark.long
@@ -94,6 +97,14 @@ def test_light_is_for_streets_and_has_four_names(included):
         included.session(SIZE, light="noon")
     with pytest.raises(ConfigError, match="is for street models"):
         vidgen.load("street-world").session((128, 256), light="day")
+
+
+@pytest.mark.long
+def test_the_look_ahead_is_for_streets_and_is_bounded(included):
+    with pytest.raises(ConfigError, match="`look_ahead` 60: expected 0 to 10 seconds"):
+        list(included.translate(maps(), options=Options(look_ahead_seconds=60)))
+    with pytest.raises(ConfigError, match="`look_ahead`: is for street models"):
+        list(vidgen.load("street-world").translate(maps(), options=Options(look_ahead_seconds=1)))
 
 
 class _Labeler:

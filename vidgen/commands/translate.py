@@ -87,6 +87,8 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
     """For street models: take the town, weather and light of this drive, or folder of photos; repeatable."""
     light: DaylightName | None = None
     """For street models: the time of day.  [default: that of the photos]"""
+    look_ahead: Annotated[float | None, pydantic.Field(ge=0), Option("SECONDS")] = None
+    """For street models: how far to read ahead, to plan the camera and the vehicles.  [default: 2]"""
     first_frame: Annotated[Path | None, Option(several="each")] = None
     """Image or video to continue, or an image model that generates the first frame."""
     label_encoding: Annotated[str | None, Option(ENCODINGS)] = None
@@ -300,6 +302,7 @@ class Translator:
             task.invert and reads_sketches,
             use_footage=not task.no_footage,
             light=task.light,
+            look_ahead_seconds=task.look_ahead,
         )
         translation = self.model.translate(opened, options=chosen)
         with progress.task(f"translating {Path(task.output).name}", translation.inputs.main.num_frames) as report:

@@ -31,7 +31,14 @@ from vidgen.inference.inputs import Inputs, check_further, only_frame, open_inpu
 from vidgen.inference.loading import Prefer, TorchParts, load_parts
 from vidgen.inference.session import UNEDITED, Arrays, Backend, Session, WorkSize, fit, image_array, regions, working_size
 from vidgen.inference.streaming import Translated, generate, write_frames
-from vidgen.inference.streets import INSTANCES, CanvasNetwork, StreetParts, StreetSession
+from vidgen.inference.streets import (
+    INSTANCES,
+    LOOK_AHEAD_SECONDS,
+    MAX_LOOK_AHEAD_SECONDS,
+    CanvasNetwork,
+    StreetParts,
+    StreetSession,
+)
 from vidgen.inference.styles import ObjectFeatures, StyleAssignment, object_features
 from vidgen.media.frames import (
     FOLDER_FRAME_RATE,
@@ -72,6 +79,7 @@ class Options:
         inverted: whether sketches are light on dark.
         use_footage: whether to take texture from the real frames that the model keeps, if it keeps any.
         light: of a street: day, overcast, dusk or night; by default that of its photos.
+        look_ahead_seconds: how far a street is planned ahead; 2 by default. With 0, the frames equal those of a session.
     """
 
     seed: int = 0
@@ -83,6 +91,7 @@ class Options:
     inverted: bool = False
     use_footage: bool = True
     light: str | None = None
+    look_ahead_seconds: float | None = None
 
 
 STREET = "street"
@@ -377,12 +386,21 @@ class Model:
         options = options or Options()
         if options.smoothing and self.facts.num_past_frames:
             raise ConfigError(f"smoothing: {self.kind} sees its own earlier frames and needs no blending; leave it out")
-        chosen = {name: value for name, value in vars(options).items() if name != "smoothing"}
+        look_ahead = round(self._look_ahead_seconds(options) * inputs.main.frame_rate)
+        chosen = {name: value for name, value in vars(options).items() if name not in ("smoothing", "look_ahead_seconds")}
         if self.table is not None:
             chosen["table"] = reader = LabelReader(self.table, options.table)
             reader.inspect(inputs.main)
         session = self.session(inputs.main.size, **chosen)
-        yield from generate(session, inputs, self.preview, options.smoothing)
+        yield from generate(session, inputs, self.preview, options.smoothing, look_ahead)
+
+    def _look_ahead_seconds(self, options: Options) -> float:
+        seconds = options.look_ahead_seconds
+        if seconds and self.library is None:
+            raise ConfigError(f"`look_ahead`: is for street models, and {self.path} is none")
+        if seconds is not None and not 0 <= seconds <= MAX_LOOK_AHEAD_SECONDS:
+            raise ConfigError(f"`look_ahead` {seconds:g}: expected 0 to {MAX_LOOK_AHEAD_SECONDS:g} seconds")
+        return LOOK_AHEAD_SECONDS if seconds is None else seconds
 
     def picture(
         self, main: Frame, further: Mapping[str, Frame], *, style: StyleAssignment | None = None, seed: int = 0
@@ -570,6 +588,7 @@ class Translation:
             **({} if self.options.class_name is None else {"class": self.options.class_name}),
             **({} if model.library is None or model.library.where == str(model.path) else {"like": model.library.where}),
             **({} if self.options.light is None else {"light": self.options.light}),
+            **({} if model.library is None else {"look_ahead_seconds": model._look_ahead_seconds(self.options)}),
             "footage": model.footage is not None and self.options.use_footage,
             "side_by_side": side_by_side,
             "runtime": model.backend.describe(),

@@ -44,7 +44,7 @@ def conditions_of(
 
 
 def generate(
-    session: Session, inputs: Inputs, show: Callable[[Frame, Arrays, Size, Size], np.ndarray], smoothing: float
+    session: Session, inputs: Inputs, show: Callable[[Frame, Arrays, Size, Size], np.ndarray], smoothing: float, look_ahead: int = 0
 ) -> Generator[Translated, None, None]:
     """The frames of a video; see `Model.stream`, and `Model.preview` for `show`."""
     smoother: Callable[[np.ndarray, np.ndarray], np.ndarray] | None = None
@@ -71,7 +71,7 @@ def generate(
     # Decoding, conditions, network and footage run in parallel, each in its own thread; the caller may encode in a fifth.
     with (
         closing(prefetch(lambda: together(inputs.sources))) as decoded,
-        closing(prefetch(lambda: conditions_of(session, inputs, decoded))) as ahead,
+        closing(prefetch(lambda: session.prepare(conditions_of(session, inputs, decoded), look_ahead))) as ahead,
     ):
         yield from in_order(finished, drawn(ahead), workers=int(session.uses_footage and cpus.allowed() > 1))
 

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import functools
-from collections.abc import Mapping, Sequence
+from collections import deque
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
@@ -24,6 +25,9 @@ from vidgen.streets.lighting.daylight import Daylight
 
 INSTANCES = "instances"
 """A further input that any street model may be given."""
+LOOK_AHEAD_SECONDS, MAX_LOOK_AHEAD_SECONDS = 2.0, 10.0
+MAX_LOOK_AHEAD_FRAMES = 150
+"""It bounds the memory at any frame rate."""
 
 
 @dataclass(frozen=True)
@@ -69,6 +73,14 @@ class StreetParts:
     retoucher: CanvasNetwork | None = None
 
 
+class _Painted(dict[str, np.ndarray]):
+    """The condition of a moment whose canvas is painted already."""
+
+    def __init__(self, labels: np.ndarray, painting: PaintedCanvas) -> None:
+        super().__init__(labels=labels)
+        self.painting = painting
+
+
 class StreetSession(Session):
     """A `Session` whose network reads a canvas from a library of photos."""
 
@@ -97,14 +109,33 @@ class StreetSession(Session):
         ids = instance_ids(resize_labels(instances.pixels, self.work_size), instances.name)
         return {**arrays, INSTANCES: ids[None, None]}
 
+    def prepare(self, moments: Iterator[tuple[Frame, Arrays]], look_ahead: int) -> Iterator[tuple[Frame, Arrays]]:
+        """Plan and paint the canvases. Of a frame that waits, only the time and the classes are kept."""
+        waiting: deque[Frame] = deque()
+
+        def maps() -> Iterator[tuple[np.ndarray, np.ndarray | None]]:
+            for frame, arrays in moments:
+                waiting.append(replace(frame, pixels=self._labels_of(arrays).astype(np.int16)))
+                yield waiting[-1].pixels, self._instances_of(arrays)
+
+        for painting in self._canvas.stream(maps(), min(look_ahead, MAX_LOOK_AHEAD_FRAMES)):
+            frame = waiting.popleft()
+            yield frame, _Painted(frame.pixels[None, None], painting)
+
     def draw(self, arrays: Arrays) -> np.ndarray:
-        height, width = self.work_size
-        painting = self._canvas.step(arrays["labels"][0, 0, :height, :width], self._instances_of(arrays))
+        if isinstance(arrays, _Painted):
+            painting = arrays.painting
+        else:
+            painting = self._canvas.step(self._labels_of(arrays), self._instances_of(arrays))
         return fit(self._generated(painting), self.work_size, self.size)
 
     def prime(self, main: np.ndarray | Frame | Arrays, known: Sequence[np.ndarray], /, **further: np.ndarray | Frame) -> np.ndarray:
         """Show the last known frame. The street does not continue it, since it is made of other photos."""
         return resize_image(known[-1], self.size)
+
+    def _labels_of(self, arrays: Arrays) -> np.ndarray:
+        height, width = self.work_size
+        return arrays["labels"][0, 0, :height, :width]
 
     def _instances_of(self, arrays: Arrays) -> np.ndarray | None:
         return arrays[INSTANCES][0, 0] if INSTANCES in arrays else None

@@ -1,7 +1,7 @@
 """Label maps made into a street.
 
-    label maps -> egomotion -> canvas (surfaces, markings, sprites, shading, light) -> a vid2vid generator -> frame
-    photos -> library -> retrieval ---^
+    label maps -> planning -> Plan -> drawing -> lighting -> PaintedCanvas -> a vid2vid generator -> frame
+                             library ----^
 
-`canvas.Canvas.step` is the place to start reading, and `coordinates` explains the units.
+`planning.planner` and `canvas.Canvas.draw` are the places to start reading. `coordinates` and `planning.pinhole` explain the units.
 """

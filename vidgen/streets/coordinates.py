@@ -11,6 +11,9 @@ import functools
 import cv2
 import numpy as np
 
+_IDENTITY = np.eye(3)
+_MAX_REPEATS = 16
+"""OpenCV mirrors an image once for each repetition, which never ends at the horizon of a plane."""
 MAX_SAMPLES = 30_000
 """OpenCV samples no more points in one row."""
 
@@ -35,8 +38,8 @@ def transformed(homography: np.ndarray, points: np.ndarray) -> np.ndarray:
 
 def scaling(factors: float | np.ndarray, offset: float | np.ndarray = 0.0) -> np.ndarray:
     """The homography of factors * point + offset."""
-    matrix = np.eye(3)
-    matrix[[0, 1], [0, 1]] = factors
+    matrix = _IDENTITY.copy()
+    matrix.ravel()[:5:4] = factors
     matrix[:2, 2] = offset
     return matrix
 
@@ -48,5 +51,11 @@ def warped(image: np.ndarray, into_image_px: np.ndarray, size: tuple[int, ...], 
         into_image_px: the homography from the pixels of the view to those of the image.
     """
     between_indices = scaling(1, -0.5) @ into_image_px @ scaling(1, 0.5)
+    corners = between_indices @ [[0, 0, size[1], size[1]], [0, size[0], 0, size[0]], [1, 1, 1, 1]]
+    limit_px = _MAX_REPEATS * max(image.shape[:2])
+    if border != cv2.BORDER_CONSTANT and not (np.abs(corners[:2]) < limit_px * corners[2]).all():
+        rows, columns = np.indices(size[:2], np.float32)
+        x, y = cv2.split(transformed(between_indices, cv2.merge([columns, rows])).clip(-limit_px, limit_px))
+        return cv2.remap(image, x, y, interpolation, borderMode=border)
     flags = interpolation | cv2.WARP_INVERSE_MAP
     return cv2.warpPerspective(image, between_indices, (int(size[1]), int(size[0])), flags=flags, borderMode=border)

@@ -73,6 +73,16 @@ def has_geometry(names: Sequence[str]) -> bool:
     return len(names) < 256 and {Role.GROUND, Role.SKY} <= roles and bool({Role.WALL, Role.FOLIAGE} & roles)
 
 
+def where_class(labels: np.ndarray, is_wanted: np.ndarray) -> np.ndarray:
+    """Return the mask of some classes, given as bool [256], in a map uint8."""
+    return cv2.LUT(labels, is_wanted.view(np.uint8)).view(bool)
+
+
+def where_role(roles: np.ndarray, *wanted: Role) -> np.ndarray:
+    """Return the mask of some roles in a map uint8."""
+    return where_class(roles, np.bincount(wanted, minlength=256) > 0)
+
+
 def classes_in(labels: np.ndarray) -> list[int]:
     """The ids in a label map, uint8."""
     return np.flatnonzero(cv2.calcHist([labels], [0], None, [256], [0, 256])).tolist()

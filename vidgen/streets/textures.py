@@ -17,30 +17,36 @@ _LEVELS_PER_OCTAVE = 3
 """A texture is reduced anew each time a view has shrunk by this part of a factor of two."""
 _COVERED = 25
 """Transparency, of 255, at which no further copy is needed."""
-_FILL_CELL_PX = 4
+_SAMPLES_PER_CELL = 4
+_FILL_CELL_PX = 8
 """What no copy covers is interpolated on cells of this side."""
 
 
 class Texture:
     """An image [H,W] or [H,W,C] that is reduced along each axis as far as a view needs it.
 
+    Args:
+        has_lettering: whether it must stay crisp, and be repeated instead of mirrored at its edges.
+
     Attributes:
         size_px: width and height.
     """
 
-    def __init__(self, pixels: np.ndarray) -> None:
+    def __init__(self, pixels: np.ndarray, *, has_lettering: bool = False) -> None:
+        self._interpolation = cv2.INTER_CUBIC if has_lettering else cv2.INTER_LINEAR
+        self._border = cv2.BORDER_WRAP if has_lettering else cv2.BORDER_REFLECT
         self.size_px = np.array(pixels.shape[1::-1])
         self._pixels = pixels
         self._reduced = pixels
 
-    def view(self, into_texture_px: np.ndarray, size: tuple[int, ...], border: int = cv2.BORDER_REFLECT) -> np.ndarray:
-        """See `warped`. By default, the image is mirrored at its edges."""
+    def view(self, into_texture_px: np.ndarray, size: tuple[int, ...], border: int | None = None) -> np.ndarray:
+        """See `warped`. By default, the image goes on beyond its edges."""
         middle_px = np.divide(size[1::-1], 2)
         middle, right, below = transformed(into_texture_px, middle_px + np.array([[0, 0], [1, 0], [0, 1]]))
         texels_per_pixel = np.abs([right[0] - middle[0], below[1] - middle[1]])
         reduced = self.reduced(texels_per_pixel)
         into_reduced_px = scaling(reduced.shape[1::-1] / self.size_px) @ into_texture_px
-        return warped(reduced, into_reduced_px, size, cv2.INTER_CUBIC, border)
+        return warped(reduced, into_reduced_px, size, self._interpolation, self._border if border is None else border)
 
     def reduced(self, texels_per_pixel: np.ndarray) -> np.ndarray:
         """The image, made smaller by almost these factors on its width and height."""
@@ -66,6 +72,8 @@ def tiled(pixels: np.ndarray, known: np.ndarray, shifts_px: Iterable[np.ndarray]
         layer = cv2.add(layer, cv2.multiply(copy, cv2.merge([transparency] * 4), scale=1 / 255))
     transparency = 255 - cv2.extractChannel(layer, 3)
     colors = cv2.cvtColor(layer, cv2.COLOR_RGBA2RGB)
+    if not transparency.any():
+        return colors
     beneath = cv2.resize(cv2.convertScaleAbs(_coarse_colors(layer, _FILL_CELL_PX)), known.shape[::-1])
     return cv2.add(colors, cv2.multiply(beneath, cv2.merge([transparency] * 3), scale=1 / 255))
 
@@ -79,6 +87,7 @@ def local_mean(pixels: np.ndarray, known: np.ndarray, radius_px: float) -> np.nd
 def _coarse_colors(layer: np.ndarray, cell_px: float, blur_cells: float = 0.5) -> np.ndarray:
     """The colors of premultiplied uint8 [H,W,4] in square cells, interpolated where it is mostly transparent; float32 [h,w,3]."""
     cells = [max(1, round(side / cell_px)) for side in layer.shape[1::-1]]
-    coarse = blurred(cv2.resize(layer.astype(np.float32), cells, interpolation=cv2.INTER_AREA), blur_cells)
+    samples = cv2.resize(layer, [_SAMPLES_PER_CELL * count for count in cells])  # a whole factor is averaged much faster
+    coarse = blurred(cv2.resize(samples.astype(np.float32), cells, interpolation=cv2.INTER_AREA), blur_cells)
     opacity = coarse[..., 3] / 255
     return interpolated(coarse[..., :3] / np.maximum(opacity[..., None], 1e-9), np.minimum(2 * opacity, 1))

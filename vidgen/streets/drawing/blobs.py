@@ -7,19 +7,14 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from vidgen.imaging.areas import box_of, values_of
-from vidgen.imaging.masks import Component, components, distance_to, nearest_filled
+from vidgen.imaging.areas import box_of
+from vidgen.imaging.masks import Component, components
 from vidgen.streets.coordinates import MAX_SAMPLES
 from vidgen.streets.drawing.crowds import people_in
 from vidgen.streets.drawing.tracking import SLACK_PX
+from vidgen.streets.planning.instances import instances_in, shift
 
 _CROSS = cv2.getStructuringElement(cv2.MORPH_CROSS, (3, 3))
-_SQUARE = np.ones((3, 3), np.uint8)
-_MAX_RIM = 0.012
-"""Frame widths by which a class may reach beyond its instance."""
-_PROBE_STRIDE_PX = 8
-_MAX_INSTANCES = 200
-"""Of one class in a frame. A map with more is noise, not objects."""
 
 
 @dataclass(frozen=True)
@@ -35,7 +30,7 @@ class Blob:
 
     def parts_in(self, mask: np.ndarray, min_pixels: int) -> list[Component]:
         """Its connected parts within a mask of the frame."""
-        return shifted(components(self.area.mask & mask[self.area.window], min_pixels), self.area.box)
+        return shift(components(self.area.mask & mask[self.area.window], min_pixels), self.area.box)
 
 
 def blobs_of(mask: np.ndarray, instances: np.ndarray | None, scenery: np.ndarray, *, are_people: bool = False) -> list[Blob]:
@@ -49,7 +44,7 @@ def blobs_of(mask: np.ndarray, instances: np.ndarray | None, scenery: np.ndarray
         return []
     corner = np.array([max(0, span.start - 1) for span in window[::-1]])
     window = np.s_[corner[1] : window[0].stop + 1, corner[0] : window[1].stop + 1]
-    masks = [] if instances is None else _instances_in(window, mask, instances, scenery)
+    masks = [] if instances is None else [one.in_frame(mask.shape)[window] for one in instances_in(mask, instances, scenery)]
     rest = mask[window] & ~np.any(masks, axis=0)
     if rest.any():
         masks += people_in(rest) if are_people else [rest]
@@ -58,35 +53,7 @@ def blobs_of(mask: np.ndarray, instances: np.ndarray | None, scenery: np.ndarray
     feet_px = np.where(behind, -np.inf, np.inf).astype(np.float32)
     for area in areas:
         feet_px[area.window][area.mask] = area.box[3]
-    return [Blob(shifted([area], corner)[0], _outline(area, feet_px) + corner.astype(np.float32)) for area in areas]
-
-
-def _instances_in(window: tuple[slice, slice], mask: np.ndarray, instances: np.ndarray, scenery: np.ndarray) -> list[np.ndarray]:
-    """The masks of a class's instances within a window.
-
-    Predicted instances do not quite match predicted classes. So slivers, and rims with the background's id, join the nearest one.
-    """
-    mask, ids = mask[window], instances[window]
-    is_amid_equals = cv2.erode(ids.astype(np.float32), _SQUARE) == cv2.dilate(ids.astype(np.float32), _SQUARE)
-    candidates = values_of(ids[mask & is_amid_equals])
-    if len(candidates) > _MAX_INSTANCES:
-        return []
-    some = np.s_[::_PROBE_STRIDE_PX, ::_PROBE_STRIDE_PX]
-    in_scenery = instances[some][scenery[some]]
-    is_object = [
-        np.count_nonzero(ids[mask] == one) > _PROBE_STRIDE_PX**2 * np.count_nonzero(in_scenery == one) for one in candidates
-    ]
-    objects = candidates[np.array(is_object, bool)]
-    is_known = mask & is_amid_equals & np.isin(ids, objects)
-    is_near = mask & (distance_to(is_known) <= SLACK_PX + _MAX_RIM * scenery.shape[1])
-    ids = nearest_filled(ids, is_known, holes=is_near & ~is_known)
-    masks = [is_near & (ids == one) for one in objects]
-    return [one for one in masks if one.any()]
-
-
-def shifted(areas: list[Component], corner_px: np.ndarray) -> list[Component]:
-    """Areas of a window in the frame; the window begins at the first two numbers of `corner_px`."""
-    return [Component(area.box + np.tile(corner_px[:2], 2), area.mask) for area in areas]
+    return [Blob(shift([area], corner)[0], _outline(area, feet_px) + corner.astype(np.float32)) for area in areas]
 
 
 def _outline(area: Component, feet_px: np.ndarray) -> np.ndarray:

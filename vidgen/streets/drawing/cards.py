@@ -83,8 +83,8 @@ class Card:
     def paint(self, canvas: np.ndarray, cell_alpha: np.ndarray, mask: np.ndarray) -> None:
         """Blend it into the pixels of a mask, uint8 [H,W]."""
         width = mask.shape[1]
-        left, top = (self.cells.min(axis=0) * width / CELL_PX - 1).clip(min=0).astype(int)
-        right, bottom = (self.cells.max(axis=0) * width / CELL_PX + 2).astype(int)
+        left, top, across, down = cv2.boundingRect(cv2.dilate((cell_alpha > 0).view(np.uint8), np.ones((3, 3), np.uint8)))
+        right, bottom = left + across, top + down
         window = np.s_[CELL_PX * top : CELL_PX * bottom, CELL_PX * left : CELL_PX * right]
         rows, columns = mask[window].shape
         from_window_px = scaling(1 / width, CELL_PX * np.array([left, top]) / width)

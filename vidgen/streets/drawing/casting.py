@@ -14,7 +14,6 @@ import numpy as np
 
 from vidgen.imaging.masks import Component
 from vidgen.media.label_names import lineage
-from vidgen.streets.drawing import headings
 from vidgen.streets.drawing.placement import log_aspect, overlaps, proposals
 from vidgen.streets.library.index import NO_PHOTO, cut_sides
 from vidgen.streets.library.retrieval import Retrieval, are_neighbors
@@ -22,7 +21,7 @@ from vidgen.streets.planning.egomotion import Geometry
 from vidgen.streets.roles import Role
 from vidgen.streets.textures import OPAQUE, Texture
 
-_USUAL_ASPECTS = {"truck": 0.9, "car": 1.25, "bicycle": 0.6, "person": 0.35}
+_USUAL_ASPECTS = {"bicycle": 0.6, "person": 0.35}
 """Width over height from behind, by the nearest of these in a class's lineage."""
 _EXPECTED_GROWTH, _SMALL_OBJECT = 3.0, 0.04
 """An object is chosen to stay sharp at this many times its size, and a far one as if it had at least this many frame widths."""
@@ -40,6 +39,8 @@ _LOW_ROOF_COST = 0.1
 """Of a roof that is lower than the camera by the object's own height."""
 _AVERTED_COST = 0.1
 """Of a sign or a traffic light that faces away."""
+_LAMP_PURITY = 50
+"""Levels by which red and green differ in a lamp that is lit."""
 _REPEAT_COST = 0.15
 _FALLBACK_COST = 0.1
 _EXCLUDED_COST = 10.0
@@ -54,7 +55,7 @@ class ObjectView:
     Attributes:
         number: in the library.
         texture: with straight alpha as its fourth channel.
-        heading: see `vidgen.streets.drawing.headings`; NaN if unknown.
+        heading: see `ObjectIndex`; NaN if unknown.
     """
 
     number: int
@@ -67,7 +68,8 @@ class Casting:
     """The choices for one class in one video.
 
     Attributes:
-        is_traffic: whether the class moves by itself; it then either `walks` (or rides) or `is_vehicle`.
+        is_traffic: whether the class moves by itself; it then either `walks` (or rides) or `has_wheels`.
+        is_green: what traffic lights are to show.
     """
 
     def __init__(self, label: int, retrieval: Retrieval) -> None:
@@ -79,8 +81,10 @@ class Casting:
         self.label = label
         self.is_traffic = bool(retrieval.library.roles[label] == Role.TRAFFIC)
         self.walks = "person" in kinds and "bicycle" not in kinds
-        self.is_vehicle = self.is_traffic and not self.walks
+        self.has_wheels = self.is_traffic and not self.walks
         self._usual_aspect = next((_USUAL_ASPECTS[kind] for kind in kinds if kind in _USUAL_ASPECTS), 1.0)
+        self._is_signal = "traffic light" in kinds
+        self.is_green = True
         self._recent: deque[int] = deque(maxlen=_NUM_RECENT)
 
     def choose(
@@ -95,12 +99,13 @@ class Casting:
         width = frame.labels.shape[1]
         costs = self._costs_of_quality(area, frame) + self._costs_of_variety(replaced)
         if self.is_traffic:
-            points_right = headings.points_right_along_the_road(frame.offset_of(area.box), is_oncoming)
+            points_right = (frame.offset_of(area.box) < 0) != is_oncoming  # along the road
             costs += self._costs_of_traffic(is_oncoming, points_right)
             boxes_px = proposals(area, self._usual_aspect, frame.camera.horizon * width)
         else:
             costs += _EXCLUDED_COST * (self._candidates % 2)  # lettering must not be mirrored
             costs += _AVERTED_COST * (np.abs(self._index.headings[self._candidates]) <= 90)
+            costs += _EXCLUDED_COST * np.array([self.shows_wrong_signal(number) for number in self._candidates.tolist()])
             boxes_px = area.box[None]
         shortlist = costs.argsort()[:_SHORTLIST]
         shortlist = shortlist[costs[shortlist] < costs.min() + _EXCLUDED_COST / 2]
@@ -118,22 +123,19 @@ class Casting:
         texture = Texture(np.dstack([colors, cutout[..., 3]]))
         return ObjectView(number, texture, cutout[..., 3] > OPAQUE, float(self._index.headings[number]))
 
-    def views_of(self, number: int) -> np.ndarray:
-        """The numbers of all views of an object that have a heading."""
-        is_same = self._index.identities[self._candidates] == self._index.identities[number]
-        return self._candidates[is_same & np.isfinite(self._index.headings[self._candidates])]
-
-    def shapes_of(self, views: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
-        """Their headings, and their widths over their heights."""
-        return self._index.headings[views], np.exp(log_aspect(self._index.boxes[views]))
+    def shows_wrong_signal(self, number: int) -> bool:
+        """Whether an object is a traffic light of the wrong color, while the library has one of the right color."""
+        return self._is_signal and self._signals.get(number) is (not self.is_green) and self.is_green in self._signals.values()
 
     @functools.cached_property
-    def usual_shapes(self) -> tuple[np.ndarray, np.ndarray]:
-        """Like `shapes_of`, for a usual object of the class: the median at each obliquity."""
-        view_headings, aspects = self.shapes_of(self._candidates[np.isfinite(self._index.headings[self._candidates])])
-        obliquities = headings.obliquity_of(view_headings)
-        distinct = np.unique(obliquities)
-        return distinct, np.array([np.median(aspects[obliquities == one]) for one in distinct])
+    def _signals(self) -> dict[int, bool]:
+        """Whether each rendered traffic light with a lit lamp is green."""
+        signals = {}
+        for number in self._candidates[self._index.photos[self._candidates] == NO_PHOTO].tolist():
+            red, green, *_ = cv2.split(self._library.cutout(number).astype(np.int16))
+            if np.abs(green - red).max() > _LAMP_PURITY:
+                signals[number] = bool((green - red).max() > _LAMP_PURITY)
+        return signals
 
     def _costs_of_quality(self, area: Component, frame: Geometry) -> np.ndarray:
         """For light, resolution and wholeness."""
@@ -164,7 +166,7 @@ class Casting:
         known = self._index.headings[self._candidates]
         shows_other_end = np.abs(known) < 90 if is_oncoming else np.abs(known) > 90
         points_other_way = (known > 0) != points_right
-        is_wrong = shows_other_end | (points_other_way & (headings.obliquity_of(known) > 0))
+        is_wrong = shows_other_end | (points_other_way & (known % 180 > 0))
         shapes = self._index.silhouettes[self._candidates] > OPAQUE
         oddness = (shapes != (shapes.mean(axis=0) > 0.5)).mean(axis=(1, 2))
         return np.where(np.isnan(known), oddness, _EXCLUDED_COST * is_wrong)

@@ -18,8 +18,13 @@ from vidgen.streets.planning.least_squares import Belief, cauchy_weights
 
 _LINES = np.array([-3.9, -1.3, 1.3, 3.9])
 """Camera heights to the side: the car is in the middle of its lane."""
-_ROOM = (1.3, 2.1)
-"""Camera heights of road beyond a line between which it appears."""
+_ROOM_TO_BEGIN, _ROOM_TO_LAST = 1.7, 0.6
+"""Camera heights of road beyond a line."""
+_SIDE_STREET = 3.5
+"""Camera heights by which the road reaches beyond its edge at a junction."""
+_AHEAD = np.arange(0, FOCAL_LENGTH / MIN_DISPARITY, 0.25)
+"""Camera heights; junctions are remembered at these distances, since their corners leave the frame before they are reached."""
+_JUNCTION_GAIN = 0.25
 _LINE_WIDTH, _DASH, _PERIOD = 0.1, 2.3, 7.0
 """Camera heights."""
 _GUESS = Belief.around(np.array([-4.0, 4.0, 0, 0]), 1 / np.array([4, 4, 0.02, 0.003]) ** 2)
@@ -47,6 +52,7 @@ class Markings:
         self._known = Belief.nothing(len(_GUESS.evidence))
         self._road = _GUESS.solve()
         self._traveled = 0.0
+        self._junctions = np.zeros(len(_AHEAD))
 
     def step(self, labeled: np.ndarray, road: np.ndarray, camera: CameraStep) -> np.ndarray | None:
         """The opacity of paint, float32 [H,W], given where markings are labeled and where the road is; None for no paint."""
@@ -62,6 +68,7 @@ class Markings:
         self._fit_edges(road[first_row:], disparities, camera.vanishing_point[0])
         alpha = np.zeros(road.shape, np.float32)
         dashes = dash_coverage(disparities, 1 / width, self._traveled)
+        dashes *= self._between_junctions(road[first_row:], disparities, camera)
         for distance, opacity in zip(_LINES, self._faded_opacities(), strict=True):
             if opacity > 0:
                 middles = camera.vanishing_point[0] + curve_terms(disparities) @ [distance, *self._road[2:]]
@@ -84,9 +91,27 @@ class Markings:
             self._known = remembered + Belief.from_residuals(self._road, residuals, jacobian, weights)
             self._road = (self._known + _GUESS).solve()
 
+    def _between_junctions(self, road: np.ndarray, disparities: np.ndarray, camera: CameraStep) -> np.ndarray:
+        """Probe for road well beyond its edges, and return the opacity of lines in each row."""
+        height, width = road.shape
+        left, right, *course = self._road
+        curves = np.array([[left - _SIDE_STREET, *course], [right + _SIDE_STREET, *course]])
+        columns = ((camera.vanishing_point[0] + curves @ curve_terms(disparities).T) * width).astype(int)
+        is_in_frame = (columns >= 0) & (columns < width)
+        is_junction = (is_in_frame & road[np.arange(height), columns.clip(0, width - 1)]).any(axis=0)
+        is_known = is_junction | is_in_frame.all(axis=0)
+
+        distances = FOCAL_LENGTH / disparities
+        seen, certainty = (np.interp(_AHEAD, distances[::-1], rows[::-1]) for rows in (is_junction, is_known))
+        remembered = np.interp(_AHEAD + camera.speed * FOCAL_LENGTH, _AHEAD, self._junctions)
+        gain = 1 if self._opacities is None else _JUNCTION_GAIN
+        self._junctions = remembered + gain * certainty * (seen - remembered)
+        return np.interp(np.interp(distances, _AHEAD, self._junctions), (0.4, 0.7), (1, 0))
+
     def _faded_opacities(self) -> np.ndarray:
         left, right = self._road[:2]
-        wanted = np.interp(np.minimum(_LINES - left, right - _LINES), _ROOM, (0, 1)).round()
+        needed = _ROOM_TO_BEGIN if self._opacities is None else np.where(self._opacities > 0.5, _ROOM_TO_LAST, _ROOM_TO_BEGIN)
+        wanted = (np.minimum(_LINES - left, right - _LINES) > needed).astype(float)
         last = wanted if self._opacities is None else self._opacities
         self._opacities = last + (wanted - last).clip(-1 / _FADE_FRAMES, 1 / _FADE_FRAMES)
         return self._opacities

@@ -1,56 +1,27 @@
-"""One object of a video: a tracked box with the picture that is drawn into it."""
+"""A person, a two-wheeler or a sign: a tracked box with the picture that is drawn into it."""
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
-from enum import IntEnum
+from dataclasses import dataclass
 
 import cv2
 import numpy as np
 
-from vidgen.streets.coordinates import grid, scaling
+from vidgen.streets.coordinates import grid, scaling, transformed
 from vidgen.streets.drawing.casting import ObjectView
-from vidgen.streets.drawing.headings import Travel, turned_columns
+from vidgen.streets.drawing.layers import Window
 from vidgen.streets.drawing.tracking import SLACK_PX, Track
-
-Window = tuple[slice, slice]
 
 _FADE_FRAMES = 5
 """Another view fades in over this many frames."""
 _REACH, _MAX_REACH = 0.25, 0.08
 """Pixels belong to a sprite up to this share of its side from its silhouette, but no more than this many frame widths."""
 _MAX_DISTORTION = 1.5
-"""A picture without other views is replaced if its proportions have changed by this factor, as when a car turns or enters."""
+"""A picture from a photo is replaced if its proportions have changed by this factor, as when a bicycle turns or enters."""
 _MIN_GROWTH, _MAX_ENLARGEMENT = 1.5, 3.0
 """It is also replaced if it has grown by the first factor, and is enlarged by the second."""
 _FIRST_MISFIT, _MAX_WORSENING = 0.5, 0.25
 """And if the share of its area that is wrong has grown this much beyond the least so far, which begins at the first."""
-
-
-class Tier(IntEnum):
-    """From back to front. Vehicles are drawn with their hidden parts, while the labels of all else say where that is seen."""
-
-    VEHICLES = 0
-    POLES = 1
-    PEOPLE_AND_SIGNS = 2
-
-
-@dataclass(frozen=True)
-class ObjectLayer:
-    """An object as a frame shows it.
-
-    Attributes:
-        colors, alpha: uint8 [h,w,3] and float32 [h,w], within the window.
-        into_previous_px: the affine map [3,3] from its pixels to where they were; None if it moves as the camera predicts.
-        order: its tier, and the row of its foot; later ones lie on top.
-    """
-
-    label: int
-    window: Window
-    colors: np.ndarray
-    alpha: np.ndarray
-    into_previous_px: np.ndarray | None
-    order: tuple[Tier, float]
 
 
 @dataclass(frozen=True)
@@ -69,18 +40,13 @@ class Sprite:
     """An object.
 
     Attributes:
-        views: the numbers of those that it can turn to; none if its heading is unknown.
         fading: the view before, while that fades out.
         num_pixels: how many it has had lately.
     """
 
     track: Track
     view: ObjectView
-    views: np.ndarray
-    is_oncoming: bool
-    heading: float
     previous_box_px: np.ndarray | None = None
-    travel: Travel = field(default_factory=Travel.none)
     fading: ObjectView | None = None
     frames_faded: int = 0
     least_misfit: float = _FIRST_MISFIT
@@ -125,13 +91,12 @@ class Sprite:
         opacity = (self.frames_faded + 1) / (_FADE_FRAMES + 1)
         return cv2.addWeighted(picture, opacity, self._picture_of(self.fading, window), 1 - opacity, 0)
 
-    @property
-    def into_previous_px(self) -> np.ndarray | None:
-        """See `ObjectLayer`."""
+    def flow_at(self, points_px: np.ndarray) -> np.ndarray | None:
+        """Return the pixels from points [h,w,2] to where they were; None while it is new."""
         if self.previous_box_px is None:
             return None
         factors = (self.previous_box_px[2:] - self.previous_box_px[:2]) / self.track.size_px
-        return scaling(factors, self.previous_box_px[:2] - factors * self.track.box_px[:2])
+        return transformed(scaling(factors - 1, self.previous_box_px[:2] - factors * self.track.box_px[:2]), points_px)
 
     def is_outgrown(self, reach: Reach, own: np.ndarray, scenery: np.ndarray) -> bool:
         """Whether its picture has become blurred or distorted, or fits its `own` pixels much worse than it did."""
@@ -146,13 +111,13 @@ class Sprite:
         growth, enlargement = self.track.growth, self.track.size_px / self.view.texture.size_px
         is_blurred = growth.min() > _MIN_GROWTH and enlargement.min() > _MAX_ENLARGEMENT
         is_distorted = growth.max() > _MAX_DISTORTION * growth.min()
-        return not len(self.views) and bool(is_blurred or is_distorted)
+        return bool(np.isnan(self.view.heading) and (is_blurred or is_distorted))
 
     def _picture_of(self, view: ObjectView, window: Window) -> np.ndarray:
         left, top = self.track.box_px[:2]
         width, height = self.track.size_px
         rows, columns = (np.arange(span.start, span.stop) + 0.5 for span in window)
-        across = turned_columns((columns - left) / width, view.heading, self.heading)
+        across = (columns - left) / width
         down = (rows - top) / height
         pixels = view.texture.reduced(view.texture.size_px / self.track.size_px)
         x, y = np.meshgrid((across * pixels.shape[1] - 0.5).astype(np.float32), (down * len(pixels) - 0.5).astype(np.float32))

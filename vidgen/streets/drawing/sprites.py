@@ -1,27 +1,29 @@
-"""The objects of one class: cars, people, traffic lights or signs, each tracked so that it keeps its look.
+"""The objects of one class: people, two-wheelers, traffic lights or signs, each tracked so that it keeps its look.
 
 In each frame, the sprites first follow their outlines. What they leave unexplained gets new sprites, nearest first, as whole
-silhouettes that hide one another: so a row of parked cars is drawn as several cars, also without instances. Then each
+silhouettes that hide one another: so a row of parked bicycles is drawn as several, also without instances. Then each
 becomes a layer.
 """
 
 from __future__ import annotations
 
-from dataclasses import replace
-
 import cv2
 import numpy as np
 
 from vidgen.imaging.masks import Component, blurred, components, feathered, grown
-from vidgen.streets.drawing.blobs import Blob, blobs_of, shifted
+from vidgen.streets.coordinates import grid
+from vidgen.streets.drawing.blobs import Blob, blobs_of
 from vidgen.streets.drawing.casting import Casting
 from vidgen.streets.drawing.crowds import posed
 from vidgen.streets.drawing.following import Follower
+from vidgen.streets.drawing.layers import ObjectLayer, Tier
 from vidgen.streets.drawing.ownership import Ownership
-from vidgen.streets.drawing.sprite import ObjectLayer, Reach, Sprite, Tier
+from vidgen.streets.drawing.sprite import Reach, Sprite
 from vidgen.streets.drawing.tracking import SLACK_PX, Track
 from vidgen.streets.library.retrieval import Retrieval
 from vidgen.streets.planning.egomotion import Geometry
+from vidgen.streets.planning.instances import shift
+from vidgen.streets.planning.plan import Plan
 
 _MIN_OBJECT = 0.006
 """Frame widths. A speck with less area than a square of this side gets no sprite."""
@@ -31,6 +33,8 @@ _SETTLING_FRAMES = 4
 """A younger vehicle may still be coming out from behind another."""
 _FIRST_STEPS = 8
 """Of fitting traffic when it appears."""
+_OWN_LANE = 1.3
+"""Camera heights to each side."""
 _PIXEL_MEMORY = 0.85
 _WALKING_HEIGHTS = (0.06, 0.07)
 """Frame widths. Between these, a person goes from the picture's own outline to that of the label map, whose legs move."""
@@ -44,16 +48,19 @@ class Sprites:
         self._casting = Casting(label, retrieval)
         self._follower = Follower(self._casting)
         self._sprites: list[Sprite] = []  # from near to far
+        self._keeps_left = False
         self._mask: np.ndarray = np.zeros((0, 0), bool)
 
-    def step(self, frame: Geometry, instances: np.ndarray | None) -> list[ObjectLayer]:
+    def step(self, plan: Plan) -> list[ObjectLayer]:
         """Move on to the next frame."""
-        previous_mask = self._mask
+        frame, previous_mask = plan.geometry, self._mask
+        self._keeps_left = plan.keeps_left
+        self._casting.is_green = plan.drives_on
         self._mask = frame.labels == self._casting.label
         self._sprites = [sprite for sprite in self._sprites if sprite.frames_hidden < _KEEP_FRAMES]
         for sprite in self._sprites:
             sprite.grow_older()
-        instances = instances if self._casting.is_traffic else None
+        instances = plan.instances if self._casting.is_traffic else None
         blobs = blobs_of(self._mask, instances, ~frame.objects, are_people=self._casting.walks)
         if self._sprites and not np.array_equal(self._mask, previous_mask):
             self._drop_collisions()
@@ -67,7 +74,7 @@ class Sprites:
 
     def _drop_collisions(self) -> None:
         """Of two vehicles in one place, keep the one that has been seen more."""
-        if not self._casting.is_vehicle:
+        if not self._casting.has_wheels:
             return
         shown = [sprite for sprite in self._sprites if sprite.frames_hidden <= 1]
         for sprite in shown:
@@ -103,14 +110,14 @@ class Sprites:
             sprites.append(self._new_sprite(area, blob, ownership, frame, replaced))
             rest = area.mask & (ownership.distances_px[area.window] > sprites[-1].track.tolerance_px)
             if self._casting.is_traffic and np.count_nonzero(rest) < area.num_pixels:
-                areas += shifted(components(rest, self._min_pixels), area.box)
+                areas += shift(components(rest, self._min_pixels), area.box)
         return sprites
 
     def _new_sprite(
         self, area: Component, blob: Blob, ownership: Ownership, frame: Geometry, replaced: int | None = None
     ) -> Sprite:
         """A sprite for the nearest object in an area; it is added to `ownership`."""
-        is_oncoming = self._follower.is_in_the_oncoming_lane(area.box, frame)
+        is_oncoming = self._is_on_the_oncoming_side(area.box, frame)
         view, box_px = self._casting.choose(area, frame, is_oncoming, replaced)
         if self._casting.is_traffic:
             width_px, height_px = view.texture.size_px
@@ -120,9 +127,13 @@ class Sprites:
                 track.fit(blob.outline_px[is_around_area], num_steps=1)
         else:
             track = Track(area.mask, box_px)
-        sprite = Sprite(track, view, self._casting.views_of(view.number), is_oncoming, view.heading)
+        sprite = Sprite(track, view)
         ownership.add(sprite)
         return sprite
+
+    def _is_on_the_oncoming_side(self, box_px: np.ndarray, frame: Geometry) -> bool:
+        disparity = max(0, box_px[3] / frame.labels.shape[1] - frame.camera.horizon)
+        return bool((1 if self._keeps_left else -1) * frame.offset_of(box_px) > _OWN_LANE * disparity)
 
     def _replace(self, old: Sprite, reach: Reach, own: np.ndarray, frame: Geometry) -> None:
         """Explain the pixels of a sprite anew. Its successors resemble it and go on with its motion, and the first fades in."""
@@ -132,7 +143,6 @@ class Sprites:
         successors = self._explain(blob.parts_in(mask, self._min_pixels), blob, Ownership(mask.shape), frame, old.view.number)
         for sprite in successors:
             sprite.track.velocity_px = old.track.velocity_px
-            sprite.travel = replace(old.travel)
             sprite.age = old.age
         if successors:
             successors[0].fade_from(old.view)
@@ -155,7 +165,7 @@ class Sprites:
             sprite.frames_hidden = 0
             sprite.num_pixels = _PIXEL_MEMORY * sprite.num_pixels + np.count_nonzero(own)
             layers.append(self._layer(sprite, reach, own))
-            if sprite.is_outgrown(reach, own, ~frame.objects[reach.window]):
+            if sprite.is_outgrown(reach, own, ~frame.objects[reach.window]) or self._casting.shows_wrong_signal(sprite.view.number):
                 self._replace(sprite, reach, own, frame)
         return layers
 
@@ -170,5 +180,6 @@ class Sprites:
             nearness = float(np.interp(track.size_px[1] / self._mask.shape[1], _WALKING_HEIGHTS, (0, 1)))
             alpha += nearness * (blurred(own, _OUTLINE_BLUR_PX) - alpha)
         colors = cv2.cvtColor(picture, cv2.COLOR_RGBA2RGB)
-        tier = Tier.VEHICLES if self._casting.is_vehicle else Tier.PEOPLE_AND_SIGNS
-        return ObjectLayer(self._casting.label, reach.window, colors, alpha, sprite.into_previous_px, (tier, track.box_px[3]))
+        flow = sprite.flow_at(grid(*self._mask.shape)[reach.window] * self._mask.shape[1])
+        tier = Tier.TWO_WHEELERS if self._casting.has_wheels else Tier.PEOPLE_AND_SIGNS
+        return ObjectLayer(self._casting.label, reach.window, colors, alpha, flow, (tier, track.box_px[3]))

@@ -7,12 +7,12 @@ import numpy as np
 
 from vidgen.imaging.conditions import resize_labels
 from vidgen.streets.coordinates import grid, scaling, transformed
-from vidgen.streets.drawing import close_ups, segments
+from vidgen.streets.drawing import close_ups, segments, trim
 from vidgen.streets.drawing.cards import CELL_PX, CLOSE_UP_EXTENT, Card, Y, shares_of, zoom_of
 from vidgen.streets.drawing.close_ups import Piece
 from vidgen.streets.library.retrieval import Retrieval
 from vidgen.streets.planning.egomotion import Geometry
-from vidgen.streets.roles import Role
+from vidgen.streets.roles import Role, where_class
 from vidgen.streets.textures import Texture
 
 _SEAMS = {Role.GROUND: 0.025, Role.WALL: 0.008}
@@ -52,13 +52,13 @@ class Surface:
         if not mask.any():
             return
         is_shown = cv2.dilate(mask, np.ones((3 * CELL_PX, 3 * CELL_PX), np.uint8))[::CELL_PX, ::CELL_PX] > 0
-        cells = (np.argwhere(is_shown)[:, ::-1] + 0.5) * CELL_PX / mask.shape[1]
+        cells = (cv2.findNonZero(is_shown.view(np.uint8)).reshape(-1, 2) + 0.5) * CELL_PX / mask.shape[1]
         self._cover(frame, cells)
         painted = np.zeros(len(cells), np.float32)
         for card, share in zip(self._cards, shares_of(self._cards, cells, self._seam), strict=True):
             if not share.any():
                 continue
-            card.cells = cells[share > 0]
+            card.cells = cells.compress(share > 0, axis=0)
             card.frames_hidden = 0
             painted += share
             cell_alpha = np.zeros(is_shown.shape, np.float32)
@@ -66,7 +66,8 @@ class Surface:
             card.paint(canvas, cell_alpha, mask)
             if card.last_step is not None:
                 is_on_top = (cell_alpha > 0.5) & (mask[::CELL_PX, ::CELL_PX] > 0)
-                cell_flow[is_on_top] = card.flow_at(cells[is_on_top[is_shown]]) * mask.shape[1]
+                motion = card.flow_at(cells.compress(is_on_top[is_shown], axis=0))
+                cell_flow.reshape(-1, 2)[np.flatnonzero(is_on_top)] = motion * mask.shape[1]
 
     def _plane(self, frame: Geometry, cells: np.ndarray) -> np.ndarray:
         return close_ups.plane_of(self._label, self._role, frame, cells)
@@ -114,25 +115,34 @@ class Surface:
         image, photo_labels = self._retrieval.library.photo(photo)
         texture_to_offsets = scaling(1, -frame.camera.vanishing_point) @ np.linalg.inv(into_texture_px)
         into_photo_px = scaling(image.shape[1]) @ into_photo @ texture_to_offsets
-        pixels, known = segments.cut_out(image, photo_labels == self._label, self._role, into_photo_px, size)
+        pixels, known = segments.cut_out(image, self._segment(photo, photo_labels), self._role, into_photo_px, size)
 
         pixels = self._retrieval.light.relit_surface(pixels, photo)
         color = self._retrieval.light.color(self._label)
         plane_px = plane @ np.linalg.inv(into_texture_px @ piece.close_up)
-        texture = Texture(segments.completed(pixels, known, self._role, color, plane_px, self._seam, width))
+        pixels = segments.completed(pixels, known, self._role, color, plane_px, self._seam, width)
+        texture = Texture(pixels, has_lettering=self._role == Role.WALL)
         return Card(photo, texture, piece.close_up, piece.close_up, into_texture_px, piece.box, cells, opacity)
+
+    def _segment(self, photo: int, photo_labels: np.ndarray) -> np.ndarray:
+        """Return the part of a photo that may become texture. Its curbs may not, since the video has them elsewhere."""
+        library, segment = self._retrieval.library, photo_labels == self._label
+        if self._role != Role.GROUND:
+            return segment
+        is_road = library.is_kind_of("road")
+        other_level = where_class(photo_labels, (library.roles == Role.GROUND) & (is_road != is_road[self._label]))
+        return trim.without_curbs(segment, other_level, library.photos.vanishing_points[photo, Y])
 
     def _choose_photo(self, frame: Geometry, piece: Piece, cells: np.ndarray, plane: np.ndarray) -> tuple[int, np.ndarray]:
         """A photo that resembles the piece's close-up, and the homography into it from offsets in that."""
         offsets, labels = self._surroundings(frame, piece.close_up, cells)
-        middle = cells.mean(axis=0, keepdims=True)
-        disparity = plane @ [*middle[0], 1] * zoom_of(piece.close_up, middle, self._depth_axis)[0]
-        return self._retrieval.surface(self._label, offsets, labels, disparity, [card.photo for card in self._cards])
+        by_offsets = plane @ np.linalg.inv(piece.close_up) @ scaling(1, frame.camera.vanishing_point)
+        return self._retrieval.surface(self._label, offsets, labels, by_offsets, [card.photo for card in self._cards])
 
     def _texture_layout(self, piece: Piece, cells: np.ndarray, width: int) -> tuple[np.ndarray, tuple[int, int]]:
         """The homography from the close-up into a texture that covers the piece with a margin, and its (height, width)."""
         in_close_up = transformed(piece.close_up, cells)
-        if self._role == Role.WALL:  # what a turn brings into view would be a mirror image otherwise
+        if self._role == Role.WALL:  # what a turn brings into view would be a repetition otherwise
             in_close_up = np.vstack([in_close_up, np.add(in_close_up, (piece.overhang, 0))])
         in_close_up = in_close_up.clip(*CLOSE_UP_EXTENT)
         corner_px = np.floor((in_close_up.min(axis=0) - _TEXTURE_MARGIN) * width)

@@ -15,6 +15,7 @@ import numpy as np
 
 from vidgen.imaging.masks import blurred, nearest_filled
 from vidgen.media.label_names import nearest_classes, standard_name
+from vidgen.streets.library.facades import resolution_of
 from vidgen.streets.library.index import LAYOUT_CELLS, LAYOUT_EXTENT, NO_PHOTO, ObjectIndex, PhotoIndex
 from vidgen.streets.library.library_file import LibraryFile, Photo
 from vidgen.streets.planning.depth import MIN_DISPARITY
@@ -52,6 +53,7 @@ class Library:
         photos, objects: their indices, with those of the fallback last.
         is_fallback_photo, is_fallback_object: bool [N] and [M].
         roles: see `roles_of`.
+        is_house: the classes with roofs and shop signs, bool [256].
         candidates: the objects of each class that has any.
         substitutes: what each class is drawn as, uint8 [256]: a related one, if no photo shows it.
 
@@ -73,6 +75,7 @@ class Library:
         self.where = where
         self.is_trusted = is_trusted
         self.roles = roles_of(class_names)
+        self.is_house = self.is_kind_of("building") & ~self.is_kind_of("wall", "fence")
         self.file = LibraryFile(content, len(class_names), where)
         self._shelves = [_Shelf(self.file, np.arange(256, dtype=np.uint8), np.arange(len(self.file.objects)))]
         photos, objects = self.file.photos, self.file.objects
@@ -137,6 +140,13 @@ class Library:
         """The largest share of each class in one of its own photos, [256]."""
         return self.shares[~self.is_fallback_photo].max(axis=0)
 
+    @functools.cached_property
+    def facade_resolutions_px(self) -> np.ndarray:
+        """The `resolution_of` each of its own photos, and infinity for the fallback's, [N]."""
+        own = map(self.file.photo, range(len(self.file.photos)))
+        widths_px = np.repeat([resolution_of(photo.image, self.roles[photo.labels] == Role.WALL) for photo in own], 2)
+        return np.append(widths_px, np.full(len(self) - len(widths_px), np.inf))
+
     @property
     def shows_well(self) -> np.ndarray:
         """Whether its own photos have more than a scrap of each class, bool [256]."""
@@ -173,8 +183,8 @@ class Library:
                 substitutes[label] = shown[relative]
         is_missing_hood = (self.roles == Role.HOOD) & ~np.isin(np.arange(256), shown)
         substitutes[is_missing_hood] = NO_CLASS  # the street goes on behind it
-        is_marking = self.is_kind_of("lane marking")
-        substitutes[is_marking] = np.flatnonzero(is_marking)  # they are painted, not cut out
+        needs_no_photo = self.is_kind_of("lane marking", "car")
+        substitutes[needs_no_photo] = np.flatnonzero(needs_no_photo)
         return substitutes
 
     def _decode_photo(self, stored: int) -> Photo:

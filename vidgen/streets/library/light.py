@@ -57,6 +57,7 @@ class Light:
         self.distances = np.pad(own_distances, (0, is_fallback.sum()))
         self._log_gains = (casts[photo] - casts).mean(axis=1)
         self._colors = _mean_colors(index.colors[~is_fallback], (own_distances + _SIMILAR_CAST) ** -4)
+        self._from_fallback = np.eye(3, 4)
         if is_fallback.any():
             their_colors = _mean_colors(index.colors[is_fallback], np.ones(is_fallback.sum()))
             black, their_black = (
@@ -75,6 +76,10 @@ class Light:
     def relit_surface(self, pixels: np.ndarray, photo: int) -> np.ndarray:
         """Pixels uint8 [h,w,3] of a photo. Those of the library's own are left to the colors of their classes."""
         return cv2.transform(pixels, self._from_fallback) if self._library.is_fallback_photo[photo] else pixels
+
+    def relit_rendering(self, pixels: np.ndarray) -> np.ndarray:
+        """Bring pixels uint8 [h,w,3] from the light of the included library into this one."""
+        return cv2.transform(pixels, self._from_fallback)
 
     def relit_object(self, pixels: np.ndarray, number: int) -> np.ndarray:
         """Pixels uint8 [h,w,3] of an object."""

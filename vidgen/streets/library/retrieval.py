@@ -12,6 +12,7 @@ import numpy as np
 
 from vidgen.streets.coordinates import grid
 from vidgen.streets.library.collection import Library
+from vidgen.streets.library.facades import show_the_same
 from vidgen.streets.library.light import Light, casts_of, unusualness
 from vidgen.streets.planning.depth import MIN_DISPARITY
 from vidgen.streets.planning.egomotion import Geometry
@@ -27,8 +28,10 @@ _SCALE_COST = 0.4
 """Of a house whose floors are too high or too low for its distance by a factor of e."""
 _REPEAT_COST = 0.15
 """Of a photo that is in view already. On the ground it is a gain, since the paving should go on."""
-_MIRROR_COST = 0.2
-"""Of the mirror image of a house, whose lettering would give it away."""
+_FACING_COST, _FACING_SPAN = 0.35, 0.08
+"""Of a wall whose foot recedes by a factor of e more or less than the piece's, within this many frame widths to each side."""
+_OWN_FACADE_GAIN, _MAX_ENLARGEMENT = 0.4, 1.5
+"""For a facade from a user's footage, unless it would have to be enlarged more than this beyond its sharp size."""
 _CLUTTER_COST = 4.0
 """Of edges across the ground: a crosswalk or a shadow would be repeated all along the road."""
 _SCRAP_COST, _AMPLE_SHARE = 1.0, 0.05
@@ -74,6 +77,8 @@ class Retrieval:
     def __init__(self, library: Library, first: Geometry, seed: int, own: int | None = None) -> None:
         self.library = library
         self.random = np.random.default_rng(seed % 2**64)
+        self._frame_width_px = first.labels.shape[1]
+        self._has_footage = library.is_fallback_photo.any() and not library.is_trusted
         casts = casts_of(library)
         self.light = Light(library, casts, self._photo_like(first, casts) if own is None else own)
         self.photo_costs = _LIGHT_COST * self.light.distances
@@ -81,13 +86,13 @@ class Retrieval:
             self.photo_costs += _EXCLUDED_COST * are_neighbors(np.arange(len(library)), own)
 
     def surface(
-        self, label: int, offsets: np.ndarray, labels: np.ndarray, disparity: float, in_view: Sequence[int]
+        self, label: int, offsets: np.ndarray, labels: np.ndarray, plane: np.ndarray, in_view: Sequence[int]
     ) -> tuple[int, np.ndarray]:
         """The photo for a piece of a surface, and the affine map [3,3] from offsets to positions in it.
 
         Args:
             offsets, labels: points on and around the piece, from the vanishing point [P,2], and their classes [P].
-            disparity: of the middle of the piece.
+            plane: its disparity by those offsets.
             in_view: the photos of the other pieces.
         """
         maps = _GROUND_MAPS if self.library.roles[label] == Role.GROUND else _UPRIGHT_MAPS
@@ -97,7 +102,9 @@ class Retrieval:
         costs -= self._agreement(maps, offsets[is_own_class], labels[is_own_class])
         costs -= _CONTEXT_WEIGHT * self._agreement(maps, offsets[is_context], labels[is_context])
         if self.library.roles[label] == Role.WALL and is_own_class.any():
-            costs += _SCALE_COST * self._scale_errors(maps, float(offsets[is_own_class, 0].mean()), disparity)
+            costs += self._foot_line_costs(maps, float(offsets[is_own_class, 0].mean()), plane)
+        if self.library.roles[label] == Role.WALL and self._has_footage:
+            costs += _EXCLUDED_COST * self._is_unfit_footage(label, maps, in_view)
         best_map, photo = divmod(int(costs.argmin()), len(self.library))
         affine = np.vstack([maps[best_map], [0, 0, 1]])
         affine[:2, 2] += self.library.photos.vanishing_points[photo]
@@ -117,8 +124,8 @@ class Retrieval:
         costs = self.photo_costs + self._noise(len(library)) + lacks_class
         costs += _SCRAP_COST * (1 - library.shares[:, label] / _AMPLE_SHARE).clip(min=0)
         costs += self._fallback_cost(label) * library.is_fallback_photo
-        if role == Role.WALL:
-            costs[1::2] += _MIRROR_COST
+        if library.is_house[label]:
+            costs[1::2] += _EXCLUDED_COST  # lettering must not be mirrored
         if role == Role.GROUND:
             costs += _CLUTTER_COST * library.photos.clutter[:, label]
             costs[list(in_view)] -= _REPEAT_COST
@@ -132,14 +139,29 @@ class Retrieval:
         if library.is_kind_of("road")[label] and not library.is_trusted:
             return -_FALLBACK_COST  # a dash camera blurs the road, and its stains would be repeated
         if library.roles[label] == Role.WALL:
-            return float(np.interp(library.own_shares[label], _TOWN_SHARES, (0, _FALLBACK_COST)))
+            return float(
+                np.interp(library.own_shares[label], _TOWN_SHARES, (0, _OWN_FACADE_GAIN if self._has_footage else _FALLBACK_COST))
+            )
         return _FALLBACK_COST if library.shows_well[label] else 0.0
 
-    def _scale_errors(self, maps: np.ndarray, offset_x: float, disparity: float) -> np.ndarray:
-        """|log| of the size that each photo's house gets under each map, relative to a house at that disparity: [maps,N]."""
+    def _foot_line_costs(self, maps: np.ndarray, offset_x: float, plane: np.ndarray) -> np.ndarray:
+        """Compare the size and the direction of each photo's house under each map with those of a plane: [maps,N]."""
         scales, shifts = maps[:, 0, 0], maps[:, 0, 2]
-        drawn = self.library.foot_disparities(scales * offset_x + shifts) / scales[:, None]
-        return np.abs(np.log(drawn / max(disparity, MIN_DISPARITY)))
+        left, middle, right = (
+            np.log(self.library.foot_disparities(scales * x + shifts) / scales[:, None] / max(plane @ [x, 0, 1], MIN_DISPARITY))
+            for x in offset_x + _FACING_SPAN * np.array([-1, 0, 1])
+        )
+        return _SCALE_COST * np.abs(middle) + _FACING_COST * np.abs(right - left)
+
+    def _is_unfit_footage(self, label: int, maps: np.ndarray, in_view: Sequence[int]) -> np.ndarray:
+        """Find the facades of the footage that would be blurred, or may be in view already: bool [maps,N]."""
+        library = self.library
+        is_unfit = _MAX_ENLARGEMENT * np.outer(maps[:, 0, 0], library.facade_resolutions_px) < self._frame_width_px
+        for photo in in_view:
+            if not library.is_fallback_photo[photo]:
+                is_unfit |= are_neighbors(np.arange(len(library)), photo) | show_the_same(library.photos.layouts == label, photo)
+        has_substitute = library.shares[library.is_fallback_photo, label].any()
+        return is_unfit & ~library.is_fallback_photo & has_substitute
 
     def _agreement(self, maps: np.ndarray, offsets: np.ndarray, labels: np.ndarray) -> np.ndarray:
         """`Library.agreement` under each map, [maps,N], at some of the points."""

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import numpy as np
 
+from vidgen.imaging.masks import FAR_PIXELS
 from vidgen.streets.coordinates import grid
 from vidgen.streets.roles import UPRIGHT, Role, classes_in
 
@@ -41,8 +42,8 @@ def stixels_of(labels: np.ndarray, roles_by_label: np.ndarray, horizon: float) -
     height, width = labels.shape
     columns = np.arange(width)
     roles = roles_by_label[labels]
-    next_ground = _next_row_of(roles == Role.GROUND)
-    next_traffic = _next_row_of(roles == Role.TRAFFIC)
+    next_ground = next_row_of(roles == Role.GROUND)
+    next_traffic = next_row_of(roles == Role.TRAFFIC)
     stixels = {}
     for label in classes_in(labels):
         if roles_by_label[label] not in UPRIGHT:
@@ -66,7 +67,20 @@ def disparity_of(labels: np.ndarray, roles: np.ndarray, stixels: Stixels, horizo
     return disparity
 
 
-def _next_row_of(mask: np.ndarray) -> np.ndarray:
+def next_row_of(mask: np.ndarray) -> np.ndarray:
     """For each pixel, the first row of a mask at or below it; the height if there is none."""
-    rows = np.arange(len(mask), dtype=np.int16)[:, None]
-    return np.minimum.accumulate(np.where(mask, rows, len(mask))[::-1], axis=0)[::-1]
+    return len(mask) - _last_row_of(mask[::-1])[::-1]
+
+
+def rows_below(mask: np.ndarray) -> np.ndarray:
+    """Count how many rows each pixel lies below a mask, float32; very many if nothing is above it."""
+    last = _last_row_of(mask)
+    return np.arange(1, len(mask) + 1, dtype=np.float32)[:, None] - last + np.float32(FAR_PIXELS) * (last == 0)
+
+
+def _last_row_of(mask: np.ndarray) -> np.ndarray:
+    """Find the last row of a mask at or above each pixel, counted from 1; 0 if there is none."""
+    rows = np.arange(1, len(mask) + 1, dtype=np.int16)[:, None] * mask
+    for step in 2 ** np.arange(len(mask).bit_length()):  # several times as fast as `np.maximum.accumulate` along this axis
+        rows[step:] = np.maximum(rows[step:], rows[:-step])
+    return rows

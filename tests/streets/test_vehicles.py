@@ -1,0 +1,194 @@
+"""Rigid vehicles: how they are planned from silhouettes with known poses, and how they are drawn."""
+
+from __future__ import annotations
+
+import cv2
+import numpy as np
+import pytest
+
+from tests.street_scenes import BUILDING, CAR, CLASSES, MARKING, PAVEMENT, ROAD, TREE, gray_photo, library_of
+from vidgen.imaging.masks import overlap
+from vidgen.imaging.motion import warp
+from vidgen.streets.canvas import Canvas
+from vidgen.streets.coordinates import scaling
+from vidgen.streets.drawing.bodywork import Bodywork
+from vidgen.streets.drawing.rasterizer import FAR_M, Triangles, corner_table
+from vidgen.streets.library import fleet
+from vidgen.streets.planning.hood import hood_in
+from vidgen.streets.planning.occlusion import near_to_far
+from vidgen.streets.planning.pinhole import Pinhole, Pose
+from vidgen.streets.planning.plan import Vehicle
+from vidgen.streets.planning.planner import Planner
+
+HEIGHT, WIDTH = 180, 320
+CAMERA = Pinhole(HEIGHT / WIDTH, horizon=0.26)
+SHAPES = {shape.name: shape for shape in fleet.shapes()}
+
+
+def pose(x, z, degrees=0, camera=CAMERA):
+    return Pose(np.array([x, camera.height_m, z]), np.radians(degrees))
+
+
+def street(*cars, camera=CAMERA, edges=(-6, 4)):
+    """Paint labels and instances with cars at (x, z, degrees), from far to near."""
+    labels, ids = np.full((HEIGHT, WIDTH), PAVEMENT, np.uint8), np.zeros((HEIGHT, WIDTH), np.uint8)
+    road = np.array([(x, camera.height_m, z) for x in edges for z in (1, 900)])
+    cv2.fillConvexPoly(labels, camera.polygon_px(road, WIDTH), ROAD)
+    labels[: round((camera.horizon + 0.015) * WIDTH)] = BUILDING
+    for number, car in enumerate(cars, 1):
+        cv2.fillConvexPoly(ids, camera.polygon_px(pose(*car, camera=camera).place(SHAPES["hatchback"].hull_m), WIDTH), number)
+    labels[ids > 0] = CAR
+    return labels, ids
+
+
+def plans(video, look_ahead=30, has_instances=False):
+    planner = Planner(CLASSES, fleet.shapes(), look_ahead=look_ahead)
+    early = [planner.push(labels, ids if has_instances else None) for labels, ids in video]
+    assert [plan is None for plan in early] == [time < look_ahead for time in range(len(video))]
+    return [*filter(None, early), *planner.finish()]
+
+
+def paintings(video, look_ahead=30):
+    return list(Canvas(library_of([gray_photo()])).stream(video, look_ahead))
+
+
+def error_degrees(vehicle, degrees):
+    return np.degrees(np.arccos(np.cos(vehicle.pose.heading - np.radians(degrees))))
+
+
+@pytest.mark.parametrize(
+    "car", [(0, 12, 0), (3, 10, 0), (-3.5, 14, 180), (3.2, 6.5, 0)], ids=["ahead", "parked", "oncoming", "cut"]
+)
+def test_one_silhouette_gives_place_size_and_heading(car):
+    (vehicle,) = plans([street(car)])[0].vehicles
+    assert vehicle.pose.position_m[::2] == pytest.approx(car[:2], rel=0.12, abs=0.2)
+    assert vehicle.scale == pytest.approx(1, abs=0.1)
+    assert error_degrees(vehicle, car[2]) < 8
+
+
+@pytest.mark.mostly_long
+@pytest.mark.parametrize(("x", "z", "degrees"), [(2, 22, 180), (-3, 12, 0), (-4, 16, 90), (4, 16, -90)])
+def test_a_car_faces_the_way_it_travels_from_its_first_frame_whatever_its_lane(x, z, degrees):
+    step = 0.8 * np.array([np.sin(np.radians(degrees)), np.cos(np.radians(degrees))])
+    vehicles = [one for plan in plans([street((*(time * step + (x, z)), degrees)) for time in range(12)]) for one in plan.vehicles]
+    assert [one.identity for one in vehicles] == [1] * 12
+    assert max(error_degrees(one, degrees) for one in vehicles) < 15
+
+
+@pytest.mark.parametrize("side", [1, -1])
+def test_a_waiting_car_faces_away_on_the_cameras_side_of_the_road(side):
+    (plan,) = plans([street((side * 2.7, 14), edges=(side * 4, side * -9))])
+    assert plan.keeps_left == (side < 0)
+    assert error_degrees(plan.vehicles[0], 0) < 10
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("look_ahead", [0, 30])
+def test_a_car_keeps_its_body_behind_a_hedge(look_ahead):
+    video = [street((x, 22, 90)) for x in np.arange(-8, 8.5, 0.5)]
+    for labels, _ in video:
+        labels[60:125, 115:205] = TREE
+    planned = plans(video, look_ahead)
+    assert not (video[16][0] == CAR).any()
+    assert len({(one.identity, one.shape, tuple(one.scale)) for plan in planned for one in plan.vehicles}) == 1
+    assert error_degrees(planned[-1].vehicles[0], 90) < 15
+
+
+def test_a_row_of_cars_is_taken_apart_without_instances():
+    (plan,) = plans([street((3, 30), (3, 18), (3, 10))])
+    assert [one.pose.position_m[2] for one in plan.vehicles] == pytest.approx([30, 18, 10], rel=0.2)
+
+
+def test_instances_divide_cars_abreast_and_their_ids_may_change():
+    labels, ids = street((-0.9, 14), (0.9, 14))
+    for plan in plans([(labels, (ids + time) % 3) for time in range(4)], look_ahead=0, has_instances=True):
+        assert {one.identity: round(one.pose.position_m[0]) for one in plan.vehicles} == {1: -1, 2: 1}
+
+
+def test_cars_tell_the_height_and_the_pitch_of_a_camera_on_a_mast():
+    mast = Pinhole(HEIGHT / WIDTH, horizon=0.08, focal_length=0.63, height_m=7)
+    (plan,) = plans([street((2, 30), (-9, 22, 90), (8, 18, 60), (-3, 13, 180), (4, 11), camera=mast)])
+    assert (plan.pinhole.height_m, plan.pinhole.pitch) == pytest.approx((7, mast.pitch), rel=0.2)
+    assert len(plan.vehicles) == 5
+
+
+def test_nothing_is_carried_across_a_cut_inside_the_look_ahead():
+    first, second = street((0, 12)), street((0, 12))
+    second[0][second[0] == BUILDING] = TREE
+    planned = plans([first] * 3 + [second] * 3, look_ahead=4)
+    assert [plan.geometry.is_cut for plan in planned] == [True, False, False] * 2
+    assert [one.identity for plan in planned for one in plan.vehicles] == [1, 1, 1, 2, 2, 2]
+
+
+def test_a_flicker_of_the_labels_neither_adds_nor_removes_a_car():
+    video = [street((0, 12))] * 8
+    video[3] = street((-4, 12))
+    assert [[one.identity for one in plan.vehicles] for plan in plans(video)] == [[1]] * 8
+
+
+def test_a_car_hides_the_far_end_of_a_nearer_bus():
+    assert near_to_far([SHAPES["coach"].hull_m, SHAPES["suv"].hull_m], [pose(6, 12), pose(3, 14)]) == [1, 0]
+
+
+def test_the_own_hood_is_no_car_even_where_the_car_ahead_touches_it():
+    labels, ids = street((0, 7))
+    assert not hood_in(street((0, 4))[1] > 0).any()
+    labels[120:, 60:64] = MARKING
+    hood = cv2.ellipse(np.zeros_like(ids), (160, 180), (135, 30), 0, 0, 360, 1, -1) > 0
+    labels[hood] = CAR
+    (plan,) = plans([(labels, ids)])
+    assert len(plan.vehicles) == 1
+    assert (plan.geometry.labels[hood & (ids == 0)] == ROAD).mean() > 0.99
+
+
+def test_values_are_interpolated_in_perspective_and_backs_are_not_drawn():
+    corners = np.float32([[[0, 0, 1], [0, 8, 1], [24, 0, 3]]])
+    front, back = (Triangles(one).rasterize(np.eye(3, 4), (8, 8), np.ones(1, bool)) for one in (corners, corners[:, ::-1]))
+    x, y, z = front.interpolate(corner_table(corners))[1, 4]
+    assert (x / z, y / z, z) == pytest.approx((4.5, 1.5, front.depth_m[1, 4]), rel=0.05)
+    assert (back.depth_m == FAR_M).all()
+
+
+def render(name, placed, identity=1):
+    vehicle = Vehicle(identity, CAR, SHAPES[name], np.ones(3), placed)
+    return Bodywork(vehicle, seed=0).render(vehicle, scaling(WIDTH) @ CAMERA.matrix, (HEIGHT, WIDTH))
+
+
+@pytest.mark.mostly_long
+@pytest.mark.parametrize("name", SHAPES)
+def test_each_mesh_fills_the_hull_that_planning_fits(name):
+    hull_m = SHAPES[name].hull_m
+    placed = pose(0, 5 * hull_m[:, 2].max(), 140)
+    hull = cv2.fillConvexPoly(np.zeros((HEIGHT, WIDTH), np.uint8), CAMERA.polygon_px(placed.place(hull_m), WIDTH), 1)
+    assert overlap(render(name, placed).alpha > 0.5, hull > 0) > 0.78
+
+
+def test_tail_lights_are_at_the_rear_and_cars_of_one_paint_differ_in_their_plates():
+    views = ((0, 1), (180, 1), (0, 8))
+    rear, front, other = (render("suv", pose(0, 8, degrees), identity).colors.astype(int) for degrees, identity in views)
+    assert (rear[..., 0] > rear[..., 1] + 40).sum() > 50 > 5 > (front[..., 0] > front[..., 1] + 40).sum()
+    _, _, width, height = cv2.boundingRect((rear != other).any(axis=2).view(np.uint8))
+    assert height < 10 < width < 35
+
+
+def test_a_car_is_drawn_on_its_label_behind_a_hedge_and_over_its_shadow():
+    labels, ids = street((0, 10, 30))
+    labels[60:160, 195:230] = TREE
+    (painting,) = paintings([(labels, ids)])
+    assert overlap(painting.ids == 1, labels == CAR) > 0.78
+    assert not painting.ids[labels == TREE].any()
+    assert painting.image[125:][((labels == CAR) & (painting.labels == ROAD))[125:]].mean() < 55
+
+
+@pytest.mark.long
+def test_the_flow_of_a_turning_car_leads_into_its_previous_picture():
+    *_, before, now = paintings([street((0.3 * time - 1, 10, 60 + 3 * time)) for time in range(6)])
+    inside = cv2.erode(now.ids.astype(np.uint8), np.ones((5, 5))) > 0
+    moved, still = (np.abs(one.astype(int) - now.image)[inside].mean() for one in (warp(before.image, now.flow), before.image))
+    assert moved < 0.3 * still
+
+
+@pytest.mark.long
+def test_no_look_ahead_equals_frame_by_frame():
+    video, canvas = [street((2, z, 180)) for z in range(20, 14, -1)], Canvas(library_of([gray_photo()]))
+    assert np.array_equal([one.image for one in paintings(video, 0)], [canvas.step(*maps).image for maps in video])

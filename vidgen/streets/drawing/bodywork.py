@@ -1,0 +1,182 @@
+"""Renders one vehicle: its mesh in its own paint, with its own plates, under the overcast sky of the included library.
+
+    radiance = (1 - F) reflectance * baked light + F * the mirrored street,    F = gloss (0.045 + 0.955 (1 - cos angle)^5)
+
+Windows are a second pass, which dims what lies behind them and adds their reflection.
+Source: Schlick, "An Inexpensive BRDF Model for Physically-based Rendering", 1994.
+"""
+
+from __future__ import annotations
+
+import functools
+from dataclasses import dataclass
+
+import cv2
+import numpy as np
+
+from vidgen.streets.coordinates import scaling
+from vidgen.streets.drawing.rasterizer import FAR_M, Triangles, corner_table
+from vidgen.streets.library import fleet
+from vidgen.streets.library.fleet import Finish
+from vidgen.streets.planning.pinhole import rotation_by
+from vidgen.streets.planning.plan import Vehicle
+from vidgen.streets.textures import Texture
+
+_WHITE, _SILVER, _GRAY, _BLACK = (0.68, 0.68, 0.66), (0.33, 0.345, 0.36), (0.085, 0.09, 0.1), (0.008, 0.008, 0.01)
+_DARK_BLUE, _BLUE, _RED = (0.012, 0.022, 0.06), (0.035, 0.08, 0.2), (0.2, 0.014, 0.016)
+_CAR_PAINTS = (_SILVER, _BLACK, _WHITE, _DARK_BLUE, _SILVER, _GRAY, _RED, _WHITE, _BLACK, _BLUE, _GRAY)
+_OTHER_PAINTS = (_WHITE, _RED, _WHITE, _BLUE)
+"""Reflectances. Tracks take them in turn, so that neighbors differ."""
+_GLOSS = {Finish.MATTE: 0.1, Finish.GLOSSY: 0.4, Finish.PAINT: 1.0, Finish.METAL: 1.0, Finish.GLASS: 0.9, Finish.PLATE: 0.2}
+_HEAD_ON_REFLECTANCE, _MAX_REFLECTANCE = 0.045, 0.5
+_OPEN_LIGHT, _BOUNCED_LIGHT = 0.4, 0.06
+"""A surface with less baked light than the first is partly hidden from what it would mirror. The second reaches every corner."""
+_GRIME = ((0.1, 0.75), (0.55, 1.0))
+"""The factor on light by meters above the road."""
+_WINDOW_TINT = (0.3, 0.35, 0.34)
+_BEYOND_WINDOWS = 0.12
+"""The radiance of the street as it is seen through a cabin."""
+_SUPERSAMPLING = ((40, 100, 250), (3.0, 1.8, 1.0))
+"""Samples along a pixel, by the side of the view in pixels."""
+_LENS_BLUR_PX = 0.45
+_TEXELS_PER_M, _MAX_REDUCTION = 130, 6
+_PLATE_LETTERS = list("ABDEFHKLMNRSTVW")
+
+
+@dataclass(frozen=True)
+class Rendering:
+    """A vehicle in a view.
+
+    Attributes:
+        colors: uint8 [h,w,3], not multiplied by alpha.
+        alpha, depth_m: float32 [h,w]. The depth holds where alpha is not 0.
+    """
+
+    colors: np.ndarray
+    alpha: np.ndarray
+    depth_m: np.ndarray
+
+
+@functools.cache
+def _prepare(name: str) -> tuple[Triangles, np.ndarray, np.ndarray]:
+    """Return the triangles of a shape, and its corner tables of (normal, light) and (texel, gloss, whether it is painted)."""
+    mesh = fleet.mesh(name)
+    lighting = mesh.lighting.copy()
+    lighting[..., 3] = (lighting[..., 3] + _BOUNCED_LIGHT) * np.interp(-mesh.corners_m[..., 1], *_GRIME)
+    finishes = mesh.finishes[:, None].repeat(3, axis=1)
+    gloss = np.array([_GLOSS[finish] for finish in Finish])[finishes] * (lighting[..., 3] / _OPEN_LIGHT).clip(max=1)
+    materials = np.dstack([mesh.texels_px, gloss, finishes == Finish.PAINT])
+    return Triangles(mesh.corners_m), corner_table(lighting), corner_table(materials)
+
+
+class Bodywork:
+    """The look of one track, which follows from the seed and its identity."""
+
+    def __init__(self, vehicle: Vehicle, seed: int) -> None:
+        mesh = fleet.mesh(vehicle.shape.name)
+        paints = _CAR_PAINTS if vehicle.shape.kind == "car" else _OTHER_PAINTS
+        self._paint = paints[(seed + vehicle.identity) % len(paints)]
+        self._is_glass = mesh.finishes == Finish.GLASS
+        self._atlas = Texture(_atlas_with_plate(mesh, np.random.default_rng([seed % 2**64, vehicle.identity])))
+        self._triangles, self._lighting, self._materials = _prepare(vehicle.shape.name)
+
+    def render(self, vehicle: Vehicle, camera_px: np.ndarray, size: tuple[int, int]) -> Rendering:
+        """Draw it into a view of (height, width), given the matrix from level coordinates to the pixels of that view."""
+        factor = float(np.interp(np.sqrt(np.prod(size)), *_SUPERSAMPLING))
+        fine_size = round(factor * size[0]), round(factor * size[1])
+        camera_px = scaling(np.divide(fine_size, size)[::-1]) @ camera_px
+        rotation = rotation_by(vehicle.pose.heading)
+        projection = camera_px @ np.column_stack([rotation * vehicle.scale, vehicle.pose.position_m])
+
+        # Find the opaque surface at each sample, and the outermost one, which may be a window.
+        body = self._triangles.rasterize(projection, fine_size, ~self._is_glass)
+        outermost = self._triangles.rasterize(projection, fine_size, self._is_glass)
+        is_window = outermost.depth_m < body.depth_m
+        cv2.copyTo(body.places_px, (~is_window).view(np.uint8), outermost.places_px)
+        depth_m = np.minimum(body.depth_m, outermost.depth_m)
+
+        # Shade them.
+        column_px, row_px, gloss, is_painted = cv2.split(body.interpolate(self._materials))
+        texels_per_sample = _TEXELS_PER_M * projection[2, 3] / camera_px[0, 0]
+        reflectances = self._reflectances(column_px, row_px, is_painted, texels_per_sample)
+        light = cv2.extractChannel(body.interpolate(self._lighting), 3)
+        beyond = np.float32(_BEYOND_WINDOWS) * (body.depth_m == FAR_M)
+        gloss[is_window] = _GLOSS[Finish.GLASS]
+        mirrored, fresnel = _reflections(outermost.interpolate(self._lighting), rotation, camera_px)
+        share = np.minimum(gloss * fresnel, _MAX_REFLECTANCE)
+        radiances = []
+        for reflectance, tint, street in zip(reflectances, _WINDOW_TINT, cv2.split(mirrored), strict=True):
+            diffuse = (reflectance * light + beyond) * (1 - np.float32(1 - tint) * is_window)
+            radiances.append(diffuse + share * (street - diffuse))
+        return _develop(cv2.merge(radiances), depth_m, size)
+
+    def _reflectances(
+        self, column_px: np.ndarray, row_px: np.ndarray, is_painted: np.ndarray, texels_per_sample: float
+    ) -> list[np.ndarray]:
+        """Sample the atlas and paint it; returns a plane for each color."""
+        atlas = self._atlas.reduced(np.full(2, 2 ** np.floor(np.log2(np.clip(texels_per_sample, 1, _MAX_REDUCTION)))))
+        across, down = (atlas.shape[1::-1] / self._atlas.size_px).tolist()
+        roots = cv2.split(cv2.remap(atlas, column_px * across - 0.5, row_px * down - 0.5, cv2.INTER_LINEAR))
+        return [
+            np.square(root * np.float32(1 / 255)) * (1 + (paint - 1) * is_painted)
+            for root, paint in zip(roots, self._paint, strict=True)
+        ]
+
+
+def _reflections(lighting: np.ndarray, rotation: np.ndarray, camera_px: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+    """Return the radiance [h,w,3] that each sample mirrors, and Schlick's factor [h,w]."""
+    rows, columns = (np.arange(count, dtype=np.float32) + 0.5 for count in lighting.shape[:2])
+    rays = _normalize([a * columns + (b * rows + c)[:, None] for a, b, c in np.linalg.inv(camera_px).tolist()])
+    x, y, z, _ = cv2.split(lighting)
+    cos, _, sin = rotation[0].tolist()
+    normals = _normalize([cos * x + sin * z, y, cos * z - sin * x])
+    cosine = np.abs(rays[0] * normals[0] + rays[1] * normals[1] + rays[2] * normals[2])
+    x, y, _ = (ray + 2 * cosine * normal for ray, normal in zip(rays, normals, strict=True))
+    ball = _mirror_ball()
+    radius_px = (len(ball) - 1) / 2
+    mirrored = cv2.remap(ball, radius_px * (x + 1), radius_px * (y + 1), cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
+    grazing = 1 - cosine
+    return mirrored, _HEAD_ON_REFLECTANCE + (1 - _HEAD_ON_REFLECTANCE) * np.square(np.square(grazing)) * grazing
+
+
+@functools.cache
+def _mirror_ball(side_px: int = 128) -> np.ndarray:
+    """Resample the panorama by the x and y of a direction. A street looks alike ahead and behind, so z is not needed."""
+    panorama = fleet.panorama()
+    x, y = np.meshgrid(*[np.linspace(-1, 1, side_px, dtype=np.float32)] * 2)
+    azimuth = np.arctan2(np.sqrt((1 - x**2 - y**2).clip(min=0)), x)
+    columns, rows = (0.5 - azimuth / (2 * np.pi)) * panorama.shape[1], (0.5 + np.arcsin(y) / np.pi) * len(panorama)
+    return cv2.remap(panorama, columns, rows, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
+
+
+def _normalize(vector: list[np.ndarray]) -> list[np.ndarray]:
+    x, y, z = vector
+    factor = 1 / np.sqrt(x * x + y * y + z * z + 1e-9)
+    return [x * factor, y * factor, z * factor]
+
+
+def _develop(radiance: np.ndarray, depth_m: np.ndarray, size: tuple[int, int]) -> Rendering:
+    """Apply the tone curve, and average the samples of each pixel."""
+    levels = cv2.LUT(cv2.convertScaleAbs(np.sqrt(np.abs(radiance)), alpha=255 / fleet.MAX_RADIANCE**0.5), fleet.tone_curve())
+    samples = cv2.copyTo(cv2.cvtColor(levels, cv2.COLOR_RGB2RGBA), (depth_m < FAR_M).view(np.uint8))
+    pixels = cv2.resize(cv2.GaussianBlur(samples, (0, 0), _LENS_BLUR_PX * len(samples) / size[0]), size[::-1])
+    colors = cv2.cvtColor(cv2.cvtColor(pixels, cv2.COLOR_mRGBA2RGBA), cv2.COLOR_RGBA2RGB)
+    depth_m = cv2.erode(cv2.resize(depth_m, size[::-1], interpolation=cv2.INTER_NEAREST_EXACT), np.ones((3, 3), np.uint8))
+    return Rendering(colors, pixels[..., 3] / np.float32(255), depth_m)
+
+
+def _atlas_with_plate(mesh: fleet.Mesh, random: np.random.Generator) -> np.ndarray:
+    """Letter a number plate into a copy of the atlas."""
+    texels_px = mesh.texels_px[mesh.finishes == Finish.PLATE].reshape(-1, 2)
+    if not len(texels_px):
+        return mesh.atlas
+    ink, blue = (20, 20, 20), (28, 60, 140)
+    letters = "".join(random.choice(_PLATE_LETTERS, 3))
+    plate = np.full((48, 208, 3), 225, np.uint8)
+    plate[:, :18] = blue
+    cv2.rectangle(plate, (0, 0), (207, 47), ink, 3)
+    cv2.putText(plate, f"{letters[0]} {letters[1:]} {random.integers(100, 1000)}", (26, 37), ink, cv2.FontFace("sans"), 36, 600)
+    left, top, width, height = cv2.boundingRect(texels_px)
+    atlas = mesh.atlas.copy()
+    atlas[top : top + height, left : left + width] = cv2.resize(plate, (width, height), interpolation=cv2.INTER_AREA)
+    return atlas

@@ -1,0 +1,39 @@
+"""Objects as they are laid over the surfaces of a frame."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from enum import IntEnum
+
+import numpy as np
+
+Window = tuple[slice, slice]
+
+
+class Tier(IntEnum):
+    """From back to front. Vehicles are drawn with their hidden parts, while the labels of all else say where that is seen."""
+
+    VEHICLES = 0
+    TWO_WHEELERS = 1
+    POLES = 2
+    PEOPLE_AND_SIGNS = 3
+
+
+@dataclass(frozen=True)
+class ObjectLayer:
+    """An object as a frame shows it.
+
+    Attributes:
+        colors, alpha: uint8 [h,w,3] and float32 [h,w], within the window.
+        flow: pixels to where it was, float32 [h,w,2]; None if it moves as the camera predicts.
+        order: its tier, and the row of its foot; later ones lie on top.
+        identity: of a planned vehicle.
+    """
+
+    label: int
+    window: Window
+    colors: np.ndarray
+    alpha: np.ndarray
+    flow: np.ndarray | None
+    order: tuple[Tier, float]
+    identity: int | None = None

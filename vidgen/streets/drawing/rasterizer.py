@@ -1,0 +1,89 @@
+"""Finds the triangle that each pixel shows, with OpenCV's rasterizer, and interpolates values across it.
+
+The values of a triangle with the corners a, b and c are kept as a block of four texels, a, b, c and b + c - a, in which bilinear
+interpolation is barycentric. So one pass gives each pixel its place in such a table, and `cv2.remap` looks up any number of values.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+import cv2
+import numpy as np
+
+from vidgen.streets.planning.pinhole import NEAR_M
+
+FAR_M = 2000.0
+_BLOCKS_PER_ROW = 256
+_TABLE_PX = 2 * _BLOCKS_PER_ROW
+
+
+@dataclass(frozen=True)
+class Fragments:
+    """What the pixels of a view show.
+
+    Attributes:
+        places_px: in a `corner_table`, float32 [h,w,2]; outside of it where there is no triangle.
+        depth_m: float32 [h,w]; `FAR_M` there.
+    """
+
+    places_px: np.ndarray
+    depth_m: np.ndarray
+
+    def interpolate(self, table: np.ndarray) -> np.ndarray:
+        """Look up the values [h,w,C] of a `corner_table`; 0 where there is no triangle."""
+        return cv2.remap(table, self.places_px, None, cv2.INTER_LINEAR)  # type: ignore[call-overload]
+
+
+def corner_table(values: np.ndarray) -> np.ndarray:
+    """Lay out the values [N,3,C] at the corners of triangles, for up to four channels."""
+    first, second, third = np.pad(values, ((0, -len(values) % _BLOCKS_PER_ROW), (0, 0), (0, 0))).swapaxes(0, 1)
+    blocks = np.stack([first, second, third, second + third - first], axis=1).astype(np.float32)
+    channels = values.shape[2]
+    return blocks.reshape(-1, _BLOCKS_PER_ROW, 2, 2, channels).swapaxes(1, 2).reshape(-1, _TABLE_PX, channels)
+
+
+class Triangles:
+    """Up to 65,536 triangles float32 [N,3,3], each seen from the side on which its corners run counterclockwise."""
+
+    def __init__(self, corners_m: np.ndarray) -> None:
+        self._corners_m = corners_m
+        normals = np.cross(corners_m[:, 1] - corners_m[:, 0], corners_m[:, 2] - corners_m[:, 0])
+        self._planes = np.vstack([normals.T, -(normals * corners_m[:, 0]).sum(axis=1)])
+        self._radius_m = float(np.linalg.norm(corners_m, axis=2).max())
+        rows, columns = np.divmod(np.arange(len(corners_m)), _BLOCKS_PER_ROW)
+        blocks_px = 2 * np.column_stack([columns, rows, 0 * rows])
+        self._places = ((blocks_px[:, None] + np.eye(3, k=-1)) / _TABLE_PX).astype(np.float32)
+
+    def rasterize(self, projection: np.ndarray, size: tuple[int, int], is_drawn: np.ndarray) -> Fragments:
+        """Draw some of them, bool [N], into a view of (height, width).
+
+        Args:
+            projection: [3,4], from a point to its pixel coordinates times its depth, and that depth.
+        """
+        height, width = size
+        eye = np.append(np.linalg.solve(projection[:, :3], -projection[:, 3]), 1)
+        chosen = np.flatnonzero(is_drawn & (eye.astype(np.float32) @ self._planes > 0))
+        if projection[2, 3] < NEAR_M + self._radius_m * np.linalg.norm(projection[2, :3]):  # OpenCV does not clip
+            chosen = chosen[(self._corners_m[chosen] @ projection[2, :3] + projection[2, 3] > NEAR_M).all(axis=1)]
+        places: np.ndarray = np.full((*size, 3), -1, np.float32)
+        depth_m: np.ndarray = np.full(size, FAR_M, np.float32)
+        if len(chosen):
+            to_opengl = np.array([[2, 0, -width], [0, -2, height], [0, 0, -height]]) / height  # for a field of view of 90 degrees
+            places, depth_m = cv2.triangleRasterize(
+                self._corners_m.take(chosen, axis=0).reshape(-1, 1, 3),
+                np.arange(3 * len(chosen), dtype=np.int32).reshape(-1, 1, 3),
+                self._places.take(chosen, axis=0).reshape(-1, 1, 3),
+                places,
+                depth_m,
+                to_opengl @ projection,
+                np.pi / 2,
+                NEAR_M,
+                FAR_M,
+                cv2.TriangleRasterizeSettings()
+                .setCullingMode(cv2.RASTERIZE_CULLING_NONE)
+                .setShadingType(cv2.RASTERIZE_SHADING_SHADED),
+            )
+        columns, rows, is_empty = cv2.split(places)
+        depth_m[is_empty < 0] = FAR_M  # OpenCV rounds it
+        return Fragments(cv2.merge([columns, rows]) * np.float32(_TABLE_PX), depth_m)

@@ -1,0 +1,98 @@
+"""Chooses the shape of a vehicle and its size, by the silhouettes that show it best."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+import numpy as np
+
+from vidgen.media.label_names import lineage
+from vidgen.streets.planning import fitting
+from vidgen.streets.planning.least_squares import Belief
+from vidgen.streets.planning.pinhole import rotation_by
+from vidgen.streets.planning.plan import Shape
+from vidgen.streets.planning.track import Observation
+
+Candidates = dict[Shape, float]
+"""The shapes that a class may have with the cost of each, the most common first."""
+
+_MISLABELED_COST = 5.0
+"""Of a truck or a bus that is labeled as a car; many tables have only that class."""
+_NUM_VIEWS, _MAX_INDEPENDENT = 3, 2.5
+_CAR_SPREAD, _OTHER_SPREAD = np.array([0.05, 0.05, 0.07]), np.array([0.08, 0.12, 0.2])
+"""By which the width, height and length of real vehicles differ from those of their shape."""
+_MAX_DEVIATIONS = 2.5
+_SHORTLIST, _NUM_STEPS = 3, 3
+_VARIETY = 0.7
+
+
+def candidates_by_label(class_names: Sequence[str], shapes: Sequence[Shape]) -> dict[int, Candidates]:
+    """Find the classes that are vehicles, and the shapes of each."""
+    kinds = {shape.kind for shape in shapes}
+    found = {}
+    for label, name in enumerate(class_names):
+        kind = next((general for general in lineage(name) if general in kinds), None)
+        if kind is not None:
+            allowed = [shape for shape in shapes if shape.kind == kind or (kind == "car" and shape.kind != "train")]
+            costs = {shape: _MISLABELED_COST * (shape.kind != kind) - np.log(shape.share) for shape in allowed}
+            found[label] = dict(sorted(costs.items(), key=lambda item: item[1]))
+    return found
+
+
+def choose_body(
+    observations: Sequence[Observation], candidates: Candidates, random: np.random.Generator | None = None
+) -> tuple[Shape, np.ndarray]:
+    """Return the shape and the scale that fit best; `random` picks among those that fit about equally."""
+    ranked = sorted(observations, key=lambda one: -one.tangents.quality)
+    views = ranked[:: max(1, len(ranked) // (2 * _NUM_VIEWS))][:_NUM_VIEWS]
+    priors = {shape: cost - (_VARIETY * random.gumbel() if random else 0) for shape, cost in candidates.items()}
+    at_a_glance = {shape: priors[shape] + _weight_of(views) * len(views) * _place(shape.hull_m, views[:1])[0] for shape in priors}
+    bodies = []
+    for shape in sorted(candidates, key=at_a_glance.__getitem__)[:_SHORTLIST]:
+        spread = _CAR_SPREAD if shape.kind == "car" else _OTHER_SPREAD
+        scale = _fit_scale(shape.hull_m, spread, views, *_place(shape.hull_m, views)[1:])
+        cost = priors[shape] + _place(shape.hull_m * scale, views)[0] + np.square((scale - 1) / spread).sum() / 2
+        bodies.append((cost, shape, scale))
+    return min(bodies, key=lambda body: body[0])[1:]
+
+
+def _weight_of(views: Sequence[Observation]) -> float:
+    return min(1, _MAX_INDEPENDENT / len(views))
+
+
+def _place(hull_m: np.ndarray, views: Sequence[Observation]) -> tuple[float, np.ndarray, np.ndarray]:
+    """Fit a hull to each view; returns the whole cost, the headings [V] and the positions [V,3]."""
+    total, headings, positions_m = 0.0, [], []
+    for view in views:
+        axes = np.r_[view.pose.heading + np.radians([-15, -7, 0, 7, 15]), view.viewpoint.road_heading + np.radians([-4, 0, 4])]
+        tried = np.r_[axes, axes + np.pi]
+        fit = fitting.fit_positions(hull_m, view.tangents, view.viewpoint.pinhole, tried)
+        costs = fit.costs + fitting.road_costs(tried - view.viewpoint.road_heading)
+        total += _weight_of(views) * costs.min()
+        headings.append(tried[costs.argmin()])
+        positions_m.append(fit.positions_m[costs.argmin()])
+    return total, np.array(headings), np.array(positions_m)
+
+
+def _fit_scale(
+    hull_m: np.ndarray, spread: np.ndarray, views: Sequence[Observation], headings: np.ndarray, positions_m: np.ndarray
+) -> np.ndarray:
+    """Solve for the scale together with all positions. Residuals are linear in both while the same points touch."""
+    means, deviations = np.r_[np.ones(3), positions_m.ravel()], np.r_[spread, np.full(positions_m.size, 10.0)]
+    unknowns = means.copy()
+    for number, view in enumerate(views):
+        pinhole, foot = view.viewpoint.pinhole, 3 + 3 * number + 1
+        means[foot] = pinhole.height_m
+        deviations[foot] = fitting.ground_noise_of(pinhole, abs(positions_m[number, 2])) * len(views) ** 0.5
+    for _ in range(_NUM_STEPS):
+        belief = Belief.around(means, deviations**-2)
+        for number, view in enumerate(views):
+            own_normals = view.planes @ rotation_by(headings[number])
+            jacobian = np.zeros((len(own_normals), len(unknowns)))
+            jacobian[:, :3] = own_normals * hull_m[(own_normals @ (hull_m * unknowns[:3]).T).argmax(axis=1)]
+            jacobian[:, 3 + 3 * number : 6 + 3 * number] = view.planes
+            noise_m = fitting.noise_of(hull_m, view.tangents, view.viewpoint.pinhole, positions_m[number])
+            weights = _weight_of(views) * fitting.weights_of(jacobian @ unknowns, view.tangents.sides, noise_m)
+            belief += Belief.from_residuals(unknowns, jacobian @ unknowns, jacobian, weights)
+        unknowns = belief.solve()
+    return unknowns[:3].clip(1 - _MAX_DEVIATIONS * spread, 1 + _MAX_DEVIATIONS * spread)

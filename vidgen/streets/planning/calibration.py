@@ -1,0 +1,107 @@
+"""Finds the focal length, the height and the pitch of the camera, with cars as the yardstick.
+
+Cars are about equally large. Fitted freely, they show where the ground is, and they fit best under the true focal length.
+Source: Hoiem, Efros and Hebert, "Putting Objects in Perspective", CVPR 2006, for height and horizon.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+
+import numpy as np
+
+from vidgen.streets.planning.bodies import Candidates
+from vidgen.streets.planning.detection import Detections
+from vidgen.streets.planning.fitting import HEADINGS, fit_positions, road_costs
+from vidgen.streets.planning.pinhole import Pinhole
+from vidgen.streets.planning.tangents import Tangents, tangents_of
+
+_FOCAL_LENGTHS = (0.5, 0.63, 0.8, 1.0)
+"""Frame widths: from a simulator's 90 degrees to a dash camera's 53."""
+_HEIGHTS_M = np.geomspace(0.8, 25, 80)[:, None]
+_HORIZON_SHIFTS = np.linspace(-0.1, 0.1, 101)
+_FOCAL_SPREAD, _HEIGHT_SPREAD, _HORIZON_SPREAD = 0.5, 0.2, 0.012
+"""Usual errors of a guess: of two logarithms, and in frame widths."""
+_SIZE_SPREAD, _SLOPE = 0.1, 0.004
+_OUTLIER_COST = 9.0
+"""No sample costs more; it may be a van, or a row of cars."""
+_MAX_INDEPENDENT = 6
+"""More samples mostly show the same cars again."""
+_SAMPLE_EVERY, _SAMPLES_PER_FRAME, _NUM_SAMPLES = 6, 5, 40
+_MIN_QUALITY = 0.008
+_MAX_DRIFT = {"horizon": 0.001, "focal_length": 0.004, "height_m": 0.02}
+"""By which the camera follows a new estimate in a frame; a jump would look like motion of all vehicles."""
+
+
+@dataclass(frozen=True)
+class Sample:
+    """The silhouette of what may be one car, and the x at which the road vanishes in its frame."""
+
+    tangents: Tangents
+    road_x: float
+
+
+class Calibration:
+    """The camera of one shot, which is estimated anew whenever half of its samples are new."""
+
+    def __init__(self, candidates: dict[int, Candidates]) -> None:
+        usual_shapes = {label: next(iter(shapes)) for label, shapes in candidates.items()}
+        self._cars = {label: shape for label, shape in usual_shapes.items() if shape.kind == "car"}
+        self._samples: deque[Sample] = deque(maxlen=_NUM_SAMPLES)
+        self._num_frames = self._num_new = 0
+        self._guess = self._estimate = Pinhole(1, 0.5)
+        self._pinhole: Pinhole | None = None
+
+    def add(self, found: Detections, road_x: float, horizon: float) -> None:
+        """Take the clearest cars of the next frame, and the horizon that its ground suggests."""
+        self._guess = Pinhole(len(found.labels) / found.labels.shape[1], horizon)
+        if self._num_frames % _SAMPLE_EVERY == 0:
+            areas = sorted(found.instances or found.areas_in(found.undivided), key=lambda area: -area.num_pixels)
+            cars = [tangents_of(area, found.feet_px) for area in areas[:_NUM_SAMPLES] if found.label_of(area) in self._cars]
+            clear = [Sample(car, road_x) for car in cars if car.quality > _MIN_QUALITY][:_SAMPLES_PER_FRAME]
+            self._samples += clear
+            self._num_new += len(clear)
+        self._num_frames += 1
+
+    def next_pinhole(self) -> Pinhole:
+        """Return the camera for the next frame."""
+        if not self._samples:
+            return self._guess
+        if 2 * self._num_new >= len(self._samples):
+            self._estimate = calibrate(self._samples, next(iter(self._cars.values())).hull_m, self._guess)
+            self._num_new = 0
+        last, wanted = vars(self._pinhole or self._estimate), vars(self._estimate)
+        values = {name: float(np.clip(wanted[name], last[name] - step, last[name] + step)) for name, step in _MAX_DRIFT.items()}
+        self._pinhole = replace(self._estimate, **values)
+        return self._pinhole
+
+
+def calibrate(samples: Sequence[Sample], hull_m: np.ndarray, guess: Pinhole) -> Pinhole:
+    """Return the camera that best explains some silhouettes as those of a usual car on the ground."""
+    rough, _ = _fit_ground(samples, hull_m, guess, guess)
+    fits = [_fit_ground(samples, hull_m, replace(rough, focal_length=length), guess) for length in _FOCAL_LENGTHS]
+    return min(fits, key=lambda fit: fit[1])[0]
+
+
+def _fit_ground(samples: Sequence[Sample], hull_m: np.ndarray, pinhole: Pinhole, guess: Pinhole) -> tuple[Pinhole, float]:
+    """Search heights and horizons at one focal length; returns the best camera and its cost."""
+    horizons = guess.horizon + _HORIZON_SHIFTS
+    tilts = np.arctan2(pinhole.frame_height / 2 - horizons, pinhole.focal_length) - pinhole.pitch
+    costs = _student_cost(np.log(_HEIGHTS_M / guess.height_m) / _HEIGHT_SPREAD) + _student_cost(_HORIZON_SHIFTS / _HORIZON_SPREAD)
+    costs += _student_cost(np.log(pinhole.focal_length / guess.focal_length) / _FOCAL_SPREAD)
+    angles = HEADINGS[::2]
+    for sample in samples:
+        fit = fit_positions(hull_m, sample.tangents, pinhole, angles + pinhole.heading_toward(sample.road_x), is_grounded=False)
+        of_headings = fit.costs + road_costs(angles)
+        _, below_m, ahead_m = fit.positions_m[of_headings.argmin()]
+        errors = (below_m + tilts * ahead_m - _HEIGHTS_M) / (_SIZE_SPREAD * _HEIGHTS_M + _SLOPE * abs(ahead_m))
+        costs += min(1, _MAX_INDEPENDENT / len(samples)) * np.minimum(of_headings.min() + errors**2 / 2, _OUTLIER_COST)
+    row, column = np.unravel_index(costs.argmin(), costs.shape)
+    return replace(pinhole, height_m=float(_HEIGHTS_M[row, 0]), horizon=float(horizons[column])), float(costs.min())
+
+
+def _student_cost(deviations: np.ndarray) -> np.ndarray:
+    """Return a cost with heavy tails, under which a camera on a mast is rare but possible."""
+    return 1.5 * np.log1p(np.square(deviations) / 2)

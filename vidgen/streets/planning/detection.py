@@ -1,0 +1,86 @@
+"""Finds the vehicles of one label map at a reduced size: its instances, and the areas that no instance divides."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+import cv2
+import numpy as np
+
+from vidgen.imaging.masks import Component, components
+from vidgen.streets.planning.instances import Instance, instances_in
+from vidgen.streets.planning.tangents import IN_FRONT, UNDIVIDED, foot_rows
+from vidgen.streets.roles import OBJECTS, classes_in, where_class, where_role
+
+MIN_PIXELS = 12
+_MAX_WIDTH_PX = 512
+
+
+@dataclass(frozen=True)
+class Detections:
+    """The vehicles of a frame.
+
+    Attributes:
+        labels: uint8 [h,w].
+        undivided: where vehicles have no instance, bool [h,w].
+        feet_px: the `foot_rows` of everything, int16 [h,w].
+    """
+
+    labels: np.ndarray
+    instances: list[Instance]
+    undivided: np.ndarray
+    feet_px: np.ndarray
+
+    def label_of(self, area: Component) -> int:
+        """Return the most common class of an area."""
+        return int(np.bincount(self.labels[area.window][area.mask]).argmax())
+
+    def areas_in(self, mask: np.ndarray) -> list[Component]:
+        """Return the connected areas of each class within a mask."""
+        labels = classes_in(self.labels[mask]) if mask.any() else []
+        return [area for label in labels for area in components(mask & (self.labels == label), MIN_PIXELS)]
+
+    def exposed_share(self, silhouette: Component) -> float:
+        """Measure how much of a silhouette lies where the labels show what would be behind it."""
+        if not silhouette.num_pixels:
+            return 1.0
+        return float(np.mean(self.feet_px[silhouette.window][silhouette.mask] < silhouette.box[3] - len(silhouette.mask) / 8))
+
+
+def detect(
+    labels: np.ndarray, ids: np.ndarray | None, hood: np.ndarray, roles_by_label: np.ndarray, is_vehicle: np.ndarray
+) -> Detections:
+    """Find the classes `is_vehicle`, bool [256], in maps [H,W] of labels and instances. The own hood hides them."""
+    factor = min(1, _MAX_WIDTH_PX / labels.shape[1])
+    size = round(factor * labels.shape[1]), max(1, round(factor * len(labels)))
+
+    def reduce(values: np.ndarray) -> np.ndarray:
+        return cv2.resize(values, size, interpolation=cv2.INTER_NEAREST_EXACT)
+
+    labels = reduce(labels)
+    roles = cv2.LUT(labels, roles_by_label)
+    objects, undivided = where_role(roles, *OBJECTS), where_class(labels, is_vehicle)
+    feet_px = foot_rows(roles)
+    feet_px[objects | _with_holes_filled(undivided) | reduce(hood.view(np.uint8)).view(bool)] = IN_FRONT
+    feet_px[undivided] = UNDIVIDED
+    found = [] if ids is None else instances_in(undivided, reduce(ids), ~objects)
+    instances = [area for area in found if area.num_pixels >= MIN_PIXELS]
+    for area in instances:
+        undivided[area.window] &= ~area.mask
+        feet_px[area.window][area.mask] = area.box[3] + len(area.mask) // 6  # of two that are abreast, either may hide the other
+    return Detections(labels, instances, undivided, feet_px)
+
+
+def _with_holes_filled(vehicles: np.ndarray) -> np.ndarray:
+    """Close the windows of a mask, through which simulators label the background."""
+    contours, _ = cv2.findContours(vehicles.view(np.uint8), cv2.RETR_EXTERNAL, cv2.CHAIN_APPROX_SIMPLE)
+    return cv2.drawContours(vehicles.astype(np.uint8), contours, -1, (1,), cv2.FILLED).view(bool)
+
+
+def silhouette_of(polygon_px: np.ndarray, size: tuple[int, ...]) -> Component:
+    """Fill a convex polygon, as far as it lies in a frame of `size`."""
+    box = np.concatenate([polygon_px.min(axis=0), polygon_px.max(axis=0) + 1]).clip(0, size[::-1] * 2)
+    mask = np.zeros((box[3] - box[1], box[2] - box[0]), np.uint8)
+    if mask.size:
+        cv2.fillConvexPoly(mask, polygon_px - box[:2], (1,))
+    return Component(box, mask.view(bool))

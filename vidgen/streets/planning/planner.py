@@ -1,0 +1,154 @@
+"""Makes a `Plan` for each label map, from those before it and a bounded number after it.
+
+    label map -> hood, egomotion, road, detection -> calibration -> tracker      as each map arrives
+                                                     bodies, trajectory -> Plan  once the look-ahead is full
+
+Without a look-ahead both happen at once, by the same code. Nothing is carried across a cut.
+"""
+
+from __future__ import annotations
+
+import itertools
+from collections import deque
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
+
+import numpy as np
+
+from vidgen.streets.planning.bodies import Candidates, candidates_by_label
+from vidgen.streets.planning.calibration import Calibration
+from vidgen.streets.planning.cleaning import small_things, with_road_under
+from vidgen.streets.planning.detection import Detections, detect
+from vidgen.streets.planning.egomotion import EgoMotion, Geometry
+from vidgen.streets.planning.hood import hood_in
+from vidgen.streets.planning.pinhole import Pose, rotation_by
+from vidgen.streets.planning.plan import Plan, Shape
+from vidgen.streets.planning.road import Road
+from vidgen.streets.planning.track import Viewpoint
+from vidgen.streets.planning.traffic import Traffic
+from vidgen.streets.roles import OBJECTS, Role, is_kind_of, roles_of, where_class
+
+_SPEED_LEAD_FRAMES = 8
+"""Odometry's filter lags. The mean over this many frames ahead is centered on the present."""
+_BEND_MEMORY, _MAX_BEND = 0.93, 0.01
+"""A sharper turn, in radians a meter, is one around a corner, and says nothing about the road ahead."""
+_HIGH_HORIZON = 0.3
+"""Of the frame's height. A camera that looks down so far is on a mast: what it sees at the bottom is traffic, not its hood."""
+_WALKING_SPEED = 0.03
+"""Camera heights a frame."""
+
+
+@dataclass(frozen=True)
+class _Frame:
+    """A label map that waits for its plan."""
+
+    geometry: Geometry
+    instances: np.ndarray | None
+    found: Detections
+    road_x: float
+
+
+class Planner:
+    """Plans one video.
+
+    Args:
+        shapes: the vehicles to choose from.
+        look_ahead: how many label maps it reads beyond the one that it plans.
+    """
+
+    def __init__(self, class_names: Sequence[str], shapes: Sequence[Shape], seed: int = 0, look_ahead: int = 0) -> None:
+        self._seed = seed
+        self._look_ahead = look_ahead
+        self._roles = roles_of(class_names)
+        self._candidates = candidates_by_label(class_names, shapes)
+        self._is_vehicle = np.isin(np.arange(256), list(self._candidates))
+        self._is_object = np.isin(self._roles, OBJECTS)
+        self._is_bare_ground = (self._roles == Role.GROUND) & ~is_kind_of(class_names, "lane marking")
+        self._is_asphalt = self._is_bare_ground & is_kind_of(class_names, "road")
+        self._motion = EgoMotion(self._roles)
+        self._identities = itertools.count(1)
+        self._shots: deque[_Shot] = deque()
+
+    def push(self, labels: np.ndarray, instances: np.ndarray | None = None) -> Plan | None:
+        """Take the next label map, uint8 [H,W]; returns the plan of the one `look_ahead` before it, once there is one."""
+        vehicles = where_class(labels, self._is_vehicle)
+        hood = hood_in(vehicles)
+        geometry = self._motion.step(self._repair(labels, hood))
+        if geometry.is_cut:
+            self._shots.append(_Shot(self._candidates, self._seed, self._identities))
+        shot = self._shots[-1]
+        if instances is not None:
+            instances = instances.astype(np.uint16 if 0 <= instances.min() <= instances.max() < 2**16 else np.int32)
+        looks_down = geometry.camera.horizon * labels.shape[1] < _HIGH_HORIZON * len(labels)
+        traffic = np.where(vehicles & ~hood, labels, geometry.labels) if looks_down else geometry.labels
+        found = detect(traffic, instances, hood, self._roles, self._is_vehicle)
+        shot.road.step(
+            where_class(found.labels, self._is_asphalt), where_class(found.labels, self._is_object), geometry.camera.horizon
+        )
+        shot.add(_Frame(geometry, instances, found, shot.road.vanishing_x))
+        return self._next_plan() if self._num_waiting > self._look_ahead else None
+
+    def finish(self) -> Iterator[Plan]:
+        """Yield the remaining plans at the end of the video."""
+        while self._num_waiting:
+            yield self._next_plan()
+
+    @property
+    def _num_waiting(self) -> int:
+        return sum(len(shot.frames) for shot in self._shots)
+
+    def _next_plan(self) -> Plan:
+        while not self._shots[0].frames:
+            self._shots.popleft()
+        return self._shots[0].plan()
+
+    def _repair(self, labels: np.ndarray, hood: np.ndarray) -> np.ndarray:
+        """Continue the ground under the hood, and keep unlabeled things that stand on it, such as bins, as posts."""
+        labels = with_road_under(labels, hood, where_class(labels, self._is_bare_ground))
+        if Role.POLE in self._roles:
+            for thing in small_things(labels, self._roles):
+                labels[thing.window][thing.mask] = np.argmax(self._roles == Role.POLE)
+        return labels
+
+
+class _Shot:
+    """The frames between two cuts. Vehicles are tracked only when a plan is due, so that the camera is calibrated first."""
+
+    def __init__(self, candidates: dict[int, Candidates], seed: int, identities: Iterator[int]) -> None:
+        self.frames: deque[_Frame] = deque()
+        self.road = Road()
+        self._calibration = Calibration(candidates)
+        self._traffic = Traffic(candidates, seed, identities)
+        self._viewpoints: deque[Viewpoint] = deque()
+        self._numbers = itertools.count()
+        self._camera = Pose(np.zeros(3), 0.0)
+        self._way = np.zeros(2)  # its recent turn and length
+
+    def add(self, frame: _Frame) -> None:
+        self.frames.append(frame)
+        self._calibration.add(frame.found, frame.road_x, frame.geometry.camera.horizon)
+
+    def plan(self) -> Plan:
+        for frame in itertools.islice(self.frames, len(self._viewpoints), None):
+            self._viewpoints.append(self._next_viewpoint(frame))
+            self._traffic.observe(frame.found, self._viewpoints[-1], self.road.suggests_left_hand_traffic)
+        speeds = [frame.geometry.camera.speed for frame in self.frames]
+        drives_on = self.frames[-1].geometry.is_cut or speeds[-1] > _WALKING_SPEED
+        frame, viewpoint = self.frames.popleft(), self._viewpoints.popleft()
+        geometry = frame.geometry
+        if not geometry.is_cut:
+            geometry = replace(geometry, camera=replace(geometry.camera, speed=float(np.mean(speeds[:_SPEED_LEAD_FRAMES]))))
+        vehicles = self._traffic.plan(frame.found, viewpoint)
+        return Plan(geometry, frame.instances, viewpoint.pinhole, vehicles, self._traffic.keeps_left, drives_on)
+
+    def _next_viewpoint(self, frame: _Frame) -> Viewpoint:
+        """Move the camera through the world by the step that odometry has found."""
+        pinhole, step = self._calibration.next_pinhole(), frame.geometry.camera
+        turn = step.rotation.yaw / pinhole.focal_length
+        heading = self._camera.heading + turn
+        forward = rotation_by(heading + pinhole.heading_toward(step.vanishing_point[0]))[:, 2]
+        step_m = forward * step.speed * pinhole.focal_length * pinhole.height_m
+        self._camera = Pose(self._camera.position_m + step_m, heading)
+        self._way = _BEND_MEMORY * self._way + (turn, step_m @ forward)
+        bend = np.clip(self._way.prod() / (self._way[1] ** 2 + 1), -_MAX_BEND, _MAX_BEND)
+        return Viewpoint(next(self._numbers), pinhole, self._camera, pinhole.heading_toward(frame.road_x), bend)

@@ -1,0 +1,193 @@
+"""What has been seen of one vehicle, and where to expect it next.
+
+*World* coordinates are the level ones of a shot's first frame. They drift with the errors of odometry, so they only relate frames
+that are seconds apart.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+
+import numpy as np
+
+from vidgen.streets.planning.fitting import HEADINGS, fit_positions, noise_of, planes_of, road_costs
+from vidgen.streets.planning.instances import Instance
+from vidgen.streets.planning.pinhole import Pinhole, Pose, rotation_by
+from vidgen.streets.planning.plan import Shape
+from vidgen.streets.planning.tangents import Tangents
+
+AXES = HEADINGS[: len(HEADINGS) // 2]
+"""Headings without front and rear, which a silhouette hardly tells apart."""
+_TURN_PER_FRAME = np.radians(2.2)
+_SUDDEN_TURN = 2e-4
+TURNS = np.exp(-np.square(np.sin(AXES - AXES[:, None]) / _TURN_PER_FRAME) / 2) + _SUDDEN_TURN
+"""The relative probability of each axis, given each one a frame earlier."""
+_FRAME_INDEPENDENCE = 0.4
+"""Consecutive silhouettes err alike, so each counts as this much of a measurement."""
+_FIRST_SPEED_M = np.array([0.35, 0.0, 0.7])
+"""The deviation of a new vehicle's way in a frame, in its own axes."""
+_ACCELERATION_M = np.array([0.02, 0.0, 0.02])
+_JITTER_M, _SHAKE = 0.06, 0.004
+"""By which a position seems to jump from frame to frame: in meters, and per meter of distance."""
+_RESTART_COST = 4.0
+"""A filter that makes a clear silhouette fit this much worse has gone astray while the vehicle was hidden."""
+_WARM_UP_FRAMES = 5
+"""After these, the filter knows a velocity."""
+_ROAD_SIGHT_M = 15.0
+"""The direction of the road is measured at about this distance."""
+
+
+@dataclass(frozen=True)
+class Viewpoint:
+    """The camera in one frame.
+
+    Attributes:
+        pose: in the world.
+        road_heading: of the road ahead, in level coordinates.
+        bend: of the camera's path, in radians a meter.
+    """
+
+    number: int
+    pinhole: Pinhole
+    pose: Pose
+    road_heading: float
+    bend: float = 0.0
+
+    def road_at(self, ahead_m: float) -> tuple[float, float]:
+        """Return the x of the camera's lane at some distance, and the heading of the road there."""
+        x_m = ahead_m * (np.tan(self.road_heading) + self.bend * (ahead_m / 2 - _ROAD_SIGHT_M))
+        return x_m, self.road_heading + self.bend * (ahead_m - _ROAD_SIGHT_M)
+
+    def from_world(self, point_m: np.ndarray) -> np.ndarray:
+        """Return a point of the world in level coordinates."""
+        return (point_m - self.pose.position_m) @ rotation_by(self.pose.heading)
+
+
+@dataclass(frozen=True)
+class Observation:
+    """A silhouette, and what it says about a shape; see `vidgen.streets.planning.fitting`.
+
+    Attributes:
+        costs: of each of `HEADINGS` in the world.
+        belief: the probability of each of `AXES`, given this and all earlier silhouettes.
+        pose: the best one by that belief.
+        state, covariance: of a Kalman filter of its position and its way in a frame, in the world; [6] and [6,6].
+    """
+
+    viewpoint: Viewpoint
+    tangents: Tangents
+    label: int
+    planes: np.ndarray
+    noise_m: float
+    costs: np.ndarray
+    belief: np.ndarray
+    pose: Pose
+    state: np.ndarray
+    covariance: np.ndarray
+
+
+def likelihoods_of(costs: np.ndarray) -> np.ndarray:
+    """Turn costs [...,HEADINGS] into the relative likelihoods [...,AXES] of their better directions."""
+    of_axes = np.minimum(costs[..., : len(AXES)], costs[..., len(AXES) :])
+    return np.exp(-_FRAME_INDEPENDENCE * (of_axes - of_axes.min(axis=-1, keepdims=True)))
+
+
+@dataclass(eq=False)
+class Track:
+    """One vehicle.
+
+    Attributes:
+        scale: see `Vehicle`.
+        num_misses: for how many frames it has been missing where it should have been in view.
+        instance: the one that it last had.
+        is_settled: whether it has been drawn, and so must keep its body.
+    """
+
+    shape: Shape
+    scale: np.ndarray = field(default_factory=lambda: np.ones(3))
+    observations: list[Observation] = field(default_factory=list)
+    num_misses: int = 0
+    instance: Instance | None = None
+    is_settled: bool = False
+
+    @property
+    def hull_m(self) -> np.ndarray:
+        """That of its shape in its size."""
+        return self.shape.hull_m * self.scale
+
+    @property
+    def last(self) -> Observation:
+        """The latest observation."""
+        return self.observations[-1]
+
+    def predict(self, viewpoint: Viewpoint) -> Pose:
+        """Continue its motion up to a frame."""
+        last = self.last
+        world_m = last.state[:3] + (viewpoint.number - last.viewpoint.number) * last.state[3:]
+        return Pose(viewpoint.from_world(world_m), last.pose.heading + last.viewpoint.pose.heading - viewpoint.pose.heading)
+
+    def observe(self, viewpoint: Viewpoint, tangents: Tangents, label: int) -> None:
+        """Fit it to its silhouette in the next frame."""
+        hull_m, pinhole, headings = self.hull_m, viewpoint.pinhole, HEADINGS - viewpoint.pose.heading
+        into_world = rotation_by(viewpoint.pose.heading)
+        prior = _advance(self.last, viewpoint.number) if self.observations else None
+        expected = prior and (viewpoint.from_world(prior[0][:3]), into_world.T @ prior[1][:3, :3] @ into_world)
+        fit = fit_positions(hull_m, tangents, pinhole, headings, expected)
+        belief = TURNS @ self.last.belief if prior else 1
+        if prior and tangents.free_share > 0.5 and fit.costs.min() > _RESTART_COST:
+            unbiased = fit_positions(hull_m, tangents, pinhole, headings)
+            if unbiased.costs.min() < fit.costs.min() - _RESTART_COST:
+                fit, prior, belief = unbiased, None, 1
+
+        _, road_heading = viewpoint.road_at(fit.positions_m[0, 2])
+        is_crossing = prior is not None and abs(np.sin(self.last.pose.heading - road_heading)) > 0.7
+        road_weight = tangents.free_share**2 if is_crossing else 1  # or else it would turn as it goes out of sight
+        costs = fit.costs + road_weight * road_costs(headings - road_heading)
+        belief = likelihoods_of(costs) * belief
+        best = min(belief.argmax(), belief.argmax() + len(AXES), key=costs.__getitem__)
+        pose = Pose(fit.positions_m[best].copy(), headings[best])
+
+        world_m, scatter = viewpoint.pose.place(pose.position_m), into_world @ np.linalg.inv(fit.information[best]) @ into_world.T
+        filtered = _correct(*prior, world_m, scatter) if prior else _begin(world_m, scatter, HEADINGS[best])
+        planes, noise_m = planes_of(tangents, pinhole), noise_of(hull_m, tangents, pinhole, pose.position_m)
+        self.observations.append(
+            Observation(viewpoint, tangents, label, planes, noise_m, costs, belief / belief.sum(), pose, *filtered)
+        )
+        self.num_misses = 0
+
+    def reshape(self, shape: Shape, scale: np.ndarray) -> None:
+        """Fit another body to all its silhouettes: from the clearest one back to the first, and then on to the last."""
+        seen, num_misses = self.observations, self.num_misses
+        clearest = int(np.argmax([one.tangents.quality for one in seen]))
+        self.shape, self.scale, self.observations = shape, scale, []
+        for one in seen[clearest::-1]:
+            self.observe(one.viewpoint, one.tangents, one.label)
+        self.observations.reverse()
+        resumed = max(1, clearest - _WARM_UP_FRAMES)
+        del self.observations[resumed:]
+        for one in seen[resumed:]:
+            self.observe(one.viewpoint, one.tangents, one.label)
+        self.num_misses = num_misses
+
+
+def _begin(world_m: np.ndarray, scatter: np.ndarray, heading: float) -> tuple[np.ndarray, np.ndarray]:
+    """Return the state and the covariance of a vehicle that stands, or else drives along its axis."""
+    speeds_m = rotation_by(heading) * _FIRST_SPEED_M
+    covariance = np.zeros((6, 6))
+    covariance[:3, :3], covariance[3:, 3:] = scatter, speeds_m @ speeds_m.T
+    return np.append(world_m, np.zeros(3)), covariance
+
+
+def _advance(last: Observation, number: int) -> tuple[np.ndarray, np.ndarray]:
+    """Predict the state and the covariance in another frame, at constant velocity."""
+    num_frames = number - last.viewpoint.number
+    motion = np.eye(6) + num_frames * np.eye(6, k=3)
+    noise_m = np.append(np.full(3, _JITTER_M + _SHAKE * abs(last.pose.position_m[2])), _ACCELERATION_M)
+    return motion @ last.state, motion @ (last.covariance + abs(num_frames) * np.diag(noise_m**2)) @ motion.T
+
+
+def _correct(state: np.ndarray, covariance: np.ndarray, world_m: np.ndarray, scatter: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+    """Carry a fitted position and its covariance, which include the prediction, over to the whole state."""
+    gain = np.linalg.solve(covariance[:3, :3], covariance[:3]).T
+    corrected = covariance + gain @ (scatter - covariance[:3, :3]) @ gain.T
+    return state + gain @ (world_m - state[:3]), (corrected + corrected.T) / 2

@@ -1,0 +1,163 @@
+"""Decides which vehicles a frame shows, and how: a track gets its body when it first appears, and a pose in every frame."""
+
+from __future__ import annotations
+
+import statistics
+from collections.abc import Iterator
+from dataclasses import dataclass, replace
+
+import numpy as np
+
+from vidgen.streets.planning.bodies import Candidates, choose_body
+from vidgen.streets.planning.detection import Detections, silhouette_of
+from vidgen.streets.planning.occlusion import near_to_far
+from vidgen.streets.planning.pinhole import Pose
+from vidgen.streets.planning.plan import Vehicle
+from vidgen.streets.planning.track import Observation, Track, Viewpoint
+from vidgen.streets.planning.tracker import Tracker
+from vidgen.streets.planning.trajectory import Axes, smooth_axes, smooth_position
+
+_PAST_OBSERVATIONS = 24
+_MIN_OBSERVATIONS = 4
+"""A track that ends with fewer was a flicker of the labels."""
+_LEAD_FRAMES, _SHORT_GAP_FRAMES = 4, 4
+"""For how long a vehicle is drawn before and after it is seen, where it is hidden; and through a gap, even in plain view."""
+_MAX_EXPOSED = 0.2
+_ONCOMING_ODDS = ((1.0, 2.6), (-2.2, 1.8))
+"""The log odds that a vehicle faces the camera, by meters toward the oncoming side."""
+_CLEAR_MOTION = 3.0
+_LOYALTY = ((0.015, 0.06), (0.6, 2.5))
+"""The log odds that it takes to correct the front of a vehicle in view, by its height in frame widths."""
+_MAX_TURN = np.radians(8)
+"""In a frame."""
+_MAX_VOTES = 5
+
+
+@dataclass
+class _Shown:
+    """What has been settled about a track by drawing it.
+
+    Attributes:
+        heading: the last one, in the world.
+        has_moved: whether its motion has told its front.
+    """
+
+    vehicle: Vehicle
+    heading: float | None = None
+    has_moved: bool = False
+
+
+class Traffic:
+    """The vehicles of one shot. Frames are first observed, and then planned in the same order."""
+
+    def __init__(self, candidates: dict[int, Candidates], seed: int, identities: Iterator[int]) -> None:
+        self._candidates = candidates
+        self._seed = seed
+        self._identities = identities
+        self._tracker = Tracker(candidates)
+        self._tracks: dict[Track, _Shown | None] = {}
+        self._latest = 0
+        self._last_plan: tuple[np.ndarray, tuple[Vehicle, ...]] | None = None
+        self._votes_for_left = 0
+        self._road_suggests_left = False
+
+    @property
+    def keeps_left(self) -> bool:
+        """Whether oncoming vehicles have passed on the right, or else whether the road has its room there."""
+        return self._votes_for_left > 0 if self._votes_for_left else self._road_suggests_left
+
+    def observe(self, found: Detections, viewpoint: Viewpoint, road_suggests_left: bool) -> None:
+        """Follow the vehicles into the next frame."""
+        self._tracker.step(found, viewpoint)
+        self._latest = viewpoint.number
+        self._road_suggests_left = road_suggests_left
+        for track in self._tracker.tracks:
+            self._tracks.setdefault(track)
+
+    def plan(self, found: Detections, viewpoint: Viewpoint) -> tuple[Vehicle, ...]:
+        """Return the vehicles of an observed frame, from far to near. While the labels stand still, so do they."""
+        self._forget_before(viewpoint.number)
+        if self._last_plan is None or not np.array_equal(self._last_plan[0], found.labels):
+            self._last_plan = found.labels, self._vehicles_in(found, viewpoint)
+        return self._last_plan[1]
+
+    def _vehicles_in(self, found: Detections, viewpoint: Viewpoint) -> tuple[Vehicle, ...]:
+        shown = {track: one or self._settle(track) for track, one in self._tracks.items() if self._is_due(track, viewpoint.number)}
+        self._tracks.update(shown)
+        axes = {track: smooth_axes(track.observations) for track in shown}
+        for track, one in shown.items():
+            if not one.has_moved and abs(axes[track].by_motion) > _CLEAR_MOTION:
+                one.has_moved = True
+                self._vote(track, axes[track])
+        seen, hidden = [], []
+        for track, one in shown.items():
+            vehicle = replace(one.vehicle, pose=self._pose(track, one, axes[track], viewpoint))
+            if _is_in_view(track, viewpoint.number):
+                seen.append(vehicle)
+            elif _is_hidden(vehicle, found, viewpoint):
+                hidden.append(vehicle)
+        order = near_to_far([one.shape.hull_m * one.scale for one in seen], [one.pose for one in seen])
+        return (*hidden, *(seen[index] for index in reversed(order)))
+
+    def _forget_before(self, number: int) -> None:
+        for track in list(self._tracks):
+            num_past = sum(one.viewpoint.number < number for one in track.observations)
+            if num_past == len(track.observations) and track not in self._tracker.tracks:
+                del self._tracks[track]
+            del track.observations[: max(0, num_past - _PAST_OBSERVATIONS)]
+
+    def _is_due(self, track: Track, number: int) -> bool:
+        is_flicker = len(track.observations) < _MIN_OBSERVATIONS and track.last.viewpoint.number < self._latest
+        is_flicker &= track.observations[0].viewpoint.number > 0
+        return not is_flicker and any(abs(one.viewpoint.number - number) <= _LEAD_FRAMES for one in track.observations)
+
+    def _settle(self, track: Track) -> _Shown:
+        identity = next(self._identities)
+        label = statistics.mode(one.label for one in track.observations)
+        random = np.random.default_rng([self._seed % 2**64, identity])
+        track.reshape(*choose_body(track.observations, self._candidates[label], random))
+        track.is_settled = True
+        return _Shown(Vehicle(identity, label, track.shape, track.scale, track.last.pose))
+
+    def _vote(self, track: Track, axes: Axes) -> None:
+        """Count the side on which an oncoming vehicle passes."""
+        aside_m, alignment = _on_the_road(track, axes)
+        if alignment * np.sign(axes.by_motion) < -0.9 and abs(aside_m) > 1:
+            self._votes_for_left = int(np.clip(self._votes_for_left + np.sign(aside_m), -_MAX_VOTES, _MAX_VOTES))
+
+    def _pose(self, track: Track, shown: _Shown, axes: Axes, viewpoint: Viewpoint) -> Pose:
+        numbers = [one.viewpoint.number for one in track.observations]
+        axis = float(np.interp(viewpoint.number, numbers, axes.headings))
+        odds = axes.by_motion
+        if not shown.has_moved:
+            aside_m, alignment = _on_the_road(track, axes)
+            odds += axes.by_shape - alignment * np.interp(aside_m if self.keeps_left else -aside_m, *_ONCOMING_ODDS)
+        heading = axis + np.pi * (odds < 0)
+        if shown.heading is not None:
+            height = np.interp(viewpoint.number, numbers, [one.tangents.height for one in track.observations])
+            turn = (axis - shown.heading + np.pi / 2) % np.pi - np.pi / 2
+            is_backward = odds * np.cos(shown.heading + turn - axis) < -np.interp(height, *_LOYALTY)
+            heading = shown.heading + np.clip(turn, -_MAX_TURN, _MAX_TURN) + np.pi * is_backward
+        shown.heading = heading
+        position_m = smooth_position(track.observations, axes.headings + heading - axis, track.hull_m, viewpoint)
+        return Pose(position_m, heading - viewpoint.pose.heading)
+
+
+def _on_the_road(track: Track, axes: Axes) -> tuple[float, float]:
+    """Return how far a vehicle is to the right of the camera where it is nearest, and the cosine of its axis to the road."""
+    step = int(np.argmin([one.pose.position_m[2] for one in track.observations]))
+    nearest: Observation = track.observations[step]
+    x_m, _, ahead_m = nearest.pose.position_m
+    lane_m, road_heading = nearest.viewpoint.road_at(ahead_m)
+    return float(x_m - lane_m), float(np.cos(axes.headings[step] - nearest.viewpoint.pose.heading - road_heading))
+
+
+def _is_in_view(track: Track, number: int) -> bool:
+    """Whether it was seen in a frame, or shortly before and after."""
+    times = np.array([one.viewpoint.number - number for one in track.observations], float)
+    return bool(times[times >= 0].min(initial=np.inf) - times[times <= 0].max(initial=-np.inf) <= _SHORT_GAP_FRAMES)
+
+
+def _is_hidden(vehicle: Vehicle, found: Detections, viewpoint: Viewpoint) -> bool:
+    size = found.labels.shape
+    return found.exposed_share(silhouette_of(viewpoint.pinhole.polygon_px(vehicle.hull_m, size[1]), size)) < _MAX_EXPOSED

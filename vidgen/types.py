@@ -196,6 +196,7 @@ class Output:
         extras: further values of a training window by name. Losses of one phase can store values for the next phase, such as
             features of the ground truth.
         warped: [B,T,3,H,W], the previous frame of each, moved along the flow.
+        accuracies: of the discriminators that have judged it, 0..1; their losses enter them.
     """
 
     frames: Tensor
@@ -206,6 +207,7 @@ class Output:
     history: Tensor | None = None
     extras: dict[str, Any] = field(default_factory=dict, compare=False)
     warped: Tensor | None = None
+    accuracies: dict[str, Tensor] = field(default_factory=dict, compare=False)
 
 
 @dataclass(frozen=True)

@@ -10,7 +10,7 @@ from torch import Tensor, nn
 
 from vidgen.networks.choices import CriticObjective
 from vidgen.networks.image_pool import ImagePool
-from vidgen.networks.losses import DiscriminatorFeatures, feature_matching, gradient_penalty, multiscale_adversarial
+from vidgen.networks.losses import DiscriminatorFeatures, accuracy, feature_matching, gradient_penalty, multiscale_adversarial
 from vidgen.types import Losses
 
 
@@ -69,20 +69,21 @@ class Adversary:
             losses[name] = self.feature_matching_weight * torch.stack(matching).sum()
         return losses
 
-    def discriminator_losses(self, fakes: Sequence[Tensor], real: Tensor, *, num_scales: int | None = None) -> Losses:
+    def discriminator_losses(
+        self, fakes: Sequence[Tensor], real: Tensor, *, num_scales: int | None = None, accuracies: dict[str, Tensor] | None = None
+    ) -> Losses:
         """Half the sum of the losses on real and on generated images; the real one counts once per fake, as published.
 
-        Gradients do not reach `fakes`.
+        Gradients do not reach `fakes`. The accuracy on the first of them is entered in `accuracies`.
         """
         fakes = [fake.detach() if self.pool is None else self.pool(fake) for fake in fakes]
-        truth = multiscale_adversarial(
-            self.features(real, num_scales), real=True, learner="discriminator", objective=self.objective
-        )
-        terms = [
-            multiscale_adversarial(self.features(fake, num_scales), real=False, learner="discriminator", objective=self.objective)
-            for fake in fakes
-        ]
+        of_real = self.features(real, num_scales)
+        truth = multiscale_adversarial(of_real, real=True, learner="discriminator", objective=self.objective)
+        of_fakes = [self.features(fake, num_scales) for fake in fakes]
+        terms = [multiscale_adversarial(each, real=False, learner="discriminator", objective=self.objective) for each in of_fakes]
         name = f"{self.prefix}discriminator{self.suffix}"
+        if accuracies is not None:
+            accuracies[name] = accuracy([stages[-1] for stages in of_fakes[0]], [stages[-1] for stages in of_real], self.objective)
         losses = {f"{name}_real": 0.5 * len(fakes) * truth, f"{name}_fake": 0.5 * torch.stack(terms).sum()}
         if self.objective == "wasserstein":
             penalties = [gradient_penalty(lambda images: self.features(images)[-1][-1], real, fake) for fake in fakes]

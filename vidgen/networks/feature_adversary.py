@@ -24,6 +24,7 @@ from vidgen.networks.feature_discriminators import (
     shift,
     texture_loss,
 )
+from vidgen.networks.losses import accuracy
 from vidgen.types import Losses, Output
 
 LITE0_CHANNELS = (32, 16, 24, 40, 112, 320)
@@ -178,9 +179,11 @@ class FeatureAdversary(nn.Module):
                 compared = self._compare(fake, real, condition, output, backbone, self._num_critic_maps)
         losses: Losses = {}
         if self.discriminator is not None:
-            losses["feature_discriminator"] = self._discriminator_loss(compared)
+            losses["feature_discriminator"], output.accuracies["feature_discriminator"] = self._discriminator_loss(compared)
         if self.pair_discriminator is not None and compared.num_frames > 1:
-            losses["pair_discriminator"] = hinge_discriminator(*self._pair_logits(compared, compared.fake, compared.real))
+            of_fake, of_real = self._pair_logits(compared, compared.fake, compared.real)
+            losses["pair_discriminator"] = hinge_discriminator(of_fake, of_real)
+            output.accuracies["pair_discriminator"] = accuracy(of_fake, of_real)
         return losses
 
     def discriminates(self, num_frames: int) -> bool:
@@ -193,11 +196,13 @@ class FeatureAdversary(nn.Module):
             return self._naming_loss(logits, compared, real=True)
         return hinge_generator(logits)
 
-    def _discriminator_loss(self, compared: _Compared) -> Tensor:
+    def _discriminator_loss(self, compared: _Compared) -> tuple[Tensor, Tensor]:
+        """Return the loss and the accuracy."""
         fake, real = self._logits(compared, compared.fake, compared.real)
         if isinstance(self.discriminator, SegmentationDiscriminator):
-            return self._naming_loss(fake, compared, real=False) + self._naming_loss(real, compared, real=True)
-        return hinge_discriminator(fake, real)
+            loss = self._naming_loss(fake, compared, real=False) + self._naming_loss(real, compared, real=True)
+            return loss, accuracy([fake[0].argmax(1)], [real[0].argmax(1)])  # class 0 is "generated"
+        return hinge_discriminator(fake, real), accuracy(fake, real)
 
     def _logits(self, compared: _Compared, *sides: _Side) -> list[list[Tensor]]:
         """Logits of each side, per head."""

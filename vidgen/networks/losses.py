@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import Literal
 
 import torch
@@ -37,6 +37,18 @@ def adversarial(
             return F.relu(1 - logits if real else 1 + logits).mean()
         case "wasserstein":
             return -logits.mean() if real else logits.mean()
+
+
+@torch.no_grad()
+def accuracy(fake: Sequence[Tensor], real: Sequence[Tensor], objective: CriticObjective = "hinge") -> Tensor:
+    """Return the share of patches that a discriminator judges rightly, from the logits of each of its heads; 0.5 is chance."""
+    shares = []
+    for of_fake, of_real in zip(fake, real, strict=True):
+        threshold: Tensor | float = 0.5 if objective == "least_squares" else 0.0
+        if objective == "wasserstein":  # a critic's scores have no fixed zero
+            threshold = (of_fake.mean() + of_real.mean()) / 2
+        shares += [(of_fake <= threshold).float().mean(), (of_real > threshold).float().mean()]
+    return torch.stack(shares).mean()
 
 
 def gradient_penalty(critic: Callable[[Tensor], Tensor], real: Tensor, fake: Tensor, *, per_pixel: bool = False) -> Tensor:

@@ -22,6 +22,7 @@ class Line(pydantic.BaseModel):
     stage: str | None = None
     learning_rate: float | None = None
     losses: dict[str, float | None]
+    accuracies: dict[str, float] = {}
     held_out: float | None = None
     skipped_updates: pydantic.NonNegativeInt = 0
 

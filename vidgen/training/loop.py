@@ -11,7 +11,7 @@ import math
 import time
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from typing import Any, Protocol
 
 import torch
@@ -55,7 +55,7 @@ class LoopSettings:
 
 @dataclass(frozen=True)
 class StepRecord:
-    """Results of a step; `losses` are means over its windows and clips, for all processes."""
+    """Results of a step; `losses` and the `accuracies` of discriminators are means over its windows and clips, for all processes."""
 
     step: int
     total_steps: int
@@ -64,6 +64,7 @@ class StepRecord:
     learning_rate: float
     losses: dict[str, float]
     skipped_updates: int
+    accuracies: dict[str, float] = field(default_factory=dict)
 
 
 def learning_rate(stage: Stage, step_in_stage: int) -> float:
@@ -210,6 +211,7 @@ class Trainer:
         windows = [batch.windows(stage.window_frames) for _, batch in moved]
         carries = [self.primed(batch) for _, batch in moved]
         totals: dict[str, list[Tensor]] = {}
+        accuracies: dict[str, list[Tensor]] = {}
         skipped = 0
         for window in range(len(windows[0])):
             leads = True  # whether the first phase, which the average follows, learns from this window
@@ -234,21 +236,21 @@ class Trainer:
                             totals.setdefault(name, []).append(value.detach())
                         if last and not self._update(phase):
                             skipped += 1
+                for name, value in output.accuracies.items():
+                    accuracies.setdefault(name, []).append(value)
             for phase in phases:
                 self.optimizers[phase.name].zero_grad(set_to_none=True)
             if self.ema is not None and leads:
                 self.ema.update_parameters(self.translator.generator)
-        names = sorted(totals)
-        means = torch.stack([torch.stack(totals[name]).cpu().double().mean() for name in names])
-        values = parallel.mean_over_processes(means).tolist()
         return StepRecord(
             step=self.progress.step + 1,
             total_steps=self.total_steps,
             stage=index,
             stage_name=stage.name,
             learning_rate=rate,
-            losses=dict(zip(names, values, strict=True)),
+            losses=_means(totals),
             skipped_updates=skipped,
+            accuracies=_means(accuracies),
         )
 
     def primed(self, batch: Batch) -> Any:
@@ -334,6 +336,15 @@ class Trainer:
             weights = dict(tensors)
             self.ema.n_averaged.copy_(weights.pop(NUM_AVERAGED))
             self.ema.module.load_state_dict(weights)
+
+
+def _means(values: Mapping[str, list[Tensor]]) -> dict[str, float]:
+    """Average each list of scalars, also over the processes."""
+    if not values:
+        return {}
+    names = sorted(values)
+    means = torch.stack([torch.stack(values[name]).cpu().double().mean() for name in names])
+    return dict(zip(names, parallel.mean_over_processes(means).tolist(), strict=True))
 
 
 def _swap(pairs: Iterable[tuple[nn.Parameter, nn.Parameter]]) -> None:

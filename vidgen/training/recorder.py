@@ -30,6 +30,7 @@ from vidgen.media import images
 from vidgen.media.frames import open_sink
 from vidgen.progress import duration
 from vidgen.training import parallel
+from vidgen.training.accuracy import AccuracyMonitor
 from vidgen.training.held_out import HeldOut, in_use
 from vidgen.training.history import read_history
 from vidgen.training.loop import StepRecord, Trainer
@@ -104,6 +105,7 @@ class Recorder:
         self._clips = clips
         self._held_out = held_out
         self._best: float | None = None
+        self._accuracies = AccuracyMonitor()
         self.card = card
         self._stop = stop
         self._deadline = None if stop_after_seconds is None else time.monotonic() + stop_after_seconds
@@ -135,7 +137,10 @@ class Recorder:
         self._clock = self._clock or Clock(Pace(), trainer.runtime)
         self._clock.restart()
         with durable.appending(self._folder.metrics) as self._metrics, self._bar:
-            self._best = read_history(self._folder.metrics).best
+            history = read_history(self._folder.metrics)
+            self._best = history.best
+            for line in history.lines:
+                self._accuracies.add(line.accuracies)
             self._task = self._bar.add_task("training", total=trainer.total_steps, completed=trainer.progress.step, left="")
             yield
 
@@ -181,6 +186,8 @@ class Recorder:
             "learning_rate": record.learning_rate,
             "losses": record.losses,
         }
+        if record.accuracies:
+            line["accuracies"] = record.accuracies
         if held_out is not None:
             line["held_out"] = held_out
         if record.skipped_updates:
@@ -190,6 +197,8 @@ class Recorder:
         if self._board is not None:
             for name, value in record.losses.items():
                 self._board.add_scalar(f"loss/{name}", value, record.step)
+            for name, value in record.accuracies.items():
+                self._board.add_scalar(f"accuracy/{name}", value, record.step)
             self._board.add_scalar("learning_rate", record.learning_rate, record.step)
             if held_out is not None:
                 self._board.add_scalar("held_out", held_out, record.step)
@@ -197,6 +206,9 @@ class Recorder:
     def _report(self, record: StepRecord, trainer: Trainer) -> None:
         total = sum(value for name, value in record.losses.items() if "discriminator" not in name)
         text = f"{record.stage_name}: generator loss {total:.3g}"
+        self._accuracies.add(record.accuracies)
+        if accuracies := self._accuracies.describe():
+            text += f"; {accuracies}"
         seconds = 0.0 if self._clock is None else self._clock.pace.seconds(trainer.stages, record.step, record.total_steps)
         if self._limit is not None:
             seconds = self._limit.expected(seconds)

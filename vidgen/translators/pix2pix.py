@@ -94,7 +94,7 @@ class Pix2Pix(FeatureTranslator[Carry]):
         fake, real = fold_time(output.frames), fold_time(batch.window_target)
         pairs = torch.cat([condition, fake], 1), torch.cat([condition, real], 1)
         if phase.name == "discriminator":
-            return self._adversary.discriminator_losses([pairs[0]], pairs[1])
+            return self._adversary.discriminator_losses([pairs[0]], pairs[1], accuracies=output.accuracies)
         if phase.name == "feature_discriminator":
             return self.feature_losses(phase, step, batch, output, networks)
         factor = step.between(step.stage.adversarial)

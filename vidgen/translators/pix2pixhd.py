@@ -221,7 +221,7 @@ class Pix2PixHD(FeatureTranslator[Carry]):
         pairs = torch.cat([condition, fake], dim=1), torch.cat([condition, real], dim=1)
         num_scales = self._num_discriminated_scales(step.stage)
         if phase.name == "discriminator":
-            return self._adversary.discriminator_losses([pairs[0]], pairs[1], num_scales=num_scales)
+            return self._adversary.discriminator_losses([pairs[0]], pairs[1], num_scales=num_scales, accuracies=output.accuracies)
         if phase.name == "feature_discriminator":
             return self.feature_losses(phase, step, batch, output, networks)
         factor = step.between(step.stage.adversarial)

@@ -102,12 +102,12 @@ class VideoLosses:
                 return self.on_features.discriminator_losses(*feature_inputs(self.config, batch, output), output, backbone)
             case "discriminator":
                 fakes, real = self._frame_pairs(batch, output, self._versions(output))
-                return self._frames.discriminator_losses(fakes, real, num_scales=num_scales)
+                return self._frames.discriminator_losses(fakes, real, num_scales=num_scales, accuracies=output.accuracies)
             case "region":
                 fake, real = self._region_inputs(batch, output)
-                return self._region.discriminator_losses([fake], real)
+                return self._region.discriminator_losses([fake], real, accuracies=output.accuracies)
         fake, real = self.motion_inputs(phase.scale, batch, output, networks)
-        return self._motion(phase.scale).discriminator_losses([fake], real, num_scales=num_scales)
+        return self._motion(phase.scale).discriminator_losses([fake], real, num_scales=num_scales, accuracies=output.accuracies)
 
     # -- the games ----------------------------------------------------------------------------------------------------
 

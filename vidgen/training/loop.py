@@ -55,7 +55,7 @@ class LoopSettings:
 
 @dataclass(frozen=True)
 class StepRecord:
-    """Results of a step; `losses` and the `accuracies` of discriminators are means over its windows and clips, for all processes."""
+    """Results of a step; `losses` and `accuracies` are means over its windows and clips, for all processes."""
 
     step: int
     total_steps: int

@@ -28,7 +28,9 @@ from vidgen.networks.encoding import encode, fold_time
 from vidgen.networks.layers import initialize, is_plain_inference, pyramid
 from vidgen.networks.references import KeptFootage, ReferenceFrames
 from vidgen.networks.sequential import Composition, ConditionWindow, FrameInputs, SequentialGenerator
+from vidgen.networks.warp_error_discriminator import NUM_FRAMES, WarpErrorDiscriminator
 from vidgen.translators.base import Networks, Translator
+from vidgen.translators.losses import warp_errors
 from vidgen.translators.losses.vid2vid import VideoLosses, temporal_windows
 from vidgen.translators.settings import feature_adversary, feature_phases
 from vidgen.translators.settings.vid2vid import (
@@ -62,6 +64,8 @@ __all__ = [
 
 RENAMES = {"generator": composite.rename_original, "discriminator": discriminators.rename_original}
 """Renaming rules for the published files: `G{s}` are generators, `D` and `D_T{s}` discriminators."""
+
+_WARP_ERROR_OPTIMIZER = OptimizerSettings(learning_rate_scale=2.0, betas=(0.0, 0.99))
 
 
 @dataclass(frozen=True)
@@ -132,7 +136,6 @@ class Vid2Vid(Translator[Vid2VidCarry]):
         shape, discriminating = config.generator, config.discriminators
         self.num_past_frames = config.num_input_frames - 1
         self.num_primer_frames = self.num_past_frames if config.first_frame == "real" else 0
-        self.needs_flow = self.num_past_frames > 0 or discriminating.num_temporal_scales > 0
         self.generator = nn.ModuleList(_published_scales(config) if shape.kind == "published" else [])
         network = {
             "base_channels": discriminating.base_channels,
@@ -165,6 +168,8 @@ class Vid2Vid(Translator[Vid2VidCarry]):
         self.references = ReferenceFrames(config.num_labels) if shape.num_references else None
         self.footage = KeptFootage(shape.num_footage_frames) if shape.num_footage_frames else None
         self.features = feature_adversary(config.features, config.channels_per_frame, config.num_labels, has_clips=True)
+        self.warp_error_discriminator = WarpErrorDiscriminator() if config.losses.warp_error_gan_weight else None
+        self.needs_flow = self.num_past_frames > 0 or self._reach > 0
 
     @property
     def num_active_scales(self) -> int:
@@ -406,11 +411,12 @@ class Vid2Vid(Translator[Vid2VidCarry]):
     def _reach(self) -> int:
         """Generated frames that the temporal discriminators look back."""
         discriminating = self.config.discriminators
+        of_warp_errors = 0 if self.warp_error_discriminator is None else NUM_FRAMES - 1
         if discriminating.num_temporal_scales == 0:
-            return 0
+            return of_warp_errors
         frames = discriminating.num_temporal_frames
         reach: int = frames ** (discriminating.num_temporal_scales - 1) * (frames - 1)
-        return reach
+        return max(reach, of_warp_errors)
 
     # -- learning -----------------------------------------------------------------------------------------------------
 
@@ -439,18 +445,28 @@ class Vid2Vid(Translator[Vid2VidCarry]):
             phases.append(Phase("region", (self.region_discriminator,), discriminating))
         for scale, network in enumerate(self.temporal_discriminators):
             phases.append(Phase(f"temporal_discriminator_{scale}", (network,), scale=scale))
+        if self.warp_error_discriminator is not None:
+            phases.append(Phase(warp_errors.PHASE, (self.warp_error_discriminator,), _WARP_ERROR_OPTIMIZER))
         return tuple(phases)
 
     def applies(self, phase: Phase, batch: Batch) -> bool:
         if phase.name == "feature_discriminator":
             assert self.features is not None
             return self.features.discriminates(batch.stop - batch.start)
+        if phase.name == warp_errors.PHASE:
+            return warp_errors.has_enough_frames(batch)
         is_of_motion = phase.modules[0] in set(self.temporal_discriminators)
         return not is_of_motion or bool(self.objective.windows(phase.scale, batch))
 
     def losses(self, phase: Phase, step: Step, batch: Batch, output: Output, networks: Networks) -> Losses:
         if phase.name == "generator":
-            return self.objective.generator(step, batch, output, networks)
+            losses = self.objective.generator(step, batch, output, networks)
+            if self.warp_error_discriminator is not None:
+                weight = self.config.losses.warp_error_gan_weight * step.between(step.stage.adversarial)
+                losses |= warp_errors.generator_losses(self.warp_error_discriminator, batch, output, weight)
+            return losses
+        if phase.name == warp_errors.PHASE:
+            return warp_errors.discriminator_losses(phase.modules[0], batch, output)
         return self.objective.discriminator(phase, step, batch, output, networks)
 
     @property

@@ -131,6 +131,9 @@ class LossWeights(Settings):
 
     gan_weight: Weight = 1.0
     temporal_gan_weight: Weight = 1.0
+    warp_error_gan_weight: Weight = 0.0
+    """Adds a temporal discriminator that sees the differences between frames along the flow. Unlike the published one, it learns to
+    find flicker within a few hundred steps."""
     feature_matching_weight: Weight = 10.0
     perceptual_weight: Weight = 10.0
     """Needs `train.pretrained.vgg19`, the file of a pretrained VGG-19; without one set this to 0."""
@@ -244,7 +247,8 @@ class Config(ConditionalConfig):
 
     def for_use(self) -> Config:
         discriminators = self.discriminators.model_copy(update={"patch": False, "num_temporal_scales": 0, "region": None})
-        return self.model_copy(update={"discriminators": discriminators, "features": None})
+        losses = self.losses.model_copy(update={"warp_error_gan_weight": 0.0})
+        return self.model_copy(update={"discriminators": discriminators, "losses": losses, "features": None})
 
 
 def inputs(config: Config) -> tuple[Input, ...]:

@@ -1,0 +1,53 @@
+"""The game between a sequential generator and the discriminator of warp errors, on the last three frames of a window."""
+
+from __future__ import annotations
+
+import torch
+from torch import Tensor, nn
+
+from vidgen.networks.losses import accuracy, adversarial
+from vidgen.networks.warp_error_discriminator import NUM_FRAMES, warp_errors
+from vidgen.types import Batch, Losses, Output
+
+PHASE = "warp_error_discriminator"
+
+
+def has_enough_frames(batch: Batch) -> bool:
+    """Tell whether the clips have three generated frames by the end of this window."""
+    return batch.stop - batch.primer_frames >= NUM_FRAMES
+
+
+def generator_losses(discriminator: nn.Module, batch: Batch, output: Output, weight: float) -> Losses:
+    """Compute the generator's non-saturating loss."""
+    if not weight or not has_enough_frames(batch):
+        return {}
+    logits = discriminator(_generated_errors(batch, output))
+    return {"warp_error_gan": weight * adversarial(logits, real=True, learner="generator", objective="vanilla")}
+
+
+def discriminator_losses(discriminator: nn.Module, batch: Batch, output: Output) -> Losses:
+    """Compute the discriminator's losses, and note its accuracy in the output."""
+    with torch.no_grad():
+        errors = torch.cat([_real_errors(batch), _generated_errors(batch, output)])
+    real, fake = discriminator(errors).chunk(2)
+    output.accuracies[PHASE] = accuracy([fake], [real])
+    return {
+        f"{PHASE}_real": adversarial(real, real=True, learner="discriminator", objective="vanilla"),
+        f"{PHASE}_fake": adversarial(fake, real=False, learner="discriminator", objective="vanilla"),
+    }
+
+
+def _real_errors(batch: Batch) -> Tensor:
+    """Weaken the footage's errors at random, so that the discriminator never asks for sensor noise or compression."""
+    assert batch.flow is not None
+    first = batch.stop - NUM_FRAMES
+    scale = torch.rand(len(batch.target), 1, 1, 1, device=batch.target.device)
+    return warp_errors(batch.target[:, first : batch.stop], batch.flow[:, first + 1 : batch.stop], scale)
+
+
+def _generated_errors(batch: Batch, output: Output) -> Tensor:
+    """Follow the flow of the canvases if there are any, and otherwise that of the footage."""
+    assert batch.flow is not None
+    flows = batch.condition.tensors.get("canvas_flow", batch.flow)
+    frames = output.frames if output.history is None else torch.cat([output.history, output.frames], dim=1)
+    return warp_errors(frames[:, -NUM_FRAMES:], flows[:, batch.stop - NUM_FRAMES + 1 : batch.stop])

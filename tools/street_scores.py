@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import functools
 import itertools
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from typing import Any
 
@@ -24,6 +24,8 @@ MOTION_ROWS = 352
 SIMILARITY_SIZE = (252, 336)
 SIMILARITY_STRIDE, DETECTION_STRIDE = 3, 5
 """These networks see only every so many frames."""
+LOOK_ROWS, LOOK_BLOCKS = 364, 3
+"""DINOv2's early blocks see color, grain and grids."""
 DETECTOR, DETECTOR_REVISION = "facebook/detr-resnet-50", "1d5f47bd3bdd2c4bbfa585418ffe6da5028b4c0b"
 DETECTOR_ROWS = 480
 DETECTED = ("car", "person", "bicycle", "traffic light")
@@ -106,6 +108,33 @@ def motion_scores(result: Measured, real: Measured, classes: np.ndarray, class_n
 def similarity(result: Measured, real: Measured) -> float:
     """The mean cosine between DINOv2's patch features."""
     return float(torch.cosine_similarity(result.features, real.features).mean())
+
+
+def look_tokens(frames: Iterable[np.ndarray]) -> torch.Tensor:
+    """Return DINOv2's early features of all patches of some frames, [N,C]."""
+    network, tokens = hub.load(hub.DINOV2), []
+    for frame in frames:
+        columns = round(LOOK_ROWS * frame.shape[1] / len(frame) / network.patch) * network.patch
+        tokens.append(network(to_tensor(resize_image(frame, (LOOK_ROWS, columns)))[None], LOOK_BLOCKS)[0].flatten(1).T)
+    return torch.cat(tokens)
+
+
+def look_distance(tokens: torch.Tensor, real_tokens: torch.Tensor) -> float:
+    """Return the Fréchet distance of `look_tokens`, standardized by the real ones. It falls with the number of frames."""
+    ours, real = ((each.double() - real_tokens.mean(0)) / real_tokens.std(0) for each in (tokens, real_tokens))
+    our_covariance, real_covariance = ours.T.cov(), real.T.cov()
+    shared = torch.linalg.eigvals(our_covariance @ real_covariance).real.clamp(min=0).sqrt().sum()
+    return float(ours.mean(0).square().sum() + our_covariance.trace() + real_covariance.trace() - 2 * shared)
+
+
+def grading_curves(frames: Iterable[np.ndarray], photos: Iterable[np.ndarray]) -> np.ndarray:
+    """Return the lookup table, uint8 [1,256,3], that gives some frames the color histograms of some photos."""
+    ours, theirs = (np.concatenate([image[::4, ::4].reshape(-1, 3) for image in images]) for images in (frames, photos))
+    curves = []
+    for own, wanted in zip(ours.T, theirs.T, strict=True):
+        counts = np.bincount(own, minlength=256)
+        curves.append(np.quantile(wanted, (counts.cumsum() - counts / 2) / len(own)))
+    return np.rint(np.stack(curves, axis=1)[None]).astype(np.uint8)
 
 
 def objects_found(result: Measured, real: Measured) -> float:

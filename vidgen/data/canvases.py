@@ -56,6 +56,15 @@ class Canvases:
         """The same for a few frames of other data."""
         return [self._pair(still, None) for still in _evenly(_stills(sequences), _NUM_SHOWN)]
 
+    def photo_of(self, shot: Sequence) -> int | None:
+        """Return the library's photo that was taken nearest to the start of a shot; None if it has none of that video."""
+        distances = {
+            2 * number: abs(sequence.first + index - shot.first)
+            for number, (sequence, index) in enumerate(self._stills)
+            if sequence.target is shot.target
+        }
+        return min(distances, key=distances.__getitem__, default=None)
+
     def _arrays(self, frames: dict[str, Frame], size: Size) -> tuple[np.ndarray, np.ndarray]:
         labels = resize_labels(self._table.read(frames["labels"]), size)
         return resize_image(frames["target"].pixels, size), labels.astype(np.uint8)

@@ -34,6 +34,7 @@ from vidgen.imaging import lines, pixels
 from vidgen.imaging.edge_maps import EdgeMapOptions, edge_map
 from vidgen.imaging.outlines import freehand
 from vidgen.media.labels import LabelTable
+from vidgen.streets.library import Library
 from vidgen.types import Batch, Condition, FlowEstimator, Stage
 
 CONFIDENCE_THRESHOLD = 0.02
@@ -41,7 +42,7 @@ CONFIDENCE_THRESHOLD = 0.02
 
 
 @dataclass(frozen=True)
-class _Cut:
+class Cut:
     """The random choices for a clip."""
 
     sequence: int
@@ -95,6 +96,7 @@ class Clips:
         canvases: Canvases | None = None,
     ) -> None:
         self.canvases = canvases
+        self.library: Library | None = None if canvases is None else canvases.library
         self._unpaired: Clips | None = None
         if settings.unpaired:
             shown, settings = settings.side(*settings.condition.pictures), settings.side(settings.target)
@@ -237,12 +239,12 @@ class Clips:
         owner = self.sequences[sequence]
         frames = tuple(range(first, min(first + num_frames, owner.num_frames)))
         size = self._whole_size(self._sizes[sequence])
-        batch = self._clip(_Cut(sequence, frames, False, size, None, 0, 0, size), primer_frames, with_flow=with_flow)
+        batch = self._clip(Cut(sequence, frames, False, size, None, 0, 0, size), primer_frames, with_flow=with_flow)
         if self._unpaired is None:
             return batch
         return _under(batch, self._unpaired.excerpt(sequence % len(self._unpaired.sequences), 0, len(frames), primer_frames))
 
-    def _cut(self, stage: Stage, sample: int, num_frames: int, progress: float) -> _Cut:
+    def _cut(self, stage: Stage, sample: int, num_frames: int, progress: float) -> Cut:
         chosen = self._sequence_of(sample)
         generator = np.random.default_rng([self._seed, 2, sample])
         length = self.sequences[chosen].num_frames
@@ -276,7 +278,7 @@ class Clips:
             )
         positions = augment.draw_positions(self.settings.augment, np.random.default_rng([self._seed, 3, sample]), (height, width))
         drawn = self._draw_condition(np.random.default_rng([self._seed, 5, sample]))
-        return _Cut(chosen, frames, mirrored, (height, width), positions, top, left, crop, *drawn, sample, stage.zoom is not None)
+        return Cut(chosen, frames, mirrored, (height, width), positions, top, left, crop, *drawn, sample, stage.zoom is not None)
 
     def _zoomed(self, size: Size, zoom: float, grown: float) -> float:
         """Factor on the working size with which a clip is cropped; it is never enlarged beyond that size."""
@@ -294,7 +296,7 @@ class Clips:
         recoloring = draw_recoloring(generator)
         return pen, view, recoloring if generator.random() < condition.style.recolor else None
 
-    def _clip(self, cut: _Cut, primer_frames: int, *, with_flow: bool = True) -> Batch:
+    def _clip(self, cut: Cut, primer_frames: int, *, with_flow: bool = True) -> Batch:
         encoded = [self._builder.encode(self._layers(cut, frame)) for frame in cut.frames]
         rows = slice(cut.top, cut.top + cut.crop_size[0])
         columns = slice(cut.left, cut.left + cut.crop_size[1])
@@ -326,7 +328,7 @@ class Clips:
             condition = condition.with_tensors(**self._rough_copies(cut, cropped, flows))
         return Batch(condition, target, flows, confidence, primer_frames)
 
-    def _camera_flow(self, camera_flows: CameraFlows, cut: _Cut) -> Tensor:
+    def _camera_flow(self, camera_flows: CameraFlows, cut: Cut) -> Tensor:
         """The flow that the camera predicts for each frame of a clip, [1,T,2,H,W]; zeros at the first."""
         if cut.positions is not None:
             raise ConfigError("data.condition.camera_flow: cannot be used with the deformations of data.augment")
@@ -336,7 +338,7 @@ class Clips:
             flows.append(cut.of_flow(torch.from_numpy(whole).permute(2, 0, 1)))
         return torch.stack(flows)[None]
 
-    def _rough_copies(self, cut: _Cut, frames: list[dict[str, np.ndarray]], flows: Tensor) -> dict[str, Tensor]:
+    def _rough_copies(self, cut: Cut, frames: list[dict[str, np.ndarray]], flows: Tensor) -> dict[str, Tensor]:
         """The condition that a canvas would be for the real frames of a clip, whose flows are [1,T,2,H,W]."""
         random = np.random.default_rng([self._seed, 8, cut.sample or 0])
         roughness = Roughness.draw(random)
@@ -350,7 +352,7 @@ class Clips:
             "camera_flow": torch.from_numpy(camera_flows).permute(0, 3, 1, 2).contiguous()[None],
         }
 
-    def _layers(self, cut: _Cut, frame: int) -> dict[str, np.ndarray]:
+    def _layers(self, cut: Cut, frame: int) -> dict[str, np.ndarray]:
         """The layers of one time step, with any deformation; "target" is uint8 [3,H,W]."""
         layers = dict(self._loaded(cut.sequence, frame, cut.load_size))
         if "line_source" in layers:
@@ -370,7 +372,7 @@ class Clips:
             return layers
         return {name: augment.deform(layer, cut.positions) for name, layer in layers.items()}
 
-    def _style_image(self, cut: _Cut, first: np.ndarray, side: int) -> np.ndarray:
+    def _style_image(self, cut: Cut, first: np.ndarray, side: int) -> np.ndarray:
         """uint8 [3,side,side]: the clip's first frame [3,H,W], or a random view."""
         if cut.style is None:
             return as_style(first, side)
@@ -395,7 +397,7 @@ class Clips:
 
         return self._cache.get((sequence, frame, size), make)
 
-    def _reference_flow(self, cut: _Cut, index: int, target: Tensor) -> tuple[Tensor, Tensor]:
+    def _reference_flow(self, cut: Cut, index: int, target: Tensor) -> tuple[Tensor, Tensor]:
         """(flow [2,H,W], confidence [1,H,W]) of clip frame `index` into the previous one; zeros at the first."""
         if index == 0:
             height, width = cut.crop_size
@@ -413,7 +415,7 @@ class Clips:
         found = self._cache.get(key, make) if stays else make()
         return torch.from_numpy(found["flow"]), torch.from_numpy(found["confidence"])
 
-    def _flow_into_previous(self, cut: _Cut, index: int, current: Tensor, previous: Tensor) -> Tensor:
+    def _flow_into_previous(self, cut: Cut, index: int, current: Tensor, previous: Tensor) -> Tensor:
         """Flow [1,2,H,W] of clip frame `index`; computed for the whole frame and then cropped if it can be reused."""
         assert self._flow is not None
         numbers = cut.frames[index], cut.frames[index - 1]

@@ -200,7 +200,14 @@ class CanvasSettings(Settings):
     num_photos: Annotated[int, Field(ge=1, le=5000)] = 400
     """How many training photos the model keeps to cut segments from."""
     num_pairs: Annotated[int, Field(ge=1)] = 96
-    """For how many of them sims gets a canvas to train on; each takes about half a second."""
+    """How many canvases are painted to train on; each takes about half a second."""
+    library: str | None = None
+    """For vid2vid's enhancer: the street model whose library paints the canvases, or `data` for one of the training photos."""
+
+    @property
+    def has_own_photos(self) -> bool:
+        """Whether the library is made of a labeled data set, whose roads and objects are good enough to use."""
+        return self.library == "data"
 
 
 class ConditionSettings(Settings):
@@ -229,8 +236,8 @@ class ConditionSettings(Settings):
 
     @property
     def has_rough_copies(self) -> bool:
-        """Whether training takes rough copies of real clips for canvases, as a sequential generator needs it."""
-        return self.canvas is not None and self.camera_flow
+        """Whether training takes rough copies of real clips for canvases, as vid2vid's canvas generator does."""
+        return self.canvas is not None and self.canvas.library is None and self.camera_flow
 
     @property
     def num_image_channels(self) -> int:

@@ -8,7 +8,7 @@ Source: Wang et al., "Video-to-Video Synthesis", NeurIPS 2018, equations 4 and 9
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import torch
 from torch import Tensor, nn
@@ -66,13 +66,18 @@ class ConditionWindow:
         """The planes beside the labels, such as canvases: [N,T,E,H,W]."""
         return self.planes[:, :, 1 if self.has_ids else self.num_labels :]
 
+    def subsampled(self, stride: int) -> ConditionWindow:
+        """Return the window with every so many rows and columns."""
+        return replace(self, planes=self.planes[..., ::stride, ::stride])
+
     def foreground_mask(self, time: int = -1) -> Tensor | None:
         """Return 1 on the foreground classes of one frame, [N,1,H,W]; None if there are no such classes."""
         if not self.foreground_labels:
             return None
         frame = self.planes[:, time]
         if self.has_ids:
-            return torch.stack([frame[:, :1] == label for label in self.foreground_labels]).any(0).float()
+            is_foreground = [label in self.foreground_labels for label in range(-1, self.num_labels)]
+            return torch.tensor(is_foreground, dtype=torch.float32, device=frame.device)[frame[:, :1].long() + 1]
         return frame[:, list(self.foreground_labels)].sum(1, keepdim=True).clamp(0, 1)
 
 

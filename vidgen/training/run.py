@@ -42,9 +42,12 @@ def follow_data(settings: RunSettings, table: LabelTable | None, size: tuple[int
         raise ConfigError(f"data.unpaired: {settings.model.kind} needs pairs; the configuration cut/unpaired does not")
     condition = settings.data.condition
     if condition.canvas is not None and settings.model.kind not in ("sims", "vid2vid"):
-        raise ConfigError(f"data.condition.canvas: {settings.model.kind} reads none; vid2vid/street_canvas and sims/street do")
+        raise ConfigError(f"data.condition.canvas: {settings.model.kind} reads none; vid2vid/street_enhancer does")
     if condition.camera_flow and settings.model.kind != "vid2vid":
         raise ConfigError(f"data.condition.camera_flow: {settings.model.kind} does not warp earlier frames; vid2vid does")
+    has_library = condition.canvas is not None and condition.canvas.library is not None
+    if has_library and (settings.model.kind != "vid2vid" or settings.data.enlarge > 1 or settings.data.max_frame_step > 1):
+        raise ConfigError("data.condition.canvas.library: is for vid2vid, without data.enlarge and data.max_frame_step")
     facts = DataFacts(
         num_labels=table.num_classes if table else 0,
         condition_channels=condition.num_image_channels,
@@ -54,6 +57,7 @@ def follow_data(settings: RunSettings, table: LabelTable | None, size: tuple[int
         num_classes=len(condition.classes.names) if condition.classes is not None else 0,
         has_canvas=condition.canvas is not None,
         has_camera_flow=condition.camera_flow,
+        has_library=has_library,
     )
     return settings.model_copy(update={"model": settings.model.following(facts)})
 

@@ -17,6 +17,8 @@ import torch
 from flow.engines import Engine
 from flow.errors import FlowError
 from vidgen import translators
+from vidgen.data.canvas_clips import CanvasClips
+from vidgen.data.canvas_shots import ShotPainter
 from vidgen.data.canvases import Canvases
 from vidgen.data.clips import Clips
 from vidgen.data.discovery import PhotosError
@@ -189,22 +191,7 @@ def train(
         translator = run.build(settings, loaded.networks)
         runtime.prepare(translator)
     flow = _flow_engine(settings.train.flow) if translator.needs_flow else None
-    canvases = None
-    if settings.data.condition.canvas is not None and not dry_run:
-        canvases = Canvases(settings.data.condition.canvas, sequences, table, size)
-        sequences = sequences if settings.data.condition.has_rough_copies else canvases.training_pairs()
-    elif settings.data.max_kept_frames is not None and not dry_run:
-        largest = (round(size[0] * settings.data.enlarge), round(size[1] * settings.data.enlarge))
-        sequences = excerpts(sequences, largest, max_frames=settings.data.max_kept_frames)
-    clips = Clips(
-        settings.data,
-        sequences,
-        table,
-        seed=seed,
-        size_multiple=translator.size_multiple,
-        flow=None if flow is None else _reference_flow(settings.train.flow, flow, sequences),
-        canvases=canvases,
-    )
+    clips = _training_clips(settings, sequences, table, size, translator.size_multiple, flow, dry_run=dry_run)
     stages = run.stages(settings, clips)
     clips.check(stages, translator.num_primer_frames)
     if dry_run:
@@ -230,6 +217,33 @@ def train(
         with folder.locked() if parallel.rank() == 0 else nullcontext():
             _resume_or_start(folder, settings, trainer, card, clips, resume=resume, overwrite=overwrite, init=init)
             return _run(folder, settings, clips, trainer, card, pace, limit, stop_after_seconds, requeue)
+
+
+def _training_clips(
+    settings: RunSettings,
+    sequences: list[ClipSequence],
+    table: LabelTable | None,
+    size: tuple[int, int],
+    size_multiple: int,
+    flow: Engine | None,
+    *,
+    dry_run: bool,
+) -> Clips:
+    """Prepare the data; for a dry run, no more than a few steps need."""
+    data, canvas, seed = settings.data, settings.data.condition.canvas, settings.train.seed
+    if canvas is not None and canvas.library is not None:
+        canvas = canvas.model_copy(update={"num_photos": 1, "num_pairs": 1}) if dry_run else canvas
+        painter = ShotPainter(canvas, data.root, sequences, table, size)
+        return CanvasClips(data, sequences, painter, canvas.num_pairs, seed=seed, size_multiple=size_multiple)
+    canvases = None
+    if canvas is not None and not dry_run:
+        canvases = Canvases(canvas, sequences, table, size)
+        sequences = sequences if data.condition.has_rough_copies else canvases.training_pairs()
+    elif data.max_kept_frames is not None and not dry_run:
+        largest = (round(size[0] * data.enlarge), round(size[1] * data.enlarge))
+        sequences = excerpts(sequences, largest, max_frames=data.max_kept_frames)
+    reference = None if flow is None else _reference_flow(settings.train.flow, flow, sequences)
+    return Clips(data, sequences, table, seed=seed, size_multiple=size_multiple, flow=reference, canvases=canvases)
 
 
 def _check_before_processes(settings: RunSettings, device: str, devices: int, hosts: int) -> None:
@@ -434,8 +448,8 @@ def _resume_or_start(
                 log.info("starting from %s%s", path, f"; these parts start from scratch: {paths.few(anew, 8)}" if anew else "")
         trainer.calibrate(_calibration(trainer, clips))
         for part in trainer.translator.children():
-            if isinstance(part, KeptFootage) and clips.canvases is not None:
-                part.fill(clips.canvases.library.content)
+            if isinstance(part, KeptFootage) and clips.library is not None:
+                part.fill(clips.library.content)
             elif isinstance(part, KeptFootage) and part.num_frames and card.table is not None:
                 uncropped = find_sequences(settings.data.model_copy(update={"fit": "stretch"}))
                 part.fill(footage_of(uncropped, card.table, card.size, part.num_frames))

@@ -21,16 +21,18 @@ from vidgen.errors import ConfigError
 from vidgen.networks import compact, composite, discriminators
 from vidgen.networks.anchor import Anchor
 from vidgen.networks.canvas_generator import CanvasGenerator
+from vidgen.networks.class_discriminator import ClassDiscriminator
 from vidgen.networks.compact import CompactGenerator, default_blocks, default_widths, draw_noise_shift
 from vidgen.networks.composite import CompositeGenerator, LocalCompositeGenerator
 from vidgen.networks.discriminators import MultiscaleDiscriminator
 from vidgen.networks.encoding import encode, fold_time
+from vidgen.networks.enhancer import Enhancer
 from vidgen.networks.layers import initialize, is_plain_inference, pyramid
 from vidgen.networks.references import KeptFootage, ReferenceFrames
 from vidgen.networks.sequential import Composition, ConditionWindow, FrameInputs, SequentialGenerator
 from vidgen.networks.warp_error_discriminator import NUM_FRAMES, WarpErrorDiscriminator
 from vidgen.translators.base import Networks, Translator
-from vidgen.translators.losses import warp_errors
+from vidgen.translators.losses import enhancer, warp_errors
 from vidgen.translators.losses.vid2vid import VideoLosses, temporal_windows
 from vidgen.translators.settings import feature_adversary, feature_phases
 from vidgen.translators.settings.vid2vid import (
@@ -65,7 +67,9 @@ __all__ = [
 RENAMES = {"generator": composite.rename_original, "discriminator": discriminators.rename_original}
 """Renaming rules for the published files: `G{s}` are generators, `D` and `D_T{s}` discriminators."""
 
-_WARP_ERROR_OPTIMIZER = OptimizerSettings(learning_rate_scale=2.0, betas=(0.0, 0.99))
+_BETAS = (0.0, 0.99)
+"""Adam's betas for the discriminators that the original does not have."""
+_WARP_ERROR_OPTIMIZER = OptimizerSettings(learning_rate_scale=2.0, betas=_BETAS)
 
 
 @dataclass(frozen=True)
@@ -164,10 +168,12 @@ class Vid2Vid(Translator[Vid2VidCarry]):
             generator = _light_generator(config)
             self.generator.append(generator)
             self.size_multiple = generator.size_multiple
-        self.library = KeptFootage(0) if shape.kind == "canvas" else None
+        self.library = KeptFootage(0) if shape.reads_canvas else None
         self.references = ReferenceFrames(config.num_labels) if shape.num_references else None
         self.footage = KeptFootage(shape.num_footage_frames) if shape.num_footage_frames else None
-        self.features = feature_adversary(config.features, config.channels_per_frame, config.num_labels, has_clips=True)
+        paired = None if shape.kind == "enhancer" else config.features
+        self.features = feature_adversary(paired, config.channels_per_frame, config.num_labels, has_clips=True)
+        self.class_discriminator = ClassDiscriminator(config.num_labels) if config.features and not paired else None
         self.warp_error_discriminator = WarpErrorDiscriminator() if config.losses.warp_error_gan_weight else None
         self.needs_flow = self.num_past_frames > 0 or self._reach > 0
 
@@ -439,6 +445,10 @@ class Vid2Vid(Translator[Vid2VidCarry]):
         if stage.adversarial == (0.0, 0.0):
             return tuple(phases)
         phases += feature_phases(self.config.features, self.features)
+        if self.class_discriminator is not None and (features := self.config.features) and features.gan_weight:
+            phases.append(
+                Phase(enhancer.PHASE, (self.class_discriminator,), OptimizerSettings(features.learning_rate_scale, _BETAS))
+            )
         if self.discriminator is not None:
             phases.append(Phase("discriminator", (self.discriminator,), discriminating))
         if self.region_discriminator is not None:
@@ -459,28 +469,31 @@ class Vid2Vid(Translator[Vid2VidCarry]):
         return not is_of_motion or bool(self.objective.windows(phase.scale, batch))
 
     def losses(self, phase: Phase, step: Step, batch: Batch, output: Output, networks: Networks) -> Losses:
+        objective: VideoLosses | enhancer.EnhancerLosses = self.objective
+        if self.class_discriminator is not None and self.config.features is not None:
+            objective = enhancer.EnhancerLosses(self.config.losses, self.config.features, self.class_discriminator)
         if phase.name == "generator":
-            losses = self.objective.generator(step, batch, output, networks)
+            losses = objective.generator(step, batch, output, networks)
             if self.warp_error_discriminator is not None:
                 weight = self.config.losses.warp_error_gan_weight * step.between(step.stage.adversarial)
                 losses |= warp_errors.generator_losses(self.warp_error_discriminator, batch, output, weight)
             return losses
         if phase.name == warp_errors.PHASE:
             return warp_errors.discriminator_losses(phase.modules[0], batch, output)
-        return self.objective.discriminator(phase, step, batch, output, networks)
+        return objective.discriminator(phase, step, batch, output, networks)
 
     @property
     def objective(self) -> VideoLosses:
-        """The losses of generator and discriminators."""
+        """The losses of generator and discriminators in training with pairs."""
         of_motion = cast(Sequence[MultiscaleDiscriminator], self.temporal_discriminators)
         return VideoLosses(self.config, self.discriminator, self.region_discriminator, of_motion, self.features)
 
     def calibrate(self, batches: Iterable[Batch], networks: Networks) -> None:
         if self.references is not None:
             batches = self._kept(self.references, batches)
-        if self.features is not None:
+        if on_features := self.features or self.class_discriminator:
             frames = (fold_time(batch.target) for batch in batches)
-            self.features.calibrate(frames, networks["efficientnet_lite0"])
+            on_features.calibrate(frames, networks["efficientnet_lite0"])
         for _ in batches:  # what is left of them
             pass
 
@@ -493,13 +506,14 @@ class Vid2Vid(Translator[Vid2VidCarry]):
         references.fill(frames, self.config.generator.num_references)
 
 
-def _light_generator(config: Config) -> CompactGenerator | CanvasGenerator:
+def _light_generator(config: Config) -> CompactGenerator | Enhancer | CanvasGenerator:
     """Build a generator of another kind than the published one."""
     shape = config.generator
     if shape.kind == "compact":
         return _compact(config)
     use_foreground = bool(shape.foreground_labels)
-    return CanvasGenerator(config.num_labels, width=shape.width, num_levels=shape.num_levels, use_foreground=use_foreground)
+    network = Enhancer if shape.kind == "enhancer" else CanvasGenerator
+    return network(config.num_labels, width=shape.width, num_levels=shape.num_levels, use_foreground=use_foreground)
 
 
 def _published_scales(config: Config) -> list[nn.Module]:
@@ -617,8 +631,8 @@ def stages(config: Config, steps_per_epoch: int) -> tuple[Stage, ...]:
             finest_only = active > 1 and start < schedule.finest_only_epochs
             uses_past = start >= schedule.frame_only_epochs
             clip = min(schedule.max_clip_frames, schedule.clip_frames * doubled)
-            if shape.kind == "compact" and not uses_past:
-                clip = 1  # its flow learns from the real frames before it
+            if shape.kind in ("compact", "enhancer") and not uses_past:
+                clip = 1  # the compact generator's flow learns from the real frames before it
             notes = ", finest scale only" * finest_only + ", without past" * (not uses_past)
             result.append(
                 schedule.stage(

@@ -36,6 +36,7 @@ class DataFacts:
         has_style: whether a style image for the whole video is given.
         num_classes: classes of whole images; 0 for none.
         has_canvas, has_camera_flow: whether these are made from the label maps.
+        has_library: whether the canvases of clips are painted from a library, as in use.
     """
 
     num_labels: int
@@ -46,6 +47,7 @@ class DataFacts:
     num_classes: int = 0
     has_canvas: bool = False
     has_camera_flow: bool = False
+    has_library: bool = False
 
 
 class ModelConfig(Settings):

@@ -1,0 +1,94 @@
+"""An image discriminator for training without pairs: it compares road with road, and trees with trees.
+
+Small heads judge the features of a frozen EfficientNet-Lite0. Each gives one logit for all classes and one for each class:
+
+    logit = common logit + sum over the classes (share of the class in the patch * its logit)
+
+Source: Richter et al., "Enhancing Photorealism Enhancement", TPAMI 2022, section 3.3; Miyato and Koyama, "cGANs with Projection
+Discriminator", ICLR 2018.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from typing import NamedTuple
+
+import torch
+from einops import rearrange
+from torch import Tensor, nn
+from torch.nn import functional as F
+from torch.nn.utils.parametrizations import spectral_norm
+
+from vidgen.networks.encoding import tile_averages
+from vidgen.networks.feature_adversary import LITE0_CHANNELS, LITE0_STRIDES
+from vidgen.networks.feature_discriminators import Features, FeatureStatistics
+from vidgen.networks.light import SLOPE
+
+_FIRST_MAP, _NUM_MAPS = 1, 5
+"""The features at strides 2, 4, 8 and 16."""
+_CHANNELS = 48
+
+
+class Verdict(NamedTuple):
+    """The logits of one head, and the share of each patch that has a class and so counts; [N,1,h,w] both."""
+
+    logits: Tensor
+    weights: Tensor
+
+
+class ClassDiscriminator(nn.Module):
+    """The heads, and the statistics by which features are standardized."""
+
+    def __init__(self, num_labels: int) -> None:
+        super().__init__()
+        self.num_labels = num_labels
+        self.statistics = FeatureStatistics(LITE0_CHANNELS[_FIRST_MAP:_NUM_MAPS])
+        self.heads = nn.ModuleList(
+            _head(LITE0_CHANNELS[index], 1 + num_labels, stride=2 if LITE0_STRIDES[index] < 8 else 1)
+            for index in range(_FIRST_MAP, _NUM_MAPS)
+        )
+
+    def calibrate(self, frames: Iterable[Tensor], backbone: nn.Module) -> None:
+        """Measure the statistics of real frames, [N,3,H,W] in -1..1 each."""
+        self.statistics.measure(backbone(frame, _NUM_MAPS)[_FIRST_MAP:] for frame in frames)
+
+    def features(self, frames: Tensor, backbone: nn.Module) -> Features:
+        """Compute the standardized features of frames [N,3,H,W] in -1..1, shallow to deep."""
+        strip = rearrange(frames, "n c h w -> 1 c (n h) w")  # the backbone's kernels take one image at a time
+        features = self.statistics(backbone(strip, _NUM_MAPS)[_FIRST_MAP:])
+        return [rearrange(values, "1 c (n h) w -> n c h w", n=len(frames)) for values in features]
+
+    def forward(self, features: Features, labels: Tensor) -> list[Verdict]:
+        """Judge features under label maps [N,H,W], in which -1 marks what is not to be judged."""
+        verdicts = []
+        for head, values in zip(self.heads, features, strict=True):
+            common, by_class = head(values).float().split([1, self.num_labels], dim=1)
+            shares = tile_averages(labels[:, None].float(), (common.shape[2], common.shape[3]), self.num_labels)
+            verdicts.append(Verdict(common + (shares * by_class).sum(1, keepdim=True), shares.sum(1, keepdim=True)))
+        return verdicts
+
+
+def logistic_loss(verdicts: Sequence[Verdict], *, real: bool) -> Tensor:
+    """Compute the non-saturating loss of calling all patches real, or generated."""
+    return _mean([F.softplus(-logits if real else logits) for logits, _ in verdicts], verdicts)
+
+
+@torch.no_grad()
+def accuracy(fake: Sequence[Verdict], real: Sequence[Verdict]) -> Tensor:
+    """Return the share of the patches that count which are judged rightly."""
+    return (_mean([logits <= 0 for logits, _ in fake], fake) + _mean([logits > 0 for logits, _ in real], real)) / 2
+
+
+def _mean(values: Sequence[Tensor], verdicts: Sequence[Verdict]) -> Tensor:
+    means = [(value * weights).sum() / weights.sum().clamp(min=1) for value, (_, weights) in zip(values, verdicts, strict=True)]
+    return torch.stack(means).mean()
+
+
+def _head(in_channels: int, out_channels: int, *, stride: int) -> nn.Module:
+    return nn.Sequential(
+        spectral_norm(nn.Conv2d(in_channels, _CHANNELS, 3, stride, 1)),
+        nn.LeakyReLU(SLOPE),
+        spectral_norm(nn.Conv2d(_CHANNELS, _CHANNELS, 1)),
+        nn.LeakyReLU(SLOPE),
+        nn.Conv2d(_CHANNELS, out_channels, 1),
+    )

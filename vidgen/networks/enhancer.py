@@ -1,0 +1,173 @@
+"""The street's vid2vid generator: it gives a canvas the look of a camera, and steadies it.
+
+    raw   = canvas + color shift + gains * the canvas's finest detail      by the foreground or the background branch
+    flow  = the canvas's flow + learned flow
+    frame = mask * raw + (1 - mask) * warp(previous frame, flow)
+
+Shift and gains are computed at half the size and enlarged smoothly, so no layer can print its grid on the frame. Flow and mask have
+layers of their own, which keep what they learned from video when the rest is fine-tuned on stills.
+
+Source: Wang et al., "Video-to-Video Synthesis", NeurIPS 2018, equation 9; Richter et al., "Enhancing Photorealism Enhancement",
+TPAMI 2022; Gharbi et al., "Deep Bilateral Learning for Real-Time Image Enhancement", SIGGRAPH 2017.
+"""
+
+from __future__ import annotations
+
+import itertools
+
+import torch
+from torch import Tensor, nn
+from torch.nn import functional as F
+
+from flow.warp import in_frame
+from vidgen.networks.canvas_generator import FlowHead, occlusion_mask
+from vidgen.networks.compact import ADAM_BETAS
+from vidgen.networks.fast_convolution import convolved
+from vidgen.networks.guidance import same_class
+from vidgen.networks.layers import beside
+from vidgen.networks.light import SLOPE, convolution
+from vidgen.networks.sequential import Composition, FrameInputs, SequentialGenerator
+from vidgen.networks.warps import warp_bicubic, warp_bilinear
+
+_WIDTHS = (16, 32, 48, 64, 64, 64)
+"""Channels at 1/2, 1/4, ... of the size."""
+_NUM_COEFFICIENTS = 5
+"""A shift of each color, and gains for detail across and down."""
+_SHIFT_GAIN = 0.25
+"""Colors need smaller steps than gains."""
+_DIFFERENCE_GAIN = 8.0
+"""Brings differences between frames to the range of colors."""
+_NUM_MASK_CUES, _MASK_CHANNELS = 5, 16
+_MIN_MASK = 0.25
+"""Least new share of a pixel, so that no fault stays."""
+_FLOW_STRIDE = 16
+
+
+class Enhancer(SequentialGenerator):
+    """Makes a frame from the labels and canvases of two frames, the flow between those canvases, and the previous frame.
+
+    Args:
+        width: factor on the channels of all levels.
+        num_levels: number of halvings; each one doubles how far the network sees.
+        use_foreground: draw the foreground classes with a branch of their own.
+    """
+
+    adam_betas = ADAM_BETAS
+
+    def __init__(self, num_labels: int, *, width: float, num_levels: int, use_foreground: bool) -> None:
+        super().__init__()
+        self.size_multiple = max(2**num_levels, _FLOW_STRIDE)
+        widths = [max(8, round(channels * width / 8) * 8) for channels in _WIDTHS[:num_levels]]
+        self.stem = nn.Conv2d(3, widths[0], 4, 2, 1, padding_mode="replicate")
+        self.classes = nn.Parameter(torch.zeros(widths[0], num_labels + 1))  # the last is for pixels without a class
+        self.levels = nn.ModuleList(_Level(fine, coarse) for fine, coarse in itertools.pairwise(widths))
+        self.background = _branch(widths[0])
+        self.foreground = _branch(widths[0]) if use_foreground else None
+        self.flow_head = FlowHead()
+        self.mask_head = nn.Sequential(
+            convolution(_NUM_MASK_CUES, _MASK_CHANNELS, stride=2), nn.LeakyReLU(SLOPE), convolution(_MASK_CHANNELS, 1, gain=0.1)
+        )
+        nn.init.kaiming_normal_(self.stem.weight)
+
+    @property
+    def per_class_parameters(self) -> tuple[str, ...]:
+        return ("classes",)
+
+    def compose(self, inputs: FrameInputs) -> Composition:
+        past, raw_only, canvas_flow = inputs.past, inputs.raw_only, inputs.camera_flow
+        assert past is not None
+        assert canvas_flow is not None
+        previous_canvas, canvas = inputs.window.extras.float().unbind(1)
+        half = inputs.window.subsampled(2)
+        is_foreground = half.foreground_mask()
+        raw = self._draw(canvas, half.labels[:, -1].long(), is_foreground)
+        if raw_only is not None and not torch.compiler.is_compiling() and not raw_only.is_meta and raw_only.all():
+            return Composition(raw, raw, canvas_flow, torch.ones_like(raw[:, :1]), warped=past)
+
+        # What the canvas's flow leaves unexplained tells the rest of the motion.
+        brightness = _halve(_brightness(canvas))
+        brightness_before = _halve(warp_bilinear(_brightness(previous_canvas), canvas_flow))
+        half_flow = _halve(canvas_flow) / 2
+        new_class = 1 - same_class(half.labels, half_flow)
+        flow = canvas_flow + 2 * _enlarge(self.flow_head(torch.cat([brightness, new_class], dim=1), brightness_before), 2)
+        warped = warp_bicubic(past, flow)
+
+        # Where the past disagrees with the new drawing, either a label has trembled or something has come into view.
+        cues = beside(
+            _DIFFERENCE_GAIN * _halve(_brightness((warped - raw).detach().abs())),
+            _DIFFERENCE_GAIN * (brightness_before - brightness).abs(),
+            new_class,
+            torch.zeros_like(new_class) if is_foreground is None else is_foreground,
+            half_flow.abs().sum(1, keepdim=True).log1p(),
+        )
+        has_past = in_frame(flow) if raw_only is None else in_frame(flow) & ~raw_only
+        mask = occlusion_mask(_enlarge(self.mask_head(cues), 4), _MIN_MASK, has_past)
+        return Composition(torch.lerp(warped, raw, mask), raw, flow, mask, warped=warped)
+
+    def _draw(self, canvas: Tensor, labels: Tensor, is_foreground: Tensor | None) -> Tensor:
+        """Enhance a canvas [N,3,H,W], given its labels [N,h,w] and its foreground [N,1,h,w] at half the size."""
+        features = self._features(canvas, labels)
+        coefficients = self.background(features).float()
+        if self.foreground is not None and is_foreground is not None:
+            coefficients = torch.lerp(coefficients, self.foreground(features).float(), is_foreground)
+        shift, gain_across, gain_down = _enlarge(coefficients, 2).split([3, 1, 1], dim=1)
+        across, down = _finest_detail(_brightness(canvas))
+        return (canvas.add(shift, alpha=_SHIFT_GAIN) + (gain_across * across + gain_down * down)).clamp(-1, 1)
+
+    def _features(self, canvas: Tensor, labels: Tensor) -> Tensor:
+        """Run the U-Net; [N,C,H/2,W/2]."""
+        classes = F.embedding(labels % self.classes.shape[1], self.classes.t().contiguous()).movedim(-1, 1)
+        skips = [convolved(self.stem, canvas, plus=classes, slope=SLOPE)]
+        levels = [level for level in self.levels if isinstance(level, _Level)]
+        for level in levels:
+            skips.append(level.encode(skips[-1]))
+        features = skips.pop()
+        for level in reversed(levels):
+            features = level.decode(features, skips.pop())
+        return features
+
+
+class _Level(nn.Module):
+    """The way down from one size of a U-Net to half of it, and the way back."""
+
+    def __init__(self, fine_channels: int, coarse_channels: int) -> None:
+        super().__init__()
+        self.down = convolution(fine_channels, coarse_channels, stride=2)
+        self.coarse = convolution(coarse_channels, coarse_channels)
+        self.up = convolution(coarse_channels, fine_channels, 1, gain=0.5)
+        self.fine = convolution(fine_channels, fine_channels)
+
+    def encode(self, fine: Tensor) -> Tensor:
+        return convolved(self.coarse, convolved(self.down, fine, slope=SLOPE), slope=SLOPE)
+
+    def decode(self, coarse: Tensor, skip: Tensor) -> Tensor:
+        enlarged = F.interpolate(self.up(coarse), scale_factor=2.0, mode="bilinear", align_corners=False)
+        return convolved(self.fine, skip + enlarged, slope=SLOPE)
+
+
+def _branch(channels: int) -> nn.Module:
+    """Build the layer from features to coefficients, which starts by changing almost nothing."""
+    return convolution(channels, _NUM_COEFFICIENTS, 1, gain=0.02)
+
+
+def _brightness(image: Tensor) -> Tensor:
+    red, green, blue = image.split(1, dim=1)
+    return (red + green + blue) / 3
+
+
+def _finest_detail(plane: Tensor) -> tuple[Tensor, Tensor]:
+    """Return how each pixel differs from the mean of its neighbors across, and of those above and below."""
+    padded = F.pad(plane, (1, 1, 1, 1), mode="replicate")
+    across = plane.sub(padded[..., 1:-1, :-2] + padded[..., 1:-1, 2:], alpha=0.5)
+    down = plane.sub(padded[..., :-2, 1:-1] + padded[..., 2:, 1:-1], alpha=0.5)
+    return across, down
+
+
+def _halve(planes: Tensor) -> Tensor:
+    """Average tiles of 2x2 pixels. For a few planes, sums of slices are several times faster than pooling."""
+    rows = planes[..., ::2, :] + planes[..., 1::2, :]
+    return (rows[..., ::2] + rows[..., 1::2]) / 4
+
+
+def _enlarge(planes: Tensor, factor: int) -> Tensor:
+    return F.interpolate(planes.float().contiguous(), scale_factor=float(factor), mode="bilinear", align_corners=False)

@@ -1,0 +1,111 @@
+"""The losses of the street's generator, which has no pairs to learn from.
+
+A canvas shows other houses than the footage of its label map. So only discriminators see the footage, and every loss that compares
+pixels compares with the canvas: the discriminators say how a frame should look, and the canvas what it shows.
+
+Source: Richter et al., "Enhancing Photorealism Enhancement", TPAMI 2022.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+import torch
+from torch import Tensor, nn
+from torch.nn import functional as F
+
+from flow.warp import in_frame, warp
+from vidgen.networks.class_discriminator import ClassDiscriminator, accuracy, logistic_loss
+from vidgen.networks.encoding import fold_time
+from vidgen.networks.feature_discriminators import Features, Variation, feature_loss, shift
+from vidgen.networks.losses import masked_l1
+from vidgen.translators.base import Networks
+from vidgen.translators.settings import FeatureSettings
+from vidgen.translators.settings.vid2vid import LossWeights
+from vidgen.types import Batch, Losses, Output, Phase, Step
+
+PHASE = "image_discriminator"
+_CONTENT_MAPS = slice(-2, None)
+"""The deep features, which tell what is shown; the shallow ones are free to take the look."""
+_SAME_SURFACE = 0.1
+"""Largest difference of two canvases along the flow, of -1..1, at which they show the same surface."""
+
+
+@dataclass(frozen=True)
+class _Judged:
+    """The features of the last frame of each clip, and the labels under which it is judged."""
+
+    features: Features
+    labels: Tensor
+    variation: Variation
+
+
+@dataclass(frozen=True)
+class EnhancerLosses:
+    """The objective of the generator and of the image discriminator. Batches come from `data.canvas_clips`."""
+
+    weights: LossWeights
+    feature_weights: FeatureSettings
+    of_images: ClassDiscriminator
+
+    def generator(self, step: Step, batch: Batch, output: Output, networks: Networks) -> Losses:
+        """Compute the losses of look, content and motion."""
+        backbone, canvases = networks["efficientnet_lite0"], batch.window_condition.tensors["frames"]
+        judged = self._judged(batch, output, backbone)
+        with torch.no_grad():
+            of_canvas = self.of_images.features(judged.variation(canvases[:, -1]), backbone)
+        losses = {
+            "content": self.feature_weights.likeness_weight
+            * feature_loss(judged.features[_CONTENT_MAPS], of_canvas[_CONTENT_MAPS]),
+            "l1": self.weights.l1_weight * F.l1_loss(output.frames, canvases),
+        }
+        if weight := self.feature_weights.gan_weight * step.between(step.stage.adversarial):
+            losses["image_gan"] = weight * logistic_loss(self.of_images(judged.features, judged.labels), real=True)
+        if canvases.shape[1] > 1:
+            losses |= self._motion_losses(batch, output)
+        return losses
+
+    def discriminator(self, phase: Phase, step: Step, batch: Batch, output: Output, networks: Networks) -> Losses:
+        """Compute the image discriminator's losses, on the same places of the generated and the real frames."""
+        backbone = networks["efficientnet_lite0"]
+        with torch.no_grad():
+            judged = self._judged(batch, output, backbone)
+            of_footage = self.of_images.features(judged.variation(batch.window_target[:, -1]), backbone)
+        fake = self.of_images([values.detach() for values in judged.features], judged.labels)
+        real = self.of_images(of_footage, judged.labels)
+        output.accuracies[PHASE] = accuracy(fake, real)
+        return {f"{PHASE}_real": logistic_loss(real, real=True), f"{PHASE}_fake": logistic_loss(fake, real=False)}
+
+    def _judged(self, batch: Batch, output: Output, backbone: nn.Module) -> _Judged:
+        """Compute it once for both sides. The last frame has been through the recurrence, as users' frames have."""
+        if "judged" not in output.extras:
+            variation = Variation.draw(len(output.frames), torch.default_generator, max_shift=self.feature_weights.max_shift)
+            labels = batch.window_condition.tensors["judged_labels"][:, -1:].float()
+            # Only the drawing learns from it. The mask would learn to drop the past, since any one canvas is sharper alone.
+            assert output.raw is not None
+            frame = output.raw[:, -1] + (output.frames[:, -1] - output.raw[:, -1]).detach()
+            features = self.of_images.features(variation(frame), backbone)
+            output.extras["judged"] = _Judged(features, shift(labels, variation.down, variation.right)[:, 0], variation)
+        return output.extras["judged"]
+
+    def _motion_losses(self, batch: Batch, output: Output) -> Losses:
+        """Teach the flow head how the canvases really move, and make what the generator adds travel with its surface."""
+        assert output.raw is not None
+        assert output.flow is not None
+        condition = batch.window_condition.tensors
+        before, now = _pairs(condition["frames"])
+        added_before, added = _pairs(output.raw - condition["frames"])
+        flow, given_flow = fold_time(output.flow[:, 1:]), fold_time(condition["camera_flow"][:, 1:])
+
+        inside = in_frame(given_flow).float()
+        unexplained = (warp(before, given_flow) - now).abs().mean(1, keepdim=True)
+        same_surface = inside * (unexplained < _SAME_SURFACE)
+        return {
+            "flow_warp": self.weights.flow_warp_weight * masked_l1(warp(before, flow), now, inside),
+            "warp": self.weights.warp_weight * masked_l1(added, warp(added_before, given_flow), same_surface),
+        }
+
+
+def _pairs(frames: Tensor) -> tuple[Tensor, Tensor]:
+    """Split [B,T,C,H,W] into the earlier and the later frames of all consecutive pairs, [N,C,H,W] each."""
+    return fold_time(frames[:, :-1]), fold_time(frames[:, 1:])

@@ -30,6 +30,7 @@ from tests.real_data import data_root as data_root
 from vidgen import cli
 from vidgen.data.street.world import World
 from vidgen.system import cpus
+from vidgen.training import deadline
 from vidgen.weights import hub
 
 REPOSITORY = Path(__file__).resolve().parents[1]
@@ -104,6 +105,12 @@ def _heads_learn_quickly() -> None:
     from vidgen.labeling import head
 
     head._LEAST_STEPS = 120
+
+
+@pytest.fixture(autouse=True, scope="session")
+def _no_machine_is_too_slow() -> None:
+    """Time limits of seconds shorten a training, and never refuse it; tests of the refusal bring their own clock."""
+    deadline.GRACE_SECONDS = TIMEOUT_SECONDS
 
 
 @pytest.fixture(autouse=True, scope="session")

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
-from contextlib import AbstractContextManager, contextmanager
+from contextlib import AbstractContextManager, ExitStack, contextmanager
 from contextvars import ContextVar
 from typing import Protocol, TypeVar
 
@@ -23,6 +23,9 @@ class Display(Protocol):
 
 
 _display: ContextVar[Display | None] = ContextVar("display", default=None)
+Watcher = Callable[[str, int | None], Update]
+"""Gets the name and the total of each task, and returns what is to be called with its progress."""
+_watcher: ContextVar[Watcher | None] = ContextVar("watcher", default=None)
 
 
 @contextmanager
@@ -36,6 +39,16 @@ def shown_on(display: Display) -> Iterator[None]:
 
 
 @contextmanager
+def watched_by(watcher: Watcher | None) -> Iterator[None]:
+    """Also report all tasks within the context to a watcher, which may end them by raising an error."""
+    token = _watcher.set(watcher)
+    try:
+        yield
+    finally:
+        _watcher.reset(token)
+
+
+@contextmanager
 def task(what: str, total: int | None = None) -> Iterator[Update]:
     """Context for a task; yields a function to report the number of finished items.
 
@@ -43,11 +56,16 @@ def task(what: str, total: int | None = None) -> Iterator[Update]:
         what: such as "measuring result.mp4".
         total: number of items, if known.
     """
-    display = _display.get()
-    if display is None:
-        yield lambda done: None
-        return
-    with display.task(printable(what), total) as update:
+    display, watcher = _display.get(), _watcher.get()
+    listeners = [] if watcher is None else [watcher(printable(what), total)]
+
+    def update(num_done: int) -> None:
+        for listener in listeners:
+            listener(num_done)
+
+    with ExitStack() as stack:
+        if display is not None:
+            listeners.append(stack.enter_context(display.task(printable(what), total)))
         yield update
 
 

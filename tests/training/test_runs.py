@@ -820,6 +820,18 @@ def test_a_time_limit_shortens_every_stage_so_that_the_schedule_is_complete(
     assert rates[-1] < 2e-4, "the decay is part of the shortened schedule"
 
 
+def test_a_limit_without_room_for_a_step_of_each_stage_is_refused_before_anything_is_written(quick_config, tmp_path, monkeypatch):
+    monkeypatch.setattr(timing.Pace, "seconds_per_step", lambda *_: 3600.0)
+    with pytest.raises(ConfigError, match="`time_limit` 45s: is too short on this machine; a single step of each stage"):
+        train(quick_config, tmp_path / "run", time_limit_seconds=45.0)
+    assert not (tmp_path / "run").exists()
+
+
+def test_a_schedule_that_was_cut_to_a_few_steps_is_not_called_complete(quick_config, tmp_path, monkeypatch):
+    monkeypatch.setattr(timing.TimeLimit, "left", 0.0)
+    assert train(quick_config, tmp_path / "run", time_limit_seconds=45.0)["ended"].startswith("too short to learn")
+
+
 def test_a_change_of_speed_does_not_change_the_time_left_of_a_limit(quick_config, tmp_path, monkeypatch, caplog):
     monkeypatch.setattr(timing.TimeLimit, "left", 3000.0)
     monkeypatch.setattr(timing.TimeLimit, "stretch", lambda *_: 1.0)

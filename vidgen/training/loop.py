@@ -126,6 +126,8 @@ class Trainer:
         self._synchronized: dict[str, parallel.Synchronized] = {}
         self._stage_index = -1
         self._memory: Any = None
+        self.on_window: Callable[[int, int], None] | None = None
+        """Called within a step with the numbers of its finished windows and of all."""
 
     @property
     def total_steps(self) -> int:
@@ -242,6 +244,8 @@ class Trainer:
                 self.optimizers[phase.name].zero_grad(set_to_none=True)
             if self.ema is not None and leads:
                 self.ema.update_parameters(self.translator.generator)
+            if self.on_window is not None:
+                self.on_window(window + 1, len(windows[0]))
         return StepRecord(
             step=self.progress.step + 1,
             total_steps=self.total_steps,

@@ -13,13 +13,16 @@ import statistics
 import time
 from collections import deque
 from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
+from contextlib import closing
 from dataclasses import dataclass, field
 from typing import Any
 
 import torch
 
+from vidgen.progress import Update
 from vidgen.runtime import Runtime
 from vidgen.training import parallel
+from vidgen.training.deadline import Deadline
 from vidgen.training.loop import Groups, LoopSettings, Observer, StepRecord, Trainer
 from vidgen.translators.base import Networks, Translator
 from vidgen.types import Stage
@@ -27,6 +30,7 @@ from vidgen.types import Stage
 log = logging.getLogger(__name__)
 
 _NUM_MEASURED = 2
+_SHORTEST_SCHEDULE = "a single step of each stage"
 _MEASURING_SHARE = 0.05
 """Share of a time limit for measuring in advance; other kinds of stages are then estimated from those that were measured."""
 _TRAINING_SHARE = 0.97
@@ -175,11 +179,15 @@ def measure(
     batches: StageBatches,
     *,
     seconds: float,
+    limit: TimeLimit | None = None,
 ) -> Pace:
     """Train a few steps of each kind of stage on throwaway copies.
 
     Args:
         seconds: time after which no other kind is started; the remaining ones are estimated from their numbers of frames.
+
+    Raises:
+        ConfigError: not even one step of each stage fits into the `limit`.
     """
     pace = Pace()
     deadline = time.monotonic() + seconds
@@ -191,10 +199,27 @@ def measure(
         clips = batches(stage, range(1 + _NUM_MEASURED))
         at_least = 1 if pace.seconds_per_step(stage) else 2  # the very first step of a program takes many times longer
         trial = _Trial(Clock(pace, runtime), deadline, at_least)
-        trainer.run(lambda step, clips=clips: next(clips), trial)  # type: ignore[misc]
-        clips.close()
+        if limit is not None and stage is stages[0]:
+            trainer.on_window = _window_watcher(limit.deadline, len(stages))
+        with closing(clips):
+            trainer.run(lambda step, clips=clips: next(clips), trial)  # type: ignore[misc]
         torch.random.set_rng_state(random_state)
+    if limit is not None:
+        limit.deadline.require(sum(map(pace.seconds_per_step, stages)), _SHORTEST_SCHEDULE)
     return pace
+
+
+def _window_watcher(deadline: Deadline, num_stages: int) -> Callable[[int, int], None]:
+    """Return a check for the windows of a trial. A step of long clips takes minutes, but its first windows tell how many."""
+    update: Update | None = None
+
+    def on_window(num_done: int, num_windows: int) -> None:
+        nonlocal update
+        if update is None or num_done == 1:
+            update = deadline.watch(_SHORTEST_SCHEDULE, (1 + num_stages) * num_windows)
+        update(num_done)
+
+    return on_window
 
 
 @dataclass(frozen=True)
@@ -252,6 +277,11 @@ class TimeLimit:
     def left(self) -> float:
         """Seconds until the schedule should be complete."""
         return self.started + _TRAINING_SHARE * self.seconds - time.monotonic()
+
+    @property
+    def deadline(self) -> Deadline:
+        """When the run stops, whether its schedule is complete or not."""
+        return Deadline(self.started, self.seconds)
 
     @property
     def for_measuring(self) -> float:

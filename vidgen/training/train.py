@@ -38,6 +38,7 @@ from vidgen.system.platforms import quoted
 from vidgen.system.threads import in_order
 from vidgen.training import parallel, recipes, run
 from vidgen.training import settings as run_settings
+from vidgen.training.deadline import preparing_within
 from vidgen.training.estimate import available_megabytes, estimate
 from vidgen.training.held_out import HeldOut
 from vidgen.training.loop import Groups, LoopSettings, Trainer, stage_of
@@ -99,8 +100,8 @@ def train(
         sets: `key=value` changes to the configuration.
         resume: raise an error if there is no run to resume.
         time_limit_seconds: scale the schedule so that a new run is complete after this time. It follows the machine's speed during
-            the run, and is saved with it. A resumed run keeps its schedule, and stops after
-            this time.
+            the run, and is saved with it. A resumed run keeps its schedule, and stops after this time. Reading the data counts,
+            and a run whose first steps cannot fit is refused.
         stop_after_seconds: stop after this time, even in the middle of the schedule; the same call resumes the run.
         steps: total number of steps, which may be fewer or more than in the schedule; overrides `train.max_steps`.
         devices: number of processes on each machine.
@@ -162,7 +163,7 @@ def train(
     limit = None if time_limit_seconds is None else TimeLimit(started, time_limit_seconds)
     if limit is not None and not is_new:
         settings = _with_train(settings, stretch=before.train.stretch, stretch_from=before.train.stretch_from)
-        stop_after_seconds, limit = min(limit.seconds, stop_after_seconds or math.inf), None
+        limit = None
     if hosts > 1 and rendezvous is None:
         raise ConfigError(
             f"`hosts` {hosts}: they need a place to meet", hint="use `rendezvous` HOST:PORT, with one of them as HOST"
@@ -191,7 +192,8 @@ def train(
         translator = run.build(settings, loaded.networks)
         runtime.prepare(translator)
     flow = _flow_engine(settings.train.flow) if translator.needs_flow else None
-    clips = _training_clips(settings, sequences, table, size, translator.size_multiple, flow, dry_run=dry_run)
+    with preparing_within(started, time_limit_seconds):
+        clips = _training_clips(settings, sequences, table, size, translator.size_multiple, flow, dry_run=dry_run)
     stages = run.stages(settings, clips)
     clips.check(stages, translator.num_primer_frames)
     if dry_run:
@@ -205,7 +207,7 @@ def train(
         is_long = is_new and num_steps >= _MANY_STEPS and stop_after_seconds is None and "RANK" not in os.environ
         if limit is not None or explains or (is_long and runtime.device.type == "cpu" and differ_in_cost(stages)):
             seconds = limit.for_measuring if limit is not None else _MEASURING_SECONDS
-            pace = _measured(settings, translator, stages, networks, runtime, clips, seconds)
+            pace = _measured(settings, translator, stages, networks, runtime, clips, seconds, limit)
         if limit is not None:
             whole = run.stages(_with_train(settings, max_steps=None), clips)
             settings = _ending_in_time(_with_train(settings, stretch=settings.train.stretch * limit.stretch(pace, whole)), clips)
@@ -216,6 +218,9 @@ def train(
         card = run.model_card(settings, table, clips.size, loaded.sha256)
         with folder.locked() if parallel.rank() == 0 else nullcontext():
             _resume_or_start(folder, settings, trainer, card, clips, resume=resume, overwrite=overwrite, init=init)
+            if time_limit_seconds is not None:
+                left = started + time_limit_seconds - time.monotonic() if limit is None else limit.deadline.seconds_left
+                stop_after_seconds = left if stop_after_seconds is None else min(left, stop_after_seconds)
             return _run(folder, settings, clips, trainer, card, pace, limit, stop_after_seconds, requeue)
 
 
@@ -503,13 +508,14 @@ def _measured(
     runtime: Runtime,
     clips: Clips,
     seconds: float,
+    limit: TimeLimit | None = None,
 ) -> Pace:
     """Measure the cost of a run's steps here, in about this many seconds."""
 
     def batches(stage: Stage, steps: Iterable[int]) -> Generator[Groups, None, None]:
         return in_order(lambda step: _groups(settings, clips, translator, stage, step), iter(steps), settings.data.workers)
 
-    return measure(translator, stages, _loop_settings(settings), networks, runtime, batches, seconds=seconds)
+    return measure(translator, stages, _loop_settings(settings), networks, runtime, batches, seconds=seconds, limit=limit)
 
 
 def _time_of(
@@ -617,5 +623,13 @@ def _run(
         "steps": trainer.progress.step,
         "of_steps": trainer.total_steps,
         "minutes": round(trainer.progress.seconds / 60, 2),
-        "ended": "before its end, as requested; run the same command to resume" if recorder.out_of_time else "complete",
+        "ended": _ending(settings, trainer),
     }
+
+
+def _ending(settings: RunSettings, trainer: Trainer) -> str:
+    if trainer.progress.step < trainer.total_steps:
+        return "before its end, as requested; run the same command to resume"
+    if settings.train.stretch < 1 and settings.train.max_steps is None and trainer.total_steps < _FEW_STEPS:
+        return "too short to learn anything; start again with more time"
+    return "complete"

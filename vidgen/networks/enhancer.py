@@ -33,8 +33,8 @@ _WIDTHS = (16, 32, 48, 64, 64, 64)
 """Channels at 1/2, 1/4, ... of the size."""
 _NUM_COEFFICIENTS = 5
 """A shift of each color, and gains for detail across and down."""
-_SHIFT_GAIN = 0.25
-"""Colors need smaller steps than gains."""
+_MAX_SHIFT, _MAX_GAIN = 0.4, 2.0
+"""A color changes by at most a fifth of its range, which is too little to hide an object, or to make day of night."""
 _DIFFERENCE_GAIN = 8.0
 """Brings differences between frames to the range of colors."""
 _NUM_MASK_CUES, _MASK_CHANNELS = 5, 16
@@ -110,9 +110,10 @@ class Enhancer(SequentialGenerator):
         coefficients = self.background(features).float()
         if self.foreground is not None and is_foreground is not None:
             coefficients = torch.lerp(coefficients, self.foreground(features).float(), is_foreground)
-        shift, gain_across, gain_down = _enlarge(coefficients, 2).split([3, 1, 1], dim=1)
+        shift, gain_across, gain_down = _enlarge(F.softsign(coefficients), 2).split([3, 1, 1], dim=1)
         across, down = _finest_detail(_brightness(canvas))
-        return (canvas.add(shift, alpha=_SHIFT_GAIN) + (gain_across * across + gain_down * down)).clamp(-1, 1)
+        detail = torch.addcmul(gain_across * across, gain_down, down)
+        return canvas.add(shift, alpha=_MAX_SHIFT).add_(detail, alpha=_MAX_GAIN).clamp_(-1, 1)
 
     def _features(self, canvas: Tensor, labels: Tensor) -> Tensor:
         """Run the U-Net; [N,C,H/2,W/2]."""

@@ -627,7 +627,8 @@ def stages(config: Config, steps_per_epoch: int) -> tuple[Stage, ...]:
         ):
             doubled = 2 ** (start // schedule.grow_every_epochs)
             window = min(schedule.max_window_frames, schedule.window_frames * doubled)
-            limit = min(schedule.max_backpropagate_frames, doubled)
+            # Cut off from its past, the enhancer would take any change of color for one from frame to frame, and drift.
+            limit = window if shape.kind == "enhancer" else min(schedule.max_backpropagate_frames, doubled)
             finest_only = active > 1 and start < schedule.finest_only_epochs
             uses_past = start >= schedule.frame_only_epochs
             clip = min(schedule.max_clip_frames, schedule.clip_frames * doubled)

@@ -10,6 +10,7 @@ from vidgen.networks.warp_error_discriminator import NUM_FRAMES, warp_errors
 from vidgen.types import Batch, Losses, Output
 
 PHASE = "warp_error_discriminator"
+_NOISE = 0.06
 
 
 def has_enough_frames(batch: Batch) -> bool:
@@ -21,7 +22,7 @@ def generator_losses(discriminator: nn.Module, batch: Batch, output: Output, wei
     """Compute the generator's non-saturating loss."""
     if not weight or not has_enough_frames(batch):
         return {}
-    logits = discriminator(_generated_errors(batch, output))
+    logits = discriminator(_augment(_generated_errors(batch, output)))
     return {"warp_error_gan": weight * adversarial(logits, real=True, learner="generator", objective="vanilla")}
 
 
@@ -29,12 +30,18 @@ def discriminator_losses(discriminator: nn.Module, batch: Batch, output: Output)
     """Compute the discriminator's losses, and note its accuracy in the output."""
     with torch.no_grad():
         errors = torch.cat([_real_errors(batch), _generated_errors(batch, output)])
-    real, fake = discriminator(errors).chunk(2)
+    real, fake = discriminator(_augment(errors)).chunk(2)
     output.accuracies[PHASE] = accuracy([fake], [real])
     return {
         f"{PHASE}_real": adversarial(real, real=True, learner="discriminator", objective="vanilla"),
         f"{PHASE}_fake": adversarial(fake, real=False, learner="discriminator", objective="vanilla"),
     }
+
+
+def _augment(errors: Tensor) -> Tensor:
+    """Hide what is no fault: errors below one level of 255, and whether a clip grows brighter or darker."""
+    signs = 2 * torch.randint(2, (len(errors), 1, 1, 1), device=errors.device) - 1
+    return signs * errors + _NOISE * torch.randn_like(errors)
 
 
 def _real_errors(batch: Batch) -> Tensor:

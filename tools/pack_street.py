@@ -1,9 +1,9 @@
 """Make the included model `street` from a rendered library and a trained generator.
 
-    python tools/pack_street.py data/library runs/street_canvas -o vidgen/weights/shipped/street.safetensors
+    python tools/pack_street.py data/library runs/street -o vidgen/weights/shipped/street.safetensors
 
-The library is the result of tools/street_library, and the run one of configs/vid2vid/street_canvas.yaml. Only the run's generator
-is taken; the photos that it learned from are not. An earlier result in place of the library keeps its own, for a new generator.
+The library is the result of tools/street_library, and the run one of configs/vid2vid/street_enhancer.yaml. Only the run's
+generator is taken. An earlier result in place of the library keeps its own, for a new generator.
 """
 
 from __future__ import annotations

@@ -1,6 +1,5 @@
 # vidgen train configs/sims/street.yaml --set data.root=data/streets -o runs/streets
-# Streets from label maps: chosen by `vidgen train FOLDER` for data sets of streets. Stills are enough, since the motion comes from the
-# geometry of the label maps.
+# A library of a data set's photos, and a network that retouches each canvas before the included street's generator sees it.
 model:
   kind: sims
   l1_weight: 0  # the photo's own curbs and markings lie elsewhere, so it washes out those of the canvas

@@ -1,5 +1,6 @@
 # vidgen train configs/vid2vid/street_canvas.yaml --set data.root=data/town -o runs/street_canvas
-# The generator of the included model `street`. It learns to turn rough copies of real drives back into the drives.
+# A street generator that learns with pairs: it turns rough copies of real drives back into the drives. It steadies canvases, but
+# unlike street_enhancer.yaml, it does not make them look filmed.
 model:
   kind: vid2vid
   num_input_frames: 2

@@ -16,8 +16,7 @@ _TRANSLATORS = Path(vidgen.__file__).parent / "translators"
 _FIRST = (
     "street",
     "street-world",
-    "sims/street",
-    "vid2vid/street_canvas",
+    "vid2vid/street_enhancer",
     "vid2vid/one_clip_lean",
     "vid2vid/one_clip",
     "pix2pixhd/stills",

@@ -37,7 +37,8 @@ class Train(Compute):
     out: Annotated[Path | None, Option(also="-o")] = None
     """Run folder.  [default: runs/NAME]"""
     street: bool = False
-    """Keep the look of a drive, or of a folder of photos, as a street model. It needs no label maps, and takes a minute."""
+    """Keep the look of a drive, or of a folder of photos, as a street model. It needs no label maps, and takes a minute. With
+    --time-limit or --steps, its generator is also fine-tuned on that footage."""
     set: Sets = ()
     resume: bool = False
     """Continue from the latest checkpoint in the run folder."""
@@ -71,31 +72,48 @@ class Train(Compute):
             return check_training(self.config)
         if self.config is None:
             raise ConfigError("`street`: needs a drive, or a folder of photos of streets")
+        if self.dry_run:
+            raise ConfigError("`dry_run`: cannot be used with `street`, since the footage has to be labeled first")
         for_training = sorted(self.stored().keys() - _ALSO_FOR_STREETS)
-        if for_training:
-            raise ConfigError(f"`{for_training[0]}`: has no effect with `street`, which trains no network")
+        if for_training and self._only_keeps_look:
+            raise ConfigError(
+                f"`{for_training[0]}`: has no effect, since `street` alone trains no network", hint="add `time_limit` 10m"
+            )
         return None
+
+    @property
+    def _only_keeps_look(self) -> bool:
+        return self.street and self.time_limit is None and self.steps is None and not self.resume
+
+    @property
+    def _street_out(self) -> Path:
+        assert self.config is not None
+        return self.out or Path("runs") / self.config.resolve().stem
 
     def places(self) -> list[durable.Output]:
         """A street model; a training locks its own folder."""
-        return [durable.Output(self._street_file)] if self.street else []
+        return [durable.Output(self._street_file)] if self._only_keeps_look else []
 
     @property
     def _street_file(self) -> Path:
         from vidgen.weights.checkpoints import LOOK
 
-        assert self.config is not None
-        out = self.out or Path("runs") / self.config.resolve().stem
+        out = self._street_out
         return out if out.suffix == ".safetensors" else out / LOOK
 
     def run(self, claim: durable.Claim) -> dict[str, Any]:
         """Train; see `vidgen.training.train`."""
-        if self.street:
+        if self._only_keeps_look:
             return self._keep_look()
+        former = {new: old for old, new in self.former.items()}
+        options = {former.get(name, name): value for name, value in self if name not in ("street", "config", "out")}
+        if self.street and self.config is not None:
+            from vidgen.commands.train_street import fine_tune
+
+            return fine_tune(self.config, self._street_out, **options)
         from vidgen.training.train import train
 
-        former = {new: old for old, new in self.former.items()}
-        return train(**{former.get(name, name): value for name, value in self if name != "street"})
+        return train(config=self.config, out=self.out, **options)
 
     def _keep_look(self) -> dict[str, Any]:
         from vidgen import looks
@@ -116,7 +134,7 @@ class Train(Compute):
         """The run, or for a dry run, a line for each value and each stage."""
         from vidgen.commands import answers
 
-        if self.street:
+        if self._only_keeps_look:
             model = Path(result["model"])
             return f"{printable(model)}\nthe look of {result['stills']} stills\nuse it: vidgen translate {quoted(model)} LABELS"
         return answers.plan(result) if "stages" in result else answers.run(result)

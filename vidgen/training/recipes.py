@@ -12,17 +12,21 @@ from typing import Any
 
 from vidgen import config, file_types
 from vidgen.data.discovery import Found, discover
+from vidgen.data.sequences import find_sequences, find_table
 from vidgen.errors import InputError
 from vidgen.media import paths
 from vidgen.media.frames import FrameSource
+from vidgen.media.labels import LabelTable
 from vidgen.scene.footage import MAX_GROUP
+from vidgen.streets.roles import OBJECTS, role_of
 from vidgen.training.settings import RunSettings, run_schema
 
 log = logging.getLogger(__name__)
 
 OF_LABELS, OF_EDGES, OF_STILLS = "vid2vid/one_clip_lean", "vid2vid/one_clip", "pix2pixhd/stills"
 """The included configurations to choose from."""
-OF_STREETS = "sims/street"
+OF_STREETS, OF_RETOUCHING = "vid2vid/street_enhancer", "sims/street"
+_STREET_CANVASES = 96
 _STREET_PIXELS = 768 * 432
 _FULL = "vid2vid/one_clip_labels"
 _FOOTAGE = "model.generator.num_footage_frames"
@@ -65,7 +69,9 @@ class Recipe:
     def as_started(self, stored: RunSettings, file: Path) -> Recipe:
         """The choice for resuming a run with the configuration `file`: its own, if it reads the same data set in another way."""
         now = self.settings()
-        ways = {(one.model.kind, one.data.target, one.data.condition.labels) for one in (now, stored)}
+        ways = {
+            (one.model.kind, one.data.target, one.data.condition.labels, not one.data.condition.canvas) for one in (now, stored)
+        }
         if len(ways) == 1 or not self.notes or now.data.root.resolve() != stored.data.root.resolve():
             return self
         log.warning("%s: this run keeps its settings, and learns from %s", paths.display(file), paths.display(stored.data.target))
@@ -77,6 +83,13 @@ class Recipe:
             return self
         values = {key: value for key, value in self.values.items() if key != _FOOTAGE}
         return replace(self, configuration=_FULL, values=values, material=self.material.replace(OF_LABELS, _FULL))
+
+    def with_retouching(self) -> Recipe:
+        """The choice for a data set of streets if the user's settings or initial weights are those of a sims model."""
+        values = {
+            key: value for key, value in self.values.items() if not key.startswith(("model.", "train.", "data.condition.canvas."))
+        }
+        return replace(self, configuration=OF_RETOUCHING, values=values, material=self.material.replace(OF_STREETS, OF_RETOUCHING))
 
     def settings(self, sets: Sequence[str] = ()) -> RunSettings:
         """The complete configuration.
@@ -139,8 +152,7 @@ def choose(where: str | Path, *, streets: bool = True) -> Recipe:
         width, height = work_size(sources[0].size, min(shown_height * shown_width, _MOST_PIXELS))
     labels, configuration = data.condition.labels, _configuration(found, streets)
     if configuration == OF_STREETS:
-        scale = min(1.0, math.sqrt(_STREET_PIXELS / (shown_height * shown_width)))
-        width, height = (max(16, 8 * round(scale * side / 8)) for side in (shown_width, shown_height))
+        width, height = _street_size(sources[0].size)
     flip = len(sequences) >= _MANY_CLIPS or not found.has_motion
     values: dict[str, Any] = {
         "data.root": str(data.root),
@@ -159,6 +171,8 @@ def choose(where: str | Path, *, streets: bool = True) -> Recipe:
         needed = len(counts) * math.ceil(max(counts) / MAX_GROUP)
         if configuration == OF_LABELS and needed in _FOOTAGE_COUNTS and sum(counts) * shown_height * shown_width <= _MOST_DECODED:
             values[_FOOTAGE] = needed
+    if configuration == OF_STREETS:
+        values |= _fine_tuning(find_table(data, sequences), library="data")
     clips = f"{len(counts)} clips, " if len(counts) > 1 and data.pairs == "sequences" else ""
     reads = "their own edges, since there are no label maps"
     if labels is not None:
@@ -167,6 +181,36 @@ def choose(where: str | Path, *, streets: bool = True) -> Recipe:
     material = f"{paths.display(path)}: {frames}; the model reads {reads} ({configuration})"
     motion = ("its videos get their motion from the geometry of their label maps",) if configuration == OF_STREETS else ()
     return Recipe(_name_of(path), configuration, values, material, (*found.notes, *motion))
+
+
+def for_shots(root: Path, look: str) -> Recipe:
+    """Choose the configuration that fine-tunes the included street on labeled shots, whose folder holds the model `look`."""
+    plain = Recipe(root.name, OF_STREETS, {"data.root": str(root), "data.width": None, "data.height": None})
+    data = plain.settings().data
+    shots = find_sequences(data)
+    width, height = _street_size(shots[0].target.size)
+    values = {**plain.values, "data.width": width, "data.height": height, **_fine_tuning(find_table(data, shots), library=look)}
+    num_frames = sum(shot.num_frames for shot in shots)
+    return replace(plain, values=values, material=f"fine-tuning the street on {num_frames} labeled frames ({OF_STREETS})")
+
+
+def _fine_tuning(table: LabelTable | None, library: str) -> dict[str, Any]:
+    """Return the changes that make the included street's configuration a short training that starts from it."""
+    assert table is not None
+    return {
+        "model.generator.foreground_labels": [label for label, name in enumerate(table.names) if role_of(name) in OBJECTS],
+        "data.condition.canvas.library": library,
+        "data.condition.canvas.num_pairs": _STREET_CANVASES,
+        "train.init": "street",
+        "train.steps_per_epoch": 1,
+    }
+
+
+def _street_size(size: tuple[int, int]) -> tuple[int, int]:
+    """Return the (width, height) at which a street learns from frames of `size` (height, width)."""
+    scale = min(1.0, math.sqrt(_STREET_PIXELS / (size[0] * size[1])))
+    height, width = (max(16, 8 * round(scale * side / 8)) for side in size)
+    return width, height
 
 
 def _configuration(found: Found, streets: bool) -> str:

@@ -20,7 +20,7 @@ from vidgen.errors import ConfigError, OutputError, printable
 from vidgen.media.labels import LabelTable
 from vidgen.training.history import read_history
 from vidgen.training.loop import rescaled
-from vidgen.training.settings import RunSettings
+from vidgen.training.settings import RunSettings, load_run_config
 from vidgen.translators.base import Networks, Translator
 from vidgen.translators.settings import DataFacts
 from vidgen.types import Stage
@@ -98,6 +98,7 @@ def stages(settings: RunSettings, clips: Clips) -> tuple[Stage, ...]:
 
 
 _SAMPLE = re.compile(r"step-[0-9]{7,18}\.(png|mp4)")
+_SHOTS = re.compile(r"shots-[0-9a-f]{12}")
 _EVENTS = re.compile(r"events\.out\.tfevents\..*")
 LOCK, CONFIG = "run.lock", "config.yaml"
 
@@ -128,6 +129,20 @@ class Folder:
         """Whether there is a checkpoint, even a damaged one."""
         return bool(checkpoints.by_step(self.checkpoints))
 
+    def shots(self, fingerprint: str) -> Path:
+        """Return the place for the labeled shots of some footage, which are written before a run starts."""
+        return self.path / f"shots-{fingerprint[:12]}"
+
+    def learns_from(self, shots: Path) -> bool:
+        """Tell whether the run was started with these shots."""
+        return load_run_config(self.config, []).data.root.name == shots.name
+
+    def remove_shots(self, keep: Path) -> None:
+        """Remove the shots of runs that were overwritten."""
+        for entry in os.listdir(self.path):
+            if _SHOTS.fullmatch(entry) and entry != keep.name:
+                durable.operations.remove(self.path / entry)
+
     def check(self) -> None:
         """Check that a run may be written here.
 
@@ -141,7 +156,7 @@ class Folder:
             entries = sorted(os.listdir(self.path)) if self.path.is_dir() else []
         except OSError as error:
             raise OutputError(f"{name}: cannot be read ({error.strerror})") from error
-        foreign = [entry for entry in entries if entry != LOCK and not entry.startswith(".")]
+        foreign = [entry for entry in entries if entry != LOCK and not entry.startswith(".") and not _SHOTS.fullmatch(entry)]
         if foreign and not self.is_run:
             raise OutputError(
                 f"{name}: is not a run folder, but has other files, such as {printable(foreign[0])}; it was not changed",

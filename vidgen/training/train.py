@@ -69,7 +69,7 @@ _FAREWELL_SECONDS, _REJOIN_SECONDS = 60.0, 600.0
 
 
 def train(
-    config: Path | str | None = None,
+    config: Path | str | Recipe | None = None,
     out: Path | str | None = None,
     *,
     sets: Sequence[str] = (),
@@ -88,6 +88,7 @@ def train(
     threads: int | None = None,
     dry_run: bool = False,
     init: Path | None = None,
+    started: float | None = None,
 ) -> dict[str, Any]:
     """Train the run in folder `out`, or resume it.
 
@@ -110,6 +111,7 @@ def train(
         requeue: raise `Unfinished` if the run stops before its end, because of `stop_after_seconds` or a signal.
         dry_run: report sizes and memory instead of training.
         init: sets `train.init`: weights to start a new run from.
+        started: when the time limit began, by `time.monotonic`; by default with this call.
 
     Returns:
         run folder, steps done and planned, minutes, and how it ended; or the estimate of a dry run.
@@ -118,19 +120,19 @@ def train(
         ConfigError, InputError, CheckpointError, OutputError, TrainingError, Terminated, Unfinished: see each.
         KeyboardInterrupt: interrupted; everything is saved.
     """
-    started = time.monotonic()
+    started = time.monotonic() if started is None else started
     if config is None and out is None:
         raise ConfigError("train needs a clip, a configuration file, or a run to resume in `out`")
     if resume and overwrite:
         raise ConfigError("`resume` continues a run, and `overwrite` discards it", hint="leave out one of them")
-    config, out = (None if path is None else Path(path) for path in (config, out))
-    recipe = None
+    recipe = config if isinstance(config, Recipe) else None
+    config, out = (None if path is None or isinstance(path, Recipe) else Path(path) for path in (config, out))
     if config is not None and (config / run.CONFIG).is_file():
         out, config = out or config, config / run.CONFIG
     elif config is not None and recipes.is_material(config):
         recipe = _recipe(config)
-        if recipe.configuration == recipes.OF_STREETS and _is_for_vid2vid(sets, init):
-            recipe = recipes.choose(config, streets=False)
+        if recipe.configuration == recipes.OF_STREETS:
+            recipe = _street_recipe(recipe, config, sets, init)
     folder = Folder(out if out is not None else Path("runs") / (recipe.name if recipe is not None else Path(str(config)).stem))
     if not dry_run:
         folder.check()
@@ -324,14 +326,19 @@ def _recipe(material: Path) -> Recipe:
         raise PhotosError(str(error), hint="for a photo, no training is needed: vidgen animate PHOTO") from error
 
 
-def _is_for_vid2vid(sets: Sequence[str], init: Path | None) -> bool:
-    """Whether the user's settings or initial weights are not those of a street model."""
+def _street_recipe(recipe: Recipe, material: Path, sets: Sequence[str], init: Path | None) -> Recipe:
+    """Return the recipe for a data set of streets, unless the user's settings or initial weights ask for another kind of model."""
     values = {key.strip(): value.strip() for key, _, value in (assignment.partition("=") for assignment in sets)}
     parts = {key.split(".")[1] for key in values if key.startswith("model.")}
-    if parts & (vid2vid.Config.model_fields.keys() - sims.Config.model_fields.keys()):
-        return True
     start = init or values.get("train.init", "null")
-    return start != "null" and read_card(Path(start))[0].kind != "sims"
+    initial = None if start == "null" else read_card(Path(start))[0].model
+    if isinstance(initial, vid2vid.Config) and initial.generator.kind == "enhancer":
+        return recipe
+    if isinstance(initial, sims.Config) or parts - vid2vid.Config.model_fields.keys():
+        return recipe.with_retouching()
+    if initial is not None or parts - sims.Config.model_fields.keys():
+        return recipes.choose(material, streets=False)
+    return recipe
 
 
 def _needs_full_generator(settings: RunSettings, folder: Folder | None, init: Path | None) -> bool:

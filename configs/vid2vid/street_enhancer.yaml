@@ -12,7 +12,7 @@ model:
   discriminators: {patch: false, num_temporal_scales: 0}  # the published ones
   features: {gan_weight: 1, likeness_weight: 1, learning_rate_scale: 2, max_shift: 2}
   losses:
-    warp_error_gan_weight: 1
+    warp_error_gan_weight: 2
     perceptual_weight: 0
     l1_weight: 4
     flow_warp_weight: 10
@@ -41,6 +41,7 @@ data:
   crop_height: 96
   crop_to_edges: true
 train:
+  optimizer: muon
   steps_per_epoch: 1
   batch_size: 4
   micro_batch_size: 4

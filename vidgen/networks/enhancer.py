@@ -1,11 +1,12 @@
 """The street's vid2vid generator: it gives a canvas the look of a camera, and steadies it.
 
-    raw   = canvas + color shift + gains * the canvas's finest detail      by the foreground or the background branch
+    raw   = canvas + color grade + local light + local gains * (its saturation, its finest detail)
     flow  = the canvas's flow + learned flow
     frame = mask * raw + (1 - mask) * warp(previous frame, flow)
 
-Shift and gains are computed at half the size and enlarged smoothly, so no layer can print its grid on the frame. Flow and mask have
-layers of their own, which keep what they learned from video when the rest is fine-tuned on stills.
+A foreground and a background branch compute light and gains at half the size. They are enlarged smoothly, so no layer can print its
+grid on the frame. Hues change only by the grade, which is the same everywhere: given the chance, a generator stains gray asphalt.
+Flow and mask have layers of their own, which keep what they learned from video when the rest is fine-tuned on stills.
 
 Source: Wang et al., "Video-to-Video Synthesis", NeurIPS 2018, equation 9; Richter et al., "Enhancing Photorealism Enhancement",
 TPAMI 2022; Gharbi et al., "Deep Bilateral Learning for Real-Time Image Enhancement", SIGGRAPH 2017.
@@ -31,14 +32,14 @@ from vidgen.networks.warps import warp_bicubic, warp_bilinear
 
 _WIDTHS = (16, 32, 48, 64, 64, 64)
 """Channels at 1/2, 1/4, ... of the size."""
-_NUM_COEFFICIENTS = 5
-"""A shift of each color, and gains for detail across and down."""
+_NUM_COEFFICIENTS = 4
+"""Light, and gains for saturation, for detail across, and for detail down."""
 _MAX_SHIFT, _MAX_GAIN = 0.4, 2.0
-"""A color changes by at most a fifth of its range, which is too little to hide an object, or to make day of night."""
+"""Light changes by at most a fifth of its range, which is too little to hide an object, or to make day of night."""
 _DIFFERENCE_GAIN = 8.0
 """Brings differences between frames to the range of colors."""
 _NUM_MASK_CUES, _MASK_CHANNELS = 5, 16
-_MIN_MASK = 0.25
+_MIN_MASK = 0.3
 """Least new share of a pixel, so that no fault stays."""
 _FLOW_STRIDE = 16
 
@@ -58,11 +59,12 @@ class Enhancer(SequentialGenerator):
         super().__init__()
         self.size_multiple = max(2**num_levels, _FLOW_STRIDE)
         widths = [max(8, round(channels * width / 8) * 8) for channels in _WIDTHS[:num_levels]]
-        self.stem = nn.Conv2d(3, widths[0], 4, 2, 1, padding_mode="replicate")
+        self.stem = nn.Conv2d(3, widths[0], 4, 2, 1, padding_mode="reflect")
         self.classes = nn.Parameter(torch.zeros(widths[0], num_labels + 1))  # the last is for pixels without a class
         self.levels = nn.ModuleList(_Level(fine, coarse) for fine, coarse in itertools.pairwise(widths))
         self.background = _branch(widths[0])
         self.foreground = _branch(widths[0]) if use_foreground else None
+        self.grade = nn.Parameter(torch.zeros(3, 3))
         self.flow_head = FlowHead()
         self.mask_head = nn.Sequential(
             convolution(_NUM_MASK_CUES, _MASK_CHANNELS, stride=2), nn.LeakyReLU(SLOPE), convolution(_MASK_CHANNELS, 1, gain=0.1)
@@ -110,10 +112,15 @@ class Enhancer(SequentialGenerator):
         coefficients = self.background(features).float()
         if self.foreground is not None and is_foreground is not None:
             coefficients = torch.lerp(coefficients, self.foreground(features).float(), is_foreground)
-        shift, gain_across, gain_down = _enlarge(F.softsign(coefficients), 2).split([3, 1, 1], dim=1)
+        light, saturation, detail_gains = F.softsign(coefficients).contiguous().split([1, 1, 2], dim=1)
+
+        colors = _halve(canvas)
+        grade = torch.einsum("oc,nchw->nohw", self.grade, colors + 1).float()  # black stays black
+        shift = _MAX_SHIFT * (light + grade) + saturation * (colors - _brightness(colors))
+        gain_across, gain_down = _enlarge(detail_gains, 2).split(1, dim=1)
         across, down = _finest_detail(_brightness(canvas))
         detail = torch.addcmul(gain_across * across, gain_down, down)
-        return canvas.add(shift, alpha=_MAX_SHIFT).add_(detail, alpha=_MAX_GAIN).clamp_(-1, 1)
+        return (canvas + _enlarge(shift, 2)).add_(detail, alpha=_MAX_GAIN).clamp_(-1, 1)
 
     def _features(self, canvas: Tensor, labels: Tensor) -> Tensor:
         """Run the U-Net; [N,C,H/2,W/2]."""
@@ -137,6 +144,8 @@ class _Level(nn.Module):
         self.coarse = convolution(coarse_channels, coarse_channels)
         self.up = convolution(coarse_channels, fine_channels, 1, gain=0.5)
         self.fine = convolution(fine_channels, fine_channels)
+        for layer in (self.down, self.coarse, self.fine):
+            layer.padding_mode = "reflect"  # from zeros, it would draw bands along the border of the frame
 
     def encode(self, fine: Tensor) -> Tensor:
         return convolved(self.coarse, convolved(self.down, fine, slope=SLOPE), slope=SLOPE)

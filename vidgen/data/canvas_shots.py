@@ -79,13 +79,16 @@ class ShotPainter:
 
     def _paint_shot(self, shot: Sequence, seed: int) -> Iterator[Layers]:
         canvas = Canvas(self.library, seed, None if self._own is None else self._own.photo_of(shot))
-        before = None
+        footage, maps = [], []
         for frames in shot.frames():
-            labels = resize_labels(self.table.read(frames["labels"]), self.size).astype(np.uint8)
-            painting = canvas.step(labels)
+            footage.append(resize_image(frames["target"].pixels, self.size))
+            maps.append(resize_labels(self.table.read(frames["labels"]), self.size).astype(np.uint8))
+        paintings = canvas.stream(((labels, None) for labels in maps), look_ahead=len(maps))
+        before = None
+        for real, labels, painting in zip(footage, maps, paintings, strict=True):
             is_judged = (painting.labels == labels) & (self.library.roles[labels] < Role.HOOD)
             moment = {
-                "target": resize_image(frames["target"].pixels, self.size),
+                "target": real,
                 "frames": painting.image,
                 "labels": np.where(painting.labels < self.table.num_classes, painting.labels.astype(np.int16), IGNORED),
                 "judged_labels": np.where(is_judged, labels.astype(np.int16), IGNORED),

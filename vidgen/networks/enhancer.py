@@ -34,7 +34,8 @@ _WIDTHS = (16, 32, 48, 64, 64, 64)
 """Channels at 1/2, 1/4, ... of the size."""
 _NUM_COEFFICIENTS = 4
 """Light, and gains for saturation, for detail across, and for detail down."""
-_MAX_SHIFT, _MAX_GAIN = 0.4, 2.0
+_MAX_SATURATION_GAIN, _MAX_DETAIL_GAIN = 0.3, 2.0
+_MAX_SHIFT = 0.4
 """Light changes by at most a fifth of its range, which is too little to hide an object, or to make day of night."""
 _DIFFERENCE_GAIN = 8.0
 """Brings differences between frames to the range of colors."""
@@ -116,11 +117,11 @@ class Enhancer(SequentialGenerator):
 
         colors = _halve(canvas)
         grade = torch.einsum("oc,nchw->nohw", self.grade, colors + 1).float()  # black stays black
-        shift = _MAX_SHIFT * (light + grade) + saturation * (colors - _brightness(colors))
-        gain_across, gain_down = _enlarge(detail_gains, 2).split(1, dim=1)
+        shift = _MAX_SHIFT * (light + grade) + _MAX_SATURATION_GAIN * saturation * (colors - _brightness(colors))
+        shift, gain_across, gain_down = _enlarge(torch.cat([shift, detail_gains], dim=1), 2).split([3, 1, 1], dim=1)
         across, down = _finest_detail(_brightness(canvas))
         detail = torch.addcmul(gain_across * across, gain_down, down)
-        return (canvas + _enlarge(shift, 2)).add_(detail, alpha=_MAX_GAIN).clamp_(-1, 1)
+        return (canvas + shift).add_(detail, alpha=_MAX_DETAIL_GAIN).clamp_(-1, 1)
 
     def _features(self, canvas: Tensor, labels: Tensor) -> Tensor:
         """Run the U-Net; [N,C,H/2,W/2]."""

@@ -1,24 +1,27 @@
 """Measure street models on drives that they never saw.
 
     python tools/bench_streets.py street --drive data/cityscapes_drives --before CHECKOUT --ablate --like town/0053.mp4
-    python tools/bench_streets.py runs/camvid --drive data/camvid --stills CamVid/test CamVid/testannot --sheets out/streets
+    python tools/bench_streets.py street --drive data/roads/held_out --scores look --grade data/roads/train/images
+    python tools/bench_streets.py street runs/camvid --stills CamVid/test CamVid/testannot --grade CamVid/train --untuned
 
 --drive has images/, labels/ and perhaps instances/, each with the frames of a drive or with a folder for each of several. Without
-images/, only sheets are made. The score "objects" needs the package timm.
+images/, only sheets are made. The score "objects" needs the package timm. The look distance is that of all drives together,
+and can only be compared at the same number of frames.
 """
 
 from __future__ import annotations
 
 import argparse
+import copy
 import inspect
 import os
 import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import AbstractContextManager, nullcontext
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
 from unittest.mock import patch
@@ -26,16 +29,18 @@ from unittest.mock import patch
 import cv2
 import numpy as np
 import torch
-from street_scores import Measured, motion_scores, objects_found, similarity
+from street_scores import Measured, grading_curves, look_distance, look_tokens, motion_scores, objects_found, similarity
 
 import vidgen
 from vidgen.media import images, labels
 from vidgen.media.frames import open_source
 from vidgen.media.label_recognition import LabelReader
+from vidgen.media.sampling import spread_over
 
 MAX_FRAMES = 60
-SCORES = ("motion", "similarity", "objects")
-TABLE = labels.named("cityscapes")
+SCORES = ("motion", "look", "similarity", "objects")
+LOOK_STRIDE, NUM_GRADING_FRAMES = 5, 16
+TABLE = labels.named("cityscapes_lanes")
 
 Result = tuple[np.ndarray, float]
 """Frames, and the CPU seconds of one."""
@@ -48,7 +53,7 @@ def _without(part: str, replacement: object) -> Callable[[], AbstractContextMana
 ABLATIONS = {
     "no generator": _without("vidgen.inference.streets.StreetSession._generated", lambda _, painting: painting.image),
     "no learned flow": _without("vidgen.networks.canvas_generator.FlowHead.forward", lambda _, now, before: 0 * now[:, :2]),
-    "no mask": _without("vidgen.networks.canvas_generator.occlusion_mask", lambda logit, *_: torch.ones_like(logit)),
+    "no mask": _without("vidgen.networks.enhancer.occlusion_mask", lambda logit, *_: torch.ones_like(logit)),
     "no instances": _without("vidgen.inference.streets.StreetSession._instances_of", lambda *_: None),
     "no camera": _without("vidgen.streets.planning.odometry.Odometry.fit", lambda _, match, last: last),
     "no close-ups": _without("vidgen.streets.drawing.close_ups.MAX_ZOOM", 1.0),
@@ -69,14 +74,16 @@ class Drive:
 
 def drives_in(root: Path) -> Iterator[Drive]:
     """The first frames of each drive."""
+    table_file = root / "labels.table.json"
+    table = labels.find(str(table_file)) if table_file.is_file() else None
     for folder in [path for path in sorted((root / "labels").iterdir()) if path.is_dir()] or [root / "labels"]:
         name = folder.relative_to(root / "labels")
-        yield read_drive(name.name or root.name, root / "images" / name, folder, root / "instances" / name)
+        yield read_drive(name.name or root.name, root / "images" / name, folder, root / "instances" / name, table)
 
 
-def read_drive(name: str, photos: Path, maps: Path, objects: Path | None = None) -> Drive:
+def read_drive(name: str, photos: Path, maps: Path, objects: Path | None = None, table: labels.LabelTable | None = None) -> Drive:
     """Up to `MAX_FRAMES` of some folders."""
-    source, reader = open_source(maps, kind="labels"), LabelReader(TABLE)
+    source, reader = open_source(maps, kind="labels"), LabelReader(TABLE, table)
     reader.inspect(source)
     classes = np.stack([reader.read(frame).clip(min=0) for frame in source.read(0, min(MAX_FRAMES, source.count()))])
     instances = None if objects is None else _frames(objects, len(classes), kind="labels")
@@ -90,46 +97,75 @@ def _frames(folder: Path, count: int, **opening: str) -> np.ndarray | None:
 
 def translated(model: vidgen.Model, classes: np.ndarray, instances: np.ndarray | None, seed: int) -> Result:
     """Translate a drive. The source of this function also runs in the other checkout."""
-    table = vidgen.media.labels.named("cityscapes")
-    model.session(classes.shape[1:], table=table).step(classes[0])  # kernels are compiled on first use
-    session, started = model.session(classes.shape[1:], seed=seed, table=table), time.process_time()
-    further = [{} if instances is None else {"instances": instances[index]} for index in range(len(classes))]
-    frames = [session.step(one, **more) for one, more in zip(classes, further, strict=True)]
+    table = vidgen.media.labels.named("cityscapes_lanes" if classes.max() > 34 else "cityscapes")
+    further = {} if instances is None else {"instances": instances}
+    started = time.process_time()
+    frames = list(model.translate(classes, options=vidgen.inference.model.Options(seed=seed, table=table), **further))
     return np.stack(frames), (time.process_time() - started) / len(frames)
 
 
-def translated_by(checkout: Path, model: str, drive: Drive, seed: int) -> Result:
-    """`translated` by another version of vidgen, which may not read instances."""
+def translate_all(model: vidgen.Model, maps: list[tuple[np.ndarray, np.ndarray | None]], seed: int) -> list[Result]:
+    """Translate labels and instances of several drives, each with another seed. This also runs in the other checkout."""
+    translated(model, maps[0][0][:2], None, seed)  # kernels are compiled on first use
+    takes_instances = (model.library is not None and model.kind == "vid2vid") or any(
+        item.name == "instances" for item in model.inputs
+    )
+    return [translated(model, ids, objects if takes_instances else None, seed + index) for index, (ids, objects) in enumerate(maps)]
+
+
+def translated_by(checkout: Path, model: str, drives: list[Drive], seed: int) -> list[Result]:
+    """`translate_all` by another version of vidgen."""
     program = (
         "from __future__ import annotations\nimport sys, time, vidgen, numpy as np\n"
-        f"{inspect.getsource(translated)}\n"
-        f"np.savez('out.npz', *translated(vidgen.Model.load(sys.argv[1], threads=1), np.load('in.npy'), None, {seed}))"
+        f"{inspect.getsource(translated)}\n{inspect.getsource(translate_all)}\n"
+        f"files = [np.load(f'{{index}}.npz') for index in range({len(drives)})]\n"
+        "maps = [(file['classes'], file.get('instances')) for file in files]\n"
+        f"for index, result in enumerate(translate_all(vidgen.Model.load(sys.argv[1], threads=1), maps, {seed})):\n"
+        "    np.savez(f'{index}.npz', *result)"
     )
     with tempfile.TemporaryDirectory() as folder:
-        np.save(Path(folder, "in.npy"), drive.classes)
+        files = [Path(folder, f"{index}.npz") for index in range(len(drives))]
+        for file, drive in zip(files, drives, strict=True):
+            np.savez(file, classes=drive.classes, **({} if drive.instances is None else {"instances": drive.instances}))
         subprocess.run(
             [sys.executable, "-c", program, os.path.abspath(model) if os.path.exists(model) else model],
             cwd=folder,
             env=os.environ | {"PYTHONPATH": str(checkout.resolve())},
             check=True,
         )
-        with np.load(Path(folder, "out.npz")) as result:
-            return result["arr_0"], float(result["arr_1"])
+        return [(result["arr_0"], float(result["arr_1"])) for result in map(np.load, files)]
 
 
-def variants(options: argparse.Namespace) -> dict[str, Callable[[Drive], Result]]:
+def grade(results: list[Result], photos: Path) -> list[Result]:
+    """Give all results together the color histograms of some photos: the plain baseline of a look."""
+    files = sorted(file for file in photos.rglob("*") if file.suffix in (".png", ".jpg"))
+    curves = grading_curves((frames[-1] for frames, _ in results), map(images.read_image, spread_over(files, NUM_GRADING_FRAMES)))
+    return [(np.stack([cv2.LUT(frame, curves) for frame in frames]), seconds) for frames, seconds in results]
+
+
+def without_fine_tuning(model: vidgen.Model) -> vidgen.Model:
+    """Return a street model with the included generator in place of its own."""
+    other = copy.copy(model)
+    other._street = replace(model._street, generator=vidgen.load("street")._street.generator, retoucher=None)
+    return other
+
+
+def variants(options: argparse.Namespace) -> dict[str, Callable[[list[Drive]], list[Result]]]:
     """The rows of the table."""
 
-    def run(model: vidgen.Model, ablation: Callable[[], AbstractContextManager[object]], drive: Drive) -> Result:
+    def run(model: vidgen.Model, ablation: Callable[[], AbstractContextManager[object]], drives: list[Drive]) -> list[Result]:
         with ablation():
-            takes_instances = model.library is not None or any(item.name == "instances" for item in model.inputs)
-            return translated(model, drive.classes, drive.instances if takes_instances else None, options.seed)
+            return translate_all(model, [(drive.classes, drive.instances) for drive in drives], options.seed)
 
     models = {name: vidgen.Model.load(name, threads=1) for name in options.model}
     first = next(iter(models.values()))
     rows = {Path(name).stem: partial(run, model, nullcontext) for name, model in models.items()}
     for name in () if options.ablate is None else options.ablate or ABLATIONS:
         rows[name] = partial(run, first, ABLATIONS[EARLIER_NAMES.get(name, name)])
+    if options.grade:
+        rows["graded canvas"] = lambda drives: grade(run(first, ABLATIONS["no generator"], drives), options.grade)
+    if options.untuned:
+        rows["not fine-tuned"] = partial(run, without_fine_tuning(models[options.model[-1]]), nullcontext)
     for footage in options.like:
         rows[f"like {footage.stem}"] = partial(run, vidgen.street_like(footage, model=first), nullcontext)
     if options.before:
@@ -165,6 +201,11 @@ def show(variant: str, drive: str, scores: dict[str, float]) -> None:
     print(variant, drive, *(f"{name} {value:.3f}" for name, value in scores.items()), sep=" | ", flush=True)
 
 
+def look_of(videos: Iterable[np.ndarray]) -> torch.Tensor:
+    """Return the `look_tokens` of some frames of each video, counted from its end."""
+    return look_tokens(frame for video in videos for frame in video[::-LOOK_STRIDE])
+
+
 def main() -> None:
     """Print the table."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
@@ -173,6 +214,8 @@ def main() -> None:
     parser.add_argument("--stills", type=Path, nargs=2, metavar=("IMAGES", "LABELS"), help="translate each of these maps alone")
     parser.add_argument("--like", type=Path, action="append", default=[], help="a row with the look of this drive")
     parser.add_argument("--before", nargs="+", metavar=("CHECKOUT", "MODEL"), help="a row for another version of vidgen")
+    parser.add_argument("--grade", type=Path, metavar="PHOTOS", help="a row for the first model's canvas in the colors of these")
+    parser.add_argument("--untuned", action="store_true", help="a row for the last model's library with the included generator")
     parser.add_argument("--ablate", nargs="*", choices=[*ABLATIONS, *EARLIER_NAMES], help="a row without each of these parts")
     parser.add_argument("--scores", nargs="*", choices=SCORES, default=SCORES)
     parser.add_argument("--seed", type=int, default=0)
@@ -180,10 +223,14 @@ def main() -> None:
     options = parser.parse_args()
     drives = [drive for root in options.drive for drive in drives_in(root)]
     stills = None if options.stills is None else read_drive("stills", *options.stills)
+    has_look = "look" in options.scores
+    real_look = (
+        look_of(drive.real.frames for drive in drives) if has_look and drives and all(drive.real for drive in drives) else None
+    )
+    real_look_of_stills = look_tokens(stills.real.frames) if has_look and stills else None
     for variant, run in variants(options).items():
-        rows = []
-        for drive in drives:
-            frames, seconds = run(drive)
+        rows, results = [], run(drives) if drives else []
+        for drive, (frames, seconds) in zip(drives, results, strict=True):
             rows.append(scores_of(frames, drive, options.scores) | {"CPU s a frame": seconds})
             show(variant, drive.name, rows[-1])
             if options.sheets:
@@ -191,9 +238,15 @@ def main() -> None:
         if rows:
             names = max(rows, key=len)  # a drive without real frames has no scores
             show(variant, "mean", {name: float(np.nanmean([row.get(name, np.nan) for row in rows])) for name in names})
+        if real_look is not None:
+            show(variant, "all", {"look distance": look_distance(look_of(frames for frames, _ in results), real_look)})
         if stills is not None:
-            frames = np.concatenate([run(Drive("still", classes[None], None, None))[0] for classes in stills.classes])
-            show(variant, stills.name, scores_of(frames, stills, ["similarity"]))
+            alone = run([Drive("still", classes[None], None, None) for classes in stills.classes])
+            frames = np.concatenate([frame for frame, _ in alone])
+            scores = scores_of(frames, stills, [name for name in options.scores if name == "similarity"])
+            if real_look_of_stills is not None:
+                scores["look distance"] = look_distance(look_tokens(frames), real_look_of_stills)
+            show(variant, stills.name, scores)
 
 
 if __name__ == "__main__":

@@ -17,6 +17,7 @@ from vidgen.imaging.association import box_overlaps
 from vidgen.imaging.conditions import resize_image, resize_labels
 from vidgen.imaging.pixels import to_tensor
 from vidgen.media.label_names import nearest_classes
+from vidgen.metrics.distribution import GaussianStatistics, frechet_distance
 from vidgen.weights import hub
 
 FOLLOWING = ("road", "sidewalk", "building")
@@ -121,10 +122,10 @@ def look_tokens(frames: Iterable[np.ndarray]) -> torch.Tensor:
 
 def look_distance(tokens: torch.Tensor, real_tokens: torch.Tensor) -> float:
     """Return the Fréchet distance of `look_tokens`, standardized by the real ones. It falls with the number of frames."""
-    ours, real = ((each.double() - real_tokens.mean(0)) / real_tokens.std(0) for each in (tokens, real_tokens))
-    our_covariance, real_covariance = ours.T.cov(), real.T.cov()
-    shared = torch.linalg.eigvals(our_covariance @ real_covariance).real.clamp(min=0).sqrt().sum()
-    return float(ours.mean(0).square().sum() + our_covariance.trace() + real_covariance.trace() - 2 * shared)
+    ours, real = GaussianStatistics(), GaussianStatistics()
+    ours.add(tokens / real_tokens.std(0))
+    real.add(real_tokens / real_tokens.std(0))
+    return frechet_distance(ours, real)
 
 
 def grading_curves(frames: Iterable[np.ndarray], photos: Iterable[np.ndarray]) -> np.ndarray:

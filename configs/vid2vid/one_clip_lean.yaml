@@ -17,6 +17,7 @@ model:
   losses:
     perceptual_weight: 0
     gan_weight: 0
+    warp_error_gan_weight: 0.3
     feature_matching_weight: 0
     l1_weight: 2
     flow_weight: 1

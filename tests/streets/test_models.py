@@ -46,12 +46,13 @@ def write_stills(root, size=(48, 80)):
 
 
 @pytest.mark.long
-def test_stills_of_streets_train_a_model_that_resumes_and_streams(tmp_path):
+@pytest.mark.parametrize(("kind", "sets"), [("vid2vid", []), ("sims", ["model.canvas_weight=30"])])
+def test_stills_of_streets_train_a_model_that_resumes_and_streams(tmp_path, kind, sets):
     root = write_stills(tmp_path / "set")
     for name, steps in (("whole", 3), ("resumed", 2), ("resumed", 3)):
-        vidgen.train(root, tmp_path / name, steps=steps)
+        vidgen.train(root, tmp_path / name, steps=steps, sets=[] if (tmp_path / name).exists() else sets)
     whole, resumed = (vidgen.load(tmp_path / name) for name in ("whole", "resumed"))
-    assert (whole.kind, len(whole.library)) == ("sims", 16)
+    assert (whole.kind, len(whole.library)) == (kind, 16)
     session = resumed.session(SIZE)
     session.step(maps()[7])
     session.reset()
@@ -181,4 +182,4 @@ def test_a_kept_look_draws_what_like_draws(red_photos, tmp_path, monkeypatch):
     assert np.array_equal(*([frame.pixels for frame in open_source(name)] for name in ("kept", "like")))
     assert json.loads(Path("like.json").read_text()).items() >= {"like": "red", "light": "dusk"}.items()
     assert cli.main(["train", "red", "--street"]) == 1
-    assert cli.main(["train", "red", "--street", "--steps", "3", "-o", "other"]) == 2
+    assert cli.main(["train", "red", "--street", "--devices", "2", "-o", "other"]) == 2

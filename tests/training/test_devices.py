@@ -56,6 +56,17 @@ RECIPES = {
         ],
         LABELS,
     ),
+    "vid2vid/street_enhancer": (
+        [
+            "data.condition.labels={table: street}",
+            "data.condition.canvas={library: data, num_photos: 2, num_pairs: 3}",
+            "model.generator.foreground_labels=[7]",
+            "data.width=64",
+            "data.height=64",
+            *CROPS,
+        ],
+        LABELS,
+    ),
     "sims/street": (["data.condition.labels={table: street}", "data.condition.canvas.num_pairs=2", *CROPS], LABELS),
     "pix2pixhd/street_2048": (PUBLISHED, INSTANCES),
     "pix2pixhd/cityscapes_small": (["data.condition.instances=labels"], INSTANCES),

@@ -19,6 +19,7 @@ from vidgen.training.deadline import preparing_within
 from vidgen.training.run import Folder
 from vidgen.training.train import train
 from vidgen.weights.checkpoints import LOOK
+from vidgen.weights.devices import on_device
 
 _NUM_SHOTS, _SHOT_FRAMES = 16, 5
 """The labeler's network sees the first and the last frame of such a shot."""
@@ -42,7 +43,7 @@ def fine_tune(footage: Path, out: Path, **options: Any) -> dict[str, Any]:
     if folder.has_checkpoint and not options["overwrite"] and not folder.learns_from(shots):
         raise CheckpointError(f"{folder.path}: holds a run of other footage", hint="choose another `out`, or use `overwrite`")
     if not shots.is_dir():
-        with preparing_within(started, options["time_limit_seconds"]):
+        with preparing_within(started, options["time_limit_seconds"]), on_device(options["device"]):
             _prepare(footage, sources, shots)
     result = train(recipes.for_shots(shots, LOOK), out, started=started, **options)
     folder.remove_shots(keep=shots)

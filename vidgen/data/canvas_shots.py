@@ -63,10 +63,7 @@ class ShotPainter:
                 f"data.condition.canvas.library: {settings.library} has other classes than the label maps",
                 hint="set it to data, to make a library of the training photos",
             )
-        included = _library_of(shipped()["street"])
-        self.library = (
-            included if library.content == included.content else library.backed_by(included, is_trusted=settings.has_own_photos)
-        )
+        self.library = library.backed_by(_library_of(shipped()["street"]), is_trusted=settings.has_own_photos)
         self.table, self.size = table, size
 
     def paint(self, shots: Listed[Sequence]) -> list[list[Layers]]:

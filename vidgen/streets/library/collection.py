@@ -95,7 +95,9 @@ class Library:
         return len(self.photos)
 
     def backed_by(self, fallback: Library, *, is_trusted: bool = False) -> Library:
-        """The same with a fallback."""
+        """The same with a fallback, unless that is a copy of it."""
+        if fallback.content == self.content:
+            return self
         return Library(self.content, self.class_names, self.where, fallback, is_trusted=is_trusted)
 
     def is_kind_of(self, *kinds: str) -> np.ndarray:

@@ -1,0 +1,64 @@
+"""Training clips of true canvases."""
+
+from types import SimpleNamespace
+
+import numpy as np
+import pytest
+
+from flow.warp import warp
+from tests.street_scenes import SIZE
+from vidgen import config
+from vidgen.data.canvas_clips import CanvasClips, add_weather
+from vidgen.data.canvas_shots import ShotPainter, choose_shots
+from vidgen.data.sequences import Sequence, find_sequences, find_table
+from vidgen.data.settings import DataSettings
+from vidgen.data.street import Street, write_clip
+from vidgen.errors import ConfigError
+from vidgen.types import Stage
+
+
+def clips_of(root, library):
+    write_clip(root, Street(5, *SIZE, fps=20), 6)
+    condition = {"labels": {"table": "street"}, "camera_flow": True, "canvas": {"library": library, "num_photos": 2}}
+    settings = config.from_data({"root": str(root), "condition": condition}, DataSettings, "test")
+    sequences = find_sequences(settings)
+    painter = ShotPainter(settings.condition.canvas, root, sequences, find_table(settings, sequences), SIZE)
+    return CanvasClips(settings, sequences, painter, 6, seed=0, size_multiple=16)
+
+
+@pytest.mark.long
+def test_canvases_and_footage_follow_their_flows_also_when_mirrored(tmp_path):
+    batch = clips_of(tmp_path, "data").batch(Stage("test", 1, 1, 1, clip_frames=6), 0, range(6), primer_frames=0, batch_size=6)
+    given = batch.condition.tensors
+    assert len(given["labels"].unique(dim=0)) == 2
+    for frames, flow in (
+        (batch.target, batch.flow),
+        (given["frames"], given["canvas_flow"]),
+        (given["frames"], given["camera_flow"]),
+    ):
+        before, now = frames[:, -2], frames[:, -1]
+        assert ((warp(before, flow[:, -1]) - now).abs().mean((1, 2, 3)) < (before - now).abs().mean((1, 2, 3))).all()
+    is_judged = given["judged_labels"] >= 0
+    assert 0.7 < is_judged.float().mean() < 1
+    assert (given["judged_labels"] == given["labels"])[is_judged].all()
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(("library", "message"), [("street", "has other classes"), ("flowers", "is no street model")])
+def test_a_library_that_does_not_fit_is_refused(tmp_path, library, message):
+    with pytest.raises(ConfigError, match=message):
+        clips_of(tmp_path, library)
+
+
+def test_shots_come_from_all_over_a_long_drive():
+    shots = choose_shots([Sequence("drive", SimpleNamespace(), {}, 100, 1300)], num_frames=26)
+    assert [(shot.first, shot.num_frames) for shot in shots] == [(425, 13), (1075, 13)]
+
+
+def test_canvas_and_footage_get_the_same_weather():
+    gray = np.full((2, 2, 32, 32, 3), 100, np.uint8)
+    results = np.stack([add_weather(gray, np.random.default_rng(seed)) for seed in range(60)])
+    assert np.array_equal(results[:, 0], results[:, 1])
+    levels = results.reshape(60, -1).mean(axis=1)
+    assert levels.min() < 60 < np.median(levels) == 100 < 140 < levels.max()
+    assert (results[:, 0, 0] != results[:, 0, 1]).any(), "rain falls"

@@ -1,4 +1,4 @@
-"""vid2vid with the camera's flow: all three generators, their training data, and sessions."""
+"""vid2vid with the camera's flow: all generators, their training data, and sessions."""
 
 from __future__ import annotations
 
@@ -19,6 +19,7 @@ from vidgen.data.sequences import find_sequences, find_table
 from vidgen.data.settings import DataSettings
 from vidgen.data.street import Street, write_clip
 from vidgen.errors import ConfigError
+from vidgen.inference.model import Options
 from vidgen.networks.canvas_generator import lucas_kanade
 from vidgen.networks.guidance import Guide, stabilized
 from vidgen.translators import vid2vid
@@ -29,6 +30,7 @@ GENERATORS = {
     "published": {"base_channels": 4, "num_blocks": 2, "num_downsamplings": 2, "num_scales": 2},
     "compact": {"kind": "compact", "width": 0.25, "num_levels": 3, "lean": True, "max_generated": 0.05},
     "canvas": {"kind": "canvas", "width": 0.25, "num_levels": 3, "foreground_labels": (1,)},
+    "enhancer": {"kind": "enhancer", "width": 0.25, "num_levels": 3, "foreground_labels": (1,)},
 }
 
 
@@ -40,8 +42,10 @@ def smooth_noise(*shape):
 def guided(kind):
     torch.manual_seed(0)
     generator = vid2vid.Generator(**GENERATORS[kind])
-    settings = vid2vid.Config(num_input_frames=2, first_frame="zeros", generator=generator, losses={"perceptual_weight": 0})
-    facts = DataFacts(2, 3 * (kind == "canvas"), False, (32, 64), has_canvas=kind == "canvas", has_camera_flow=True)
+    training = {"discriminators": {"patch": False, "num_temporal_scales": 0}, "features": {}}
+    settings = vid2vid.Config(num_input_frames=2, first_frame="zeros", generator=generator, **training)
+    canvas = {"has_canvas": generator.reads_canvas, "has_library": kind == "enhancer"}
+    facts = DataFacts(2, 3 * generator.reads_canvas, False, (32, 64), has_camera_flow=True, **canvas)
     return vid2vid.build(settings.following(facts).for_use()).eval()
 
 
@@ -51,7 +55,7 @@ def panning(kind, num_frames=3):
     flow = torch.zeros(1, num_frames, 2, 32, 64)
     flow[:, :, 0] = 8
     labels = torch.zeros(1, num_frames, 32, 64, dtype=torch.int64)
-    return Condition(labels=labels, frames=canvases if kind == "canvas" else None, camera_flow=flow)
+    return Condition(labels=labels, frames=canvases if kind in ("canvas", "enhancer") else None, camera_flow=flow)
 
 
 @pytest.mark.parametrize("kind", GENERATORS)
@@ -87,9 +91,10 @@ def test_steps_with_a_state_of_tensors_give_the_frames_of_a_whole_video(kind):
             assert (frame[:, 0] - whole.frames[:, time]).abs().max() < 1e-3
 
 
-def test_a_frame_is_its_drawing_and_its_warped_past_under_the_mask():
+@pytest.mark.parametrize("kind", ["canvas", "enhancer"])
+def test_a_frame_is_its_drawing_and_its_warped_past_under_the_mask(kind):
     with torch.no_grad():
-        output, _ = guided("canvas").translate(panning("canvas"))
+        output, _ = guided(kind).translate(panning(kind))
     frame, raw, flow, mask = (part[:, -1] for part in (output.frames, output.raw, output.flow, output.mask))
     assert (output.mask[:, 0] == 1).all()
     assert (mask[..., -7:] == 1).all()
@@ -104,6 +109,31 @@ def test_only_the_foreground_is_drawn_by_its_own_layers():
         model.generator[0].foreground[-1].bias += 1
         after, _ = model.translate(condition)
     assert torch.equal((after.frames != before.frames).any(dim=2), condition.labels == 1)
+
+
+@pytest.mark.parametrize("kind", GENERATORS)
+@pytest.mark.mostly_long
+def test_the_explained_parts_add_up_to_the_frame(kind):
+    model, condition = guided(kind), panning(kind)
+    condition.labels[..., 20:30] = 1
+    with torch.no_grad():
+        parts = model.explain(condition, model.translate(condition)[0])
+    assert ("canvas" in parts) == ("foreground" in parts) == (kind in ("canvas", "enhancer"))
+    drawn = parts["background"] + parts.get("foreground", -1) + 1
+    assert (torch.lerp(parts["warped past"], drawn, (parts["occlusion mask"] + 1) / 2) - parts["frame"]).abs().max() < 1e-4
+
+
+def test_no_weights_let_the_enhancer_stain_gray_or_make_day_of_night():
+    model, condition = guided("enhancer"), panning("enhancer", 1)
+    condition.labels[..., 20:30] = 1
+    condition.frames[:] = -0.6
+    with torch.no_grad():
+        for name, parameter in model.named_parameters():
+            if not name.endswith("grade"):
+                parameter.normal_()
+        frame = model.translate(condition)[0].frames[0, 0]
+    assert frame.std(0).max() < 1e-5
+    assert 0.3 < (frame + 0.6).abs().max() < 0.4001
 
 
 def test_lucas_kanade_finds_a_small_shift():
@@ -181,4 +211,6 @@ def test_a_guided_model_trains_resumes_and_streams(clip, tmp_path, recipe):
     session = resumed.session(SIZE)
     session.step(maps()[7])
     session.reset()
-    assert np.array_equal(list(whole.translate(maps()[:3])), [session.step(one) for one in maps()[:3]])
+    assert np.array_equal(
+        list(whole.translate(maps()[:3], options=Options(look_ahead_seconds=0))), [session.step(one) for one in maps()[:3]]
+    )

@@ -96,6 +96,8 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
     work_size: WorkSize = "auto"
     side_by_side: bool = False
     """Show the input next to the result."""
+    explain: bool = False
+    """For vid2vid models: show the parts of each frame: canvas, flow, warped past, occlusion mask, foreground and background."""
     num_samples: Annotated[Count, Option(several="all")] = 1
     """Results per input, for models with noise."""
     class_: Annotated[str | None, Option("NAME")] = None
@@ -142,6 +144,8 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
         from vidgen.commands.inputs import check_order
 
         check_order(self.model, self.clips)
+        if self.explain and self.side_by_side:
+            raise ConfigError("`explain`: shows the input already", hint="leave out `side_by_side`")
         if self.sheet is not None:
             from vidgen.media.frames import files_read, output_place
 
@@ -238,8 +242,8 @@ class Translator:
         from vidgen.commands.inputs import files_by_name, load_model
         from vidgen.inference.session import class_number
 
-        # Exported graphs do not include the encoder for the reference.
-        backend = "torch" if task.reference and task.backend == "auto" else task.backend
+        # Exported graphs do not include the encoder for the reference, nor the parts of a frame.
+        backend = "torch" if (task.reference or task.explain) and task.backend == "auto" else task.backend
         self.model = load_model(
             task.model,
             task,
@@ -305,6 +309,10 @@ class Translator:
             look_ahead_seconds=task.look_ahead,
         )
         translation = self.model.translate(opened, options=chosen)
+        if task.explain:
+            from vidgen.inference.explanation import Explanation
+
+            translation = Explanation(self.model, opened, chosen)
         with progress.task(f"translating {Path(task.output).name}", translation.inputs.main.num_frames) as report:
             return translation.save(
                 task.output,

@@ -357,6 +357,13 @@ class Model:
         vars(other).pop("_street", None)
         return other
 
+    def with_backend(self, backend: Backend) -> Model:
+        """This model with another way to compute its steps."""
+        other = copy.copy(self)
+        other.backend = backend
+        vars(other).pop("_street", None)
+        return other
+
     @cached_property
     def _street(self) -> StreetParts:
         """The included model supplies what its photos lack, and a sequential generator if it has none."""
@@ -368,7 +375,8 @@ class Model:
         included = Model.load(path, device=str(self._parts.runtime.device) if self._parts else "cpu", precision=self._precision)
         assert included.library is not None
         if self.facts.num_past_frames:
-            return StreetParts(self.library.backed_by(included.library), own)
+            is_trusted = self.condition.canvas is not None and self.condition.canvas.has_own_photos
+            return StreetParts(self.library.backed_by(included.library, is_trusted=is_trusted), own)
         library = self.library.backed_by(included.library, is_trusted=True)
         return StreetParts(library, CanvasNetwork(included.facts, included.backend), retoucher=own)
 

@@ -16,6 +16,7 @@ import numpy as np
 import vidgen
 from vidgen import durable, progress
 from vidgen.errors import InputError
+from vidgen.imaging.panels import add_caption, grid
 from vidgen.media import paths
 from vidgen.media.frames import FOLDER_FRAME_RATE, Frame, FrameSource, ImageSource, MappedSource, open_sink, open_source
 from vidgen.media.labels import LabelTable
@@ -27,7 +28,6 @@ View = Literal["side", "wipe", "difference"]
 SAME_RATE = 0.01
 WIPE_SECONDS = 4.0
 DIFFERENCE_GAIN = 4
-_FONT = cv2.FONT_HERSHEY_SIMPLEX
 
 
 @dataclass(frozen=True)
@@ -182,37 +182,14 @@ def write_video(
 def _image(panels: Mapping[str, np.ndarray], view: View, seconds: float) -> np.ndarray:
     """All panels in one image, uint8 [H,W,3]."""
     if view == "side":
-        return _grid([_labeled(pixels, name) for name, pixels in panels.items()])
+        return grid([add_caption(pixels, name) for name, pixels in panels.items()])
     (first_name, first), (second_name, second) = panels.items()
     if view == "difference":
         difference = cv2.absdiff(first, second)
-        return _labeled(
+        return add_caption(
             cv2.convertScaleAbs(difference, alpha=DIFFERENCE_GAIN), f"|{first_name} - {second_name}| x {DIFFERENCE_GAIN}"
         )
     edge = round(first.shape[1] * (0.5 - 0.45 * math.cos(2 * math.pi * seconds / WIPE_SECONDS)))
     both = np.concatenate([first[:, :edge], second[:, edge:]], axis=1)
     both[:, max(0, edge - 1) : edge + 1] = 255
-    return _labeled(both, first_name, second_name)
-
-
-def _grid(panels: Sequence[np.ndarray]) -> np.ndarray:
-    num_columns = len(panels) if len(panels) <= 3 else math.ceil(math.sqrt(len(panels)))
-    blank = np.zeros_like(panels[0])
-    filled = [*panels, *[blank] * (-len(panels) % num_columns)]
-    rows = [np.concatenate(filled[start : start + num_columns], axis=1) for start in range(0, len(filled), num_columns)]
-    return np.concatenate(rows, axis=0)
-
-
-def _labeled(pixels: np.ndarray, left: str, right: str = "") -> np.ndarray:
-    """Add a dark strip above the image with text on the left and right."""
-    height = max(18, pixels.shape[0] // 14 // 2 * 2)
-    strip = np.full((height, pixels.shape[1], 3), 24, np.uint8)
-    room = pixels.shape[1] // (2 if right else 1) - 8
-    for text, at_right in ((left, False), (right, True)):
-        scale = height / 36
-        width = cv2.getTextSize(text, _FONT, scale, 1)[0][0]
-        scale *= min(1.0, room / max(width, 1))
-        width = cv2.getTextSize(text, _FONT, scale, 1)[0][0]
-        x = pixels.shape[1] - width - 4 if at_right else 4
-        cv2.putText(strip, text, (x, round(height * 0.7)), _FONT, scale, (240, 240, 240), 1, cv2.LINE_AA)
-    return np.concatenate([strip, pixels])
+    return add_caption(both, first_name, second_name)

@@ -25,6 +25,7 @@ from rich.progress import Progress as Bar
 from vidgen import durable
 from vidgen.data.clips import Clips
 from vidgen.errors import MissingExtraError, install_hint
+from vidgen.imaging.panels import add_caption, grid
 from vidgen.imaging.pixels import to_pixels
 from vidgen.media import images
 from vidgen.media.frames import open_sink
@@ -233,7 +234,7 @@ class Recorder:
         checkpoints.write_checkpoint(self._folder.checkpoints, trainer.progress, files, self._settings.keep_checkpoints)
 
     def _write_samples(self, clips: Clips, record: StepRecord, trainer: Trainer) -> None:
-        """Write a strip of images (condition, result, ground truth by column) and a short video."""
+        """Write a sheet (the parts of the last frame, then condition, result and ground truth by column) and a short video."""
         translator = trainer.translator
         if trainer.stages[record.stage].size_divisor > 1:
             return
@@ -248,6 +249,7 @@ class Recorder:
                 for index in range(batch.window_target.shape[1]):  # one call would keep the features of all frames
                     output, carry = translator.translate(condition.slice_time(index, index + 1), carry)
                     drawn.append(to_pixels(output.frames[0])[0])
+                parts = translator.explain(condition, output)
             rows = (self._condition_images(clips, batch), drawn, to_pixels(batch.window_target[0]))
             frames += zip(*(row for row in rows if len(row)), strict=True)
         translator.train()
@@ -255,7 +257,11 @@ class Recorder:
         columns = [np.concatenate(frame, axis=0) for frame in frames]
         name = f"step-{record.step:07d}"
         spread = np.linspace(0, len(columns) - 1, min(_NUM_COLUMNS, len(columns))).round().astype(int)
-        images.write_png(self._folder.samples / f"{name}.png", np.concatenate([columns[index] for index in spread], axis=1))
+        sheet = np.concatenate([columns[index] for index in spread], axis=1)
+        if parts:
+            panels = {"input": frames[-1][0], **{part: to_pixels(image)[0] for part, image in parts.items()}}
+            sheet = np.concatenate([grid([add_caption(image, part) for part, image in panels.items()], len(spread)), sheet])
+        images.write_png(self._folder.samples / f"{name}.png", sheet)
         rate = Fraction(12)
         with open_sink(self._folder.samples / f"{name}.mp4", time_base=1 / rate, frame_rate=rate, overwrite=True) as sink:
             for index, frame in enumerate(frames):

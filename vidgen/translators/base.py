@@ -83,6 +83,10 @@ class Translator(nn.Module, ABC, Generic[CarryT]):
         """The carry of a video that starts with known `frames` [B,K,3,H,W] and their K frames of `condition`."""
         return None
 
+    def explain(self, condition: Condition, output: Output) -> dict[str, Tensor]:
+        """Return the parts that the last frame was made of, by name, as images [B,3,H,W] in -1..1; empty if it has none."""
+        return {}
+
     def styles_of(self, frames: Tensor, condition: Condition) -> Tensor:
         """The style of every object in real `frames` [B,T,3,H,W], constant within each object: [B,T,C,H,W].
 

@@ -27,6 +27,7 @@ from vidgen.networks.composite import CompositeGenerator, LocalCompositeGenerato
 from vidgen.networks.discriminators import MultiscaleDiscriminator
 from vidgen.networks.encoding import encode, fold_time
 from vidgen.networks.enhancer import Enhancer
+from vidgen.networks.explanation import explain_frame
 from vidgen.networks.layers import initialize, is_plain_inference, pyramid
 from vidgen.networks.references import KeptFootage, ReferenceFrames
 from vidgen.networks.sequential import Composition, ConditionWindow, FrameInputs, SequentialGenerator
@@ -198,6 +199,11 @@ class Vid2Vid(Translator[Vid2VidCarry]):
 
     def translate(self, condition: Condition, carry: Vid2VidCarry | None = None) -> tuple[Output, Vid2VidCarry]:
         return self._generate(self._encode_for_generator(condition), _camera_flow(condition), carry, self.num_active_scales)
+
+    def explain(self, condition: Condition, output: Output) -> dict[str, Tensor]:
+        window = self._window(self._encode_for_generator(condition))
+        canvas = window.extras[:, -1] if self.config.generator.reads_canvas else None
+        return explain_frame(output, canvas, window.foreground_mask())
 
     def first_state(self, size: tuple[int, int]) -> dict[str, Tensor]:
         """The last K conditions as they were read, the last K frames of every scale, and how many frames there have been."""

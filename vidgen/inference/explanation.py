@@ -1,0 +1,63 @@
+"""A translation that shows how a vid2vid model makes each frame."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Generator
+from contextlib import closing
+from dataclasses import replace
+from typing import Any
+
+import numpy as np
+
+from vidgen.errors import ConfigError
+from vidgen.imaging.conditions import resize_image
+from vidgen.imaging.panels import add_caption, grid
+from vidgen.imaging.pixels import to_pixels
+from vidgen.inference.backends.pytorch import TorchBackend
+from vidgen.inference.model import Inputs, Model, Options, Translated, Translation
+from vidgen.types import Condition
+
+_NUM_COLUMNS = 4
+_MAX_PANEL_WIDTH = 960
+"""A sheet is no wider than 4K video."""
+
+
+class Explanation(Translation):
+    """Each frame is a sheet: input, canvas, flow, warped past, occlusion mask, foreground, background, and the result.
+
+    Raises:
+        ConfigError: the model is no vid2vid or does not run on torch, or first frames are given.
+    """
+
+    def __init__(self, model: Model, inputs: Inputs, options: Options) -> None:
+        if model.kind != "vid2vid":
+            raise ConfigError(f"`explain`: is for vid2vid models, but {model.path} is {model.kind}")
+        if inputs.first_frames:
+            raise ConfigError("`explain`: cannot be used with `first_frame`, since a given frame has no parts")
+        super().__init__(model, inputs, options)
+
+    def _frames(self) -> Generator[Translated, None, None]:
+        model, backend = self.model, _ExplainingBackend(self.model)
+        height, width = model.working_size(self.inputs.main.size, self.options.work_size)
+        scale = min(1.0, _MAX_PANEL_WIDTH / width)
+        panel_size = round(scale * height), round(scale * width)
+        with closing(model.with_backend(backend).stream(self.inputs, self.options)) as frames:
+            for frame in frames:
+                parts = {name: np.ascontiguousarray(image[:height, :width]) for name, image in backend.parts.popleft().items()}
+                panels = {"input": frame.preview(), **parts, "frame": frame.pixels}
+                captioned = [add_caption(resize_image(image, panel_size), name) for name, image in panels.items()]
+                yield replace(frame, pixels=grid(captioned, _NUM_COLUMNS))
+
+
+class _ExplainingBackend(TorchBackend):
+    """Keeps the parts of each frame until they are taken."""
+
+    def __init__(self, model: Model) -> None:
+        super().__init__(model.translator, model.runtime)
+        self.parts: deque[dict[str, np.ndarray]] = deque()
+
+    def _translated(self, condition: Condition, state: Any) -> tuple[Any, Any]:
+        output, state = super()._translated(condition, state)
+        self.parts.append({name: to_pixels(image)[0] for name, image in self.translator.explain(condition, output).items()})
+        return output, state

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 from collections.abc import Sequence
 from enum import IntEnum
 
@@ -80,7 +81,7 @@ def where_class(labels: np.ndarray, is_wanted: np.ndarray) -> np.ndarray:
 
 def where_role(roles: np.ndarray, *wanted: Role) -> np.ndarray:
     """Return the mask of some roles in a map uint8."""
-    return where_class(roles, np.bincount(wanted, minlength=256) > 0)
+    return functools.reduce(np.logical_or, (roles == role.value for role in wanted))  # an enum itself would make them int64
 
 
 def classes_in(labels: np.ndarray) -> list[int]:

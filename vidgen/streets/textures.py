@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 
 import cv2
 import numpy as np
@@ -26,14 +26,15 @@ class Texture:
     """An image [H,W] or [H,W,C] that is reduced along each axis as far as a view needs it.
 
     Args:
-        has_lettering: whether it must stay crisp, and be repeated instead of mirrored at its edges.
+        is_crisp: whether it is worth bicubic interpolation, which takes three times as long.
+        has_lettering: whether it is repeated at its edges, instead of mirrored.
 
     Attributes:
         size_px: width and height.
     """
 
-    def __init__(self, pixels: np.ndarray, *, has_lettering: bool = False) -> None:
-        self._interpolation = cv2.INTER_CUBIC if has_lettering else cv2.INTER_LINEAR
+    def __init__(self, pixels: np.ndarray, *, is_crisp: bool = False, has_lettering: bool = False) -> None:
+        self._interpolation = cv2.INTER_CUBIC if is_crisp else cv2.INTER_LINEAR
         self._border = cv2.BORDER_WRAP if has_lettering else cv2.BORDER_REFLECT
         self.size_px = np.array(pixels.shape[1::-1])
         self._pixels = pixels
@@ -41,20 +42,36 @@ class Texture:
 
     def view(self, into_texture_px: np.ndarray, size: tuple[int, ...], border: int | None = None) -> np.ndarray:
         """See `warped`. By default, the image goes on beyond its edges."""
-        middle_px = np.divide(size[1::-1], 2)
+        return next(self.views(into_texture_px, [np.array([0, 0, size[1], size[0]])], np.divide(size[1::-1], 2), border))
+
+    def views(
+        self, into_texture_px: np.ndarray, boxes_px: Iterable[np.ndarray], middle_px: np.ndarray, border: int | None = None
+    ) -> Iterator[np.ndarray]:
+        """Yield some boxes of one view, at the resolution that a point in its middle needs."""
         middle, right, below = transformed(into_texture_px, middle_px + np.array([[0, 0], [1, 0], [0, 1]]))
         texels_per_pixel = np.abs([right[0] - middle[0], below[1] - middle[1]])
         reduced = self.reduced(texels_per_pixel)
         into_reduced_px = scaling(reduced.shape[1::-1] / self.size_px) @ into_texture_px
-        return warped(reduced, into_reduced_px, size, self._interpolation, self._border if border is None else border)
+        border = self._border if border is None else border
+        for left, top, right, bottom in boxes_px:
+            from_box_px = into_reduced_px @ scaling(1, np.array([left, top]))
+            yield warped(reduced, from_box_px, (bottom - top, right - left), self._interpolation, border)
 
     def reduced(self, texels_per_pixel: np.ndarray) -> np.ndarray:
         """The image, made smaller by almost these factors on its width and height."""
         level = np.floor(_LEVELS_PER_OCTAVE * np.log2(texels_per_pixel.clip(min=1)))
         width, height = np.ceil(self.size_px / 2 ** (level / _LEVELS_PER_OCTAVE)).astype(int).tolist()
         if self._reduced.shape[:2] != (height, width):
-            self._reduced = cv2.resize(self._pixels, (width, height), interpolation=cv2.INTER_AREA)
+            self._reduced = _shrink(self._pixels, width, height)
         return self._reduced
+
+
+def _shrink(pixels: np.ndarray, width: int, height: int) -> np.ndarray:
+    """Average an image down by halving it, which is several times as fast as `cv2.INTER_AREA` with an odd factor."""
+    halvings = np.ceil(np.log2(np.divide(pixels.shape[1::-1], (width, height)))).astype(int)
+    for done in range(1, halvings.max() + 1):
+        pixels = cv2.resize(pixels, ((width, height) * 2 ** (halvings - done).clip(min=0)).tolist())
+    return pixels
 
 
 def tiled(pixels: np.ndarray, known: np.ndarray, shifts_px: Iterable[np.ndarray], feather_px: int) -> np.ndarray:

@@ -22,6 +22,7 @@ CELL_PX = 4
 """Cards are laid out on cells of this side."""
 CLOSE_UP_EXTENT = (-0.5, 1.5)
 """Frame widths. Textures cover no more of a close-up than this."""
+_BAND_CELLS = 24
 _UNNOTICED_MIRRORING = 0.1
 """Share of its size by which a texture may be mirrored at its edges before that shows."""
 _TRANSLUCENT_DISTANCE = 100.0
@@ -82,15 +83,32 @@ class Card:
 
     def paint(self, canvas: np.ndarray, cell_alpha: np.ndarray, mask: np.ndarray) -> None:
         """Blend it into the pixels of a mask, uint8 [H,W]."""
-        width = mask.shape[1]
-        left, top, across, down = cv2.boundingRect(cv2.dilate((cell_alpha > 0).view(np.uint8), np.ones((3, 3), np.uint8)))
-        right, bottom = left + across, top + down
-        window = np.s_[CELL_PX * top : CELL_PX * bottom, CELL_PX * left : CELL_PX * right]
-        rows, columns = mask[window].shape
-        from_window_px = scaling(1 / width, CELL_PX * np.array([left, top]) / width)
-        pixels = self.texture.view(self.into_texture_px @ self.close_up @ from_window_px, (rows, columns))
-        alpha = cv2.resize(cell_alpha[top:bottom, left:right], None, fx=CELL_PX, fy=CELL_PX)[:rows, :columns] * mask[window]
-        canvas[window] = cv2.blendLinear(pixels, canvas[window], alpha, 1 - alpha)
+        height, width = mask.shape
+        boxes = _boxes_around(cell_alpha > 0)
+        boxes_px = np.minimum(CELL_PX * boxes, [width, height] * 2)
+        middle_px = (boxes_px[:, :2].min(axis=0) + boxes_px[:, 2:].max(axis=0)) / 2
+        views = self.texture.views(self.into_texture_px @ self.close_up @ scaling(1 / width), boxes_px, middle_px)
+        for (left, top, right, bottom), pixels in zip(boxes.tolist(), views, strict=True):
+            window = np.s_[CELL_PX * top : CELL_PX * bottom, CELL_PX * left : CELL_PX * right]
+            rows, columns, _ = pixels.shape
+            alpha = cv2.resize(cell_alpha[top:bottom, left:right], None, fx=CELL_PX, fy=CELL_PX)[:rows, :columns]
+            if cv2.minMaxLoc(alpha, mask[window])[0] < 1:
+                pixels = cv2.blendLinear(pixels, canvas[window], alpha, 1 - alpha)
+            cv2.copyTo(pixels, mask[window], canvas[window])
+
+
+def _boxes_around(cells: np.ndarray) -> np.ndarray:
+    """Cover a mask and its rim with a few disjoint boxes [N,4]: one for each run of columns in each band of rows."""
+    cells = cv2.dilate(cells.view(np.uint8), np.ones((3, 3), np.uint8))
+    _, first_row, _, num_rows = cv2.boundingRect(cells)
+    boxes = []
+    for top in range(first_row, first_row + num_rows, _BAND_CELLS):
+        band = cells[top : top + _BAND_CELLS]
+        columns = np.flatnonzero(band.max(axis=0))
+        for run in np.split(columns, np.flatnonzero(np.diff(columns) > _BAND_CELLS) + 1) if len(columns) else ():
+            _, down, _, height = cv2.boundingRect(band[:, run[0] : run[-1] + 1])
+            boxes.append((run[0], top + down, run[-1] + 1, top + down + height))
+    return np.array(boxes)
 
 
 def zoom_of(homography: np.ndarray, positions: np.ndarray, depth_axis: int) -> np.ndarray:

@@ -48,7 +48,7 @@ def cut_out(
         middle_px = transformed(into_photo_px, np.divide(size[::-1], 2))
         into_photo_px = scaling(1, thickest_px - middle_px) @ into_photo_px
         known = warped(inside, into_photo_px, size, cv2.INTER_NEAREST, border) > 0
-    return Texture(photo, has_lettering=role == Role.WALL).view(into_photo_px, size), known
+    return Texture(photo, is_crisp=role != Role.GROUND).view(into_photo_px, size), known
 
 
 def completed(

@@ -121,7 +121,7 @@ class Surface:
         color = self._retrieval.light.color(self._label)
         plane_px = plane @ np.linalg.inv(into_texture_px @ piece.close_up)
         pixels = segments.completed(pixels, known, self._role, color, plane_px, self._seam, width)
-        texture = Texture(pixels, has_lettering=self._role == Role.WALL)
+        texture = Texture(pixels, is_crisp=self._role == Role.WALL, has_lettering=self._role == Role.WALL)
         return Card(photo, texture, piece.close_up, piece.close_up, into_texture_px, piece.box, cells, opacity)
 
     def _segment(self, photo: int, photo_labels: np.ndarray) -> np.ndarray:

@@ -14,6 +14,8 @@ from vidgen.streets.planning.depth import MIN_DISPARITY, rows_below
 _GUTTER, _FACE, _STONE = 0.03, 0.06, 0.11
 """Camera heights from the border: across the road's dirty edge, up the face of the curb, and to the far edge of its top."""
 _GUTTER_GAIN, _FACE_GAIN, _STONE_GAIN = 0.85, 0.7, 1.35
+_GRAIN = 0.4
+"""Share of a curb's color that is the brightness of the ground's texture; the rest is the road's mean."""
 _IN_PHOTOS = 0.17
 """Camera heights to each side of a border that a photo's own curb and gutter may take."""
 _ROOF, _MAX_ROOF = 0.55, 0.02
@@ -25,7 +27,8 @@ _SHADOW_OF_EAVES = 0.4
 
 def without_curbs(segment: np.ndarray, other_level: np.ndarray, horizon: float) -> np.ndarray:
     """Remove from a photo's road what is near its sidewalks, or the other way around; unless nothing would be left."""
-    rest = segment & (_heights_from(other_level, horizon * segment.shape[1]) > _IN_PHOTOS)
+    rest, top = segment.copy(), int(segment.any(axis=1).argmax())
+    rest[top:] &= _heights_from(other_level[top:], horizon * segment.shape[1] - top) > _IN_PHOTOS
     return rest if rest.any() else segment
 
 
@@ -41,8 +44,9 @@ def draw_curbs(canvas: np.ndarray, road: np.ndarray, raised: np.ndarray, horizon
     gain = np.ones(road.shape, np.float32)
     gain[road & (_heights_from(raised, horizon_px) < _GUTTER)] = _GUTTER_GAIN
     is_stone = raised & (from_road < _STONE)
-    gray = cv2.cvtColor(cv2.cvtColor(canvas[rows], cv2.COLOR_RGB2GRAY), cv2.COLOR_GRAY2RGB)
-    cv2.copyTo(gray, is_stone.view(np.uint8), canvas[rows])
+    asphalt = np.array(cv2.mean(canvas[rows], road.view(np.uint8))[:3])
+    stone = cv2.transform(canvas[rows], np.column_stack([np.full((3, 3), _GRAIN / 3), (1 - _GRAIN) * asphalt]))
+    cv2.copyTo(stone, is_stone.view(np.uint8), canvas[rows])
     gain[is_stone] = _STONE_GAIN
     gain[raised & (from_road < _FACE)] = _FACE_GAIN
     canvas[rows] = cv2.multiply(canvas[rows], cv2.merge([blurred(gain, 0.9)] * 3), dtype=cv2.CV_8U)

@@ -18,11 +18,12 @@ from vidgen.streets.planning.tracker import Tracker
 from vidgen.streets.planning.trajectory import Axes, smooth_axes, smooth_position
 
 _PAST_OBSERVATIONS = 24
-_MIN_OBSERVATIONS = 4
+_MIN_OBSERVATIONS = 5
 """A track that ends with fewer was a flicker of the labels."""
 _LEAD_FRAMES, _SHORT_GAP_FRAMES = 4, 4
 """For how long a vehicle is drawn before and after it is seen, where it is hidden; and through a gap, even in plain view."""
-_MAX_EXPOSED = 0.2
+_MAX_EXPOSED, _MAX_SPILL = 0.2, 0.55
+"""Share of a silhouette that may lie on the background: of a hidden vehicle, and of one that is seen."""
 _ONCOMING_ODDS = ((1.0, 2.6), (-2.2, 1.8))
 """The log odds that a vehicle faces the camera, by meters toward the oncoming side."""
 _CLEAR_MOTION = 3.0
@@ -92,9 +93,10 @@ class Traffic:
         seen, hidden = [], []
         for track, one in shown.items():
             vehicle = replace(one.vehicle, pose=self._pose(track, one, axes[track], viewpoint))
-            if _is_in_view(track, viewpoint.number):
+            exposed = _exposed_share(vehicle, found, viewpoint)
+            if _is_in_view(track, viewpoint.number) and (exposed < _MAX_SPILL or _is_reliable(track)):
                 seen.append(vehicle)
-            elif _is_hidden(vehicle, found, viewpoint):
+            elif exposed < _MAX_EXPOSED:
                 hidden.append(vehicle)
         order = near_to_far([one.shape.hull_m * one.scale for one in seen], [one.pose for one in seen])
         return (*hidden, *(seen[index] for index in reversed(order)))
@@ -158,6 +160,11 @@ def _is_in_view(track: Track, number: int) -> bool:
     return bool(times[times >= 0].min(initial=np.inf) - times[times <= 0].max(initial=-np.inf) <= _SHORT_GAP_FRAMES)
 
 
-def _is_hidden(vehicle: Vehicle, found: Detections, viewpoint: Viewpoint) -> bool:
+def _is_reliable(track: Track) -> bool:
+    """Whether it has often been in plain view, so that a frame without it is the labels' fault."""
+    return sum(one.tangents.free_share > 0.6 for one in track.observations) >= _MIN_OBSERVATIONS
+
+
+def _exposed_share(vehicle: Vehicle, found: Detections, viewpoint: Viewpoint) -> float:
     size = found.labels.shape
-    return found.exposed_share(silhouette_of(viewpoint.pinhole.polygon_px(vehicle.hull_m, size[1]), size)) < _MAX_EXPOSED
+    return found.exposed_share(silhouette_of(viewpoint.pinhole.polygon_px(vehicle.hull_m, size[1]), size))

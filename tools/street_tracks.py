@@ -110,7 +110,8 @@ def strips_of(paintings: Iterable[PaintedCanvas]) -> np.ndarray:
         for identity in np.unique(painting.ids[painting.ids > 0]):
             left, top, width, height = cv2.boundingRect((painting.ids == identity).view(np.uint8))
             size_px = np.ceil(1.3 * max(width / CROP_PX[0], height / CROP_PX[1]) * np.array(CROP_PX)).astype(int)
-            crop = cv2.getRectSubPix(painting.image, size_px, (left + width / 2, top + height / 2))
+            corner_px = (left + width // 2, top + height // 2) - size_px // 2
+            crop = cv2.warpAffine(painting.image, np.column_stack([np.eye(2), -corner_px]), size_px)
             crops[identity].append(cv2.resize(crop, CROP_PX, interpolation=cv2.INTER_AREA))
             if height > 2 * MIN_SIDE * painting.ids.shape[1]:
                 near.add(identity)

@@ -15,7 +15,7 @@ import cv2
 import numpy as np
 
 from vidgen.streets.coordinates import scaling
-from vidgen.streets.drawing.rasterizer import FAR_M, Triangles, corner_table
+from vidgen.streets.drawing.rasterizer import FAR_M, Triangles, corner_table, simplify
 from vidgen.streets.library import fleet
 from vidgen.streets.library.fleet import Finish
 from vidgen.streets.planning.pinhole import rotation_by
@@ -36,8 +36,10 @@ _GRIME = ((0.1, 0.75), (0.55, 1.0))
 _WINDOW_TINT = (0.3, 0.35, 0.34)
 _BEYOND_WINDOWS = 0.12
 """The radiance of the street as it is seen through a cabin."""
-_SUPERSAMPLING = ((40, 100, 250), (3.0, 1.8, 1.0))
+_SUPERSAMPLING = ((40, 100, 250), (2.5, 1.6, 1.0))
 """Samples along a pixel, by the side of the view in pixels."""
+_COARSE_CELL_M = 0.09
+"""Details of this size are left out once they are smaller than two pixels."""
 _LENS_BLUR_PX = 0.45
 _TEXELS_PER_M, _MAX_REDUCTION = 130, 6
 _PLATE_LETTERS = list("ABDEFHKLMNRSTVW")
@@ -58,15 +60,15 @@ class Rendering:
 
 
 @functools.cache
-def _prepare(name: str) -> tuple[Triangles, np.ndarray, np.ndarray]:
-    """Return the triangles of a shape, and its corner tables of (normal, light) and (texel, gloss, whether it is painted)."""
+def _prepare(name: str) -> tuple[Triangles, Triangles, np.ndarray, np.ndarray]:
+    """Return a shape's fine and coarse triangles, and its corner tables of (normal, light) and (texel, gloss, is painted)."""
     mesh = fleet.mesh(name)
     lighting = mesh.lighting.copy()
     lighting[..., 3] = (lighting[..., 3] + _BOUNCED_LIGHT) * np.interp(-mesh.corners_m[..., 1], *_GRIME)
     finishes = mesh.finishes[:, None].repeat(3, axis=1)
     gloss = np.array([_GLOSS[finish] for finish in Finish])[finishes] * (lighting[..., 3] / _OPEN_LIGHT).clip(max=1)
     materials = np.dstack([mesh.texels_px, gloss, finishes == Finish.PAINT])
-    return Triangles(mesh.corners_m), corner_table(lighting), corner_table(materials)
+    return Triangles(mesh.corners_m), Triangles(simplify(mesh.corners_m, _COARSE_CELL_M)), corner_table(lighting), corner_table(materials)
 
 
 class Bodywork:
@@ -78,7 +80,7 @@ class Bodywork:
         self._paint = paints[(seed + vehicle.identity) % len(paints)]
         self._is_glass = mesh.finishes == Finish.GLASS
         self._atlas = Texture(_atlas_with_plate(mesh, np.random.default_rng([seed % 2**64, vehicle.identity])))
-        self._triangles, self._lighting, self._materials = _prepare(vehicle.shape.name)
+        self._fine, self._coarse, self._lighting, self._materials = _prepare(vehicle.shape.name)
 
     def render(self, vehicle: Vehicle, camera_px: np.ndarray, size: tuple[int, int]) -> Rendering:
         """Draw it into a view of (height, width), given the matrix from level coordinates to the pixels of that view."""
@@ -89,15 +91,17 @@ class Bodywork:
         projection = camera_px @ np.column_stack([rotation * vehicle.scale, vehicle.pose.position_m])
 
         # Find the opaque surface at each sample, and the outermost one, which may be a window.
-        body = self._triangles.rasterize(projection, fine_size, ~self._is_glass)
-        outermost = self._triangles.rasterize(projection, fine_size, self._is_glass)
+        sample_m = projection[2, 3] / camera_px[0, 0]
+        triangles = self._coarse if factor * sample_m > _COARSE_CELL_M / 2 else self._fine
+        body = triangles.rasterize(projection, fine_size, ~self._is_glass)
+        outermost = triangles.rasterize(projection, fine_size, self._is_glass)
         is_window = outermost.depth_m < body.depth_m
         cv2.copyTo(body.places_px, (~is_window).view(np.uint8), outermost.places_px)
         depth_m = np.minimum(body.depth_m, outermost.depth_m)
 
         # Shade them.
         column_px, row_px, gloss, is_painted = cv2.split(body.interpolate(self._materials))
-        texels_per_sample = _TEXELS_PER_M * projection[2, 3] / camera_px[0, 0]
+        texels_per_sample = _TEXELS_PER_M * sample_m
         reflectances = self._reflectances(column_px, row_px, is_painted, texels_per_sample)
         light = cv2.extractChannel(body.interpolate(self._lighting), 3)
         beyond = np.float32(_BEYOND_WINDOWS) * (body.depth_m == FAR_M)

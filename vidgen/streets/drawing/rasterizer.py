@@ -43,6 +43,18 @@ def corner_table(values: np.ndarray) -> np.ndarray:
     return blocks.reshape(-1, _BLOCKS_PER_ROW, 2, 2, channels).swapaxes(1, 2).reshape(-1, _TABLE_PX, channels)
 
 
+def simplify(corners_m: np.ndarray, cell_m: float) -> np.ndarray:
+    """Merge the corners [N,3,3] within each cell of a grid. Triangles that collapse have no front, and so cost no time.
+
+    Source: Rossignac and Borrel, "Multi-resolution 3D Approximations for Rendering Complex Scenes", 1993.
+    """
+    points_m = corners_m.reshape(-1, 3)
+    cells = ((points_m - points_m.min(axis=0)) / cell_m).astype(int)
+    _, clusters, counts = np.unique(np.ravel_multi_index(tuple(cells.T), cells.max(axis=0) + 1), return_inverse=True, return_counts=True)
+    means_m = np.column_stack([np.bincount(clusters, values) / counts for values in points_m.T])
+    return means_m[clusters].reshape(corners_m.shape).astype(np.float32)
+
+
 class Triangles:
     """Up to 65,536 triangles float32 [N,3,3], each seen from the side on which its corners run counterclockwise."""
 

@@ -12,7 +12,7 @@ _SHARP_RATIO = 0.3
 """Of fine to coarse detail in a picture that is sharp to the pixel. It falls about in proportion as a picture is enlarged."""
 _NOISE = 0.5
 """Levels of fine detail that come from rounding and compression."""
-_SAME_IOU = 0.75
+_SAME_IOU = 0.6
 
 
 def resolution_of(image: np.ndarray, walls: np.ndarray) -> float:
@@ -29,5 +29,5 @@ def _high_pass(gray: np.ndarray, sigma_px: float) -> np.ndarray:
 
 
 def show_the_same(walls: np.ndarray, photo: int) -> np.ndarray:
-    """Find the layouts of walls, bool [N,h,w], that nearly equal one of them, as while the car waits."""
+    """Find the layouts of walls, bool [N,h,w], that resemble one of them, as they do until the car has passed its houses."""
     return (walls & walls[photo]).sum(axis=(1, 2)) > _SAME_IOU * (walls | walls[photo]).sum(axis=(1, 2))

@@ -18,7 +18,7 @@ _ANGLE_NOISE, _BEND = 0.02, 0.02
 _AHEAD = 0.06 * np.exp(-np.square((_PLACES - 0.5) / 0.15) / 2)
 """Votes for a road that lies ahead, in frame widths of edges."""
 _VOTE_MEMORY, _SIDE_MEMORY = 0.85, 0.98
-_OFF_CENTER = 0.9
+_OFF_CENTER = 0.7
 """Camera heights by which the middle of the road lies to the right in left-hand traffic, at least."""
 
 
@@ -48,6 +48,7 @@ class Road:
         disparities = (np.arange(height) + 0.5) / width - horizon
         lefts, rights = asphalt.argmax(axis=1), width - asphalt[:, ::-1].argmax(axis=1)
         rows = np.flatnonzero((disparities > MIN_DISPARITY) & (lefts > 0) & (rights < width))
+        rows = rows[~objects[rows, lefts[rows] - 1] & ~objects[rows, rights[rows]]]
         if len(rows) and _is_straight(lefts[rows], rights[rows]):
             middle = np.median(((lefts + rights)[rows] / (2 * width) - self.vanishing_x) / disparities[rows])
             self._room_on_the_right = _SIDE_MEMORY * self._room_on_the_right + np.clip(middle - _OFF_CENTER, -1, 1)

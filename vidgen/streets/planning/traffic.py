@@ -17,7 +17,7 @@ from vidgen.streets.planning.track import Observation, Track, Viewpoint
 from vidgen.streets.planning.tracker import Tracker
 from vidgen.streets.planning.trajectory import Axes, smooth_axes, smooth_position
 
-_PAST_OBSERVATIONS = 24
+_PAST_OBSERVATIONS = 20
 _MIN_OBSERVATIONS = 5
 """A track that ends with fewer was a flicker of the labels."""
 _LEAD_FRAMES, _SHORT_GAP_FRAMES = 4, 4
@@ -31,7 +31,9 @@ _LOYALTY = ((0.015, 0.06), (0.6, 2.5))
 """The log odds that it takes to correct the front of a vehicle in view, by its height in frame widths."""
 _MAX_TURN = np.radians(8)
 """In a frame."""
-_MAX_VOTES = 5
+_MAX_VOTES, _FULL_VOTE_HEIGHT = 8, 0.04
+"""The last so many oncoming vehicles vote on the side of the traffic; in full from this height in frame widths on."""
+_VOTE_OF_ROAD = {False: -0.5, True: 0.9}
 
 
 @dataclass
@@ -59,13 +61,13 @@ class Traffic:
         self._tracks: dict[Track, _Shown | None] = {}
         self._latest = 0
         self._last_plan: tuple[np.ndarray, tuple[Vehicle, ...]] | None = None
-        self._votes_for_left = 0
+        self._votes_for_left: dict[int, float] = {}
         self._road_suggests_left = False
 
     @property
     def keeps_left(self) -> bool:
         """Whether oncoming vehicles have passed on the right, or else whether the road has its room there."""
-        return self._votes_for_left > 0 if self._votes_for_left else self._road_suggests_left
+        return sum(self._votes_for_left.values()) + _VOTE_OF_ROAD[self._road_suggests_left] > 0
 
     def observe(self, found: Detections, viewpoint: Viewpoint, road_suggests_left: bool) -> None:
         """Follow the vehicles into the next frame."""
@@ -87,14 +89,13 @@ class Traffic:
         self._tracks.update(shown)
         axes = {track: smooth_axes(track.observations) for track in shown}
         for track, one in shown.items():
-            if not one.has_moved and abs(axes[track].by_motion) > _CLEAR_MOTION:
-                one.has_moved = True
-                self._vote(track, axes[track])
+            one.has_moved |= abs(axes[track].by_motion) > _CLEAR_MOTION and _is_reliable(track)
+            self._vote(one.vehicle.identity, track, axes[track])
         seen, hidden = [], []
         for track, one in shown.items():
             vehicle = replace(one.vehicle, pose=self._pose(track, one, axes[track], viewpoint))
             exposed = _exposed_share(vehicle, found, viewpoint)
-            if _is_in_view(track, viewpoint.number) and (exposed < _MAX_SPILL or _is_reliable(track)):
+            if _is_in_view(track, viewpoint.number, exposed):
                 seen.append(vehicle)
             elif exposed < _MAX_EXPOSED:
                 hidden.append(vehicle)
@@ -121,11 +122,14 @@ class Traffic:
         track.is_settled = True
         return _Shown(Vehicle(identity, label, track.shape, track.scale, track.last.pose))
 
-    def _vote(self, track: Track, axes: Axes) -> None:
-        """Count the side on which an oncoming vehicle passes."""
+    def _vote(self, identity: int, track: Track, axes: Axes) -> None:
+        """Count the side on which an oncoming vehicle passes. Its vote is revised for as long as it is in view."""
         aside_m, alignment = _on_the_road(track, axes)
-        if alignment * np.sign(axes.by_motion) < -0.9 and abs(aside_m) > 1:
-            self._votes_for_left = int(np.clip(self._votes_for_left + np.sign(aside_m), -_MAX_VOTES, _MAX_VOTES))
+        self._votes_for_left.pop(identity, None)
+        if abs(alignment) > 0.9 and alignment * axes.by_motion < -_CLEAR_MOTION / 2 and abs(aside_m) > 1:
+            clarity = max(one.tangents.quality for one in track.observations) / _FULL_VOTE_HEIGHT
+            self._votes_for_left[identity] = float(np.copysign(min(1, clarity), aside_m))
+            self._votes_for_left = dict(list(self._votes_for_left.items())[-_MAX_VOTES:])
 
     def _pose(self, track: Track, shown: _Shown, axes: Axes, viewpoint: Viewpoint) -> Pose:
         numbers = [one.viewpoint.number for one in track.observations]
@@ -154,9 +158,11 @@ def _on_the_road(track: Track, axes: Axes) -> tuple[float, float]:
     return float(x_m - lane_m), float(np.cos(axes.headings[step] - nearest.viewpoint.pose.heading - road_heading))
 
 
-def _is_in_view(track: Track, number: int) -> bool:
-    """Whether it was seen in a frame, or shortly before and after."""
+def _is_in_view(track: Track, number: int, exposed: float) -> bool:
+    """Whether it was seen where it is planned, or is reliable and was seen shortly before and after."""
     times = np.array([one.viewpoint.number - number for one in track.observations], float)
+    if not _is_reliable(track):
+        return 0 in times and exposed < _MAX_SPILL
     return bool(times[times >= 0].min(initial=np.inf) - times[times <= 0].max(initial=-np.inf) <= _SHORT_GAP_FRAMES)
 
 

@@ -93,13 +93,14 @@ def hulls_of(plan: Plan) -> Drawn:
 
 
 def track_scores(seed: int = 100) -> dict[str, dict[str, float]]:
-    """Return the table over all procedural drives, with and without a look ahead and instances."""
+    """Return the table over all procedural drives, with and without a look ahead and instances; the jam has rows of its own."""
     totals: dict[str, Counter[str]] = defaultdict(Counter)
     for number, drive in enumerate(DRIVES.values()):
         truths = list(frames_of(drive, seed + number, NUM_FRAMES))
         for look_ahead, instances in ROWS:
             row = f"{look_ahead} frames ahead, {instances}"
-            totals[row] += count_errors(truths, map(hulls_of, plans_of(truths, look_ahead, instances)))
+            counts = count_errors(truths, map(hulls_of, plans_of(truths, look_ahead, instances)))
+            totals[f"{row}, {'jam' if drive.is_jam else 'other drives'}"] += counts
     return {row: shares_of(counts) for row, counts in totals.items()}
 
 

@@ -192,3 +192,16 @@ def test_the_flow_of_a_turning_car_leads_into_its_previous_picture():
 def test_no_look_ahead_equals_frame_by_frame():
     video, canvas = [street((2, z, 180)) for z in range(20, 14, -1)], Canvas(library_of([gray_photo()]))
     assert np.array_equal([one.image for one in paintings(video, 0)], [canvas.step(*maps).image for maps in video])
+
+
+@pytest.mark.long
+@pytest.mark.filterwarnings("error")
+@pytest.mark.parametrize("seed", range(4))
+def test_blotches_that_leap_about_give_a_finite_picture(seed):
+    random, video = np.random.default_rng(seed), []
+    for _ in range(6):
+        labels, ids = (one[::2, ::2].copy() for one in street())
+        for number, box in enumerate(random.integers([-20, -20, 1, 1], [160, 90, 90, 60], (4, 4)).tolist(), 1):
+            cv2.rectangle(ids, box, number, cv2.FILLED)
+        video.append((np.where(ids, CAR, labels), ids if seed % 2 else None))
+    assert [np.isfinite(one.flow).all() for one in paintings(video, look_ahead=seed // 2 * 3)] == [True] * 6

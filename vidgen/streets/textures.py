@@ -70,7 +70,7 @@ def _shrink(pixels: np.ndarray, width: int, height: int) -> np.ndarray:
     """Average an image down by halving it, which is several times as fast as `cv2.INTER_AREA` with an odd factor."""
     halvings = np.ceil(np.log2(np.divide(pixels.shape[1::-1], (width, height)))).astype(int)
     for done in range(1, halvings.max() + 1):
-        pixels = cv2.resize(pixels, ((width, height) * 2 ** (halvings - done).clip(min=0)).tolist())
+        pixels = cv2.resize(pixels, (np.array([width, height]) * 2 ** (halvings - done).clip(min=0)).tolist())
     return pixels
 
 

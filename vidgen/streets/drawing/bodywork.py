@@ -68,7 +68,12 @@ def _prepare(name: str) -> tuple[Triangles, Triangles, np.ndarray, np.ndarray]:
     finishes = mesh.finishes[:, None].repeat(3, axis=1)
     gloss = np.array([_GLOSS[finish] for finish in Finish])[finishes] * (lighting[..., 3] / _OPEN_LIGHT).clip(max=1)
     materials = np.dstack([mesh.texels_px, gloss, finishes == Finish.PAINT])
-    return Triangles(mesh.corners_m), Triangles(simplify(mesh.corners_m, _COARSE_CELL_M)), corner_table(lighting), corner_table(materials)
+    return (
+        Triangles(mesh.corners_m),
+        Triangles(simplify(mesh.corners_m, _COARSE_CELL_M)),
+        corner_table(lighting),
+        corner_table(materials),
+    )
 
 
 class Bodywork:

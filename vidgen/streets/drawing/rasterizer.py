@@ -50,7 +50,9 @@ def simplify(corners_m: np.ndarray, cell_m: float) -> np.ndarray:
     """
     points_m = corners_m.reshape(-1, 3)
     cells = ((points_m - points_m.min(axis=0)) / cell_m).astype(int)
-    _, clusters, counts = np.unique(np.ravel_multi_index(tuple(cells.T), cells.max(axis=0) + 1), return_inverse=True, return_counts=True)
+    _, clusters, counts = np.unique(
+        np.ravel_multi_index(tuple(cells.T), cells.max(axis=0) + 1), return_inverse=True, return_counts=True
+    )
     means_m = np.column_stack([np.bincount(clusters, values) / counts for values in points_m.T])
     return means_m[clusters].reshape(corners_m.shape).astype(np.float32)
 

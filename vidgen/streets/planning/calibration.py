@@ -22,7 +22,7 @@ _FOCAL_LENGTHS = (0.5, 0.63, 0.8, 1.0)
 """Frame widths: from a simulator's 90 degrees to a dash camera's 53."""
 _HEIGHTS_M = np.geomspace(0.8, 25, 80)[:, None]
 _HORIZON_SHIFTS = np.linspace(-0.1, 0.1, 101)
-_FOCAL_SPREAD, _HEIGHT_SPREAD, _HORIZON_SPREAD = 0.5, 0.2, 0.012
+_FOCAL_SPREAD, _HEIGHT_SPREAD, _HORIZON_SPREAD = 0.3, 0.2, 0.012
 """Usual errors of a guess: of two logarithms, and in frame widths."""
 _SIZE_SPREAD, _SLOPE = 0.1, 0.004
 _OUTLIER_COST = 9.0
@@ -90,7 +90,7 @@ def _fit_ground(samples: Sequence[Sample], hull_m: np.ndarray, pinhole: Pinhole,
     horizons = guess.horizon + _HORIZON_SHIFTS
     tilts = np.arctan2(pinhole.frame_height / 2 - horizons, pinhole.focal_length) - pinhole.pitch
     costs = _student_cost(np.log(_HEIGHTS_M / guess.height_m) / _HEIGHT_SPREAD) + _student_cost(_HORIZON_SHIFTS / _HORIZON_SPREAD)
-    costs += _student_cost(np.log(pinhole.focal_length / guess.focal_length) / _FOCAL_SPREAD)
+    costs += np.square(np.log(pinhole.focal_length / guess.focal_length) / _FOCAL_SPREAD) / 2
     angles = HEADINGS[::2]
     for sample in samples:
         fit = fit_positions(hull_m, sample.tangents, pinhole, angles + pinhole.heading_toward(sample.road_x), is_grounded=False)

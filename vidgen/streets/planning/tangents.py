@@ -26,6 +26,8 @@ _UNDIVIDED_SLACK = 0.2
 _BOX_NORMALS = np.array([[-1, 0], [0, -1], [1, 0], [0, 1]])
 _TO_PIXEL_EDGE = 0.3
 """Pixels from the middles of the outermost pixels to the true outline, on average over all directions."""
+_DEEPEST_DENT = 0.12
+"""Share of its height, as between the wheels. A deeper dent lies between two vehicles, and a line follows it."""
 _TOUCH_PX = 1.0
 _NEIGHBORS = np.ones((5, 5), np.uint8)
 
@@ -86,6 +88,7 @@ def tangents_of(area: Component, feet_px: np.ndarray) -> Tangents:
 
     is_guessed = ~is_free & (neighbors[gaps_px.argmin(axis=1)] == UNDIVIDED)
     offsets_px += normals @ area.box[:2] + _TO_PIXEL_EDGE - is_guessed * _UNDIVIDED_SLACK * len(area.mask)
+    offsets_px -= is_free * (gaps_px.min(axis=1) - _DEEPEST_DENT * len(area.mask) - _TOUCH_PX).clip(min=0)
     pixel = 1 / feet_px.shape[1]
     limits_px, is_limited = _ends_of_cover(area, feet_px)
     lines = np.column_stack([np.vstack([normals, _BOX_NORMALS]), -pixel * np.append(offsets_px, limits_px)])

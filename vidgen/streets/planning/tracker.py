@@ -213,11 +213,11 @@ class Tracker:
         if self._misfit(whole) < _GOOD_COST:
             return whole
         height, width = area.mask.shape
-        foot = np.flatnonzero(area.mask[-1]).mean()
+        foot = np.nonzero(area.mask[-1 - height // 16 :])[1].mean()
         dents = _dents_in(area.mask)
-        lefts, rights = [0, *dents[dents < foot][:_NUM_DENTS]], [width, *dents[dents > foot][:_NUM_DENTS]]
+        lefts, rights = [0, *dents[dents < foot][:_NUM_DENTS] + 1], [width, *dents[dents > foot][:_NUM_DENTS] - 1]
         spans = {
-            (left, right) for left in lefts for right in rights if height / 2 < right - left < min(width, _MAX_ASPECT * height)
+            (left, right) for left in lefts for right in rights if height / 3 < right - left < min(width, _MAX_ASPECT * height)
         }
         if (usual := round(_USUAL_ASPECT * height)) < width:
             starts = np.clip(foot - usual * np.array([0.15, 0.5, 0.85]), 0, width - usual).astype(int)
@@ -232,14 +232,7 @@ class Tracker:
             rarity = self._candidates[track.last.label][track.shape]
             return self._misfit(track) + rarity - _COST_OF_COVERAGE * np.log1p(covered)
 
-        best = min([whole, *(self._new_track(part, is_usual=True) for part in parts)], key=cost_of)
-        return min(best, self._without_neighbors(best, area), key=cost_of)
-
-    def _without_neighbors(self, track: Track, area: Component) -> Track:
-        """Fit a new track again, to only those pixels of an area that it covers."""
-        silhouette = self._silhouette(track, track.last.pose)
-        own = Component.of(area.in_frame(self._found.labels.shape) & silhouette.in_frame(self._found.labels.shape))
-        return self._new_track(own, is_usual=True) if own.num_pixels >= MIN_PIXELS else track
+        return min([whole, *(self._new_track(part, is_usual=True) for part in parts)], key=cost_of)
 
     def _new_track(self, area: Component, *, is_usual: bool = False) -> Track:
         """Fit the most common shape of its class to an area, or another if that fits badly."""
@@ -293,12 +286,12 @@ class Tracker:
 
     def _erase(self, mask: np.ndarray, track: Track) -> None:
         explained, _ = _surroundings(self._silhouette(track, track.last.pose), _TOLERANCE, mask.shape)
-        mask[explained.window] &= ~explained.mask
+        mask[explained.window] &= ~(explained.mask & (self._found.labels[explained.window] == track.last.label))
 
 
 def _dents_in(mask: np.ndarray) -> np.ndarray:
     """Return the columns in which the thickness of a mask has a concave corner, as where two vehicles meet; deepest first."""
-    span = max(2, len(mask) // 6)
+    span = max(2, len(mask) // 12)
     thickness = np.pad(len(mask) - mask.argmax(axis=0) - mask[::-1].argmax(axis=0), span)
     depths = (thickness[: -2 * span] + thickness[2 * span :] - 2 * thickness[span:-span]).astype(np.float32)
     peaks = components((depths >= cv2.dilate(depths[None], np.ones((1, 2 * span + 1), np.uint8))) & (depths > 1))

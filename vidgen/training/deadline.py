@@ -37,7 +37,7 @@ class Deadline:
             end = duration(time.monotonic() + seconds - self._started)
             raise ConfigError(
                 f"`time_limit` {duration(self._seconds)}: is too short on this machine; {what} would only end after about {end}",
-                hint="allow several times as long",
+                hint="allow several times that long",
             )
 
     def watch(self, what: str, total: int | None) -> Update:

@@ -59,6 +59,7 @@ nav:
       - The studio: recipes/studio.md
   - Streets:
       - Streets from label maps: recipes/streets.md
+      - Train on your footage: recipes/street-training.md
       - Label a drive: recipes/label-drives.md
       - Data sets and label tables: labels.md
   - Photos:

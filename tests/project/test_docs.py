@@ -78,3 +78,9 @@ def test_the_changelog_has_the_version_of_the_package_on_top() -> None:
     newest = re.findall(r"(?m)^## (\S+)(.*)$", text)[0]
     is_released = "dev" not in vidgen.__version__
     assert newest == (vidgen.__version__.partition(".dev")[0], "" if is_released else " (unreleased)")
+
+
+def test_the_architecture_page_names_files_that_exist() -> None:
+    names = re.findall(r"`(\w+/[\w/]+\.py)`", (REPOSITORY / "docs" / "architecture.md").read_text(encoding="utf-8"))
+    assert len(names) > 20
+    assert [name for name in names if not (REPOSITORY / ("tests" if "/test_" in name else "vidgen") / name).is_file()] == []

@@ -136,6 +136,17 @@ def test_no_weights_let_the_enhancer_stain_gray_or_make_day_of_night():
     assert 0.3 < (frame + 0.6).abs().max() < 0.4001
 
 
+def test_a_pole_does_not_fade_however_much_the_enhancer_likes_the_past():
+    model, condition = guided("enhancer"), panning("enhancer")
+    condition.labels[..., 20:24] = 1
+    with torch.no_grad():
+        model.generator[0].mask_head[-1].bias -= 100
+        mask = model.translate(condition)[0].mask[0, -1, 0, 16]
+    uncovered, pole, scenery = mask[13], mask[21], mask[40]
+    assert min(uncovered, pole) > 0.7
+    assert scenery == pytest.approx(0.3)
+
+
 def test_lucas_kanade_finds_a_small_shift():
     before = 8 * torch.nn.functional.avg_pool2d(smooth_noise(1, 1, 48, 48), 5, 1, 2)
     now = warp(before, torch.tensor([0.5, -0.25]).view(1, 2, 1, 1).expand(1, 2, 48, 48))

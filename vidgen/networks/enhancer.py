@@ -21,7 +21,7 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 
 from flow.warp import in_frame
-from vidgen.networks.canvas_generator import FlowHead, occlusion_mask
+from vidgen.networks.canvas_generator import FlowHead
 from vidgen.networks.compact import ADAM_BETAS
 from vidgen.networks.fast_convolution import convolved
 from vidgen.networks.guidance import same_class
@@ -40,8 +40,8 @@ _MAX_SHIFT = 0.4
 _DIFFERENCE_GAIN = 8.0
 """Brings differences between frames to the range of colors."""
 _NUM_MASK_CUES, _MASK_CHANNELS = 5, 16
-_MIN_MASK = 0.3
-"""Least new share of a pixel, so that no fault stays."""
+_MIN_MASK, _MIN_OBJECT_MASK = 0.3, 0.8
+"""Least new share of a pixel, so that no fault stays. With less, poles and people would fade, or leave trails."""
 _FLOW_STRIDE = 16
 
 
@@ -96,15 +96,16 @@ class Enhancer(SequentialGenerator):
         warped = warp_bicubic(past, flow)
 
         # Where the past disagrees with the new drawing, either a label has trembled or something has come into view.
+        is_object = torch.zeros_like(new_class) if is_foreground is None else is_foreground
         cues = beside(
             _DIFFERENCE_GAIN * _halve(_brightness((warped - raw).detach().abs())),
             _DIFFERENCE_GAIN * (brightness_before - brightness).abs(),
             new_class,
-            torch.zeros_like(new_class) if is_foreground is None else is_foreground,
+            is_object,
             half_flow.abs().sum(1, keepdim=True).log1p(),
         )
         has_past = in_frame(flow) if raw_only is None else in_frame(flow) & ~raw_only
-        mask = occlusion_mask(_enlarge(self.mask_head(cues), 4), _MIN_MASK, has_past)
+        mask = torch.where(has_past, _enlarge(occlusion_mask(self.mask_head(cues).float(), is_object, new_class), 4), 1.0)
         return Composition(torch.lerp(warped, raw, mask), raw, flow, mask, warped=warped)
 
     def _draw(self, canvas: Tensor, labels: Tensor, is_foreground: Tensor | None) -> Tensor:
@@ -154,6 +155,16 @@ class _Level(nn.Module):
     def decode(self, coarse: Tensor, skip: Tensor) -> Tensor:
         enlarged = F.interpolate(self.up(coarse), scale_factor=2.0, mode="bilinear", align_corners=False)
         return convolved(self.fine, skip + enlarged, slope=SLOPE)
+
+
+def occlusion_mask(logit: Tensor, is_object: Tensor, new_class: Tensor) -> Tensor:
+    """Return the share of each cell [N,1,h,w] that is drawn anew; the two masks are twice as fine.
+
+    An outline that trembles changes the class of a part of a cell, and is smoothed. What an object uncovers fills the cell.
+    """
+    must_draw = torch.maximum(_halve(is_object).ceil(), _halve(new_class))
+    min_mask = _MIN_MASK + (_MIN_OBJECT_MASK - _MIN_MASK) * must_draw
+    return min_mask + (1 - min_mask) * torch.sigmoid(logit)
 
 
 def _branch(channels: int) -> nn.Module:

@@ -19,6 +19,7 @@ import numpy as np
 import pytest
 
 from tests import tiny
+from tests.media_clips import smooth_frames, write_clip
 from vidgen import cli, config
 from vidgen.commands.edit_clip import Edit
 from vidgen.errors import VidgenError
@@ -346,6 +347,9 @@ def test_a_new_configuration_needs_only_its_data(kind: str, tmp_path: Path, caps
     if kind in ("singan", "consingan"):
         write_png(tmp_path / "data" / "image.png", np.zeros((48, 64, 3), np.uint8))
         sets = ["--set", f"data.root={tmp_path / 'data'}"]
+    elif kind in ("clip_diffusion", "clip_singan"):
+        write_clip(tmp_path / "clip.mp4", smooth_frames(8))
+        sets = ["--set", f"data.root={tmp_path}"]
     elif kind == "cut":
         for name in ("trainA/day.png", "trainB/night.png"):
             write_png(tmp_path / name, np.zeros((48, 64, 3), np.uint8))

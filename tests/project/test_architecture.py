@@ -68,7 +68,7 @@ BESIDE = {
 }
 """Who may import whom on the same floor."""
 FRONT_DOOR = "vidgen"
-SHARED = {"base", "settings", "losses", "cascade"}  # files of the translators' room that are no translators
+SHARED = {"base", "settings", "losses", "cascade", "clip_cascade"}  # files of the translators' room that are no translators
 ONLY_IN = {
     "av": {f"vidgen.media.{name}" for name in ("cameras", "conversion", "decoding", "encoding", "tracks")},
     "PIL": {"vidgen.media.images", "vidgen.media.color"},
@@ -216,9 +216,9 @@ def floor_faults(source: Source, target: str, where: str) -> Iterator[str]:
 
 
 def _allowed(source: Source) -> set[str]:
-    """What a file of the translators' room may import of it: what is shared, its own settings and losses, and the cascade's."""
+    """What a file of the translators' room may import of it: what is shared, its own settings and losses, and the cascades'."""
     name = source.name.rpartition(".")[2]
-    own = (f"settings.{name}", f"losses.{name}", "settings.cascade")
+    own = (f"settings.{name}", f"losses.{name}", "settings.cascade", "settings.clip_cascade")
     return {f"vidgen.translators.{name}" for name in (*SHARED, *own)}
 
 

@@ -10,7 +10,20 @@ from torch import Tensor
 
 from vidgen.runtime import Runtime
 from vidgen.training.loop import LoopSettings, Trainer
-from vidgen.translators import available, consingan, cut, pix2pix, pix2pixhd, sims, singan, sketchygan, style2paints, vid2vid
+from vidgen.translators import (
+    available,
+    clip_diffusion,
+    clip_singan,
+    consingan,
+    cut,
+    pix2pix,
+    pix2pixhd,
+    sims,
+    singan,
+    sketchygan,
+    style2paints,
+    vid2vid,
+)
 from vidgen.translators.base import Translator
 from vidgen.translators.settings import FeatureSettings, ScaleSchedule
 from vidgen.types import Batch, Condition, Pretrained, Stage, Step
@@ -140,6 +153,8 @@ CONFIGS: dict[str, Any] = {
         discriminators={"patch": False},
         features=FeatureSettings(texture_weight=1, detail_weight=1, gan_weight=0.1),
     ),
+    "clip_diffusion": clip_diffusion.Config(size=(8, 16), max_frames=4, channels=4, steps_per_scale=1, num_sampling_steps=1),
+    "clip_singan": clip_singan.Config(size=(8, 16), max_frames=4, channels=4, steps_per_scale=1),
     "consingan": consingan.Config(**_TINY_SINGAN, num_stages=4, num_concurrent_stages=2, border="noise", coarsest="noise"),
     "consingan with zeros": consingan.Config(**_TINY_SINGAN, num_stages=3, penalty_crop_size=24),
     "singan": singan.Config(**_TINY_SINGAN),
@@ -348,7 +363,7 @@ def test_training_runs_through_all_stages_and_changes_weights(config: Any) -> No
     after = translator.state_dict()
     changed = [name for name, value in before.items() if not torch.equal(value, after[name]) and value.is_floating_point()]
     assert any(name.startswith("generator") for name in changed)
-    assert any("discriminator" in name for name in changed)
+    assert any("discriminator" in name for name in changed) == (config.kind != "clip_diffusion")
 
 
 def _resized(batch: Batch, divisor: int) -> Batch:

@@ -133,6 +133,7 @@ class NewConfiguration(Task):
         from vidgen import translators
         from vidgen.training import settings as run_settings
         from vidgen.translators.settings import ConditionalConfig
+        from vidgen.translators.settings.clip_cascade import SingleClipConfig
 
         module = translators.declared(self.model, "`model`")
         model: dict[str, Any] = {"kind": self.model}
@@ -147,7 +148,7 @@ class NewConfiguration(Task):
             if self.model == "sims":
                 data["condition"]["canvas"] = {"num_photos": 400}
         else:
-            data |= {"target": "image.png", "flip": False}
+            data |= {"target": "clip.mp4" if issubclass(module.Config, SingleClipConfig) else "image.png", "flip": False}
         given = {"model": model, "data": data}
         file, run = quoted(self.path), quoted(f"runs/{self.path.stem}")
         text = _HEADER.format(file=file, run=run) + config.template(run_settings.run_schema(), given)

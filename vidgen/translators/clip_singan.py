@@ -1,0 +1,85 @@
+"""SinGAN for a clip: a generator and a patch critic with convolutions in time for each scale, trained scale by scale.
+
+Source: Arora and Lee, "SinGAN-GIF", WACV 2021; Gur, Benaim, Wolf, "Hierarchical Patch VAE-GAN", NeurIPS 2020.
+Deliberate differences: generator and critic are given the still scene and the clip's own coarser scales, so that they can train on
+crops; there is no batch normalization; the coarsest scale has no reconstruction loss.
+"""
+
+from __future__ import annotations
+
+import torch
+from torch import Tensor, nn
+from torch.nn import functional as F
+
+from vidgen.networks.clip_pyramid import NUM_CONDITION_CHANNELS
+from vidgen.networks.losses import gradient_penalty
+from vidgen.networks.space_time import ClipLevelNetwork
+from vidgen.translators.base import Networks
+from vidgen.translators.clip_cascade import LevelData, SingleClipTranslator
+from vidgen.translators.settings.clip_cascade import stages
+from vidgen.translators.settings.clip_singan import Config, inputs, pretrained
+from vidgen.types import Batch, Losses, Output, Phase, Stage, Step
+
+__all__ = ["RENAMES", "ClipSinGAN", "Config", "build", "inputs", "pretrained", "stages"]
+
+RENAMES: dict[str, object] = {}
+"""There are no published weights."""
+
+
+class ClipSinGAN(SingleClipTranslator):
+    """The pyramid of generators with its critics."""
+
+    config: Config
+
+    def __init__(self, config: Config) -> None:
+        super().__init__(config)
+        levels = range(config.num_scales)
+        self.generator = nn.ModuleList(ClipLevelNetwork(NUM_CONDITION_CHANNELS, 3, config.channels) for _ in levels)
+        self.discriminators = nn.ModuleList(ClipLevelNetwork(NUM_CONDITION_CHANNELS, 1, config.channels) for _ in levels)
+
+    @property
+    def reach_frames(self) -> int:
+        return ClipLevelNetwork.reach_frames
+
+    def draw_band(self, level: int, noise: Tensor, condition: Tensor) -> Tensor:
+        return self._run_generator(level, noise, condition)[:, self.reach_frames : -self.reach_frames]
+
+    def _run_generator(self, level: int, noise: Tensor, condition: Tensor) -> Tensor:
+        return self._mix_colors(level, self.generator[level](noise, condition))
+
+    def _predict(self, crops: LevelData, noise: Tensor) -> Output:
+        return Output(self._run_generator(crops.level, noise, crops.condition), extras={"crops": crops})
+
+    def phases(self, stage: Stage) -> tuple[Phase, ...]:
+        level = stage.num_active_scales - 1
+        return Phase("discriminator", (self.discriminators[level],)), Phase("generator", (self.generator[level],))
+
+    def losses(self, phase: Phase, step: Step, batch: Batch, output: Output, networks: Networks) -> Losses:
+        """Return SinGAN's losses: WGAN-GP, and the error of the reconstruction from zero noise."""
+        crops: LevelData = output.extras["crops"]
+
+        def critic(video: Tensor) -> Tensor:
+            return self.discriminators[crops.level](video.unflatten(2, (crops.band.shape[1], -1)).transpose(1, 2), crops.condition)
+
+        # The penalty takes images, so the frames of a crop are put below each other.
+        real, fake = (video.transpose(1, 2).flatten(2, 3) for video in (crops.band, output.frames))
+        if phase.name == "discriminator":
+            penalty = gradient_penalty(critic, real, fake.detach(), per_pixel=True)
+            return {
+                "discriminator": critic(fake.detach()).mean() - critic(real).mean(),
+                "discriminator_penalty": self.config.penalty_weight * penalty,
+            }
+        losses = {"generator": -critic(fake).mean()}
+        if crops.level:
+            reconstruction = self._run_generator(crops.level, torch.zeros_like(crops.band), crops.condition)
+            losses["reconstruction"] = self.config.reconstruction_weight * F.mse_loss(reconstruction, crops.band)
+        return losses
+
+
+def build(config: Config, networks: Networks | None = None) -> ClipSinGAN:
+    """Build an untrained model.
+
+    Raises:
+        ConfigError: the clip's size is unknown.
+    """
+    return ClipSinGAN(config)

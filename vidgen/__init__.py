@@ -21,7 +21,7 @@ if _clash := shadowing.describe_hidden_flow():
 __version__ = "0.2.0.dev0"
 
 _HOMES = {
-    "Animation": "vidgen.single_image.library",
+    "Animation": "vidgen.single_image.results",
     "Frame": "vidgen.media.frames",
     "Inputs": "vidgen.inference.model",
     "LabelTable": "vidgen.media.labels",
@@ -97,8 +97,9 @@ if TYPE_CHECKING:
     from vidgen.media.frames import Frame
     from vidgen.media.labels import LabelTable
     from vidgen.single_image.cinemagraph.steering import Steering
-    from vidgen.single_image.library import Animation, animate, edit_image, harmonize, paint, sample, super_resolve
+    from vidgen.single_image.library import animate, edit_image, harmonize, paint, sample, super_resolve
     from vidgen.single_image.options import Shape, SingleImageOptions, Walk
+    from vidgen.single_image.results import Animation
     from vidgen.training.recipes import Recipe, choose
     from vidgen.training.train import train
 

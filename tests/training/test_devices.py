@@ -11,13 +11,15 @@ from safetensors.torch import load_file
 
 import vidgen
 from flow.files import write_flow
-from tests import simulated_gpu, tiny
+from tests import media_clips, simulated_gpu, tiny
+from tests.single_image.moving_scenes import waterfall
 from vidgen import cli
 from vidgen.data.street import Street
 from vidgen.media.images import read_image, write_png
 from vidgen.networks.compact import CompactGenerator, LabelWindow
 from vidgen.networks.features import Vgg19Features
 from vidgen.runtime import Runtime, bf16_is_fast
+from vidgen.single_image.video_texture.training import CONFIGS as CLIP_CONFIGS
 
 pytestmark = pytest.mark.gpu
 
@@ -173,6 +175,17 @@ def test_one_image_is_learned_sampled_and_animated(device, recipe, method, tmp_p
     assert np.isfinite(_losses(run)).all()
     for command, count in (("sample", "--num-samples"), ("animate", "--num-frames")):
         _assert_same_as_on_the_cpu(device, tmp_path / command, command, image, "--method", method, "--run", run, count, 3)
+
+
+@pytest.mark.parametrize("method", ["fast", "singan"])
+def test_one_clip_is_learned_and_animated(device, method, tmp_path, monkeypatch):
+    monkeypatch.setattr("vidgen.runtime.bf16_is_fast", lambda _: False)
+    monkeypatch.setitem(CLIP_CONFIGS, method, CLIP_CONFIGS[method].model_copy(update={"channels": 4, "steps_per_scale": 2}))
+    clip = media_clips.write_clip(tmp_path / "fall.mp4", list(waterfall(8)))
+    options = vidgen.SingleImageOptions(method, model=tmp_path / "run", device=device)
+    first, second = vidgen.animate(clip, options=options, num_frames=2).frames
+    assert np.isfinite(_losses(tmp_path / "run")).all()
+    assert (first != second).any()
 
 
 @pytest.mark.parametrize("data", [["--num-streets", 1], ["--video", "images/street"]], ids=["synthetic", "video"])

@@ -12,9 +12,9 @@ _GROUPS: Mapping[str, Mapping[str, str]] = {
         "Further inputs of a model": "first_frame input class unedited invert styles style reference",
     },
     "animate": {
-        USUAL_HEADING: "out loop num_frames camera strength arrow find aspect seed open overwrite",
+        USUAL_HEADING: "out loop like num_frames camera strength arrow find aspect seed open overwrite",
         "What moves in a photo": "only depth click mask freeze save_mask direction flow",
-        "Methods and training": "method start_scale alpha beta motion score time_limit run max_size dry_run",
+        "Methods and training": "method vary start_scale alpha beta motion score time_limit run max_size dry_run",
     },
     "evaluate": {
         USUAL_HEADING: "open table source target fast csv fail_if fail_on_findings out overwrite",

@@ -40,7 +40,7 @@ HEADINGS: Mapping[str, Mapping[str, Row | Table]] = {
     "Start": {
         "demo": Row("demo:Demo", "Translate a drive, animate a photo, and measure both."),
         "translate": Row("translate:Translate", "Make a street of label maps, or run a model of your own."),
-        "animate": Row("animate:Animate", "Animate a still image, or extend a short clip."),
+        "animate": Row("animate:Animate", "Animate a still image, loop a clip, or learn one (SinGAN)."),
         "evaluate": Row("evaluate:Evaluate", "Check whether a video is steady, and measure its quality."),
         "studio": Row("studio:Studio", "Make streets, animate photos, check and edit clips in the browser."),
     },

@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
+import itertools
 import math
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Literal
 
 from pydantic import AfterValidator, Field
 
-from vidgen import durable, progress
+from vidgen import durable, file_types, progress
 from vidgen.commands.functions import call
 from vidgen.commands.one_image import OneImage, Shaped, stated
 from vidgen.errors import ConfigError
@@ -17,9 +18,12 @@ from vidgen.tasks import AllowTruncated, Argument, Clips, ClipTask, Open, Option
 
 if TYPE_CHECKING:
     from vidgen.single_image.cinemagraph.steering import Steering
-    from vidgen.single_image.options import Purpose
+    from vidgen.single_image.options import Purpose, SingleImageOptions, Walk
+    from vidgen.single_image.results import Plan
 
 _MOVEMENTS = ("sway", "flow", "flicker", "still")
+_MAX_FRAMES = 2000
+"""Without a trained model; the patch method holds all frames in memory."""
 
 
 def _pair(text: str, expected: str = "X,Y, such as 2,0 for two pixels to the right in a frame") -> tuple[float, float]:
@@ -54,15 +58,16 @@ def _click(text: str) -> tuple[tuple[float, float], str]:
 
 
 class Animate(Shaped, OneImage, ClipTask):
-    """Animate a still image, or extend a short clip.
+    """Animate a still image, loop a clip, or learn one (SinGAN).
 
     In a photo, sky and water flow, plants and flags sway and flames flicker in a loop; if none would show, the camera moves.
-    From a clip: a new clip of any length in its style.
+    A clip becomes a loop of its own frames, or new video of any length.
     """
 
     examples = (
         "vidgen animate lake.jpg -o lake.mp4 --loop\n"
         "vidgen animate lake.jpg -o push.mp4 --loop --camera push --aspect 9:16\n"
+        "vidgen animate clip.mp4 -o loop.gif --loop\n"
         "vidgen animate clip.mp4 -o longer.mp4 --num-frames 200"
         "\nvidgen animate painting.png --mask mask.png --direction 1.5,0 -o river.mp4"
     )
@@ -72,14 +77,18 @@ class Animate(Shaped, OneImage, ClipTask):
     out: Annotated[Source | None, Option("PATH", "-o", several="all", decides=False)] = None
     """Video (.mp4 .webm .mkv .gif .apng .webp), or folder of PNG files.  [default: an .mp4 next to SOURCE]"""
     open_: Open = False
-    num_frames: Annotated[int, Field(ge=1, le=2000)] | None = None
+    num_frames: Annotated[int, Field(ge=1, le=1_000_000)] | None = None
     """Number of frames.  [default: 72, or 48 with a --method, or the length of the clip]"""
     fps: Annotated[float, Field(ge=1, le=120)] | None = None
     """Frame rate for a still image.  [default: 24, or 12 with a --method]"""
     loop: bool = False
-    """Make it loop seamlessly; without a --method, a photo always does."""
+    """Make it loop seamlessly; without a --method, a photo always does, and a clip keeps its own frames."""
     method: Literal["auto", "patch", "fast", "consingan", "singan"] = "auto"
-    """auto: only what can move; patch: nearest patches; fast: small SinGAN; consingan, singan: as published."""
+    """auto: only what can move; patch: nearest patches; fast: train for minutes; consingan, singan: GANs, slower."""
+    like: Annotated[Source | None, Option("CLIP")] = None
+    """Move the photo's fire, water or smoke as in this clip, or in that of a --run."""
+    vary: Literal["motion", "layout"] = "motion"
+    """For a clip: keep its scene (motion), or rearrange it (layout)."""
     only: tuple[Literal["sky", "water", "smoke", "fire", "plants", "cloth", "lightning"], ...] = ()
     """Move only this; can be repeated."""
     camera: Literal["auto", "push", "pan", "orbit", "none"] = "auto"
@@ -123,6 +132,10 @@ class Animate(Shaped, OneImage, ClipTask):
         directions = [f"`{name}`" for name in ("arrow", "direction", "flow") if getattr(self, name)]
         if len(directions) > 1:
             raise ConfigError(f"{' and '.join(directions)}: give one of them")
+        if (self.num_frames or 0) > _MAX_FRAMES and self.method in ("auto", "patch") and not self.like:
+            raise ConfigError(f"`num_frames` {self.num_frames}: at most {_MAX_FRAMES}, except for a `method` that trains")
+        if self.like:
+            return
         moves_camera = self.camera not in ("auto", "none")
         if self.method != "auto" and not (self.direction or self.flow):
             for name, value in {
@@ -135,6 +148,16 @@ class Animate(Shaped, OneImage, ClipTask):
                     raise ConfigError(f"`{name}`: the method {self.method} moves the whole image", hint="leave out `method`")
         if self.dry_run and (directions or self.mask or self.only or self.click or self.find or self.depth or moves_camera):
             raise ConfigError("`dry_run`: nothing is trained for what flows")
+
+    def _walk(self) -> Walk:
+        from vidgen.single_image.options import Walk
+
+        speed = self.motion * self.strength
+        return Walk(self.num_frames, self.loop, self.start_scale, self.alpha, self.beta, self.shape(), speed, self.vary)
+
+    def settings(self) -> SingleImageOptions:
+        """The options as `SingleImageOptions`; the clip of `like` is learned by the fast method unless another is named."""
+        return self.changed(method="fast").settings() if self.like and self.method == "auto" else super().settings()
 
     def _steering(self) -> Steering:
         from vidgen.single_image.cinemagraph.steering import Steering
@@ -173,6 +196,14 @@ class Animate(Shaped, OneImage, ClipTask):
         """The source and the purpose."""
         return self.clip, "animation"
 
+    def preview(self) -> Plan:
+        """Plan the work on the source, or the training on the clip of `like`."""
+        from vidgen.single_image import library
+
+        if self.like and file_types.is_model(self.like):
+            raise ConfigError(f"`dry_run`: {self.like} is trained already")
+        return library.plan(self.like or self.clip, "animation", self.settings(), self._walk())
+
     def make(self, claim: durable.Claim) -> dict[str, Any]:
         """Write the frames and measure them.
 
@@ -183,41 +214,59 @@ class Animate(Shaped, OneImage, ClipTask):
 
         from vidgen.imaging.conditions import resize_image
         from vidgen.media import images
-        from vidgen.media.frames import open_sink
+        from vidgen.media.frames import FrameSink, open_sink
         from vidgen.metrics.single import AnimationMeter
         from vidgen.single_image import library
         from vidgen.single_image.cinemagraph.regions import resize_regions, to_colors
         from vidgen.single_image.clips import loop_gap
         from vidgen.single_image.images import read_image, size_text
-        from vidgen.single_image.options import Walk
 
-        walk = Walk(self.num_frames, self.loop, self.start_scale, self.alpha, self.beta, self.shape(), self.motion * self.strength)
         animation = library.animate(
-            self.clip, walk, self.settings(), frame_rate=self.fps, allow_truncated=self.allow_truncated, steering=self._steering()
+            self.clip,
+            self._walk(),
+            self.settings(),
+            frame_rate=self.fps,
+            allow_truncated=self.allow_truncated,
+            steering=self._steering(),
+            like=self.like,
         )
         rate, motion = animation.frame_rate, animation.motion
-        if self.save_mask is not None and motion is None:
+        regions = animation.regions if motion is None else motion.regions
+        if self.save_mask is not None and regions is None:
             raise ConfigError(f"`save_mask`: all of {self.clip} moves, so there is no mask", hint="leave it out")
-        small, meter = [], None
-        with open_sink(self.output, time_base=1 / rate, frame_rate=rate, quality=self.quality, claim=claim) as sink:
-            for index, frame in enumerate(progress.follow(animation.frames, "rendering", animation.num_frames)):
+        values: dict[str, Any] = {}
+
+        def write_frames(sink: FrameSink) -> Iterator[np.ndarray]:
+            """Write and measure each frame, and yield a thumbnail of it."""
+            meter = None
+            first = next(animation.frames)  # what a method prepares would distort the time left
+            for index, frame in enumerate(
+                progress.follow(itertools.chain([first], animation.frames), "rendering", animation.num_frames)
+            ):
                 sink.write(np.ascontiguousarray(frame[:, :, :3]), index)
-                stride = max(2, max(frame.shape) // 160)
-                small.append(frame[::stride, ::stride, :3].copy())
                 if self.score:
                     meter = meter or AnimationMeter([resize_image(pixels, frame.shape[:2]) for pixels in animation.original])
                     meter.add(frame[:, :, :3])
-        values: dict[str, Any] = {"frames": len(small), "size": size_text(frame.shape), "fps": float(rate)}
-        if self.loop or motion is not None:
-            values["loop_gap"] = round(loop_gap(small), 3)
-        if meter is not None:
-            values["scores"] = stated(meter.scores())
-        if motion is None:
-            return values
-        if self.save_mask is not None:
-            images.write_png(self.save_mask, to_colors(resize_regions(motion.regions, read_image(self.clip).size)))
-        camera = "none" if motion.camera is None else motion.camera.path
-        return {**values, "method": "flow", "camera": camera, "description": motion.description}
+                stride = max(2, max(frame.shape) // 160)
+                yield frame[::stride, ::stride, :3].copy()
+            values.update(frames=index + 1, size=size_text(first.shape), fps=float(rate))
+            if meter is not None:
+                values["scores"] = stated(meter.scores())
+
+        with open_sink(
+            self.output, time_base=1 / rate, frame_rate=rate, pixel_aspect=animation.pixel_aspect, quality=self.quality, claim=claim
+        ) as sink:
+            gap = loop_gap(write_frames(sink))
+        if self.loop or regions is not None:
+            values["loop_gap"] = round(gap, 3)
+        if self.save_mask is not None and regions is not None:
+            images.write_png(self.save_mask, to_colors(resize_regions(regions, read_image(self.clip).size)))
+        if motion is not None:
+            camera = "none" if motion.camera is None else motion.camera.path
+            values.update(method="flow", camera=camera, description=motion.description)
+        elif animation.method is not None:
+            values.update(method=animation.method, description=animation.description)
+        return values
 
 
 def animate_each(inputs: Sequence[str], out: str | None = None, **options: Any) -> dict[str, Any]:

@@ -20,6 +20,7 @@ if TYPE_CHECKING:
 
     from vidgen.metrics.score import Score
     from vidgen.single_image.options import Purpose, Shape, SingleImageOptions
+    from vidgen.single_image.results import Plan
 
 SMALLEST, LARGEST = 16, 8192
 
@@ -108,6 +109,12 @@ class OneImage(Task):
         """The source and purpose of the model."""
         return dict(self)["image"], "sample"
 
+    def preview(self) -> Plan:
+        """Plan the work, for a dry run."""
+        from vidgen.single_image import library
+
+        return library.plan(*self.planned(), self.settings())
+
     def make(self, claim: durable.Claim) -> dict[str, Any]:
         """Write and describe the result."""
         raise NotImplementedError
@@ -115,12 +122,11 @@ class OneImage(Task):
     def run(self, claim: durable.Claim) -> dict[str, Any]:
         """Create the result, or with --dry-run, only the plan."""
         from vidgen.runtime import limit_threads
-        from vidgen.single_image import library
 
         started = time.monotonic()
         limit_threads(self.threads)
         if self.dry_run:
-            return library.plan(*self.planned(), self.settings()).report()
+            return self.preview().report()
         with on_device(self.device):
             values = self.make(claim)
         out = str(dict(self)["out"])

@@ -100,7 +100,7 @@ class Example:
     def __init__(self, values: Tensor, compared: Tensor, matching: Matching) -> None:
         self.values, self.window = values, _fitting(matching.window, values)
         self._layout = matching.layout
-        self.basis = _principal_patches(compared[:3], self.window, matching.num_components)
+        self.basis = principal_patches(compared[:3], self.window, matching.num_components)
         self.keys = self.describe(compared)
         self.grid = _grid(values, self.window)
 
@@ -186,13 +186,21 @@ def refine(
 
 
 def search(
-    matches: Matches, queries: Tensor, keys: Tensor, factors: Tensor | None, num_rounds: int, generator: torch.Generator
+    matches: Matches,
+    queries: Tensor,
+    keys: Tensor,
+    factors: Tensor | None,
+    num_rounds: int,
+    generator: torch.Generator,
+    *,
+    stride: int = 1,
 ) -> None:
     """Improve `matches` in place by PatchMatch: try the matches of neighbors, then random places ever closer to the best.
 
     Args:
         queries: [N,K], keys: [M,K], descriptions of the patches.
         factors: [M], multipliers for the cost of each key, or None.
+        stride: distance of neighboring queries, in keys.
     """
     limits = torch.tensor(matches.other)[:, None] - 1
 
@@ -214,7 +222,7 @@ def search(
         for axis, step in itertools.product(range(3), (1, -1)):
             if matches.grid[axis] > 1:
                 shifted = matches.places.view(3, *matches.grid).roll(step, 1 + axis).flatten(1)
-                shifted[axis] += step
+                shifted[axis] += step * stride
                 attempt(shifted)
         radius = widest // 2
         while radius >= 1:
@@ -265,6 +273,7 @@ def synthesize(
     matching: Matching | None = None,
     seed: int = 0,
     report: Callable[[int, int], None] | None = None,
+    on_iteration: Callable[[], None] = lambda: None,
 ) -> Synthesis:
     """Synthesize a new volume from patches of `example` [C,T,H,W], from coarse to fine.
 
@@ -275,6 +284,7 @@ def synthesize(
         first_level: initial level; at 0 the layout is free, at higher levels it increasingly follows the guess.
         loop: whether the first frame follows the last.
         report: called with the number of finished levels and their total.
+        on_iteration: called after each refinement of each level.
 
     Returns:
         a volume of the last of `sizes`.
@@ -297,6 +307,7 @@ def synthesize(
         for iteration in range(matching.num_iterations):
             guess, matches, reverse = refine(guess, blurred if iteration == 0 else sharp, matches, reverse, matching, generator)
             guess = _continued(_closed(guess, overlap), overlap)
+            on_iteration()
         guess = _closed(guess, overlap)
         if report is not None:
             report(level + 1 - first_level, len(sizes) - first_level)
@@ -367,7 +378,7 @@ def _exact(queries: Tensor, keys: Tensor, other: Size, completeness: float | Non
     return torch.stack([best // (other[1] * other[2]), best // other[2] % other[1], best % other[2]])
 
 
-def _principal_patches(volume: Tensor, window: Size, num_components: int) -> Tensor:
+def principal_patches(volume: Tensor, window: Size, num_components: int) -> Tensor:
     """Filters [K,3,*window]: the leading principal components of the patches of `volume`."""
     grid = _grid(volume, window)
     num_patches = math.prod(grid)

@@ -49,6 +49,10 @@ class ScalePlan:
     steps: int
     seconds: float
 
+    def row(self) -> dict[str, Any]:
+        """Return it as a row of a table."""
+        return {**vars(self), "size": size_text(self.size), "seconds": round(self.seconds, 1)}
+
 
 @dataclass(frozen=True)
 class TrainingPlan:
@@ -71,7 +75,7 @@ class TrainingPlan:
 
     def rows(self) -> list[dict[str, Any]]:
         """The plan as a table."""
-        return [{**vars(scale), "size": size_text(scale.size), "seconds": round(scale.seconds, 1)} for scale in self.scales]
+        return [scale.row() for scale in self.scales]
 
     def with_steps(self, steps: list[int], costs: list[float], num_done: int = 0) -> TrainingPlan:
         """The plan with new steps for the scales from `num_done` on; `costs` holds the seconds per step."""

@@ -4,20 +4,32 @@ from __future__ import annotations
 
 import itertools
 import math
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 
 import numpy as np
 import torch
 from torch import Tensor
 
+from vidgen import progress
 from vidgen.errors import InputError
 from vidgen.imaging.conditions import resize_image
 from vidgen.imaging.pixels import to_pixels, to_tensor
 from vidgen.networks import patches
 from vidgen.networks.patches import Matching, Synthesis
 from vidgen.single_image.images import Size
+from vidgen.single_image.options import Vary
 
 MAX_CLIP_FRAMES = 240
+LAYOUT_SIDE, LAYOUT_NOISE = 15, 4.0
+"""Shorter side of the coarsest level, and the noise on it in units of -1..1, for a new layout. Source: VGPNN."""
+_WINDOW = patches.CLIP_PATCH_FRAMES, patches.PATCH_SIDE, patches.PATCH_SIDE
+_MATCHINGS = {
+    "motion": Matching(window=_WINDOW, num_iterations=3),
+    "layout": Matching(window=_WINDOW, num_iterations=4),
+}
+_CLIP_VOXELS = 1_500_000
+_CLIP_SIDES = (160, 320)
+"""Total pixels of all frames when matching clips (about 20 CPU seconds per million), and limits of the longer side."""
 
 
 def clip_variation(
@@ -28,6 +40,7 @@ def clip_variation(
     work_side: int | None = None,
     loop: bool = False,
     noise: float = 1.0,
+    vary: Vary = "motion",
     seed: int = 0,
 ) -> Iterator[np.ndarray]:
     """Make a new clip from space-time patches of a short one (VGPNN).
@@ -38,31 +51,55 @@ def clip_variation(
         work_side: longer side for patch matching, which takes nearly all of the time; detail is copied at the clip's full size. The
             clip's by default.
         loop: whether the first frame follows the last.
+        vary: whether the scene keeps its layout.
 
     Raises:
         InputError: the clip is too short or too long.
     """
-    if len(clip) < patches.CLIP_PATCH_FRAMES:
-        raise InputError(f"the clip has {len(clip)} frames; at least {patches.CLIP_PATCH_FRAMES} are required")
-    if len(clip) > MAX_CLIP_FRAMES:
-        raise InputError(f"the clip has {len(clip)} frames; at most {MAX_CLIP_FRAMES} are supported", hint="cut it, as in [0:60]")
+    check_length(len(clip))
     height, width = clip[0].shape[:2]
     size = size or (height, width)
     work = at_side((height, width), work_side or max(height, width))
     scale = height / work[0]
     small = [resize_image(frame, work) for frame in clip]
     matched = max(1, round(size[0] / scale)), max(1, round(size[1] / scale))
-    synthesis = _synthesis(small, (num_frames, *matched), loop=loop, noise=noise, seed=seed)
+    synthesis = _synthesis(small, (num_frames, *matched), loop=loop, noise=noise, vary=vary, seed=seed)
     if scale == 1:
         yield from to_pixels(synthesis.volume.transpose(0, 1))
         return
     sharp = np.stack(clip)
     for frame in range(num_frames):
-        detail = _copied(sharp, synthesis.places[:, frame].numpy(), frame, size, scale)
+        detail = np.rint(copy_matches(sharp, synthesis.places[:, frame].numpy(), size, scale))
         volume = to_tensor(detail)[:, None]
         broad = patches.resize(volume, (1, *synthesis.volume.shape[2:]))
         corrected = volume + patches.resize(synthesis.volume[:, frame : frame + 1] - broad, (1, *size))
         yield to_pixels(corrected[:, 0])
+
+
+def check_length(num_frames: int) -> None:
+    """Check that a clip's length suits the method.
+
+    Raises:
+        InputError: it is too short or too long.
+    """
+    if num_frames < patches.CLIP_PATCH_FRAMES:
+        raise InputError(f"the clip has {num_frames} frames; at least {patches.CLIP_PATCH_FRAMES} are required")
+    if num_frames > MAX_CLIP_FRAMES:
+        raise InputError(f"the clip has {num_frames} frames; at most {MAX_CLIP_FRAMES} are supported", hint="cut it, as in [0:60]")
+
+
+def pyramid_sizes(size: patches.Size, vary: Vary) -> list[patches.Size]:
+    """Return the sizes at which a clip is matched, coarsest first."""
+    if vary == "layout":
+        return patches.level_sizes(size, coarsest_side=LAYOUT_SIDE, min_frames=patches.CLIP_PATCH_FRAMES)
+    return patches.level_sizes(size, min_frames=patches.CLIP_PATCH_FRAMES)
+
+
+def matching_side(size: tuple[int, int, int]) -> int:
+    """Longer side for matching a clip of (frames, height, width)."""
+    frames, height, width = size
+    fitting = math.sqrt(_CLIP_VOXELS / (frames * height * width)) * max(height, width)
+    return min(max(height, width), max(_CLIP_SIDES[0], min(_CLIP_SIDES[1], round(fitting))))
 
 
 def at_side(size: Size, side: int) -> Size:
@@ -71,11 +108,11 @@ def at_side(size: Size, side: int) -> Size:
     return max(1, round(size[0] * scale)), max(1, round(size[1] * scale))
 
 
-def _synthesis(clip: Sequence[np.ndarray], target: patches.Size, *, loop: bool, noise: float, seed: int) -> Synthesis:
+def _synthesis(clip: Sequence[np.ndarray], target: patches.Size, *, loop: bool, noise: float, vary: Vary, seed: int) -> Synthesis:
     """Synthesize a volume of size `target` from patches of a clip, at the size for matching."""
     example = to_tensor(np.stack(clip)).transpose(0, 1)
     own = (len(clip), *clip[0].shape[:2])
-    example_sizes = patches.level_sizes(own, min_frames=patches.CLIP_PATCH_FRAMES)
+    example_sizes = pyramid_sizes(own, vary)
     ratios = [new / old for new, old in zip(target, own, strict=True)]
     sizes = [
         (
@@ -88,14 +125,22 @@ def _synthesis(clip: Sequence[np.ndarray], target: patches.Size, *, loop: bool, 
     generator = torch.Generator().manual_seed(seed)
 
     def start(size: patches.Size) -> Tensor:
+        if vary == "layout":  # the same noise in all frames puts things elsewhere, and leaves them their motion
+            return patches.resize(example, size) + noise * LAYOUT_NOISE * torch.randn(3, 1, *size[1:], generator=generator)
         return patches.resize(example, size) + noise * torch.randn(3, *size, generator=generator)
 
-    matching = Matching(window=(patches.CLIP_PATCH_FRAMES, patches.PATCH_SIDE, patches.PATCH_SIDE), num_iterations=3)
-    return patches.synthesize(example, [*sizes, target], example_sizes, start, loop=loop, matching=matching, seed=seed)
+    matching = _MATCHINGS[vary]
+    sizes.append(target)
+    voxels = [math.prod(size) for size in sizes for _ in range(matching.num_iterations)]
+    done = itertools.accumulate(voxels)
+    with progress.task("matching patches", sum(voxels)) as update:
+        return patches.synthesize(
+            example, sizes, example_sizes, start, loop=loop, matching=matching, seed=seed, on_iteration=lambda: update(next(done))
+        )
 
 
-def _copied(clip: np.ndarray, places: np.ndarray, frame: int, size: Size, scale: float) -> np.ndarray:
-    """A frame uint8 [H,W,3] of `size` copied from a clip uint8 [T,h,w,3], `scale` times as large as in matching.
+def copy_matches(clip: np.ndarray, places: np.ndarray, size: Size, scale: float) -> np.ndarray:
+    """Copy a frame, float32 [H,W,C] of `size`, from a clip [T,h,w,C] that is `scale` times as large as in matching.
 
     Every pixel is copied from the positions of the four matches around it, with bilinear weights: if they agree, the result is a
     single sharp pixel; otherwise the parts are blended.
@@ -109,7 +154,7 @@ def _copied(clip: np.ndarray, places: np.ndarray, frame: int, size: Size, scale:
     at = [np.clip((axis + 0.5) / scale - 0.5, 0, length - 1) for axis, length in zip(own, matched, strict=True)]
     first = [np.minimum(axis.astype(int), max(0, length - 2)) for axis, length in zip(at, matched, strict=True)]
     share = [(axis - low).astype(np.float32) for axis, low in zip(at, first, strict=True)]
-    colors, total = clip.reshape(-1, 3), np.zeros((*size, 3), np.float32)
+    colors, total = clip.reshape(-1, clip.shape[3]), np.zeros((*size, clip.shape[3]), np.float32)
     for down, right in itertools.product((0, 1), (0, 1)):
         rows, columns = (np.minimum(low + step, end - 1) for low, step, end in zip(first, (down, right), matched, strict=True))
         near = np.ix_(rows, columns)
@@ -119,12 +164,17 @@ def _copied(clip: np.ndarray, places: np.ndarray, frame: int, size: Size, scale:
         ]
         weights = np.outer(share[0] if down else 1 - share[0], share[1] if right else 1 - share[1])
         total += weights[..., None] * colors[(places[0][near] * clip.shape[1] + sources[0]) * clip.shape[2] + sources[1]]
-    return np.rint(total).astype(np.uint8)
+    return total
 
 
-def loop_gap(frames: Sequence[np.ndarray]) -> float:
+def loop_gap(frames: Iterable[np.ndarray]) -> float:
     """Difference of the last frame and the first, over the mean difference of neighbors: about 1 for a closed loop."""
-    steps = [np.abs(after.astype(int) - before).mean() for before, after in itertools.pairwise(frames)]
-    mean = float(np.mean(steps)) if steps else 0.0
-    gap = float(np.abs(frames[-1].astype(int) - frames[0]).mean())
-    return gap / mean if mean else (0.0 if gap == 0 else math.inf)
+    rest = iter(frames)
+    first = last = next(rest)
+    total, num_steps = 0.0, 0
+    for frame in rest:
+        total += float(np.abs(frame.astype(int) - last).mean())
+        num_steps += 1
+        last = frame
+    gap = float(np.abs(last.astype(int) - first).mean())
+    return gap * num_steps / total if total else 0.0

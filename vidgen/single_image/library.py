@@ -5,38 +5,31 @@ Images are paths or arrays, uint8 [H,W,3] or [H,W,4]; results are such arrays. O
 
 from __future__ import annotations
 
-import hashlib
-import json
 import logging
 import math
-import os
-from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, replace
+from collections.abc import Iterator
+from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
-from typing import Any
 
 import numpy as np
 
 from vidgen.errors import ConfigError, InputError
-from vidgen.imaging.conditions import resize_image
 from vidgen.media import images, paths, video
-from vidgen.media.frames import FrameSource, open_sink, open_source
+from vidgen.media.frames import open_source
 from vidgen.media.masks import read_mask
-from vidgen.media.video import Quality
 from vidgen.networks import patches
 from vidgen.single_image import training
-from vidgen.single_image.budget import TrainingPlan
 from vidgen.single_image.cinemagraph import rendering
 from vidgen.single_image.cinemagraph.contents import PhotoContents
 from vidgen.single_image.cinemagraph.framing import Framing, frame_around, largest_crop
-from vidgen.single_image.cinemagraph.motion import PhotoMotion
 from vidgen.single_image.cinemagraph.regions import resize_regions
 from vidgen.single_image.cinemagraph.steering import Steering, largest_side, steered_motion, steered_regions
-from vidgen.single_image.clips import at_side, clip_variation
-from vidgen.single_image.images import MAX_SIDE, InputImage, check_size, difference_mask, frozen, read_image, size_text
+from vidgen.single_image.clip_animation import animate_clip, animate_like, plan_clip
+from vidgen.single_image.images import MAX_SIDE, InputImage, difference_mask, frozen, read_image, size_text
 from vidgen.single_image.models import Patches, SingleImageModel, Trained
-from vidgen.single_image.options import TRAINED, Purpose, Shape, SingleImageOptions, Walk
+from vidgen.single_image.options import TRAINED, Purpose, Shape, SingleImageOptions, Walk, cache_folder
+from vidgen.single_image.results import Animation, Plan
 
 log = logging.getLogger(__name__)
 
@@ -46,62 +39,6 @@ IMAGE_RATE = Fraction(12)
 """Frames per second of a walk through noise."""
 _MIN_WORKING_SIDE = 640
 """A photo is not made smaller than this for a small loop, or thin things would be lost in it."""
-_CLIP_VOXELS = 1_500_000
-_CLIP_SIDES = (160, 320)
-"""Total pixels of all frames when matching clips (about 20 CPU seconds per million), and limits of the longer side."""
-
-
-@dataclass(frozen=True)
-class Animation:
-    """An animation that is generated frame by frame.
-
-    Attributes:
-        frames: uint8 [H,W,3] or [H,W,4] each; can be iterated once.
-        frame_rate: frames per second.
-        original: the source: the image, or the frames of the clip; uint8 [H,W,3] each, at one size.
-        num_frames: how many there will be.
-        motion: for the loop of a photo: its `regions`, `velocity`, `camera` and `description`; None for other methods.
-    """
-
-    frames: Iterator[np.ndarray]
-    frame_rate: Fraction
-    original: Sequence[np.ndarray]
-    num_frames: int | None = None
-    motion: PhotoMotion | None = None
-
-    def save(self, path: str | Path, *, quality: Quality = "good", overwrite: bool = False) -> Path:
-        """Generate the frames and write them: .mp4 .webm .mkv .gif .apng .webp, or a folder of PNG files.
-
-        Raises:
-            OutputError: the output exists or cannot be written.
-        """
-        rate = self.frame_rate
-        with open_sink(path, time_base=1 / rate, frame_rate=rate, quality=quality, overwrite=overwrite) as sink:
-            for index, frame in enumerate(self.frames):
-                sink.write(np.ascontiguousarray(frame[:, :, :3]), index)
-        return Path(path)
-
-
-@dataclass(frozen=True)
-class Plan:
-    """A preview of the work.
-
-    Attributes:
-        method: as in the options.
-        sizes: of the scales, coarsest first: (height, width), or (frames, height, width) of a clip.
-        training: the training required by the method, or None.
-    """
-
-    method: str
-    sizes: tuple[tuple[int, ...], ...]
-    training: TrainingPlan | None = None
-
-    def report(self) -> dict[str, Any]:
-        """The plan as plain data."""
-        if self.training is not None:
-            return {"method": self.method, "training": f"about {self.training.seconds:.0f} s", "scales": self.training.rows()}
-        scales = [f"{size[0]} x {size_text(size[1:])}" if len(size) == 3 else size_text(size) for size in self.sizes]
-        return {"method": self.method, "training": "none", "scales": ", ".join(scales)}
 
 
 def animate(
@@ -115,22 +52,27 @@ def animate(
     frame_rate: Fraction | float | None = None,
     allow_truncated: bool = False,
     steering: Steering = NO_STEERING,
+    like: Path | str | None = None,
 ) -> Animation:
     """Animate a still image, or make a new clip from a short one.
 
     In a photo, fluids flow, plants and flags sway and flames flicker in a loop, and all else is rigid. If none of that would show,
     the camera moves. If `options` names a method or `walk` sets its parameters, the image gets SinGAN's walk through noise instead.
 
+    A clip is learned by the methods "fast" and "singan", which draw new video of any length. Without a method, `loop` joins two of
+    its own frames. Otherwise it is recomposed from its patches.
+
     Example:
         >>> vidgen.animate("photo.jpg", loop=True).save("photo.gif")  # doctest: +SKIP
 
     Args:
         source: an image, or the path of a video or of a folder of frames.
-        walk: the motion; for a clip, only length, loop and shape are used.
+        walk: the motion; for a clip, only length, loop, shape and vary are used.
         loop, num_frames, motion: override those of `walk`.
         frame_rate: by default 24 for the loop of a photo, and 12 for a walk; a clip keeps its frame rate.
         allow_truncated: use the available frames of a truncated clip.
         steering: corrections to what moves in an image, and how.
+        like: a clip, or the run folder of one, whose motion the image gets.
 
     Raises:
         InputError: the source cannot be read, or is too small or too short.
@@ -142,17 +84,17 @@ def animate(
     if is_clip(source):
         if is_steered:
             raise ConfigError(f"{source} is a clip; only still images flow or have frozen parts")
-        clip, size = _open_clip(source, options, allow_truncated)
-        frames = [resize_image(frame.pixels, size) for frame in clip]
-        num_frames = walk.length(len(frames))
-        work_side = _clip_side((max(len(frames), num_frames), *size))
-        generated = clip_variation(
-            frames, num_frames, size=walk.shape.of(size), work_side=work_side, loop=walk.loop, seed=options.seed
-        )
-        return Animation(generated, clip.frame_rate, frames, num_frames)
+        if like is not None:
+            raise ConfigError(f"`like`: gives the motion of a clip to a photo, but {source} is a clip")
+        return animate_clip(open_source(str(source), allow_truncated=allow_truncated), walk, options)
+    if walk.vary != "motion":
+        raise ConfigError(f"`vary` {walk.vary}: rearranges a clip, not an image")
     image, rate = read_image(source), Fraction(frame_rate or 0).limit_denominator(1001)
     if image.opacity is not None:
         log.info("%s: transparent parts are shown on white", image.name)
+    if like is not None:
+        animation = animate_like(image, like, walk, options, steering, allow_truncated=allow_truncated)
+        return replace(animation, frame_rate=rate or animation.frame_rate)
     is_walk = options.method != "auto" or (walk.needs_noise and not steering.chooses_regions)
     if steering.needs_flow or not is_walk:
         return _cinemagraph(image, walk, options, steering, rate or Fraction(rendering.FRAME_RATE))
@@ -281,17 +223,14 @@ def paint(painting: PictureLike, image: PictureLike, options: SingleImageOptions
     return model.paint(drawn.resized(model.picture.size).pixels, start_scale=start_scale, seed=options.seed)
 
 
-def plan(source: PictureLike, purpose: Purpose, options: SingleImageOptions = DEFAULT) -> Plan:
+def plan(source: PictureLike, purpose: Purpose, options: SingleImageOptions = DEFAULT, walk: Walk = DEFAULT_WALK) -> Plan:
     """Preview one of the functions above with these options.
 
     Raises:
         InputError: the source cannot be read, or is too small.
     """
     if purpose == "animation" and is_clip(source):
-        clip, size = _open_clip(source, options, allow_truncated=False)
-        count = clip.count()
-        work = at_side(size, _clip_side((count, *size)))
-        return Plan("patch", tuple(patches.level_sizes((count, *work), min_frames=patches.CLIP_PATCH_FRAMES)))
+        return plan_clip(open_source(str(source)), walk, options)
     image = _at_work(read_image(source), purpose, options)
     if purpose == "animation" and options.method == "auto":
         log.info("this is the plan of the method patch; the loop of a photo needs no training either")
@@ -360,28 +299,7 @@ def _prepare_change(
     return other, marked, prepare(original, "sample", options)
 
 
-def _open_clip(source: PictureLike, options: SingleImageOptions, allow_truncated: bool) -> tuple[FrameSource, tuple[int, int]]:
-    """The clip and the size of the result."""
-    if options.trains:
-        raise ConfigError(f"method {options.method}: needs an image, not a clip; use patch for clips")
-    clip = open_source(str(source), allow_truncated=allow_truncated)
-    scale = min(1.0, options.shown_side("animation", max(clip.size)) / max(clip.size))
-    size = (max(1, round(clip.size[0] * scale)), max(1, round(clip.size[1] * scale)))
-    check_size(size, clip.name, before=None if size == clip.size else clip.size)
-    if size != clip.size:
-        log.info("%s: downscaled to %s from %s", clip.name, size_text(size), size_text(clip.size))
-    return clip, size
-
-
-def _clip_side(size: tuple[int, int, int]) -> int:
-    """Longer side for matching a clip of (frames, height, width)."""
-    frames, height, width = size
-    fitting = math.sqrt(_CLIP_VOXELS / (frames * height * width)) * max(height, width)
-    return min(max(height, width), max(_CLIP_SIDES[0], min(_CLIP_SIDES[1], round(fitting))))
-
-
 def _cache_folder(image: InputImage, purpose: Purpose, options: SingleImageOptions) -> Path:
     """Cache folder for the model of this image and these settings."""
-    root = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "vidgen" / "single"
     settings = [image.sha256, options.kind, options.profile, purpose, options.budget_seconds, options.max_side, options.seed]
-    return root / hashlib.sha256(json.dumps(settings).encode()).hexdigest()[:20]
+    return cache_folder(settings)

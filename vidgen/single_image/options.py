@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import hashlib
+import json
 import math
-from collections.abc import Mapping
+import os
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Literal
+from typing import Literal, get_args
 
 from vidgen.errors import ConfigError
 from vidgen.networks import patches
@@ -15,6 +18,7 @@ from vidgen.single_image.images import MAX_SIDE, Size, size_text
 
 Method = Literal["auto", "patch", "fast", "consingan", "singan"]
 Kind = Literal["singan", "consingan"]
+Vary = Literal["motion", "layout"]
 Profile = Literal["fast", "faithful"]
 Purpose = Literal["sample", "animation", "super_resolution"]
 """The application, which determines a model's border, number of scales and loss weights."""
@@ -31,6 +35,12 @@ DEFAULT_FRAMES = 48
 """Default number of frames for animations of a still image."""
 
 
+def cache_folder(settings: Sequence[object]) -> Path:
+    """Return the folder in the user's cache for the model that some JSON values identify."""
+    root = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "vidgen" / "single"
+    return root / hashlib.sha256(json.dumps(settings).encode()).hexdigest()[:20]
+
+
 @dataclass(frozen=True)
 class SingleImageOptions:
     """The method for modeling an image.
@@ -38,6 +48,7 @@ class SingleImageOptions:
     Attributes:
         method: "patch" uses the image's patches without training; "fast" trains SinGAN in minutes; "consingan" trains
             ConSinGAN; "singan" trains SinGAN as published. "auto" is "patch", except that it animates only what can move.
+            On a clip, "fast" trains a pyramid of denoisers, and "singan" has convolutions in time.
         budget_seconds: total time, including training, for methods that train; None trains the whole schedule.
         max_side: longer side of the working size in pixels; by default it depends on the method.
         model: run folder of a trained or new model; by default in the user's cache.
@@ -135,6 +146,7 @@ class Walk:
         beta: smoothness of the motion, 0..1.
         shape: size of the frames.
         motion: relative speed; 1 suits most images, 2 is about twice as fast.
+        vary: what is new in a variation of a clip: only the "motion", or also the "layout" of the scene.
     """
 
     num_frames: int | None = None
@@ -144,11 +156,16 @@ class Walk:
     beta: float = 0.9
     shape: Shape = Shape()
     motion: float = 1.0
+    vary: Vary = "motion"
+
+    def __post_init__(self) -> None:
+        if self.vary not in get_args(Vary):
+            raise ConfigError(f"`vary` {self.vary!r}: expected {' or '.join(get_args(Vary))}")
 
     @property
     def needs_noise(self) -> bool:
         """Whether it sets something that only a walk through noise has."""
-        return self != Walk(self.num_frames, self.loop, shape=self.shape, motion=self.motion)
+        return self != Walk(self.num_frames, self.loop, shape=self.shape, motion=self.motion, vary=self.vary)
 
     def length(self, own: int = DEFAULT_FRAMES) -> int:
         """Number of frames, `own` by default."""

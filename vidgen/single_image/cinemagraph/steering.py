@@ -166,8 +166,7 @@ def steered_regions(original: InputImage, photo: InputImage, steering: Steering,
         NothingFoundError: they cannot be looked for.
         InputError, ConfigError: a mask or a pointer is wrong.
     """
-    pointers = [Pointer(*pointer) for pointer in steering.pointers]  # type: ignore[arg-type]
-    check_pointers(pointers, original.size)
+    _checked_pointers(steering, original)  # before any network runs
     if steering.mask is not None:
         moves_camera = steering.camera not in ("auto", "none")
         regions = resize_regions(read_regions(steering.mask, original.pixels, allow_empty=moves_camera), photo.size)
@@ -185,8 +184,21 @@ def steered_regions(original: InputImage, photo: InputImage, steering: Steering,
         regions = regions * np.isin(regions, [kind for name in steering.only for kind in SUBSTANCES[name]])
         if not regions.any():
             raise InputError(f"{photo.name}: found no {' or '.join(steering.only)}", hint="replace `only` by `mask`, and paint it")
+    return apply_pointers(regions, original, photo, steering, contents)
+
+
+def _checked_pointers(steering: Steering, original: InputImage) -> list[Pointer]:
+    pointers = [Pointer(*pointer) for pointer in steering.pointers]  # type: ignore[arg-type]
+    check_pointers(pointers, original.size)
+    return pointers
+
+
+def apply_pointers(
+    regions: np.ndarray, original: InputImage, photo: InputImage, steering: Steering, contents: PhotoContents
+) -> np.ndarray:
+    """Return the regions with what the steering's clicks and words add or take away; raises as `steered_regions` does."""
     try:
-        return pointed(regions, contents, pointers, np.divide(photo.size, original.size)[::-1])
+        return pointed(regions, contents, _checked_pointers(steering, original), np.divide(photo.size, original.size)[::-1])
     except OfflineError as error:
         raise NothingFoundError(f"{photo.name}: cannot outline what is pointed at ({error})", hint=_PAINT_HINT) from error
 

@@ -1,0 +1,223 @@
+"""Animations that start from a clip: its loop, variations by patches or a trained model, and a photo that moves like it."""
+
+from __future__ import annotations
+
+import functools
+import itertools
+import logging
+from collections.abc import Callable, Sequence
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+
+from vidgen import file_types
+from vidgen.errors import ConfigError, InputError
+from vidgen.imaging.conditions import resize_image
+from vidgen.media import paths
+from vidgen.media.frames import FrameSource, open_source
+from vidgen.single_image import clips, looping
+from vidgen.single_image.cinemagraph.contents import PhotoContents
+from vidgen.single_image.cinemagraph.framing import Framing, frame_around, largest_crop
+from vidgen.single_image.cinemagraph.rendering import NUM_FRAMES
+from vidgen.single_image.cinemagraph.steering import Steering, largest_side
+from vidgen.single_image.images import InputImage, Size, check_size, size_text
+from vidgen.single_image.options import Shape, SingleImageOptions, Walk, cache_folder
+from vidgen.single_image.results import Animation, Plan
+from vidgen.single_image.video_texture import training
+from vidgen.single_image.video_texture.footage import CLIP_FILE, Footage, first_frames, inside_black_bars, read_footage
+from vidgen.single_image.video_texture.layout import rearrange
+from vidgen.single_image.video_texture.model import VideoTexture
+from vidgen.single_image.video_texture.regions import regions_like
+from vidgen.single_image.video_texture.transfer import animate_region
+
+log = logging.getLogger(__name__)
+
+MAX_LOOP_FRAMES = 600
+_MAX_LEARNED_SIDE = 1920
+"""A model keeps its clip in memory."""
+_BLOCK_FRAMES = 16
+
+
+def animate_clip(clip: FrameSource, walk: Walk, options: SingleImageOptions) -> Animation:
+    """Make a loop or a variation of a clip.
+
+    Raises:
+        InputError: the clip is too short, too long or too small for the method, or has no motion to learn.
+        ConfigError: the options do not fit it.
+    """
+    if options.trains:
+        animation = _learned_variation(clip, walk, options)
+    elif _is_plain_loop(walk, options):
+        animation = _loop(clip, walk, options)
+    else:
+        animation = _patch_variation(clip, walk, options)
+    if clip.audio is not None:
+        log.info("%s: its sound is left out, since it would not fit the new order of events", clip.name)
+    return replace(animation, pixel_aspect=clip.pixel_aspect)
+
+
+def plan_clip(clip: FrameSource, walk: Walk, options: SingleImageOptions) -> Plan:
+    """Preview `animate_clip`."""
+    if _is_plain_loop(walk, options):
+        return Plan("loop", ((min(clip.count(), MAX_LOOP_FRAMES), *_reduced_size(clip, options.max_side or max(clip.size))),))
+    if not options.trains:
+        size = _reduced_size(clip, options.shown_side("animation", max(clip.size)))
+        work = clips.at_side(size, clips.matching_side((clip.count(), *size)))
+        return Plan("patch", tuple(clips.pyramid_sizes((clip.count(), *work), walk.vary)))
+    scales = training.plan_scales(_footage(clip, options), options)
+    return Plan(options.method, tuple(scale.size for scale in scales), clip_scales=scales)
+
+
+def animate_like(
+    image: InputImage, like: Path | str, walk: Walk, options: SingleImageOptions, steering: Steering, *, allow_truncated: bool
+) -> Animation:
+    """Make a loop of a photo that moves like a clip, or like the clip of a run folder.
+
+    Raises:
+        InputError: the photo has nothing like the clip, or the clip cannot be learned.
+        ConfigError: the options do not fit.
+    """
+    if steering.needs_flow or walk.motion != 1 or walk.needs_noise:
+        raise ConfigError("`like`: the clip decides how things move, so speed, direction, walk and camera cannot be set")
+    photo = image.downscaled(options.max_side or largest_side(image.size))
+    options = replace(options, method="fast" if options.method == "auto" else options.method, max_side=None)
+    run = Path(like) if file_types.is_model(Path(like)) else None
+    footage = _footage_of_run(run) if run else _footage(open_source(like, allow_truncated=allow_truncated), options)
+    contents = PhotoContents(photo.pixels)
+    regions = regions_like(footage, image, photo, steering, contents)
+    region = regions > 0
+    framing = _framing(walk.shape, region)
+    texture = VideoTexture(run, options.device) if run else _trained_texture(footage, options)
+    num_frames = walk.length(NUM_FRAMES)
+    frames = animate_region(texture, photo.pixels, regions, num_frames, seed=options.seed)
+    return Animation(
+        map(framing.of, frames),
+        footage.frame_rate,
+        [framing.of(photo.pixels)],
+        num_frames,
+        method=next(method for method, config in training.CONFIGS.items() if config.kind == texture.config.kind),
+        description=f"{region.mean():.1%} of the photo moves like the clip",
+        regions=regions,
+    )
+
+
+def _is_plain_loop(walk: Walk, options: SingleImageOptions) -> bool:
+    return options.method == "auto" and walk.loop and walk.vary == "motion"
+
+
+def _loop(clip: FrameSource, walk: Walk, options: SingleImageOptions) -> Animation:
+    size = _reduced_size(clip, options.max_side or max(clip.size))
+    framing = _framing(walk.shape, np.ones(size, bool))
+
+    def prepare(pixels: np.ndarray) -> np.ndarray:
+        return framing.of(resize_image(pixels, size))
+
+    small = [looping.for_analysis(prepare(pixels)) for pixels in first_frames(clip, MAX_LOOP_FRAMES)]
+    if len(small) < 2:
+        raise InputError(f"{clip.name}: has one frame; a loop needs at least 2")
+    frames = _SeekableFrames(clip, len(small), prepare)
+    seam = looping.find_seam(small, float(clip.frame_rate), walk.num_frames)
+    if seam is None:
+        num_frames = walk.length(2 * len(frames) - 2)
+        played = (frames[index] for index in looping.forward_and_back(len(frames), num_frames))
+        description = "no two moments match well enough for a seam, so the clip plays forward and back"
+        return Animation(played, clip.frame_rate, frames, num_frames, method="loop", description=description)
+    num_frames = walk.length(seam.period)
+    joint = f"along the flow over {seam.overlap} frames" if seam.overlap else "by a cut"
+    description = f"frames {seam.start} to {seam.stop - 1} loop, joined {joint}"
+    return Animation(seam.play(frames, num_frames), clip.frame_rate, frames, num_frames, method="loop", description=description)
+
+
+def _patch_variation(clip: FrameSource, walk: Walk, options: SingleImageOptions) -> Animation:
+    size = _reduced_size(clip, options.shown_side("animation", max(clip.size)))
+    frames = [resize_image(frame.pixels, size) for frame in itertools.islice(clip, clips.MAX_CLIP_FRAMES + 1)]
+    clips.check_length(clip.count() if len(frames) > clips.MAX_CLIP_FRAMES else len(frames))
+    num_frames, shape = walk.length(len(frames)), walk.shape.of(size)
+    work_side = clips.matching_side((max(len(frames), num_frames), *size))
+    picture = inside_black_bars(frames) if walk.vary == "layout" else np.s_[:, :]
+    generated = clips.clip_variation(
+        [frame[picture] for frame in frames],
+        num_frames,
+        size=shape,
+        work_side=work_side,
+        loop=walk.loop,
+        vary=walk.vary,
+        seed=options.seed,
+    )
+
+    def with_bars(pixels: np.ndarray) -> np.ndarray:
+        frame = frames[0].copy()
+        frame[picture] = pixels
+        return frame
+
+    return Animation(generated if shape else map(with_bars, generated), clip.frame_rate, frames, num_frames)
+
+
+def _learned_variation(clip: FrameSource, walk: Walk, options: SingleImageOptions) -> Animation:
+    walk.shape.of(clip.size)  # a wrong size is refused before the training
+    texture = _trained_texture(_footage(clip, options), options)
+    backdrop = rearrange(texture, options.seed) if walk.vary == "layout" else texture.backdrop
+    framing = _framing(walk.shape, backdrop.moving)
+    num_frames = walk.length(len(texture.footage.frames))
+    frames = texture.render(backdrop, num_frames, loop=walk.loop, seed=options.seed)
+    return Animation(map(framing.of, frames), clip.frame_rate, list(map(framing.of, texture.footage.frames)), num_frames)
+
+
+def _footage(clip: FrameSource, options: SingleImageOptions) -> Footage:
+    if options.method not in training.CONFIGS:
+        raise ConfigError(f"method {options.method}: does not learn from a clip; {' and '.join(training.CONFIGS)} do")
+    return read_footage(clip, _reduced_size(clip, options.max_side or _MAX_LEARNED_SIDE))
+
+
+def _footage_of_run(folder: Path) -> Footage:
+    if not (folder / CLIP_FILE).is_file():
+        raise InputError(f"{paths.display(folder)}: is not the run folder of an animated clip, which holds {CLIP_FILE}")
+    if not training.is_complete(folder):
+        raise InputError(f"{paths.display(folder)}: its training is not complete", hint="repeat the command that started it")
+    return Footage.load(folder)
+
+
+def _trained_texture(footage: Footage, options: SingleImageOptions) -> VideoTexture:
+    """Return the model of a clip, trained first if necessary. All seeds share it."""
+    folder = options.model or cache_folder([footage.sha256, options.method, options.budget_seconds])
+    training.train(footage, folder, options)
+    return VideoTexture(folder, options.device)
+
+
+def _reduced_size(clip: FrameSource, side: int) -> Size:
+    size = clips.at_side(clip.size, side)
+    check_size(size, clip.name, before=None if size == clip.size else clip.size)
+    if size != clip.size:
+        log.info("%s: downscaled to %s from %s", clip.name, size_text(size), size_text(clip.size))
+    return size
+
+
+def _framing(shape: Shape, interest: np.ndarray) -> Framing:
+    """Return the crop of a shape that keeps most of a mask."""
+    own = interest.shape[0], interest.shape[1]
+    size = shape.of(own)
+    if shape.size is None and shape.aspect is not None:
+        size = largest_crop(own, shape.aspect)
+    return Framing(np.s_[:, :], own) if size is None else frame_around(interest.astype(np.float32), size)
+
+
+class _SeekableFrames(Sequence[np.ndarray]):
+    """The first frames of a clip in any order, with only a few in memory."""
+
+    def __init__(self, clip: FrameSource, length: int, prepare: Callable[[np.ndarray], np.ndarray]) -> None:
+        def read_block(start: int) -> list[np.ndarray]:
+            return [prepare(frame.pixels) for frame in clip.read(start, min(start + _BLOCK_FRAMES, length))]
+
+        self._indices = range(length)
+        self._block = functools.lru_cache(maxsize=2)(read_block)
+
+    def __len__(self) -> int:
+        return len(self._indices)
+
+    def __getitem__(self, index: int | slice) -> Any:
+        if isinstance(index, slice):
+            return [self[one] for one in self._indices[index]]
+        block, offset = divmod(self._indices[index], _BLOCK_FRAMES)
+        return self._block(block * _BLOCK_FRAMES)[offset]

@@ -1,0 +1,212 @@
+"""Trains a model on one clip within a time limit."""
+
+from __future__ import annotations
+
+import logging
+import signal
+import sys
+import time
+from collections.abc import Generator, Iterable
+from contextlib import nullcontext
+from dataclasses import dataclass
+from pathlib import Path
+
+import cv2
+import torch
+
+from vidgen import progress
+from vidgen.data.settings import ConditionSettings, DataSettings
+from vidgen.errors import ConfigError, Terminated
+from vidgen.media import paths
+from vidgen.runtime import Runtime
+from vidgen.single_image.budget import ScalePlan
+from vidgen.single_image.options import SingleImageOptions
+from vidgen.single_image.video_texture.footage import CLIP_FILE, Footage
+from vidgen.single_image.video_texture.window import Window
+from vidgen.training import run, timing
+from vidgen.training.loop import Groups, LoopSettings, Observer, StepRecord, Trainer, rescaled
+from vidgen.training.recorder import Recorder, StopRequest
+from vidgen.training.run import Folder
+from vidgen.training.settings import RunSettings, TrainSettings, load_run_config
+from vidgen.translators.settings import clip_cascade, clip_diffusion, clip_singan
+from vidgen.types import Batch, Condition, Stage
+
+log = logging.getLogger(__name__)
+
+CONFIGS = {"fast": clip_diffusion.Config(), "singan": clip_singan.Config()}
+"""The model of each method."""
+_SAME_CLIP_LEVELS = 1.0
+"""Largest mean difference of equal frames; decoders round differently."""
+_MEASURING_SECONDS, _MIN_SECONDS = 5.0, 1.0
+_PROGRESS_PARTS = 1000
+
+
+def model_config(footage: Footage, method: str) -> clip_cascade.SingleClipConfig:
+    """Return the configuration of a method for a clip."""
+    config = CONFIGS[method]
+    return config.model_copy(update={"size": Window.around(footage.moving, config).grid, "max_frames": len(footage.frames)})
+
+
+def plan_scales(footage: Footage, options: SingleImageOptions) -> tuple[ScalePlan, ...]:
+    """Time a few steps, and predict the training."""
+    training = _Training(_new_settings(footage, Path(), options), footage, options)
+    pace = training.measure_pace()
+    stages = training.trainer.stages
+    if options.budget_seconds is not None:
+        stages = rescaled(stages, 0, min(1, options.budget_seconds / pace.seconds(stages)))
+    config = training.settings.model
+    scales = []
+    for level, stage in enumerate(stages):
+        height, width = (side // 2 ** (config.num_scales - 1 - level) for side in config.known_size)
+        scales.append(ScalePlan(level, (height, width), config.channels, stage.num_steps, pace.seconds([stage])))
+    return tuple(scales)
+
+
+def is_complete(folder: Path) -> bool:
+    """Tell whether the run in a folder has reached the end of its schedule."""
+    files = Folder(folder)
+    saved = files.newest_checkpoint()
+    return saved is not None and saved.progress.step >= sum(stage.num_steps for stage in _stages(load_run_config(files.config, [])))
+
+
+def train(footage: Footage, folder: Path, options: SingleImageOptions) -> None:
+    """Train a model on a clip in a run folder. The same call resumes an interrupted run, and does nothing for a complete one.
+
+    A time limit shortens the schedule of a new run, but never lengthens it: the model would learn to replay the clip.
+    A resumed run keeps its schedule.
+
+    Raises:
+        ConfigError: the folder holds a run of another clip or method.
+        BusyError, OutputError, TrainingError, Terminated: see `vidgen.training`.
+        KeyboardInterrupt: interrupted; everything is saved.
+    """
+    limit = None if options.budget_seconds is None else timing.TimeLimit(time.monotonic(), options.budget_seconds)
+    files = Folder(folder)
+    files.check()
+    if files.has_checkpoint:
+        _check_same_run(footage, files, options.method)
+        if is_complete(folder):
+            log.info("%s: using the trained model in %s", footage.name, folder)
+            return
+    with files.locked():
+        log.info("%s: training on it in %s", footage.name, folder)
+        saved = files.newest_checkpoint(log.warning)
+        if saved is None:
+            training = _Training(_new_settings(footage, folder, options), footage, options)
+            files.clear()
+            files.write_config(training.settings)
+            footage.save(folder)
+            training.run(files, limit)
+        else:
+            training = _Training(load_run_config(files.config, []), footage, options)
+            training.trainer.restore(saved)
+            files.keep_metrics_until(saved.progress.step, log.warning)
+            training.run(files, None)
+
+
+def _check_same_run(footage: Footage, files: Folder, method: str) -> None:
+    name, hint = paths.display(files.path), "choose another folder for this one"
+    kind = load_run_config(files.config, []).model.kind
+    if kind != CONFIGS[method].kind:
+        raise ConfigError(f"{name}: holds a {kind} model, but the method {method} trains {CONFIGS[method].kind}", hint=hint)
+    if not (files.path / CLIP_FILE).is_file():
+        raise ConfigError(f"{name}: has no {CLIP_FILE}, from which an animation takes its detail", hint=hint)
+    learned = Footage.load(files.path).frames
+    differences = (cv2.absdiff(*pair).mean() for pair in zip(learned, footage.frames, strict=True))
+    if learned.shape != footage.frames.shape or max(differences) > _SAME_CLIP_LEVELS:
+        raise ConfigError(f"{name}: the model was trained on another clip, or at another size", hint=hint)
+
+
+def _new_settings(footage: Footage, folder: Path, options: SingleImageOptions) -> RunSettings:
+    return RunSettings(
+        model=model_config(footage, options.method),
+        data=DataSettings(root=folder.absolute(), target=CLIP_FILE, flip=False, condition=ConditionSettings()),
+        train=TrainSettings(
+            precision=options.precision,
+            optimizer="muon" if options.method == "fast" else "adam",
+            max_grad_norm=1.0,
+            checkpoint_every_steps=500,
+            sample_every_steps=0,
+        ),
+    )
+
+
+def _stages(settings: RunSettings) -> tuple[Stage, ...]:
+    stages = clip_cascade.stages(settings.model, 1)
+    for step, factor in settings.train.stretch_from:
+        stages = rescaled(stages, step, factor)
+    return stages
+
+
+class _Training:
+    """A trainer with an untrained model that holds the clip."""
+
+    def __init__(self, settings: RunSettings, footage: Footage, options: SingleImageOptions) -> None:
+        self.settings = settings
+        train = settings.train
+        runtime = Runtime.choose(options.device, train.precision)
+        torch.manual_seed(train.seed)
+        translator = run.build(settings)
+        runtime.prepare(translator)
+        loop = LoopSettings(train.seed, None, train.max_grad_norm, train.max_nonfinite_steps, None, train.optimizer)
+        self.trainer = Trainer(translator, _stages(settings), loop, {}, runtime)
+        clip = runtime.place(Window.around(footage.moving, settings.model).reduce_clip(footage.frames)[None])
+        self.trainer.calibrate([Batch(Condition(frames=clip[:, :, :0]), clip)])
+        # The model cuts its own crops, so any frame does as the batch of a step.
+        self._groups: Groups = [(range(1), Batch(Condition(frames=clip[:, :1, :0]), clip[:, :1]))]
+
+    def measure_pace(self) -> timing.Pace:
+        """Time a few steps on a copy of the model."""
+
+        def batches(stage: Stage, steps: Iterable[int]) -> Generator[Groups, None, None]:
+            return (self._groups for _ in steps)
+
+        trainer = self.trainer
+        return timing.measure(
+            trainer.translator, trainer.stages, trainer.settings, {}, trainer.runtime, batches, seconds=_MEASURING_SECONDS
+        )
+
+    def run(self, files: Folder, limit: timing.TimeLimit | None) -> None:
+        """Train to the end of the schedule, which is kept within the limit."""
+
+        def reschedule(step: int, factor: float) -> tuple[Stage, ...]:
+            most_steps = self.settings.model.num_scales * self.settings.model.steps_per_scale
+            factor = min(factor, max(1, most_steps - step) / (trainer.total_steps - step))
+            train = self.settings.train.model_copy(update={"stretch_from": (*self.settings.train.stretch_from, (step, factor))})
+            self.settings = self.settings.model_copy(update={"train": train})
+            files.write_config(self.settings)
+            return _stages(self.settings)
+
+        def batch(step: int) -> Groups:
+            next(numbers)
+            return self._groups
+
+        trainer, stop, pace = self.trainer, StopRequest(), self.measure_pace()
+        numbers = timing.StepNumbers(trainer)
+        card = run.model_card(self.settings, None, self.settings.model.size)
+        clock = timing.Clock(pace, trainer.runtime)
+        recorder = Recorder(files, self.settings, None, card, stop=stop, stop_after_seconds=None, clock=clock)
+        observer: Observer = recorder
+        if limit is not None:
+            trainer.stages = reschedule(0, max(limit.left, _MIN_SECONDS) / pace.seconds(trainer.stages))
+            observer = timing.Pacemaker(recorder, pace, limit, numbers, reschedule)
+        # On a terminal, the recorder shows a bar of its own.
+        task = nullcontext(lambda done: None) if sys.stderr.isatty() else progress.task("learning the clip", _PROGRESS_PARTS)
+        with stop.listening(), recorder.recording(trainer), task as update:
+            trainer.run(batch, _Reporter(observer, update, trainer.progress.step))
+        if stop.signal is not None:
+            message = f"saved after step {trainer.progress.step} of {trainer.total_steps}; run the same command to resume"
+            raise Terminated(message) if stop.signal == signal.SIGTERM else KeyboardInterrupt(message)
+
+
+@dataclass(frozen=True)
+class _Reporter:
+    """Observer that reports the share of the steps since `first_step`; their total changes under a time limit."""
+
+    observer: Observer
+    update: progress.Update
+    first_step: int
+
+    def step_done(self, record: StepRecord, trainer: Trainer) -> bool:
+        self.update(_PROGRESS_PARTS * (record.step - self.first_step) // (record.total_steps - self.first_step))
+        return self.observer.step_done(record, trainer)

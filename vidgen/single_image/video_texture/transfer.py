@@ -1,0 +1,145 @@
+"""Gives the motion of a clip to a region of a photo.
+
+The region is brought to the scale and the colors of what moves in the clip. Each of its cells moves as much and as fast as the
+clip's cells that look like it. The model draws in this scene, and its frames get the photo's colors back.
+"""
+
+from __future__ import annotations
+
+import itertools
+import math
+from collections.abc import Iterator
+
+import cv2
+import numpy as np
+import torch
+
+from vidgen.imaging.areas import box_of
+from vidgen.imaging.conditions import resize_image
+from vidgen.imaging.masks import blurred, closed, depth_inside, feathered
+from vidgen.networks.clip_pyramid import SceneStatistics
+from vidgen.single_image.cinemagraph.regions import RegionKind
+from vidgen.single_image.images import Size, resize_mask
+from vidgen.single_image.video_texture.model import Backdrop, VideoTexture, feather_inward
+from vidgen.single_image.video_texture.window import Window
+
+_NUM_SAMPLE_FRAMES = 6
+_MAX_AREA = 3
+"""Of the drawn cells, relative to the most that a model learns; time grows with it."""
+_MIN_ZOOM, _MAX_ZOOM = 0.7, 1.5
+_LUMA = np.array([0.299, 0.587, 0.114])
+_NUM_SHADES = 32
+_NUM_EXAMPLES, _NUM_NEIGHBORS = 2000, 24
+_SURROUNDINGS_CELLS = 3.0
+_RIM_PIXELS = 6
+_FLAME_LEVELS = 100.0
+"""A flame that is so much brighter than the photo hides it."""
+_NUM_PROBE_FRAMES = 24
+_OVERSUBTRACTION = 1.5
+"""Local contrast scatters around its mean, so removing only the mean would leave frozen flames and ripples."""
+
+
+def animate_region(
+    texture: VideoTexture, photo: np.ndarray, regions: np.ndarray, num_frames: int, *, seed: int = 0
+) -> Iterator[np.ndarray]:
+    """Yield a loop of a photo, uint8 [H,W,3], in which some regions move like the clip.
+
+    Args:
+        regions: the `RegionKind` of each pixel; not all are still. If some are fire, the others are room for its flames.
+    """
+    region, is_fire = regions > 0, regions == RegionKind.FIRE
+    box = box_of(region)
+    assert box is not None
+    part, alpha = photo[box], feather_inward(region)[box][..., None]
+    frames = texture.footage.frames
+    samples = frames[:: math.ceil(len(frames) / _NUM_SAMPLE_FRAMES)]
+    lively = texture.footage.lively
+
+    size = _working_size(texture, region[box])
+    small, inside = resize_image(part, size), resize_mask(region[box].astype(np.float32), size) > 0
+    # Around a fire, the model draws in the dark, and only its flames are laid over the photo.
+    core = feathered(is_fire[box], _RIM_PIXELS)[..., None] if is_fire.any() else np.ones_like(alpha)
+    source = resize_image((core * part).astype(np.uint8), size)
+    to_clip = _gradient_map(source[inside], samples[:, lively].reshape(-1, 3))
+    drawn = texture.render(_backdrop(texture, _apply_map(source, to_clip), samples), num_frames, loop=True, seed=seed)
+
+    # The first frames tell which shades the model draws, and how much they vary.
+    probe = np.stack(list(itertools.islice(drawn, _NUM_PROBE_FRAMES)))
+    to_photo = _gradient_map(probe[:, inside].reshape(-1, 3), small[inside])
+    recolored = np.stack([_apply_map(frame, to_photo) for frame in probe])
+    kept = _kept_detail(part, recolored, texture.backdrop.window.factor)
+
+    for moving in itertools.chain(probe, drawn):
+        moved = resize_image(_apply_map(moving, to_photo), part.shape[:2]) + kept
+        flame = ((moved - part).max(axis=2, keepdims=True) / _FLAME_LEVELS).clip(0, 1) ** 2
+        frame = photo.copy()
+        frame[box] = np.rint(part + alpha * np.maximum(core, flame) * (moved - part)).clip(0, 255)
+        yield frame
+
+
+def _working_size(texture: VideoTexture, region: np.ndarray) -> Size:
+    """Return the size at which a region is about as thick as what moves in the clip, as far as sharpness and time allow."""
+    factor = texture.backdrop.window.factor
+    zoom = depth_inside(closed(texture.footage.lively, factor)).max() / depth_inside(region).max()
+    affordable = factor * math.sqrt(_MAX_AREA * texture.config.max_pixels / region.size)
+    scale = min(float(np.clip(zoom, _MIN_ZOOM, _MAX_ZOOM)), affordable)
+    height, width = (max(factor, round(side * scale)) for side in region.shape)
+    return height, width
+
+
+def _gradient_map(source: np.ndarray, target: np.ndarray) -> np.ndarray:
+    """Return a table, uint8 [256,3], from the brightness of some colors [N,3] to the target's color of the same rank."""
+    levels = _shades(source) @ _LUMA + np.linspace(0, 0.5, _NUM_SHADES)  # of equal shades, the darkest counts
+    table = np.column_stack([np.interp(np.arange(256), levels, channel) for channel in _shades(target).T])
+    return np.rint(table).astype(np.uint8)
+
+
+def _shades(colors: np.ndarray) -> np.ndarray:
+    """Sort a sample of colors [N,3] by brightness, and average them in groups of equal size."""
+    sample = np.random.default_rng(0).choice(colors, _NUM_SHADES * _NUM_EXAMPLES)
+    return sample[np.argsort(sample @ _LUMA)].reshape(_NUM_SHADES, -1, 3).mean(axis=1)
+
+
+def _apply_map(image: np.ndarray, table: np.ndarray) -> np.ndarray:
+    return table[cv2.cvtColor(image, cv2.COLOR_RGB2GRAY)]
+
+
+def _kept_detail(photo: np.ndarray, frames: np.ndarray, cell_pixels: int) -> np.ndarray:
+    """Return what a photo has and drawn frames of any size lack, less the contrast that their motion brings; float32 [H,W,3].
+
+    So a rock in a river stays, and a flame gives way to the new ones.
+    """
+    size, drawn_size = photo.shape[:2], frames.shape[1:3]
+    missing = photo - resize_mask(frames.mean(axis=0, dtype=np.float32), size)
+    sigma = _SURROUNDINGS_CELLS * cell_pixels
+    missing_power = blurred(resize_mask(np.square(missing).mean(axis=2), drawn_size), sigma)
+    moving_power = blurred(frames.var(axis=0, dtype=np.float32).mean(axis=2), sigma)
+    share = np.maximum(0, 1 - _OVERSUBTRACTION * moving_power / (missing_power + 1e-6))
+    return resize_mask(share, size)[..., None] * missing
+
+
+def _backdrop(texture: VideoTexture, image: np.ndarray, samples: np.ndarray) -> Backdrop:
+    """Return the scene of an image that has the clip's scale and colors; `samples` are some of the clip's frames."""
+    own = texture.backdrop
+    everywhere = np.ones(image.shape[:2], bool)
+    window = Window.around(everywhere, texture.config, own.window.factor)
+    is_lively = own.window.reduce(texture.footage.lively.astype(np.float32)) > 0
+
+    examples = np.concatenate([_appearance(own.window.reduce(frame))[is_lively] for frame in samples])
+    motions = np.tile(own.scene.motion_maps[is_lively], (len(samples), 1))
+    motion = blurred(_nearest_mean(_appearance(window.reduce(image)), examples, motions), 1)
+
+    still = blurred(image, window.factor)
+    return Backdrop(image, everywhere, window, SceneStatistics.of(window.reduce_clip(still[None]), motion), window.crop(still))
+
+
+def _appearance(cells: np.ndarray) -> np.ndarray:
+    """Describe each cell by its color and that of its surroundings: [h,w,6]."""
+    return np.dstack([blurred(cells, 1), blurred(cells, _SURROUNDINGS_CELLS)])
+
+
+def _nearest_mean(queries: np.ndarray, examples: np.ndarray, values: np.ndarray) -> np.ndarray:
+    """Average the values [N,V] of the examples [N,K] that are nearest to each query [h,w,K]."""
+    chosen = np.random.default_rng(0).integers(len(examples), size=_NUM_EXAMPLES)
+    distances = torch.cdist(torch.from_numpy(queries), torch.from_numpy(examples[chosen]))
+    return values[chosen][distances.topk(_NUM_NEIGHBORS, largest=False).indices.numpy()].mean(axis=2)

@@ -173,13 +173,13 @@ class _Plan:
         else:
             options += [("find", f"{word.movement}:{word.text}") for word in loop.words]
             options += [("click", f"{click.movement}:{click.x},{click.y}") for click in loop.clicks]
-        options += [("arrow", "{},{}:{},{}".format(*map(decimal, arrow))) for arrow in self._arrows()]
-        changed = {
-            "camera": loop.camera != "auto" and loop.camera,
-            "strength": loop.strength != 1 and decimal(loop.strength),
-            "num-frames": loop.num_frames != NUM_FRAMES and loop.num_frames,
-            "aspect": loop.aspect,
-        }
+        changed: dict[str, object] = {}
+        if loop.like is None:
+            options += [("arrow", "{},{}:{},{}".format(*map(decimal, arrow))) for arrow in self._arrows()]
+            changed = {"camera": loop.camera != "auto" and loop.camera, "strength": loop.strength != 1 and decimal(loop.strength)}
+        else:
+            options.append(("like", self.project.file(loop.like)))
+        changed |= {"num-frames": loop.num_frames != NUM_FRAMES and loop.num_frames, "aspect": loop.aspect}
         options += [(name, value) for name, value in changed.items() if value]
         return [word for name, value in options for word in option(name, value)]
 

@@ -19,7 +19,7 @@ from starlette.requests import ClientDisconnect
 
 from vidgen.errors import InputError, OutputError, VidgenError
 from vidgen.pages.guard import Guard
-from vidgen.studio import animating, checking, editing, images, intake, painting, production, reels, rendering, streets
+from vidgen.studio import animating, checking, clip_loops, editing, images, intake, painting, production, reels, rendering, streets
 from vidgen.studio.edits import Arrows, Edits
 from vidgen.studio.loops import Loop
 from vidgen.studio.projects import MAX_CLASSES, PaintClass, canvas_size, check_clip_name, describe_failure, version_of
@@ -97,7 +97,7 @@ def create_app(
         return {}
 
     _add_projects(app, studio)
-    for part in (intake, reels, painting, editing, animating, streets, checking, production, rendering, images):
+    for part in (intake, reels, painting, editing, animating, clip_loops, streets, checking, production, rendering, images):
         part.add_routes(app, studio)
     for suffix, kind in {".js": "text/javascript", ".css": "text/css", ".html": "text/html"}.items():
         mimetypes.add_type(kind, suffix)  # the Windows registry often says text/plain, which browsers refuse

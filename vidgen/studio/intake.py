@@ -13,6 +13,7 @@ from fastapi import FastAPI, Request
 from fastapi.concurrency import run_in_threadpool
 from fastapi.responses import FileResponse
 
+from vidgen import durable
 from vidgen.errors import CheckpointError, InputError
 from vidgen.media import images
 from vidgen.media.frames import open_source
@@ -21,6 +22,7 @@ from vidgen.media.paths import list_folder
 from vidgen.media.places import table_path
 from vidgen.media.sampling import spread_over
 from vidgen.studio import archives
+from vidgen.studio.loops import Loop
 from vidgen.studio.projects import Clip, PaintClass, Project, Projects, copy_file
 from vidgen.studio.recognition import shows_drive
 from vidgen.studio.state import Studio
@@ -134,6 +136,10 @@ def add_dropped(projects: Projects, uploads: Sequence[Upload]) -> Project:
     """
     if len(uploads) == 1:
         return projects.add(uploads[0].path, uploads[0].name)
+    photos = [one for one in uploads if one.is_still]
+    clips = [one for one in uploads if one.is_video]
+    if len(photos) == len(clips) == 1:
+        return _add_photo_with_clip(projects, photos[0], clips[0])
     stills, videos = _media(uploads)
     table = next((one.path for one in uploads if one.name.endswith(_TABLE_ENDING)), None)
     if len(stills) == 1:
@@ -155,6 +161,17 @@ def add_dropped(projects: Projects, uploads: Sequence[Upload]) -> Project:
             return project
         shutil.rmtree(project.folder)
     return _add_videos(projects, videos)
+
+
+def _add_photo_with_clip(projects: Projects, photo: Upload, clip: Upload) -> Project:
+    """Make a project of a photo that moves like a clip."""
+    project = projects.add(photo.path, photo.name)
+    try:
+        durable.write_json(project.loop, Loop(like=_keep(project, [clip])).model_dump())
+    except BaseException:
+        shutil.rmtree(project.folder, ignore_errors=True)
+        raise
+    return project
 
 
 def _media(uploads: Sequence[Upload]) -> tuple[list[Upload], list[Upload]]:

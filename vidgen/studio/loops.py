@@ -50,6 +50,8 @@ class Loop(Document):
     off: list[Group] = Field(default_factory=list, max_length=len(GROUPS))
     words: list[Word] = Field(default_factory=list, max_length=_MAX_POINTERS)
     clicks: list[Click] = Field(default_factory=list, max_length=_MAX_POINTERS)
+    like: str | None = Field(default=None, max_length=200)
+    """The id of a clip among the project's files, whose motion the photo gets."""
 
     @property
     def pointers(self) -> list[tuple[tuple[float, float] | str, str]]:

@@ -21,11 +21,13 @@ Word = str | Path
 """Of a command; a path lies in the project's folder."""
 Command = Sequence[Word]
 """The arguments of `vidgen` without the output. The last one is the option that takes it."""
-ResultKind = Literal["edit", "loop", "street", "labels", "steadied", "cutout", "matte", "plate"]
+ResultKind = Literal["edit", "loop", "clip_loop", "variation", "street", "labels", "steadied", "cutout", "matte", "plate"]
 
 TITLES: dict[ResultKind, str] = {
     "edit": "Edited clip",
     "loop": "Loop",
+    "clip_loop": "Loop",
+    "variation": "Variation",
     "street": "Street",
     "labels": "Segmentation video",
     "steadied": "Steadied",

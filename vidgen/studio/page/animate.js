@@ -1,5 +1,6 @@
 // The Animate mode: switches, clicks, words, arrows and two brushes steer the motion of a photo, whose loop plays on the canvas.
 
+import { choose, send, takeDrops } from "./files.js";
 import { Snapshots } from "./grid.js";
 import { begin } from "./jobs.js";
 import { setClasses } from "./palette.js";
@@ -22,11 +23,12 @@ let unproven = null; // the pointers before the latest one, until that has been 
 const render = coalesced(async () => {
   const { ticket, project } = state;
   if (state.mode !== animate) return;
+  if (project.loop.like) return showStill(); // a preview would have to learn the clip
   const earlier = unproven;
   unproven = null;
   try {
     const answer = await busy("Rendering the preview", post(route("loop/draft")));
-    if (ticket !== state.ticket) return;
+    if (ticket !== state.ticket || project.loop.like) return;
     draft = answer;
     if ($("status").matches(".bad")) say("");
     showSettings();
@@ -52,6 +54,10 @@ function showSettings() {
   if (state.mode !== animate) return;
   const { loop } = state.project;
   $("found").textContent = draft?.description ? `${capitalized(draft.description)}.` : "";
+  if (loop.like) $("found").textContent = "What is like the clip, or what you point at. Save video learns the clip, in a few minutes.";
+  const forget = make("button", { onclick: () => change({ like: null }), title: "Take it back" }, loop.like?.split("/")[1], make("small", {}, "✕"));
+  $("liked").replaceChildren(...(loop.like ? [forget] : []));
+  $("like").hidden = $("camera-path").hidden = $("strength").parentElement.hidden = Boolean(loop.like);
   $("missing").textContent = capitalized(draft?.note ?? "");
   const toggle = ({ name, color }) => {
     const onchange = ({ target }) => change({ off: [...loop.off.filter((other) => other !== name), ...(target.checked ? [] : [name])] });
@@ -143,7 +149,7 @@ export const animate = {
     markChoice($("movement"), movement);
     setWipe(30);
     showStill();
-    say("Drag arrows to steer sky and water. The preview is a draft: the saved video is sharper and smoother.");
+    if (!state.project.loop.like) say("Drag arrows to steer sky and water. The preview is a draft: the saved video is sharper and smoother.");
   },
   show() {
     photo = view.photo;
@@ -173,6 +179,9 @@ $("name").onsubmit = (event) => {
   if ($("thing").value.trim()) point("words", { text: $("thing").value.trim() });
   $("thing").value = "";
 };
+const takeClip = async (files) => change({ like: await send(route("files"), files) });
+$("like").onclick = () => choose($("like-file"), takeClip);
+takeDrops($("like"), takeClip);
 $("strength").onchange = () => change({ strength: Number($("strength").value) });
 onChoice($("path"), (camera) => change({ camera }));
 onChoice($("length"), (frames) => change({ num_frames: Number(frames) }));

@@ -5,6 +5,7 @@ import { check } from "./check.js";
 import { draw } from "./draw.js";
 import { edit } from "./edit.js";
 import { UNKNOWN } from "./grid.js";
+import { loop } from "./loop.js";
 import { result } from "./result.js";
 import { select } from "./select.js";
 import "./shortcuts.js";
@@ -13,7 +14,7 @@ import { street } from "./street.js";
 import { $, all, guarded, say } from "./ui.js";
 import { chooseTool, enter, modes, offers, openProject, route, saver, showGhosts, snap, state, tools, view } from "./workspace.js";
 
-Object.assign(modes, { start, select, edit, animate, street, check, result, draw });
+Object.assign(modes, { start, select, edit, animate, loop, street, check, result, draw });
 
 addEventListener("updated", () => {
   const { project, mode } = state;

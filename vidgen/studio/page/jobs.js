@@ -6,7 +6,10 @@ import { announce, enter, isWorking, refresh, route, saver, state } from "./work
 
 const POLL_MS = 400;
 const FILE_NAME = /( in| of| at)? (\/|\w:\\|\S+\.\w{3}).*/; // at the end of what a command reports
-const TITLES = { spread: "Tracking", learn: "Training", film: "Saving the video", street: "Making the street", check: "Checking", deflicker: "Fixing flicker" };
+const TITLES = {
+  spread: "Tracking", learn: "Training", film: "Saving the video", street: "Making the street", check: "Checking",
+  deflicker: "Fixing flicker", clip_loop: "Making the loop", variation: "Making a variation",
+};
 const duration = (seconds) =>
   seconds < 90 ? `${Math.ceil(seconds)} s` : seconds < 5400 ? `${Math.round(seconds / 60)} min` : `${(seconds / 3600).toFixed(1)} h`;
 

@@ -1,14 +1,16 @@
 // Plays a video of the server on the canvas, with what it was made from behind the wipe; and offers it for saving.
 
 import { Grid } from "./grid.js";
+import { ask } from "./server.js";
 import { mount, play, seek } from "./timeline.js";
-import { $, guarded, make, say } from "./ui.js";
+import { $, busy, guarded, make, say } from "./ui.js";
 import { offerWipe } from "./wipe.js";
 import { announce, canBeChecked, enter, reelOf, remember, route, state, tools, view } from "./workspace.js";
 
 const NUM_AHEAD = 3; // frames that are fetched before they are due
 const NUM_KEPT = 8;
 const COMPANIONS = { "labels.mkv": "Save label maps", "instances.mkv": "Save instance maps", "mkv.table.json": "Save label table" };
+const ANIMATED_IMAGES = { gif: "Save GIF", webp: "Save WebP" };
 let offered = null;
 
 // The frames of a reel, fetched one after the other so that the server reads on instead of seeking.
@@ -75,7 +77,17 @@ export function offer(reel) {
   $("steady").hidden = !canBeChecked(reel);
   const companion = (file) => link(file, { download: `${state.project.id}-${file}` }, COMPANIONS[file.slice(file.indexOf(".") + 1)]);
   const withSound = reel.has_sound && reel.file.endsWith(".mp4") ? [link(reel.file, { target: "_blank" }, "Play with sound")] : [];
-  $("files").replaceChildren(...withSound, ...reel.companions.map(companion));
+  const converter = ([kind, text]) => make("button", { value: kind, onclick: guarded(() => busy("Converting", downloadAs(reel, kind))) }, text);
+  const converters = reel.has_maps ? [] : Object.entries(ANIMATED_IMAGES).map(converter);
+  $("files").replaceChildren(...withSound, ...reel.companions.map(companion), ...converters);
+}
+
+async function downloadAs(reel, kind) {
+  const answer = await ask(route(`reels/${reel.id}/${kind}`));
+  const href = URL.createObjectURL(await answer.blob());
+  make("a", { href, download: reel.download.replace(/\w+$/, kind) }).click();
+  setTimeout(() => URL.revokeObjectURL(href), 60_000);
+  say("Saved. The animation is in your downloads.");
 }
 
 export function showCommand(command, isCurrent = true) {

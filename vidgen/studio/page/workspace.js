@@ -42,7 +42,7 @@ export function offers() {
   if (hasMaps) return { street: true, ...anywhere };
   if (frames === 1) return { animate: true, select: true, edit: spread, ...anywhere };
   const street = isDrive || mayBeDrive || job?.kind === "street" ? { street: true } : {};
-  return { select: true, edit: spread, ...street, ...anywhere };
+  return { select: true, edit: spread, loop: true, ...street, ...anywhere };
 }
 
 function firstMode() {

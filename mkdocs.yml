@@ -64,7 +64,8 @@ nav:
       - Data sets and label tables: labels.md
   - Photos:
       - Animate a photo: recipes/photos.md
-      - Single images and short clips: recipes/single-images.md
+      - Loop a clip, or learn it: recipes/clips.md
+      - Single images: recipes/single-images.md
   - Measuring:
       - Measure a video: recipes/measuring.md
       - Accuracy of the findings: sensitivity.md

@@ -34,7 +34,7 @@ from vidgen.media import labels
 from vidgen.streets.camera import CameraStep
 from vidgen.streets.canvas import Canvas
 from vidgen.streets.coordinates import grid, sample, scaling, transformed
-from vidgen.streets.drawing import close_ups, markings, segments, trees
+from vidgen.streets.drawing import close_ups, markings, segments, trees, trim
 from vidgen.streets.drawing.cards import Card, X, Y, shares_of, zoom_of
 from vidgen.streets.library.library_file import Photo
 from vidgen.streets.library.retrieval import Retrieval
@@ -163,9 +163,15 @@ def test_the_curb_lies_where_the_labels_have_it_and_not_where_the_photo_has():
     assert face + 15 < paving < top - 15
 
 
+def test_the_skyline_is_soft():
+    image = np.repeat(np.uint8([240, 40]), 10)[:, None, None] * np.ones((1, 8, 3), np.uint8)
+    trim.soften_skyline(image, image[..., 0] > 100)
+    assert image[5, 4, 0] == 240 > image[9, 4, 0] > image[10, 4, 0] > 40 == image[15, 4, 0]
+
+
 def test_a_house_ends_in_a_roof():
     image = Canvas(library_of([gray_photo()])).step(plain_street((192, 320))).image
-    assert image[41].mean() < 75 < 95 < image[55].mean()
+    assert image[42].mean() < 75 < 95 < image[55].mean()
 
 
 @pytest.mark.parametrize("side", [1, -1])

@@ -153,6 +153,7 @@ class Canvas:
         if crowns.any():
             alpha = trees.leaf_alpha(leaves, depth)
             image = cv2.blendLinear(leaves, image, alpha, 1 - alpha)
+        trim.soften_skyline(image, sky)
         flow = cv2.resize(cell_flow, None, fx=CELL_PX, fy=CELL_PX)[:height, :width]
         return image, np.ascontiguousarray(flow)
 

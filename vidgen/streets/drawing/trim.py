@@ -1,4 +1,4 @@
-"""Curbs and eaves, which belong to the borders of a label map and not to any photo.
+"""Curbs, eaves and the skyline, which belong to the borders of a label map and not to any photo.
 
 A length in the frame divided by its disparity is in camera heights.
 """
@@ -22,6 +22,7 @@ _ROOF, _MAX_ROOF = 0.55, 0.02
 """How much of a roof shows: in camera heights, and in frame widths."""
 _SLATE = np.array([0.62, 0.56, 0.55])
 """Relative to the mean color of houses."""
+_SKYLINE_BLUR_PX = 0.9
 _SHADOW_OF_EAVES = 0.4
 
 
@@ -66,6 +67,13 @@ def draw_roofs(canvas: np.ndarray, houses: np.ndarray, sky: np.ndarray, disparit
     shaded = cv2.multiply(canvas[window], cv2.merge([gain] * 3), dtype=cv2.CV_8U)
     alpha = 0.85 * blurred((1 - below_eaves_px).clip(0, 1), 0.7) * houses[window]
     canvas[window] = cv2.blendLinear(np.full_like(shaded, _SLATE * color), shaded, alpha, 1 - alpha)
+
+
+def soften_skyline(canvas: np.ndarray, sky: np.ndarray) -> None:
+    """Blur the border of the sky as a lens does. It has the most contrast, so the stairs and the trembling of labels show there."""
+    border = Component.of(cv2.morphologyEx(sky.view(np.uint8), cv2.MORPH_GRADIENT, np.ones((5, 5), np.uint8)))
+    if border.num_pixels:
+        cv2.copyTo(cv2.GaussianBlur(canvas[border.window], (0, 0), _SKYLINE_BLUR_PX), border.mask, canvas[border.window])
 
 
 def _heights_from(mask: np.ndarray, horizon_px: float) -> np.ndarray:

@@ -196,10 +196,19 @@ class Tracker:
             area = max(areas, key=lambda area: area.box[3])
             areas.remove(area)
             track = self._nearest_vehicle_in(area)
-            if self._admit(track):
+            if not self._hides_a_nearer_one(track) and self._admit(track):
                 self._erase(rest, track)
                 left_over = components(area.mask & rest[area.window], MIN_PIXELS)
                 areas += shift([part for part in left_over if part.num_pixels < area.num_pixels], area.box)
+
+    def _hides_a_nearer_one(self, new: Track) -> bool:
+        """Whether a scrap above another vehicle, such as the roof of a far truck, was fitted as standing in front of it."""
+        nearer = [one for one in self.tracks if self._is_seen(one) and one.last.tangents.box[3] > new.last.tangents.box[3]]
+        behind = [
+            self._silhouette(one, one.last.pose) for one in nearer if one.last.pose.position_m[2] > new.last.pose.position_m[2]
+        ]
+        (covered,) = shared_pixels([self._silhouette(new, new.last.pose)], behind)
+        return any(count > _MAX_SPILL * one.num_pixels for count, one in zip(covered, behind, strict=True))
 
     def _is_tall_enough(self, area: Component) -> bool:
         """Whether an area has half a meter of height if it stands on the ground."""

@@ -2,17 +2,20 @@
 
 Source: Arora and Lee, "SinGAN-GIF", WACV 2021; Gur, Benaim, Wolf, "Hierarchical Patch VAE-GAN", NeurIPS 2020.
 Deliberate differences: generator and critic are given the still scene and the clip's own coarser scales, so that they can train on
-crops; there is no batch normalization; the coarsest scale has no reconstruction loss.
+crops; there is no batch normalization; the coarsest scale has no reconstruction loss; the gradient penalty
+is centered on zero.
 """
 
 from __future__ import annotations
+
+from collections.abc import Callable
 
 import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
 from vidgen.networks.clip_pyramid import NUM_CONDITION_CHANNELS
-from vidgen.networks.losses import gradient_penalty
+from vidgen.networks.layers import without_autocast
 from vidgen.networks.space_time import ClipLevelNetwork
 from vidgen.translators.base import Networks
 from vidgen.translators.clip_cascade import LevelData, SingleClipTranslator
@@ -55,16 +58,15 @@ class ClipSinGAN(SingleClipTranslator):
         return Phase("discriminator", (self.discriminators[level],)), Phase("generator", (self.generator[level],))
 
     def losses(self, phase: Phase, step: Step, batch: Batch, output: Output, networks: Networks) -> Losses:
-        """Return SinGAN's losses: WGAN-GP, and the error of the reconstruction from zero noise."""
+        """Return SinGAN's losses: WGAN with a gradient penalty, and the error of the reconstruction from zero noise."""
         crops: LevelData = output.extras["crops"]
 
         def critic(video: Tensor) -> Tensor:
-            return self.discriminators[crops.level](video.unflatten(2, (crops.band.shape[1], -1)).transpose(1, 2), crops.condition)
+            return self.discriminators[crops.level](video, crops.condition)
 
-        # The penalty takes images, so the frames of a crop are put below each other.
-        real, fake = (video.transpose(1, 2).flatten(2, 3) for video in (crops.band, output.frames))
+        real, fake = crops.band, output.frames
         if phase.name == "discriminator":
-            penalty = gradient_penalty(critic, real, fake.detach(), per_pixel=True)
+            penalty = _zero_centered_penalty(critic, real, fake.detach())
             return {
                 "discriminator": critic(fake.detach()).mean() - critic(real).mean(),
                 "discriminator_penalty": self.config.penalty_weight * penalty,
@@ -74,6 +76,17 @@ class ClipSinGAN(SingleClipTranslator):
             reconstruction = self._run_generator(crops.level, torch.zeros_like(crops.band), crops.condition)
             losses["reconstruction"] = self.config.reconstruction_weight * F.mse_loss(reconstruction, crops.band)
         return losses
+
+
+def _zero_centered_penalty(critic: Callable[[Tensor], Tensor], real: Tensor, fake: Tensor) -> Tensor:
+    """Return the critic's mean squared gradient per pixel, at a random point between two videos [B,T,3,h,w].
+
+    A critic whose gradient must have length 1 keeps pushing the colors even where they are right.
+    """
+    with without_autocast(real):
+        between = torch.lerp(real, fake, float(torch.rand((), device="cpu"))).requires_grad_(True)
+        (gradient,) = torch.autograd.grad(critic(between).sum(), between, create_graph=True)
+    return gradient.square().sum(dim=2).mean()
 
 
 def build(config: Config, networks: Networks | None = None) -> ClipSinGAN:

@@ -5,7 +5,7 @@ import torch
 from torch.nn import functional as F
 
 from vidgen.networks.warp_error_discriminator import WarpErrorDiscriminator, warp_errors
-from vidgen.translators.losses.warp_errors import PHASE, discriminator_losses, generator_losses
+from vidgen.translators.losses.vid2vid.warp_errors import PHASE, discriminator_losses, generator_losses
 from vidgen.types import Batch, Condition, Output
 
 SIDE, SPEED_PX = 32, 3

@@ -209,15 +209,20 @@ def floor_faults(source: Source, target: str, where: str) -> Iterator[str]:
     if source.name == FRONT_DOOR or (target == FRONT_DOOR and room != "flow") or room == target_room != "translators":
         return
     if room == target_room == "translators":
-        if target != "vidgen.translators" and target not in _allowed(source):
+        if target != "vidgen.translators" and _file_or_package(target) not in _allowed(source):
             yield f"{where}: a translator imports the translator {target}; shared blocks go down to networks"
     elif target == FRONT_DOOR or (FLOORS[target_room] >= FLOORS[room] and (room, target_room) not in BESIDE):
         yield f"{where}: {room} imports {target}, which is not below it"
 
 
+def _file_or_package(module: str) -> str:
+    """A translator's losses may be a package, whose files then count as one."""
+    return ".".join(module.split(".")[:4])
+
+
 def _allowed(source: Source) -> set[str]:
     """What a file of the translators' room may import of it: what is shared, its own settings and losses, and the cascades'."""
-    name = source.name.rpartition(".")[2]
+    name = _file_or_package(source.name).rpartition(".")[2]
     own = (f"settings.{name}", f"losses.{name}", "settings.cascade", "settings.clip_cascade")
     return {f"vidgen.translators.{name}" for name in (*SHARED, *own)}
 

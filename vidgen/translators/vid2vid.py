@@ -33,8 +33,7 @@ from vidgen.networks.references import KeptFootage, ReferenceFrames
 from vidgen.networks.sequential import Composition, ConditionWindow, FrameInputs, SequentialGenerator
 from vidgen.networks.warp_error_discriminator import NUM_FRAMES, WarpErrorDiscriminator
 from vidgen.translators.base import Networks, Translator
-from vidgen.translators.losses import enhancer, warp_errors
-from vidgen.translators.losses.vid2vid import VideoLosses, temporal_windows
+from vidgen.translators.losses.vid2vid import VideoLosses, temporal_windows, unpaired, warp_errors
 from vidgen.translators.settings import feature_adversary, feature_phases
 from vidgen.translators.settings.vid2vid import (
     Config,
@@ -453,7 +452,7 @@ class Vid2Vid(Translator[Vid2VidCarry]):
         phases += feature_phases(self.config.features, self.features)
         if self.class_discriminator is not None and (features := self.config.features) and features.gan_weight:
             phases.append(
-                Phase(enhancer.PHASE, (self.class_discriminator,), OptimizerSettings(features.learning_rate_scale, _BETAS))
+                Phase(unpaired.PHASE, (self.class_discriminator,), OptimizerSettings(features.learning_rate_scale, _BETAS))
             )
         if self.discriminator is not None:
             phases.append(Phase("discriminator", (self.discriminator,), discriminating))
@@ -475,9 +474,9 @@ class Vid2Vid(Translator[Vid2VidCarry]):
         return not is_of_motion or bool(self.objective.windows(phase.scale, batch))
 
     def losses(self, phase: Phase, step: Step, batch: Batch, output: Output, networks: Networks) -> Losses:
-        objective: VideoLosses | enhancer.EnhancerLosses = self.objective
+        objective: VideoLosses | unpaired.EnhancerLosses = self.objective
         if self.class_discriminator is not None and self.config.features is not None:
-            objective = enhancer.EnhancerLosses(self.config.losses, self.config.features, self.class_discriminator)
+            objective = unpaired.EnhancerLosses(self.config.losses, self.config.features, self.class_discriminator)
         if phase.name == "generator":
             losses = objective.generator(step, batch, output, networks)
             if self.warp_error_discriminator is not None:

@@ -548,9 +548,14 @@ def _warn_of_few_levels(found: _Levels) -> None:
     )
 
 
-@lru_cache(maxsize=64)
 def _mention_profile(folder: Path, profile: bytes) -> None:
     description = paths.display((ImageCms.ImageCmsProfile(io.BytesIO(profile)).profile.profile_description or "").strip())
+    _mention_conversion(folder, description)
+
+
+@lru_cache(maxsize=64)
+def _mention_conversion(folder: Path, description: str) -> None:
+    """Log it once for each name, since equal profiles may differ in the time of their creation."""
     log.info("%s: colors are converted from %s to sRGB", paths.display(folder), description or "their embedded profile")
 
 

@@ -190,6 +190,8 @@ def for_shots(root: Path, look: str) -> Recipe:
     shots = find_sequences(data)
     width, height = _street_size(shots[0].target.size)
     values = {**plain.values, "data.width": width, "data.height": height, **_fine_tuning(find_table(data, shots), library=look)}
+    if len({shot.target.size for shot in shots}) == 1:
+        values["data.fit"] = "stretch"  # by the rounding of the sides
     num_frames = sum(shot.num_frames for shot in shots)
     return replace(plain, values=values, material=f"fine-tuning the street on {num_frames} labeled frames ({OF_STREETS})")
 

@@ -630,13 +630,14 @@ def _run(
         "steps": trainer.progress.step,
         "of_steps": trainer.total_steps,
         "minutes": round(trainer.progress.seconds / 60, 2),
-        "ended": _ending(settings, trainer),
+        "ended": _ending(settings, trainer, limit),
     }
 
 
-def _ending(settings: RunSettings, trainer: Trainer) -> str:
+def _ending(settings: RunSettings, trainer: Trainer, limit: TimeLimit | None) -> str:
     if trainer.progress.step < trainer.total_steps:
         return "before its end, as requested; run the same command to resume"
-    if settings.train.stretch < 1 and settings.train.max_steps is None and trainer.total_steps < _FEW_STEPS:
+    was_shortened = limit is not None and settings.train.stretch < 1 and settings.train.max_steps is None
+    if was_shortened and trainer.total_steps < _FEW_STEPS:
         return "too short to learn anything; start again with more time"
     return "complete"

@@ -144,7 +144,7 @@ def lucas_kanade(now: Tensor, before: Tensor, side: int) -> tuple[Tensor, Tensor
     return shift, (xx + yy).sqrt()
 
 
-def occlusion_mask(logit: Tensor, min_mask: Tensor | float, has_past: Tensor) -> Tensor:
+def occlusion_mask(logit: Tensor, min_mask: Tensor, has_past: Tensor) -> Tensor:
     """The share of each pixel that is drawn anew: all of it where there is no past."""
     return torch.where(has_past, min_mask + (1 - min_mask) * torch.sigmoid(logit), 1.0)
 

@@ -116,7 +116,6 @@ class Recorder:
         self._bar: Bar | None = None
         self._clock, self._limit = clock, limit
         self._last_line = time.monotonic()
-        self.out_of_time = False
 
     @contextmanager
     def recording(self, trainer: Trainer) -> Iterator[None]:
@@ -151,7 +150,6 @@ class Recorder:
             self._clock.step_done(trainer.stages[record.stage])
         late = self._deadline is not None and time.monotonic() > self._deadline
         ending = parallel.any_process(self._stop.signal is not None or late)
-        self.out_of_time = ending and self._stop.signal is None
         last = record.step >= record.total_steps or ending
         if self._writes:
             saves = record.skipped_updates == 0 and record.step % self._settings.checkpoint_every_steps == 0

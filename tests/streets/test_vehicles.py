@@ -151,7 +151,7 @@ def test_values_are_interpolated_in_perspective_and_backs_are_not_drawn():
 
 def render(name, placed, identity=1):
     vehicle = Vehicle(identity, CAR, SHAPES[name], np.ones(3), placed)
-    return Bodywork(vehicle, seed=0).render(vehicle, scaling(WIDTH) @ CAMERA.matrix, (HEIGHT, WIDTH))
+    return Bodywork(vehicle, seed=0, for_lighting=True).render(vehicle, scaling(WIDTH) @ CAMERA.matrix, (HEIGHT, WIDTH))
 
 
 @pytest.mark.mostly_long
@@ -169,6 +169,18 @@ def test_tail_lights_are_at_the_rear_and_cars_of_one_paint_differ_in_their_plate
     assert (rear[..., 0] > rear[..., 1] + 40).sum() > 50 > 5 > (front[..., 0] > front[..., 1] + 40).sum()
     _, _, width, height = cv2.boundingRect((rear != other).any(axis=2).view(np.uint8))
     assert height < 10 < width < 35
+
+
+@pytest.mark.mostly_long
+@pytest.mark.parametrize("name", SHAPES)
+def test_lamps_glow_red_behind_and_white_ahead_on_an_end_that_faces_the_camera(name):
+    for degrees, is_white in ((0, False), (180, True)):
+        rendering = render(name, pose(0, 6 + SHAPES[name].hull_m[:, 2].max(), degrees))
+        is_lit = rendering.glow[..., 0] > 200
+        assert min(is_lit[:, : WIDTH // 2].sum(), is_lit[:, WIDTH // 2 :].sum()) > 25
+        assert ((rendering.glow[is_lit, 1] > 150) == is_white).all()
+        assert rendering.normals[is_lit, 2].mean() < -0.4
+        assert rendering.depth_m[is_lit].mean() == pytest.approx(6.3, abs=0.5)
 
 
 def test_a_car_is_drawn_on_its_label_behind_a_hedge_and_over_its_shadow():

@@ -9,12 +9,13 @@ Source: Schlick, "An Inexpensive BRDF Model for Physically-based Rendering", 199
 from __future__ import annotations
 
 import functools
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import cv2
 import numpy as np
 
 from vidgen.streets.coordinates import scaling
+from vidgen.streets.drawing.lamps import vehicle_glow
 from vidgen.streets.drawing.rasterizer import FAR_M, Triangles, corner_table, simplify
 from vidgen.streets.library import fleet
 from vidgen.streets.library.fleet import Finish
@@ -52,11 +53,14 @@ class Rendering:
     Attributes:
         colors: uint8 [h,w,3], not multiplied by alpha.
         alpha, depth_m: float32 [h,w]. The depth holds where alpha is not 0.
+        normals, glow: see `ObjectLayer`.
     """
 
     colors: np.ndarray
     alpha: np.ndarray
     depth_m: np.ndarray
+    normals: np.ndarray | None = None
+    glow: np.ndarray | None = None
 
 
 @functools.cache
@@ -79,8 +83,9 @@ def _prepare(name: str) -> tuple[Triangles, Triangles, np.ndarray, np.ndarray]:
 class Bodywork:
     """The look of one track, which follows from the seed and its identity."""
 
-    def __init__(self, vehicle: Vehicle, seed: int) -> None:
+    def __init__(self, vehicle: Vehicle, seed: int, *, for_lighting: bool = False) -> None:
         mesh = fleet.mesh(vehicle.shape.name)
+        self._points_m = corner_table(mesh.corners_m) if for_lighting else None
         paints = _CAR_PAINTS if vehicle.shape.kind == "car" else _OTHER_PAINTS
         self._paint = paints[(seed + vehicle.identity) % len(paints)]
         self._is_glass = mesh.finishes == Finish.GLASS
@@ -111,13 +116,19 @@ class Bodywork:
         light = cv2.extractChannel(body.interpolate(self._lighting), 3)
         beyond = np.float32(_BEYOND_WINDOWS) * (body.depth_m == FAR_M)
         gloss[is_window] = _GLOSS[Finish.GLASS]
-        mirrored, fresnel = _reflections(outermost.interpolate(self._lighting), rotation, camera_px)
+        normals = _normalize(list(cv2.split(cv2.transform(outermost.interpolate(self._lighting), rotation @ np.eye(3, 4)))))
+        mirrored, fresnel = _reflections(normals, camera_px)
         share = np.minimum(gloss * fresnel, _MAX_REFLECTANCE)
         radiances = []
         for reflectance, tint, street in zip(reflectances, _WINDOW_TINT, cv2.split(mirrored), strict=True):
             diffuse = (reflectance * light + beyond) * (1 - np.float32(1 - tint) * is_window)
             radiances.append(diffuse + share * (street - diffuse))
-        return _develop(cv2.merge(radiances), depth_m, size)
+        rendering = _develop(cv2.merge(radiances), depth_m, size)
+        if self._points_m is None:
+            return rendering
+        glow = vehicle_glow(vehicle.shape, outermost.interpolate(self._points_m))
+        glow = cv2.resize(glow, size[::-1], interpolation=cv2.INTER_AREA)
+        return replace(rendering, normals=cv2.merge(_normalize([cv2.resize(one, size[::-1]) for one in normals])), glow=glow)
 
     def _reflectances(
         self, column_px: np.ndarray, row_px: np.ndarray, is_painted: np.ndarray, texels_per_sample: float
@@ -132,13 +143,10 @@ class Bodywork:
         ]
 
 
-def _reflections(lighting: np.ndarray, rotation: np.ndarray, camera_px: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+def _reflections(normals: list[np.ndarray], camera_px: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
     """Return the radiance [h,w,3] that each sample mirrors, and Schlick's factor [h,w]."""
-    rows, columns = (np.arange(count, dtype=np.float32) + 0.5 for count in lighting.shape[:2])
+    rows, columns = (np.arange(count, dtype=np.float32) + 0.5 for count in normals[0].shape)
     rays = _normalize([a * columns + (b * rows + c)[:, None] for a, b, c in np.linalg.inv(camera_px).tolist()])
-    x, y, z, _ = cv2.split(lighting)
-    cos, _, sin = rotation[0].tolist()
-    normals = _normalize([cos * x + sin * z, y, cos * z - sin * x])
     cosine = np.abs(rays[0] * normals[0] + rays[1] * normals[1] + rays[2] * normals[2])
     x, y, _ = (ray + 2 * cosine * normal for ray, normal in zip(rays, normals, strict=True))
     ball = _mirror_ball()
@@ -171,6 +179,7 @@ def _develop(radiance: np.ndarray, depth_m: np.ndarray, size: tuple[int, int]) -
     pixels = cv2.resize(cv2.GaussianBlur(samples, (0, 0), _LENS_BLUR_PX * len(samples) / size[0]), size[::-1])
     colors = cv2.cvtColor(cv2.cvtColor(pixels, cv2.COLOR_mRGBA2RGBA), cv2.COLOR_RGBA2RGB)
     depth_m = cv2.erode(cv2.resize(depth_m, size[::-1], interpolation=cv2.INTER_NEAREST_EXACT), np.ones((3, 3), np.uint8))
+    depth_m = np.minimum(depth_m, cv2.minMaxLoc(depth_m, (depth_m < FAR_M).view(np.uint8))[1] or FAR_M)
     return Rendering(colors, pixels[..., 3] / np.float32(255), depth_m)
 
 

@@ -14,6 +14,7 @@ import numpy as np
 
 from vidgen.imaging.masks import Component
 from vidgen.media.label_names import lineage
+from vidgen.streets.drawing.lamps import LENS_PURITY
 from vidgen.streets.drawing.placement import log_aspect, overlaps, proposals
 from vidgen.streets.library.index import NO_PHOTO, cut_sides
 from vidgen.streets.library.retrieval import Retrieval, are_neighbors
@@ -39,8 +40,6 @@ _LOW_ROOF_COST = 0.1
 """Of a roof that is lower than the camera by the object's own height."""
 _AVERTED_COST = 0.1
 """Of a sign or a traffic light that faces away."""
-_LAMP_PURITY = 50
-"""Levels by which red and green differ in a lamp that is lit."""
 _REPEAT_COST = 0.15
 _FALLBACK_COST = 0.1
 _EXCLUDED_COST = 10.0
@@ -83,7 +82,7 @@ class Casting:
         self.walks = "person" in kinds and "bicycle" not in kinds
         self.has_wheels = self.is_traffic and not self.walks
         self._usual_aspect = next((_USUAL_ASPECTS[kind] for kind in kinds if kind in _USUAL_ASPECTS), 1.0)
-        self._is_signal = "traffic light" in kinds
+        self.is_signal = "traffic light" in kinds
         self.is_green = True
         self._recent: deque[int] = deque(maxlen=_NUM_RECENT)
 
@@ -125,7 +124,7 @@ class Casting:
 
     def shows_wrong_signal(self, number: int) -> bool:
         """Whether an object is a traffic light of the wrong color, while the library has one of the right color."""
-        return self._is_signal and self._signals.get(number) is (not self.is_green) and self.is_green in self._signals.values()
+        return self.is_signal and self._signals.get(number) is (not self.is_green) and self.is_green in self._signals.values()
 
     @functools.cached_property
     def _signals(self) -> dict[int, bool]:
@@ -133,8 +132,8 @@ class Casting:
         signals = {}
         for number in self._candidates[self._index.photos[self._candidates] == NO_PHOTO].tolist():
             red, green, *_ = cv2.split(self._library.cutout(number).astype(np.int16))
-            if np.abs(green - red).max() > _LAMP_PURITY:
-                signals[number] = bool((green - red).max() > _LAMP_PURITY)
+            if np.abs(green - red).max() > LENS_PURITY:
+                signals[number] = bool((green - red).max() > LENS_PURITY)
         return signals
 
     def _costs_of_quality(self, area: Component, frame: Geometry) -> np.ndarray:

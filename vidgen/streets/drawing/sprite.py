@@ -53,6 +53,7 @@ class Sprite:
     num_pixels: float = 0
     age: int = 0
     frames_hidden: int = 0
+    identity: int | None = None
 
     @property
     def is_new(self) -> bool:

@@ -16,6 +16,7 @@ from vidgen.streets.drawing.blobs import Blob, blobs_of
 from vidgen.streets.drawing.casting import Casting
 from vidgen.streets.drawing.crowds import posed
 from vidgen.streets.drawing.following import Follower
+from vidgen.streets.drawing.lamps import lens_glow
 from vidgen.streets.drawing.layers import ObjectLayer, Tier
 from vidgen.streets.drawing.ownership import Ownership
 from vidgen.streets.drawing.sprite import Reach, Sprite
@@ -35,6 +36,7 @@ _FIRST_STEPS = 8
 """Of fitting traffic when it appears."""
 _OWN_LANE = 1.3
 """Camera heights to each side."""
+_PERSON_M, _TWO_WHEELER_M = 1.72, 1.05
 _PIXEL_MEMORY = 0.85
 _WALKING_HEIGHTS = (0.06, 0.07)
 """Frame widths. Between these, a person goes from the picture's own outline to that of the label map, whose legs move."""
@@ -44,7 +46,9 @@ _OUTLINE_BLUR_PX = 0.7
 class Sprites:
     """The objects of one class in one shot."""
 
-    def __init__(self, label: int, retrieval: Retrieval) -> None:
+    def __init__(self, label: int, retrieval: Retrieval, *, for_lighting: bool = False) -> None:
+        self._for_lighting = for_lighting
+        self._identities = retrieval.identities
         self._casting = Casting(label, retrieval)
         self._follower = Follower(self._casting)
         self._sprites: list[Sprite] = []  # from near to far
@@ -55,6 +59,7 @@ class Sprites:
         """Move on to the next frame."""
         frame, previous_mask = plan.geometry, self._mask
         self._keeps_left = plan.keeps_left
+        self._focal_px = plan.pinhole.focal_length * frame.labels.shape[1]
         self._casting.is_green = plan.drives_on
         self._mask = frame.labels == self._casting.label
         self._sprites = [sprite for sprite in self._sprites if sprite.frames_hidden < _KEEP_FRAMES]
@@ -127,7 +132,7 @@ class Sprites:
                 track.fit(blob.outline_px[is_around_area], num_steps=1)
         else:
             track = Track(area.mask, box_px)
-        sprite = Sprite(track, view)
+        sprite = Sprite(track, view, identity=next(self._identities) if self._casting.is_traffic else None)
         ownership.add(sprite)
         return sprite
 
@@ -146,6 +151,7 @@ class Sprites:
             sprite.age = old.age
         if successors:
             successors[0].fade_from(old.view)
+            successors[0].identity = old.identity
         place = self._sprites.index(old)
         self._sprites[place : place + 1] = successors
 
@@ -182,4 +188,9 @@ class Sprites:
         colors = cv2.cvtColor(picture, cv2.COLOR_RGBA2RGB)
         flow = sprite.flow_at(grid(*self._mask.shape)[reach.window] * self._mask.shape[1])
         tier = Tier.TWO_WHEELERS if self._casting.has_wheels else Tier.PEOPLE_AND_SIGNS
-        return ObjectLayer(self._casting.label, reach.window, colors, alpha, flow, (tier, track.box_px[3]))
+        height_m = _PERSON_M if self._casting.walks else _TWO_WHEELER_M
+        depth_m = float(self._focal_px * height_m / track.size_px[1]) if self._casting.is_traffic else None
+        glow = lens_glow(colors) if self._for_lighting and self._casting.is_signal else None
+        return ObjectLayer(
+            self._casting.label, reach.window, colors, alpha, flow, (tier, track.box_px[3]), sprite.identity, depth_m, glow=glow
+        )

@@ -27,7 +27,8 @@ _UMBRA, _PENUMBRA = 0.55, 0.35
 class Vehicles:
     """The vehicles of one shot."""
 
-    def __init__(self, light: Light, seed: int) -> None:
+    def __init__(self, light: Light, seed: int, *, for_lighting: bool = False) -> None:
+        self._for_lighting = for_lighting
         self._light = light
         self._seed = seed
         self._looks: dict[int, Bodywork] = {}
@@ -37,7 +38,10 @@ class Vehicles:
         """Render those of the next frame, from far to near."""
         previous = self._projections
         self._projections = {one.identity: _projection_of(one, plan.pinhole) for one in plan.vehicles}
-        self._looks = {one.identity: self._looks.get(one.identity) or Bodywork(one, self._seed) for one in plan.vehicles}
+        self._looks = {
+            one.identity: self._looks.get(one.identity) or Bodywork(one, self._seed, for_lighting=self._for_lighting)
+            for one in plan.vehicles
+        }
         size = plan.geometry.labels.shape
         is_covered = np.zeros(size, bool)
         layers = []
@@ -63,7 +67,18 @@ class Vehicles:
             into_previous = previous @ np.linalg.inv(self._projections[vehicle.identity])
             flow = width * _motion_of(grid(*roles.shape)[window], rendering.depth_m, into_previous)
         colors = self._light.relit_rendering(rendering.colors)
-        return ObjectLayer(vehicle.label, window, colors, alpha, flow, (Tier.VEHICLES, 0), vehicle.identity)
+        return ObjectLayer(
+            vehicle.label,
+            window,
+            colors,
+            alpha,
+            flow,
+            (Tier.VEHICLES, 0),
+            vehicle.identity,
+            rendering.depth_m,
+            rendering.normals,
+            rendering.glow,
+        )
 
 
 def cast_shadows(image: np.ndarray, ground: np.ndarray, plan: Plan) -> None:

@@ -320,13 +320,17 @@ def test_a_run_is_not_discarded_for_one_that_cannot_start(quick_config: Path, tm
     assert tiny.contents(folder) == before
 
 
-@pytest.mark.long
-def test_a_run_may_replace_the_one_it_starts_from(quick_config: Path, tmp_path: Path) -> None:
-    folder = tmp_path / "run"
-    train(quick_config, folder, steps=2)
-    train(quick_config, tmp_path / "elsewhere", steps=1, init=folder)
-    train(quick_config, folder, steps=1, init=folder, overwrite=True)
-    assert _weights(folder) == _weights(tmp_path / "elsewhere")
+def test_a_run_does_not_replace_the_one_it_starts_from(quick_config: Path, tmp_path: Path) -> None:
+    folder, link = tmp_path / "run", tmp_path / "link"
+    train(quick_config, folder, steps=1)
+    link.symlink_to(folder)
+    before = tiny.contents(folder)
+    for weights in (folder, link, folder / "checkpoints" / "step-0000001"):
+        with pytest.raises(OutputError, match="is also read as an input"):
+            train(quick_config, folder, steps=1, init=weights, overwrite=True)
+    with pytest.raises(OutputError, match="is also read as an input"):
+        train(quick_config, link, steps=1, sets=[f"train.init={folder}"], overwrite=True)
+    assert tiny.contents(folder) == before
 
 
 @pytest.mark.long

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
@@ -16,6 +16,7 @@ from typing import Any
 
 from vidgen import config, durable, translators
 from vidgen.data.clips import Clips
+from vidgen.durable.inputs import InputFiles
 from vidgen.errors import ConfigError, OutputError, printable
 from vidgen.media.labels import LabelTable
 from vidgen.training.history import read_history
@@ -181,6 +182,19 @@ class Folder:
 
     def write_config(self, settings: RunSettings) -> None:
         durable.write_text(self.config, config.dump(settings))
+
+    def check_keeps(self, inputs: Iterable[Path]) -> None:
+        """Check that `clear` would remove none of the files that a new run reads.
+
+        Raises:
+            OutputError: it would.
+        """
+        files = InputFiles(inputs)
+        for place in (self.checkpoints, self.samples, self.best):
+            if source := files.at(place.resolve()) or files.below(place.resolve()):
+                raise OutputError(
+                    f"{printable(self.path)}: is also read as an input ({printable(source)})", hint="choose another `out`"
+                )
 
     def clear(self) -> None:
         """Remove what an earlier run wrote, and nothing else."""

@@ -152,6 +152,8 @@ def train(
         settings = settings.model_copy(update={"train": settings.train.model_copy(update={"init": str(init)})})
     if parallel.is_restart():
         overwrite = False  # the run that is there now was started by this very call
+    if overwrite and folder.is_run and not dry_run:
+        folder.check_keeps(_inputs_of(settings))
     is_new = overwrite or not folder.config.is_file() or (time_limit_seconds is not None and not folder.has_checkpoint)
     settings = run_settings.without_absent_sketches(settings)
     if not is_new:
@@ -224,6 +226,12 @@ def train(
                 left = started + time_limit_seconds - time.monotonic() if limit is None else limit.deadline.seconds_left
                 stop_after_seconds = left if stop_after_seconds is None else min(left, stop_after_seconds)
             return _run(folder, settings, clips, trainer, card, pace, limit, stop_after_seconds, requeue)
+
+
+def _inputs_of(settings: RunSettings) -> list[Path]:
+    """List the data and the weights that a new run reads."""
+    weights = [] if settings.train.init is None else [checkpoints.find_files(Path(settings.train.init))[0]]
+    return [settings.data.root, *weights]
 
 
 def _training_clips(
@@ -446,7 +454,7 @@ def _resume_or_start(
     init: Path | None,
 ) -> None:
     writes = parallel.rank() == 0
-    # A run that is overwritten stays until the new one is ready to start: `init` may be that run, or may turn out to be unusable.
+    # A run that is overwritten stays until the new one is ready to start: `init` may turn out to be unusable.
     found = None if overwrite else folder.newest_checkpoint(log.warning if writes else None)
     if found is None:
         if resume:

@@ -367,6 +367,10 @@ class ClipTask(Batch):
         """Whether `out` is a folder with a result for each clip; None if this requires several clips."""
         return None
 
+    def reads_label_maps(self) -> bool:
+        """Whether a folder of clips stands for the label maps that lie beside them."""
+        return False
+
     def check(self) -> None:
         """Check that there is an input."""
         if not self.clips and self.inputs is None:

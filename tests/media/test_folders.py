@@ -10,7 +10,11 @@ import pytest
 
 from tests.media_clips import smooth_frames, write_clip
 from tests.stored import run
+from vidgen.commands.deflicker import Deflicker
+from vidgen.commands.translate import Translate
 from vidgen.errors import InputError
+from vidgen.jobs.companions import Companion
+from vidgen.jobs.several import find_sources
 from vidgen.media import images
 from vidgen.media.frames import list_sources, open_source
 
@@ -100,3 +104,23 @@ def test_a_batch_mirrors_nested_clips_and_does_not_take_its_results_for_inputs()
     line = "deflicker footage -o footage/steady --json"
     assert json.loads(run(line))["done"] == json.loads(run(f"{line} -y"))["done"] == 2
     assert found("footage/steady") == "steady/day/a.mp4 steady/night/b.mp4"
+
+
+@pytest.mark.parametrize(("out", "result"), [("-o steady", "steady/a.mp4"), ("-o b.mp4", "b.mp4"), ("", "footage/a-steady.mp4")])
+def test_a_folder_may_hold_a_single_video(out: str, result: str) -> None:
+    write("a.png a.labels.mkv")
+    write_clip(Path("footage/a.mp4"), smooth_frames(2))
+    run(f"deflicker footage {out}")
+    assert open_source(result).count() == 2
+
+
+def test_label_maps_stand_for_their_clips_where_label_maps_are_read() -> None:
+    write("a.mp4 a.labels.mkv b.labels.mkv")
+    tasks = [
+        Translate(model="street-world", clips="footage"),
+        Translate(model="flowers", clips="footage"),
+        Deflicker(clips="footage"),
+    ]
+    assert [Path(find_sources(task)[0].where).name for task in tasks] == ["a.labels.mkv", "a.mp4", "a.mp4"]
+    sources = Companion("footage", several=True, option="source")
+    assert Path(sources.of(Path("results/a.labels.mp4"))) == Path("footage/a.labels.mkv")

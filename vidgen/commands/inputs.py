@@ -29,6 +29,17 @@ def load_model(path: Path, compute: Compute, **options: Any) -> Model:
     return Model.load(path, device=compute.device, precision=compute.precision or "auto", threads=compute.threads, **options)
 
 
+def has_label_table(model: Path, compute: Compute) -> bool:
+    """Tell whether a model reads label maps."""
+    from vidgen.inference.loading import GRAPH_SUFFIX
+
+    if model.suffix.lower() == GRAPH_SUFFIX:
+        return load_model(model, compute).table is not None
+    from vidgen.weights.model_file import read_card
+
+    return read_card(model)[0].table is not None
+
+
 def check_order(model: Path, inputs: Sequence[str | Path]) -> None:
     """Check that the model comes before the inputs.
 

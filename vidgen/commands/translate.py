@@ -152,6 +152,12 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
             read = [file for where in self.clips for file in files_read(where)]
             durable.check_places([output_place(self.sheet, single=True)], inputs=read, overwrite=self.overwrite)
 
+    def reads_label_maps(self) -> bool:
+        """Whether the model does."""
+        from vidgen.commands.inputs import has_label_table
+
+        return has_label_table(self.model, self)
+
     def placed(self) -> Translate:
         """Set the default output, in the run or next to the input."""
         from vidgen.commands.inputs import place_of_result

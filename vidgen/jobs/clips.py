@@ -15,6 +15,7 @@ from typing import Any
 from vidgen.errors import ConfigError, InputError, OutputError
 from vidgen.jobs import lists
 from vidgen.media import images, paths, video
+from vidgen.media.frames import OUTPUT_SUFFIXES
 
 MAX_CLIPS = 1_000_000
 """Maximum size of one batch; longer lists must be split."""
@@ -181,6 +182,13 @@ def marked(out: str, mark: str) -> str:
         return f"{folder}-{mark}/"
     stem, dot, suffix = out.rpartition(".")
     return f"{stem}-{mark}.{suffix}" if dot and not {"/", os.sep} & set(suffix) and stem else f"{out}-{mark}"
+
+
+def names_file(out: str) -> bool:
+    """Whether an output is one file, which cannot hold the results of a batch."""
+    path = Path(out)
+    is_known = path.suffix.lower() in (*OUTPUT_SUFFIXES, ".json") or images.is_image(path) or video.is_video(path)
+    return is_known and not out.endswith(("/", os.sep)) and not path.is_dir()
 
 
 def is_still_image(place: str) -> bool:

@@ -10,6 +10,7 @@ from pathlib import Path
 from vidgen.errors import InputError
 from vidgen.media import images, paths, video
 from vidgen.media.frames import list_sources
+from vidgen.media.places import labels_beside
 
 
 class Companion:
@@ -39,7 +40,8 @@ class Companion:
                 if not (several and self._folder.is_dir() and any(entry.is_dir() for entry in paths.list_folder(self._folder))):
                     raise  # or it has the tree of the inputs
         self._is_clip = self._folder.is_dir() and self._candidates == [self._folder]
-        self._by_name = self._named(self._candidates)
+        label_maps = [maps for maps in map(labels_beside, self._candidates) if not self._is_clip and maps.is_file()]
+        self._by_name = self._named(label_maps) | self._named(self._candidates)
         self._images: dict[str, list[Path]] | None = None
 
     @staticmethod

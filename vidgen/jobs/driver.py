@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from pathlib import Path
 
 from vidgen import durable
 from vidgen.errors import ConfigError
-from vidgen.jobs.clips import marked, parse_shard
-from vidgen.jobs.inputs import declared_inputs, files_of
+from vidgen.jobs.clips import marked, names_file, parse_shard
+from vidgen.jobs.inputs import declared_inputs, files_of, list_clips
+from vidgen.media import paths
 from vidgen.media.frames import list_sources
 from vidgen.tasks import ClipTask, Result, Task
 
@@ -30,6 +32,8 @@ def _run(task: Task) -> Result:
     if not isinstance(task, ClipTask):
         with durable.claim(task.places(), inputs=task.reads(), overwrite=getattr(task, "overwrite", False)) as claim:
             return task.begin()(task, claim)
+    if (task.out is None or names_file(task.out)) and len(clips := _clips_in_folder(task)) == 1:
+        task = task.changed(clips=clips[0])
     if task.out is None and task.fills_folder is None:
         if len(task.clips) != 1 or task.inputs is not None:
             raise ConfigError("the results of several inputs need a folder", hint="set it with `out`")
@@ -48,7 +52,14 @@ def _run(task: Task) -> Result:
 def _has_several(task: ClipTask) -> bool:
     if task.fills_folder is not None:
         return task.fills_folder
-    return task.inputs is not None or len(task.clips) > 1 or len(list_sources(task.clip)) > 1
+    return task.inputs is not None or len(task.clips) > 1 or len(list_sources(task.clip)) > 1 or bool(_clips_in_folder(task))
+
+
+def _clips_in_folder(task: ClipTask) -> list[Path]:
+    """List the clips of a task whose only input is a folder of clips; none for any other input."""
+    if len(task.clips) != 1 or not (folder := Path(paths.expanded(task.clip))).is_dir():
+        return []
+    return [clip for clip in list_clips(task, task.clip) if clip != folder]
 
 
 def _do(task: ClipTask, variants: Sequence[ClipTask]) -> Result:

@@ -14,7 +14,7 @@ from vidgen import durable, file_types
 from vidgen.errors import InputError
 from vidgen.media import paths
 from vidgen.media.frames import files_read, list_sources
-from vidgen.media.places import table_path
+from vidgen.media.places import labels_beside, table_path
 from vidgen.tasks import ClipTask, Task
 
 _FILES_OF_RUN = ("*.safetensors", "config.yaml", "metrics.jsonl", "checkpoints/*/*")
@@ -43,6 +43,17 @@ def _files_at(where: str) -> Iterator[Path]:
         yield from filter(Path.is_file, files_read(where))
         for clip in list_sources(where):
             yield from filter(Path.is_file, [*files_read(clip), table_path(paths.split_cut(str(clip))[0])])
+
+
+def list_clips(task: ClipTask, where: str) -> list[Path]:
+    """List the clips that one input of a task names. In a folder, label maps take the place of their clips if it reads those."""
+    clips = list_sources(where)
+    location = paths.split_cut(where)[0]
+    if not os.path.isdir(paths.expanded(location)) or clips == [Path(paths.expanded(where))]:
+        return clips
+    cut = where.removeprefix(location)
+    maps = {clip: Path(f"{beside}{cut}") for clip in clips if (beside := labels_beside(clip)).is_file()}
+    return list(dict.fromkeys(maps.get(clip, clip) for clip in clips)) if maps and task.reads_label_maps() else clips
 
 
 def files_of(task: ClipTask) -> list[Path]:

@@ -23,6 +23,7 @@ from vidgen.jobs.clips import (
     common_folder,
     is_still_image,
     marked,
+    names_file,
     parse_shard,
     place_of,
     read_list,
@@ -32,10 +33,9 @@ from vidgen.jobs.clips import (
 )
 from vidgen.jobs.companions import Companion, OneSourceError
 from vidgen.jobs.engines import Engine, Work, in_processes, in_this_process
-from vidgen.jobs.inputs import declared_inputs, files_of
+from vidgen.jobs.inputs import declared_inputs, files_of, list_clips
 from vidgen.jobs.lists import Cell
-from vidgen.media import images, paths, video
-from vidgen.media.frames import OUTPUT_SUFFIXES, list_sources
+from vidgen.media import paths
 from vidgen.system.platforms import quoted
 from vidgen.tasks import ClipTask, Workers, command_of
 
@@ -182,7 +182,7 @@ def find_sources(task: ClipTask) -> list[Source]:
     sources: list[Source] = []
     for where in task.clips:
         try:
-            sources += [Source(str(clip)) for clip in _without_results(list_sources(where), where, task.out)]
+            sources += [Source(str(clip)) for clip in _without_results(list_clips(task, where), where, task.out)]
         except InputError as error:
             if len(task.clips) == 1 and task.inputs is None:
                 raise
@@ -253,9 +253,7 @@ def _fault_of(line: Listed) -> str | None:
 
 def _check_folder(out: str, count: int) -> None:
     """Raise an error for a single output file where a batch needs a folder."""
-    path = Path(out)
-    known = path.suffix.lower() in (*OUTPUT_SUFFIXES, ".json") or images.is_image(path) or video.is_video(path)
-    if known and not out.endswith(("/", os.sep)) and not path.is_dir():
+    if names_file(out):
         reason = f"there are {count} inputs" if count > 1 else "the results need a folder"
         raise OutputError(f"{paths.display(out)}: is one file, and {reason}", hint="give a folder: results/")
 

@@ -42,8 +42,9 @@ def test_another_clip_gets_maps_of_its_own(command, other):
     assert vidgen.edit(other, blur="ball")["labeled"]["ball"]["found"][0]["box"][0] > 130
     assert vidgen.edit(other, blur="ball")["labeled"] == {}
     assert Path("clip.labels.mkv").read_bytes() == earlier
-    with pytest.raises(InputError, match="other footage"):
-        _has_labels(Path(other))
+    if command.startswith("label"):
+        with pytest.raises(InputError, match="other footage"):
+            _has_labels(Path(other))
 
 
 def test_maps_that_are_renamed_with_their_clip_still_serve_it():
@@ -104,6 +105,25 @@ def test_blurred_faces_are_neither_subjects_nor_labels_to_learn_from():
     assert not _has_labels(Path("clip.mkv"))
     with pytest.raises(InputError, match="no object is named"):
         vidgen.edit("clip.mkv", matte="matte/")
+
+
+def test_training_takes_only_the_maps_that_were_asked_for():
+    film([disks(20)])
+    vidgen.edit("clip.mkv", blur="ball")
+    assert not _has_labels(Path("clip.mkv"))
+    drop_from_report("clip_fingerprint")
+    assert _has_labels(Path("clip.mkv")), "a run of 0.2 may have learned from them"
+    assert cli.main(["label", "clip.mkv", "--find", "ball"]) == 0
+    assert _has_labels(Path("clip.mkv"))
+
+
+def test_a_layer_without_an_object_still_shows_that_of_the_first_edit(caplog):
+    film([PERSON])
+    vidgen.edit("clip.mkv", blur="horse")
+    vidgen.edit("clip.mkv", matte="matte/")
+    matte = open_source("matte").read(0, 1)[0].pixels
+    assert (matte[60, 320, 0], matte[60, 120, 0]) == (255, 0)
+    assert "the layers show 'horse'" in caplog.text
 
 
 def test_faces_that_were_labeled_by_outlines_get_a_warning(caplog):

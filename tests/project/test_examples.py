@@ -26,6 +26,7 @@ import torch
 
 from flow.files import write_flow
 from tests.conftest import REPOSITORY
+from tests.labeling.test_words import boxes, detector, film  # noqa: F401
 from tests.networks.test_hed import line_detector
 from tests.study_people import answers_to, confused, prefers, study_in
 from vidgen import cli, durable
@@ -322,6 +323,10 @@ def test_an_example_of_a_help_text_runs(
         line = line.removeprefix('eval "$(').removesuffix(')"')
     if line == "vidgen models download":
         monkeypatch.setattr("vidgen.weights.hub.fetch", lambda network: Path(network.name))
+    if line.startswith("vidgen edit clip.mp4"):
+        request.getfixturevalue("detector")
+        film([boxes(person=np.s_[10:110, 100:150], face=np.s_[14:40, 112:138], car=np.s_[40:80, 250:320])] * 2)
+        Path("clip.mkv").replace("clip.mp4")
     if "--apply" in line:
         assert cli.main(["-q", "label", "drive.mp4", "painted/3.png", "-o", "labels/"]) == 0
     if line.startswith("vidgen jobs"):

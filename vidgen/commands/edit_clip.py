@@ -45,7 +45,7 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-_IMAGE_SUFFIXES = (".png", ".jpg", ".jpeg", ".jfif", ".webp", ".bmp", ".tif", ".tiff")
+_IMAGE_SUFFIXES = (".png", ".jpg", ".jpeg", ".jfif", ".jpe", ".webp", ".bmp", ".tif", ".tiff")
 _LAYERS = ("matte", "cutout", "plate")
 _FOR_OBJECTS = (*EditOptions.model_fields, *EffectOptions.model_fields, *_LAYERS, "select", "preview")
 _DEFAULT_SUBJECTS = "people"
@@ -77,9 +77,10 @@ class Edit(EditOptions, EffectOptions, Compute, _Former):
     """
 
     examples = (
-        "vidgen edit street.mp4 masks.mkv --remove car\n"
-        "vidgen edit street.mp4 masks.mkv --pixelate car --background blur -o hidden.mp4\n"
-        "vidgen edit street.mp4 masks.mkv --move car:0,0@0s --move car:40,0@2s -o moved.mp4\n"
+        "vidgen edit clip.mp4 --remove car\n"
+        "vidgen edit clip.mp4 --blur 'faces and license plates' -o anonymous.mp4\n"
+        "vidgen edit clip.mp4 --background blur -o portrait.mp4\n"
+        "vidgen edit clip.mp4 --move car:0,0@0s --move car:40,0@2s -o moved.mp4\n"
         "vidgen edit street.mp4 masks.mkv --select car --cutout car.mov --plate empty.mov"
     )
 
@@ -141,6 +142,10 @@ class Edit(EditOptions, EffectOptions, Compute, _Former):
             return self
         if self.background and not self.select and not kept.has_subjects:
             return self.changed(select=(_DEFAULT_SUBJECTS,))
+        if self._layers and not (self.select or object_names(self, self)) and (name := kept.first_cached_object):
+            # This would be an error without the cache, but scripts for 0.2 rely on it.
+            log.warning("no object is named, so the layers show %r, which an earlier edit found; name it with --select", name)
+            return self.changed(select=(name,))
         if kept.report.is_cache and not any(getattr(self, name) for name in _FOR_OBJECTS):
             return self.changed(labels=kept.matching(kept.main_file))
         return self

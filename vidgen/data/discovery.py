@@ -170,14 +170,14 @@ def _clips_at(path: Path) -> DataSettings | None:
 
 
 def _has_labels(clip: Path) -> bool:
-    """Whether a clip has label maps beside it to learn from. The boxes that an edit has kept of blurred faces are none.
+    """Whether a clip has label maps beside it to learn from. Those that an edit has cached do not count.
 
     Raises:
         InputError: they are those of another clip.
     """
     maps = labels_beside(clip)
     report = LabelReport.beside(maps)
-    if not maps.exists() or (report.is_cache and report.boxes):
+    if not maps.exists() or not report.is_for_training:
         return False
     if report.clip_fingerprint is not None and report.clip_fingerprint != clip_fingerprint(open_source(clip)):
         hint = f"label this clip; or, if it shows the same, delete {paths.display(sidecar_path(maps))}"

@@ -28,6 +28,7 @@ from vidgen.media.folders import videos_in
 from vidgen.media.frames import Frame, FrameSource, MappedSource, list_sources, open_source
 from vidgen.media.images import GRAY_LEVELS
 from vidgen.media.label_images import Palettes
+from vidgen.media.label_reports import LabelReport
 from vidgen.media.labels import IDS_ALL_THE_SAME, LabelTable
 from vidgen.media.places import LABELS_MARK, is_generated
 
@@ -419,6 +420,7 @@ def _clips_beside(settings: DataSettings, role: FileInput) -> dict[str, Path]:
     clips = {entry.stem: entry for entry in footage if not entry.stem.endswith(LABELS_MARK) and not is_generated(entry)}
     labels = settings.condition.labels
     if labels is not None and labels.folder == ".":
+        marked = {name: maps for name, maps in marked.items() if LabelReport.beside(maps).is_for_training} or marked
         clips = {name: path for name, path in clips.items() if name in marked}
     return {name: marked[name] for name in clips if name in marked} if role.reading == "labels" else clips
 

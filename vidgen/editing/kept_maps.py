@@ -64,6 +64,13 @@ class KeptMaps:
         """Whether `labels` have more than faces and plates, which nobody wants to float before a new background."""
         return any(name != BACKGROUND and not names_identifier(name) for name in self.classes)
 
+    @property
+    def first_cached_object(self) -> str | None:
+        """The name of what the first edit of the clip searched for, unless that was faces or plates."""
+        if not self.report.is_cache or self.report.boxes or self.matching(self.main_file) is None:
+            return None
+        return next((name for name in table_of(self.main_file).names if name != BACKGROUND and not names_identifier(name)), None)
+
     def cached(self, query: Query) -> str | None:
         """Find the maps that an earlier edit has kept of an object."""
         for clip in dict.fromkeys((self.clip, self._location)):

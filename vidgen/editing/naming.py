@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import logging
 import os
 import tempfile
@@ -26,7 +25,8 @@ from vidgen.labeling.prompts import with_classes
 from vidgen.labeling.runs import Runs
 from vidgen.labeling.words import NotFoundError, Query, class_named, names_identifier, single_names, warn_of_unchecked_words
 from vidgen.media import paths
-from vidgen.media.frames import FrameSource, open_source, sidecar_path
+from vidgen.media.frames import FrameSource, open_source
+from vidgen.media.label_reports import LabelReport
 from vidgen.system.platforms import quoted
 from vidgen.weights.hub import OfflineError
 
@@ -34,8 +34,6 @@ if TYPE_CHECKING:
     from vidgen.labeling.search import Search
 
 log = logging.getLogger(__name__)
-
-_MAX_REPORT_BYTES = 1 << 24
 
 
 @dataclass(frozen=True)
@@ -145,20 +143,16 @@ def overlooked_frames(maps: NamedLabels, names: Sequence[str]) -> dict[str, Runs
 def _reported(maps: NamedLabels, names: Sequence[str], key: str) -> dict[str, Runs]:
     found = {}
     for where in filter(None, (maps.labels, *maps.further.values())):
-        report = sidecar_path(paths.split_cut(paths.expanded(where))[0])
-        try:
-            reported = json.loads(paths.read_bounded(report, _MAX_REPORT_BYTES))[key]
-            for name, runs in reported.items():
-                if any(class_named(wanted, [name]) is not None for wanted in single_names(names, list(reported))):
-                    found[name] = _within_cut(runs, open_source(where, kind="labels"))
-        except (InputError, ValueError, KeyError, TypeError, AttributeError, RecursionError):  # maps of other programs have none
-            continue
+        reported = getattr(LabelReport.beside(paths.split_cut(paths.expanded(where))[0]), key)
+        for name, runs in reported.items():
+            if any(class_named(wanted, [name]) is not None for wanted in single_names(names, list(reported))):
+                found[name] = _within_cut(runs, open_source(where, kind="labels"))
     return {name: runs for name, runs in found.items() if runs}
 
 
 def _within_cut(runs: Runs, source: FrameSource) -> Runs:
     """Runs of a whole file, counted in the part of it that a source reads."""
-    shifted = ([int(first) - source.num_before, int(last) - source.num_before] for first, last in runs)
+    shifted = ([first - source.num_before, last - source.num_before] for first, last in runs)
     return [[max(first, 0), min(last, source.count() - 1)] for first, last in shifted if last >= 0 and first < source.count()]
 
 

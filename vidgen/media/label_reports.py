@@ -28,12 +28,13 @@ _COPY_SECONDS = 10
 
 
 class LabelReport(pydantic.BaseModel):
-    """The fields that decide whether maps can be used again. Maps of other programs have none, and older ones only some.
+    """What later commands need to know about label maps. Maps of other programs have none, and older ones only some.
 
     Attributes:
         input: the name of their clip.
         found: the objects that were found by name.
         boxes: the classes whose masks are widened boxes.
+        lost, overlooked: by class, the first and last frame of each range to check.
     """
 
     input: str | None = None
@@ -41,6 +42,8 @@ class LabelReport(pydantic.BaseModel):
     head: str | None = None
     found: list[dict[str, Any]] = []
     boxes: list[str] = []
+    lost: dict[str, list[tuple[int, int]]] = {}
+    overlooked: dict[str, list[tuple[int, int]]] = {}
 
     @classmethod
     def beside(cls, maps: str | Path) -> LabelReport:
@@ -54,6 +57,11 @@ class LabelReport(pydantic.BaseModel):
     def is_cache(self) -> bool:
         """Whether an edit kept the maps only to save a later search. Those that someone asked for come with a head."""
         return bool(self.found) and self.head is None
+
+    @property
+    def is_for_training(self) -> bool:
+        """Whether training takes the maps unasked. Of caches, it takes only those of 0.2, whose runs must still resume."""
+        return not self.is_cache or self.clip_fingerprint is None
 
     def names_sibling(self, clip: Path) -> bool:
         """Whether the maps were made for a file with the stem of a clip, but another suffix."""

@@ -21,6 +21,7 @@ from vidgen.errors import InputError, OutputError
 from vidgen.media import conversion, integrity, tracks
 from vidgen.media.color import BT709, RGB, SRGB, Color
 from vidgen.media.decoding import FrameKind, reason_of
+from vidgen.media.journal import Journal, Packet
 from vidgen.system import cpus
 
 log = logging.getLogger(__name__)
@@ -164,6 +165,9 @@ class VideoWriter:
         self.pixel_aspect, self.origin, self.color = pixel_aspect, origin, color
         self._durations: dict[int, int] = {}
         self._stream: Any = None
+        self._encoder: Any = None
+        self._journal: Journal | None = None
+        self._last_dts: int | None = None
         self._held: Any = None
         self._last_tick: int | None = None
         self._has_left_out = False
@@ -195,10 +199,7 @@ class VideoWriter:
         """
         with _encoder_errors(self.name):
             if self._container is None:
-                self._start(pixels)
-                # Times below 0 would make an edit list that hides the frame.
-                self._delay = max(0, -pts)
-                self._start_time = max(0, pts) * self.time_base
+                self._start(pixels, pts)
             pts += self._delay
             self._end = (pts + duration) * self.time_base if duration is not None else pts * self.time_base + 1 / self.frame_rate
             self._last_duration = duration
@@ -208,9 +209,51 @@ class VideoWriter:
             if duration is not None:
                 self._durations[pts] = duration
             for frame in self._prepared(pixels, pts):
-                self._mux(self._stream.encode(frame))
+                self._mux(self._encoder.encode(frame))
             for copy in self._copies:
                 copy.copy_until(self._end)
+
+    @contextmanager
+    def recording(self, journal: Journal) -> Iterator[None]:
+        """Pass the packets of the frames within the context to a journal. Later frames do not depend on them."""
+        self._journal = journal
+        yield
+        if self._container is not None:
+            with _encoder_errors(self.name):
+                self._mux(self._encoder.encode(None))
+                self._restart_encoder()
+        self._journal = None
+
+    def replay(self, recorded: Packet, size: tuple[int, int]) -> None:
+        """Write a packet that a writer with the same settings has recorded of RGB frames of this (height, width)."""
+        with _encoder_errors(self.name):
+            if self._container is None:
+                self._start(np.empty((*size, 3), np.uint8), recorded.pts)
+            packet = av.Packet(len(recorded.content))
+            packet.update(recorded.content)
+            _, packet.pts, packet.dts, packet.duration, packet.is_keyframe = recorded
+            packet.time_base = self.time_base
+            self._mux([packet])
+            for copy in self._copies:
+                copy.copy_until(recorded.dts * self.time_base)
+
+    def _restart_encoder(self) -> None:
+        """Go on with a new encoder, since one that was flushed takes no more frames."""
+        self._container.start_encoding()
+        self._encoder = av.CodecContext.create(self._encoding.codec, "w")
+        for name in ("width", "height", "framerate", "flags"):
+            setattr(self._encoder, name, getattr(self._stream.codec_context, name))
+        self._configure_encoder()
+
+    def _configure_encoder(self) -> None:
+        encoder = self._encoder
+        encoder.options = dict(self._encoding.options)
+        encoder.pix_fmt = self._encoding.pixel_format
+        encoder.thread_count = cpus.codec_threads()
+        encoder.time_base = self.time_base
+        if self.pixel_aspect != 1:
+            encoder.sample_aspect_ratio = self.pixel_aspect
+        conversion.tag(encoder, self._stored)
 
     def _is_too_soon(self, pts: int) -> bool:
         """Whether this frame follows the previous one too quickly for GIF players, which would slow down."""
@@ -229,6 +272,11 @@ class VideoWriter:
             duration = self._durations.pop(round(packet.pts * packet.time_base / self.time_base), None)
             if duration is not None:
                 packet.duration = round(duration * self.time_base / packet.time_base)
+            if self._last_dts is not None:  # at a variable rate, a new encoder may start before the last one has ended
+                packet.dts = max(packet.dts, self._last_dts + 1)
+            self._last_dts, packet.stream = packet.dts, self._stream
+            if self._journal is not None:
+                self._journal(Packet(bytes(packet), packet.pts, packet.dts, packet.duration or 0, packet.is_keyframe))
             if self._held is not None:
                 self._container.mux(self._held)
             else:
@@ -246,7 +294,9 @@ class VideoWriter:
         self._container.mux(self._held)
         self._held = None
 
-    def _start(self, pixels: np.ndarray) -> None:
+    def _start(self, pixels: np.ndarray, pts: int) -> None:
+        self._delay = max(0, -pts)  # times below 0 would make an edit list that hides the frame
+        self._start_time = max(0, pts) * self.time_base
         self._encoding = encoding = encoding_for(self.suffix, self.quality, pixels, self.kind, self.color)
         self._stored = encoding.color_for(self.color) if self.kind == "pictures" else SRGB
         if self._stored.bits < min(self.color.bits, 16):
@@ -259,17 +309,12 @@ class VideoWriter:
         self._closing.callback(self._release)
         if any(self._margin):
             self._container.metadata[conversion.CROP_KEY] = f"{width}x{height}"
-        self._stream = stream = self._container.add_stream(encoding.codec, rate=self.frame_rate, options=dict(encoding.options))
+        self._stream = stream = self._container.add_stream(encoding.codec, rate=self.frame_rate)
         stream.height, stream.width = height + self._margin[0], width + self._margin[1]
-        stream.pix_fmt = encoding.pixel_format
-        context = stream.codec_context
-        context.thread_count = cpus.codec_threads()
-        context.time_base = self.time_base
-        if self.pixel_aspect != 1:
-            context.sample_aspect_ratio = self.pixel_aspect
+        self._encoder = stream.codec_context
+        self._configure_encoder()
         if encoding.codec == "libx265" and muxer != "matroska":
-            context.codec_tag = "hvc1"  # the only one that Apple's players open
-        conversion.tag(context, self._stored)
+            self._encoder.codec_tag = "hvc1"  # the only one that Apple's players open
         self._reformatter = VideoReformatter()
         self._palette = _Palette(stream.width, stream.height, self.time_base) if encoding.pixel_format == "pal8" else None
         self._copies: list[tracks.TrackCopy] = []
@@ -293,8 +338,8 @@ class VideoWriter:
     def _finish(self) -> None:
         if self._palette is not None:
             for frame in self._palette.rest():
-                self._mux(self._stream.encode(frame))
-        self._mux(self._stream.encode(None))
+                self._mux(self._encoder.encode(frame))
+        self._mux(self._encoder.encode(None))
         self._mux_last()
         for copy in self._copies:
             copy.finish(self._end)
@@ -306,7 +351,7 @@ class VideoWriter:
         """Close the file, and end the encoder's threads, which live as long as its stream or any of its packets."""
         with suppress(av.FFmpegError, OSError, ValueError):
             self._container.close()
-        self._stream = self._held = None
+        self._stream = self._encoder = self._held = None
 
 
 def _set_last_gif_delay(path: Path, seconds: Fraction) -> None:

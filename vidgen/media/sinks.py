@@ -20,6 +20,7 @@ from vidgen.errors import InputError
 from vidgen.media import images, paths, tracks, video
 from vidgen.media.color import RGB, SRGB, Color, NativeImage
 from vidgen.media.conversion import log_once
+from vidgen.media.journal import Journal, Packet
 from vidgen.media.sources import Frame, FrameSource
 from vidgen.media.video import FrameKind, Quality
 from vidgen.system.threads import BackgroundWriter
@@ -47,6 +48,7 @@ class FrameSink(ABC):
         self.num_frames = 0
         self._layout: str | None = None
         self._last_pts: int | None = None
+        self._journal: Journal | None = None
 
     def write(self, pixels: np.ndarray, pts: int, duration: int | None = None) -> None:
         """Add a frame: native pixels of the color, by default uint8 [H,W,3] or [H,W,4]; labels also uint8 or uint16 [H,W].
@@ -72,7 +74,25 @@ class FrameSink(ABC):
             raise ValueError(f"{self.name}: frame {self.num_frames} has pts {pts} after {self._last_pts}")
         self._layout, self._last_pts = layout, pts
         self._write(pixels, pts, duration)
+        if self._journal is not None:
+            self._journal(Packet(self._as_png(pixels), pts, pts, duration or 0))
         self.num_frames += 1
+
+    @contextmanager
+    def recording(self, journal: Journal) -> Iterator[None]:
+        """Also pass the frames within the context, uint8 [H,W,3], to a journal."""
+        self._journal = journal
+        yield
+        self._journal = None
+
+    def replay(self, packets: Iterable[Packet], size: tuple[int, int]) -> None:
+        """Begin with the frames of this (height, width) that a sink with the same settings has recorded."""
+        for packet in packets:
+            self.write(images.decode(packet.content, self.name), packet.pts, packet.duration or None)
+
+    def _as_png(self, pixels: np.ndarray) -> bytes:
+        """Encode the frame that was just written."""
+        return images.encode_png(pixels, fast=True)
 
     @abstractmethod
     def _write(self, pixels: np.ndarray, pts: int, duration: int | None) -> None: ...
@@ -89,6 +109,20 @@ class _VideoSink(FrameSink):
         self._writer.write(pixels, pts, duration)
 
 
+class _PacketSink(_VideoSink):
+    """A video whose journal holds the encoder's own packets. A GIF's cannot, since its header is part of the first one."""
+
+    @contextmanager
+    def recording(self, journal: Journal) -> Iterator[None]:
+        with self._writer.recording(journal):
+            yield
+
+    def replay(self, packets: Iterable[Packet], size: tuple[int, int]) -> None:
+        for packet in packets:
+            self._writer.replay(packet, size)
+            self.num_frames += 1
+
+
 class _ImageSink(FrameSink):
     """PNG files in a folder, named by the given names and then by numbers."""
 
@@ -99,7 +133,11 @@ class _ImageSink(FrameSink):
     def _write(self, pixels: np.ndarray, pts: int, duration: int | None) -> None:
         index = self.num_frames
         file = self._names[index] if index < len(self._names) else paths.pattern_name(self._pattern, index)
-        durable.operations.write(self._folder / file, images.encode_png(pixels, fast=True, color=self.color))
+        self._content = images.encode_png(pixels, fast=True, color=self.color)
+        durable.operations.write(self._folder / file, self._content)
+
+    def _as_png(self, pixels: np.ndarray) -> bytes:
+        return self._content
 
 
 class _SingleImageSink(FrameSink):
@@ -358,7 +396,7 @@ def open_sink(
                 audio=tracks.Origin(audio) if isinstance(audio, Path) else audio,
                 pixel_aspect=pixel_aspect,
             ) as writer:
-                sink = _VideoSink(name, kind, writer)
+                sink = (_VideoSink if suffix == ".gif" else _PacketSink)(name, kind, writer)
                 yield sink
         if sink.num_frames == 0:
             raise InputError(f"{name}: there were no frames to write")

@@ -170,7 +170,10 @@ class ImageSource(_FileSource):
 
     def read(self, start: int, stop: int) -> list[Frame]:
         _check_range(self.name, start, stop, len(self.files))
-        return [self._frame(index) for index in range(start, stop)]
+        return list(self.between(start, stop))
+
+    def between(self, start: int, stop: int) -> Iterator[Frame]:
+        return map(self._frame, range(len(self.files))[start:stop])
 
     def _frame(self, index: int) -> Frame:
         path = self.files[index]

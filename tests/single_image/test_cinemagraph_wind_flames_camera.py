@@ -262,6 +262,14 @@ def test_a_depth_map_of_any_size_and_range_moves_near_things_more(tmp_path):
         read_disparity(np.ones(SIZE), SIZE)
 
 
+@pytest.mark.parametrize(("nearest", "of_sky"), [(3, 1000), (3, np.inf), (3, 0), (0, 60)])
+def test_a_map_of_distances_is_turned_around(nearest, of_sky):
+    sky = box((0, 60), (0, 240))
+    distance = np.where(sky, of_sky, np.linspace(60, nearest, 160)[:, None])
+    top, middle, bottom = read_disparity(distance, SIZE, lambda: (sky, ~sky))[[0, 110, -1], 0]
+    assert top == 0 < middle < 0.5 < bottom
+
+
 def test_without_any_network_the_photo_moves_in_one_piece(caplog):
     animation = vidgen.animate(PHOTO, num_frames=8)
     frames = list(animation.frames)

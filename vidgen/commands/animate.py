@@ -94,7 +94,7 @@ class Animate(Shaped, OneImage, ClipTask):
     camera: Literal["auto", "push", "pan", "orbit", "none"] = "auto"
     """Move the camera, with parallax; auto: if nothing else would visibly move."""
     depth: Annotated[Path | None, Option("IMAGE", several="each")] = None
-    """Depth map for the camera, in which near is bright."""
+    """Depth map for the camera: gray, floats or a color map."""
     click: Annotated[tuple[Annotated[str, AfterValidator(lambda text: _click(text) and text)], ...], Option("[HOW:]X,Y")] = ()
     """Move what is at X,Y; HOW is sway, flow, flicker or still. Can be repeated."""
     find: Annotated[tuple[Annotated[str, AfterValidator(lambda text: _word(text) and text)], ...], Option("[HOW:]WORD")] = ()

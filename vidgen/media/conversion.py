@@ -60,6 +60,7 @@ _HD_WIDTH, _SD_HEIGHT = 1280, 576
 """To mpv, an untagged video is high definition from this width on, or above this height."""
 _OTHER_MATRICES = {8: "YCgCo", 10: "BT.2020 constant luminance", 12: "chroma-derived", 13: "chroma-derived", 14: "ICtCp"}
 _ALPHA_DECODERS = {"vp8": "libvpx", "vp9": "libvpx-vp9"}
+_FLOATS = ("f16le", "f32le")
 _GRAY = {"gray": "gray", "gray16le": "gray16le", "gray16be": "gray16le"}
 
 
@@ -100,13 +101,28 @@ if "_missing_" not in vars(SideDataType):
 def decode_image(content: bytes, codec: str) -> NativeImage | None:
     """The pixels of an image file in one of FFmpeg's codecs; None if it cannot be decoded."""
     try:
-        packet = av.Packet(len(content))  # FFmpeg's own buffer, with the padding that decoders read into
-        packet.update(content)
-        decoder = _decoder(codec)
-        frame = [*decoder.decode(packet), *decoder.decode(None)][0]
+        frame = _decode_still(content, codec)
         return _to_native(frame, _tagged_color(frame), VideoReformatter())
     except (av.FFmpegError, IndexError, ValueError):
         return None
+
+
+def decode_exr_values(content: bytes) -> np.ndarray | None:
+    """Decode the red or only channel of an OpenEXR file as it is stored, float [H,W]; None if that fails."""
+    try:
+        frame = _decode_still(content, "exr")
+        if frame.format.name[-5:] not in _FLOATS or len(frame.planes) < len(frame.format.components):
+            return None
+        return _planes(frame, f"<f{frame.format.components[0].bits // 8}")[2 if frame.format.is_rgb else 0]
+    except (av.FFmpegError, IndexError, ValueError):
+        return None
+
+
+def _decode_still(content: bytes, codec: str) -> Any:
+    packet = av.Packet(len(content))  # FFmpeg's own buffer, with the padding that decoders read into
+    packet.update(content)
+    decoder = _decoder(codec)
+    return [*decoder.decode(packet), *decoder.decode(None)][0]
 
 
 class Conversion:
@@ -258,7 +274,7 @@ def _tagged_color(frame: Any) -> Color:
 
 def _to_native(frame: Any, color: Color, reformatter: VideoReformatter, *, deep: bool = True) -> NativeImage:
     has_alpha = any(component.is_alpha for component in frame.format.components)
-    if frame.format.name[-5:] in ("f16le", "f32le"):
+    if frame.format.name[-5:] in _FLOATS:
         color, pixels = color.as_srgb(), _from_floats(frame, color.bits, has_alpha)
     elif deep and color.bits > 8:
         full = reformatter.reformat(frame, format=planar_format(color, has_alpha), interpolation=_SCALING, threads=1)

@@ -96,10 +96,7 @@ def open_source(
         raise InputError(
             f"{paths.display(location)}: cannot read from addresses", hint="download the file first, or pipe it in and give -"
         )
-    if start is not None or end is not None:
-        cut = paths.Cut(
-            paths.parse_position(start, plain="seconds") or cut.start, paths.parse_position(end, plain="seconds") or cut.end
-        )
+    cut = cut.with_bounds(start, end)
     if location == "-":
         return StandardInput(kind, cut, allow_truncated)
     path = Path(location)

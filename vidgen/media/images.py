@@ -36,7 +36,7 @@ from vidgen.media.color import (
     to_uint8,
     without_opaque_alpha,
 )
-from vidgen.media.conversion import decode_image, log_once
+from vidgen.media.conversion import decode_exr_values, decode_image, log_once
 from vidgen.media.panoptic import from_bdd_bitmask
 
 log = logging.getLogger(__name__)
@@ -294,6 +294,26 @@ def _color_of_gamma(image: Image.Image) -> Color | None:
     if math.isclose(gamma, _SRGB_GAMMA, rel_tol=_SAME_GAMMA) or not _LEAST_GAMMA <= gamma <= _MOST_GAMMA:
         return None
     return Color(transfer=LINEAR) if math.isclose(gamma, 1, rel_tol=_SAME_GAMMA) else Color(profile=make_profile(gamma=gamma))
+
+
+def read_values(path: Path) -> np.ndarray:
+    """Read an image of measurements, such as depth, with its numbers as they are stored: [H,W] or [H,W,C], upright.
+
+    Raises:
+        InputError: as for `read_image`.
+    """
+    if path.suffix.lower() == ".exr":
+        paths.check_file(path)
+        if (values := decode_exr_values(paths.read_bounded(path, _MAX_FILE_BYTES))) is None:
+            raise InputError(f"{paths.display(path)}: damaged, or an EXR without floats in the channels Y or RGB")
+        return values
+    if not is_dpx_or_exr(path):
+        with _opened(path) as image:
+            if image.mode in ("L", "F", *_SIXTEEN_BIT_MODES):
+                _load(path, image)
+                return np.array(ImageOps.exif_transpose(image))
+    native = read_native(path)
+    return np.rint(257 * native.pixels).astype(np.uint16) if native.color.bits > 8 else native.pixels
 
 
 def read_layer(path: Path) -> np.ndarray:

@@ -26,7 +26,7 @@ def open_maps(path: Path) -> np.ndarray:
     Raises:
         InputError: it is damaged, or holds something else.
     """
-    name, stored = paths.display(path), _load(path)
+    name, stored = paths.display(path), load(path)
     maps = stored.squeeze()
     axes_of_map = 3 if maps.dtype == np.uint8 and maps.shape[-1:] == (3,) else 2
     if maps.ndim == axes_of_map:
@@ -37,7 +37,8 @@ def open_maps(path: Path) -> np.ndarray:
     return maps
 
 
-def _load(path: Path) -> np.ndarray:
+def load(path: Path) -> np.ndarray:
+    """Open the one array of a file, or raise `InputError`."""
     paths.check_file(path)
     name = paths.display(path)
     try:
@@ -47,7 +48,7 @@ def _load(path: Path) -> np.ndarray:
             entries = archive.infolist()
             if len(entries) != 1:
                 held = paths.few([Path(entry.filename).stem for entry in entries])
-                raise InputError(f"{name}: holds the arrays {held}; expected one", hint="save the label maps alone")
+                raise InputError(f"{name}: holds the arrays {held}; expected one", hint="save the maps alone")
             if entries[0].file_size > _MAX_UNPACKED_BYTES:
                 raise InputError(f"{name}: unpacks to more than {_MAX_UNPACKED_BYTES >> 30} GiB", hint="save it as .npy")
             with archive.open(entries[0]) as file:

@@ -350,6 +350,10 @@ class Cut:
     start: Position | None = None
     end: Position | None = None
 
+    def with_bounds(self, start: str | None, end: str | None) -> Cut:
+        """Replace the bounds that are given: `45f` counts frames, any other number seconds."""
+        return Cut(parse_position(start, plain="seconds") or self.start, parse_position(end, plain="seconds") or self.end)
+
     def __bool__(self) -> bool:
         return self.start is not None or self.end is not None
 

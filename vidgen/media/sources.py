@@ -150,7 +150,7 @@ class ImageSource(_FileSource):
         if gap:
             log.warning("%s: numbers are missing: %s", name, gap)
         times = np.arange(len(files), dtype=np.int64)
-        first, last = _cut_range(name, times, 1 / frame_rate, cut)
+        first, last = cut_range(name, times, 1 / frame_rate, cut)
         self.name, self.files, self.kind = name, list(files[first:last]), kind
         self.size = images.read_size(self.files[0])
         self.time_base, self.frame_rate, self.num_frames = 1 / frame_rate, frame_rate, len(self.files)
@@ -251,7 +251,7 @@ class NumpySource(FrameSource):
             log.warning("%s: numbers are missing: %s", name, gap)
         self._files, self._first_maps = files, label_arrays.open_maps(files[0])
         total = len(files) if len(files) > 1 else len(self._first_maps)
-        self._indices = range(*_cut_range(name, np.arange(total), 1 / frame_rate, cut))
+        self._indices = range(*cut_range(name, np.arange(total), 1 / frame_rate, cut))
         self.name, self.paths, self.size = name, tuple(files), self._first_maps.shape[1:3]
         self.time_base, self.frame_rate, self.num_frames = 1 / frame_rate, frame_rate, len(self._indices)
         self.single = total == 1 and name == paths.display(files[0])
@@ -338,7 +338,7 @@ class AnimationSource(_FileSource):
         self.size = images.read_size(path)
         self._durations = images.read_durations(path)
         times = np.concatenate([[0], np.cumsum(self._durations)]).astype(np.int64)
-        self._first, self._last = _cut_range(self.name, times[:-1], Fraction(1, 1000), cut)
+        self._first, self._last = cut_range(self.name, times[:-1], Fraction(1, 1000), cut)
         self._times, self.time_base = times, Fraction(1, 1000)
         self.num_frames = self._last - self._first
         self.frame_rate = Fraction(1000 * self.num_frames, max(1, int(times[self._last] - times[self._first])))
@@ -389,7 +389,7 @@ class VideoSource(_FileSource):
         self._range: tuple[int, int] | None = None
         if cut:
             times = self._all_times()
-            first, last = self._range = _cut_range(self.name, times, self.time_base, cut)
+            first, last = self._range = cut_range(self.name, times, self.time_base, cut)
             self.num_frames, self.num_before, self.num_after = last - first, first, len(times) - last
             self._first_pts = int(times[first])
             end = int(times[last]) * self.time_base if self.num_after else None
@@ -533,7 +533,7 @@ def _vary(durations: np.ndarray) -> bool:
     return bool(len(durations) and durations.max() > 1.5 * durations.min())
 
 
-def _cut_range(name: str, times: np.ndarray, time_base: Fraction, cut: paths.Cut) -> tuple[int, int]:
+def cut_range(name: str, times: np.ndarray, time_base: Fraction, cut: paths.Cut) -> tuple[int, int]:
     """Range of the frames within `cut`: start and stop."""
 
     def position(bound: paths.Position | None, default: int) -> int:

@@ -8,7 +8,8 @@ Source: Horry et al., "Tour into the Picture", SIGGRAPH 1997; Hoiem et al., "Aut
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+import logging
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import NamedTuple
@@ -18,11 +19,14 @@ import numpy as np
 
 from vidgen.errors import InputError
 from vidgen.imaging.areas import rows_of
+from vidgen.imaging.conditions import resize_labels
 from vidgen.imaging.interpolation import interpolated
-from vidgen.imaging.masks import components, grown, union
-from vidgen.media import images, paths
+from vidgen.imaging.masks import components, grown, nearest_filled, union
+from vidgen.media import depth, paths
 from vidgen.single_image.cinemagraph.grids import extent, grid_size, odd_side, smoothed, touched_cells
 from vidgen.single_image.images import Size, resize_mask, size_text
+
+log = logging.getLogger(__name__)
 
 CELLS = 240
 _GROUND_SHARE = 0.85
@@ -36,8 +40,8 @@ _EDGE_EXTENTS = 0.008
 """Near things in a depth map are widened by this, so that it is the background that stretches at their edges."""
 _ASPECT_TOLERANCE = 0.02
 _DEPTH_PERCENTILES = (1, 99)
-_MAX_COLOR_SHARE = 0.02
-"""Of the range of a gray map, by which compression makes its channels differ."""
+_MIN_NEAREST_SHARE = 0.2
+"""Of the median distance. Relative maps put their nearest point at 0, where its disparity would be infinite."""
 
 
 class Card(NamedTuple):
@@ -105,26 +109,41 @@ def layers_of_map(disparity: np.ndarray, subjects: Sequence[np.ndarray], protect
     return DepthLayers(smoothed(background, _EDGE_EXTENTS), _far_to_near(cards))
 
 
-def read_disparity(source: Path | str | np.ndarray, size: Size) -> np.ndarray:
-    """A depth map in which near is bright, of any resolution and range, as float32 in 0..1 at (height, width).
+def read_disparity(
+    source: Path | str | np.ndarray, size: Size, find_sky_and_ground: Callable[[], Sequence[np.ndarray]] | None = None
+) -> np.ndarray:
+    """Read a depth map of any resolution and range as disparity, float32 in 0..1 at (height, width).
+
+    Args:
+        find_sky_and_ground: gives two masks of that size, which tell which end is near. Otherwise, near is bright.
 
     Raises:
-        InputError: it cannot be read, has colors or another shape, or shows no depth.
+        InputError: it cannot be read, has unknown colors or another shape, or shows no depth.
     """
     name = "`depth`" if isinstance(source, np.ndarray) else paths.display(source)
-    values = (source if isinstance(source, np.ndarray) else images.read_native(Path(source)).pixels).astype(np.float32)
-    if values.ndim == 3:
-        if np.ptp(values[..., :3], axis=2).mean() > _MAX_COLOR_SHARE * np.ptp(values[..., :3]):
-            raise InputError(f"{name}: has colors; expected a gray depth map, in which near is bright")
-        values = values[..., 0]
-    if values.ndim != 2 or not np.isfinite(values).all():
-        raise InputError(f"{name}: expected a finite number for each pixel")
+    pixels = depth.read_map(source if isinstance(source, np.ndarray) else Path(source))
+    coloring = depth.find_coloring(pixels, name)
+    values = depth.to_numbers(pixels, coloring)
+    finite = values[np.isfinite(values)]
+    if not finite.size:
+        raise InputError(f"{name}: has no finite number")
+    values = nearest_filled(values.clip(finite.min(), finite.max()), ~np.isnan(values))
     if abs(values.shape[1] * size[0] / (values.shape[0] * size[1]) - 1) > _ASPECT_TOLERANCE:
         raise InputError(f"{name}: {size_text(values.shape)} is not the shape of its image, {size_text(size)}")
-    far, near = np.percentile(values, _DEPTH_PERCENTILES)
-    if far == near:
+    if not np.ptp(np.percentile(values, _DEPTH_PERCENTILES)):
         raise InputError(f"{name}: shows no depth; all of it is equally bright")
-    return resize_mask(((values - far) / (near - far)).clip(0, 1).astype(np.float32), size)
+    masks = find_sky_and_ground() if find_sky_and_ground else [np.zeros(size, bool)] * 2
+    sky, ground = (resize_labels(mask, values.shape) for mask in masks)
+    if coloring in (depth.CARLA, depth.CARLA_BGR) or depth.grows_with_distance(values, sky, ground):
+        log.info("%s: far is bright, so it is read as distance", name)
+        values = _invert_distance(np.where(sky & (values == 0), values.max(), values))
+    return resize_mask(np.interp(values, np.percentile(values, _DEPTH_PERCENTILES), (0, 1)).astype(np.float32), size)
+
+
+def _invert_distance(distance: np.ndarray) -> np.ndarray:
+    nearest = np.percentile(distance, _DEPTH_PERCENTILES[0])
+    beyond = (distance - nearest).clip(min=0)
+    return 1 / (beyond + (max(nearest, _MIN_NEAREST_SHARE * np.median(beyond)) or 1))
 
 
 def _below(rows: np.ndarray) -> int:

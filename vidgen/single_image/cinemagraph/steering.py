@@ -61,7 +61,7 @@ class Steering:
         pointers: (where, movement) each, in addition to what is found. Where is a pixel (x, y) or a word, such as "flag"; the
             movement is "sway", "flow", "flicker", "still", or "auto" for what suits it.
         camera: "push", "pan", "orbit" or "none". With "auto", it moves if nothing else visibly does, or if there is a depth map.
-        depth: a gray image of the photo's shape in which near is bright, instead of the layers that are found.
+        depth: a depth map of the photo's shape, instead of the layers that are found.
 
     Raises:
         ConfigError: an unknown name, a velocity with arrows or with what sways or flickers, or a depth map without a camera.
@@ -119,7 +119,7 @@ def steered_motion(
     contents = contents or PhotoContents(photo.pixels)
     scale = np.divide(photo.size, original.size, dtype=np.float32)[::-1]
     check_arrows([Arrow(*arrow) for arrow in steering.arrows], original.size, speed)
-    disparity = None if steering.depth is None else read_disparity(steering.depth, photo.size)
+    disparity = None if steering.depth is None else read_disparity(steering.depth, photo.size, lambda: _sky_and_ground(contents))
     frozen = None
     if steering.freeze is not None:
         frozen = resize_regions(read_mask(steering.freeze, original.pixels, allow_empty=True).view(np.uint8), photo.size) > 0
@@ -227,6 +227,14 @@ def _wants_camera(steering: Steering, contents: PhotoContents, regions: np.ndarr
     only_stills = not steering.only and steering.mask is None and all(movement == "still" for _, movement in steering.pointers)
     min_area = _MIN_AREA_IN_PORTRAIT if contents.is_portrait else _MIN_VISIBLE_AREA
     return only_stills and not steering.needs_flow and not shows_motion(contents.photo, regions, min_area)
+
+
+def _sky_and_ground(contents: PhotoContents) -> list[np.ndarray]:
+    """Find the masks that tell which end of a depth map is near; without DINOv2 they are empty."""
+    try:
+        return [contents.probability(*names) > 0.5 for names in (["sky"], ["ground", "lake", "sea", "river"])]
+    except OfflineError:
+        return [np.zeros(contents.size, bool)] * 2
 
 
 def _layers(contents: PhotoContents | None, size: Size, disparity: np.ndarray | None, frozen: np.ndarray | None) -> DepthLayers:

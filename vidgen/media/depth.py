@@ -1,0 +1,185 @@
+"""Reads depth maps: gray or float images, arrays, videos, CARLA's 24 bits in three channels, and the usual color maps.
+
+A file gives only numbers. Which end of them is near is told from the sky and the ground of the picture that they belong to.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator, Sequence
+from fractions import Fraction
+from pathlib import Path
+
+import cv2
+import numpy as np
+
+from vidgen.errors import InputError, LossyLabelsError
+from vidgen.media import images, label_arrays, paths
+from vidgen.media.frames import open_source
+from vidgen.media.sources import Frame, FrameSource, cut_range
+
+GRAY, CARLA, CARLA_BGR = "gray", "carla", "carla bgr"
+COLOR_MAPS = {name: getattr(cv2, f"COLORMAP_{name.upper()}") for name in ("inferno", "magma", "plasma", "viridis", "turbo", "jet")}
+CARLA_RANGE_M = 1000.0
+_MAX_COLOR_SHARE = 0.02
+"""Of the range of a gray map, by which compression makes its channels differ."""
+_MAX_COLOR_ERROR, _MIN_LEVELS = 8.0, 16
+"""The mean distance of a map's colors from its color map, and how many of that one's levels it must use."""
+_MIN_LOW_BYTE_STEP = 8
+_SAMPLE_SIDE = 64
+_MIN_SHARE = 0.01
+"""Of a picture. Less sky or ground tells nothing."""
+
+
+def read_map(source: Path | np.ndarray) -> np.ndarray:
+    """Read one depth map as it is stored: numbers [H,W], or channels [H,W,3].
+
+    Raises:
+        InputError: it cannot be read, or has another shape.
+    """
+    if isinstance(source, np.ndarray):
+        name, stored = "`depth`", source
+    else:
+        name, stored = (
+            paths.display(source),
+            label_arrays.load(source) if label_arrays.is_array(source) else images.read_values(source),
+        )
+    pixels = np.array(stored.squeeze())
+    if not _is_one_map(pixels) or pixels.dtype.kind not in "buif" or not pixels.size:
+        raise InputError(f"{name}: is {stored.dtype} {list(stored.shape)}; expected a depth map with a number for each pixel")
+    return pixels if pixels.ndim == 2 else pixels[..., :3]
+
+
+def _is_one_map(pixels: np.ndarray) -> bool:
+    return pixels.ndim == 2 or (pixels.ndim == 3 and pixels.shape[2] in (3, 4))
+
+
+def find_coloring(pixels: np.ndarray, name: str) -> str:
+    """Tell how a map holds its numbers: `GRAY`, `CARLA`, `CARLA_BGR`, or one of `COLOR_MAPS`.
+
+    Raises:
+        InputError: in none of these ways.
+    """
+    if pixels.ndim == 2:
+        return GRAY
+    channels = np.nan_to_num(pixels.astype(np.float32), posinf=0, neginf=0)
+    if np.ptp(channels, axis=2).mean() <= _MAX_COLOR_SHARE * np.ptp(channels):
+        return GRAY
+    if pixels.dtype == np.uint8:
+        # From row to row, the lowest of three bytes leaps, while the highest hardly changes.
+        steps = np.abs(np.diff(channels, axis=0))
+        red, _, blue = np.percentile(steps, 80, axis=(0, 1))
+        if min(red, blue) <= 1 and max(red, blue) >= _MIN_LOW_BYTE_STEP:
+            return CARLA if red > blue else CARLA_BGR
+        stride = max(1, len(pixels) // _SAMPLE_SIDE)
+        matches = {coloring: _match_colors(pixels[::stride, ::stride], coloring) for coloring in COLOR_MAPS}
+        coloring, (levels, errors) = min(matches.items(), key=lambda match: match[1][1].mean())
+        if errors.mean() <= _MAX_COLOR_ERROR and len(np.unique(levels)) >= _MIN_LEVELS:
+            return coloring
+    known = f"neither CARLA's in a lossless file, nor those of {', '.join(COLOR_MAPS)}"
+    raise InputError(f"{name}: has colors that are no depth: {known}", hint="save the depth in gray, or as floats")
+
+
+def to_numbers(pixels: np.ndarray, coloring: str) -> np.ndarray:
+    """Return the number of each pixel, float32 [H,W]. Those of CARLA are meters."""
+    if pixels.ndim == 2 or coloring == GRAY:
+        return np.atleast_3d(pixels)[..., 0].astype(np.float32)
+    if coloring in COLOR_MAPS:
+        return _match_colors(pixels, coloring)[0].astype(np.float32)
+    return (_pack(pixels if coloring == CARLA else pixels[..., ::-1]) * (CARLA_RANGE_M / (2**24 - 1))).astype(np.float32)
+
+
+def _pack(pixels: np.ndarray) -> np.ndarray:
+    low, middle, high = np.moveaxis(pixels.astype(np.int32), -1, 0)
+    return low | middle << 8 | high << 16
+
+
+def _match_colors(pixels: np.ndarray, color_map: str) -> tuple[np.ndarray, np.ndarray]:
+    """Find the nearest level of a color map for each pixel, and its distance; [H,W] both."""
+    palette = cv2.applyColorMap(np.arange(256, dtype=np.uint8)[None], COLOR_MAPS[color_map])[0, :, ::-1]
+    _, first, places = np.unique(_pack(pixels).ravel(), return_index=True, return_inverse=True)
+    colors = pixels.reshape(-1, 3)[first]
+    distances, levels = cv2.batchDistance(colors.astype(np.float32), palette.astype(np.float32), cv2.CV_32F, K=1)
+    return levels[places].reshape(pixels.shape[:2]), distances[places].reshape(pixels.shape[:2])
+
+
+def grows_with_distance(numbers: np.ndarray, sky: np.ndarray, ground: np.ndarray) -> bool | None:
+    """Tell whether the far end of a map has the larger numbers; None if its sky and ground, bool [H,W], do not show it.
+
+    The sky is farther than all else, and the ground recedes upward. A 0 often stands for "unknown", so it is no evidence.
+    """
+    is_known = (numbers != 0) & ~np.isnan(numbers)
+    of_sky, of_rest, of_ground = (numbers[mask & is_known] for mask in (sky, ~sky, ground))
+    far_and_near = [(of_sky, of_rest)] if 2 * of_sky.size > np.count_nonzero(sky) else []
+    far_and_near.append((of_ground[: of_ground.size // 2], of_ground[of_ground.size // 2 :]))
+    for far, near in far_and_near:
+        if min(far.size, near.size) > _MIN_SHARE * np.count_nonzero(is_known) and np.median(far) != np.median(near):
+            return bool(np.median(far) > np.median(near))
+    return None
+
+
+def open_depth(
+    where: str | Path | np.ndarray | Sequence[np.ndarray], *, start: str | None, end: str | None, frame_rate: Fraction
+) -> FrameSource:
+    """Open the depth maps of a video, as `open_source` does; the pixels of its frames are those of `read_map`.
+
+    Raises:
+        InputError: there is nothing readable.
+    """
+    if not isinstance(where, str | Path):
+        return _DepthMaps("`depth`", _split_stack(where) if isinstance(where, np.ndarray) else where, paths.Cut(), frame_rate)
+    location, cut = paths.split_cut(paths.expanded(where))
+    files = depth_files(location)
+    if not files:
+        try:
+            source = open_source(where, kind="labels", start=start, end=end)
+            next(iter(source), None)
+        except LossyLabelsError:
+            return open_source(where, start=start, end=end)
+        return source
+    if len(files) == 1 and label_arrays.is_array(files[0]):
+        source = _DepthMaps(
+            paths.display(location), _split_stack(label_arrays.load(files[0])), cut.with_bounds(start, end), frame_rate
+        )
+        source.paths = tuple(files)
+        return source
+    return _DepthMaps(paths.display(location), files, cut.with_bounds(start, end), frame_rate)
+
+
+def depth_files(location: str) -> list[Path]:
+    """List the images or arrays that a name stands for. Where floats lie beside their previews, only the floats count."""
+    if os.path.lexists(location):
+        found = paths.list_folder(Path(location)) if os.path.isdir(location) else [Path(location)]
+    else:
+        found = paths.matching_pattern(location) if paths.is_pattern(location) else paths.matching_glob(location)
+    floats = [file for file in found if label_arrays.is_array(file) or file.suffix.lower() in (".pfm", ".exr")]
+    stills = list(filter(images.is_image, found))
+    return floats if len(floats) >= len(stills) or images.is_animation(stills[0]) else stills
+
+
+def _split_stack(stored: np.ndarray) -> list[np.ndarray]:
+    maps = stored.squeeze()
+    return [maps] if maps.ndim < 2 or _is_one_map(maps) else list(maps)
+
+
+class _DepthMaps(FrameSource):
+    """Files or arrays with one map each."""
+
+    def __init__(self, name: str, maps: Sequence[Path | np.ndarray], cut: paths.Cut, frame_rate: Fraction) -> None:
+        self._maps = maps[slice(*cut_range(name, np.arange(len(maps)), 1 / frame_rate, cut))]
+        self.name, self.size = name, read_map(self._maps[0]).shape[:2]
+        self.time_base, self.frame_rate, self.num_frames = 1 / frame_rate, frame_rate, len(self._maps)
+        self.paths = tuple(one for one in self._maps if isinstance(one, Path))
+
+    def __iter__(self) -> Iterator[Frame]:
+        return self.between(0, self.count())
+
+    def count(self) -> int:
+        return len(self._maps)
+
+    def read(self, start: int, stop: int) -> list[Frame]:
+        return list(self.between(start, stop))
+
+    def between(self, start: int, stop: int) -> Iterator[Frame]:
+        for index, one in enumerate(self._maps[start:stop], start):
+            yield Frame(read_map(one), index, paths.display(one) if isinstance(one, Path) else f"{self.name} frame {index}")

@@ -94,12 +94,13 @@ def write_objects(renderings: Renderings, folder: Path) -> None:
 
 
 def write_stills(renderings: Renderings, count: int, folder: Path) -> None:
-    """Write the stills and their label maps."""
+    """Write the stills with their label and material maps."""
     stills = [renderings.still(number) for number in range(count)]
     gains = develop.class_gains(stills, develop.MEDIANS)
     for number, passes in enumerate(stills):
         photo = develop.still(passes, gains, STILL.center_px[1], np.random.default_rng(number))
-        for kind, pixels in (("images", photo), ("labels", develop.still_labels(passes))):
+        maps = {"images": photo, "labels": develop.still_labels(passes), "materials": develop.still_material(passes)}
+        for kind, pixels in maps.items():
             (folder / kind).mkdir(parents=True, exist_ok=True)
             Image.fromarray(pixels).save(folder / kind / f"street{number:02}.png")
 

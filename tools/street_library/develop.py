@@ -57,6 +57,13 @@ def still_labels(passes: Mapping[str, np.ndarray]) -> np.ndarray:
     return labels
 
 
+def still_material(passes: Mapping[str, np.ndarray]) -> np.ndarray:
+    """Return the material map of a still's walls; see `vidgen.streets.library.materials`."""
+    _, ahead, up = np.moveaxis(passes["normal"].astype(np.float32), -1, 0)
+    is_wall = np.isin(still_labels(passes), [Label.BUILDING, Label.WALL, Label.FENCE])
+    return cv2.convertScaleAbs(np.dstack([passes["glow"], up, -ahead]).clip(0, 1) * is_wall[..., None], alpha=255)
+
+
 def still(passes: Mapping[str, np.ndarray], gains: np.ndarray, horizon_px: float, rng: np.random.Generator) -> np.ndarray:
     """The photo uint8 [H,W,3] of a rendered street, with the radiance of each class multiplied by `gains` [classes,3]."""
     color, alpha = np.split(passes["color"].astype(np.float32), [3], axis=2)

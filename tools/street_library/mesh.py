@@ -34,6 +34,7 @@ class Material:
         gloss: the mirror-like share of the light at normal incidence; 0 is matte.
         glow: the light that it emits instead of scattering any, as a multiple of its color.
         translucency: the share of the light that comes through from behind.
+        lit_share: the share of its faces that shine at night.
     """
 
     label: Label
@@ -45,6 +46,7 @@ class Material:
     roughness: float = 0.3
     glow: float = 0.0
     translucency: float = 0.0
+    lit_share: float = 0.0
 
 
 @dataclass(frozen=True)

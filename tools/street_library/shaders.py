@@ -13,6 +13,8 @@ Socket = bpy.types.NodeSocket
 
 _DUST = (0.075, 0.068, 0.058)
 _DUST_HEIGHT_M = 0.65
+_GLOW_GAMMA = 0.25
+"""A lamp brightens the depth of a room more than its curtains."""
 
 
 class Graph:
@@ -38,6 +40,12 @@ class Graph:
     def finish(self, shader: Socket, kind: str = "Material") -> None:
         """Make a shader the result."""
         self._tree.links.new(shader, self._tree.nodes.new(f"ShaderNodeOutput{kind}").inputs[0])
+
+    def add_pass(self, name: str, value: Socket) -> None:
+        """Write a value into a pass of the rendering."""
+        node = self._tree.nodes.new("ShaderNodeOutputAOV")
+        node.aov_name = name
+        self._tree.links.new(value, node.inputs["Value"])
 
     def product(self, first: Socket | Color, second: Socket | Color) -> Socket:
         """The product of two colors."""
@@ -74,6 +82,10 @@ def surface(material: Material, images: dict[int, bpy.types.Image]) -> bpy.types
                 images[id(colors)] = image(colors)
             coordinates = graph.node("UVMap", uv_map=layer)
             color = graph.product(color, graph.node("TexImage", {0: coordinates}, image=images[id(colors)]))
+    if material.lit_share:
+        lot = graph.node("NewGeometry", output="Random Per Island")  # each face is an island
+        brightness = graph.node("MapRange", {0: lot, "From Min": material.lit_share, "From Max": material.lit_share / 3})
+        graph.add_pass("glow", graph.product(graph.node("Gamma", {0: color, 1: _GLOW_GAMMA}), brightness))
     if material.glow:
         shader = graph.node("Emission", {"Color": color, "Strength": material.glow})
     else:

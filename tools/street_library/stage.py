@@ -65,6 +65,10 @@ class Stage:
         layer = self._scene.view_layers[0]
         layer.use_pass_z = True
         layer.use_pass_material_index = True
+        layer.use_pass_normal = True
+        if not layer.aovs:
+            glow = layer.aovs.add()
+            glow.name, glow.type = "glow", "VALUE"
 
     def _light(self, environment: np.ndarray) -> None:
         world = self._scene.world = bpy.data.worlds.new("world")
@@ -132,8 +136,9 @@ class Stage:
         return data
 
     def render(self, view: View, num_samples: int, trusts_guides: bool) -> dict[str, np.ndarray]:
-        """The passes of a view without its sky: premultiplied linear "color" [H,W,4], "label" [H,W] and "depth" [H,W] in meters.
+        """Return the passes of a view without its sky.
 
+        They are premultiplied linear "color" [H,W,4], "normal" [H,W,3], and "label", "depth" in meters and "glow" at night [H,W].
         With `trusts_guides`, the denoiser keeps every detail of albedo and normals: right for leaves, but speckled on dark paint.
         """
         self._scene.cycles.denoising_prefilter = "NONE" if trusts_guides else "FAST"
@@ -167,6 +172,8 @@ class Stage:
             channels = {name.split(".", 1)[1]: channel.pixels for name, channel in file.channels().items()}
         return {
             "color": np.dstack([channels[f"Combined.{name}"] for name in "RGBA"]).astype(np.float16),
+            "normal": np.dstack([channels[f"Normal.{axis}"] for axis in "XYZ"]).astype(np.float16),
+            "glow": channels["glow.X"].astype(np.float16),
             "label": channels["IndexMA.X"].astype(np.uint8),
             "depth": channels["Depth.Z"].clip(max=1e4).astype(np.float16),
         }

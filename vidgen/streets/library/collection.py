@@ -109,6 +109,12 @@ class Library:
         photo = self._decoded_photo(number // 2)
         return (cv2.flip(photo.image, 1), cv2.flip(photo.labels, 1)) if number % 2 else (photo.image, photo.labels)
 
+    def material(self, number: int) -> np.ndarray | None:
+        """Return the material map of a photo, if it has one."""
+        shelf, on_shelf = self._shelf_of(number // 2)
+        material = shelf.file.material(on_shelf, self._decoded_photo(number // 2).labels.shape)
+        return cv2.flip(material, 1) if number % 2 and material is not None else material
+
     def agreement(self, offsets: np.ndarray, labels: np.ndarray) -> np.ndarray:
         """The share of points at which each photo has the given classes, [...,N].
 
@@ -189,9 +195,12 @@ class Library:
         substitutes[needs_no_photo] = np.flatnonzero(needs_no_photo)
         return substitutes
 
-    def _decode_photo(self, stored: int) -> Photo:
+    def _shelf_of(self, stored: int) -> tuple[_Shelf, int]:
         num_own = len(self.file.photos)
-        shelf, number = (self._shelves[0], stored) if stored < num_own else (self._shelves[1], stored - num_own)
+        return (self._shelves[0], stored) if stored < num_own else (self._shelves[1], stored - num_own)
+
+    def _decode_photo(self, stored: int) -> Photo:
+        shelf, number = self._shelf_of(stored)
         photo = shelf.file.photo(number)
         return replace(photo, labels=shelf.relabeling[photo.labels.astype(np.uint8)])
 

@@ -9,6 +9,7 @@ import itertools
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, fields
 
+import cv2
 import numpy as np
 from safetensors import SafetensorError
 from safetensors.numpy import load, save
@@ -22,7 +23,7 @@ from vidgen.streets.roles import OBJECTS, classes_in, roles_of
 from vidgen.streets.textures import OPAQUE
 
 FORMAT = 2
-_JPEG_QUALITY = 92
+_JPEG_QUALITY, _MATERIAL_QUALITY = 92, 70
 _MIN_OBJECT = 0.012
 """Frame widths. An object with less area than a square of this side is not indexed."""
 _PHOTO_COLUMNS = {"vanishing_points": "points", "layouts": "layouts", "colors": "colors", "clutter": "clutter", "blacks": "blacks"}
@@ -36,12 +37,14 @@ class Photo:
 
     Attributes:
         horizon: frame widths below the top, if that is known. One label map does not tell it where a wall closes the street.
+        material: see `materials`.
     """
 
     image: np.ndarray
     labels: np.ndarray
     instances: np.ndarray | None = None
     horizon: float | None = None
+    material: np.ndarray | None = None
 
 
 @dataclass(frozen=True)
@@ -95,6 +98,8 @@ def _encoded_photo(number: int, photo: Photo, quality: int) -> dict[str, np.ndar
     }
     if photo.instances is not None:
         arrays[f"instances {number}"] = _bytes(images.encode_png(photo.instances))
+    if photo.material is not None:  # its channels lie one below the other, since JPEG would mix them
+        arrays[f"material {number}"] = _bytes(images.encode_jpeg(np.vstack(cv2.split(photo.material)), _MATERIAL_QUALITY))
     return arrays
 
 
@@ -153,6 +158,13 @@ class LibraryFile:
         labels = self._decoded(f"labels {number}", like=image)
         has_instances = f"instances {number}" in self._arrays
         return Photo(image, labels, self._decoded(f"instances {number}", like=image) if has_instances else None)
+
+    def material(self, number: int, size: tuple[int, ...]) -> np.ndarray | None:
+        """Decode the material map of a photo of (height, width), if it has one."""
+        if f"material {number}" not in self._arrays:
+            return None
+        planes = self._decoded(f"material {number}", like=np.empty((3 * size[0], size[1]), bool))
+        return cv2.merge(np.split(planes.astype(np.uint8), 3))
 
     def cutout(self, number: int) -> np.ndarray:
         """Decode an object that has no photo: uint8 [h,w,4], whose colors go on beyond its outline."""

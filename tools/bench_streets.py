@@ -57,7 +57,7 @@ ABLATIONS = {
     "no instances": _without("vidgen.inference.streets.StreetSession._instances_of", lambda *_: None),
     "no camera": _without("vidgen.streets.planning.odometry.Odometry.fit", lambda _, match, last: last),
     "no close-ups": _without("vidgen.streets.drawing.close_ups.MAX_ZOOM", 1.0),
-    "no shading": _without("vidgen.streets.canvas.shade", lambda *_: None),
+    "no shading": _without("vidgen.streets.drawing.painter.shade", lambda *_: None),
 }
 EARLIER_NAMES = {"no network": "no generator", "no outline filter": "no mask"}
 

@@ -36,11 +36,11 @@ from vidgen.streets.canvas import Canvas
 from vidgen.streets.coordinates import grid, sample, scaling, transformed
 from vidgen.streets.drawing import close_ups, markings, segments, trees, trim
 from vidgen.streets.drawing.cards import Card, X, Y, shares_of, zoom_of
+from vidgen.streets.drawing.shading import shade
+from vidgen.streets.drawing.shutter import expose
 from vidgen.streets.library.library_file import Photo
 from vidgen.streets.library.retrieval import Retrieval
 from vidgen.streets.lighting.daylight import DAYLIGHTS
-from vidgen.streets.lighting.shading import shade
-from vidgen.streets.lighting.shutter import expose
 from vidgen.streets.roles import Role, roles_of
 from vidgen.streets.textures import Texture, tiled
 from vidgen.types import DaylightName
@@ -127,12 +127,18 @@ def test_the_flow_of_a_painting_leads_into_the_one_before():
     assert moved < 0.5 * still
 
 
+def alpha_of(crown, leaves):
+    crowns, image = trees.Crowns(crown, behind=~crown), np.zeros_like(leaves)
+    crowns.lay_over(image, np.full_like(leaves, 255), crowns.rim_alpha(leaves))
+    return image[..., 0] / 255
+
+
 def test_a_tree_has_a_trunk_and_gaps_at_the_rim_of_its_crown():
     crown = np.zeros((200, 400), bool)
     crown[20:100, 100:200] = crown[100:150, 148:153] = True
     assert np.array_equal(np.argwhere(trees.trunks_in(crown, horizon=0.3))[[0, -1]], [[100, 148], [149, 152]])
     leaves = np.random.default_rng(0).integers(0, 200, (100, 200, 3), np.uint8).repeat(2, 0).repeat(2, 1) * crown[..., None]
-    alpha = trees.leaf_alpha(leaves, trees.depth_into(crown, behind=~crown))
+    alpha = alpha_of(crown, leaves)
     assert (alpha[25:95, 105:195] == 1).all()
     assert not alpha[~crown].any()
     assert alpha[21, 110:190].std() > 0.25
@@ -142,7 +148,7 @@ def test_a_crown_whose_leaves_are_labeled_keeps_its_area():
     random, crown = np.random.default_rng(0), np.zeros((200, 640), bool)
     crown[20:150, 100:300] = random.random((130, 200)) > 0.08
     leaves = random.integers(0, 200, (200, 640, 3), np.uint8) * crown[..., None]
-    assert trees.leaf_alpha(leaves, trees.depth_into(crown, behind=~crown))[crown].mean() > 0.97
+    assert alpha_of(crown, leaves)[crown].mean() > 0.97
 
 
 def test_the_ground_is_dark_between_two_wheels():

@@ -40,6 +40,7 @@ class Card:
         box: its extent in the frame, as the positions (left, top) and (right, bottom).
         cells: the positions at which the frame shows it, [N,2].
         last_step: the homography into the previous frame; None while it is new.
+        material: of a wall that will be lit; it has the size of the texture.
     """
 
     photo: int
@@ -52,6 +53,7 @@ class Card:
     opacity: float
     frames_hidden: int = 0
     last_step: np.ndarray | None = None
+    material: Texture | None = None
 
     def inset(self, positions: np.ndarray) -> np.ndarray:
         """How far positions [N,2] lie inside its box; negative outside."""
@@ -81,20 +83,24 @@ class Card:
         assert self.last_step is not None
         return transformed(self.last_step, positions) - positions if len(positions) else positions
 
-    def paint(self, canvas: np.ndarray, cell_alpha: np.ndarray, mask: np.ndarray) -> None:
-        """Blend it into the pixels of a mask, uint8 [H,W]."""
+    def paint(self, canvas: np.ndarray, material: np.ndarray, cell_alpha: np.ndarray, mask: np.ndarray) -> None:
+        """Blend its texture and its material into the pixels of a mask, uint8 [H,W]."""
         height, width = mask.shape
         boxes = _boxes_around(cell_alpha > 0)
         boxes_px = np.minimum(CELL_PX * boxes, [width, height] * 2)
         middle_px = (boxes_px[:, :2].min(axis=0) + boxes_px[:, 2:].max(axis=0)) / 2
-        views = self.texture.views(self.into_texture_px @ self.close_up @ scaling(1 / width), boxes_px, middle_px)
-        for (left, top, right, bottom), pixels in zip(boxes.tolist(), views, strict=True):
+        into_texture_px = self.into_texture_px @ self.close_up @ scaling(1 / width)
+        maps = [(canvas, self.texture.views(into_texture_px, boxes_px, middle_px))]
+        if self.material is not None:
+            maps.append((material, self.material.views(into_texture_px, boxes_px, middle_px)))
+        for left, top, right, bottom in boxes.tolist():
             window = np.s_[CELL_PX * top : CELL_PX * bottom, CELL_PX * left : CELL_PX * right]
-            rows, columns, _ = pixels.shape
+            rows, columns = mask[window].shape
             alpha = cv2.resize(cell_alpha[top:bottom, left:right], None, fx=CELL_PX, fy=CELL_PX)[:rows, :columns]
-            if cv2.minMaxLoc(alpha, mask[window])[0] < 1:
-                pixels = cv2.blendLinear(pixels, canvas[window], alpha, 1 - alpha)
-            cv2.copyTo(pixels, mask[window], canvas[window])
+            is_opaque = cv2.minMaxLoc(alpha, mask[window])[0] == 1
+            for target, views in maps:
+                pixels = next(views) if is_opaque else cv2.blendLinear(next(views), target[window], alpha, 1 - alpha)
+                cv2.copyTo(pixels, mask[window], target[window])
 
 
 def _boxes_around(cells: np.ndarray) -> np.ndarray:

@@ -10,7 +10,7 @@ from vidgen.streets.coordinates import scaling, transformed, warped
 from vidgen.streets.drawing.cards import X
 from vidgen.streets.drawing.close_ups import depth_axis_of
 from vidgen.streets.roles import PASSED, Role
-from vidgen.streets.textures import Texture, local_mean, tiled
+from vidgen.streets.textures import local_mean, tiled
 
 _MIN_KNOWN_SHARE = 0.04
 """Of a texture. With less of its class there, it is taken from another part of the photo."""
@@ -32,12 +32,10 @@ _STEP_TO_THE_FOOT = -0.15
 """A gap at the foot of a wall takes the foot again, not the roof."""
 
 
-def cut_out(
-    photo: np.ndarray, segment: np.ndarray, role: Role, into_photo_px: np.ndarray, size: tuple[int, int]
-) -> tuple[np.ndarray, np.ndarray]:
-    """A view of a photo, uint8 [H,W,3], and where it shows the segment, bool [H,W].
+def locate(segment: np.ndarray, role: Role, into_photo_px: np.ndarray, size: tuple[int, int]) -> tuple[np.ndarray, np.ndarray]:
+    """Return the homography of a view of a photo, and where that view shows a segment, bool [H,W].
 
-    If the view misses the segment, it is moved to where that is thickest.
+    If the given view misses the segment, it is moved to where that is thickest.
     """
     rim_px = _SKY_RIM_PX if role == Role.SKY else _RIM_PX
     inside = cv2.erode(segment.view(np.uint8), np.ones((3, 3), np.uint8), iterations=rim_px)
@@ -48,13 +46,13 @@ def cut_out(
         middle_px = transformed(into_photo_px, np.divide(size[::-1], 2))
         into_photo_px = scaling(1, thickest_px - middle_px) @ into_photo_px
         known = warped(inside, into_photo_px, size, cv2.INTER_NEAREST, border) > 0
-    return Texture(photo, is_crisp=role != Role.GROUND).view(into_photo_px, size), known
+    return into_photo_px, known
 
 
 def completed(
     pixels: np.ndarray, known: np.ndarray, role: Role, color: np.ndarray, plane_px: np.ndarray, seam: float, frame_width_px: int
 ) -> np.ndarray:
-    """The result of `cut_out` as a texture, uint8 [H,W,3]: in the color of the video, and repeated along its plane.
+    """Make a texture of a view, uint8 [H,W,3]: in the color of the video, and repeated along its plane.
 
     Args:
         color: the mean of the class in the video, float32 [3] in 0..255.
@@ -72,8 +70,12 @@ def completed(
     else:
         own_color = np.array(cv2.mean(pixels, known.view(np.uint8))[:3])
         recolored = cv2.transform(pixels, np.diag(((color + 1) / (own_color + 1)) ** _OWN_COLOR_POWER))
-    feather_px = 2 + round(seam * frame_width_px / 4)
-    return tiled(recolored, known, repetitions(known, plane_px, depth_axis_of(role)), feather_px)
+    return repeat(recolored, known, role, plane_px, seam * frame_width_px)
+
+
+def repeat(pixels: np.ndarray, known: np.ndarray, role: Role, plane_px: np.ndarray, seam_px: float) -> np.ndarray:
+    """Cover the unknown pixels of a view with copies of the known ones, along their plane."""
+    return tiled(pixels, known, repetitions(known, plane_px, depth_axis_of(role)), feather_px=2 + round(seam_px / 4))
 
 
 def repetitions(known: np.ndarray, plane_px: np.ndarray, depth_axis: int) -> list[np.ndarray]:

@@ -10,6 +10,7 @@ from vidgen.streets.coordinates import grid, scaling, transformed
 from vidgen.streets.drawing import close_ups, segments, trim
 from vidgen.streets.drawing.cards import CELL_PX, CLOSE_UP_EXTENT, Card, Y, shares_of, zoom_of
 from vidgen.streets.drawing.close_ups import Piece
+from vidgen.streets.library import materials
 from vidgen.streets.library.retrieval import Retrieval
 from vidgen.streets.planning.egomotion import Geometry
 from vidgen.streets.roles import Role, where_class
@@ -37,15 +38,16 @@ _TEXTURE_MARGIN = 0.08
 class Surface:
     """The cards of one class in one shot."""
 
-    def __init__(self, label: int, retrieval: Retrieval) -> None:
+    def __init__(self, label: int, retrieval: Retrieval, *, for_lighting: bool = False) -> None:
         self._label = label
         self._retrieval = retrieval
         self._role = Role(retrieval.library.roles[label])
         self._depth_axis = close_ups.depth_axis_of(self._role)
         self._seam = _SEAMS.get(self._role, _SOFT_SEAM)
+        self._has_material = for_lighting and self._role == Role.WALL
         self._cards: list[Card] = []
 
-    def draw(self, canvas: np.ndarray, cell_flow: np.ndarray, labels: np.ndarray, frame: Geometry) -> None:
+    def draw(self, canvas: np.ndarray, material: np.ndarray, cell_flow: np.ndarray, labels: np.ndarray, frame: Geometry) -> None:
         """Move on to the next frame, paint where `labels` have the class, and enter the motion of its cells in pixels."""
         self._advance(frame)
         mask = (labels == self._label).view(np.uint8)
@@ -63,7 +65,7 @@ class Surface:
             painted += share
             cell_alpha = np.zeros(is_shown.shape, np.float32)
             cell_alpha[is_shown] = np.divide(share, painted, out=np.ones_like(painted), where=painted > 0)
-            card.paint(canvas, cell_alpha, mask)
+            card.paint(canvas, material, cell_alpha, mask)
             if card.last_step is not None:
                 is_on_top = (cell_alpha > 0.5) & (mask[::CELL_PX, ::CELL_PX] > 0)
                 motion = card.flow_at(cells.compress(is_on_top[is_shown], axis=0))
@@ -115,14 +117,25 @@ class Surface:
         image, photo_labels = self._retrieval.library.photo(photo)
         texture_to_offsets = scaling(1, -frame.camera.vanishing_point) @ np.linalg.inv(into_texture_px)
         into_photo_px = scaling(image.shape[1]) @ into_photo @ texture_to_offsets
-        pixels, known = segments.cut_out(image, self._segment(photo, photo_labels), self._role, into_photo_px, size)
+        into_photo_px, known = segments.locate(self._segment(photo, photo_labels), self._role, into_photo_px, size)
+        pixels = Texture(image, is_crisp=self._role != Role.GROUND).view(into_photo_px, size)
 
         pixels = self._retrieval.light.relit_surface(pixels, photo)
         color = self._retrieval.light.color(self._label)
         plane_px = plane @ np.linalg.inv(into_texture_px @ piece.close_up)
         pixels = segments.completed(pixels, known, self._role, color, plane_px, self._seam, width)
         texture = Texture(pixels, is_crisp=self._role == Role.WALL, has_lettering=self._role == Role.WALL)
-        return Card(photo, texture, piece.close_up, piece.close_up, into_texture_px, piece.box, cells, opacity)
+        card = Card(photo, texture, piece.close_up, piece.close_up, into_texture_px, piece.box, cells, opacity)
+        if self._has_material:
+            stored = self._retrieval.library.material(photo)
+            if stored is None or not known.any():
+                material = np.tile(materials.of_plane(plane, frame.camera.vanishing_point), (*size, 1))
+            else:
+                material = segments.repeat(
+                    Texture(stored).view(into_photo_px, size), known, self._role, plane_px, self._seam * width
+                )
+            card.material = Texture(material, has_lettering=True)
+        return card
 
     def _segment(self, photo: int, photo_labels: np.ndarray) -> np.ndarray:
         """Return the part of a photo that may become texture. Its curbs may not, since the video has them elsewhere."""

@@ -5,6 +5,7 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
+from vidgen.imaging.areas import rows_of
 from vidgen.imaging.masks import components, distance_to
 
 _RIM = 0.009
@@ -20,33 +21,46 @@ BARK = np.array([1.15, 0.98, 0.8], np.float32)
 """The color of a trunk, relative to the brightness of its leaves."""
 
 
-def depth_into(crowns: np.ndarray, behind: np.ndarray) -> np.ndarray:
-    """How far each pixel lies inside the crowns, in widths of their rim, measured from what is behind them; float32 [H,W].
+class Crowns:
+    """The foliage of a frame.
 
-    Only a thick crown with a smooth outline gets a rim. Where a simulator has labeled leaves and the gaps between them, they stay.
+    Only a thick crown with a smooth outline gets gaps. Where a simulator has labeled leaves and the gaps between them, they stay.
+
+    Attributes:
+        mask, rim: all of it, and the part through which what is behind it may show; bool [H,W].
     """
-    rim_px = _RIM * crowns.shape[1]
-    square = np.ones((1 | round(2 * rim_px),) * 2, np.uint8)
-    open_space, thick = (cv2.morphologyEx(mask.view(np.uint8), cv2.MORPH_OPEN, square).view(bool) for mask in (behind, crowns))
-    is_twig = cv2.dilate(thick.view(np.uint8), np.ones((3, 3), np.uint8)) == 0
-    return (distance_to(open_space) / np.float32(rim_px) + is_twig) * crowns
 
+    def __init__(self, mask: np.ndarray, behind: np.ndarray) -> None:
+        self.mask = mask
+        self._rim_px = _RIM * mask.shape[1]
+        rows = slice(2 + sum(rows_of(mask)) + round(2 * self._rim_px))
+        square = np.ones((1 | round(2 * self._rim_px),) * 2, np.uint8)
+        open_space, thick = (cv2.morphologyEx(part[rows].view(np.uint8), cv2.MORPH_OPEN, square) for part in (behind, mask))
+        depth_px = distance_to(open_space.view(bool), rough=True)
+        self.rim = np.zeros_like(mask)
+        self.rim[rows] = mask[rows] & (depth_px <= self._rim_px) & cv2.dilate(thick, np.ones((3, 3), np.uint8)).view(bool)
+        self._rows = rows
+        self._rim_pixels = np.flatnonzero(self.rim)
+        self._depth_px = depth_px.take(self._rim_pixels)
 
-def leaf_alpha(leaves: np.ndarray, depth: np.ndarray) -> np.ndarray:
-    """The opacity of crowns, float32 [H,W]. Gaps are the shadows of their texture, so they travel with it."""
-    width = depth.shape[1]
-    brightness = cv2.cvtColor(leaves, cv2.COLOR_RGB2GRAY)
-    is_drawn = depth > 0
-    rim = np.flatnonzero(is_drawn & (depth <= 1))
+    def rim_alpha(self, leaves: np.ndarray) -> np.ndarray:
+        """Return the opacity of each pixel of the rim. Gaps are the shadows of the leaves' texture, so they travel with it."""
+        brightness = cv2.cvtColor(leaves[self._rows], cv2.COLOR_RGB2GRAY)
+        coverage = self.mask[self._rows] * np.uint8(255)
 
-    def mean_on_rim(side: float) -> np.ndarray:
-        size = (1 | round(side * width),) * 2
-        return cv2.blur(brightness, size).take(rim) * 255.0 / cv2.blur(is_drawn * np.uint8(255), size).take(rim).clip(min=1)
+        def mean_within(side: float) -> np.ndarray:
+            size = (1 | round(side * self.mask.shape[1]),) * 2
+            total, covered = (cv2.blur(plane, size).take(self._rim_pixels) for plane in (brightness, coverage))
+            return total * 255.0 / covered.clip(min=1)
 
-    gap_depth = _USUAL_GAP + (1 - mean_on_rim(_LEAF) / (mean_on_rim(_TWIG) + 1)) / _GAP_CONTRAST
-    alpha = is_drawn.astype(np.float32)
-    alpha.put(rim, ((depth.take(rim) - gap_depth.clip(0, 1)) * (_RIM * width) + 0.5).clip(0, 1))
-    return alpha
+        gap_depth = _USUAL_GAP + (1 - mean_within(_LEAF) / (mean_within(_TWIG) + 1)) / _GAP_CONTRAST
+        return (self._depth_px - gap_depth.clip(0, 1) * self._rim_px + 0.5).clip(0, 1)
+
+    def lay_over(self, image: np.ndarray, leaves: np.ndarray, rim_alpha: np.ndarray) -> None:
+        """Draw them into an image uint8 [H,W,3]."""
+        behind, in_front = (pixels.reshape(-1, 3).take(self._rim_pixels, axis=0).astype(float) for pixels in (image, leaves))
+        cv2.copyTo(leaves, self.mask.view(np.uint8), image)
+        image.reshape(-1, 3)[self._rim_pixels] = np.rint(behind + rim_alpha[:, None] * (in_front - behind))
 
 
 def trunks_in(foliage: np.ndarray, horizon: float) -> np.ndarray:

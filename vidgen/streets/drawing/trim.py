@@ -9,6 +9,7 @@ import cv2
 import numpy as np
 
 from vidgen.imaging.masks import Component, blurred, distance_to
+from vidgen.streets.library import materials
 from vidgen.streets.planning.depth import MIN_DISPARITY, rows_below
 
 _GUTTER, _FACE, _STONE = 0.03, 0.06, 0.11
@@ -53,7 +54,9 @@ def draw_curbs(canvas: np.ndarray, road: np.ndarray, raised: np.ndarray, horizon
     canvas[rows] = cv2.multiply(canvas[rows], cv2.merge([blurred(gain, 0.9)] * 3), dtype=cv2.CV_8U)
 
 
-def draw_roofs(canvas: np.ndarray, houses: np.ndarray, sky: np.ndarray, disparities: np.ndarray, color: np.ndarray) -> None:
+def draw_roofs(
+    canvas: np.ndarray, material: np.ndarray, houses: np.ndarray, sky: np.ndarray, disparities: np.ndarray, color: np.ndarray
+) -> None:
     """End the houses in a strip of roof where the sky is right above them, given their disparity by column at any width."""
     width = sky.shape[1]
     left, top, right, bottom = Component.of(sky[:-1] & houses[1:]).box
@@ -67,6 +70,7 @@ def draw_roofs(canvas: np.ndarray, houses: np.ndarray, sky: np.ndarray, disparit
     shaded = cv2.multiply(canvas[window], cv2.merge([gain] * 3), dtype=cv2.CV_8U)
     alpha = 0.85 * blurred((1 - below_eaves_px).clip(0, 1), 0.7) * houses[window]
     canvas[window] = cv2.blendLinear(np.full_like(shaded, _SLATE * color), shaded, alpha, 1 - alpha)
+    material[window][alpha > 0.5] = materials.ROOF
 
 
 def soften_skyline(canvas: np.ndarray, sky: np.ndarray) -> None:

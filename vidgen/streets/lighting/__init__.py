@@ -1,1 +1,1 @@
-"""Lights a drawn frame: contact shadows, motion blur and the time of day."""
+"""Gives a drawing its time of day and its weather. Start reading at `stage`."""

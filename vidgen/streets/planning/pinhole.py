@@ -51,6 +51,11 @@ class Pinhole:
         """Return the point [3] that a position shows at a depth of one meter."""
         return np.linalg.solve(self.matrix, [x, y, 1])
 
+    def rays_by_row(self, y: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+        """Return how far down and ahead the points are that some rows show at a depth of one meter. None lies behind."""
+        (down, down_at_top), (ahead, ahead_at_top) = np.linalg.inv(self.matrix)[1:, 1:].tolist()
+        return down * y + down_at_top, np.maximum(ahead * y + ahead_at_top, 1e-3)
+
     def heading_toward(self, x: float) -> float:
         """Return the heading of lines on the ground that vanish at a place on the horizon."""
         return float(np.arctan2((x - 0.5) * np.cos(self.pitch), self.focal_length))

@@ -56,6 +56,7 @@ class Plan:
         vehicles: from far to near.
         keeps_left: whether traffic drives on the left.
         drives_on: whether the camera is moving at the end of the look-ahead.
+        depth_m: a simulator's depth along the camera's axis, float32 [H,W].
     """
 
     geometry: Geometry
@@ -64,3 +65,4 @@ class Plan:
     vehicles: tuple[Vehicle, ...]
     keeps_left: bool
     drives_on: bool
+    depth_m: np.ndarray | None = None

@@ -1,0 +1,51 @@
+"""The sky, fog, and the halos of lamps.
+
+Fog lets exp(-3 distance / visibility) of a surface's light through, and adds its own for the rest.
+Source: Koschmieder's law, as in Sakaridis et al., "Semantic Foggy Scene Understanding with Synthetic Data", IJCV 2018.
+"""
+
+from __future__ import annotations
+
+import cv2
+import numpy as np
+
+from vidgen.imaging.masks import blurred
+from vidgen.imaging.weather import Weather
+from vidgen.streets.coordinates import grid
+from vidgen.streets.lighting.daylight import Daylight, radiance_of
+from vidgen.streets.lighting.scene import Scene, resize_planes
+
+_SKY_HEIGHT = 0.25
+"""Frame widths above the horizon at which the sky has the color of its zenith."""
+_VISIBILITY_M = {"sun": np.inf, "fog": 75.0, "rain": 1200.0, "snow": 500.0}
+"""At full strength."""
+_SMALLEST_HALO, _NUM_HALOS = 0.003, 5
+"""Frame widths. Each further one is twice as wide."""
+
+
+def sky(scene: Scene, daylight: Daylight) -> np.ndarray:
+    """Return the radiance [3,H,W] that the sky adds to a frame."""
+    elevation = ((float(scene.pinhole.horizon) - grid(*scene.size)[:, :1, 1]) / _SKY_HEIGHT).clip(0, 1)
+    low, high = radiance_of(daylight.horizon), radiance_of(daylight.zenith)
+    brightness = scene.surfaces.sky_alpha * scene.drawing.scenery_alpha * scene.to_pixels(scene.surfaces.clouds)
+    return (low + np.sqrt(elevation) * (high - low)) * np.square(brightness)
+
+
+def transmission(scene: Scene, weather: Weather) -> np.ndarray | None:
+    """Return the share of each pixel's light that reaches the camera, [H,W]; None in clear air."""
+    density = 3 * weather.strength**2 / _VISIBILITY_M[weather.kind]
+    if not density:
+        return None
+    shares = cv2.GaussianBlur(np.exp(-density * scene.drawing.depth_m), (3, 3), 0.6)
+    return shares * (1 - scene.surfaces.sky_alpha * scene.drawing.scenery_alpha)
+
+
+def halos(glow: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+    """Spread the radiance [3,h,w] of lamps; returns the mean of all halos, and the widest alone."""
+    levels = [blurred(cv2.merge(list(glow)), _SMALLEST_HALO * glow.shape[2])]
+    for _ in range(_NUM_HALOS - 1):
+        levels.append(blurred(cv2.pyrDown(levels[-1]), _SMALLEST_HALO * glow.shape[2]))
+    total = widest = levels.pop()
+    for level in reversed(levels):
+        total = level + cv2.pyrUp(total, dstsize=level.shape[1::-1])
+    return np.array(cv2.split(total / _NUM_HALOS)), resize_planes(np.array(cv2.split(cv2.pyrUp(widest))), glow.shape[1:])

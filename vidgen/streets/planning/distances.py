@@ -1,0 +1,71 @@
+"""How far away each upright class stands in each column, smoothly enough for fog and shadows.
+
+The stixels of one label map jump wherever something hides a foot. Here their inverse distances are smoothed along the row, and then
+over time, while they move and grow as the camera's step predicts.
+"""
+
+from __future__ import annotations
+
+import cv2
+import numpy as np
+
+from vidgen.imaging.conditions import resize_labels
+from vidgen.imaging.masks import blurred
+from vidgen.streets.camera import CameraStep
+from vidgen.streets.coordinates import grid
+from vidgen.streets.planning.depth import Stixels, stixels_of
+from vidgen.streets.planning.plan import Plan
+from vidgen.streets.roles import OBJECTS, Role
+
+_WIDTH_PX = 256
+_SMOOTHING = 0.03
+"""Frame widths over which the foot line of a surface is averaged."""
+_GAIN = 0.12
+"""The share of each new label map."""
+_CROWN_LEAD = 1.2
+"""Factor on the disparity of foliage. The ground below a crown ends at the house behind it."""
+
+
+class Distances:
+    """The filter of one shot."""
+
+    def __init__(self, roles: np.ndarray) -> None:
+        self._roles = roles
+        self._stixels: Stixels = {}
+
+    def step(self, plan: Plan) -> dict[int, np.ndarray]:
+        """Return the meters along the ground to each upright class, by column: float32 [W]."""
+        height, width = plan.geometry.labels.shape
+        labels = resize_labels(plan.geometry.labels, (max(2, height * _WIDTH_PX // width), _WIDTH_PX))
+        previous, self._stixels = self._stixels, {}
+        for label, measured in stixels_of(labels, self._roles, plan.pinhole.horizon).items():
+            if self._roles[label] not in OBJECTS:
+                measured = _smooth(measured, labels == label)
+            if self._roles[label] == Role.FOLIAGE:
+                measured = _CROWN_LEAD * measured
+            if label in previous and self._roles[label] != Role.TRAFFIC:
+                measured = _GAIN * measured + (1 - _GAIN) * _advance(previous[label], plan.geometry.camera)
+            self._stixels[label] = measured
+        return {label: _in_meters(disparities, plan) for label, disparities in self._stixels.items()}
+
+
+def _smooth(disparities: np.ndarray, mask: np.ndarray) -> np.ndarray:
+    """Average the columns of a surface, each by how much of it they show."""
+    weights = mask.mean(axis=0, keepdims=True) + 1e-4
+    sigma_px = _SMOOTHING * _WIDTH_PX
+    return (blurred(weights * disparities, sigma_px) / blurred(weights, sigma_px))[0]
+
+
+def _advance(disparities: np.ndarray, camera: CameraStep) -> np.ndarray:
+    """Predict the columns after a step of the camera."""
+    x = grid(1, _WIDTH_PX)[0, :, 0]
+    on_horizon = np.column_stack([x, np.full(_WIDTH_PX, camera.horizon)])
+    moved = np.interp(camera.previous(on_horizon, disparities)[:, 0], x, disparities)
+    return moved * (1 + camera.speed * moved).clip(1 - _GAIN, 1 + _GAIN)
+
+
+def _in_meters(disparities: np.ndarray, plan: Plan) -> np.ndarray:
+    pinhole = plan.pinhole
+    feet = pinhole.horizon + cv2.resize(disparities[None], (plan.geometry.labels.shape[1], 1))[0]
+    down, ahead = pinhole.rays_by_row(feet)
+    return (pinhole.height_m * ahead / down).astype(np.float32)

@@ -36,14 +36,14 @@ class Daylight:
 
 
 DAYLIGHTS = {
-    "day": Daylight(zenith=(105, 155, 235), horizon=(215, 235, 260), road=(122, 118, 110), sun=(168, 157, 137), saturation=1.2),
+    "day": Daylight(zenith=(105, 155, 235), horizon=(215, 235, 260), road=(122, 118, 110), sun=(174, 163, 144), saturation=1.2),
     "overcast": Daylight(zenith=(215, 222, 232), horizon=(255, 258, 262), road=(88, 90, 93), sun=(95, 90, 80), saturation=0.85),
     "dusk": Daylight(
-        zenith=(62, 78, 135), horizon=(275, 170, 112), road=(45, 43, 53), sun=(135, 82, 42), elevation=17, darkness=0.4
+        zenith=(62, 78, 135), horizon=(275, 170, 112), road=(45, 43, 53), sun=(150, 105, 48), elevation=17, darkness=0.4
     ),
     "night": Daylight(zenith=(6, 9, 20), horizon=(26, 27, 40), road=(10, 12, 18), sun=(20, 25, 36), saturation=0.8, darkness=1.0),
 }
-_IN_SHADE = np.array([0.38, 0.46, 0.62])
+_IN_SHADE = np.array([0.27, 0.35, 0.5])
 """Factors on the light of the sky under the strongest sun, for which a camera closes its aperture."""
 _CLOUD_TINT = np.array([0.96, 1.0, 1.07])
 _CLOUD_BRIGHTNESS = {"rain": 0.8, "fog": 0.85, "snow": 0.95}

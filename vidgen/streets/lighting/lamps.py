@@ -35,7 +35,7 @@ class _Lamp:
     spread: float | None = None
 
 
-_STREET_LAMP = _Lamp((78, 62, 40), reach_m=5.5, height_m=6.0)
+_STREET_LAMP = _Lamp((74, 62, 45), reach_m=4.5, height_m=6.0)
 _HEADLIGHTS = _Lamp((108, 108, 104), reach_m=10.0, height_m=0.6, spread=0.17)
 _TAIL_LIGHTS = _Lamp((70, 12, 8), reach_m=1.8, height_m=1.0, spread=0.5)
 _HALF_TRACK_M = 0.8

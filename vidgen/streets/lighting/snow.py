@@ -45,7 +45,7 @@ class Snow:
         """Return the share of each cell that is white."""
         road = blurred(scene.to_cells(scene.surfaces.is_road), 1)
         unevenness = (scene.noise(_DRIFT_M) + scene.noise(_LUMP_M) + scene.noise(_CRUMB_M)) / 10
-        depth = 2 * self._strength + unevenness - road * (_PLOWED + _ruts(scene) / 2 + self._tracks(scene) / 2)
+        depth = 2.3 * self._strength + unevenness - road * (_PLOWED + _ruts(scene) / 2 + self._tracks(scene) / 2)
         return np.tanh(np.maximum(depth, 0)) ** 2 * min(1, 4 * self._strength)
 
     def _tracks(self, scene: Scene) -> np.ndarray:

@@ -27,6 +27,8 @@ _CROWN_RADIUS, _CROWN_MIDDLE = 0.3, 0.7
 _MAX_HEIGHT_M = 10.0
 """Also the height of what reaches beyond the top of the frame."""
 _NUM_COLUMNS = 96
+_MIN_CASTER = 0.025
+"""Frame widths of a column that a house or a tree must fill."""
 _PENUMBRA, _CROWN_SOFTNESS = 0.0015, 0.008
 """Frame widths."""
 _BRANCH_M, _TWIG_M = 1.4, 0.35
@@ -79,7 +81,7 @@ def _tops_of(scene: Scene, role: Role) -> tuple[np.ndarray, np.ndarray]:
     width = scene.size[1]
     stride = max(1, width // _NUM_COLUMNS)
     mask = where_role(scene.drawing.scenery.roles[:, ::stride], role)
-    shown = np.flatnonzero(mask.any(axis=0))
+    shown = np.flatnonzero(mask.sum(axis=0) > _MIN_CASTER * width)
     rows, columns = mask.argmax(axis=0)[shown], stride * shown
     x_m, heights_m, z_m = scene.unproject(columns / width, rows / width, scene.drawing.scenery_depth_m[rows, columns])
     tops_m = np.column_stack([x_m, z_m, np.where(rows == 0, _MAX_HEIGHT_M, heights_m.clip(0, _MAX_HEIGHT_M))])

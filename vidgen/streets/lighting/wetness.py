@@ -23,7 +23,7 @@ _WATER_LEVELS = (2.5, 0.0)
 _FILM_GLOSS, _FILM_GRAIN = 0.55, 0.2
 """How much a film of water mirrors, relative to a puddle, and how much that varies with the stones under it."""
 _OFF_ROAD_GLOSS = 0.5
-_MIN_REFLECTANCE, _MAX_REFLECTANCE = 0.12, 0.7
+_MIN_REFLECTANCE, _MAX_REFLECTANCE = 0.22, 0.75
 
 
 def wet(radiance: np.ndarray, scene: Scene, strength: float) -> None:

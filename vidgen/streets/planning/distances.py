@@ -13,13 +13,13 @@ from vidgen.imaging.conditions import resize_labels
 from vidgen.imaging.masks import blurred
 from vidgen.streets.camera import CameraStep
 from vidgen.streets.coordinates import grid
-from vidgen.streets.planning.depth import Stixels, stixels_of
+from vidgen.streets.planning.depth import Stixels, MIN_DISPARITY, next_row_of
 from vidgen.streets.planning.plan import Plan
-from vidgen.streets.roles import OBJECTS, Role
+from vidgen.streets.roles import OBJECTS, UPRIGHT, Role, classes_in, where_role
 
 _WIDTH_PX = 256
-_SMOOTHING = 0.03
-"""Frame widths over which the foot line of a surface is averaged."""
+_SURFACE_SMOOTHING, _OBJECT_SMOOTHING = 0.03, 0.003
+"""Frame widths over which feet are averaged."""
 _GAIN = 0.12
 """The share of each new label map."""
 _CROWN_LEAD = 1.2
@@ -37,10 +37,13 @@ class Distances:
         """Return the meters along the ground to each upright class, by column: float32 [W]."""
         height, width = plan.geometry.labels.shape
         labels = resize_labels(plan.geometry.labels, (max(2, height * _WIDTH_PX // width), _WIDTH_PX))
+        feet = _foot_disparities(cv2.LUT(labels, self._roles), plan.pinhole.horizon)
         previous, self._stixels = self._stixels, {}
-        for label, measured in stixels_of(labels, self._roles, plan.pinhole.horizon).items():
-            if self._roles[label] not in OBJECTS:
-                measured = _smooth(measured, labels == label)
+        for label in classes_in(labels):
+            if self._roles[label] not in UPRIGHT:
+                continue
+            smoothing = _OBJECT_SMOOTHING if self._roles[label] in OBJECTS else _SURFACE_SMOOTHING
+            measured = _mean_by_column(feet, labels == label, smoothing * _WIDTH_PX)
             if self._roles[label] == Role.FOLIAGE:
                 measured = _CROWN_LEAD * measured
             if label in previous and self._roles[label] != Role.TRAFFIC:
@@ -49,11 +52,17 @@ class Distances:
         return {label: _in_meters(disparities, plan) for label, disparities in self._stixels.items()}
 
 
-def _smooth(disparities: np.ndarray, mask: np.ndarray) -> np.ndarray:
-    """Average the columns of a surface, each by how much of it they show."""
-    weights = mask.mean(axis=0, keepdims=True) + 1e-4
-    sigma_px = _SMOOTHING * _WIDTH_PX
-    return (blurred(weights * disparities, sigma_px) / blurred(weights, sigma_px))[0]
+def _foot_disparities(roles: np.ndarray, horizon: float) -> np.ndarray:
+    """Return the disparity of the first ground below each pixel. A foot that traffic hides is in the middle of the hidden part."""
+    nearest, farthest = next_row_of(where_role(roles, Role.GROUND)), next_row_of(where_role(roles, Role.GROUND, Role.TRAFFIC))
+    return np.maximum((nearest + farthest) / (2 * _WIDTH_PX) - horizon, MIN_DISPARITY)
+
+
+def _mean_by_column(values: np.ndarray, mask: np.ndarray, sigma_px: float) -> np.ndarray:
+    """Average the pixels of a mask in and around each column, so that a stray speck hardly counts."""
+    sums, counts = (blurred(part.sum(axis=0)[None], sigma_px)[0] for part in (values * mask, mask))
+    shown = np.flatnonzero(counts)
+    return np.interp(np.arange(_WIDTH_PX), shown, sums[shown] / counts[shown])
 
 
 def _advance(disparities: np.ndarray, camera: CameraStep) -> np.ndarray:

@@ -7,6 +7,7 @@ from collections.abc import Iterable, Iterator
 import cv2
 import numpy as np
 
+from vidgen.imaging.areas import box_of
 from vidgen.imaging.interpolation import interpolated
 from vidgen.imaging.masks import blurred, distance_to
 from vidgen.streets.coordinates import scaling, transformed, warped
@@ -83,10 +84,11 @@ def tiled(pixels: np.ndarray, known: np.ndarray, shifts_px: Iterable[np.ndarray]
     layer = cv2.cvtColor(cv2.merge([pixels, alpha]), cv2.COLOR_RGBA2mRGBA)  # premultiplied
     for shift in shifts_px:
         transparency = 255 - cv2.extractChannel(layer, 3)
-        if transparency.max() < _COVERED:
+        if (gap := box_of(transparency >= _COVERED)) is None:
             break
-        copy = warped(layer, shift, known.shape, cv2.INTER_NEAREST, cv2.BORDER_CONSTANT)
-        layer = cv2.add(layer, cv2.multiply(copy, cv2.merge([transparency] * 4), scale=1 / 255))
+        from_gap_px = shift @ scaling(1, np.array([gap[1].start, gap[0].start]))
+        copy = warped(layer, from_gap_px, transparency[gap].shape, cv2.INTER_NEAREST, cv2.BORDER_CONSTANT)
+        layer[gap] = cv2.add(layer[gap], cv2.multiply(copy, cv2.merge([transparency[gap]] * 4), scale=1 / 255))
     transparency = 255 - cv2.extractChannel(layer, 3)
     colors = cv2.cvtColor(layer, cv2.COLOR_RGBA2RGB)
     if not transparency.any():

@@ -22,7 +22,7 @@ CELL_PX = 4
 """Cards are laid out on cells of this side."""
 CLOSE_UP_EXTENT = (-0.5, 1.5)
 """Frame widths. Textures cover no more of a close-up than this."""
-_BAND_CELLS = 24
+_MIN_GAP_CELLS = 24
 _UNNOTICED_MIRRORING = 0.1
 """Share of its size by which a texture may be mirrored at its edges before that shows."""
 _TRANSLUCENT_DISTANCE = 100.0
@@ -83,10 +83,10 @@ class Card:
         assert self.last_step is not None
         return transformed(self.last_step, positions) - positions if len(positions) else positions
 
-    def paint(self, canvas: np.ndarray, material: np.ndarray, cell_alpha: np.ndarray, mask: np.ndarray) -> None:
-        """Blend its texture and its material into the pixels of a mask, uint8 [H,W]."""
+    def paint(self, canvas: np.ndarray, material: np.ndarray, is_own: np.ndarray, cell_alpha: np.ndarray, mask: np.ndarray) -> None:
+        """Blend its texture and its material into the pixels of a mask, uint8 [H,W], in and around its own cells."""
         height, width = mask.shape
-        boxes = _boxes_around(cell_alpha > 0)
+        boxes = _boxes_around(is_own)
         boxes_px = np.minimum(CELL_PX * boxes, [width, height] * 2)
         middle_px = (boxes_px[:, :2].min(axis=0) + boxes_px[:, 2:].max(axis=0)) / 2
         into_texture_px = self.into_texture_px @ self.close_up @ scaling(1 / width)
@@ -104,16 +104,13 @@ class Card:
 
 
 def _boxes_around(cells: np.ndarray) -> np.ndarray:
-    """Cover a mask and its rim with a few disjoint boxes [N,4]: one for each run of columns in each band of rows."""
+    """Cover a mask and its rim with disjoint boxes [N,4], one for each run of columns."""
     cells = cv2.dilate(cells.view(np.uint8), np.ones((3, 3), np.uint8))
-    _, first_row, _, num_rows = cv2.boundingRect(cells)
+    columns = np.flatnonzero(cells.max(axis=0))
     boxes = []
-    for top in range(first_row, first_row + num_rows, _BAND_CELLS):
-        band = cells[top : top + _BAND_CELLS]
-        columns = np.flatnonzero(band.max(axis=0))
-        for run in np.split(columns, np.flatnonzero(np.diff(columns) > _BAND_CELLS) + 1) if len(columns) else ():
-            _, down, _, height = cv2.boundingRect(band[:, run[0] : run[-1] + 1])
-            boxes.append((run[0], top + down, run[-1] + 1, top + down + height))
+    for run in np.split(columns, np.flatnonzero(np.diff(columns) > _MIN_GAP_CELLS) + 1):
+        _, top, _, height = cv2.boundingRect(cells[:, run[0] : run[-1] + 1])
+        boxes.append((run[0], top, run[-1] + 1, top + height))
     return np.array(boxes)
 
 
@@ -129,12 +126,14 @@ def shares_of(cards: Sequence[Card], positions: np.ndarray, seam: float) -> np.n
     Args:
         seam: the width over which cards blend, in frame widths.
     """
-    insets = np.stack([card.inset(positions) for card in cards])
-    opacities = np.array([[card.opacity] for card in cards])
+    insets = np.array([card.inset(positions) for card in cards], np.float32)
+    opacities = np.array([[card.opacity] for card in cards], np.float32)
     shares = opacities * (insets / seam).clip(0, 1)
-    uncovered = np.cumprod(1 - shares[::-1], axis=0)[::-1]  # by a card and all above it
-    shares[:-1] *= uncovered[1:]
+    uncovered = np.ones(len(positions), np.float32)
+    for share in shares[::-1]:
+        share *= uncovered
+        uncovered -= share
 
-    nearness = insets - _TRANSLUCENT_DISTANCE * (opacities < 1)
+    nearness = insets - np.float32(_TRANSLUCENT_DISTANCE) * (opacities < 1)
     fills_gap = (1 + (nearness - nearness.max(axis=0)) / seam).clip(min=0)
-    return (shares + uncovered[0] * fills_gap / fills_gap.sum(axis=0)).astype(np.float32)
+    return (shares + uncovered * fills_gap / fills_gap.sum(axis=0)).astype(np.float32)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from vidgen.imaging.motion import warp
+from vidgen.streets.coordinates import grid
 
 _EXPOSURE = 0.2
 """Share of the time between two frames for which the shutter is open: 1/100 s at 20 frames a second."""
@@ -25,5 +25,12 @@ def expose(image: np.ndarray, flow: np.ndarray, first_row: int) -> None:
     skipped = int(is_fast.argmax())
     rows = slice(first_row + skipped, None)
     smear = flow[rows] * (_EXPOSURE * onset[skipped:, None, None])
+    indices = grid(*flow.shape[:2])[: len(smear)] * smear.shape[1] - 0.5
+    pixels = cv2.cvtColor(image[rows], cv2.COLOR_RGB2RGBA)  # OpenCV samples four channels twice as fast as three
     for share in (1 / 4, 1 / 8):  # each pass doubles the samples
-        image[rows] = cv2.addWeighted(warp(image[rows], share * smear), 0.5, warp(image[rows], -share * smear), 0.5, 0)
+        before, after = (
+            cv2.remap(pixels, cv2.scaleAdd(smear, time, indices), None, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)  # type: ignore[call-overload]
+            for time in (share, -share)
+        )
+        pixels = cv2.addWeighted(before, 0.5, after, 0.5, 0)
+    image[rows] = cv2.cvtColor(pixels, cv2.COLOR_RGBA2RGB)

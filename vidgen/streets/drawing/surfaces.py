@@ -55,6 +55,7 @@ class Surface:
             return
         is_shown = cv2.dilate(mask, np.ones((3 * CELL_PX, 3 * CELL_PX), np.uint8))[::CELL_PX, ::CELL_PX] > 0
         cells = (cv2.findNonZero(is_shown.view(np.uint8)).reshape(-1, 2) + 0.5) * CELL_PX / mask.shape[1]
+        is_inside = mask[::CELL_PX, ::CELL_PX] > 0
         self._cover(frame, cells)
         painted = np.zeros(len(cells), np.float32)
         for card, share in zip(self._cards, shares_of(self._cards, cells, self._seam), strict=True):
@@ -65,9 +66,11 @@ class Surface:
             painted += share
             cell_alpha = np.zeros(is_shown.shape, np.float32)
             cell_alpha[is_shown] = np.divide(share, painted, out=np.ones_like(painted), where=painted > 0)
-            card.paint(canvas, material, cell_alpha, mask)
+            is_own = np.zeros_like(is_shown)
+            is_own[is_shown] = share > 0
+            card.paint(canvas, material, is_own, cell_alpha, mask)
             if card.last_step is not None:
-                is_on_top = (cell_alpha > 0.5) & (mask[::CELL_PX, ::CELL_PX] > 0)
+                is_on_top = is_own & is_inside & (cell_alpha > 0.5)
                 motion = card.flow_at(cells.compress(is_on_top[is_shown], axis=0))
                 cell_flow.reshape(-1, 2)[np.flatnonzero(is_on_top)] = motion * mask.shape[1]
 
@@ -87,7 +90,9 @@ class Surface:
         zooms = close_ups.remaining_zoom(self._role, frame, cells)
         is_open = np.ones(len(cells), bool)
         for card in self._cards:
-            is_open &= ~self._serves(card, cells, zooms)
+            reached = np.flatnonzero(is_open & (card.inset(cells) >= -_MAX_GAP))
+            if len(reached):
+                is_open[reached] = ~self._serves(card, cells.take(reached, axis=0), zooms[reached])
         opacity = 1 / _FADE_FRAMES if self._cards else 1.0
         min_cells = (_MIN_HOLE * frame.labels.shape[1] / CELL_PX) ** 2
         while not self._cards or is_open.sum() > min_cells:
@@ -97,7 +102,7 @@ class Surface:
             is_open &= ~piece.is_taken
 
     def _serves(self, card: Card, cells: np.ndarray, zooms: np.ndarray) -> np.ndarray:
-        """Whether a card reaches each cell, and is sharp enough there."""
+        """Whether a card has a texture for each cell that is sharp enough."""
         zoom = zoom_of(card.close_up, cells, self._depth_axis)
         first_zoom = zoom_of(card.first_close_up, cells, self._depth_axis).clip(min=1)
         blur = np.minimum(zooms, close_ups.DEPTH_SPAN * first_zoom) / zoom
@@ -105,7 +110,7 @@ class Surface:
         patience = np.sqrt(close_ups.MAX_ZOOM / zooms) if self._role in (Role.GROUND, Role.WALL) else 1
         is_sharp = (blur <= _MAX_BLUR * patience) & (zoom >= 0)
         has_texture = card.has_texture(cells) if self._role == Role.FOLIAGE else zoom <= zooms * close_ups.MAX_ZOOM
-        return is_sharp & has_texture & (card.inset(cells) >= -_MAX_GAP)
+        return is_sharp & has_texture
 
     def _new_card(self, frame: Geometry, piece: Piece, cells: np.ndarray, opacity: float) -> Card:
         """Cut the texture of a piece from a photo, in the video's light, and complete what the photo lacks."""

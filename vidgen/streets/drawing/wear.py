@@ -18,7 +18,7 @@ from vidgen.streets.textures import Texture
 
 _TEXELS = 48
 """In a camera height, which is the unit of all lengths on the ground."""
-_SAMPLES_PER_ROW = 4
+_SAMPLES_PER_ROW = 3
 """The ground is seen at a flat angle, so one row of the frame spans much of a mark."""
 _MARGIN_PX, _SOFTNESS_PX = 3, 0.7
 _NEAREST, _FADING, _FARTHEST = 2.0, 18.0, 26.0
@@ -63,9 +63,12 @@ class Wear:
         while self._next_distance < _FARTHEST:
             self._marks.append(self._new_mark(camera, self._next_distance))
             self._next_distance += _SPACING
-        self._marks = [mark for mark in self._marks if _is_ahead(mark, camera)]
-        for mark in self._marks:
-            _draw(mark, canvas, road, camera)
+        marks, self._marks = self._marks, []
+        for mark in marks:
+            corners = mark.corners()
+            if _is_ahead(corners, camera):
+                self._marks.append(mark)
+                _draw(mark, corners, canvas, road, camera)
 
     def _new_mark(self, camera: CameraStep, distance: float) -> _Mark:
         kinds = (patch, patch, crack, crack, manhole)
@@ -81,14 +84,13 @@ def onto_the_ground(camera: CameraStep) -> np.ndarray:
     return np.array([[1, 0, -middle], [0, 0, FOCAL_LENGTH], [0, 1, -horizon]])
 
 
-def _is_ahead(mark: _Mark, camera: CameraStep) -> bool:
-    disparities = mark.corners()[:, 1] - camera.horizon
+def _is_ahead(corners: np.ndarray, camera: CameraStep) -> bool:
+    disparities = corners[:, 1] - camera.horizon
     return bool(disparities.min() > FOCAL_LENGTH / (2 * _FARTHEST) and disparities.max() < FOCAL_LENGTH / _BEHIND)
 
 
-def _draw(mark: _Mark, canvas: np.ndarray, road: np.ndarray, camera: CameraStep) -> None:
+def _draw(mark: _Mark, corners: np.ndarray, canvas: np.ndarray, road: np.ndarray, camera: CameraStep) -> None:
     height, width = road.shape
-    corners = mark.corners()
     left, top = np.floor(corners.min(axis=0) * width).clip(0, [width, height]).astype(int)
     right, bottom = np.ceil(corners.max(axis=0) * width).clip(0, [width, height]).astype(int)
     window = np.s_[top:bottom, left:right]

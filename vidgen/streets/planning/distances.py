@@ -13,7 +13,7 @@ from vidgen.imaging.conditions import resize_labels
 from vidgen.imaging.masks import blurred
 from vidgen.streets.camera import CameraStep
 from vidgen.streets.coordinates import grid
-from vidgen.streets.planning.depth import Stixels, MIN_DISPARITY, next_row_of
+from vidgen.streets.planning.depth import MIN_DISPARITY, Stixels, next_row_of
 from vidgen.streets.planning.plan import Plan
 from vidgen.streets.roles import OBJECTS, UPRIGHT, Role, classes_in, where_role
 

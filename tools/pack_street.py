@@ -43,8 +43,8 @@ def photos(library: Path) -> Iterator[Photo]:
     maps = [images.read_labels(library / "stills" / "labels" / path.name).astype(np.uint8) for path in paths]
     horizon = float(np.median([vanishing_point(roles_of(TABLE.names)[one])[1] for one in maps]))
     for path, classes in zip(paths, maps, strict=True):
-        material = images.read_image(library / "stills" / "materials" / path.name)
-        yield Photo(images.read_image(path), classes, horizon=horizon, material=material)
+        material, detail = (images.read_image(library / "stills" / kind / path.name) for kind in ("materials", "details"))
+        yield Photo(images.read_image(path), classes, horizon=horizon, material=material, detail=detail)
 
 
 def cutouts(library: Path) -> Iterator[Cutout]:

@@ -4,7 +4,7 @@ On Debian, with Python 3.11, from the root of the repository:
 
     sh tools/street_library/build OUTPUT WORK
 
-makes an environment in WORK, fetches the assets there by package name, and writes `OUTPUT/stills/{images,labels,materials}/*.png`,
+makes an environment in WORK, fetches the assets there by package name, and writes `OUTPUT/stills/*/*.png`,
 `OUTPUT/objects/*.png` with their `index.json`, and `OUTPUT/credits.txt`. That takes about 30 CPU minutes (Xeon, 2.0 GHz).
 Renderings are kept in `WORK/renderings`: delete those that a change affects, and run it again. Changes
 to `develop.py` need no new ones. `OUTPUT/fleet.safetensors` holds the meshes of vehicles; it belongs in vidgen/streets/library.

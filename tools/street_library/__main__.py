@@ -19,7 +19,7 @@ from street_library.stage import Stage
 from street_library.streets import PLANS, STILL, SURROUNDINGS, Street
 from street_library.supplies import PHOTOS, Supplies
 
-_STILL_SAMPLES = 6
+_STILL_SAMPLES, _PANORAMA_SAMPLES = 3, 6
 _CUTOUT_SAMPLES = 8
 _PANORAMA_WIDTH_PX = 768
 _BEHIND_CAMERA_M = 4
@@ -65,7 +65,7 @@ class Renderings:
         def render() -> Arrays:
             stage = Stage(sky.daylight(), self._folder)
             Street(SURROUNDINGS, -SURROUNDINGS.length_m, stage, self._supplies, np.random.default_rng(0)).build()
-            return {"color": stage.panorama(_PANORAMA_WIDTH_PX, _STILL_SAMPLES)}
+            return {"color": stage.panorama(_PANORAMA_WIDTH_PX, _PANORAMA_SAMPLES)}
 
         return self._kept("panorama", render)["color"]
 
@@ -94,12 +94,16 @@ def write_objects(renderings: Renderings, folder: Path) -> None:
 
 
 def write_stills(renderings: Renderings, count: int, folder: Path) -> None:
-    """Write the stills with their label and material maps."""
-    stills = [renderings.still(number) for number in range(count)]
+    """Write the stills, and at half their size their images, label maps and material maps."""
+    stills = [develop.halve(renderings.still(number)) for number in range(count)]
     gains = develop.class_gains(stills, develop.MEDIANS)
     for number, passes in enumerate(stills):
-        photo = develop.still(passes, gains, STILL.center_px[1], np.random.default_rng(number))
-        maps = {"images": photo, "labels": develop.still_labels(passes), "materials": develop.still_material(passes)}
+        maps = {
+            "details": develop.still(renderings.still(number), gains, STILL.center_px[1], np.random.default_rng(number)),
+            "images": develop.still(passes, gains, STILL.center_px[1] / 2, np.random.default_rng(number)),
+            "labels": develop.still_labels(passes),
+            "materials": develop.still_material(passes),
+        }
         for kind, pixels in maps.items():
             (folder / kind).mkdir(parents=True, exist_ok=True)
             Image.fromarray(pixels).save(folder / kind / f"street{number:02}.png")

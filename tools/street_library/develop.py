@@ -48,6 +48,12 @@ def tone_curve(radiance: np.ndarray) -> np.ndarray:
     return 255 * np.where(values < 0.0031308, 12.92 * values, 1.055 * values ** (1 / 2.4) - 0.055)
 
 
+def halve(passes: Mapping[str, np.ndarray]) -> dict[str, np.ndarray]:
+    """Reduce the passes of a rendering to half its size."""
+    averaged = {name: cv2.resize(passes[name].astype(np.float32), None, fx=0.5, fy=0.5) for name in ("color", "normal", "glow")}
+    return averaged | {name: passes[name][::2, ::2].copy() for name in ("label", "depth")}
+
+
 def still_labels(passes: Mapping[str, np.ndarray]) -> np.ndarray:
     """The label map of a still. As in the maps of data sets, litter and the gaps between leaves or bars take the class around."""
     labels = passes["label"].copy()

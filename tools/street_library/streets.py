@@ -16,7 +16,7 @@ from street_library.stage import Stage, View
 from street_library.supplies import Supplies
 from street_library.textures import ground_stains, road_stains
 
-STILL = View(width=1024, height=576, focal_px=1024, center_px=(512, 259))
+STILL = View(width=2048, height=1152, focal_px=2048, center_px=(1024, 518))
 """The view from the driver's lane, with the horizon at 45 % of the height."""
 _CURB_M = 0.12
 _CROSS_STREET_M = 9.0

@@ -25,6 +25,8 @@ _KEEP_FRAMES = 8
 """A hidden card is kept for this many frames."""
 _MAX_BLUR = 1.8
 """A card is replaced if a new one would have this many times its resolution."""
+_MAX_ENLARGEMENT = {Role.WALL: 1.2, Role.FOLIAGE: 1.2, Role.GROUND: 1.8}
+"""Beyond it, a card is cut from the photo's higher resolution. Motion blurs the ground anyway."""
 _MAX_GAP = 0.04
 """Frame widths by which a card may go on beyond its box."""
 _MIN_HOLE = 0.04
@@ -123,7 +125,7 @@ class Surface:
         texture_to_offsets = scaling(1, -frame.camera.vanishing_point) @ np.linalg.inv(into_texture_px)
         into_photo_px = scaling(image.shape[1]) @ into_photo @ texture_to_offsets
         into_photo_px, known = segments.locate(self._segment(photo, photo_labels), self._role, into_photo_px, size)
-        pixels = Texture(image, is_crisp=self._role != Role.GROUND).view(into_photo_px, size)
+        pixels = self._view(photo, image, into_photo_px, size)
 
         pixels = self._retrieval.light.relit_surface(pixels, photo)
         color = self._retrieval.light.color(self._label)
@@ -141,6 +143,15 @@ class Surface:
                 )
             card.material = Texture(material, has_lettering=True)
         return card
+
+    def _view(self, photo: int, image: np.ndarray, into_photo_px: np.ndarray, size: tuple[int, int]) -> np.ndarray:
+        """Sample a photo's image, or its detail if the image would be enlarged."""
+        enlargement = abs(np.linalg.det(into_photo_px[:2, :2])) ** -0.5
+        needs_detail = enlargement > _MAX_ENLARGEMENT.get(self._role, np.inf)
+        if needs_detail and (detail := self._retrieval.library.detail(photo)) is not None:
+            into_photo_px = scaling(detail.shape[1] / image.shape[1]) @ into_photo_px
+            image = detail
+        return Texture(image, is_crisp=self._role == Role.WALL).view(into_photo_px, size)
 
     def _segment(self, photo: int, photo_labels: np.ndarray) -> np.ndarray:
         """Return the part of a photo that may become texture. Its curbs may not, since the video has them elsewhere."""

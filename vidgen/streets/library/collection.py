@@ -109,11 +109,16 @@ class Library:
         photo = self._decoded_photo(number // 2)
         return (cv2.flip(photo.image, 1), cv2.flip(photo.labels, 1)) if number % 2 else (photo.image, photo.labels)
 
+    def detail(self, number: int) -> np.ndarray | None:
+        """Return a photo at its higher resolution, if it has one."""
+        shelf, on_shelf = self._shelf_of(number // 2)
+        return _mirror_if_odd(shelf.file.detail(on_shelf), number)
+
     def material(self, number: int) -> np.ndarray | None:
         """Return the material map of a photo, if it has one."""
         shelf, on_shelf = self._shelf_of(number // 2)
         material = shelf.file.material(on_shelf, self._decoded_photo(number // 2).labels.shape)
-        return cv2.flip(material, 1) if number % 2 and material is not None else material
+        return _mirror_if_odd(material, number)
 
     def agreement(self, offsets: np.ndarray, labels: np.ndarray) -> np.ndarray:
         """The share of points at which each photo has the given classes, [...,N].
@@ -227,6 +232,10 @@ class Library:
         inside = cv2.erode(mask.view(np.uint8), np.ones((3, 3), np.uint8)).view(bool)  # its rim has the background's color
         colors = nearest_filled(photo.image[window], inside if inside.any() else mask)
         return np.dstack([colors, cv2.convertScaleAbs(blurred(mask, _OUTLINE_BLUR_PX), alpha=255)])
+
+
+def _mirror_if_odd(pixels: np.ndarray | None, number: int) -> np.ndarray | None:
+    return cv2.flip(pixels, 1) if number % 2 and pixels is not None else pixels
 
 
 def _layout_cells(offsets: np.ndarray) -> np.ndarray:

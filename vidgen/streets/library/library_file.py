@@ -23,7 +23,7 @@ from vidgen.streets.roles import OBJECTS, classes_in, roles_of
 from vidgen.streets.textures import OPAQUE
 
 FORMAT = 2
-_JPEG_QUALITY, _MATERIAL_QUALITY = 92, 70
+_JPEG_QUALITY, _DETAIL_QUALITY, _MATERIAL_QUALITY = 92, 80, 70
 _MIN_OBJECT = 0.012
 """Frame widths. An object with less area than a square of this side is not indexed."""
 _PHOTO_COLUMNS = {"vanishing_points": "points", "layouts": "layouts", "colors": "colors", "clutter": "clutter", "blacks": "blacks"}
@@ -38,6 +38,7 @@ class Photo:
     Attributes:
         horizon: frame widths below the top, if that is known. One label map does not tell it where a wall closes the street.
         material: see `materials`.
+        detail: the image at a higher resolution, for what is near and for HD frames.
     """
 
     image: np.ndarray
@@ -45,6 +46,7 @@ class Photo:
     instances: np.ndarray | None = None
     horizon: float | None = None
     material: np.ndarray | None = None
+    detail: np.ndarray | None = None
 
 
 @dataclass(frozen=True)
@@ -98,6 +100,8 @@ def _encoded_photo(number: int, photo: Photo, quality: int) -> dict[str, np.ndar
     }
     if photo.instances is not None:
         arrays[f"instances {number}"] = _bytes(images.encode_png(photo.instances))
+    if photo.detail is not None:
+        arrays[f"detail {number}"] = _bytes(images.encode_jpeg(photo.detail, _DETAIL_QUALITY))
     if photo.material is not None:  # its channels lie one below the other, since JPEG would mix them
         arrays[f"material {number}"] = _bytes(images.encode_jpeg(np.vstack(cv2.split(photo.material)), _MATERIAL_QUALITY))
     return arrays
@@ -158,6 +162,10 @@ class LibraryFile:
         labels = self._decoded(f"labels {number}", like=image)
         has_instances = f"instances {number}" in self._arrays
         return Photo(image, labels, self._decoded(f"instances {number}", like=image) if has_instances else None)
+
+    def detail(self, number: int) -> np.ndarray | None:
+        """Decode a photo at its higher resolution, if it has one."""
+        return self._decoded(f"detail {number}", channels=(3,)) if f"detail {number}" in self._arrays else None
 
     def material(self, number: int, size: tuple[int, ...]) -> np.ndarray | None:
         """Decode the material map of a photo of (height, width), if it has one."""

@@ -20,6 +20,7 @@ from vidgen.streets.coordinates import grid, sample
 from vidgen.streets.planning.chamfer import OutlineMatch, Outlines
 from vidgen.streets.planning.cleaning import cleaned
 from vidgen.streets.planning.depth import Stixels, disparity_of, stixels_of, vanishing_point
+from vidgen.streets.planning.measured_depth import GroundPlane, fit_ground, measure_stixels
 from vidgen.streets.planning.odometry import Odometry
 from vidgen.streets.roles import OBJECTS, Role, has_geometry, roles_of
 
@@ -43,6 +44,7 @@ class Geometry:
         roles: uint8 [H,W].
         stixels, disparity: at a reduced size, [w] and float32 [h,w].
         is_cut: whether a shot begins here.
+        plane: the ground in meters, if a simulator's depth shows it.
     """
 
     camera: CameraStep
@@ -51,6 +53,7 @@ class Geometry:
     stixels: Stixels
     disparity: np.ndarray
     is_cut: bool
+    plane: GroundPlane | None = None
 
     @property
     def static(self) -> np.ndarray:
@@ -91,6 +94,7 @@ class EgoMotion:
         self._outlines: Outlines | None = None
         self._camera = CameraStep(np.zeros(2))
         self._odometry = Odometry()
+        self._plane: GroundPlane | None = None
         self._num_frames = 0
         self._mismatch = _FIRST_MISMATCH
 
@@ -99,28 +103,35 @@ class EgoMotion:
         """One for a label table; None if that does not describe streets."""
         return cls(roles_of(class_names)) if has_geometry(class_names) else None
 
-    def step(self, labels: np.ndarray) -> Geometry:
-        """The geometry of the next label map, int [H,W]."""
+    def step(self, labels: np.ndarray, depth_m: np.ndarray | None = None) -> Geometry:
+        """The geometry of the next label map, int [H,W]. Its true depth, if given, replaces the estimate."""
         labels = cleaned(labels, self._roles)
         previous = self._outlines
         now = self._outlines = Outlines(_reduced(labels), self._roles)
+        if depth_m is not None:
+            self._plane = fit_ground(resize_labels(depth_m, now.roles.shape), now.roles == Role.GROUND) or self._plane
         self._follow_horizon(now.roles)
         stixels = stixels_of(now.labels, self._roles, self._camera.horizon)
+        if depth_m is not None and self._plane is not None:
+            stixels = measure_stixels(stixels, now.labels, depth_m, self._plane)
         if previous is not None:
             match = OutlineMatch(now, previous, self._disparity(now, stixels), self._camera.horizon)
             self._camera = self._odometry.fit(match, self._camera)
-        stixels = self._corrected(stixels)
+        stixels = self._corrected(stixels) if self._plane is None else stixels
         disparity = self._disparity(now, stixels)
         if previous is not None and self._is_cut(now, previous, disparity):
             self._start_shot()
-            return self.step(labels)
-        return Geometry(self._camera, labels, cv2.LUT(labels, self._roles), stixels, disparity, is_cut=previous is None)
+            return self.step(labels, depth_m)
+        return Geometry(
+            self._camera, labels, cv2.LUT(labels, self._roles), stixels, disparity, is_cut=previous is None, plane=self._plane
+        )
 
     def _follow_horizon(self, roles: np.ndarray) -> None:
         self._num_frames += 1
         point = self._camera.vanishing_point
         gain = max(1 / self._num_frames, _HORIZON_GAIN)
-        self._camera = replace(self._camera, vanishing_point=point + gain * (vanishing_point(roles) - point))
+        x, horizon = point + gain * (vanishing_point(roles) - point)
+        self._camera = replace(self._camera, vanishing_point=np.array([x, horizon if self._plane is None else self._plane.horizon]))
 
     def _disparity(self, now: Outlines, stixels: Stixels) -> np.ndarray:
         return disparity_of(now.labels, now.roles, stixels, self._camera.horizon)

@@ -21,6 +21,7 @@ from vidgen.streets.planning.cleaning import small_things, with_road_under
 from vidgen.streets.planning.detection import Detections, detect
 from vidgen.streets.planning.egomotion import EgoMotion, Geometry
 from vidgen.streets.planning.hood import hood_in
+from vidgen.streets.planning.measured_depth import fit_pinhole
 from vidgen.streets.planning.pinhole import Pose, rotation_by
 from vidgen.streets.planning.plan import Plan, Shape
 from vidgen.streets.planning.road import Road
@@ -69,11 +70,11 @@ class Planner:
         self._identities = itertools.count(1)
         self._shots: deque[_Shot] = deque()
 
-    def push(self, labels: np.ndarray, instances: np.ndarray | None = None) -> Plan | None:
+    def push(self, labels: np.ndarray, instances: np.ndarray | None = None, depth_m: np.ndarray | None = None) -> Plan | None:
         """Take the next label map, uint8 [H,W]; returns the plan of the one `look_ahead` before it, once there is one."""
         vehicles = where_class(labels, self._is_vehicle)
         hood = hood_in(vehicles)
-        geometry = self._motion.step(self._repair(labels, hood))
+        geometry = self._motion.step(self._repair(labels, hood), None if depth_m is None else np.where(hood, np.inf, depth_m))
         if geometry.is_cut:
             self._shots.append(_Shot(self._candidates, self._seed, self._identities))
         shot = self._shots[-1]
@@ -144,6 +145,8 @@ class _Shot:
     def _next_viewpoint(self, frame: _Frame) -> Viewpoint:
         """Move the camera through the world by the step that odometry has found."""
         pinhole, step = self._calibration.next_pinhole(), frame.geometry.camera
+        if frame.geometry.plane is not None:
+            pinhole = fit_pinhole(pinhole, frame.geometry.plane)
         turn = step.rotation.yaw / pinhole.focal_length
         heading = self._camera.heading + turn
         forward = rotation_by(heading + pinhole.heading_toward(step.vanishing_point[0]))[:, 2]

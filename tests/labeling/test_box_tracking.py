@@ -1,11 +1,11 @@
-"""Boxes between the looks of the detector."""
+"""Boxes between the keyframes of the detector."""
 
 import cv2
 import numpy as np
 import pytest
 
 from vidgen.labeling.box_tracking import BoxTracker, box_mask
-from vidgen.labeling.sightings import Sighting
+from vidgen.labeling.detections import FrameDetection
 
 SIZE = (120, 240)
 
@@ -15,7 +15,7 @@ def texture(seed, height, width):
 
 
 def true_box(index):
-    """It jumps between the looks, where no straight line would find it."""
+    """It jumps between the keyframes, where no straight line would find it."""
     left, top = 10 + 5 * index, 70 - round(16 * abs(np.sin(np.pi * index / 8)))
     return left, top, left + 28, top + 28
 
@@ -30,7 +30,7 @@ def frames():
 def tracks(detected):
     tracker = BoxTracker(frames(), 0)
     for index in range(0, 33, 8):
-        tracker.update(index, [Sighting("face", index, 0.5, true_box(index))] if index in detected else [])
+        tracker.update(index, [FrameDetection("face", index, 0.5, true_box(index))] if index in detected else [])
     return tracker.tracks
 
 
@@ -57,6 +57,6 @@ def test_a_face_that_moves_by_its_own_width_is_followed():
     for index, frame in enumerate(clip):
         frame[40:64, 20 + 26 * index : 44 + 26 * index] = texture(1, 24, 24)
     tracker = BoxTracker(iter(clip), 0)
-    tracker.update(0, [Sighting("face", 0, 0.5, (20, 40, 44, 64))])
+    tracker.update(0, [FrameDetection("face", 0, 0.5, (20, 40, 44, 64))])
     tracker.update(6, [])
     assert tracker.tracks[0].boxes[6] == pytest.approx([176, 40, 200, 64], abs=2)

@@ -26,7 +26,7 @@ class AnyColorDetector:
 def find(tmp_path):
     write_png(tmp_path / "cars.png", np.array([list(PAINTS.values())], np.uint8).repeat(20, 0).repeat(20, 1))
     search = Search(AnyColorDetector(), open_source(tmp_path / "cars.png"))
-    return lambda text: [list(PAINTS)[one.box[0] // 20] for one in next(search.sightings(Query.parse(text), [range(1)]))]
+    return lambda text: [list(PAINTS)[one.box[0] // 20] for one in next(search.detections(Query.parse(text), [range(1)]))]
 
 
 @pytest.mark.parametrize("colors", [*PAINTS, "red and blue"])

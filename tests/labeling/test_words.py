@@ -140,7 +140,7 @@ def test_and_joins_objects(text, parts):
 )
 def test_place_and_number_choose_among_objects(detector, caplog, text, centers, warning):
     film([disks(20, 90, 170)])
-    found = vidgen.label("clip.mkv", find=text).finds.sightings
+    found = vidgen.label("clip.mkv", find=text).finds.detections
     assert sorted(int(one.corners[:, 1].mean()) for one in found) == centers
     assert warning in caplog.text if warning else "WARNING" not in caplog.text
 
@@ -185,7 +185,7 @@ def test_a_large_doubtful_box_is_no_object(detector, monkeypatch, box, score):
     film([disks(20, 90)] * 2)
     select = detector.select
     monkeypatch.setattr(detector, "select", lambda *given: [*select(*given), Detection("ball", score, box)])
-    assert len(next(open_search(open_source("clip.mkv")).sightings(Query.parse("balls"), [range(2)]))) == 2
+    assert len(next(open_search(open_source("clip.mkv")).detections(Query.parse("balls"), [range(2)]))) == 2
     assert all(overlap(frame.classes > 0, disks(20, 90) > 0) > 0.9 for frame in vidgen.label("clip.mkv", find="balls"))
 
 

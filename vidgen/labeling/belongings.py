@@ -10,13 +10,13 @@ from collections.abc import Callable, Sequence
 import numpy as np
 
 from vidgen.imaging.association import box_overlaps
-from vidgen.labeling.sightings import Sighting
+from vidgen.labeling.detections import FrameDetection
 
 _KINDS = ("tennis racket", "baseball bat", "golf club", "hockey stick", "guitar", "backpack", "handbag", "suitcase")
 
 
-def belongings_of(one: Sighting, seen: Callable[[str], list[Sighting]]) -> list[Sighting]:
-    """The things that a sighting carries, if it is a person.
+def belongings_of(one: FrameDetection, seen: Callable[[str], list[FrameDetection]]) -> list[FrameDetection]:
+    """The things that a detection carries, if it is a person.
 
     Args:
         seen: gives the things of a name in its frame.
@@ -28,7 +28,7 @@ def belongings_of(one: Sighting, seen: Callable[[str], list[Sighting]]) -> list[
     return [thing for kind in _KINDS for thing in seen(kind) if carries(one, thing, others)]
 
 
-def carries(person: Sighting, thing: Sighting, others: Sequence[Sighting]) -> bool:
+def carries(person: FrameDetection, thing: FrameDetection, others: Sequence[FrameDetection]) -> bool:
     """Whether a smaller thing overlaps a person, and none of the other people as much."""
     own, *theirs = box_overlaps(np.array([each.box for each in (person, *others)]), np.array(thing.box)).ravel().tolist()
     return thing.area < person.area and bool(own > max(theirs, default=0))

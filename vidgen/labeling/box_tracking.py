@@ -1,7 +1,8 @@
-"""Tracks boxes between the frames in which the detector has looked, without a network.
+"""Tracks boxes between keyframes, the frames on which the detector runs, without a network.
 
-Boxes follow the optical flow forward from one look, and backward from the next. Two paths that meet are one object, and are
-blended. A path that meets none is kept too, since the detector may have missed its object. Boxes are (left, top, right, bottom).
+Boxes follow the optical flow forward from one keyframe, and backward from the next. Two paths that meet are one object,
+and are blended. A path that meets none is kept too, since the detector may have missed its object.
+Boxes are (left, top, right, bottom).
 
 Source: Kalal et al., "Forward-Backward Error: Automatic Detection of Tracking Failures", ICPR 2010 (Median Flow).
 """
@@ -17,10 +18,10 @@ import cv2
 import numpy as np
 
 from vidgen.imaging.association import associate, box_overlaps
-from vidgen.labeling.sightings import Sighting
+from vidgen.labeling.detections import FrameDetection
 
-_PATIENCE_LOOKS = 2
-"""A box is followed for this many looks before its first detection, and after its last."""
+_PATIENCE_KEYFRAMES = 2
+"""A box is followed for this many keyframes before its first detection, and after its last."""
 _MIN_IOU = 0.2
 _MARGIN = 0.2
 """A mask reaches this share of a box's width and height beyond each of its sides."""
@@ -38,7 +39,7 @@ _GRID = np.array(list(itertools.product(np.linspace(-0.3, 0.3, 5), repeat=2)))
 class BoxTrack:
     """One object: its detections in order, and its box in each frame."""
 
-    detections: list[Sighting] = field(default_factory=list)
+    detections: list[FrameDetection] = field(default_factory=list)
     boxes: dict[int, np.ndarray] = field(default_factory=dict)
 
     @property
@@ -48,7 +49,7 @@ class BoxTrack:
 
 
 class BoxTracker:
-    """Links the detections of one scene into tracks. It holds only the frames since the last few looks.
+    """Links the detections of one scene into tracks. It holds only the frames since the last few keyframes.
 
     Args:
         frames: those of the scene, uint8 [H,W,3].
@@ -59,13 +60,13 @@ class BoxTracker:
         self.tracks: list[BoxTrack] = []
         self._frames = enumerate(frames, start)
         self._grays: dict[int, np.ndarray] = {}
-        self._looks = deque([start], maxlen=_PATIENCE_LOOKS)
+        self._keyframes = deque([start], maxlen=_PATIENCE_KEYFRAMES)
         self._active: list[BoxTrack] = []
 
-    def update(self, index: int, detections: Sequence[Sighting]) -> None:
-        """Extend the tracks to the next look, and start new ones."""
+    def update(self, index: int, detections: Sequence[FrameDetection]) -> None:
+        """Extend the tracks to the next keyframe, and start new ones."""
         self._read_until(index)
-        between = range(self._looks[-1], index + 1)
+        between = range(self._keyframes[-1], index + 1)
         forward = [self._follow(track.boxes[between[0]], between) for track in self._active]
         backward = [self._follow(np.array(one.box), between[::-1])[::-1] for one in detections]
         ious = [box_overlaps(_boxes_at(forward, step), _boxes_at(backward, step)) for step in range(len(between))]
@@ -78,19 +79,19 @@ class BoxTracker:
             track.boxes.update(zip(between, path if match is None else _blend(forward[match], path), strict=True))
             track.detections.append(one)
 
-        self._looks.append(index)
-        self._active = [track for track in self._active if track.span[-1] >= self._looks[0]]
+        self._keyframes.append(index)
+        self._active = [track for track in self._active if track.span[-1] >= self._keyframes[0]]
 
     def _start_track(self, box: np.ndarray) -> BoxTrack:
-        """Add the track of an object that had this box at the previous look."""
-        earlier = range(self._looks[-1], self._looks[0] - 1, -1)
+        """Add the track of an object that had this box at the previous keyframe."""
+        earlier = range(self._keyframes[-1], self._keyframes[0] - 1, -1)
         track = BoxTrack(boxes=dict(zip(earlier, self._follow(box, earlier), strict=True)))
         self.tracks.append(track)
         self._active.append(track)
         return track
 
     def _read_until(self, index: int) -> None:
-        self._grays = {at: gray for at, gray in self._grays.items() if at >= self._looks[0]}
+        self._grays = {at: gray for at, gray in self._grays.items() if at >= self._keyframes[0]}
         while index not in self._grays:
             at, pixels = next(self._frames)
             self._grays[at] = cv2.cvtColor(pixels, cv2.COLOR_RGB2GRAY)

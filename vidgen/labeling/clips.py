@@ -193,7 +193,7 @@ class Labeling:
     def _described(self, finds: Finds) -> dict[str, Any]:
         found = [
             {"name": one.name, "frame": self.frame_label(one.index), "score": round(one.score, 2), "box": list(map(round, one.box))}
-            for one in finds.sightings
+            for one in finds.detections
         ]
         overlooked = {name: runs_of(frames) for name, frames in finds.overlooked.items()}
         return {"found": found, "overlooked": overlooked, "boxes": finds.boxes}

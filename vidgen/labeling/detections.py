@@ -1,103 +1,64 @@
-"""Runs the detector on frames of a clip, and on enlarged crops of them."""
+"""A detection in one frame of a clip, and the geometry of its box."""
 
 from __future__ import annotations
 
-import functools
-import math
-from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
 
 import numpy as np
-from einops import rearrange
 
-from vidgen.imaging.conditions import resize_image
-from vidgen.labeling.crops import Box
-from vidgen.labeling.sightings import Sighting
-from vidgen.media.frames import FrameSource
-from vidgen.networks.owl_vit import SIDE, Candidates
-from vidgen.weights.detector import MIN_SCORE, Detector
+from vidgen.imaging.association import box_overlaps
 
-SURE_SCORE = 0.2
-"""A detection with a lower score is doubtful."""
-_SCENE_SHARE = 0.7
-"""Of the frame's area."""
-_STREET_SHARE, _MAX_STREET_SCORE = 0.25, 0.35
-"""Seen over a hood, a large part of a street can score this much for `car`."""
-_LARGE_SHARE = 0.01
-"""Of the frame's area. The low score of a larger thing cannot be blamed on its size."""
-_WEAK_SHARE = 0.4
-"""Of the best score in a frame. Scores rise and fall together from one scene to the next."""
-_CACHED_FRAMES = 64
-_MOSAIC_COLUMNS = 3
-_TILE_PIXELS = SIDE // _MOSAIC_COLUMNS
-_EMPTY_TILE_LEVEL = 128
+_SAME_BOX_IOU = 0.5
+_NESTED_SHARE = 0.85
 
 
-class ClipDetector:
-    """Detects things in a clip. A frame goes through the network once, however many names are asked for.
+@dataclass(frozen=True)
+class FrameDetection:
+    """An object that the detector saw: the name of its class, the index of the frame, and score and box as in a `Detection`.
 
     Attributes:
-        pixels: gives the frame at an index, uint8 [H,W,3].
+        partners: what counts as a part of it, such as its rider.
+        belongings: what it carries, such as a racket.
     """
 
-    def __init__(self, detector: Detector, source: FrameSource) -> None:
-        self._detector = detector
-        self.size = source.size
-        self.pixels = functools.lru_cache(1)(lambda index: source.read(index, index + 1)[0].pixels)
-        self._candidates = functools.lru_cache(_CACHED_FRAMES)(self._propose)
+    name: str
+    index: int
+    score: float
+    box: tuple[float, float, float, float]
+    partners: tuple[FrameDetection, ...] = ()
+    belongings: tuple[FrameDetection, ...] = ()
 
-    def detect(self, phrase: str, index: int, min_score: float = MIN_SCORE, *, keep_groups: bool = False) -> list[Sighting]:
-        """Detect a phrase in a whole frame; the best first. Doubtful boxes around others are dropped, unless `keep_groups`."""
-        detections = self._detector.select(self._candidates(index), self.size, [phrase], min_score)
-        found = [Sighting(phrase, index, one.score, one.box) for one in detections]
-        rivals = [] if keep_groups else found
-        return [one for place, one in enumerate(found) if not _is_surroundings(one, rivals[:place], math.prod(self.size))]
+    @property
+    def corners(self) -> np.ndarray:
+        """[[top, left], [bottom, right]]."""
+        return np.reshape(self.box, (2, 2))[:, ::-1]
 
-    def detect_in_crops(self, phrase: str, index: int, crops: Sequence[Box], min_score: float) -> Iterator[Sighting]:
-        """Detect a phrase in crops of a frame. They are tiled into mosaics, so nine of them take as long as one frame."""
-        for start in range(0, len(crops), _MOSAIC_COLUMNS**2):
-            batch = crops[start : start + _MOSAIC_COLUMNS**2]
-            mosaic = _mosaic([self.pixels(index)[crop] for crop in batch])
-            candidates = self._detector.propose(mosaic, keep_aspect=True)
-            for one in self._detector.select(candidates, mosaic.shape[:2], [phrase], min_score):
-                if (box := _box_in_frame(one.box, batch)) is not None:
-                    yield Sighting(phrase, index, one.score, tuple(box.tolist()))
+    @property
+    def area(self) -> float:
+        """Of its box, in pixels."""
+        left, top, right, bottom = self.box
+        return (right - left) * (bottom - top)
 
-    def without_weak(self, found: Sequence[Sighting]) -> list[Sighting]:
-        """Drop the large, doubtful detections that score far below the best of their frame, such as a chair beside a person."""
-        min_score = min(SURE_SCORE, _WEAK_SHARE * max((one.score for one in found), default=0))
-        return [one for one in found if one.score >= min_score or not self.is_large(one)]
+    @property
+    def length(self) -> float:
+        """The longer side of its box, in pixels."""
+        return float(np.ptp(self.corners, axis=0).max())
 
-    def is_large(self, one: Sighting) -> bool:
-        """Whether the detector sees a thing of this size well."""
-        return one.area > _LARGE_SHARE * math.prod(self.size)
+    def holds(self, other: FrameDetection) -> bool:
+        """Whether the middle of another box lies within its own."""
+        low, high = self.corners
+        middle = other.corners.mean(axis=0)
+        return bool((low <= middle).all() and (middle <= high).all())
 
-    def _propose(self, index: int) -> Candidates:
-        return self._detector.propose(self.pixels(index))
+    def lies_within(self, other: FrameDetection) -> bool:
+        """Whether nearly all of its box lies within another."""
+        shared = np.minimum(self.corners[1], other.corners[1]) - np.maximum(self.corners[0], other.corners[0])
+        return bool(shared.clip(min=0).prod() > _NESTED_SHARE * self.area)
 
+    def is_nested(self, other: FrameDetection) -> bool:
+        """Whether one of two boxes lies within the other, as those of a part or of a group do."""
+        return self.lies_within(other) or other.lies_within(self)
 
-def _mosaic(images: Sequence[np.ndarray]) -> np.ndarray:
-    tiles = [resize_image(image, (_TILE_PIXELS, _TILE_PIXELS)) for image in images]
-    tiles += [np.full_like(tiles[0], _EMPTY_TILE_LEVEL)] * (-len(tiles) % _MOSAIC_COLUMNS)
-    return rearrange(np.stack(tiles), "(row column) y x color -> (row y) (column x) color", column=_MOSAIC_COLUMNS)
-
-
-def _box_in_frame(box: Sequence[float], crops: Sequence[Box]) -> np.ndarray | None:
-    """Map a box from a mosaic to the frame, by the tile under its center; None for an empty tile."""
-    corners = np.reshape(box, (2, 2)) / _TILE_PIXELS
-    column, row = corners.mean(axis=0).astype(int)
-    if (place := row * _MOSAIC_COLUMNS + column) >= len(crops):
-        return None
-    rows, columns = crops[place]
-    in_tile = (corners - (column, row)).clip(0, 1)
-    return np.ravel(in_tile * (columns.stop - columns.start, rows.stop - rows.start) + (columns.start, rows.start))
-
-
-def _is_surroundings(one: Sighting, better: Sequence[Sighting], frame_pixels: int) -> bool:
-    """Whether a doubtful box is that of the whole scene, or of a group: a street gets a low score for `car` too.
-
-    SAM would outline the ground in it.
-    """
-    holds_another = any(other.area < one.area and one.holds(other) for other in better)
-    if one.score >= SURE_SCORE:
-        return holds_another and one.score < _MAX_STREET_SCORE and one.area > _STREET_SHARE * frame_pixels
-    return holds_another or one.area > _SCENE_SHARE * frame_pixels
+    def is_same(self, other: FrameDetection) -> bool:
+        """Whether both are one object, perhaps under two names."""
+        return bool(box_overlaps(np.array(self.box), np.array(other.box)).item() > _SAME_BOX_IOU)

@@ -12,12 +12,12 @@ import numpy as np
 from vidgen.imaging.conditions import resize_labels
 from vidgen.labeling.absences import Absences
 from vidgen.labeling.box_tracking import box_mask
+from vidgen.labeling.detections import FrameDetection
 from vidgen.labeling.objects import Outlined, TrackedObjects
 from vidgen.labeling.painted import frame_label
 from vidgen.labeling.previews import MAX_FRAMES, Masks, preview
 from vidgen.labeling.prompts import with_classes
 from vidgen.labeling.search import Search
-from vidgen.labeling.sightings import Sighting
 from vidgen.labeling.words import Query, warn_of_unchecked_words
 from vidgen.media.frames import FrameSource
 from vidgen.media.labels import LabelTable
@@ -31,16 +31,21 @@ class Finds:
     """The objects that were found by name.
 
     Attributes:
-        sightings: each where it was first seen.
+        detections: each where it was first seen.
         picture: of the first ones, uint8 [h,w,3].
         overlooked: by name, the frames in which someone's face or plate was not found, in order.
         boxes: the names whose masks are widened boxes.
     """
 
-    sightings: list[Sighting]
+    detections: list[FrameDetection]
     picture: np.ndarray
     overlooked: dict[str, list[int]] = field(default_factory=dict)
     boxes: list[str] = field(default_factory=list)
+
+    @property
+    def sightings(self) -> list[FrameDetection]:
+        """The name of `detections` in 0.2."""
+        return self.detections
 
 
 def open_search(source: FrameSource, planned: Sequence[Query] = ()) -> Search:
@@ -71,9 +76,9 @@ def track_named(
     """
     for query in queries:
         warn_of_unchecked_words(query)
-    searches = [(query, search.sightings(query, parts)) for query in queries if not query.uses_boxes]
+    searches = [(query, search.detections(query, parts)) for query in queries if not query.uses_boxes]
     firsts = [next(groups) for _, groups in searches]  # nobody should wait for one object to learn that another is missing
-    sightings: list[Sighting] = []
+    detections: list[FrameDetection] = []
     shown: Masks = {}
     for (query, groups), first in zip(searches, firsts, strict=True):
         number = table.names.index(query.name)
@@ -81,7 +86,7 @@ def track_named(
             new = _outline_new(tracked, number, group, search, queries)
             for outlined in new:
                 _show(outlined, source, shown)
-                sightings.append(outlined.sighting)
+                detections.append(outlined.detection)
             tracked.follow(number, new, is_plural=query.is_plural)
 
     with_boxes = [query for query in queries if query.uses_boxes]
@@ -92,14 +97,14 @@ def track_named(
             tracked.add_boxes(table.names.index(query.name), tracks)
             for track in tracks:
                 _show_box(track.detections[0], source, shown)
-                sightings.append(track.detections[0])
-    absences.report(has_others=bool(sightings))
+                detections.append(track.detections[0])
+    absences.report(has_others=bool(detections))
 
     overlooked: dict[str, list[int]] = {}
     for query in queries:
         if frames := search.overlooked(query, parts):
             overlooked[query.name] = sorted({*frames, *overlooked.get(query.name, ())})
-    return Finds(sightings, preview(source, shown), overlooked, sorted({query.name for query in with_boxes}))
+    return Finds(detections, preview(source, shown), overlooked, sorted({query.name for query in with_boxes}))
 
 
 def outline_named(source: FrameSource, queries: Sequence[Query]) -> Masks:
@@ -116,7 +121,7 @@ def outline_named(source: FrameSource, queries: Sequence[Query]) -> Masks:
     for query in queries:
         warn_of_unchecked_words(query)
         with absences.tolerate(query):
-            group = next(search.sightings(query, parts))
+            group = next(search.detections(query, parts))
             if query.uses_boxes:
                 for one in group:
                     _show_box(one, source, shown)
@@ -128,28 +133,28 @@ def outline_named(source: FrameSource, queries: Sequence[Query]) -> Masks:
 
 
 def _outline_new(
-    tracked: TrackedObjects, number: int, group: Sequence[Sighting], search: Search, queries: Sequence[Query]
+    tracked: TrackedObjects, number: int, group: Sequence[FrameDetection], search: Search, queries: Sequence[Query]
 ) -> list[Outlined]:
     others = [query for query in queries if query.name != group[0].name]
     return tracked.outline_new(number, [search.with_partners(one, others) for one in group])
 
 
 def _show(outlined: Outlined, source: FrameSource, shown: Masks) -> None:
-    sighting, own, belongings = outlined
+    detection, own, belongings = outlined
     mask = np.any([each.logits > 0 for each in (own, *belongings.values())], axis=0)
-    _report(sighting, resize_labels(mask, source.size), source, shown)
-    for partner in (*sighting.partners, *belongings):
-        log.info("%s: includes the %s from %.0f,%.0f to %.0f,%.0f", sighting.name, partner.name, *partner.box)
+    _report(detection, resize_labels(mask, source.size), source, shown)
+    for partner in (*detection.partners, *belongings):
+        log.info("%s: includes the %s from %.0f,%.0f to %.0f,%.0f", detection.name, partner.name, *partner.box)
 
 
-def _show_box(sighting: Sighting, source: FrameSource, shown: Masks) -> None:
-    _report(sighting, box_mask([np.array(sighting.box)], source.size), source, shown)
+def _show_box(detection: FrameDetection, source: FrameSource, shown: Masks) -> None:
+    _report(detection, box_mask([np.array(detection.box)], source.size), source, shown)
 
 
-def _report(sighting: Sighting, mask: np.ndarray, source: FrameSource, shown: Masks) -> None:
+def _report(detection: FrameDetection, mask: np.ndarray, source: FrameSource, shown: Masks) -> None:
     """Say what was found, and keep its mask if the picture has room for it."""
-    where = f"frame {frame_label(source, sighting.index)} of {source.name}"
-    log.info("%s: found from %.0f,%.0f to %.0f,%.0f in %s (score %.2f)", sighting.name, *sighting.box, where, sighting.score)
-    if sighting.index in shown or len(shown) < MAX_FRAMES:
-        masks = shown.setdefault(sighting.index, {})
-        masks[sighting.name] = mask | masks.get(sighting.name, False)
+    where = f"frame {frame_label(source, detection.index)} of {source.name}"
+    log.info("%s: found from %.0f,%.0f to %.0f,%.0f in %s (score %.2f)", detection.name, *detection.box, where, detection.score)
+    if detection.index in shown or len(shown) < MAX_FRAMES:
+        masks = shown.setdefault(detection.index, {})
+        masks[detection.name] = mask | masks.get(detection.name, False)

@@ -13,10 +13,10 @@ from dataclasses import dataclass
 import numpy as np
 
 from vidgen.imaging.association import box_overlaps
+from vidgen.labeling.clip_detector import SURE_SCORE, ClipDetector
 from vidgen.labeling.crops import Box
-from vidgen.labeling.detections import SURE_SCORE, ClipDetector
+from vidgen.labeling.detections import FrameDetection
 from vidgen.labeling.identifiers import Identifier, estimate_head, search_area, unmatched_owners
-from vidgen.labeling.sightings import Sighting
 from vidgen.weights.detector import MIN_SCORE
 
 _MIN_OWNER_PIXELS = 48
@@ -41,9 +41,9 @@ class IdentifierDetections:
         estimated: the heads of upright people, where no face was detected.
     """
 
-    detected: list[Sighting]
-    unmatched: list[Sighting]
-    estimated: list[Sighting]
+    detected: list[FrameDetection]
+    unmatched: list[FrameDetection]
+    estimated: list[FrameDetection]
 
 
 def detect_identifiers(detector: ClipDetector, kind: Identifier, index: int) -> IdentifierDetections:
@@ -72,12 +72,12 @@ def detect_identifiers(detector: ClipDetector, kind: Identifier, index: int) -> 
     )
 
 
-def _detect_owners(detector: ClipDetector, kind: Identifier, index: int) -> list[Sighting]:
+def _detect_owners(detector: ClipDetector, kind: Identifier, index: int) -> list[FrameDetection]:
     detections = [one for name in kind.owners for one in detector.detect(name, index)]
     if kind.is_on_people:
         faint = detector.detect("person", index, _FAINT_PERSON_SCORE, keep_groups=True)
         detections += filter(estimate_head, detector.without_weak(faint))
-    owners: list[Sighting] = []
+    owners: list[FrameDetection] = []
     for one in detections:
         is_body_part = one.score < MIN_SCORE and any(map(one.lies_within, owners))
         if not is_body_part and not any(map(one.is_same, owners)):
@@ -85,11 +85,11 @@ def _detect_owners(detector: ClipDetector, kind: Identifier, index: int) -> list
     return owners
 
 
-def _may_be_head(one: Sighting, person: Sighting) -> bool:
+def _may_be_head(one: FrameDetection, person: FrameDetection) -> bool:
     return (estimate_head(person) or person).holds(one) and one.area <= _MAX_FAINT_FACE_SHARE * person.area
 
 
-def _is_plausible(one: Sighting, kind: Identifier, owners: Sequence[Sighting], detector: ClipDetector) -> bool:
+def _is_plausible(one: FrameDetection, kind: Identifier, owners: Sequence[FrameDetection], detector: ClipDetector) -> bool:
     """Whether a detection is sure, or small enough: with a low score, the detector takes a whole car for its plate."""
     if one.score >= SURE_SCORE:
         return True
@@ -98,7 +98,7 @@ def _is_plausible(one: Sighting, kind: Identifier, owners: Sequence[Sighting], d
     return kind.is_on_people or not detector.is_large(one)
 
 
-def _zoom_crop(area: Sighting, size: Sequence[int]) -> Box:
+def _zoom_crop(area: FrameDetection, size: Sequence[int]) -> Box:
     """Return a square around a vehicle or an upper body, as far as it fits into a frame of (height, width)."""
     center = area.corners.mean(axis=0)
     sides = np.minimum(round((1 + 2 * _ZOOM_MARGIN) * area.length), size)

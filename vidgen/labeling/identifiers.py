@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 import numpy as np
 
 from vidgen.imaging.association import associate, box_overlaps
-from vidgen.labeling.sightings import Sighting
+from vidgen.labeling.detections import FrameDetection
 from vidgen.labeling.species import SPECIES
 
 _UPRIGHT_ASPECT = 1.4
@@ -57,14 +57,14 @@ def identifier_named(noun: str, qualifiers: Sequence[str]) -> Identifier | None:
     return IDENTIFIERS.get(noun) if _OTHER_MEANINGS.isdisjoint(qualifiers) else None
 
 
-def unmatched_owners(owners: Sequence[Sighting], parts: Sequence[Sighting]) -> list[Sighting]:
+def unmatched_owners(owners: Sequence[FrameDetection], parts: Sequence[FrameDetection]) -> list[FrameDetection]:
     """Return the owners that hold none of some faces or plates. Each counts once, for the owner that fits it most tightly."""
     holds = np.reshape([area.holds(part) for area in map(search_area, owners) for part in parts], (len(owners), len(parts)))
     ious = box_overlaps(np.array([one.box for one in owners]), np.array([one.box for one in parts]))
     return [owners[place] for place in associate(ious * holds).lost]
 
 
-def search_area(owner: Sighting) -> Sighting:
+def search_area(owner: FrameDetection) -> FrameDetection:
     """Return where an owner has its face or plate: the upper body of an upright person, and otherwise anywhere."""
     if owner.name != "person" or estimate_head(owner) is None:
         return owner
@@ -72,7 +72,7 @@ def search_area(owner: Sighting) -> Sighting:
     return replace(owner, box=(left, top, right, top + _UPPER_BODY_HEIGHTS * (bottom - top)))
 
 
-def estimate_head(person: Sighting) -> Sighting | None:
+def estimate_head(person: FrameDetection) -> FrameDetection | None:
     """Estimate the head of a person from their box; None unless they are upright."""
     left, top, right, bottom = person.box
     width, height = right - left, bottom - top

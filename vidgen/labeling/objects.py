@@ -23,12 +23,12 @@ from vidgen.imaging.motion import reduced, rough_flow
 from vidgen.labeling.box_tracking import BoxTrack, box_mask
 from vidgen.labeling.colors import by_colors
 from vidgen.labeling.crops import Work, run_together
+from vidgen.labeling.detections import FrameDetection
 from vidgen.labeling.outlines import Embedding, Outliner, points_on
 from vidgen.labeling.overpainting import enclosed
 from vidgen.labeling.painted import PaintedFrame, frame_label
 from vidgen.labeling.prompts import Prompt, painted_prompts
 from vidgen.labeling.refine import refine
-from vidgen.labeling.sightings import Sighting
 from vidgen.labeling.tracking import CERTAIN, Mask, Tracker, between, mask_in_box, sigmoid
 from vidgen.labeling.writing import LabeledFrame
 from vidgen.media.frames import Frame, FrameSource
@@ -108,11 +108,11 @@ def _under_paint(
 
 
 class Outlined(NamedTuple):
-    """A sighting with its mask, and with the masks of the belongings that are not part of that."""
+    """A detection with its mask, and with the masks of the belongings that are not part of that."""
 
-    sighting: Sighting
+    detection: FrameDetection
     mask: Mask
-    belongings: dict[Sighting, Mask]
+    belongings: dict[FrameDetection, Mask]
 
 
 class _Key(NamedTuple):
@@ -214,31 +214,31 @@ class TrackedObjects:
         of_boxes = {number: min(frames) for number, frames in self._boxes.items()}
         return of_boxes | {track.number: track.start for track in reversed(self._tracks)}
 
-    def outline_new(self, number: int, sightings: Sequence[Sighting]) -> list[Outlined]:
-        """The outlines of the sightings of one frame, the best first, without the objects that their class has already."""
-        index = sightings[0].index
+    def outline_new(self, number: int, detections: Sequence[FrameDetection]) -> list[Outlined]:
+        """The outlines of the detections of one frame, the best first, without the objects that their class has already."""
+        index = detections[0].index
         known = self._masks_of(number, index)
         known_boxes = np.array([mask.bounds.ravel() for mask in known if mask.bounds is not None])
-        masks: dict[Sighting, Mask] = {}
+        masks: dict[FrameDetection, Mask] = {}
 
-        def outline(sighting: Sighting) -> Work[None]:
+        def outline(detection: FrameDetection) -> Work[None]:
             pieces = []
-            for piece in (sighting, *sighting.partners):
+            for piece in (detection, *detection.partners):
                 pieces.append((yield from mask_in_box(self._sam, index, self._scale * piece.corners, self._size)))
-            masks[sighting] = replace(pieces[0], logits=np.max([piece.logits for piece in pieces], axis=0))
+            masks[detection] = replace(pieces[0], logits=np.max([piece.logits for piece in pieces], axis=0))
 
-        def has_known_box(sighting: Sighting) -> bool:
-            return bool((box_overlaps(known_boxes, self._scale * sighting.corners.ravel()) > _SAME_BOX_OVERLAP).any())
+        def has_known_box(detection: FrameDetection) -> bool:
+            return bool((box_overlaps(known_boxes, self._scale * detection.corners.ravel()) > _SAME_BOX_OVERLAP).any())
 
-        unknown = [sighting for sighting in sightings if not has_known_box(sighting)]
+        unknown = [detection for detection in detections if not has_known_box(detection)]
         run_together(self._sam, self._frame, [outline(each) for one in unknown for each in (one, *one.belongings)])
         new = []
-        for sighting in unknown:
-            if _covered_share(masks[sighting], known) >= _KNOWN_SHARE:
+        for detection in unknown:
+            if _covered_share(masks[detection], known) >= _KNOWN_SHARE:
                 continue
-            known.append(masks[sighting])
-            new.append(Outlined(sighting, masks[sighting], belongings={}))
-            for thing in sighting.belongings:
+            known.append(masks[detection])
+            new.append(Outlined(detection, masks[detection], belongings={}))
+            for thing in detection.belongings:
                 if _covered_share(masks[thing], known) < _KNOWN_SHARE:
                     known.append(masks[thing])
                     new[-1].belongings[thing] = masks[thing]

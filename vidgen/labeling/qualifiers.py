@@ -7,7 +7,7 @@ from collections.abc import Callable, Sequence
 import cv2
 import numpy as np
 
-from vidgen.labeling.sightings import Sighting
+from vidgen.labeling.detections import FrameDetection
 
 _HUES = {
     "red": (325, 18),
@@ -43,7 +43,7 @@ SIZES = ("largest", "smallest")
 _MIDDLE_WIDTHS = 1 / 3
 
 
-def has_color(one: Sighting, color: str, pixels: np.ndarray, score_as: Callable[[str], float]) -> bool:
+def has_color(one: FrameDetection, color: str, pixels: np.ndarray, score_as: Callable[[str], float]) -> bool:
     """Whether an object in a frame, uint8 [H,W,3], has a color.
 
     Args:
@@ -72,7 +72,7 @@ def has_color(one: Sighting, color: str, pixels: np.ndarray, score_as: Callable[
     return score_as(color) >= score_as(_OPPOSITES[color])
 
 
-def prominence(one: Sighting, places: Sequence[str], size: tuple[int, int]) -> float:
+def prominence(one: FrameDetection, places: Sequence[str], size: tuple[int, int]) -> float:
     """Rate how well an object fits some places in a frame of (height, width); above 0 it is there. Without places, by its size."""
     y, x = one.corners.mean(axis=0) / size - 0.5
     area = one.area / (size[0] * size[1])

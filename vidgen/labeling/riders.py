@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from vidgen.labeling.sightings import Sighting
+from vidgen.labeling.detections import FrameDetection
 
 _ANIMALS = ("horse",)
 """These go on without a rider, so naming the rider does not take them."""
@@ -13,14 +13,14 @@ _MIN_RIDER_HEIGHTS = 0.4
 """In heights of the mount. Someone smaller is further away."""
 
 
-def partners_of(one: Sighting, seen: Callable[[str], list[Sighting]]) -> list[Sighting]:
+def partners_of(one: FrameDetection, seen: Callable[[str], list[FrameDetection]]) -> list[FrameDetection]:
     """Those who ride on an object, or the vehicle on which it rides.
 
     Args:
         seen: gives the things of a name in its frame.
     """
     people = seen("person")
-    found: list[Sighting] = []
+    found: list[FrameDetection] = []
     for kind in (*_ANIMALS, *_VEHICLES) if people else ():
         for mount in seen(kind):
             riders = [person for person in people if rides(person, mount)]
@@ -31,7 +31,7 @@ def partners_of(one: Sighting, seen: Callable[[str], list[Sighting]]) -> list[Si
     return [partner for place, partner in enumerate(found) if not any(map(partner.is_same, [one, *found[:place]]))]
 
 
-def rides(person: Sighting, mount: Sighting) -> bool:
+def rides(person: FrameDetection, mount: FrameDetection) -> bool:
     """Whether someone is above the middle of a mount, with the feet on it. Those of a bystander are on the ground, like its own."""
     left, top, right, bottom = mount.box
     person_left, head, person_right, feet = person.box

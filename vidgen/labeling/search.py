@@ -13,12 +13,12 @@ import numpy as np
 from vidgen import progress
 from vidgen.labeling.belongings import belongings_of
 from vidgen.labeling.box_tracking import BoxTrack, BoxTracker
-from vidgen.labeling.detections import SURE_SCORE, ClipDetector
+from vidgen.labeling.clip_detector import SURE_SCORE, ClipDetector
+from vidgen.labeling.detections import FrameDetection
 from vidgen.labeling.identifier_search import detect_identifiers
 from vidgen.labeling.painted import frame_label
 from vidgen.labeling.qualifiers import has_color, prominence
 from vidgen.labeling.riders import partners_of
-from vidgen.labeling.sightings import Sighting
 from vidgen.labeling.species import likelier_species
 from vidgen.labeling.words import NotFoundError, Query
 from vidgen.media.frames import FrameSource
@@ -26,9 +26,9 @@ from vidgen.weights.detector import Detector
 
 log = logging.getLogger(__name__)
 
-_LOOK_SECONDS = 0.5
-"""Between the frames in which the detector looks. What is in view for a shorter time may be missed."""
-_MIN_LOOKS, _MAX_LOOKS = 3, 15
+_KEYFRAME_SECONDS = 0.5
+"""Between the frames in which the detector runs. What is in view for a shorter time may be missed."""
+_MIN_KEYFRAMES, _MAX_KEYFRAMES = 3, 15
 """Frames of a scene in which one object is looked for: as long as the detector is in doubt, and as long as it sees nothing."""
 _RIVAL_SHARE = 0.6
 """A detection with this share of the best score may be meant just as well."""
@@ -44,14 +44,14 @@ class Search:
     def __init__(self, detector: Detector, source: FrameSource, planned: Sequence[Query] = ()) -> None:
         self._detector = ClipDetector(detector, source)
         self._source = source
-        self._spacing = max(1, round(_LOOK_SECONDS * source.frame_rate))
+        self._spacing = max(1, round(_KEYFRAME_SECONDS * source.frame_rate))
         self._lookalikes: dict[Query, Counter[str]] = defaultdict(Counter)
         self._in_other_colors: set[Query] = set()
         self._warned_of_weak: set[Query] = set()
         self._identifiers = functools.cache(functools.partial(detect_identifiers, self._detector))
         self._planned_kinds = {query.identifier for query in planned if query.uses_boxes}
 
-    def sightings(self, query: Query, parts: Sequence[range]) -> Iterator[list[Sighting]]:
+    def detections(self, query: Query, parts: Sequence[range]) -> Iterator[list[FrameDetection]]:
         """What a query means in the scenes of a clip, frame by frame. An object of a plural is seen again and again.
 
         Raises:
@@ -76,8 +76,8 @@ class Search:
         with progress.task(f"looking for {query.name}", parts[-1].stop) as report:
             for part in parts:
                 tracker = BoxTracker(frames, part.start)
-                for index in self.looks(part):
-                    tracker.update(index, self._look(query, index))
+                for index in self.keyframes(part):
+                    tracker.update(index, self._detect(query, index))
                     for kind in self._planned_kinds:  # while the frame's candidates are at hand
                         self._identifiers(kind, index)
                     report(index + 1)
@@ -86,28 +86,29 @@ class Search:
             raise self._not_found(query)
         return tracks
 
-    def looks(self, part: range) -> dict[int, range]:
-        """The frames of a scene in which a plural is looked for, each with the frames up to the looks before and after it."""
+    def keyframes(self, part: range) -> dict[int, range]:
+        """Map the frames of a scene on which the detector runs to the frames between their two neighbors."""
         indices = sorted({*part[:: self._spacing], part[-1]})
         limits = [part.start - 1, *indices, part.stop]
         return {index: range(limits[place] + 1, limits[place + 2]) for place, index in enumerate(indices)}
 
     def overlooked(self, query: Query, parts: Sequence[range]) -> list[int]:
-        """List the frames around each look at which someone's face or plate was not detected, if all of them are wanted."""
+        """List the frames around each keyframe at which someone's face or plate was not detected, if all of them are wanted."""
         if query.identifier is None or not query.is_plural:
             return []
-        looks = (look for part in parts for look in self.looks(part).items())
-        return sorted({at for index, around in looks if self._identifiers(query.identifier, index).unmatched for at in around})
+        keyframes = (keyframe for part in parts for keyframe in self.keyframes(part).items())
+        doubtful = [around for index, around in keyframes if self._identifiers(query.identifier, index).unmatched]
+        return sorted({index for around in doubtful for index in around})
 
-    def with_partners(self, one: Sighting, others: Sequence[Query]) -> Sighting:
-        """A sighting with its rider or vehicle and its belongings, unless one of the other queries means those."""
+    def with_partners(self, one: FrameDetection, others: Sequence[Query]) -> FrameDetection:
+        """A detection with its rider or vehicle and its belongings, unless one of the other queries means those."""
 
-        def surely_seen(name: str) -> list[Sighting]:
+        def surely_seen(name: str) -> list[FrameDetection]:
             return [each for each in self._detector.detect(name, one.index) if each.score >= SURE_SCORE]
 
         taken = [each for query in others for each in self._detector.detect(query.phrase, one.index)]
 
-        def untaken(found: list[Sighting]) -> tuple[Sighting, ...]:
+        def untaken(found: list[FrameDetection]) -> tuple[FrameDetection, ...]:
             return tuple(each for each in found if not any(map(each.is_same, taken)))
 
         return replace(one, partners=untaken(partners_of(one, surely_seen)), belongings=untaken(belongings_of(one, surely_seen)))
@@ -125,34 +126,34 @@ class Search:
         where = f" ({' '.join(query.places)})" if query.places else ""
         return NotFoundError(f"found no {query.phrase!r}{where} in {self._source.name}", hint=hint)
 
-    def _every(self, query: Query, parts: Sequence[range]) -> Iterator[list[Sighting]]:
-        indices = [index for part in parts for index in self.looks(part)]
+    def _every(self, query: Query, parts: Sequence[range]) -> Iterator[list[FrameDetection]]:
+        indices = [index for part in parts for index in self.keyframes(part)]
         for index in progress.follow(indices, f"looking for {query.name}", len(indices)):
-            if found := self._look(query, index):
+            if found := self._detect(query, index):
                 yield found
 
-    def _best_in_each(self, query: Query, parts: Sequence[range]) -> list[list[Sighting]]:
+    def _best_in_each(self, query: Query, parts: Sequence[range]) -> list[list[FrameDetection]]:
         """Choose the objects of each scene, unless they are far less convincing than those of another scene."""
         seen = [found for part in parts if (found := self._best_frame(query, part))]
         least = _RIVAL_SHARE * min(2 * SURE_SCORE, max((found[0].score for found in seen), default=0))
         return [self._choose(query, found) for found in seen if found[0].score >= least]
 
-    def _best_frame(self, query: Query, part: range) -> list[Sighting]:
+    def _best_frame(self, query: Query, part: range) -> list[FrameDetection]:
         """Return the detections of a frame that shows as many objects as are wanted, where they are wanted."""
 
-        def rating(found: list[Sighting]) -> tuple[int, float]:
+        def rating(found: list[FrameDetection]) -> tuple[int, float]:
             wanted = [one for one in found if self._prominence(query, one) > 0][: query.count]
             return len(wanted), min((one.score for one in wanted or found), default=0)
 
-        best: list[Sighting] = []
-        indices = coarse_to_fine(part, self._spacing)[:_MAX_LOOKS]
-        for num_looks, index in enumerate(progress.follow(indices, f"looking for {query.name}"), 1):
-            best = max(best, self._look(query, index), key=rating)
-            if best and (rating(best) >= (query.count, SURE_SCORE) or num_looks >= _MIN_LOOKS):
+        best: list[FrameDetection] = []
+        indices = coarse_to_fine(part, self._spacing)[:_MAX_KEYFRAMES]
+        for num_tried, index in enumerate(progress.follow(indices, f"looking for {query.name}"), 1):
+            best = max(best, self._detect(query, index), key=rating)
+            if best and (rating(best) >= (query.count, SURE_SCORE) or num_tried >= _MIN_KEYFRAMES):
                 break
         return best
 
-    def _choose(self, query: Query, found: Sequence[Sighting]) -> list[Sighting]:
+    def _choose(self, query: Query, found: Sequence[FrameDetection]) -> list[FrameDetection]:
         """Choose the most prominent of the convincing detections of a frame, of which the best comes first."""
         rival_score = _RIVAL_SHARE * found[: query.count][-1].score
         credible = [one for one in found if one.score >= min(SURE_SCORE, rival_score)]
@@ -188,7 +189,7 @@ class Search:
             self._warn_of_choice(query, self._source.name, [track.detections[0] for track in chosen], len(tracks) - len(chosen))
         return chosen
 
-    def _warn_of_choice(self, query: Query, where: str, chosen: Sequence[Sighting], num_others: int) -> None:
+    def _warn_of_choice(self, query: Query, where: str, chosen: Sequence[FrameDetection], num_others: int) -> None:
         if len(chosen) < query.count:
             log.warning("%s: %s shows only %d", query.name, where, len(chosen))
         if any(self._prominence(query, one) < 0 for one in chosen):
@@ -198,10 +199,10 @@ class Search:
             every = f"'every {query.phrase}' takes all"
             log.warning("%s: %s shows %d; %s taken, and %s", query.name, where, len(chosen) + num_others, taken, every)
 
-    def _prominence(self, query: Query, one: Sighting) -> float:
+    def _prominence(self, query: Query, one: FrameDetection) -> float:
         return prominence(one, query.places, self._source.size)
 
-    def _look(self, query: Query, index: int) -> list[Sighting]:
+    def _detect(self, query: Query, index: int) -> list[FrameDetection]:
         """Detect the objects of a query in a frame, the best first."""
         if query.identifier is None:
             found = self._in_colors(query, self._without_weak(query, self._without_lookalikes(query, index)))
@@ -210,7 +211,7 @@ class Search:
             found = [*seen.detected, *(seen.estimated if query.uses_boxes else ())]
         return [replace(one, name=query.name) for one in found if not query.is_plural or self._prominence(query, one) > 0]
 
-    def _without_weak(self, query: Query, found: list[Sighting]) -> list[Sighting]:
+    def _without_weak(self, query: Query, found: list[FrameDetection]) -> list[FrameDetection]:
         """Drop weak detections, and say so once if every object is wanted."""
         kept = self._detector.without_weak(found)
         weak = [one for one in found if not any(map(one.is_nested, kept))]
@@ -221,10 +222,10 @@ class Search:
             log.warning("%s: weak detections are left out, the first at %s (score %.2f)", query.name, where, weak[0].score)
         return kept
 
-    def _in_colors(self, query: Query, found: list[Sighting]) -> list[Sighting]:
+    def _in_colors(self, query: Query, found: list[FrameDetection]) -> list[FrameDetection]:
         """Keep the detections that have a color of a query, if it names any."""
 
-        def matches(one: Sighting) -> bool:
+        def matches(one: FrameDetection) -> bool:
             def score_as(color: str) -> float:
                 readings = self._detector.detect(f"{color} {query.noun}", one.index)
                 return max((each.score for each in readings if one.is_same(each)), default=0)
@@ -236,7 +237,7 @@ class Search:
             self._in_other_colors.add(query)
         return kept
 
-    def _without_lookalikes(self, query: Query, index: int) -> list[Sighting]:
+    def _without_lookalikes(self, query: Query, index: int) -> list[FrameDetection]:
         """What the detector takes for a query in a whole frame, apart from animals of another species."""
         found = []
         for one in self._detector.detect(query.phrase, index):

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from vidgen.labeling.sightings import Sighting
+from vidgen.labeling.detections import FrameDetection
 
 SPECIES = ("bear", "bird", "camel", "cat", "cow", "deer", "dog", "elephant", "giraffe", "goat", "horse", "pig", "sheep", "zebra")
 """No animal is two of these, unlike a vehicle that is both `car` and `truck`."""
@@ -12,8 +12,8 @@ _MIN_SHARE = 0.6
 """Of the best species' score. From some angles a cow scores slightly higher as something else, and it must not be passed over."""
 
 
-def likelier_species(one: Sighting, noun: str, seen: Callable[[str], list[Sighting]]) -> str | None:
-    """The species that a sighting looks far more like than the one in its name; None if there is none.
+def likelier_species(one: FrameDetection, noun: str, seen: Callable[[str], list[FrameDetection]]) -> str | None:
+    """The species that a detection looks far more like than the one in its name; None if there is none.
 
     Args:
         noun: of its name, such as `horse` in `brown horse`.

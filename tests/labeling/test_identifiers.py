@@ -7,7 +7,7 @@ import vidgen
 from tests.labeling.test_words import ColorDetector, boxes, film
 from vidgen.errors import InputError
 from vidgen.labeling.identifiers import FACE, PLATE
-from vidgen.labeling.words import Query
+from vidgen.labeling.words import Query, parse_queries
 from vidgen.media.frames import open_source
 from vidgen.scene.effects import obscured
 from vidgen.weights import hub
@@ -33,12 +33,28 @@ def covered(result):
     ("texts", "kind"),
     [
         (["People\u2019s faces", "every human face", "faces of pedestrians", "faces near the dog"], FACE),
+        (["faces only", "dog walkers' faces", "faces of dog walkers"], FACE),
+        (["license numbers", "registration number plates"], PLATE),
         (["plates", "number plates", "numberplates", "licence-plate", "plates of the trucks"], PLATE),
         (["dog's face", "faces of the cats", "clock face", "dinner plates", "plate", "face masks"], None),
     ],
 )
 def test_the_noun_decides_what_is_searched(texts, kind):
     assert [Query.parse(text).identifier for text in texts] == [kind] * len(texts)
+
+
+@pytest.mark.parametrize(
+    "words",
+    [
+        "faces, plates",
+        "faces/plates",
+        "faces and/or plates",
+        "every face and number plate",
+        "everyone's face and the plate of each car",
+    ],
+)
+def test_no_way_to_ask_for_all_leaves_some_out(words):
+    assert [(query.identifier, query.is_plural) for query in parse_queries([words])] == [(FACE, True), (PLATE, True)]
 
 
 @pytest.mark.parametrize("words", ["faces and license plates", "people's faces+plates", "face & plate"])
@@ -73,6 +89,13 @@ def test_the_head_of_a_person_without_a_detected_face_is_covered():
     assert covered(result)[20:35, 207:223].all()
     assert not covered(result)[45:].any()
     assert result["overlooked"] == {"faces": [[0, 0]]}
+
+
+def test_a_distant_person_is_covered_and_every_edit_warns_of_misses(caplog):
+    film([boxes(person=np.s_[20:50, 200:212])])
+    assert covered(vidgen.edit("clip.mkv", blur="faces"))[20:26, 203:209].all()
+    vidgen.edit("clip.mkv", pixelate="faces")
+    assert caplog.text.count("distant and half-hidden ones can be missed") == 2
 
 
 def test_a_doubtful_plate_of_the_size_of_its_car_is_dropped(detector, monkeypatch):

@@ -102,6 +102,8 @@ def labeled(kept: KeptMaps, names: Sequence[str], obscured: Sequence[str] = ()) 
         labels = kept.labels or next(filter(None, maps.values()), None)
         if labels is None:
             raise _no_maps(kept)
+        if hidden := list(filter(names_identifier, single_names(obscured, kept.classes))):
+            log.warning("%s: distant and half-hidden ones can be missed; watch the result before you publish it", ", ".join(hidden))
         yield NamedLabels(labels, {name: where for name, where in maps.items() if where != labels}, found)
 
 

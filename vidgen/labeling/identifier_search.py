@@ -20,7 +20,7 @@ from vidgen.labeling.identifiers import Identifier, estimate_head, search_area, 
 from vidgen.weights.detector import MIN_SCORE
 
 _MIN_OWNER_PIXELS = 48
-"""Of the longer side. The face or plate of a smaller owner has under ten pixels, which identify nobody."""
+"""Of the longer side. Smaller owners are not reported, since nearly every frame of a street would be."""
 _MIN_ZOOM_PIXELS = 80
 """The detector finds nothing on a smaller owner, however much it is enlarged."""
 _FAINT_PERSON_SCORE, _FAINT_FACE_SCORE = 0.05, 0.03
@@ -63,11 +63,11 @@ def detect_identifiers(detector: ClipDetector, kind: Identifier, index: int) -> 
         if is_new and has_owner and _is_plausible(one, kind, owners, detector):
             found.append(one)
 
-    unmatched = [owner for owner in unmatched_owners(owners, found) if owner.length >= _MIN_OWNER_PIXELS]
+    unmatched = unmatched_owners(owners, found)
     heads = [head for owner in unmatched if kind.is_on_people and (head := estimate_head(owner))]
     return IdentifierDetections(
         detected=sorted(found, key=lambda one: -one.score),
-        unmatched=unmatched,
+        unmatched=[owner for owner in unmatched if owner.length >= _MIN_OWNER_PIXELS],
         estimated=[head for head in heads if not any(head.holds(one) or one.holds(head) for one in found)],
     )
 

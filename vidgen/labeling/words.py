@@ -18,10 +18,14 @@ log = logging.getLogger(__name__)
 _EVERY = ("all", "every", "each", "both", "any")
 _ARTICLES = ("the", "a", "an", "of")
 _CONJUNCTIONS = ("and", "or", "&")
+_SEPARATOR = re.compile(r"(,?\s+(?:and/or|and|or|&)\s+|(?<=s)\s*[,/]\s*(?=[a-z]))", re.IGNORECASE)
+"""Between two objects: a conjunction, or a comma or slash after a plural."""
+_EVERYONE = re.compile(r"\bevery(one|body)'s\b|\bof (every(one|body)?|each|all)\b")
+"""It makes a plural of `everyone's face` and `the plate of each car`."""
 _NUMBERS = ("one", "two", "three", "four", "five", "six", "seven", "eight", "nine", "ten")
 _AFTER_NOUN = re.compile(
     r"in|on|at|of|to|with|without|from|near|next|beside|between|behind|under|above|below|by|inside|outside|ahead|along|across"
-    r"|that|who|which|except|but|not|wearing|holding|riding|carrying"
+    r"|that|who|which|except|but|not|only|wearing|holding|riding|carrying"
 )
 """Words that end the noun of a phrase, as in `men in red`."""
 _PARTICIPLE = re.compile(r".*[aeiouy].*ing|parked|seated|dressed|stopped")
@@ -33,7 +37,7 @@ _PLACE_AFTER = re.compile(
     rf" (?:on|in|at|to)(?: the)?(?: far)?(?:[ -]{_PLACE})+(?:[ -]hand)?(?: side| half| corner)?"
     r"(?: of the (?:frame|image|picture|screen|video))?$"
 )
-_PLATE_SPELLINGS = re.compile(rf"\b({'|'.join(PLATE.implied)})-?plate")
+_PLATE_SPELLINGS = re.compile(rf"\b({'|'.join(PLATE.implied)})-?plate|\b(licen[cs]e|registration) (?:number|tag)(?! plate)")
 _FORBIDDEN = ":@+,"
 """These separate the name of an object from what follows it in an option."""
 
@@ -74,7 +78,7 @@ class Query:
             ConfigError: they name no object.
         """
         words = _words(text)
-        says_every = bool(words) and words[0] in _EVERY
+        says_every = bool(words) and (words[0] in _EVERY or _EVERYONE.search(" ".join(words)) is not None)
         while words and words[0] in (*_EVERY, *_ARTICLES):
             words.pop(0)
         if not any(map(str.isalpha, "".join(words))) or set(text) & set(_FORBIDDEN):
@@ -108,8 +112,8 @@ class Query:
     def identifier(self) -> Identifier | None:
         """The kind of face or license plate that is meant, if any."""
         before, noun, after = self._around_noun
-        owner = after[: _index_of_noun(after) + 1] if after[:1] == ["of"] else []
-        kind = identifier_named(noun, [_stem(word) for word in (*before, *owner)])
+        owner = [after[_index_of_noun(after)]] if after[:1] == ["of"] else []
+        kind = identifier_named(noun, [_stem(word) for word in (*_owner_among(before), *owner)])
         if kind is PLATE and {*PLATE.implied, *PLATE.owners}.isdisjoint(map(_stem, (*before, *after))):  # it may be a dish
             is_on_vehicle = self.is_plural and not (before or after) if self.is_obscured is None else self.is_obscured
             return PLATE if is_on_vehicle else None
@@ -188,16 +192,21 @@ def _meaning(text: str) -> Query | None:
 
 def _words(text: str) -> list[str]:
     plain = text.lower().replace("_", " ").replace("\N{RIGHT SINGLE QUOTATION MARK}", "'")
-    return _PLATE_SPELLINGS.sub(r"\1 plate", plain).split()
+    return _PLATE_SPELLINGS.sub(r"\1\2 plate", plain).split()
 
 
 def _stem(word: str) -> str:
     return plurals.singular(re.sub("'s?$", "", word))
 
 
+def _owner_among(words: list[str]) -> list[str]:
+    """Pick the possessive of some words, if there is one: `dog walkers' faces` are not those of dogs."""
+    return [word for word in words if word.endswith(("'", "'s"))][-1:] or words
+
+
 def _split_conjunctions(text: str) -> list[str]:
     """Split at each `and` that joins two objects, unlike those in `black and white dog` and `man with hat and scarf`."""
-    first, *rest = re.split(rf"(\s+(?:{'|'.join(_CONJUNCTIONS)})\s+)", text.strip(), flags=re.IGNORECASE)
+    first, *rest = _SEPARATOR.split(text.strip())
     parts = [first]
     for conjunction, following in zip(rest[::2], rest[1::2], strict=True):
         before, after = _words(parts[-1]), _words(following)
@@ -205,6 +214,8 @@ def _split_conjunctions(text: str) -> list[str]:
         joins_belongings = not {"with", "wearing", "holding", "carrying", "between"}.isdisjoint(before)
         if joins_adjectives or (joins_belongings and IDENTIFIERS.keys().isdisjoint(map(_stem, after))):
             parts[-1] += conjunction + following
+        elif before[:1] in (["every"], ["each"]) and after and after[0] not in (*_EVERY, *_ARTICLES, *_NUMBERS):
+            parts.append(f"{before[0]} {following}")
         else:
             parts.append(following)
     # In `left and right cars`, the first place borrows the noun of the second.

@@ -16,6 +16,7 @@ from vidgen.commands.functions import call
 from vidgen.commands.inputs import check_order, files_of_model, further_inputs, load_model, suggestion
 from vidgen.editing.clips import open_editor
 from vidgen.editing.images import list_objects, read_still, stored_instances, stored_labels, styles_by_output
+from vidgen.editing.instance_ids import holds_instances
 from vidgen.editing.options import EditOptions
 from vidgen.editing.parsing import parse_edit
 from vidgen.errors import ConfigError
@@ -138,7 +139,7 @@ class EditLabels(EditOptions, Conditioning, Styles, Compute):
         opened = loaded.open(str(self.labels), further=further_inputs(loaded, self.input, instances=self.instances))
         main = opened.main.read(0, 1)[0]
         companions = {name: source.read(0, 1)[0] for name, source in opened.further.items()}
-        objects = companions.get("instances")
+        objects = companions.get("instances", main if holds_instances(main, table) else None)
         still = read_still(main, objects, table)
         if self.out is None or not self._renders:
             if self.out is not None:
@@ -151,7 +152,7 @@ class EditLabels(EditOptions, Conditioning, Styles, Compute):
         style = choose_style(loaded, styles=self.styles, chosen=self.style, reference=self.reference, seed=self.seed)
         assignments = styles_by_output(self.out, style, self.set_style, self.variants, still)
         edited = list(maps.values())
-        if objects is not None:
+        if objects is not None and ("instances" in companions or any(item.kind == "instances" for item in loaded.inputs)):
             companions["instances"] = edited[1]
         sources = (self.labels, self.instances, *(entry.partition("=")[2] for entry in self.input), *(self.reference or ()))
         read = [file for where in sources if where for file in files_read(where)]

@@ -14,6 +14,7 @@ import numpy as np
 
 import vidgen
 from vidgen import durable, progress
+from vidgen.editing.instance_ids import ShortIds, holds_instances
 from vidgen.editing.overlaps import Overlaps
 from vidgen.errors import ConfigError, InputError
 from vidgen.imaging.conditions import is_same_shape, resize_labels
@@ -147,6 +148,7 @@ class Editor(Renderer):
         source, table = self.sources.labels, self.table
         ids = np.array([*(table.values or ()), next(iter(table.ignore), 255)])
         ids = ids.astype(np.uint16 if ids.max() > 255 else np.uint8)
+        short_ids = ShortIds()
         with ExitStack() as stack:
             sinks = [stack.enter_context(sink_like(source, path, kind="labels", claim=claim)) for path in self._map_paths(out)]
             for index, frame in enumerate(progress.follow(source, f"writing {Path(out).name}", self.scene.num_frames)):
@@ -156,7 +158,7 @@ class Editor(Renderer):
                     stored = np.where((maps.labels < 0) & np.isin(frame.pixels, table.ignore), frame.pixels, stored)
                 sinks[0].write(stored, frame.pts, frame.duration)
                 if maps.instances is not None:
-                    sinks[1].write(maps.instances.astype(np.uint16), frame.pts, frame.duration)
+                    sinks[1].write(short_ids.convert(maps.instances), frame.pts, frame.duration)
         durable.write_json(table_path(out), table.to_dict())
         durable.write_json(sidecar_path(out), {"vidgen": vidgen.__version__, "input": source.name})
 
@@ -198,6 +200,8 @@ def open_editor(
         reader.inspect(sources.labels)
     else:
         table = reader = table or table_of(labels, sources.labels)
+    if instances is None and holds_instances(sources.labels.read(0, 1)[0], table):
+        sources = replace(sources, instances=sources.labels)
     read_labels, read_ids = Cursor(sources.labels), Cursor(sources.instances) if sources.instances else None
     read_further = [Cursor(_open(clip, where, None, frame_rate).labels) if where else None for where in (further or {}).values()]
     kept = {label for name in single_names(names, table.names) if (label := class_named(name, table.names)) is not None}

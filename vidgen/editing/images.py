@@ -11,10 +11,11 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from vidgen.editing.instance_ids import ShortIds
 from vidgen.editing.stills import Still, StillObject, ids_of
 from vidgen.errors import ConfigError, InputError
 from vidgen.media.frames import Frame
-from vidgen.media.labels import LabelTable
+from vidgen.media.labels import LabelTable, instance_ids
 
 if TYPE_CHECKING:
     from vidgen.inference.styles import StyleAssignment
@@ -30,9 +31,8 @@ def read_still(labels: Frame, instances: Frame | None, table: LabelTable) -> Sti
     """
     if instances is None:
         return Still.from_labels(table.read(labels), table)
-    if instances.pixels.ndim != 2:
-        raise InputError(f"{instances.name}: an instance map must have one channel of whole numbers, found a color image")
-    return Still(table.read(labels), instances.pixels.astype(np.int64), table)
+    ids = ShortIds().convert(instance_ids(instances.pixels, instances.name))
+    return Still(table.read(labels), ids.astype(np.int64), table)
 
 
 def list_objects(still: Still) -> dict[str, str]:

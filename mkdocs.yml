@@ -61,48 +61,37 @@ nav:
       - Streets from label maps: recipes/streets.md
       - Train on your footage: recipes/street-training.md
       - Label a drive: recipes/label-drives.md
-      - Data sets and label tables: labels.md
-  - Photos:
+  - Photos and loops:
       - Animate a photo: recipes/photos.md
       - Loop a clip, or learn it: recipes/clips.md
-      - Single images: recipes/single-images.md
+      - Resample, enlarge and blend: recipes/single-images.md
   - Measuring:
       - Measure a video: recipes/measuring.md
       - Accuracy of the findings: sensitivity.md
       - Perceptual studies: recipes/study.md
       - Optical flow: flow.md
-  - Your clips:
-      - Label a clip: recipes/painted-frames.md
+  - Editing:
+      - Track and label objects: recipes/labeling.md
       - Remove, move and blur objects: recipes/editing.md
-      - Paint over keyframes: recipes/keyframes.md
+      - Restyle a clip: recipes/restyle.md
       - Remove flicker: recipes/deflicker.md
-      - Formats and color: footage.md
-  - Training:
+  - Models:
       - Train a model: recipes/training.md
       - Train on your own video: recipes/own-video.md
-      - Resume and fine-tune: recipes/longer-training.md
-      - Long clips and drift: recipes/drift.md
-      - Edges, lines, poses and faces: recipes/conditions.md
-      - Edit label maps and styles: recipes/styles.md
-      - Translate without pairs: recipes/unpaired.md
-      - Train on one image: recipes/one-frame.md
-      - Fuse two images: recipes/fusion.md
-      - Color line drawings: recipes/paint-drawings.md
-      - Sketches to photos: recipes/sketches.md
-  - Running models:
-      - Speed and backends: recipes/real-time.md
-      - Live video: recipes/live.md
-      - Export: recipes/export.md
+      - Image-to-image models: recipes/image-models.md
+      - Sketches and line drawings: recipes/drawings.md
+      - Speed, live video and export: recipes/running-models.md
       - Batches and clusters: recipes/cluster.md
   - Reference:
       - Commands: commands.md
       - Python: python.md
       - Configuration: configuration.md
-      - Architecture: architecture.md
-      - Concepts: concepts.md
-      - Glossary: glossary.md
-      - Benchmarks: benchmarks.md
+      - Video formats and color: footage.md
+      - Label formats and data sets: labels.md
       - Reliability: reliability.md
-      - Images, clips and models: credits.md
+      - Glossary: glossary.md
+  - Project:
+      - Architecture: architecture.md
+      - Licenses and credits: credits.md
       - Changelog: changelog.md
       - Upgrading: upgrading.md

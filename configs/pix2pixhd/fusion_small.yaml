@@ -1,5 +1,5 @@
 # vidgen train configs/pix2pixhd/fusion_small.yaml --set data.root=datasets/focus/train -o out/focus
-# Two images of a scene become one, at 256x192: 1100 steps, 2.5 CPU minutes on one core with AVX512-BF16. docs/recipes/fusion.md
+# Two images of a scene become one, at 256x192: 1100 steps, 2.5 CPU minutes on one core with AVX512-BF16.
 # has the data, the commands and the scores.
 model:
   kind: pix2pixhd

@@ -66,7 +66,7 @@ def test_the_site_names_no_address_of_another_host_to_load_from(site: Path) -> N
 def test_pages_fit_the_screen_and_ask_only_their_own_folder(site: Path, tmp_path: Path) -> None:
     with chromium.browser(tmp_path) as browser:
         for width in (1280, 400):
-            for page in ("index", "commands", "python", "concepts", "recipes/measuring"):
+            for page in ("index", "commands", "python", "architecture", "recipes/measuring"):
                 browser.open(site / f"{page}.html", width=width, height=900)
                 assert browser.ask("document.documentElement.scrollWidth") <= width, page
                 assert browser.ask("getComputedStyle(document.querySelector('.md-header')).position") == "sticky"
@@ -84,3 +84,18 @@ def test_the_architecture_page_names_files_that_exist() -> None:
     names = re.findall(r"`(\w+/[\w/]+\.py)`", (REPOSITORY / "docs" / "architecture.md").read_text(encoding="utf-8"))
     assert len(names) > 20
     assert [name for name in names if not (REPOSITORY / ("tests" if "/test_" in name else "vidgen") / name).is_file()] == []
+
+
+def test_every_link_leads_to_a_file_and_a_heading() -> None:
+    def exists(page: Path, name: str, anchor: str) -> bool:
+        target = REPOSITORY / "CHANGELOG.md" if name == "changelog.md" else page.parent / (name or page.name)
+        if not (anchor and target.exists()):
+            return target.exists()
+        headings = re.findall(r"(?m)^#+ (.*)", target.read_text(encoding="utf-8"))
+        return anchor in {re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-") for heading in headings}
+
+    pages = [*REPOSITORY.glob("*.md"), *(REPOSITORY / "docs").rglob("*.md")]
+    link = re.compile(r"\]\(([\w./-]*)#?([\w-]*)\)")
+    links = [(page, *found) for page in pages for found in link.findall(page.read_text(encoding="utf-8"))]
+    assert len(links) > 100
+    assert [found for found in links if not exists(*found)] == []

@@ -378,13 +378,13 @@ def _write_inputs_of(page: str) -> None:
             "datasets/clips/train/images/SNIPPET/19.png": "b.png",
             "datasets/clips/train/painted/SNIPPET/19.png": "labels.png",
         },
-        "one-frame": {
+        "image-models": {
             "data/deepsim_car/image.png": "photo.png",
             "data/deepsim_car/labels.png": "mask.png",
             "edited.png": "mask.png",
         },
-        "paint-drawings": {
-            **dict.fromkeys(("lines.png", "drawings/a.png", "drawings/b.png"), "car.png"),
+        "drawings": {
+            **dict.fromkeys(("drawings/a.png", "drawings/b.png"), "car.png"),
             "sunset.png": "photo.png",
             "styles/photo.png": "photo.png",
             "styles/street.png": "a.png",
@@ -393,9 +393,8 @@ def _write_inputs_of(page: str) -> None:
     for name, source in copies.get(page, {}).items():
         Path(name).parent.mkdir(parents=True, exist_ok=True)
         shutil.copy(source, name)
-    if page == "paint-drawings":
+    if page == "drawings":
         shutil.rmtree("painted")  # it writes a folder of this name
-    if page == "sketches":
         torch.save(line_detector().state_dict(), "network-bsds500.pytorch")
         for photo in Path("datasets/things/photos").glob("*/*"):
             images.write_png(photo, images.read_image(photo) // 2 | 255 - images.read_image(Path("car.png")))

@@ -86,7 +86,8 @@ class Label(Cut, ClipTask):
     box: Annotated[tuple[str, ...], Option("NAME:L,T,R,B@TIME", several="never")] = ()
     """A box around an object: left, top, right, bottom; repeatable."""
     street: bool = False
-    """Label a drive without a prompt: Cityscapes' classes, lane markings and the hood. --instances numbers vehicles and people."""
+    """Label a drive without a prompt: Cityscapes' classes, lane markings and the hood. --instances numbers vehicles and people.
+    Its network is for non-commercial research only."""
     method: Method = "auto"
     """sam tracks objects, dinov2 learns scenes, head needs no download."""
     names: Annotated[str | None, Option("NAME=COLOR,...")] = None

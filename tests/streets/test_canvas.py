@@ -36,12 +36,11 @@ from vidgen.streets.canvas import Canvas
 from vidgen.streets.coordinates import grid, sample, scaling, transformed
 from vidgen.streets.drawing import close_ups, markings, segments, trees, trim
 from vidgen.streets.drawing.cards import Card, X, Y, shares_of, zoom_of
-from vidgen.streets.drawing.shading import shade
 from vidgen.streets.drawing.shutter import expose
 from vidgen.streets.library.library_file import Photo
 from vidgen.streets.library.retrieval import Retrieval
 from vidgen.streets.lighting.daylight import DAYLIGHTS
-from vidgen.streets.roles import Role, roles_of
+from vidgen.streets.roles import Role
 from vidgen.streets.textures import Texture, tiled
 from vidgen.types import DaylightName
 
@@ -149,14 +148,6 @@ def test_a_crown_whose_leaves_are_labeled_keeps_its_area():
     crown[20:150, 100:300] = random.random((130, 200)) > 0.08
     leaves = random.integers(0, 200, (200, 640, 3), np.uint8) * crown[..., None]
     assert alpha_of(crown, leaves)[crown].mean() > 0.97
-
-
-def test_the_ground_is_dark_between_two_wheels():
-    image, scooter = np.full((*SIZE, 3), 100, np.uint8), np.zeros(SIZE, bool)
-    scooter[42:70, 80:130] = scooter[70:75, 80:88] = scooter[70:75, 122:130] = True
-    shade(image, roles_of(CLASSES)[plain_street()], scooter, horizon=0.23)
-    assert image[73, 105, 0] < 50
-    assert (image[85:] == 100).all()
 
 
 def test_the_curb_lies_where_the_labels_have_it_and_not_where_the_photo_has():

@@ -1,4 +1,4 @@
-"""Renders the library of the included model `street`: labeled stills of streets, and cutouts of what moves and stands in them.
+"""Renders the library of the included model `street`: labeled stills of streets, cutouts of signs, and meshes of traffic.
 
 On Debian, with Python 3.11, from the root of the repository:
 
@@ -7,11 +7,12 @@ On Debian, with Python 3.11, from the root of the repository:
 makes an environment in WORK, fetches the assets there by package name, and writes `OUTPUT/stills/*/*.png`,
 `OUTPUT/objects/*.png` with their `index.json`, and `OUTPUT/credits.txt`. That takes about 30 CPU minutes (Xeon, 2.0 GHz).
 Renderings are kept in `WORK/renderings`: delete those that a change affects, and run it again. Changes
-to `develop.py` need no new ones. `OUTPUT/fleet.safetensors` holds the meshes of vehicles; it belongs in vidgen/streets/library.
+to `develop.py` need no new ones. `OUTPUT/fleet.safetensors` and `figures.safetensors` belong in vidgen/streets/library.
 
     streets  <- buildings, plants, barriers <- supplies <- textures, artwork     what a still shows
-    cutouts  <- vehicles, people (poses), signs                                  what a cutout shows
+    cutouts  <- signs                                                            what a cutout shows
     fleet    <- transit, baking                                                  cars, trucks, buses and the tram
+    figures  <- poses, baking                                                    people and two-wheelers
     stage, shaders, sky                                                          Blender's path tracer, Cycles, and the light
     develop                                                                      from radiance to a camera's picture
 """

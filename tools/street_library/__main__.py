@@ -12,7 +12,7 @@ import bpy
 import numpy as np
 from PIL import Image
 
-from street_library import cutouts, develop, fleet, people, sky, vehicles
+from street_library import cutouts, develop, figures, fleet, sky
 from street_library.assets import Assets
 from street_library.attribution import attribution
 from street_library.stage import Stage
@@ -87,8 +87,6 @@ def write_objects(renderings: Renderings, folder: Path) -> None:
             Image.fromarray(develop.cutout(views[str(heading)])).save(folder / file)
             record = {"file": file, "class": subject.label.class_name, "identity": identity, "heading": heading}
             record["height_m"] = round(float(views["height_m"]), 2)
-            if subject.is_mounted:
-                record["mounted"] = True
             index.append(record)
     (folder / "index.json").write_text(json.dumps(index, indent=1) + "\n")
 
@@ -115,7 +113,7 @@ def main() -> None:
     parser.add_argument("output", type=Path, help="folder of the library")
     parser.add_argument("work", type=Path, help="folder of the assets and renderings")
     parser.add_argument("--stills", type=int, default=24, help="how many streets to render")
-    parser.add_argument("--only", choices=("objects", "stills", "fleet"), help="leave the other parts as they are")
+    parser.add_argument("--only", choices=("objects", "stills", "fleet", "figures"), help="leave the other parts as they are")
     parser.add_argument("--threads", type=int, help="default: one for each CPU")
     options = parser.parse_args()
     if options.stills < 1:
@@ -124,17 +122,18 @@ def main() -> None:
         bpy.context.scene.render.threads_mode = "FIXED"
         bpy.context.scene.render.threads = options.threads
 
+    options.output.mkdir(parents=True, exist_ok=True)
     renderings = Renderings(options.work.resolve())
     if options.only in (None, "objects"):
         write_objects(renderings, options.output / "objects")
     if options.only in (None, "stills"):
         write_stills(renderings, options.stills, options.output / "stills")
     if options.only in (None, "fleet"):
-        options.output.mkdir(parents=True, exist_ok=True)
         fleet.write(renderings.assets, renderings.panorama(), options.output / "fleet.safetensors")
-    models = [model.name for model, _ in vehicles.TWO_WHEELERS] + [body.model for body in fleet.BODIES if body.model]
-    models += [person.model for person in (*people.PEDESTRIANS, *people.RIDERS)]
-    models += [people.BACKPACK, *(model for model, _ in PHOTOS.values())]
+    if options.only in (None, "figures"):
+        figures.write(renderings.assets, options.output / "figures.safetensors")
+    models = [one.model for one in (*fleet.BODIES, *figures.PEOPLE, *figures.MOUNTS) if one.model]
+    models += [model for model, _ in PHOTOS.values()]
     (options.output / "credits.txt").write_text(attribution(renderings.assets, models))
 
 

@@ -1,4 +1,4 @@
-"""Two-wheelers, people and street furniture, each rendered alone from several sides, amid the panorama of a street."""
+"""Signs, traffic lights and poles, each rendered alone from several sides, amid the panorama of a street."""
 
 from __future__ import annotations
 
@@ -10,14 +10,12 @@ import bpy
 import numpy as np
 from mathutils import Matrix
 
-from street_library import people, signs, vehicles
+from street_library import signs
 from street_library.assets import Assets
 from street_library.classes import Label
 from street_library.mesh import Material, Mesh, gray
 from street_library.stage import CAMERA_HEIGHT_M, Stage, View, points_of
 
-_BICYCLE_HEADINGS = (0, 20, 50, 90, 130, 160, 180)
-_PERSON_HEADINGS = (0, 45, 90, 135, 180)
 _GAP_M = 10.0
 """From the camera to the nearest point of an object."""
 _MAX_WIDTH_PX = 600
@@ -33,25 +31,10 @@ class Subject:
     build: Callable[[Stage], None]
     headings: tuple[int, ...]
     height_px: int
-    is_mounted: bool = False
 
 
 def subjects(assets: Assets) -> Iterator[Subject]:
     """Everything that the library has cutouts of."""
-    for number, (model, paint) in enumerate(vehicles.TWO_WHEELERS):
-        build = partial(vehicles.add_vehicle, model, paint, assets=assets)
-        yield Subject(f"{model.label.class_name}{number}", model.label, build, _BICYCLE_HEADINGS, 150)
-
-    for number, person in enumerate(people.PEDESTRIANS):
-        build = partial(people.add_person, person, assets=assets)
-        yield Subject(f"pedestrian{number}", Label.PEDESTRIAN, build, _PERSON_HEADINGS, 200)
-    for number, person in enumerate(people.RIDERS):
-        build = partial(people.add_person, person, assets=assets)
-        yield Subject(f"rider{number}", Label.CYCLIST, build, _BICYCLE_HEADINGS, 180)
-        yield Subject(
-            f"cyclist{number}", Label.CYCLIST, partial(_add_cyclist, person, assets), _BICYCLE_HEADINGS, 200, is_mounted=True
-        )
-
     rng = np.random.default_rng(0)
     for number, mesh in enumerate(signs.signs(assets, rng)):
         yield Subject(f"sign{number}", Label.SIGN, partial(_add_mesh, mesh), (0, 180) if number % 3 == 0 else (180,), 112)
@@ -67,11 +50,6 @@ def subjects(assets: Assets) -> Iterator[Subject]:
 
 def _add_mesh(mesh: Mesh, stage: Stage) -> None:
     stage.place(stage.convert(mesh))
-
-
-def _add_cyclist(person: people.Person, assets: Assets, stage: Stage) -> None:
-    vehicles.add_vehicle(vehicles.BICYCLE, "black", stage, assets)
-    people.add_person(person, stage, assets)
 
 
 def render_views(subject: Subject, stage: Stage, num_samples: int) -> dict[str, np.ndarray]:

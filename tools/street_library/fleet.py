@@ -13,7 +13,7 @@ import cv2
 import numpy as np
 from safetensors.numpy import save
 
-from street_library import baking, develop, shaders, transit, vehicles
+from street_library import baking, develop, shaders, transit
 from street_library.assets import Assets
 from street_library.baking import NORMAL, POSITION, Occluder
 from street_library.mesh import WHOLE_TEXTURE, Mesh
@@ -21,15 +21,21 @@ from street_library.stage import Stage, move_points, points_of
 
 MATTE, GLOSSY, PAINT, METAL, GLASS, PLATE = range(6)
 """The values of `vidgen.streets.library.fleet.Finish`."""
-_TEXEL, _FINISH = np.s_[..., 6:8], np.s_[:, 0, 8]
+TEXEL, _FINISH = np.s_[..., 6:8], np.s_[:, 0, 8]
 _MAX_TRIANGLES = 18_000
 _EDGES_PER_HEIGHT = 4
 _ATLAS_WIDTH_PX, _MARGIN_PX = 512, 8
 _NUM_HULL_POINTS = 56
 _PLATE_M = (0.52, 0.115)
-_TO_CAMERA_AXES = np.array([[-1, 0, 0], [0, 0, -1], [0, -1, 0]])
+TO_CAMERA_AXES = np.array([[-1, 0, 0], [0, 0, -1], [0, -1, 0]])
 _HALVES = [[0, 1, 2], [0, 2, 3]]
 _MAX_RADIANCE = 4.0
+_BODY_NAMES = r"carPaint|chapa_roja|color-beige|first-?color|red-cabin|red-color|accentColor"
+_WINDOW_NAMES = r"glass$|cristales|dark-?glass|black-glass"
+_RED_LAMP_NAMES = r"glass_red|faros_rojos|redlights"
+_METAL_NAMES = r"chrome|mirror"
+_BLACK_NAMES = r"rubber|tires|neumaticos|plastic|interior|lowparts|holes|asientos|black_glossy|darkMatte"
+"""Of the materials of imported models."""
 
 
 @dataclass(frozen=True)
@@ -58,7 +64,7 @@ BODIES = (
     Body("minivan", "car", 0.12, "Scopia/renault-scenic", (0.47, 0.6), roof_m=1.62),
     Body("suv", "car", 0.2, "Scopia/suv", (0.56, 0.86)),
     Body("wagon", "car", 0.2, "Scopia/suv", (0.5, 0.76), (2.0, 4.7, 1.44)),
-    Body("van", "car", 0.025, "Scopia/van", (0.5,)),
+    Body("van", "car", 0.025, "Scopia/van", (0.44,)),
     Body("city car", "car", 0.005, "Scopia/smart-car", (0.4, 0.86)),
     Body("box truck", "truck", 0.8, "Scopia/truck"),
     Body("semi-trailer", "truck", 0.2, "BlendSwap-CC-BY/dafTruck"),
@@ -97,9 +103,9 @@ def _parts_of(body: Body, stage: Stage, assets: Assets) -> Iterator[Part]:
         return
     data = stage.load(assets.catalog[body.model], body.size_m)
     move_points(data, np.minimum(points_of(data), (np.inf, np.inf, body.roof_m)))
-    triangles, slots = _triangles_of(data, stage)
+    triangles, slots = triangles_of(decimate(data, _MAX_TRIANGLES, stage))
     for slot, material in enumerate(data.materials):
-        yield Part(triangles[slots == slot], *_look_of(material))
+        yield Part(triangles[slots == slot], *look_of(material))
     for toward, height_m in zip((1, -1), body.plates_m, strict=False):
         yield _plate(Occluder(triangles), toward, height_m)
     if body.name == "city bus":
@@ -108,11 +114,15 @@ def _parts_of(body: Body, stage: Stage, assets: Assets) -> Iterator[Part]:
         yield from _procedural_parts(rear)
 
 
-def _triangles_of(data: bpy.types.Mesh, stage: Stage) -> tuple[np.ndarray, np.ndarray]:
-    """Return at most `_MAX_TRIANGLES` triangles [N,3,8], and the slot of each one's material."""
+def decimate(data: bpy.types.Mesh, max_triangles: int, stage: Stage) -> bpy.types.Mesh:
+    """Collapse edges until a mesh has few enough triangles."""
     thing = stage.place(data)
-    thing.modifiers.new("fewer", "DECIMATE").ratio = min(1, _MAX_TRIANGLES / len(data.loop_triangles))
-    data = thing.evaluated_get(bpy.context.evaluated_depsgraph_get()).to_mesh()
+    thing.modifiers.new("fewer", "DECIMATE").ratio = min(1, max_triangles / len(data.loop_triangles))
+    return thing.evaluated_get(bpy.context.evaluated_depsgraph_get()).to_mesh()
+
+
+def triangles_of(data: bpy.types.Mesh) -> tuple[np.ndarray, np.ndarray]:
+    """Return the triangles [N,3,8] of a mesh, and the slot of each one's material."""
     points = points_of(data)[[loop.vertex_index for loop in data.loops]]
     normals = [normal.vector[:] for normal in data.corner_normals]
     texels = [texel.vector[:] for texel in data.uv_layers[0].uv] if data.uv_layers else np.zeros((len(points), 2))
@@ -120,7 +130,16 @@ def _triangles_of(data: bpy.types.Mesh, stage: Stage) -> tuple[np.ndarray, np.nd
     return np.hstack([points, normals, texels])[loops], np.array([face.material_index for face in data.loop_triangles])
 
 
-def _look_of(material: bpy.types.Material) -> tuple[np.ndarray, int]:
+def colors_of(material: bpy.types.Material) -> tuple[np.ndarray, np.ndarray]:
+    """Return the linear colors [h,w,3] of an imported material, and their opacity [h,w]."""
+    texture = shaders.texture_of(material)
+    if not texture:
+        return np.ones((1, 1, 3)) * shaders.color_of(material), np.ones((1, 1))
+    pixels = np.reshape(texture.pixels[:], (*texture.size[:][::-1], 4))[::-1]
+    return pixels[..., :3] ** 2.2, pixels[..., 3]
+
+
+def look_of(material: bpy.types.Material) -> tuple[np.ndarray, int]:
     """Return the colors and the finish that the name of an imported material calls for."""
 
     def is_named(pattern: str) -> bool:
@@ -128,19 +147,17 @@ def _look_of(material: bpy.types.Material) -> tuple[np.ndarray, int]:
 
     texture = shaders.texture_of(material)
     white = np.ones((1, 1, 3))
-    colors = white * shaders.color_of(material)
-    if texture:
-        pixels = np.reshape(texture.pixels[:], (*texture.size[:][::-1], 4))[::-1]
-        colors = pixels[..., :3] ** 2.2 * pixels[..., 3:]
-    if is_named(vehicles.BODY):
+    colors, opacity = colors_of(material)
+    colors = colors * opacity[..., None]
+    if is_named(_BODY_NAMES):
         return white * (colors.mean(axis=2, keepdims=True) / 0.4).clip(max=1) if texture else white, PAINT
-    if is_named(vehicles.WINDOWS) and not is_named("white"):
+    if is_named(_WINDOW_NAMES) and not is_named("white"):
         return 0 * white, GLASS
-    if is_named(vehicles.RED_LAMPS):
+    if is_named(_RED_LAMP_NAMES):
         return white * (0.4, 0.008, 0.008), GLOSSY
-    if is_named(vehicles.METAL):
+    if is_named(_METAL_NAMES):
         return 0.5 * white, METAL
-    if is_named(vehicles.BLACKS) and not texture:
+    if is_named(_BLACK_NAMES) and not texture:
         return 0.018 * white, MATTE
     return 0.8 * colors, GLOSSY
 
@@ -169,13 +186,13 @@ def _plate(body: Occluder, toward: int, height_m: float) -> Part:
 
 def _bake(parts: list[Part]) -> dict[str, np.ndarray]:
     """Return the arrays of one body."""
-    triangles, atlas = _pack_atlas(parts)
+    triangles, atlas, _ = pack_atlas(parts, _ATLAS_WIDTH_PX)
     triangles = baking.subdivide(triangles, triangles[..., 2].max() / _EDGES_PER_HEIGHT)
     is_glass = triangles[_FINISH] == GLASS
     opaque = Occluder(triangles[~is_glass])
     triangles = np.concatenate([opaque.visible_sides(triangles[~is_glass]), Occluder(triangles).visible_sides(triangles[is_glass])])
     light = opaque.irradiance(triangles)[..., None]
-    corners = [triangles[POSITION] @ _TO_CAMERA_AXES, triangles[NORMAL] @ _TO_CAMERA_AXES, light, triangles[_TEXEL]]
+    corners = [triangles[POSITION] @ TO_CAMERA_AXES, triangles[NORMAL] @ TO_CAMERA_AXES, light, triangles[TEXEL]]
     steps = np.repeat([2000, 100, 100, 8], [3, 3, 1, 2])
     whole_numbers = (np.concatenate(corners, axis=2) * steps).round().astype(np.int16)
     vertices, faces = np.unique(whole_numbers.reshape(-1, len(steps)), axis=0, return_inverse=True)
@@ -184,27 +201,34 @@ def _bake(parts: list[Part]) -> dict[str, np.ndarray]:
         "steps": steps.astype(np.float32),
         "faces": faces.reshape(-1, 3).astype(np.uint16),
         "finishes": triangles[_FINISH].astype(np.uint8),
-        "atlas": cv2.imencode(".png", (255 * np.sqrt(atlas.clip(0, 1))).round().astype(np.uint8)[..., ::-1])[1],
-        "hull": (_hull_of(triangles[POSITION].reshape(-1, 3)) @ _TO_CAMERA_AXES).astype(np.float32),
+        "atlas": encode_atlas(atlas, ".png"),
+        "hull": (_hull_of(triangles[POSITION].reshape(-1, 3)) @ TO_CAMERA_AXES).astype(np.float32),
     }
 
 
-def _pack_atlas(parts: list[Part]) -> tuple[np.ndarray, np.ndarray]:
-    """Stack the textures. Returns triangles [N,3,9] with their texels in the stack and their finish, and the stack."""
-    strips, triangles, tops = [], [], {}
+def encode_atlas(atlas: np.ndarray, suffix: str) -> np.ndarray:
+    """Encode the square roots of linear colors as an image file."""
+    return cv2.imencode(suffix, (255 * np.sqrt(atlas.clip(0, 1))).round().astype(np.uint8)[..., ::-1])[1]
+
+
+def pack_atlas(parts: list[Part], width_px: int) -> tuple[np.ndarray, np.ndarray, np.ndarray]:
+    """Stack the textures. Returns triangles with their new texels and their finish, the stack, and each row's finish."""
+    strips, triangles, finishes, tops = [], [], [], {}
     for part in parts:
-        factor = min(1, (_ATLAS_WIDTH_PX - 2 * _MARGIN_PX) / max(part.colors.shape))
+        factor = min(1, (width_px - 2 * _MARGIN_PX) / max(part.colors.shape))
         colors = cv2.resize(part.colors.astype(np.float32), None, fx=factor, fy=factor, interpolation=cv2.INTER_AREA)
         height, width, _ = colors.shape
-        if colors.tobytes() not in tops:
-            tops[colors.tobytes()] = sum(map(len, strips))
-            margins = ((_MARGIN_PX, _MARGIN_PX), (_MARGIN_PX, _ATLAS_WIDTH_PX - _MARGIN_PX - width), (0, 0))
+        key = colors.tobytes(), part.finish
+        if key not in tops:
+            tops[key] = sum(map(len, strips))
+            margins = ((_MARGIN_PX, _MARGIN_PX), (_MARGIN_PX, width_px - _MARGIN_PX - width), (0, 0))
             strips.append(np.pad(colors, margins, mode="edge"))
+            finishes += [part.finish] * len(strips[-1])
         own = np.pad(part.triangles, ((0, 0), (0, 0), (0, 1)), constant_values=part.finish)
-        shares = (own[_TEXEL] - np.floor(own[_TEXEL].mean(axis=1, keepdims=True))).clip(0, 1)
-        own[_TEXEL] = shares * (width - 1, 1 - height) + (0, tops[colors.tobytes()] + height - 1) + _MARGIN_PX + 0.5
+        shares = (own[TEXEL] - np.floor(own[TEXEL].mean(axis=1, keepdims=True))).clip(0, 1)
+        own[TEXEL] = shares * (width - 1, 1 - height) + (0, tops[key] + height - 1) + _MARGIN_PX + 0.5
         triangles.append(own)
-    return np.concatenate(triangles), np.concatenate(strips)
+    return np.concatenate(triangles), np.concatenate(strips), np.array(finishes)
 
 
 def _hull_of(points: np.ndarray) -> np.ndarray:

@@ -39,13 +39,34 @@ class Pose:
     lean: float = 0
 
 
-STRIDE = Pose(hips=(22, -13), knees=(6, 14), shoulders=(-14, 12), elbows=(10, 22), lean=3)
-STEP = Pose(hips=(-6, 16), knees=(38, 14), shoulders=(8, -8), elbows=(18, 10), lean=3)
-PEDALING = Pose(hips=(66, 26), knees=(98, 30), shoulders=(62, 62), elbows=(14, 14), lean=27)
+def _cycle(rest: Pose, lean: float, *joints: tuple[float, ...]) -> tuple[Pose, ...]:
+    """Make key frames: a pose at rest, and a cycle in which one side follows the other by half of its length."""
+    sides = [zip(angles, np.roll(angles, len(angles) // 2), strict=True) for angles in joints]
+    return (rest, *(Pose(*angles, lean=lean) for angles in zip(*sides, strict=True)))
 
 
-def posed(points: np.ndarray, edges: np.ndarray, pose: Pose, moves_arms: bool) -> np.ndarray:
-    """The vertices [N,3] of a person who stands on z = 0 and faces -y, in a pose, with the hips above the origin."""
+WALKING = _cycle(
+    Pose(hips=(3, 0), knees=(4, 1), elbows=(8, 8)),
+    3,
+    (23, 20, 7, -7, -16, -4, 17, 27),
+    (3, 17, 11, 5, 12, 46, 60, 26),
+    (-16, -12, -2, 9, 13, 9, -2, -12),
+    (8, 9, 13, 21, 26, 21, 13, 9),
+)
+"""Hips, knees, shoulders and elbows, from the strike of a heel on."""
+PEDALING = _cycle(
+    Pose(hips=(66, 26), knees=(98, 30), shoulders=(62, 62), elbows=(14, 14), lean=27),
+    27,
+    (66, 67, 55, 38, 26, 28, 40, 55),
+    (104, 88, 62, 36, 30, 52, 81, 102),
+    (62,) * 8,
+    (14,) * 8,
+)
+SITTING = Pose(hips=(76, 76), knees=(80, 80), shoulders=(42, 42), elbows=(28, 28), lean=10)
+
+
+def apply(pose: Pose, points: np.ndarray, edges: np.ndarray, moves_arms: bool) -> np.ndarray:
+    """Pose the vertices [N,3] of a person who stands on z = 0 and faces -y, with the hips above the origin."""
     height = points[:, 2].max()
     body = points / height
     z = body[:, 2].copy()
@@ -62,15 +83,15 @@ def posed(points: np.ndarray, edges: np.ndarray, pose: Pose, moves_arms: bool) -
         ankle = body[(leg > 0.5) & (np.abs(z - 2 * ANKLE) < ANKLE), :2].mean(axis=0)
         along_leg = ((HIP - z) / (HIP - 2 * ANKLE)).clip(0, 1)
         body[:, :2] += np.outer(leg * along_leg, [sign * _FOOT_OFFSET, 0.015] - ankle)
-        body = _bent(body, (0, KNEE), -pose.knees[side] * leg * _below(z, KNEE, 0.03))
-        body = _bent(body, (0, HIP), pose.hips[side] * leg * _below(z, HIP - 0.02, 0.06))
+        body = _bend(body, (0, KNEE), -pose.knees[side] * leg * _below(z, KNEE, 0.03))
+        body = _bend(body, (0, HIP), pose.hips[side] * leg * _below(z, HIP - 0.02, 0.06))
         if moves_arms:
             arm = arms * (arm_side == side)
-            body = _bent(body, (shoulder_y, ELBOW), pose.elbows[side] * arm * _below(z, ELBOW, 0.03))
-            body = _bent(body, (shoulder_y, SHOULDER), pose.shoulders[side] * arm)
+            body = _bend(body, (shoulder_y, ELBOW), pose.elbows[side] * arm * _below(z, ELBOW, 0.03))
+            body = _bend(body, (shoulder_y, SHOULDER), pose.shoulders[side] * arm)
 
-    body = _bent(body, (shoulder_y, NECK), 0.7 * pose.lean * (1 - _below(z, NECK, 0.02)))  # keeps looking ahead
-    return height * _bent(body, (0, HIP), -pose.lean * np.where(is_hand, 1, 1 - _below(z, HIP + 0.04, 0.07)))
+    body = _bend(body, (shoulder_y, NECK), 0.7 * pose.lean * (1 - _below(z, NECK, 0.02)))  # keeps looking ahead
+    return height * _bend(body, (0, HIP), -pose.lean * np.where(is_hand, 1, 1 - _below(z, HIP + 0.04, 0.07)))
 
 
 def _below(values: np.ndarray, limit: float, softness: float) -> np.ndarray:
@@ -79,7 +100,7 @@ def _below(values: np.ndarray, limit: float, softness: float) -> np.ndarray:
     return share**2 * (3 - 2 * share)
 
 
-def _bent(points: np.ndarray, joint_yz: tuple[float, float], degrees: np.ndarray) -> np.ndarray:
+def _bend(points: np.ndarray, joint_yz: tuple[float, float], degrees: np.ndarray) -> np.ndarray:
     """Points turned about a joint, each by its own angle. A positive one swings what hangs below the joint toward -y."""
     joint = complex(*joint_yz)
     turned = joint + (points[:, 1] + 1j * points[:, 2] - joint) * np.exp(-1j * np.radians(degrees))

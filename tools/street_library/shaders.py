@@ -98,28 +98,6 @@ def surface(material: Material, images: dict[int, bpy.types.Image]) -> bpy.types
     return result
 
 
-def make_paint(material: bpy.types.Material, color: Color, metallic: float, texture: bpy.types.Image | None) -> None:
-    """Turn a material into clear-coated paint that is dusty near the road. A texture gives it seams."""
-    graph = Graph(material)
-    if texture is not None:
-        brightness = graph.node("RGBToBW", {0: graph.node("TexImage", image=texture)})
-        color = graph.product(graph.node("MapRange", {0: brightness, "From Max": 0.4}), color)
-    height = graph.node("SeparateXYZ", {0: graph.node("NewGeometry", output="Position")}, output="Z")
-    dust = graph.node("MapRange", {0: height, "From Min": 0.1, "From Max": _DUST_HEIGHT_M, "To Min": 0.55, "To Max": 0})
-    base = graph.node("BsdfDiffuse", {"Color": color})
-    flakes = graph.node("BsdfAnisotropic", {"Color": color, "Roughness": 0.33})
-    paint = graph.mirrored(graph.node("MixShader", {0: metallic, 1: base, 2: flakes}), gloss=0.045, roughness=0.04)
-    graph.finish(graph.node("MixShader", {0: dust, 1: paint, 2: graph.node("BsdfDiffuse", {"Color": _DUST})}))
-
-
-def make_glass(material: bpy.types.Material, tint: Color) -> None:
-    """Turn a material into a pane. It refracts, if only nominally, so that the cutout is opaque and shows a street behind it."""
-    graph = Graph(material)
-    # At this index roughness blurs nothing, but it makes the denoiser take its guides from the pane, where they are free of noise.
-    pane = graph.node("BsdfRefraction", {"Color": tint, "IOR": 1.01, "Roughness": 0.3})
-    graph.finish(graph.mirrored(pane, gloss=0.055, roughness=0.02))
-
-
 def texture_of(material: bpy.types.Material) -> bpy.types.Image | None:
     """The texture of an imported material."""
     return next((node.image for node in material.node_tree.nodes if node.type == "TEX_IMAGE"), None)

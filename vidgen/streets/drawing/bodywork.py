@@ -14,9 +14,9 @@ from dataclasses import dataclass, replace
 import cv2
 import numpy as np
 
-from vidgen.streets.coordinates import scaling
 from vidgen.streets.drawing.lamps import vehicle_glow
 from vidgen.streets.drawing.rasterizer import FAR_M, Triangles, corner_table, simplify
+from vidgen.streets.drawing.views import develop, supersample
 from vidgen.streets.library import fleet
 from vidgen.streets.library.fleet import Finish
 from vidgen.streets.planning.pinhole import rotation_by
@@ -37,11 +37,8 @@ _GRIME = ((0.1, 0.75), (0.55, 1.0))
 _WINDOW_TINT = (0.3, 0.35, 0.34)
 _BEYOND_WINDOWS = 0.12
 """The radiance of the street as it is seen through a cabin."""
-_SUPERSAMPLING = ((40, 100, 250), (2.5, 1.6, 1.0))
-"""Samples along a pixel, by the side of the view in pixels."""
 _COARSE_CELL_M = 0.09
 """Details of this size are left out once they are smaller than two pixels."""
-_LENS_BLUR_PX = 0.45
 _TEXELS_PER_M, _MAX_REDUCTION = 130, 6
 _PLATE_LETTERS = list("ABDEFHKLMNRSTVW")
 
@@ -94,9 +91,8 @@ class Bodywork:
 
     def render(self, vehicle: Vehicle, camera_px: np.ndarray, size: tuple[int, int]) -> Rendering:
         """Draw it into a view of (height, width), given the matrix from level coordinates to the pixels of that view."""
-        factor = float(np.interp(np.sqrt(np.prod(size)), *_SUPERSAMPLING))
-        fine_size = round(factor * size[0]), round(factor * size[1])
-        camera_px = scaling(np.divide(fine_size, size)[::-1]) @ camera_px
+        camera_px, fine_size = supersample(camera_px, size)
+        factor = fine_size[0] / size[0]
         rotation = rotation_by(vehicle.pose.heading)
         projection = camera_px @ np.column_stack([rotation * vehicle.scale, vehicle.pose.position_m])
 
@@ -174,13 +170,10 @@ def _normalize(vector: list[np.ndarray]) -> list[np.ndarray]:
 
 def _develop(radiance: np.ndarray, depth_m: np.ndarray, size: tuple[int, int]) -> Rendering:
     """Apply the tone curve, and average the samples of each pixel."""
-    levels = cv2.LUT(cv2.convertScaleAbs(np.sqrt(np.abs(radiance)), alpha=255 / fleet.MAX_RADIANCE**0.5), fleet.tone_curve())
-    samples = cv2.copyTo(cv2.cvtColor(levels, cv2.COLOR_RGB2RGBA), (depth_m < FAR_M).view(np.uint8))
-    pixels = cv2.resize(cv2.GaussianBlur(samples, (0, 0), _LENS_BLUR_PX * len(samples) / size[0]), size[::-1])
-    colors = cv2.cvtColor(cv2.cvtColor(pixels, cv2.COLOR_mRGBA2RGBA), cv2.COLOR_RGBA2RGB)
+    colors, alpha = develop(np.sqrt(np.abs(radiance)), depth_m < FAR_M, size)
     depth_m = cv2.erode(cv2.resize(depth_m, size[::-1], interpolation=cv2.INTER_NEAREST_EXACT), np.ones((3, 3), np.uint8))
     depth_m = np.minimum(depth_m, cv2.minMaxLoc(depth_m, (depth_m < FAR_M).view(np.uint8))[1] or FAR_M)
-    return Rendering(colors, pixels[..., 3] / np.float32(255), depth_m)
+    return Rendering(colors, alpha, depth_m)
 
 
 def _atlas_with_plate(mesh: fleet.Mesh, random: np.random.Generator) -> np.ndarray:

@@ -11,12 +11,12 @@ Window = tuple[slice, slice]
 
 
 class Tier(IntEnum):
-    """From back to front. Vehicles are drawn with their hidden parts, while the labels of all else say where that is seen."""
+    """From back to front. Traffic is drawn with its hidden parts, while the labels of poles and signs say where those are seen."""
 
     VEHICLES = 0
-    TWO_WHEELERS = 1
+    FIGURES = 1
     POLES = 2
-    PEOPLE_AND_SIGNS = 3
+    SIGNS = 3
 
 
 @dataclass(frozen=True)

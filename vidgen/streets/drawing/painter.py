@@ -9,14 +9,16 @@ import numpy as np
 
 from vidgen.imaging.areas import values_of
 from vidgen.streets.drawing import markings, trees, trim
+from vidgen.streets.drawing.contact_shadows import cast_shadows
 from vidgen.streets.drawing.drawing import Drawing
+from vidgen.streets.drawing.figures import Figures
 from vidgen.streets.drawing.layers import ObjectLayer
 from vidgen.streets.drawing.scenery import Scenery, fill_behind
 from vidgen.streets.drawing.shading import shade
 from vidgen.streets.drawing.shutter import expose
 from vidgen.streets.drawing.solids import FURROWED, solids
 from vidgen.streets.drawing.sprites import Sprites
-from vidgen.streets.drawing.vehicles import Vehicles, cast_shadows
+from vidgen.streets.drawing.vehicles import Vehicles
 from vidgen.streets.drawing.wear import Wear
 from vidgen.streets.library.retrieval import Retrieval
 from vidgen.streets.planning.cleaning import specks_on_the_hood
@@ -38,11 +40,13 @@ class Painter:
         self._library = library = retrieval.library
         self._for_lighting = for_lighting
         self._is_vehicle = library.is_kind_of("car")
+        self._is_planned = library.is_kind_of("car", "person")
         self._is_marking = library.is_kind_of("lane marking")
         self._is_raised = library.is_kind_of("sidewalk", "terrain")
         self._is_road = library.is_kind_of("road") & (library.roles == Role.GROUND)
         self._distances = Distances(library.roles)
         self._vehicles = Vehicles(retrieval.light, seed, for_lighting=for_lighting)
+        self._figures = Figures(retrieval.light, seed, for_lighting=for_lighting)
         self._scenery = Scenery(retrieval, for_lighting=for_lighting)
         self._sprites: dict[int, Sprites] = {}
         has_bare_roads = bool(self._is_marking.any())  # or else the photos' own markings and wear are part of the road
@@ -61,12 +65,14 @@ class Painter:
         shown = self._mark_road(image, scenery, is_marked)
         expose(image, flow, first_row=max(0, int(frame.camera.horizon * image.shape[1])))
 
-        layers = self._vehicles.step(plan) + self._trunk_layers(frame, trunks, retrieval) + self._object_layers(plan, retrieval)
+        shade(image, scenery.roles, scenery.camera.horizon)
+        cast_shadows(image, where_role(scenery.roles, Role.GROUND), plan)
+
+        layers = self._traffic_layers(plan) + self._trunk_layers(frame, trunks, retrieval) + self._object_layers(plan, retrieval)
         ids = np.zeros(shown.shape, np.int32)
         for layer in layers:
+            image[layer.window] = cv2.blendLinear(layer.colors, image[layer.window], layer.alpha, 1 - layer.alpha)
             _record(layer, shown, ids, flow, frame)
-        cast_shadows(image, where_role(scenery.roles, Role.GROUND), plan)
-        self._paint_objects(image, layers, scenery, shown)
         return Drawing(plan, image, shown, flow, ids, scenery, self._distances.step(plan), layers, surfaces)
 
     def _behind(self, frame: Geometry, hidden: np.ndarray) -> Geometry:
@@ -91,12 +97,13 @@ class Painter:
             shown[paint > 0.5] = self._is_marking.argmax()
         return shown
 
-    def _paint_objects(self, image: np.ndarray, layers: list[ObjectLayer], scenery: Geometry, shown: np.ndarray) -> None:
-        """Shade the ground, and lay the objects over it. `shown` has their classes already."""
-        traffic = where_class(shown, (self._library.roles == Role.TRAFFIC) & ~self._is_vehicle)
-        shade(image, scenery.roles, traffic, scenery.camera.horizon)
-        for layer in layers:
-            image[layer.window] = cv2.blendLinear(layer.colors, image[layer.window], layer.alpha, 1 - layer.alpha)
+    def _traffic_layers(self, plan: Plan) -> list[ObjectLayer]:
+        """Draw the vehicles, and then the figures, which they hide only where the labels agree."""
+        layers, labels = self._vehicles.step(plan), plan.geometry.labels
+        vehicles = np.zeros(labels.shape, bool)
+        for layer in layers if plan.figures else ():
+            vehicles[layer.window] |= (layer.alpha > 0.5) & where_class(labels[layer.window], self._is_vehicle)
+        return layers + self._figures.step(plan, vehicles)
 
     def _trunk_layers(self, frame: Geometry, trunks: np.ndarray, retrieval: Retrieval) -> list[ObjectLayer]:
         labels = values_of(frame.labels[trunks]).tolist()
@@ -107,11 +114,11 @@ class Painter:
         ]
 
     def _object_layers(self, plan: Plan, retrieval: Retrieval) -> list[ObjectLayer]:
-        """Draw all objects but vehicles, from back to front."""
+        """Draw poles, signs and traffic lights, from back to front."""
         frame, layers = plan.geometry, []
         for label in classes_in(frame.labels):
             role = self._library.roles[label]
-            if role not in OBJECTS or label in self._sprites or self._is_vehicle[label]:
+            if role not in OBJECTS or label in self._sprites or self._is_planned[label]:
                 continue
             if role == Role.POLE or label not in self._library.candidates:
                 layers += solids(label, frame.labels == label, retrieval.light.color(label))

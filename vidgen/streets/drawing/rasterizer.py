@@ -6,6 +6,7 @@ interpolation is barycentric. So one pass gives each pixel its place in such a t
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 
 import cv2
@@ -57,6 +58,16 @@ def simplify(corners_m: np.ndarray, cell_m: float) -> np.ndarray:
     return means_m[clusters].reshape(corners_m.shape).astype(np.float32)
 
 
+def simplify_faces(points: np.ndarray, faces: np.ndarray, cell: float) -> tuple[np.ndarray, np.ndarray]:
+    """Merge the vertices [V,3] within each cell of a grid; returns the vertex that each moves to, and which faces are left."""
+    cells = ((points - points.min(axis=0)) / cell).astype(int)
+    _, firsts, clusters = np.unique(
+        np.ravel_multi_index(tuple(cells.T), cells.max(axis=0) + 1), return_index=True, return_inverse=True
+    )
+    corners = clusters[faces]
+    return firsts[clusters], (corners != np.roll(corners, 1, axis=1)).all(axis=1)
+
+
 class Triangles:
     """Up to 65,536 triangles float32 [N,3,3], each seen from the side on which its corners run counterclockwise."""
 
@@ -64,7 +75,6 @@ class Triangles:
         self._corners_m = corners_m
         normals = np.cross(corners_m[:, 1] - corners_m[:, 0], corners_m[:, 2] - corners_m[:, 0])
         self._planes = np.vstack([normals.T, -(normals * corners_m[:, 0]).sum(axis=1)])
-        self._radius_m = float(np.linalg.norm(corners_m, axis=2).max())
         rows, columns = np.divmod(np.arange(len(corners_m)), _BLOCKS_PER_ROW)
         blocks_px = 2 * np.column_stack([columns, rows, 0 * rows])
         self._places = ((blocks_px[:, None] + np.eye(3, k=-1)) / _TABLE_PX).astype(np.float32)
@@ -75,29 +85,45 @@ class Triangles:
         Args:
             projection: [3,4], from a point to its pixel coordinates times its depth, and that depth.
         """
-        height, width = size
         eye = np.append(np.linalg.solve(projection[:, :3], -projection[:, 3]), 1)
         chosen = np.flatnonzero(is_drawn & (eye.astype(np.float32) @ self._planes > 0))
-        if projection[2, 3] < NEAR_M + self._radius_m * np.linalg.norm(projection[2, :3]):  # OpenCV does not clip
-            chosen = chosen[(self._corners_m[chosen] @ projection[2, :3] + projection[2, 3] > NEAR_M).all(axis=1)]
-        places: np.ndarray = np.full((*size, 3), -1, np.float32)
-        depth_m: np.ndarray = np.full(size, FAR_M, np.float32)
-        if len(chosen):
-            to_opengl = np.array([[2, 0, -width], [0, -2, height], [0, 0, -height]]) / height  # for a field of view of 90 degrees
-            places, depth_m = cv2.triangleRasterize(
-                self._corners_m.take(chosen, axis=0).reshape(-1, 1, 3),
-                np.arange(3 * len(chosen), dtype=np.int32).reshape(-1, 1, 3),
-                self._places.take(chosen, axis=0).reshape(-1, 1, 3),
-                places,
-                depth_m,
-                to_opengl @ projection,
-                np.pi / 2,
-                NEAR_M,
-                FAR_M,
-                cv2.TriangleRasterizeSettings()
-                .setCullingMode(cv2.RASTERIZE_CULLING_NONE)
-                .setShadingType(cv2.RASTERIZE_SHADING_SHADED),
-            )
-        columns, rows, is_empty = cv2.split(places)
-        depth_m[is_empty < 0] = FAR_M  # OpenCV rounds it
-        return Fragments(cv2.merge([columns, rows]) * np.float32(_TABLE_PX), depth_m)
+        faces = np.arange(3 * len(chosen), dtype=np.int32).reshape(-1, 3)
+        corners_m, places = (values.take(chosen, axis=0).reshape(-1, 3) for values in (self._corners_m, self._places))
+        found, depth_m = rasterize(corners_m, faces, places, projection, size)
+        return Fragments(cv2.merge(cv2.split(found)[:2]) * np.float32(_TABLE_PX), depth_m)
+
+
+def rasterize(
+    points: np.ndarray,
+    faces: np.ndarray,
+    values: np.ndarray,
+    projection: np.ndarray,
+    size: tuple[int, ...],
+    background: Sequence[float] = (-1, -1, -1),
+) -> tuple[np.ndarray, np.ndarray]:
+    """Draw both sides of triangles into a view of (height, width); returns their values [h,w,3] and their depth, or `FAR_M`.
+
+    Args:
+        points, values: of the vertices, float32 [V,3].
+        faces: int32 [N,3].
+        projection: [3,4], from a point to its pixel coordinates times its depth, and that depth.
+    """
+    height, width = size
+    image = cv2.merge([np.full(size, value, np.float32) for value in background])
+    depth_m: np.ndarray = np.full(size, FAR_M, np.float32)
+    depths_m = points @ projection[2, :3].astype(np.float32) + float(projection[2, 3])
+    nearest_m = float(depths_m.min(initial=FAR_M))
+    if nearest_m < NEAR_M:  # OpenCV does not clip
+        faces = faces[(depths_m[faces] > NEAR_M).all(axis=1)]
+    if not len(faces):
+        return image, depth_m
+    to_opengl = np.array([[2, 0, -width], [0, -2, height], [0, 0, -height]]) / height  # for a field of view of 90 degrees
+    settings = (
+        cv2.TriangleRasterizeSettings().setCullingMode(cv2.RASTERIZE_CULLING_NONE).setShadingType(cv2.RASTERIZE_SHADING_SHADED)
+    )
+    mesh = points[:, None], faces[:, None], values.astype(np.float32, copy=False)[:, None]
+    image, depth_m = cv2.triangleRasterize(
+        *mesh, image, depth_m, to_opengl @ projection, np.pi / 2, max(NEAR_M, nearest_m / 2), FAR_M, settings
+    )
+    depth_m[depth_m > FAR_M / 2] = FAR_M  # OpenCV rounds it
+    return image, depth_m

@@ -1,133 +1,103 @@
-"""A person, a two-wheeler or a sign: a tracked box with the picture that is drawn into it."""
+"""A sign or a traffic light: a tracked box with the picture that is drawn into it."""
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 import cv2
 import numpy as np
 
-from vidgen.streets.coordinates import grid, scaling, transformed
+from vidgen.streets.coordinates import scaling
 from vidgen.streets.drawing.casting import ObjectView
 from vidgen.streets.drawing.layers import Window
-from vidgen.streets.drawing.tracking import SLACK_PX, Track
+from vidgen.streets.planning.least_squares import Belief
 
 _FADE_FRAMES = 5
-"""Another view fades in over this many frames."""
-_REACH, _MAX_REACH = 0.25, 0.08
-"""Pixels belong to a sprite up to this share of its side from its silhouette, but no more than this many frame widths."""
 _MAX_DISTORTION = 1.5
-"""A picture from a photo is replaced if its proportions have changed by this factor, as when a bicycle turns or enters."""
-_MIN_GROWTH, _MAX_ENLARGEMENT = 1.5, 3.0
-"""It is also replaced if it has grown by the first factor, and is enlarged by the second."""
-_FIRST_MISFIT, _MAX_WORSENING = 0.5, 0.25
-"""And if the share of its area that is wrong has grown this much beyond the least so far, which begins at the first."""
-
-
-@dataclass(frozen=True)
-class Reach:
-    """The surroundings of a sprite: a window of the frame, and each pixel's distance from its silhouette.
-
-    The distance is negative inside, and infinite where a pixel is too far to belong to it.
-    """
-
-    window: Window
-    distances_px: np.ndarray
+_SLACK_PX, _SHAPE_NOISE = 2, 0.08
+"""By which outlines are uncertain: in pixels, and as a share of the shorter side."""
+_INERTIA, _RIGIDITY, _CUT_RIGIDITY = 0.15, 0.4, 4.0
+"""The weights of a box's predicted place and proportions, also at the edge of the frame, against 1 for a side that is in view."""
+_VELOCITY_GAIN = 0.4
+"""Share of a box's unforeseen motion that goes into its velocity; outlines jitter."""
 
 
 @dataclass(eq=False)
 class Sprite:
-    """An object.
+    """A picture in a box (left, top, right, bottom), which may reach beyond the frame.
 
     Attributes:
+        velocity_px: the box's change in a frame, apart from what the camera causes.
         fading: the view before, while that fades out.
-        num_pixels: how many it has had lately.
     """
 
-    track: Track
     view: ObjectView
-    previous_box_px: np.ndarray | None = None
+    box_px: np.ndarray
     fading: ObjectView | None = None
-    frames_faded: int = 0
-    least_misfit: float = _FIRST_MISFIT
-    num_pixels: float = 0
+    velocity_px: np.ndarray = field(default_factory=lambda: np.zeros(4))
+    previous_box_px: np.ndarray | None = None
     age: int = 0
     frames_hidden: int = 0
-    identity: int | None = None
+    frames_unfit: int = 0
+
+    def __post_init__(self) -> None:
+        self._first_size_px = self.size_px
 
     @property
-    def is_new(self) -> bool:
-        """Whether this is its second frame, in which its velocity is first seen."""
-        return self.age == 1
+    def is_distorted(self) -> bool:
+        """Whether its proportions have changed too much for its picture, as when it has come out from behind something."""
+        growth = (self.size_px + _SLACK_PX) / (self._first_size_px + _SLACK_PX)
+        return bool(growth.max() > _MAX_DISTORTION * growth.min())
 
-    def grow_older(self) -> None:
-        """Begin the next frame."""
-        self.previous_box_px = self.track.box_px
-        self.age += 1
-        self.frames_hidden += 1
-        self.frames_faded += 1
-        if self.frames_faded >= _FADE_FRAMES:
-            self.fading = None
+    @property
+    def size_px(self) -> np.ndarray:
+        """Width and height."""
+        return np.maximum(self.box_px[2:] - self.box_px[:2], 1)
 
-    def fade_from(self, view: ObjectView) -> None:
-        """Let its view take over from another."""
-        self.fading = view
-        self.frames_faded = 0
+    @property
+    def tolerance_px(self) -> float:
+        """How far its label may lie from its picture."""
+        return _SLACK_PX + _SHAPE_NOISE * min(self.size_px.tolist())
 
-    def reach(self, size: tuple[int, ...]) -> Reach:
-        """Its surroundings in a frame of `size`."""
-        height, width = size
-        limit_px = 2 * SLACK_PX + min(_REACH * self.track.size_px.prod() ** 0.5, _MAX_REACH * width)
-        left, top = (self.track.box_px[:2] - limit_px).astype(int).clip(0, [width - 1, height - 1])
-        right, bottom = (self.track.box_px[2:] + limit_px).astype(int).clip([left, top], [width - 1, height - 1]) + 1
-        window = np.s_[top:bottom, left:right]
-        distances_px = self.track.distance(grid(height, width)[window] * width)[..., 0]
-        return Reach(window, np.where(distances_px < limit_px, distances_px, np.inf))
+    def fit(self, sides_px: np.ndarray, is_seen: np.ndarray) -> None:
+        """Move its predicted box toward the sides that are seen. One that leaps is probably another object's, and counts less."""
+        predicted_px, (width, height) = self.box_px, self.size_px
+        stretch = np.array([-height, width, height, -width]) / max(width, height)
+        rigidity = _RIGIDITY if is_seen.all() else _CUT_RIGIDITY
+        expected = Belief.around(predicted_px, np.full(4, _INERTIA)) + Belief(rigidity * np.outer(stretch, stretch), np.zeros(4))
+        for scale_px in (3 * self.tolerance_px, self.tolerance_px):
+            weights = is_seen / (1 + np.square((sides_px - self.box_px) / scale_px)) ** 2
+            self.box_px = (expected + Belief.around(sides_px, weights)).solve()
+        self.velocity_px = self.velocity_px + _VELOCITY_GAIN * (self.box_px - predicted_px)
 
-    def picture(self, window: Window) -> np.ndarray:
-        """How it looks in a window of the frame: uint8 [h,w,4], with colors also where alpha is 0."""
+    def picture(self, window: Window) -> tuple[np.ndarray, np.ndarray]:
+        """Return its colors uint8 [h,w,3] and its alpha in a window of the frame."""
         picture = self._picture_of(self.view, window)
-        if self.fading is None:
-            return picture
-        opacity = (self.frames_faded + 1) / (_FADE_FRAMES + 1)
-        return cv2.addWeighted(picture, opacity, self._picture_of(self.fading, window), 1 - opacity, 0)
+        if self.fading is not None and self.age < _FADE_FRAMES:
+            opacity = (self.age + 1) / (_FADE_FRAMES + 1)
+            picture = cv2.addWeighted(picture, opacity, self._picture_of(self.fading, window), 1 - opacity, 0)
+        within_box = np.outer(_coverage(window[0], *self.box_px[1::2].tolist()), _coverage(window[1], *self.box_px[::2].tolist()))
+        return cv2.cvtColor(picture, cv2.COLOR_RGBA2RGB), picture[..., 3] * within_box / 255
 
     def flow_at(self, points_px: np.ndarray) -> np.ndarray | None:
         """Return the pixels from points [h,w,2] to where they were; None while it is new."""
         if self.previous_box_px is None:
             return None
-        factors = (self.previous_box_px[2:] - self.previous_box_px[:2]) / self.track.size_px
-        return transformed(scaling(factors - 1, self.previous_box_px[:2] - factors * self.track.box_px[:2]), points_px)
-
-    def is_outgrown(self, reach: Reach, own: np.ndarray, scenery: np.ndarray) -> bool:
-        """Whether its picture has become blurred or distorted, or fits its `own` pixels much worse than it did."""
-        is_missed = own & (reach.distances_px > SLACK_PX)
-        spills = scenery & (reach.distances_px < -SLACK_PX)
-        misfit = np.count_nonzero(is_missed | spills) / np.count_nonzero(own | (reach.distances_px < 0))
-        self.least_misfit = min(self.least_misfit, misfit)
-        if self.fading is not None:
-            return False
-        if misfit > self.least_misfit + _MAX_WORSENING:
-            return True
-        growth, enlargement = self.track.growth, self.track.size_px / self.view.texture.size_px
-        is_blurred = growth.min() > _MIN_GROWTH and enlargement.min() > _MAX_ENLARGEMENT
-        is_distorted = growth.max() > _MAX_DISTORTION * growth.min()
-        return bool(np.isnan(self.view.heading) and (is_blurred or is_distorted))
+        factors = (self.previous_box_px[2:] - self.previous_box_px[:2]) / self.size_px
+        return cv2.transform(points_px, scaling(factors - 1, self.previous_box_px[:2] - factors * self.box_px[:2])[:2])
 
     def _picture_of(self, view: ObjectView, window: Window) -> np.ndarray:
-        left, top = self.track.box_px[:2]
-        width, height = self.track.size_px
-        rows, columns = (np.arange(span.start, span.stop) + 0.5 for span in window)
-        across = (columns - left) / width
-        down = (rows - top) / height
-        pixels = view.texture.reduced(view.texture.size_px / self.track.size_px)
-        x, y = np.meshgrid((across * pixels.shape[1] - 0.5).astype(np.float32), (down * len(pixels) - 0.5).astype(np.float32))
-        picture = cv2.remap(pixels, x, y, cv2.INTER_CUBIC, borderMode=cv2.BORDER_REPLICATE)
-        within_box = np.outer(_coverage(rows, top, height), _coverage(columns, left, width))
-        picture[..., 3] = picture[..., 3] * within_box
-        return picture
+        rows, columns = window
+        pixels = view.texture.reduced(view.texture.size_px / self.size_px)
+        density = pixels.shape[1::-1] / self.size_px
+        into_pixels = scaling(density, density * ((columns.start, rows.start) - self.box_px[:2] + 0.5) - 0.5)
+        size = columns.stop - columns.start, rows.stop - rows.start
+        return cv2.warpAffine(
+            pixels, into_pixels[:2], size, flags=cv2.INTER_CUBIC | cv2.WARP_INVERSE_MAP, borderMode=cv2.BORDER_REPLICATE
+        )
 
 
-def _coverage(centers_px: np.ndarray, start_px: float, length_px: float) -> np.ndarray:
-    """How much of each pixel lies within a span."""
-    return (np.minimum(centers_px - start_px, start_px + length_px - centers_px) + 0.5).clip(0, 1).astype(np.float32)
+def _coverage(pixels: slice, start_px: float, end_px: float) -> np.ndarray:
+    """Measure how much of each pixel lies within a span."""
+    edges_px = np.arange(pixels.start, pixels.stop, dtype=np.float32)
+    return np.minimum(edges_px + 1 - start_px, end_px - edges_px).clip(0, 1)

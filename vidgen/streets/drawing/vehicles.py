@@ -1,4 +1,4 @@
-"""Draws the vehicles of a plan: each with its shadow, behind the walls and plants that stand in front of it."""
+"""Draws the vehicles of a plan, behind the walls and plants that stand in front of it."""
 
 from __future__ import annotations
 
@@ -6,9 +6,10 @@ import cv2
 import numpy as np
 
 from vidgen.imaging.masks import blurred
-from vidgen.streets.coordinates import grid, scaling, warped
+from vidgen.streets.coordinates import grid
 from vidgen.streets.drawing.bodywork import Bodywork
 from vidgen.streets.drawing.layers import ObjectLayer, Tier, Window
+from vidgen.streets.drawing.views import into_window, window_of
 from vidgen.streets.library.light import Light
 from vidgen.streets.planning.pinhole import NEAR_M, Pinhole, rotation_by
 from vidgen.streets.planning.plan import Plan, Vehicle
@@ -16,12 +17,6 @@ from vidgen.streets.planning.tangents import foot_rows
 
 _WITH_MIRRORS = (1.25, 1.04, 1.02)
 """Factors on a hull that make it hold the whole mesh."""
-_MARGIN_PX = 2
-_SHADOW_EXTENT = np.array([1.7, 1.35])
-"""Of its texture, in widths and lengths of the vehicle."""
-_SHADOW_PX = 64
-_UMBRA, _PENUMBRA = 0.55, 0.35
-"""The share of light that each takes."""
 
 
 class Vehicles:
@@ -46,7 +41,7 @@ class Vehicles:
         is_covered = np.zeros(size, bool)
         layers = []
         for vehicle in reversed(plan.vehicles):
-            window = _window_of(vehicle.pose.place(vehicle.shape.hull_m * vehicle.scale * _WITH_MIRRORS), plan.pinhole, size)
+            window = window_of(vehicle.pose.place(vehicle.shape.hull_m * vehicle.scale * _WITH_MIRRORS), plan.pinhole, size)
             window = _uncovered_part(window, is_covered)
             if is_covered[window].size:
                 layers.append(self._layer(vehicle, plan, window, previous.get(vehicle.identity)))
@@ -56,7 +51,9 @@ class Vehicles:
     def _layer(self, vehicle: Vehicle, plan: Plan, window: Window, previous: np.ndarray | None) -> ObjectLayer:
         roles, (rows, columns) = plan.geometry.roles, window
         width = roles.shape[1]
-        rendering = self._looks[vehicle.identity].render(vehicle, _into(window, width) @ plan.pinhole.matrix, roles[window].shape)
+        rendering = self._looks[vehicle.identity].render(
+            vehicle, into_window(window, width) @ plan.pinhole.matrix, roles[window].shape
+        )
 
         foot_px = plan.pinhole.project(vehicle.hull_m)[:, 1].max() * width
         feet_px = rows.start + foot_rows(roles[rows.start :, columns])[: rows.stop - rows.start]
@@ -81,23 +78,6 @@ class Vehicles:
         )
 
 
-def cast_shadows(image: np.ndarray, ground: np.ndarray, plan: Plan) -> None:
-    """Darken the ground under each vehicle, which hides the sky from it."""
-    offsets = np.abs(2 * grid(_SHADOW_PX, _SHADOW_PX) - 1) * _SHADOW_EXTENT
-    footprint = (offsets**6).sum(axis=-1) < 1
-    darkness = _UMBRA * blurred(footprint, 1.2) + _PENUMBRA * blurred(footprint, 4)
-    for vehicle in plan.vehicles:
-        x_m, z_m = _SHADOW_EXTENT * (vehicle.shape.hull_m * vehicle.scale).max(axis=0)[::2]
-        corners_m = np.array([[x, 0, z] for x in (-x_m, x_m) for z in (-z_m, z_m)])
-        window = _window_of(vehicle.pose.place(corners_m), plan.pinhole, ground.shape)
-        if ground[window].any() and vehicle.pose.position_m[1] > 0:
-            from_ground = _into(window, ground.shape[1]) @ _projection_of(vehicle, plan.pinhole)[:3, [0, 2, 3]]
-            into_texture_px = scaling(_SHADOW_PX / 2 / np.array([x_m, z_m]), _SHADOW_PX / 2) @ np.linalg.inv(from_ground)
-            shadow = warped(darkness, into_texture_px, ground[window].shape, cv2.INTER_LINEAR, cv2.BORDER_CONSTANT)
-            gain = 1 - blurred(shadow, 0.8) * ground[window]
-            image[window] = cv2.multiply(image[window], cv2.merge([gain] * 3), dtype=cv2.CV_8U)
-
-
 def _projection_of(vehicle: Vehicle, pinhole: Pinhole) -> np.ndarray:
     """Return the matrix [4,4] from its own coordinates to a position times its depth, and that depth."""
     placement = np.column_stack([rotation_by(vehicle.pose.heading), vehicle.pose.position_m])
@@ -112,19 +92,7 @@ def _motion_of(positions: np.ndarray, depth_m: np.ndarray, into_previous: np.nda
     return cv2.merge([cv2.divide(across, before_m), cv2.divide(down, before_m)]) - positions
 
 
-def _window_of(points_m: np.ndarray, pinhole: Pinhole, size: tuple[int, ...]) -> Window:
-    points_px = pinhole.project(points_m) * size[1]
-    corners_px = np.array([points_px.min(axis=0) - _MARGIN_PX, points_px.max(axis=0) + _MARGIN_PX + 1])
-    (left, top), (right, bottom) = corners_px.clip(0, size[::-1]).astype(int).tolist()
-    return np.s_[top:bottom, left:right]
-
-
 def _uncovered_part(window: Window, is_covered: np.ndarray) -> Window:
     left, top, width, height = cv2.boundingRect((~is_covered[window]).view(np.uint8))
     top, left = top + window[0].start, left + window[1].start
     return np.s_[top : top + height, left : left + width]
-
-
-def _into(window: Window, width_px: int) -> np.ndarray:
-    """Return the homography from positions to the pixels of a window."""
-    return scaling(width_px, -np.array([window[1].start, window[0].start]))

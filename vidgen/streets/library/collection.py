@@ -196,7 +196,7 @@ class Library:
                 substitutes[label] = shown[relative]
         is_missing_hood = (self.roles == Role.HOOD) & ~np.isin(np.arange(256), shown)
         substitutes[is_missing_hood] = NO_CLASS  # the street goes on behind it
-        needs_no_photo = self.is_kind_of("lane marking", "car")
+        needs_no_photo = self.is_kind_of("lane marking", "car", "person")
         substitutes[needs_no_photo] = np.flatnonzero(needs_no_photo)
         return substitutes
 

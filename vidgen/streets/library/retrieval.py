@@ -76,7 +76,6 @@ class Retrieval:
 
     def __init__(self, library: Library, first: Geometry, seed: int, own: int | None = None) -> None:
         self.library = library
-        self.identities = itertools.count(2**20)  # of sprites, beyond those of planned vehicles
         self.random = np.random.default_rng(seed % 2**64)
         self._frame_width_px = first.labels.shape[1]
         self._has_footage = library.is_fallback_photo.any() and not library.is_trusted

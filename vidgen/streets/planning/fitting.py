@@ -19,6 +19,8 @@ from vidgen.streets.planning.pinhole import Pinhole, rotation_by
 from vidgen.streets.planning.tangents import ENDS, TOUCHES, Tangents
 
 HEADINGS = np.radians(np.arange(0, 360, 5))
+DIRECTIONS = np.stack([np.sin(HEADINGS), np.cos(HEADINGS)])
+"""The x and z of each heading."""
 _SHAPE_NOISE, _OUTLINE_NOISE_PX = 0.025, 0.6
 """By which a silhouette differs from the shape: in heights of the vehicle, and in pixels."""
 _INDEPENDENCE = 0.4

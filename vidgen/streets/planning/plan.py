@@ -7,7 +7,11 @@ from dataclasses import dataclass
 import numpy as np
 
 from vidgen.streets.planning.egomotion import Geometry
-from vidgen.streets.planning.pinhole import Pinhole, Pose
+from vidgen.streets.planning.figures.kinds import Kind
+from vidgen.streets.planning.pinhole import Pinhole, Pose, rotation_by
+
+_UNIT_BOX = np.array([(x, y, z) for x in (-0.5, 0.5) for y in (-1, 0) for z in (-0.5, 0.5)])
+_ROOM_FOR_LIMBS = np.array([0.28, 0.02, 0.45])
 
 
 @dataclass(frozen=True, eq=False)
@@ -47,22 +51,50 @@ class Vehicle:
 
 
 @dataclass(frozen=True)
+class Figure:
+    """A pedestrian, a rider on a two-wheeler, or a parked two-wheeler in one frame.
+
+    Attributes:
+        identities, labels: its own, and then those of a rider's two-wheeler if the label maps tell the two apart.
+        phase: how many cycles of two steps, or turns of the pedals, it has made.
+        swing: from 0 at rest to 1 in full motion.
+    """
+
+    identities: tuple[int, ...]
+    labels: tuple[int, ...]
+    kind: Kind
+    height_m: float
+    pose: Pose
+    phase: float
+    swing: float
+
+    @property
+    def placement(self) -> np.ndarray:
+        """The matrix [3,4] from its own coordinates, in units of its height, to level ones."""
+        return np.column_stack([self.height_m * rotation_by(self.pose.heading), self.pose.position_m])
+
+    @property
+    def box_m(self) -> np.ndarray:
+        """The corners [8,3] of a box that holds it in any phase, in level coordinates."""
+        return self.pose.place(self.height_m * _UNIT_BOX * np.add((self.kind.width, 1, self.kind.length), _ROOM_FOR_LIMBS))
+
+
+@dataclass(frozen=True)
 class Plan:
     """Everything that is decided about a frame before it is drawn.
 
     Attributes:
         geometry: its labels without the own hood, their depth, and the camera's step.
-        instances: the ids that came with the labels, [H,W].
-        vehicles: from far to near.
+        vehicles, figures: from far to near.
         keeps_left: whether traffic drives on the left.
         drives_on: whether the camera is moving at the end of the look-ahead.
         depth_m: a simulator's depth along the camera's axis, float32 [H,W].
     """
 
     geometry: Geometry
-    instances: np.ndarray | None
     pinhole: Pinhole
     vehicles: tuple[Vehicle, ...]
+    figures: tuple[Figure, ...]
     keeps_left: bool
     drives_on: bool
     depth_m: np.ndarray | None = None

@@ -20,6 +20,8 @@ from vidgen.streets.planning.calibration import Calibration
 from vidgen.streets.planning.cleaning import small_things, with_road_under
 from vidgen.streets.planning.detection import Detections, detect
 from vidgen.streets.planning.egomotion import EgoMotion, Geometry
+from vidgen.streets.planning.figures.crowd import Crowd
+from vidgen.streets.planning.figures.detector import Detection, FigureDetector
 from vidgen.streets.planning.hood import hood_in
 from vidgen.streets.planning.measured_depth import fit_pinhole
 from vidgen.streets.planning.pinhole import Pose, rotation_by
@@ -44,7 +46,7 @@ class _Frame:
     """A label map that waits for its plan."""
 
     geometry: Geometry
-    instances: np.ndarray | None
+    figures: list[Detection]
     found: Detections
     road_x: float
 
@@ -66,6 +68,7 @@ class Planner:
         self._is_object = np.isin(self._roles, OBJECTS)
         self._is_bare_ground = (self._roles == Role.GROUND) & ~is_kind_of(class_names, "lane marking")
         self._is_asphalt = self._is_bare_ground & is_kind_of(class_names, "road")
+        self._figure_detector = FigureDetector(class_names)
         self._motion = EgoMotion(self._roles)
         self._identities = itertools.count(1)
         self._shots: deque[_Shot] = deque()
@@ -86,7 +89,8 @@ class Planner:
         shot.road.step(
             where_class(found.labels, self._is_asphalt), where_class(found.labels, self._is_object), geometry.camera.horizon
         )
-        shot.add(_Frame(geometry, instances, found, shot.road.vanishing_x))
+        figures = self._figure_detector.detect(geometry.labels, geometry.roles, instances)
+        shot.add(_Frame(geometry, figures, found, shot.road.vanishing_x))
         return self._next_plan() if self._num_waiting > self._look_ahead else None
 
     def finish(self) -> Iterator[Plan]:
@@ -120,6 +124,7 @@ class _Shot:
         self.road = Road()
         self._calibration = Calibration(candidates)
         self._traffic = Traffic(candidates, seed, identities)
+        self._crowd = Crowd(identities)
         self._viewpoints: deque[Viewpoint] = deque()
         self._numbers = itertools.count()
         self._camera = Pose(np.zeros(3), 0.0)
@@ -133,6 +138,7 @@ class _Shot:
         for frame in itertools.islice(self.frames, len(self._viewpoints), None):
             self._viewpoints.append(self._next_viewpoint(frame))
             self._traffic.observe(frame.found, self._viewpoints[-1], self.road.suggests_left_hand_traffic)
+            self._crowd.observe(frame.figures, self._viewpoints[-1])
         speeds = [frame.geometry.camera.speed for frame in self.frames]
         drives_on = self.frames[-1].geometry.is_cut or speeds[-1] > _WALKING_SPEED
         frame, viewpoint = self.frames.popleft(), self._viewpoints.popleft()
@@ -140,7 +146,8 @@ class _Shot:
         if not geometry.is_cut:
             geometry = replace(geometry, camera=replace(geometry.camera, speed=float(np.mean(speeds[:_SPEED_LEAD_FRAMES]))))
         vehicles = self._traffic.plan(frame.found, viewpoint)
-        return Plan(geometry, frame.instances, viewpoint.pinhole, vehicles, self._traffic.keeps_left, drives_on)
+        figures = self._crowd.plan(viewpoint, self._traffic.keeps_left)
+        return Plan(geometry, viewpoint.pinhole, vehicles, figures, self._traffic.keeps_left, drives_on)
 
     def _next_viewpoint(self, frame: _Frame) -> Viewpoint:
         """Move the camera through the world by the step that odometry has found."""

@@ -13,7 +13,7 @@ from dataclasses import dataclass
 import numpy as np
 
 from vidgen.streets.planning import fitting
-from vidgen.streets.planning.fitting import HEADINGS
+from vidgen.streets.planning.fitting import DIRECTIONS, HEADINGS
 from vidgen.streets.planning.track import AXES, TURNS, Observation, Viewpoint, likelihoods_of
 
 _AXIS_SPAN, _FRONT_SPAN = 8, 12
@@ -30,7 +30,6 @@ _PATH_SPAN = 8
 """Observations to each side that a position is fitted to."""
 _ACCELERATION_M, _SHAKE = 0.025, 0.0008
 """Per frame squared: of a vehicle relative to the camera, and of the camera's direction in radians."""
-_DIRECTIONS = np.stack([np.sin(HEADINGS), np.cos(HEADINGS)])
 
 
 @dataclass(frozen=True)
@@ -94,9 +93,9 @@ def motion_costs(observations: Sequence[Observation], spans: Sequence[int]) -> n
     of_tracking = _OVERCONFIDENCE * (scatters[first] + scatters[last]) + _POSITION_ERROR_M**2 * np.eye(2)
     precisions = np.linalg.inv(errors_m @ errors_m.swapaxes(-1, -2) + of_tracking)
 
-    weighted = precisions @ _DIRECTIONS
+    weighted = precisions @ DIRECTIONS
     ways_m = (places_m[last] - places_m[first])[..., None]
-    explained = np.square((ways_m * weighted).sum(axis=-2).clip(min=0)) / (_DIRECTIONS * weighted).sum(axis=-2)
+    explained = np.square((ways_m * weighted).sum(axis=-2).clip(min=0)) / (DIRECTIONS * weighted).sum(axis=-2)
     costs = (explained.max(axis=-1, keepdims=True) - explained) / 2
     return _MAX_MOTION_COST * costs / (costs + _MAX_MOTION_COST)
 

@@ -1,0 +1,1 @@
+"""Plans *figures*: pedestrians, riders with their two-wheelers, and parked two-wheelers."""

@@ -72,14 +72,14 @@ def test_the_included_model_reads_large_maps_of_cityscapes():
     assert frame[ids == 21].mean(axis=0).argmax() == 1
 
 
-def test_the_included_model_is_a_vid2vid_with_rendered_objects_of_every_kind(included):
+def test_the_included_model_is_a_vid2vid_with_rendered_street_furniture(included):
     library, generator = included.library, included.translator.generator[0]
     assert (included.kind, generator.foreground is not None) == ("vid2vid", True)
     assert included.table.names[:12] == labels.named("camvid").names
     assert included.path.stat().st_size < 25e6
     assert (library.objects.photos[np.isfinite(library.objects.headings)] == NO_PHOTO).all()
     kinds = {included.table.names[label] for label in library.candidates}
-    assert kinds >= {"bicycle", "motorcycle", "cyclist", "pedestrian", "traffic light", "sign"}
+    assert kinds == {"pole", "traffic light", "sign"}
 
 
 @pytest.mark.long

@@ -200,6 +200,8 @@ class VideoWriter:
         with _encoder_errors(self.name):
             if self._container is None:
                 self._start(pixels, pts)
+                if self._journal is not None:  # the stream's own encoder would hold its frames in memory to the end
+                    self._restart_encoder()
             pts += self._delay
             self._end = (pts + duration) * self.time_base if duration is not None else pts * self.time_base + 1 / self.frame_rate
             self._last_duration = duration
@@ -229,6 +231,7 @@ class VideoWriter:
         with _encoder_errors(self.name):
             if self._container is None:
                 self._start(np.empty((*size, 3), np.uint8), recorded.pts)
+                self._restart_encoder()
             packet = av.Packet(len(recorded.content))
             packet.update(recorded.content)
             _, packet.pts, packet.dts, packet.duration, packet.is_keyframe = recorded

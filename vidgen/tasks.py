@@ -388,6 +388,10 @@ class ClipTask(Batch):
         """The options for companions of a clip."""
         return [name for name in type(self).model_fields if getattr(self, name) not in (None, ()) and self.several(name) == "each"]
 
+    def further_outputs(self) -> dict[str, str]:
+        """Map the options that name further outputs to their suffixes; see `Option.several`."""
+        return {name: self.several(name) for name in self.options() if self.several(name).startswith(".") and getattr(self, name)}
+
     def decisive(self) -> dict[str, Any]:
         """All options that affect the results of a batch, with hashes instead of file names."""
         result = {}

@@ -191,6 +191,11 @@ def names_file(out: str) -> bool:
     return is_known and not out.endswith(("/", os.sep)) and not path.is_dir()
 
 
+def mark_further_output(out: str | Path, suffix: str, mark: str) -> str:
+    """Name a further output of one of several results; the suffix `./` stands for a folder, whose name may have dots."""
+    return f"{Path(out)}-{mark}" if mark and suffix == "./" else marked(os.fspath(out), mark)
+
+
 def is_still_image(place: str) -> bool:
     """Whether the input at a place from `place_of` is a single image, whose result is an image as well."""
     is_image = place.lower().endswith(tuple(images.SUFFIXES)) and os.path.isfile(place)

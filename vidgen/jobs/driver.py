@@ -7,7 +7,7 @@ from pathlib import Path
 
 from vidgen import durable
 from vidgen.errors import ConfigError
-from vidgen.jobs.clips import marked, names_file, parse_shard
+from vidgen.jobs.clips import mark_further_output, marked, names_file, parse_shard
 from vidgen.jobs.inputs import declared_inputs, files_of, list_clips
 from vidgen.media import paths
 from vidgen.media.frames import list_sources
@@ -43,10 +43,15 @@ def _run(task: Task) -> Result:
         from vidgen.jobs.several import run_each
 
         return run_each(task)
-    variants = [task.changed(out=marked(task.output, mark), **own) if own else task for mark, own in task.variants()]
+    variants = [task.changed(**_outputs_of_variant(task, mark), **own) if own else task for mark, own in task.variants()]
     result = _do(task, variants)
     task.finish(variants)
     return result
+
+
+def _outputs_of_variant(task: ClipTask, mark: str) -> dict[str, str]:
+    further = {name: mark_further_output(getattr(task, name), suffix, mark) for name, suffix in task.further_outputs().items()}
+    return {"out": marked(task.output, mark), **further}
 
 
 def _has_several(task: ClipTask) -> bool:

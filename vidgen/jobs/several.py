@@ -22,6 +22,7 @@ from vidgen.jobs.clips import (
     Listed,
     common_folder,
     is_still_image,
+    mark_further_output,
     marked,
     names_file,
     parse_shard,
@@ -285,9 +286,7 @@ def lay_out(task: ClipTask, sources: Sequence[Source]) -> list[tuple[str, str]]:
 def _clips(task: ClipTask, sources: Sequence[Source]) -> list[Clip]:
     """The clips of the batch: for each source its results, with their own options."""
     belongings = _Belongings(task, several=len(sources) > 1)
-    outputs = {
-        name: task.several(name) for name in type(task).options() if task.several(name).startswith(".") and getattr(task, name)
-    }
+    outputs = task.further_outputs()
     variants = task.variants()
     clips = []
     for source, (identity, output) in zip(sources, lay_out(task, sources), strict=True):
@@ -299,7 +298,8 @@ def _clips(task: ClipTask, sources: Sequence[Source]) -> list[Clip]:
             below = os.path.relpath(output, paths.expanded(task.output))
             own[name] = os.path.join(getattr(task, name), os.path.splitext(below)[0] + suffix.removeprefix("./"))
         for mark, special in task.changed(**source.options).variants() if source.options else variants:
-            options = {**own, **special}
+            further = {name: mark_further_output(own[name], suffix, mark) for name, suffix in outputs.items()}
+            options = {**own, **special, **further}
             values = {"input": source.where, "options": options} if options else {"input": source.where}
             clips.append(Clip(identity, marked(output, mark), values, fault))
     return clips

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import itertools
 import logging
+import os
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import cached_property
 from importlib.util import find_spec
@@ -12,9 +13,11 @@ from typing import TYPE_CHECKING, Annotated, Any, ClassVar
 
 import pydantic
 
-from vidgen import durable, progress
+from vidgen import durable
 from vidgen.commands.functions import call
-from vidgen.errors import ConfigError, InputError, VidgenError
+from vidgen.errors import ConfigError, InputError, VidgenError, printable
+from vidgen.imaging.weather import Weather
+from vidgen.media.paths import is_standard_input
 from vidgen.tasks import (
     ENCODINGS,
     Argument,
@@ -39,7 +42,7 @@ from vidgen.tasks import (
 from vidgen.types import DaylightName
 
 if TYPE_CHECKING:
-    from vidgen.inference.model import Model
+    from vidgen.inference.model import Inputs, Model
     from vidgen.inference.styles import StyleAssignment
     from vidgen.media.frames import FrameSource
     from vidgen.media.labels import LabelTable
@@ -48,6 +51,15 @@ log = logging.getLogger(__name__)
 
 STYLE = "style"
 """Name of the style image input of a model."""
+NO_WEATHER = "none"
+_VARYING = ("out", "annotations", "overwrite", "weather", "seed")
+"""Options by which the results of one clip differ, but not their inputs."""
+
+
+def _split_weathers(given: Any) -> Any:
+    """Accept one weather or several, also joined by commas."""
+    entries = [given] if isinstance(given, str) else given or ()
+    return tuple(text.strip() for entry in entries for text in str(entry).split(",")) if isinstance(entries, Sequence) else given
 
 
 class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
@@ -59,7 +71,7 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
 
     examples = (
         "vidgen translate street segmentation.mkv -o town.mp4\n"
-        "vidgen translate street segmentation.mkv -o dusk.mp4 --light dusk --end 2f\n"
+        "vidgen translate street segmentation.mkv -o dusk.mp4 --light dusk --weather rain --end 2f\n"
         "vidgen translate runs/street labels.mkv -o street.mp4 --side-by-side\n"
         "vidgen translate runs/street 'clips/*.mkv' -o results --skip-existing"
     )
@@ -87,6 +99,15 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
     """For street models: take the town, weather and light of this drive, or folder of photos; repeatable."""
     light: DaylightName | None = None
     """For street models: the time of day.  [default: that of the photos]"""
+    weather: Annotated[tuple[str, ...], pydantic.BeforeValidator(_split_weathers), Option("KIND[:STRENGTH]")] = ()
+    """For street models: sun, rain, fog, snow or none, with a strength such as fog:0.5. Several, such as rain,fog, give a video
+    each."""
+    annotations: Annotated[Path | None, Option("FOLDER", several="./")] = None
+    """For street models: also write the frames with their labels, instances, depth, flow and coco.json."""
+    depth: Annotated[Source | None, Option("INPUT", several="each")] = None
+    """For street models: a simulator's depth maps, in place of the estimate."""
+    depth_encoding: Annotated[str | None, Option("UNIT")] = None
+    """What their numbers are: m, cm, mm, km, kitti, carla-gray, carla-log or relative.  [default: auto]"""
     look_ahead: Annotated[float | None, pydantic.Field(ge=0), Option("SECONDS")] = None
     """For street models: how far to read ahead, to plan the camera and the vehicles.  [default: 2]"""
     first_frame: Annotated[Path | None, Option(several="each")] = None
@@ -99,7 +120,7 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
     explain: bool = False
     """For vid2vid models: show the parts of each frame: canvas, flow, warped past, occlusion mask, foreground and background."""
     num_samples: Annotated[Count, Option(several="all")] = 1
-    """Results per input, for models with noise."""
+    """Results per input, with consecutive seeds, for streets and models with noise."""
     class_: Annotated[str | None, Option("NAME")] = None
     """Class of the inputs, for models with classes."""
     smoothing: Share | None = None
@@ -111,7 +132,7 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
     invert: bool = False
     """Invert drawings that are light on dark."""
     sheet: Annotated[Path | None, Option(several="all", decides=False, reads=False)] = None
-    """Also write a contact sheet (.png): a row for each input, a column for each style and sample."""
+    """Also write a contact sheet (.png): a row for each input, a column for each style, weather and sample."""
     pretrained: Annotated[tuple[str, ...], Option("NAME=FILE", several="all")] = ()
     """Pretrained network that the model needs; repeatable."""
     checkpoint: Checkpoint = "auto"
@@ -146,6 +167,9 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
         check_order(self.model, self.clips)
         if self.explain and self.side_by_side:
             raise ConfigError("`explain`: shows the input already", hint="leave out `side_by_side`")
+        if self.explain and self.annotations is not None:
+            raise ConfigError("`explain`: cannot be used with `annotations`")
+        self._weathers()
         if self.sheet is not None:
             from vidgen.media.frames import files_read, output_place
 
@@ -164,17 +188,28 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
 
         return self.changed(out=place_of_result(self.model, self.clip))
 
+    @property
+    def fills_folder(self) -> bool | None:
+        """The weathers of one drive are a batch if they go to a folder, or to workers. Only this process can read a pipe."""
+        if self.out is None or not self.weather or len(self.variants()) == 1 or any(map(is_standard_input, self.clips)):
+            return None
+        is_folder = self.out.endswith(("/", os.sep)) or not Path(self.out).suffix
+        return True if is_folder or self.workers is not None or self.engine == "ray" else None
+
     def places(self) -> list[durable.Output]:
-        """The result and its JSON file."""
+        """The result, its JSON file and its annotations."""
         from vidgen.jobs.clips import is_still_image, place_of
         from vidgen.media.frames import output_place, sidecar_place
 
-        return [output_place(self.output, single=is_still_image(place_of(self.clip))), sidecar_place(self.output)]
+        folders = [] if self.annotations is None else [durable.Output(self.annotations.expanduser(), "folder")]
+        return [output_place(self.output, single=is_still_image(place_of(self.clip))), sidecar_place(self.output), *folders]
 
     def to_text(self, result: Mapping[str, Any]) -> str | None:
         """The result; details are in its JSON file."""
         from vidgen.commands.answers import written_video
 
+        if self.weather and set(result) == {"results"}:
+            return "\n".join(written_video(one) or f"{printable(one['output'])} exists" for one in result["results"])
         return written_video(result)
 
     def reads(self) -> list[Path]:
@@ -194,17 +229,29 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
         return {**super().decisive(), "model": "-".join(durable.fingerprint(file).sha256 for file in files)}
 
     def variants(self) -> list[tuple[str, dict[str, Any]]]:
-        """A result for each style image and each sample."""
+        """A result for each style image, weather and sample."""
         classes, images = self._styles_given
         styles: list[Path | None] = [*images] or [None]
         results = []
-        for style, index in itertools.product(styles, range(self.num_samples)):
+        weathers = self._weathers()
+        for style, weather, index in itertools.product(styles, weathers, range(self.num_samples)):
             own: dict[str, Any] = {} if style is None else {"style": [*classes, str(style)]}
             own |= {"seed": (self.seed + index) % 2**64, "num_samples": 1} if self.num_samples > 1 else {}
             marks = [style.stem] if style is not None and len(images) > 1 else []
+            if len(weathers) > 1:
+                own["weather"] = [weather]
+                marks.append(weather.replace(":", "").replace(".", "_"))
             marks += [str(index + 1)] if self.num_samples > 1 else []
             results.append(("-".join(marks), own))
         return results
+
+    def _weathers(self) -> list[str]:
+        """Check the weathers, and list each once."""
+        spellings = [text if text == NO_WEATHER else str(Weather.parse(text)) for text in self.weather]
+        return list(dict.fromkeys(spellings)) or [NO_WEATHER]
+
+    def _caption(self) -> str:
+        return f"{self._weathers()[0]}, seed {self.seed}" if self.weather else ""
 
     @cached_property
     def _styles_given(self) -> tuple[list[str], list[Path]]:
@@ -222,10 +269,13 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
     def finish(self, tasks: Iterable[Translate]) -> None:
         """Write the contact sheet."""
         if self.sheet is not None:
-            from vidgen.pages.sheets import write_sheet
+            from vidgen.pages.sheets import Cell, write_sheet
 
-            results = [(Path(task.clip), next(iter(task._styles_given[1]), None), task.seed, task.output) for task in tasks]
-            write_sheet(self.sheet, results)
+            cells = [
+                Cell(Path(task.clip), next(iter(task._styles_given[1]), None), task.seed, task.output, task._caption())
+                for task in tasks
+            ]
+            write_sheet(self.sheet, cells)
 
 
 def translate(model: Path, inputs: Sequence[str], out: str | None = None, **options: Any) -> dict[str, Any]:
@@ -270,23 +320,14 @@ class Translator:
         self._first_models: dict[Path, Model] = {}
         self._has_warned = False
         self._last_main = ""
+        self._has_variants = len(task.variants()) > 1
+        self._opened: tuple[dict[str, Any], Inputs] | None = None
 
     def __call__(self, task: Translate, claim: durable.Claim) -> dict[str, Any]:
         """Translate and save a clip with its JSON file."""
         from vidgen.inference.model import Options
-        from vidgen.media.frames import folder_rate
 
-        reads_sketches = self.model.condition.sketch is not None  # sketch models invert lines themselves
-        opened = self.model.open(
-            task.clip,
-            further=self._further(task),
-            first_frames=self._first_frames(task),
-            start=task.start,
-            end=task.end,
-            frame_rate=folder_rate(task.fps),
-            inverted=task.invert and not reads_sketches,
-            unedited=None if task.unedited is None else _of_clip(task, "unedited", task.unedited),
-        )
+        opened = self._open(task)
         if opened.main.name != self._last_main:
             self._last_main = opened.main.name
             _check_drawing(self.model, opened.main)
@@ -302,6 +343,7 @@ class Translator:
             self._tables[task.label_encoding] = input_table(task.label_encoding, self.model)
         if task.seed not in self._styles:
             self._styles[task.seed] = self._style(task)
+        (weather,) = task._weathers()
         chosen = Options(
             task.seed,
             self._tables[task.label_encoding],
@@ -309,25 +351,47 @@ class Translator:
             task.smoothing or 0.0,
             self._styles[task.seed],
             task.class_,
-            task.invert and reads_sketches,
+            task.invert and self._reads_sketches,
             use_footage=not task.no_footage,
             light=task.light,
             look_ahead_seconds=task.look_ahead,
+            weather=None if weather == NO_WEATHER else weather,
+            depth_encoding=task.depth_encoding,
         )
         translation = self.model.translate(opened, options=chosen)
         if task.explain:
             from vidgen.inference.explanation import Explanation
 
             translation = Explanation(self.model, opened, chosen)
-        with progress.task(f"translating {Path(task.output).name}", translation.inputs.main.num_frames) as report:
-            return translation.save(
-                task.output,
-                side_by_side=task.side_by_side,
-                quality=task.quality,
-                overwrite=task.overwrite,
-                report=report,
-                claim=claim,
+        return translation.save(
+            task.output, side_by_side=task.side_by_side, quality=task.quality, claim=claim, annotations=task.annotations
+        )
+
+    @property
+    def _reads_sketches(self) -> bool:
+        """Such a model inverts lines itself."""
+        return self.model.condition.sketch is not None
+
+    def _open(self, task: Translate) -> Inputs:
+        """Open the inputs of a clip once for all its weathers and seeds, which then share their plans, and a pipe."""
+        from vidgen.media.frames import folder_rate
+
+        options = {name: value for name, value in task.stored().items() if name not in _VARYING}
+        if self._opened is None or self._opened[0] != options:
+            inputs = self.model.open(
+                task.clip,
+                further=self._further(task),
+                first_frames=self._first_frames(task),
+                start=task.start,
+                end=task.end,
+                frame_rate=folder_rate(task.fps),
+                inverted=task.invert and not self._reads_sketches,
+                unedited=None if task.unedited is None else _of_clip(task, "unedited", task.unedited),
+                depth=None if task.depth is None else _of_clip(task, "depth", task.depth),
+                keep_plans=self._has_variants,
             )
+            self._opened = options, inputs
+        return self._opened[1]
 
     def _further(self, task: Translate) -> dict[str, str]:
         """Further inputs by the model's names."""
@@ -375,7 +439,7 @@ def _of_clip(task: Translate, option: str, where: str) -> str:
 
 def _enough_frames(task: Translate) -> int | None:
     """Number of frames, counted up to the point where preparing a graph pays off; None if irrelevant or unknown."""
-    if task.compile or task.inputs is not None or find_spec("openvino") is None:
+    if task.compile or task.inputs is not None or any(map(is_standard_input, task.clips)) or find_spec("openvino") is None:
         return None
     from vidgen.inference.backends.preparation import WORTH_PREPARING
     from vidgen.media.frames import list_sources, open_source

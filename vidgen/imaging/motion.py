@@ -13,7 +13,7 @@ import numpy as np
 
 from flow.consistency import REFERENCE_HEIGHT, Tolerance
 from flow.dis import DisSearch
-from vidgen.imaging.masks import blurred
+from vidgen.imaging.masks import blurred, nearest_filled
 
 _FINE = DisSearch(cv2.DISOPTICAL_FLOW_PRESET_MEDIUM)
 _ROUGH = DisSearch(cv2.DISOPTICAL_FLOW_PRESET_FAST)
@@ -90,6 +90,19 @@ def warp(
 def stays_inside(flow: np.ndarray, slack: float = 2) -> np.ndarray:
     """Mask of the pixels whose flow leads into the image, or at most `slack` pixels beyond it; bool [H,W]."""
     return _is_inside(*_targets(flow), flow.shape, slack)
+
+
+def invert_flow(flow: np.ndarray, is_valid: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+    """Return the flow in the other direction, and the mask of the pixels that a valid vector leads to within half a pixel."""
+    x, y = _targets(flow)
+    sources = np.flatnonzero(is_valid & _is_inside(x, y, flow.shape, 0))
+    targets = np.rint(y.take(sources)).astype(int) * flow.shape[1] + np.rint(x.take(sources)).astype(int)
+    source_of = np.full(is_valid.shape, -1, np.int32)
+    source_of.put(targets, sources)
+    rough = -flow.reshape(-1, 2).take(nearest_filled(source_of, source_of >= 0), axis=0)
+    inverse = -warp(flow, rough)  # a fixed-point step undoes the rounding
+    returns = cv2.magnitude(*cv2.split(inverse + warp(flow, inverse))) < 0.5
+    return inverse, returns & (warp(is_valid.view(np.uint8), inverse, cv2.INTER_NEAREST, cv2.BORDER_CONSTANT) > 0)
 
 
 def resized_flow(flow: np.ndarray, size: tuple[int, int]) -> np.ndarray:

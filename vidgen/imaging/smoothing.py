@@ -33,7 +33,7 @@ class TemporalSmoother:
     def __init__(self, weight: float, engine: str = "dis") -> None:
         self.weight = weight
         self._estimate = create_engine(engine)
-        self._last: tuple[Tensor, Tensor] | None = None
+        self.last: tuple[Tensor, Tensor] | None = None
 
     def __call__(self, generated: np.ndarray, source: np.ndarray) -> np.ndarray:
         """The next frame of the smoothed video.
@@ -43,13 +43,13 @@ class TemporalSmoother:
             source: uint8 [H,W,3], the frame it was generated from.
         """
         result, current = to_tensor(generated)[None], _reduced(to_tensor(source)[None])
-        if self._last is not None:
-            last_result, previous = self._last
+        if self.last is not None:
+            last_result, previous = self.last
             flow, visible = self._motion(current, previous)
             size = (generated.shape[0], generated.shape[1])
             share = self.weight * F.interpolate(visible, size=size, mode="bilinear", align_corners=False)
             result = torch.lerp(result, warp(last_result, resize_flow(flow, size)), share)
-        self._last = result, current
+        self.last = result, current
         return to_pixels(result[0])
 
     def _motion(self, current: Tensor, previous: Tensor) -> tuple[Tensor, Tensor]:

@@ -37,6 +37,10 @@ class Explanation(Translation):
             raise ConfigError("`explain`: cannot be used with `first_frame`, since a given frame has no parts")
         super().__init__(model, inputs, options)
 
+    @property
+    def _is_street(self) -> bool:
+        return False  # its sheets are saved in one go
+
     def _frames(self) -> Generator[Translated, None, None]:
         model, backend = self.model, _ExplainingBackend(self.model)
         height, width = model.working_size(self.inputs.main.size, self.options.work_size)

@@ -14,6 +14,7 @@ import numpy as np
 from vidgen.data.settings import FileInput, Size
 from vidgen.errors import InputError
 from vidgen.imaging import conditions
+from vidgen.inference.plan_cache import PlanCache
 from vidgen.media.frames import FOLDER_FRAME_RATE, Frame, FrameSource, open_source
 from vidgen.media.label_restoration import open_label_maps
 from vidgen.media.labels import LabelTable
@@ -33,12 +34,14 @@ class Inputs:
         further: its other inputs by name.
         first_frames: known images of the first frames; the video continues them.
         whole_video: inputs for the whole video, by name, such as a style image.
+        plans: where streets keep their plans, if several are made of these inputs.
     """
 
     main: FrameSource
     further: Mapping[str, FrameSource] = field(default_factory=dict)
     first_frames: tuple[np.ndarray, ...] = ()
     whole_video: Mapping[str, Frame] = field(default_factory=dict)
+    plans: PlanCache | None = None
 
     @property
     def files(self) -> list[Path]:
@@ -110,14 +113,20 @@ def only_frame(where: Any) -> Frame:
     return frame
 
 
-def together(sources: Sequence[FrameSource]) -> Iterator[tuple[Frame, ...]]:
-    """Frames of several sources side by side.
+def _frames_from(source: FrameSource, start: int) -> Iterator[Frame]:
+    if start == 0:
+        return iter(source)
+    return source.between(start, source.count()) if start < source.count() else iter(())
+
+
+def together(sources: Sequence[FrameSource], start: int = 0) -> Iterator[tuple[Frame, ...]]:
+    """Frames of several sources side by side, from one on.
 
     Raises:
         InputError: one ends before the others.
     """
-    iterators = [iter(source) for source in sources]
-    index = 0
+    iterators = [_frames_from(source, start) for source in sources]
+    index = start
     while True:
         frames = [next(iterator, None) for iterator in iterators]
         if all(frame is None for frame in frames):

@@ -6,9 +6,12 @@ A model runs on torch, or as an exported graph. torch is only imported when need
 from __future__ import annotations
 
 import copy
+import hashlib
+import json
 import time
 from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from contextlib import closing, nullcontext
+from dataclasses import dataclass, fields, replace
 from fractions import Fraction
 from functools import cached_property, partial
 from pathlib import Path
@@ -24,14 +27,19 @@ from vidgen.data.sequences import check_partners
 from vidgen.data.settings import ConditionSettings, FileInput, Size
 from vidgen.errors import ConfigError, InputError
 from vidgen.imaging import conditions, pixels
+from vidgen.imaging.weather import Weather
 from vidgen.inference.backends.choice import BackendName, Choice
 from vidgen.inference.backends.graphs import TITLES, GraphBackend
 from vidgen.inference.facts import Facts
 from vidgen.inference.inputs import Inputs, check_further, only_frame, open_input, read_first_frames
 from vidgen.inference.loading import Prefer, TorchParts, load_parts
+from vidgen.inference.plan_cache import PlanCache
+from vidgen.inference.resuming import Checkpoints, write_street
 from vidgen.inference.session import UNEDITED, Arrays, Backend, Session, WorkSize, fit, image_array, regions, working_size
-from vidgen.inference.streaming import Translated, generate, write_frames
+from vidgen.inference.streaming import Translated, generate, reporting, write_frames
+from vidgen.inference.street_stream import StreetStream
 from vidgen.inference.streets import (
+    DEPTH,
     INSTANCES,
     LOOK_AHEAD_SECONDS,
     MAX_LOOK_AHEAD_SECONDS,
@@ -40,6 +48,7 @@ from vidgen.inference.streets import (
     StreetSession,
 )
 from vidgen.inference.styles import ObjectFeatures, StyleAssignment, object_features
+from vidgen.media.depth import open_depth
 from vidgen.media.frames import (
     FOLDER_FRAME_RATE,
     Frame,
@@ -52,6 +61,7 @@ from vidgen.media.frames import (
 )
 from vidgen.media.label_recognition import LabelReader
 from vidgen.media.labels import LabelTable
+from vidgen.media.paths import expanded
 from vidgen.scene.footage import Footage
 from vidgen.streets.library import Library
 from vidgen.streets.lighting.daylight import DAYLIGHTS
@@ -80,6 +90,8 @@ class Options:
         use_footage: whether to take texture from the real frames that the model keeps, if it keeps any.
         light: of a street: day, overcast, dusk or night; by default that of its photos.
         look_ahead_seconds: how far a street is planned ahead; 2 by default. With 0, the frames equal those of a session.
+        weather: of a street: sun, rain, fog or snow, perhaps with a strength from 0 to 1, as in "fog:0.5".
+        depth_encoding: of depth maps: m, cm, mm, km, kitti, carla-gray, carla-log or relative; by default it is recognized.
     """
 
     seed: int = 0
@@ -92,13 +104,20 @@ class Options:
     use_footage: bool = True
     light: str | None = None
     look_ahead_seconds: float | None = None
+    weather: str | None = None
+    depth_encoding: str | None = None
 
 
 STREET = "street"
 """The included model whose library and generator complete every street model."""
 
-_OPTIONS_OF_0_1 = {"steady": "smoothing", "work_size": "work_size", "look": "style", "table": "table"}
-"""Keywords that `Model.translate` accepted before `Options` existed, and their options."""
+_OPTION_KEYWORDS = {
+    **{field.name: field.name for field in fields(Options) if field.name != "inverted"},  # that one is a keyword of `Model.open`
+    "look_ahead": "look_ahead_seconds",
+    "steady": "smoothing",
+    "look": "style",
+}
+"""The keywords of `Model.translate` that set an option; the last two are those of 0.1."""
 
 
 class Model:
@@ -249,6 +268,8 @@ class Model:
         frame_rate: Fraction | None = None,
         inverted: bool = False,
         unedited: str | Path | np.ndarray | Sequence[np.ndarray] | None = None,
+        depth: str | Path | np.ndarray | Sequence[np.ndarray] | None = None,
+        keep_plans: bool = False,
     ) -> Inputs:
         """Open the inputs of a video.
 
@@ -263,6 +284,8 @@ class Model:
             frame_rate: for folders of frames, which have none; 25 by default.
             unedited: the label maps that the input was edited from. A model that keeps its clip tells from them which frame each
                 map shows, however much was changed.
+            depth: for a street model, a simulator's depth maps, which replace its estimate.
+            keep_plans: plan a street only once, however often these inputs are translated.
 
         Raises:
             InputError: something is missing, unreadable, or of another length.
@@ -287,9 +310,14 @@ class Model:
             if first.kind != "labels":
                 raise InputError(f"`unedited`: is for label maps, but this model reads {first.description}")
             opened[UNEDITED] = open_input(unedited, first, self.table, start=start, end=end, frame_rate=rate)
+        if depth is not None:
+            self._require_street(DEPTH)
+            opened[DEPTH] = maps = open_depth(depth, start=start, end=end, frame_rate=main.frame_rate)
+            if maps.count() != main.count():
+                raise InputError(f"{maps.name}: has {maps.count()} depth maps, but {main.name} has {main.count()} frames")
         check_partners([main, *opened.values()])
         whole = {item.name: only_frame(named[item.name]) for item in others if not item.per_frame}
-        inputs = Inputs(main, opened, whole_video=whole)
+        inputs = Inputs(main, opened, whole_video=whole, plans=PlanCache() if keep_plans and self.library is not None else None)
         if first_frames is None:
             return inputs
         if isinstance(first_frames, Model):
@@ -308,6 +336,8 @@ class Model:
         inverted: bool = False,
         use_footage: bool = True,
         light: str | None = None,
+        weather: str | None = None,
+        depth_encoding: str | None = None,
     ) -> Session:
         """Start a video with inputs of `size` (height, width): one frame in, one frame out.
 
@@ -320,6 +350,8 @@ class Model:
             inverted: whether sketches are light on dark.
             use_footage: whether to take texture from the real frames that the model keeps, if it keeps any.
             light: of a street: day, overcast, dusk or night; by default that of its photos.
+            weather: of a street: sun, rain, fog or snow, perhaps with a strength from 0 to 1, as in "fog:0.5".
+            depth_encoding: of depth maps: m, cm, mm, km, kitti, carla-gray, carla-log or relative; by default it is recognized.
 
         Raises:
             ConfigError: an option does not apply to the model.
@@ -331,12 +363,16 @@ class Model:
             )
         if self.library is not None and not use_footage:
             raise ConfigError(f"{self.path}: a street model cannot do without its footage, since its canvas is made of it")
-        if light is not None and self.library is None:
-            raise ConfigError(f"`light`: is for street models, and {self.path} is none")
+        for name, value in {"light": light, "weather": weather, "depth_encoding": depth_encoding}.items():
+            if value is not None:
+                self._require_street(name)
         if light is not None and light not in DAYLIGHTS:
             raise ConfigError(f"`light` {light}: expected one of {', '.join(DAYLIGHTS)}")
-        daylight = None if light is None else DAYLIGHTS[light]
-        new_session = Session if self.library is None else partial(StreetSession, self._street, daylight=daylight)
+        new_session: Callable[..., Session] = Session
+        if self.library is not None:
+            daylight = None if light is None else DAYLIGHTS[light]
+            parsed = None if weather is None else Weather.parse(weather)
+            new_session = partial(StreetSession, self._street, daylight=daylight, weather=parsed, depth_encoding=depth_encoding)
         return new_session(
             self,
             self.backend,
@@ -350,17 +386,21 @@ class Model:
             footage=self.footage if use_footage else None,
         )
 
+    def _require_street(self, option: str) -> None:
+        if self.library is None:
+            raise ConfigError(f"`{option}`: is for street models, and {self.path} is none")
+
     def with_library(self, library: Library) -> Model:
         """This street model with other photos; see `vidgen.street_like`."""
-        other = copy.copy(self)
-        other.library = library
-        vars(other).pop("_street", None)
-        return other
+        return self._copy_with(library=library)
 
     def with_backend(self, backend: Backend) -> Model:
         """This model with another way to compute its steps."""
+        return self._copy_with(backend=backend)
+
+    def _copy_with(self, **attributes: Any) -> Model:
         other = copy.copy(self)
-        other.backend = backend
+        vars(other).update(attributes)
         vars(other).pop("_street", None)
         return other
 
@@ -392,20 +432,38 @@ class Model:
             ConfigError: smoothing for a model that sees its own past.
         """
         options = options or Options()
+        if self.library is None:
+            yield from generate(self._session_for(inputs, options), inputs, self.preview, options.smoothing)
+            return
+        with closing(self._street_stream(inputs, options)) as street:
+            for length in street.part_lengths():
+                yield from street.part(length)
+
+    def _session_for(self, inputs: Inputs, options: Options) -> Session:
         if options.smoothing and self.facts.num_past_frames:
             raise ConfigError(f"smoothing: {self.kind} sees its own earlier frames and needs no blending; leave it out")
-        look_ahead = round(self._look_ahead_seconds(options) * inputs.main.frame_rate)
+        if options.look_ahead_seconds:
+            self._require_street("look_ahead")
         chosen = {name: value for name, value in vars(options).items() if name not in ("smoothing", "look_ahead_seconds")}
         if self.table is not None:
             chosen["table"] = reader = LabelReader(self.table, options.table)
             reader.inspect(inputs.main)
-        session = self.session(inputs.main.size, **chosen)
-        yield from generate(session, inputs, self.preview, options.smoothing, look_ahead)
+        return self.session(inputs.main.size, **chosen)
+
+    def _street_stream(self, inputs: Inputs, options: Options) -> StreetStream:
+        look_ahead = round(self._look_ahead_seconds(options) * inputs.main.frame_rate)
+        session = self._session_for(inputs, options)
+        assert isinstance(session, StreetSession)
+        if DEPTH in inputs.further:
+            session.inspect_depth(inputs)
+        elif options.depth_encoding is not None:
+            raise ConfigError(f"`depth_encoding` {options.depth_encoding}: there is no `depth`")
+        table = None if options.table is None else json.dumps(options.table.to_dict())
+        plan_key = session.library, session.work_size, look_ahead, table, options.depth_encoding
+        return StreetStream(session, inputs, self.preview, look_ahead, plan_key, options.smoothing)
 
     def _look_ahead_seconds(self, options: Options) -> float:
         seconds = options.look_ahead_seconds
-        if seconds and self.library is None:
-            raise ConfigError(f"`look_ahead`: is for street models, and {self.path} is none")
         if seconds is not None and not 0 <= seconds <= MAX_LOOK_AHEAD_SECONDS:
             raise ConfigError(f"`look_ahead` {seconds:g}: expected 0 to {MAX_LOOK_AHEAD_SECONDS:g} seconds")
         return LOOK_AHEAD_SECONDS if seconds is None else seconds
@@ -472,12 +530,16 @@ class Model:
     def translate(
         self, video: str | Path | np.ndarray | Sequence[np.ndarray] | Inputs, *, options: Options | None = None, **opening: Any
     ) -> Translation:
-        """Translate a video; frames are generated when asked for. See `open` for the inputs."""
-        earlier = {name: opening.pop(name) for name in _OPTIONS_OF_0_1 if name in opening}
-        if earlier:
-            options = replace(options or Options(), **{_OPTIONS_OF_0_1[name]: value for name, value in earlier.items()})
+        """Translate a video; frames are generated when asked for. Keywords are those of `open` and of `Options`.
+
+        Example:
+            >>> vidgen.load("street").translate("labels.mkv", weather="rain", light="dusk").save("rain.mp4")  # doctest: +SKIP
+        """
+        given = {option: opening.pop(keyword) for keyword, option in _OPTION_KEYWORDS.items() if keyword in opening}
+        if isinstance(video, Inputs) and opening.get(DEPTH) is not None:
+            raise ConfigError("`depth`: these inputs are open already", hint="give it to Model.open")
         inputs = video if isinstance(video, Inputs) else self.open(video, **opening)
-        return Translation(self, inputs, options or Options())
+        return Translation(self, inputs, replace(options or Options(), **given))
 
     def working_size(self, size: Size, work_size: WorkSize = "auto") -> Size:
         """(height, width) at which the network runs for an input of `size`, before padding to its multiple.
@@ -541,6 +603,10 @@ class Translation:
     def _frames(self) -> Generator[Translated, None, None]:
         return self.model.stream(self.inputs, self.options)
 
+    @property
+    def _is_street(self) -> bool:
+        return self.model.library is not None
+
     def save(
         self,
         path: Path | str,
@@ -550,13 +616,19 @@ class Translation:
         overwrite: bool = False,
         report: Callable[[int], None] | None = None,
         claim: durable.Claim | None = None,
+        annotations: Path | str | None = None,
+        on_frame: Callable[[Translated], None] | None = None,
     ) -> dict[str, Any]:
         """Write the video, completely or not at all, and a JSON file beside it that says how it was made.
+
+        A street that was interrupted goes on from its last finished part.
 
         Args:
             side_by_side: condition and result next to each other.
             report: called with the number of frames done.
-            claim: the caller's claim of the output and its `sidecar_place`.
+            claim: the caller's claim of the output, its `sidecar_place` and the annotations.
+            annotations: for a street, a folder for its frames with their labels, instances, depth, flow and `coco.json`.
+            on_frame: called with each new frame, in the thread that writes it.
 
         Returns:
             the content of the JSON file.
@@ -565,17 +637,38 @@ class Translation:
             OutputError: the output exists or cannot be written.
         """
         main = self.inputs.main
-        if claim is None:
-            places = [output_place(path, single=main.single), sidecar_place(path)]
-            with durable.claim(places, inputs=self.inputs.files, overwrite=overwrite) as claim:
-                return self.save(path, side_by_side=side_by_side, quality=quality, report=report, claim=claim)
-        started = time.monotonic()
-        with sink_like(main, path, audio=main.audio, quality=quality, single=main.single, claim=claim) as sink:
-            count = write_frames(self._frames(), sink, side_by_side=side_by_side, report=report)
-        seconds = time.monotonic() - started
-        details = self.describe(count, seconds, side_by_side)
-        durable.write_json(sidecar_path(path), details)
+        if annotations is not None and not self._is_street:
+            raise ConfigError(f"`annotations`: is for street models, and {self.model.path} is none")
+        place = output_place(path, single=main.single)
+        folder = None if annotations is None else durable.Output(Path(expanded(annotations)), "folder")
+        places = [place, sidecar_place(path), *filter(None, [folder])]
+        with nullcontext(claim) if claim else durable.claim(places, inputs=self.inputs.files, overwrite=overwrite) as held:
+            started, num_resumed = time.monotonic(), 0
+            output = sink_like(main, path, audio=main.audio, quality=quality, single=main.single, claim=held)
+            if self._is_street:
+                settings = [*self._street_settings(), side_by_side, quality, folder is not None]
+                with (
+                    closing(self.model._street_stream(self.inputs, self.options)) as stream,
+                    Checkpoints(place, stream, settings) as checkpoints,
+                ):
+                    write_street(stream, checkpoints, output, folder, side_by_side=side_by_side, report=report, on_frame=on_frame)
+                count, num_resumed = stream.num_done, checkpoints.num_resumed
+            else:
+                with output as sink, reporting(sink.name, main.num_frames, report) as update:
+                    count = write_frames(self._frames(), sink, side_by_side=side_by_side, report=update, listeners=[on_frame])
+            details = self.describe(count - num_resumed, time.monotonic() - started, side_by_side)
+            details |= {"frames": count, "frames_resumed": num_resumed} if num_resumed else {}
+            details |= {} if annotations is None else {"annotations": str(annotations)}
+            durable.write_json(sidecar_path(path), details)
         return {"output": str(path), **details}
+
+    def _street_settings(self) -> list[Any]:
+        """List what a street's frames and its saved state depend on, besides the inputs."""
+        model, table = self.model, self.options.table
+        assert model.library is not None
+        engine = model.choice.backend, model.choice.precision, model._parts and str(model.runtime.device)
+        options = {**vars(self.options), "style": None, "table": None if table is None else table.to_dict()}
+        return [vidgen.__version__, model.sha256, hashlib.sha256(model.library.content).hexdigest(), engine, options]
 
     def describe(self, num_frames: int, seconds: float, side_by_side: bool = False) -> dict[str, Any]:
         """What the JSON file beside a result says."""
@@ -596,6 +689,9 @@ class Translation:
             **({} if self.options.class_name is None else {"class": self.options.class_name}),
             **({} if model.library is None or model.library.where == str(model.path) else {"like": model.library.where}),
             **({} if self.options.light is None else {"light": self.options.light}),
+            **({} if self.options.weather is None else {"weather": self.options.weather}),
+            **({DEPTH: self.inputs.further[DEPTH].name} if DEPTH in self.inputs.further else {}),
+            **({} if model.library is None else {"seed": self.options.seed}),
             **({} if model.library is None else {"look_ahead_seconds": model._look_ahead_seconds(self.options)}),
             "footage": model.footage is not None and self.options.use_footage,
             "side_by_side": side_by_side,

@@ -6,7 +6,7 @@ Arrays are numpy's here, so that an exported graph runs without loading torch.
 from __future__ import annotations
 
 import difflib
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any, Literal, Protocol
 
@@ -183,10 +183,6 @@ class Session:
         """
         arrays = main if isinstance(main, Mapping) else self.build(self._frames(main, further))
         return self.finish(self.draw(arrays), arrays)
-
-    def prepare(self, moments: Iterator[tuple[Frame, Arrays]], look_ahead: int) -> Iterator[tuple[Frame, Arrays]]:
-        """Do the work on a whole video's conditions that can run ahead of `draw`, reading up to `look_ahead` frames further."""
-        return moments
 
     def draw(self, arrays: Arrays) -> np.ndarray:
         """The first half of `step`: the frame of the network, uint8 [H,W,3]."""

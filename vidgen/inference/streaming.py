@@ -2,19 +2,25 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Generator, Iterator
-from contextlib import closing
+from collections.abc import Callable, Generator, Iterator, Sequence
+from contextlib import closing, contextmanager
 from dataclasses import dataclass
 from functools import partial
+from pathlib import Path
+from typing import TYPE_CHECKING, TypeVar
 
 import numpy as np
 
+from vidgen import progress
 from vidgen.data.settings import Size
 from vidgen.inference.inputs import Inputs, together
 from vidgen.inference.session import Arrays, Session
 from vidgen.media.frames import Frame, FrameSink
 from vidgen.system import cpus
 from vidgen.system.threads import BackgroundWriter, in_order, prefetch
+
+if TYPE_CHECKING:
+    from vidgen.imaging.smoothing import TemporalSmoother
 
 
 @dataclass(frozen=True)
@@ -34,6 +40,9 @@ class Translated:
     duration: int | None = None
 
 
+TranslatedT = TypeVar("TranslatedT", bound=Translated)
+
+
 def conditions_of(
     session: Session, inputs: Inputs, decoded: Iterator[tuple[Frame, ...]] | None = None
 ) -> Iterator[tuple[Frame, Arrays]]:
@@ -43,15 +52,20 @@ def conditions_of(
         yield frames[0], session.build({**dict(zip(names, frames, strict=True)), **inputs.whole_video})
 
 
+def new_smoother(smoothing: float) -> TemporalSmoother | None:
+    """Start a `TemporalSmoother`, whose import takes long, unless its weight is 0."""
+    if not smoothing:
+        return None
+    from vidgen.imaging.smoothing import TemporalSmoother
+
+    return TemporalSmoother(smoothing)
+
+
 def generate(
-    session: Session, inputs: Inputs, show: Callable[[Frame, Arrays, Size, Size], np.ndarray], smoothing: float, look_ahead: int = 0
+    session: Session, inputs: Inputs, show: Callable[[Frame, Arrays, Size, Size], np.ndarray], smoothing: float
 ) -> Generator[Translated, None, None]:
     """The frames of a video; see `Model.stream`, and `Model.preview` for `show`."""
-    smoother: Callable[[np.ndarray, np.ndarray], np.ndarray] | None = None
-    if smoothing:
-        from vidgen.imaging.smoothing import TemporalSmoother
-
-        smoother = TemporalSmoother(smoothing)
+    smoother = new_smoother(smoothing)
 
     def drawn(ahead: Iterator[tuple[Frame, Arrays]]) -> Iterator[tuple[Frame, Arrays, np.ndarray, bool]]:
         for index, (frame, arrays) in enumerate(ahead):
@@ -71,22 +85,41 @@ def generate(
     # Decoding, conditions, network and footage run in parallel, each in its own thread; the caller may encode in a fifth.
     with (
         closing(prefetch(lambda: together(inputs.sources))) as decoded,
-        closing(prefetch(lambda: session.prepare(conditions_of(session, inputs, decoded), look_ahead))) as ahead,
+        closing(prefetch(lambda: conditions_of(session, inputs, decoded))) as ahead,
     ):
         yield from in_order(finished, drawn(ahead), workers=int(session.uses_footage and cpus.allowed() > 1))
 
 
+@contextmanager
+def reporting(
+    output: str, num_frames: int | None, report: progress.Update | None, num_before: int = 0
+) -> Iterator[progress.Update]:
+    """Yield `report`, or else show the progress. Frames of an earlier run are left out of that, so that the time left is true."""
+    if report is not None:
+        yield report
+        return
+    with progress.task(f"translating {Path(output).name}", num_frames and num_frames - num_before) as update:
+        yield lambda num_done: update(num_done - num_before)
+
+
 def write_frames(
-    frames: Generator[Translated, None, None], sink: FrameSink, *, side_by_side: bool, report: Callable[[int], None] | None
+    frames: Generator[TranslatedT, None, None],
+    sink: FrameSink,
+    *,
+    side_by_side: bool,
+    report: Callable[[int], None] | None,
+    listeners: Sequence[Callable[[TranslatedT], None] | None] = (),
 ) -> int:
-    """Write frames while the next ones are generated; returns their number."""
+    """Write frames, and pass them to any listeners, while the next ones are generated; returns their number."""
     count = 0
 
-    def write(frame: Translated) -> None:
+    def write(frame: TranslatedT) -> None:
         image = np.concatenate([frame.preview(), frame.pixels], axis=1) if side_by_side else frame.pixels
         sink.write(image, frame.pts, frame.duration)
+        for listener in filter(None, listeners):
+            listener(frame)
 
-    with BackgroundWriter(write) as writer, closing(frames):
+    with BackgroundWriter(write, depth=2) as writer, closing(frames):
         for count, frame in enumerate(frames, 1):
             writer.put(frame)
             if report is not None:

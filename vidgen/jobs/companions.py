@@ -9,6 +9,7 @@ from pathlib import Path
 
 from vidgen.errors import InputError
 from vidgen.media import images, paths, video
+from vidgen.media.depth import is_float_file
 from vidgen.media.frames import list_sources
 from vidgen.media.places import labels_beside
 
@@ -33,7 +34,10 @@ class Companion:
         self._folder = Path(paths.expanded(self._text))
         self._is_single = not several and not self._folder.is_dir()
         self._candidates: list[Path] = []
-        if not self._is_single:
+        if option == "depth" and (floats := _float_clips(self._folder)):
+            self._candidates = floats
+            self._is_single = not several and floats == [self._folder]
+        elif not self._is_single:
             try:
                 self._candidates = list_sources(self._text, nested=False)
             except InputError:
@@ -101,6 +105,17 @@ class Companion:
 
 class OneSourceError(InputError):
     """There is one clip or image for several inputs."""
+
+
+def _float_clips(folder: Path) -> list[Path]:
+    """List a folder, or else those in it, if they hold depth maps that `list_sources` does not take for frames."""
+
+    def has_floats(path: Path) -> bool:
+        return path.is_dir() and any(map(is_float_file, paths.list_folder(path)))
+
+    if has_floats(folder):
+        return [folder]
+    return list(filter(has_floats, paths.list_folder(folder))) if folder.is_dir() else []
 
 
 def _name_of(clip: Path) -> str:

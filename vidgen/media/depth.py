@@ -129,7 +129,7 @@ def open_depth(
     if not isinstance(where, str | Path):
         return _DepthMaps("`depth`", _split_stack(where) if isinstance(where, np.ndarray) else where, paths.Cut(), frame_rate)
     location, cut = paths.split_cut(paths.expanded(where))
-    files = depth_files(location)
+    files = _list_files(location)
     if not files:
         try:
             source = open_source(where, kind="labels", start=start, end=end)
@@ -146,13 +146,18 @@ def open_depth(
     return _DepthMaps(paths.display(location), files, cut.with_bounds(start, end), frame_rate)
 
 
-def depth_files(location: str) -> list[Path]:
+def is_float_file(path: Path) -> bool:
+    """Tell whether a path has the suffix of a NumPy, PFM or OpenEXR file."""
+    return label_arrays.is_array(path) or path.suffix.lower() in (".pfm", ".exr")
+
+
+def _list_files(location: str) -> list[Path]:
     """List the images or arrays that a name stands for. Where floats lie beside their previews, only the floats count."""
     if os.path.lexists(location):
         found = paths.list_folder(Path(location)) if os.path.isdir(location) else [Path(location)]
     else:
         found = paths.matching_pattern(location) if paths.is_pattern(location) else paths.matching_glob(location)
-    floats = [file for file in found if label_arrays.is_array(file) or file.suffix.lower() in (".pfm", ".exr")]
+    floats = list(filter(is_float_file, found))
     stills = list(filter(images.is_image, found))
     return floats if len(floats) >= len(stills) or images.is_animation(stills[0]) else stills
 

@@ -15,6 +15,7 @@ from vidgen.media.frames import Frame, FrameSource, MappedSource, open_source
 from vidgen.media.label_colors import FootageError, Restorer, UnknownColorError, find_restorer
 from vidgen.media.label_recognition import OWN_TABLE, can_read, footage_hint, sample_frames, table_beside
 from vidgen.media.labels import LabelTable
+from vidgen.media.paths import is_standard_input
 from vidgen.media.sources import StandardInput
 
 log = logging.getLogger(__name__)
@@ -34,7 +35,7 @@ def open_label_maps(where: str | Path, expected: LabelTable | None = None, **ope
     Raises:
         InputError: they cannot be read; `LossyLabelsError` if they are lossy and hold ids or footage.
     """
-    piped = open_source(where, **opening) if str(where).partition("[")[0] == "-" else None
+    piped = open_source(where, **opening) if is_standard_input(where) else None
     try:
         source = piped.as_labels() if isinstance(piped, StandardInput) else open_source(where, kind="labels", **opening)
         next(iter(source), None)

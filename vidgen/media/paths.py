@@ -358,6 +358,11 @@ class Cut:
         return self.start is not None or self.end is not None
 
 
+def is_standard_input(where: str | Path) -> bool:
+    """Tell whether a name is `-`, with or without a cut."""
+    return str(where).partition("[")[0] == "-"
+
+
 def parse_position(text: str | None, *, plain: Unit) -> Position | None:
     """`45f` is frames, `1.5s` is seconds, a plain number has the unit `plain`; no text is None.
 

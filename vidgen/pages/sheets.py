@@ -4,45 +4,66 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from pathlib import Path
+from typing import NamedTuple
 
 import numpy as np
 
+from vidgen.errors import InputError
 from vidgen.imaging.conditions import resize_image
-from vidgen.media import images
+from vidgen.imaging.panels import add_caption
+from vidgen.media import images, paths
 from vidgen.media.frames import open_source
 
-_CELL_HEIGHT = 128
+_CELL_HEIGHT, _CAPTIONED_CELL_HEIGHT = 128, 288
 _GAP = 4
 
 
-def write_sheet(path: Path, results: Sequence[tuple[Path, Path | None, int, str]]) -> None:
-    """Write a contact sheet of results, with a row for each input and a column for each style and sample.
+class Cell(NamedTuple):
+    """A result, and what it was made of."""
 
-    Args:
-        results: input, style, sample and result; videos are shown by their middle frame.
-    """
-    jobs = list(dict.fromkeys(job for job, *_ in results))
-    columns = list(dict.fromkeys((style, sample) for _, style, sample, _ in results))
-    made = {(job, style, sample): Path(result) for job, style, sample, result in results if Path(result).exists()}
-    height, width = _middle(jobs[0]).shape[:2]
-    size = _CELL_HEIGHT, max(1, round(width * _CELL_HEIGHT / height))
-    rows: list[list[Path | None]] = [[job, *(made.get((job, *column)) for column in columns)] for job in jobs]
-    if any(style is not None for style, _ in columns):
-        rows.insert(0, [None, *(style for style, _ in columns)])
-    images.write_png(path, np.vstack([np.hstack([_cell(file, size) for file in row]) for row in rows]))
+    clip: Path
+    style: Path | None
+    seed: int
+    output: str
+    caption: str = ""
 
 
-def _middle(path: Path) -> np.ndarray:
-    source = open_source(path)
-    place = source.count() // 2
-    return source.read(place, place + 1)[0].pixels
+def write_sheet(path: Path, results: Sequence[Cell]) -> None:
+    """Write a contact sheet, with a row for each input and a column for each variant. Videos are shown by their middle frame."""
+    clips = list(dict.fromkeys(cell.clip for cell in results))
+    columns = list(dict.fromkeys((cell.style, cell.seed, cell.caption) for cell in results))
+    made = {(cell.clip, cell.style, cell.seed, cell.caption): Path(cell.output) for cell in results}
+    rows: list[list[Path | None]] = [[clip, *(made.get((clip, *column)) for column in columns)] for clip in clips]
+    first = next((image for row in rows for image in map(_middle, row) if image is not None), None)
+    if first is None:
+        return
+    styles, _, captions = zip(*columns, strict=True)
+    if any(styles):
+        rows.insert(0, [None, *styles])
+    height = _CAPTIONED_CELL_HEIGHT if any(captions) else _CELL_HEIGHT
+    size = height, max(1, round(first.shape[1] * height / first.shape[0]))
+    cells = [[_cell(_middle(file), size) for file in row] for row in rows]
+    if any(captions):
+        cells[0] = list(map(add_caption, cells[0], ["input", *captions]))
+    images.write_png(path, np.vstack([np.hstack(row) for row in cells]))
 
 
-def _cell(path: Path | None, size: tuple[int, int]) -> np.ndarray:
+def _middle(path: Path | None) -> np.ndarray | None:
+    """Read the middle frame; None for a pipe, a result that failed, or an input that is no picture."""
+    if path is None or paths.is_standard_input(path):
+        return None
+    try:
+        source = open_source(path)
+        place = source.count() // 2
+        return source.read(place, place + 1)[0].pixels
+    except InputError:
+        return None
+
+
+def _cell(image: np.ndarray | None, size: tuple[int, int]) -> np.ndarray:
     """The whole image, scaled to fit, on white with a margin."""
     cell = np.full((size[0] + 2 * _GAP, size[1] + 2 * _GAP, 3), 255, np.uint8)
-    if path is not None:
-        image = _middle(path)
+    if image is not None:
         factor = min(size[0] / image.shape[0], size[1] / image.shape[1])
         height, width = (max(1, round(side * factor)) for side in image.shape[:2])
         top, left = (cell.shape[0] - height) // 2, (cell.shape[1] - width) // 2

@@ -1,0 +1,78 @@
+"""The unit of a depth map is told from its road."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import cv2
+import numpy as np
+import pytest
+
+from tests.inference.test_street_stream import translate
+from tests.media.test_depth import GROUND, METERS, SKY, as_carla
+from vidgen.errors import InputError
+from vidgen.inference.metric_depth import DepthReader
+from vidgen.media import images
+from vidgen.media.frames import Frame
+from vidgen.streets.roles import Role
+
+ROLES = np.select([SKY, GROUND], [Role.SKY, Role.GROUND], Role.WALL).astype(np.uint8)
+WALL = np.full_like(ROLES, Role.WALL)
+LABELS = np.select([SKY, GROUND], [23, 7], 11).astype(np.uint8)
+
+
+def read(pixels, roles=ROLES, encoding=None):
+    return DepthReader(encoding).read(Frame(pixels, 0, "map"), roles)
+
+
+@pytest.mark.parametrize("top", [0, 20], ids=["sky", "no sky"])
+@pytest.mark.parametrize(
+    ("pixels", "tolerance"),
+    [
+        (as_carla(METERS), 0.001),
+        (np.uint8(np.rint(255 * (1 + np.log(METERS / 1000) / 5.70378))), 0.02),
+        (np.uint8(np.rint(0.255 * METERS)), 0.35),
+        (np.uint16(100 * METERS), 0.01),
+        (np.uint16(1000 * METERS.clip(max=65)), 0.01),
+        (np.uint16(256 * METERS * ~SKY), 0.01),
+        (np.where(SKY, np.inf, METERS), 0.001),
+        (METERS / 1000, 0.001),
+        (np.uint8(800 / METERS), 0.1),
+    ],
+)
+def test_every_form_gives_meters(pixels, tolerance, top):
+    assert np.allclose(read(pixels[top:], ROLES[top:]), np.where(SKY, np.inf, METERS)[top:], rtol=tolerance)
+
+
+def test_the_gaps_of_a_laser_scan_are_filled():
+    assert np.allclose(read(np.uint16(256 * METERS * ~SKY * (np.arange(160) % 4 == 0)))[20:], METERS[20:], rtol=0.01)
+
+
+def test_a_doubtful_unit_is_asked_for_and_a_wrong_one_refused():
+    with pytest.raises(InputError, match="cannot tell its unit"):
+        read(METERS, WALL)
+    assert np.allclose(read(METERS, WALL, "m"), METERS, rtol=0.001)
+    with pytest.raises(InputError, match="near things have the larger numbers"):
+        read(1 / METERS, encoding="m")
+
+
+@pytest.mark.long
+def test_depth_of_another_size_or_length_is_refused(street_model):
+    with pytest.raises(InputError, match=r"has 1 depth maps, but .* has 2 frames"):
+        street_model.translate([LABELS] * 2, depth=METERS)
+    with pytest.raises(InputError, match=r"is 80x48, but .* is 160x96"):
+        street_model.translate([LABELS], depth=METERS[::2, ::2])
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    ("line", "truth"), [("labels/b --depth depth/b -o b.mp4", "truth"), ("labels --depth depth -o all", "truth/b")]
+)
+def test_the_given_depth_is_what_is_drawn(tmp_path, monkeypatch, line, truth):
+    monkeypatch.chdir(tmp_path)
+    for name, factor in (("a/0", 1), ("a/1", 1), ("b/0", 2), ("b/1", 2)):
+        images.write_png(Path(f"labels/{name}.png"), LABELS)
+        Path(f"depth/{name}").parent.mkdir(parents=True, exist_ok=True)
+        cv2.imwrite(f"depth/{name}.pfm", factor * METERS)
+    assert translate(f"{line} --annotations truth --weather fog --label-encoding cityscapes") == 0
+    assert np.allclose(images.read_labels(Path(truth, "depth/1.png")) / 256, 2 * METERS * ~SKY, rtol=0.002)

@@ -1,0 +1,91 @@
+"""Threads, parts and shared plans change no frame of a street."""
+
+from __future__ import annotations
+
+import io
+import json
+from pathlib import Path
+from unittest.mock import patch
+
+import numpy as np
+import pytest
+
+from tests.street_scenes import SIZE
+from vidgen import cli
+from vidgen.inference import street_stream
+from vidgen.media import images
+from vidgen.media.frames import open_source
+from vidgen.streets.planning.planner import Planner
+
+
+def translate(line):
+    return cli.main(["translate", "street", "--work-size", "input", "--backend", "torch", *line.split()])
+
+
+def frames_of(path, **options):
+    return [frame.pixels for frame in open_source(path, **options)]
+
+
+@pytest.mark.long
+def test_stages_side_by_side_give_the_frames_of_stages_in_series(street_model, drive_file, monkeypatch):
+    translation = street_model.translate(drive_file, work_size="input", look_ahead=0.3, weather="rain", light="dusk")
+    side_by_side = list(translation)
+    monkeypatch.setattr(street_stream, "FIRST_PART_FRAMES", 100)
+    monkeypatch.setattr(street_stream, "prefetch", lambda start, *_: (item for item in start()))
+    assert np.array_equal(side_by_side, list(translation))
+
+
+@pytest.mark.long
+def test_a_session_has_the_same_weather(street_model, drive_file):
+    options, maps = {"work_size": "input", "weather": "snow:1", "seed": 3}, frames_of(drive_file, kind="labels")[:4]
+    stepped = list(map(street_model.session(SIZE, **options).step, maps))
+    assert np.array_equal(stepped, list(street_model.translate(maps, look_ahead=0, **options)))
+
+
+@pytest.mark.long
+def test_planning_goes_on_where_the_kept_plans_end(street_model, drive_file):
+    options = {"work_size": "input", "look_ahead": 0.2}
+    translation = street_model.translate(street_model.open(drive_file, keep_plans=True), **options)
+    first = [frame for _, frame in zip(range(4), translation, strict=False)]
+    assert np.array_equal(whole := list(translation), list(street_model.translate(drive_file, **options)))
+    assert np.array_equal(first, whole[:4])
+
+
+@pytest.mark.long
+def test_weathers_and_seeds_of_a_pipe_share_one_plan(street_model, drive_file, monkeypatch):
+    monkeypatch.setattr("sys.stdin", io.TextIOWrapper(io.BytesIO(drive_file.read_bytes())))
+    with patch.object(Planner, "push", autospec=True, side_effect=Planner.push) as push:
+        assert translate("- -o a.apng --end 4f --weather none,fog:0.5 --num-samples 2 --annotations v1.0 --sheet sheet.png") == 0
+    assert push.call_count == 4
+    alone = street_model.translate(drive_file, end="4f", work_size="input", weather="fog:0.5", seed=1)
+    assert np.array_equal(frames_of("a-fog0_5-2.apng"), list(alone))
+    assert Path("v1.0-none-2/coco.json").read_text() == Path("v1.0-fog0_5-2/coco.json").read_text()
+    assert images.read_size(Path("sheet.png"))[1] == 5 * 488
+
+
+@pytest.mark.long
+def test_weathers_in_a_folder_are_a_batch_that_continues(drive_file, capsys):
+    line = "drive.mkv -o videos --end 2f --weather sun --weather fog --annotations truth --json"
+    assert translate(line) == 0
+    assert sorted(file.parent.name for file in Path("truth").rglob("coco.json")) == ["drive-fog", "drive-sun"]
+    Path("videos/drive-fog.mp4").unlink()
+    capsys.readouterr()
+    assert translate(line) == 0
+    assert [result["weather"] for result in json.loads(capsys.readouterr().out)["results"]] == ["fog"]
+
+
+@pytest.mark.parametrize(
+    ("options", "message"),
+    [
+        ("--weather rain,hail", "expected sun, rain, fog or snow"),
+        ("--weather fog:2", "from 0 to 1"),
+        ("--annotations mine -y", "has other files"),
+        ("--annotations truth --explain", "cannot be used with"),
+    ],
+)
+def test_bad_options_are_refused_before_any_work(drive_file, capsys, options, message):
+    Path("mine").mkdir()
+    Path("mine/coco.json").write_text("mine")
+    assert translate(f"drive.mkv -o a.mp4 {options}") != 0
+    assert message in capsys.readouterr().err
+    assert sorted(path.name for path in Path().rglob("*")) == ["coco.json", "drive.mkv", "mine"]

@@ -1,0 +1,159 @@
+"""Writes the ground truth of a street: what its canvases show, in the conventions of Cityscapes, KITTI and COCO."""
+
+from __future__ import annotations
+
+import json
+import os
+import shutil
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+import cv2
+import numpy as np
+
+import vidgen
+from vidgen import durable
+from vidgen.imaging.areas import values_of
+from vidgen.imaging.conditions import resize_labels
+from vidgen.imaging.motion import invert_flow, resized_flow, stays_inside, warp
+from vidgen.inference.street_stream import StreetFrame
+from vidgen.media import labels
+from vidgen.media.coco import describe_mask
+from vidgen.media.frames import FrameSource
+from vidgen.media.label_names import nearest_classes
+
+FOLDERS = ("images", "labels", "instances", "depth", "flow", "flow_backward")
+_OBJECTS = "objects"
+"""A folder with the COCO annotations of each frame, until they are joined."""
+_THINGS = range(24, 34)
+"""The ids of Cityscapes that have instances: from person to bicycle."""
+_INSTANCES_PER_CLASS = 1000
+_DEPTH_STEPS_PER_METER, _FLOW_STEPS_PER_PIXEL, _FLOW_ZERO = 256, 64, 2**15
+
+
+@dataclass
+class _State:
+    """How far a video is annotated, and the `segments` of its last frame: 256 times the track, plus the class."""
+
+    num_frames: int = 0
+    num_objects: int = 0
+    segments: np.ndarray | None = None
+
+
+class AnnotationWriter:
+    """Annotates the frames of one video in a folder of its own, in constant memory.
+
+    Args:
+        class_names: those of the canvases.
+        source: the label maps, whose size and frame names the files get.
+    """
+
+    def __init__(self, folder: Path, class_names: Sequence[str], source: FrameSource) -> None:
+        self.state = _State()
+        self._folder = folder
+        self._source = source
+        self._names = labels.named("cityscapes").names[: _THINGS.stop]
+        nearest = nearest_classes(class_names, self._names)
+        self._to_cityscapes = np.array([nearest.get(label, 0) for label in range(256)], np.uint8)
+        for name in (*FOLDERS, _OBJECTS):
+            durable.operations.make_folder(folder / name)
+
+    def write(self, frame: StreetFrame) -> None:
+        """Annotate the next frame."""
+        painting, index, size = frame.painting, self.state.num_frames, self._source.size
+        classes = cv2.LUT(resize_labels(painting.labels, size), self._to_cityscapes)
+        tracks = np.where(classes >= _THINGS.start, resize_labels(painting.ids, size), 0)
+        segments = (256 * tracks + classes).astype(np.int32)
+        instances, objects = self._list_objects(segments)
+        self._write_png("images", index, frame.pixels)
+        self._write_png("labels", index, classes)
+        self._write_png("instances", index, instances)
+        self._write_png("depth", index, encode_depth(resize_labels(painting.depth_m, size)))
+        self._write_file(self._folder / _OBJECTS / str(index), ",\n".join(map(json.dumps, objects)).encode())
+        if self.state.segments is not None:
+            backward = resized_flow(painting.flow, size)
+            was_visible = _stays_on_segment(backward, segments, self.state.segments) & (not painting.is_cut)
+            forward, stays_visible = invert_flow(backward, was_visible)
+            self._write_png("flow_backward", index, encode_flow(backward, was_visible))
+            self._write_png("flow", index - 1, encode_flow(forward, stays_visible))
+        self.state = _State(index + 1, self.state.num_objects + len(objects), segments)
+
+    def publish(self, output: durable.Output) -> None:
+        """Fill a claimed folder with all maps and `coco.json`. Its own files stay, in case it is interrupted."""
+        with durable.replacing_output(output) as temporary:
+            for name in FOLDERS:
+                if any((self._folder / name).iterdir()):  # one frame has no flow
+                    shutil.copytree(self._folder / name, temporary / name, copy_function=_link_or_copy)
+            with durable.appending(temporary / "coco.json") as file:
+                for line in self._coco_lines():
+                    file.write_line(line)
+
+    def _list_objects(self, segments: np.ndarray) -> tuple[np.ndarray, list[dict[str, Any]]]:
+        """Return the instance map and the COCO annotations of a frame. What has no track is a crowd, and keeps its class's id."""
+        instances = (segments % 256).astype(np.uint16)
+        objects: list[dict[str, Any]] = []
+        for segment in values_of(segments).tolist():
+            track, label = divmod(segment, 256)
+            if label not in _THINGS:
+                continue
+            mask = segments == segment
+            number = sum(other["category_id"] == label and not other["iscrowd"] for other in objects)
+            instances[mask] = instance = _INSTANCES_PER_CLASS * label + number if track else label
+            ids = {"id": self.state.num_objects + len(objects) + 1, "image_id": self.state.num_frames + 1, "category_id": label}
+            objects.append({**ids, "track_id": track, "instance_value": instance, "iscrowd": int(not track), **describe_mask(mask)})
+        return instances, objects
+
+    def _coco_lines(self) -> Iterator[str]:
+        frames, (height, width) = range(self.state.num_frames), self._source.size
+        common = {"height": height, "width": width, "video_id": 1}
+        head = {
+            "info": {"description": "A generated street", "version": vidgen.__version__},
+            "licenses": [],
+            "categories": [{"id": label, "name": self._names[label]} for label in _THINGS],
+            "videos": [{"id": 1, "name": Path(self._source.name).name, "fps": float(self._source.frame_rate)}],
+            "images": [{"id": index + 1, "frame_id": index, "file_name": self._file_name(index), **common} for index in frames],
+        }
+        yield json.dumps(head).removesuffix("}") + ', "annotations": ['
+        of_frames = ((self._folder / _OBJECTS / str(index)).read_text(encoding="ascii") for index in frames)
+        for number, objects in enumerate(filter(None, of_frames)):
+            yield f",{objects}" if number else objects
+        yield "]}"
+
+    def _file_name(self, index: int) -> str:
+        return f"{self._source.frame_names[index]}.png" if self._source.frame_names else f"{index:05d}.png"
+
+    def _write_png(self, kind: str, index: int, pixels: np.ndarray) -> None:
+        stored = pixels if pixels.ndim == 2 else cv2.cvtColor(pixels, cv2.COLOR_RGB2BGR)  # Pillow cannot write 16-bit colors
+        self._write_file(self._folder / kind / self._file_name(index), cv2.imencode(".png", stored)[1].tobytes())
+
+    @staticmethod
+    def _write_file(path: Path, content: bytes) -> None:
+        durable.operations.remove(path)  # it may be linked to a published one
+        durable.operations.write(path, content)
+        durable.operations.sync(path)
+
+
+def encode_depth(depth_m: np.ndarray) -> np.ndarray:
+    """Convert depth to KITTI's uint16 [H,W]; 0 where it is 256 meters or more."""
+    steps = np.rint(_DEPTH_STEPS_PER_METER * depth_m)
+    return np.where((steps > 0) & (steps < 2**16), steps, 0).astype(np.uint16)
+
+
+def encode_flow(flow: np.ndarray, is_valid: np.ndarray) -> np.ndarray:
+    """Convert flow [H,W,2] to KITTI's uint16 [H,W,3]: across, down, and whether it is valid."""
+    steps = np.rint(_FLOW_STEPS_PER_PIXEL * flow + _FLOW_ZERO)
+    fits = (steps >= 0) & (steps < 2**16)
+    return np.dstack([np.where(fits, steps, _FLOW_ZERO), is_valid & fits[..., 0] & fits[..., 1]]).astype(np.uint16)
+
+
+def _stays_on_segment(flow: np.ndarray, here: np.ndarray, there: np.ndarray) -> np.ndarray:
+    return stays_inside(flow, slack=0) & (warp(there, flow, cv2.INTER_NEAREST) == here)
+
+
+def _link_or_copy(source: str, target: str) -> None:
+    try:
+        os.link(source, target)
+    except OSError:
+        shutil.copyfile(source, target)

@@ -1,0 +1,168 @@
+"""Runs a street over a whole video, with a thread for each stage.
+
+    read -> plan -> draw and light -> generate -> (the caller encodes)
+
+The video is made in parts. At the end of each, all stages have come to the same frame and rest, so their state can be saved.
+"""
+
+from __future__ import annotations
+
+import itertools
+from collections import deque
+from collections.abc import Callable, Generator, Hashable, Iterator
+from contextlib import closing
+from dataclasses import dataclass, field, replace
+from functools import partial
+from typing import Any, NamedTuple
+
+import numpy as np
+
+from vidgen.data.settings import Size
+from vidgen.imaging.conditions import resize_image
+from vidgen.inference.inputs import Inputs, together
+from vidgen.inference.session import Arrays
+from vidgen.inference.streaming import Translated, conditions_of, new_smoother
+from vidgen.inference.streets import StreetMaps, StreetSession
+from vidgen.media.frames import Frame
+from vidgen.media.labels import IGNORED
+from vidgen.streets.canvas import PaintedCanvas
+from vidgen.streets.planning.plan import Plan
+from vidgen.streets.planning.planner import Planner
+from vidgen.streets.roles import NO_CLASS
+from vidgen.system.threads import prefetch
+
+FIRST_PART_FRAMES, MAX_PART_FRAMES = 32, 256
+"""Parts double in length: little work is lost early on, and later they are as long as the gaps between a video's key frames."""
+_FRAMES_AHEAD = 1
+"""By which a stage may lead the next one. Each frame that waits takes memory."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class StreetFrame(Translated):
+    """A frame of a street, with the canvas that it was made of."""
+
+    painting: PaintedCanvas
+
+
+class _Waiting(NamedTuple):
+    """What is kept of a frame during the look-ahead: its time, its classes as uint8, and its depth."""
+
+    frame: Frame
+    depth_m: np.ndarray | None
+
+
+@dataclass
+class _Planning:
+    """A planner, and the frames that it has read and not yet planned."""
+
+    planner: Planner
+    waiting: deque[_Waiting] = field(default_factory=deque)
+
+    def next_plan(self, upcoming: Iterator[tuple[Frame, StreetMaps]]) -> tuple[_Waiting, Plan] | None:
+        """Read as far as the next plan needs; None at the end of the video."""
+        for frame, maps in upcoming:
+            self.waiting.append(_Waiting(frame, maps.depth_m))
+            if plan := self.planner.push(*maps):
+                return self.waiting.popleft(), plan
+        return (self.waiting.popleft(), next(self.planner.finish())) if self.waiting else None
+
+
+class StreetStream:
+    """The frames of one video. It must be closed.
+
+    Args:
+        show: see `Model.preview`.
+        look_ahead: in frames.
+        plan_key: all that plans depend on besides the inputs, for those that keep their plans.
+        smoothing: see `Options`.
+    """
+
+    def __init__(
+        self,
+        session: StreetSession,
+        inputs: Inputs,
+        show: Callable[[Frame, Arrays, Size, Size], np.ndarray],
+        look_ahead: int,
+        plan_key: Hashable,
+        smoothing: float = 0.0,
+    ) -> None:
+        self.session = session
+        self.inputs = inputs
+        self.num_frames = inputs.main.count()
+        self.num_done = 0
+        self._show = show
+        self._smoother = new_smoother(smoothing)
+        self._plan_key = plan_key
+        self._planning = _Planning(session.new_planner(look_ahead))
+        self._upcoming: prefetch[tuple[Frame, StreetMaps]] | None = None
+
+    @property
+    def state(self) -> Any:
+        """All that changes along the video; it may be read and set between parts."""
+        return self.num_done, self._planning, self.session.state, self._smoother and self._smoother.last
+
+    @state.setter
+    def state(self, state: Any) -> None:
+        self.close()
+        self.num_done, self._planning, self.session.state, last_smoothed = state
+        if self._smoother is not None:
+            self._smoother.last = last_smoothed
+
+    def close(self) -> None:
+        """Stop reading."""
+        if self._upcoming is not None:
+            self._upcoming.close()
+        self._upcoming = None
+
+    def part_lengths(self) -> Iterator[int | None]:
+        """Yield the number of frames of each remaining part; None for the last, which has all that is left."""
+        start = self.num_done
+        while start + (length := min(max(start, FIRST_PART_FRAMES), MAX_PART_FRAMES)) < self.num_frames:
+            yield length
+            start += length
+        yield None
+
+    def part(self, length: int | None) -> Generator[StreetFrame, None, None]:
+        """Generate the frames of the next part."""
+        with (
+            closing(prefetch(partial(self._plan, self.num_done, length), _FRAMES_AHEAD)) as plans,
+            closing(prefetch(lambda: itertools.starmap(self._paint, plans), _FRAMES_AHEAD)) as paintings,
+        ):
+            yield from itertools.starmap(self._generate, paintings)
+
+    def _read(self, start: int) -> Iterator[tuple[Frame, StreetMaps]]:
+        for frame, arrays in conditions_of(self.session, self.inputs, together(self.inputs.sources, start)):
+            yield replace(frame, pixels=self.session.labels_of(arrays)), self.session.maps_of(arrays)
+
+    def _plan(self, start: int, length: int | None) -> Iterator[tuple[_Waiting, Plan]]:
+        """Yield the plans of a part. The cache also has the planner as the part leaves it, so that planning can go on."""
+        cache, part = self.inputs.plans, (self._plan_key, start)
+        if cache is not None and part in cache:
+            self.close()
+            num_plans, self._planning = cache[part]
+            yield from (cache[part, number] for number in range(num_plans))
+            return
+        upcoming = self._upcoming = self._upcoming or prefetch(partial(self._read, start + len(self._planning.waiting)))
+        num_plans = 0
+        while num_plans != length and (planned := self._planning.next_plan(upcoming)):
+            if cache is not None:
+                cache[part, num_plans] = planned
+            num_plans += 1
+            yield planned
+        if cache is not None:
+            cache[part] = num_plans, self._planning
+
+    def _paint(self, waiting: _Waiting, plan: Plan) -> tuple[Frame, PaintedCanvas]:
+        return waiting.frame, self.session.paint(plan, waiting.depth_m)
+
+    def _generate(self, frame: Frame, painting: PaintedCanvas) -> StreetFrame:
+        given = self.inputs.first_frames[self.num_done :]
+        pixels = resize_image(given[0], self.session.size) if given else self.session.generate(painting)
+        if self._smoother is not None:
+            pixels = self._smoother(pixels, self._preview(frame))
+        self.num_done += 1
+        return StreetFrame(pixels, partial(self._preview, frame), frame.pts, frame.duration, painting=painting)
+
+    def _preview(self, frame: Frame) -> np.ndarray:
+        classes = np.where(frame.pixels == NO_CLASS, np.int16(IGNORED), frame.pixels)
+        return self._show(frame, {"labels": classes[None, None]}, self.session.size, self.session.work_size)

@@ -6,6 +6,7 @@ import json
 import shlex
 import shutil
 import threading
+import zipfile
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any
@@ -299,9 +300,13 @@ def test_the_command_of_a_street_makes_it(client: Client, folder: Path) -> None:
         write_maps(Path(name), [frame.pixels[::4, ::4].copy() for frame in open_source(EXAMPLES / name, kind="labels").read(0, 4)])
     table = EXAMPLES / "street.mkv.table.json"
     name = dropped(client, {file.name: file for file in (Path("street.instances.mkv"), Path("street.mkv"), table)})["id"]
-    reel = finish(client, name, "street", {"seed": 2, "light": "dusk", "num_frames": 3})["reels"][-1]
-    assert {"--instances", "--seed", "dusk", "3f"} <= set(assert_command_makes(reel, folder / name))
+    assert "expected sun" in client.send("POST", f"/{name}/street", {"weather": "hail"}).json["error"]
+    settings = {"seed": 2, "light": "dusk", "weather": "fog:0.5", "annotations": True, "num_frames": 3}
+    reel = finish(client, name, "street", settings)["reels"][-1]
+    assert {"--instances", "--seed", "dusk", "fog:0.5", "3f"} <= set(assert_command_makes(reel, folder / name))
     assert (reel["frames"], reel["before"]) == (3, "clip")
+    with zipfile.ZipFile(folder / name / "films" / reel["companions"][0]) as archive:
+        assert archive.read("labels/00002.png") == Path("annotations/labels/00002.png").read_bytes()
     assert "holds label maps" in client.send("POST", f"/{name}/checks", {"videos": ["clip"]}).json["error"]
 
 

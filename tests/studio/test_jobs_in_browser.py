@@ -141,6 +141,11 @@ def test_a_folder_of_maps_becomes_a_street_in_any_light_and_is_checked(user: Use
     user.click("#light [value=night]")  # while the other street is made
     user.sees("command.textContent.includes('--light night --seed 1')", "street")
     assert user.save(user.text("#command").split()[-1]).mean() < 0.7 * day.mean()
+    user.click("#street-weather [value=fog]")
+    user.click("#annotations")
+    user.sees("command.textContent.includes('--weather fog --annotations')", "street")
+    assert "Save ground truth" in user.text("#files")
+    user.looks("street-weather")
     user.drop(write_clip(tmp_path / "drive.mkv", smooth_frames(2, 160, 256)), on="#look")
     assert "dinov2-small is not on this machine" in user.complaint()
     user.page.wait("!save.disabled")  # the last street is back

@@ -31,7 +31,13 @@ _SAMPLE_STEPS = 20
 """Steps between training samples, so that a training of one minute shows some."""
 
 _LABELS = ".labels.mkv"
-_MEDIA_TYPES = {".mp4": "video/mp4", ".mov": "video/quicktime", ".mkv": "video/x-matroska", ".json": "application/json"}
+_MEDIA_TYPES = {
+    ".zip": "application/zip",
+    ".mp4": "video/mp4",
+    ".mov": "video/quicktime",
+    ".mkv": "video/x-matroska",
+    ".json": "application/json",
+}
 
 
 class LearnBody(BaseModel):

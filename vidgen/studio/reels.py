@@ -92,8 +92,8 @@ def describe_reels(project: Project) -> list[dict[str, Any]]:
 
 
 def companions_of(result: SavedResult) -> list[Path]:
-    """The label maps, instance maps and table that were written with a result."""
-    paths = (result.path.with_suffix(ending) for ending in (".labels.mkv", ".instances.mkv", ".mkv.table.json"))
+    """The label maps, instance maps, table and annotations that were written with a result."""
+    paths = (result.path.with_suffix(ending) for ending in (".labels.mkv", ".instances.mkv", ".mkv.table.json", ".annotations.zip"))
     return [path for path in paths if path.is_file()]
 
 

@@ -2,21 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Generator
-from contextlib import closing
 from pathlib import Path
 from typing import Any
 
 from fastapi import FastAPI
 from pydantic import Field, field_validator
 
-from vidgen import progress
-from vidgen.inference.model import STREET, Model, Options, Translated
-from vidgen.inference.streaming import write_frames
+from vidgen import durable, progress
+from vidgen.errors import ConfigError
+from vidgen.imaging.weather import Weather
+from vidgen.inference.model import STREET, Model
 from vidgen.looks import street_like
 from vidgen.media import labels
-from vidgen.media.frames import sink_like
 from vidgen.media.label_names import is_street
+from vidgen.studio import archives
 from vidgen.studio.drafts import Draft
 from vidgen.studio.edits import Document
 from vidgen.studio.jobs import Job
@@ -26,6 +25,7 @@ from vidgen.studio.state import Studio
 from vidgen.types import DaylightName
 
 OWN_LOOK = "clip"
+_ANNOTATIONS = "annotations"
 
 
 class StreetSettings(Document):
@@ -33,11 +33,21 @@ class StreetSettings(Document):
 
     seed: int = Field(default=0, ge=0, lt=2**31)
     light: DaylightName | None = None
+    weather: str | None = Field(default=None, max_length=40)
+    annotations: bool = False
     like: str | None = Field(default=None, max_length=200)
     """The id of a file of the project, or `OWN_LOOK` for its drive."""
     num_frames: int | None = Field(default=None, ge=1)
     """Only so many, from the start."""
     label_encoding: str | None = None
+
+    @field_validator("weather")
+    @classmethod
+    def _is_weather(cls, text: str | None) -> str | None:
+        try:
+            return None if text is None else str(Weather.parse(text))
+        except ConfigError as error:
+            raise ValueError(str(error).rpartition(": ")[2]) from None
 
     @field_validator("label_encoding")
     @classmethod
@@ -112,6 +122,8 @@ def _translate(
         "label-encoding": settings.label_encoding,
         "like": look,
         "light": settings.light,
+        "weather": settings.weather,
+        "annotations": _ANNOTATIONS if settings.annotations else None,
         "seed": settings.seed or None,
         "backend": "torch",
     }
@@ -122,22 +134,33 @@ def _translate(
         model = street_like(look, model=model)
     inputs = model.open(maps, instances=given_instances, end=f"{num_frames}f" if cut else None)
     table = None if settings.label_encoding is None else labels.named(settings.label_encoding)
-    frames = model.stream(inputs, Options(settings.seed, table, light=settings.light))
+    translation = model.translate(inputs, seed=settings.seed, table=table, light=settings.light, weather=settings.weather)
     draft = Draft(inputs.main.size, float(inputs.main.frame_rate), num_frames)
     job.draft = lambda: {**studio.drafts.keep(draft).describe(), "before": reel, "settings": settings.model_dump()}
 
-    def shown() -> Generator[Translated, None, None]:
-        with closing(frames):
-            for index, frame in enumerate(frames):
-                if index == 0:  # the table fits
-                    project.update(label_encoding=settings.label_encoding)
-                draft.add(frame.pixels)
-                yield frame
+    with (
+        new_result(project, job, "street", before=reel, settings=settings.model_dump()) as (path, record),
+        durable.scratch_folder(path.parent) as scratch,  # a street that is stopped here is not continued
+        progress.task("making the street", num_frames) as update,
+    ):
 
-    with new_result(project, job, "street", before=reel, settings=settings.model_dump()) as (path, record):
+        def report(num_done: int) -> None:
+            if num_done == 1:  # the table fits
+                project.update(label_encoding=settings.label_encoding)
+            update(num_done)
+
         record(["translate", STREET, maps, *words, *cut, "-o"])
-        with (
-            sink_like(inputs.main, path, audio=inputs.main.audio) as sink,
-            progress.task("making the street", num_frames) as report,
-        ):
-            write_frames(shown(), sink, side_by_side=False, report=report)
+        annotations = scratch / _ANNOTATIONS if settings.annotations else None
+        translation.save(
+            scratch / path.name, report=report, annotations=annotations, on_frame=lambda frame: draft.add(frame.pixels)
+        )
+        if annotations is not None:
+            _write_archive(annotations, path.with_suffix(".annotations.zip"))
+        with durable.replacing(path) as temporary:
+            durable.operations.replace(scratch / path.name, temporary)
+
+
+def _write_archive(folder: Path, path: Path) -> None:
+    with durable.replacing(path) as temporary, durable.appending(temporary) as file:
+        for part in archives.packed(folder):
+            file.write(part)

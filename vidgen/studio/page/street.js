@@ -27,6 +27,10 @@ function showSettings() {
   $("looks").replaceChildren(...(looks.length > 1 ? looks.map(([value, name]) => make("button", { value, title: name }, name)) : []));
   markChoice($("looks"), settings.like);
   markChoice($("light"), settings.light);
+  const [weather, strength] = settings.weather?.split(":") ?? [];
+  markChoice($("street-weather"), weather);
+  Object.assign($("weather-strength"), { disabled: !weather, value: strength ?? $("weather-strength").defaultValue });
+  $("annotations").checked = Boolean(settings.annotations);
   $("extent").hidden = !isLong();
   $("extent").children[0].textContent = `First ${trialSeconds()} s`;
   $("extent").children[1].textContent = `All ${project.frames.toLocaleString("en")} frames`;
@@ -98,10 +102,14 @@ export const street = {
 };
 
 const takeLook = async (files) => change({ like: await send(route("files"), files) });
+const changeWeather = (kind) => change({ weather: kind ? `${kind}:${$("weather-strength").value}` : null });
 const nextSeed = () => 1 + Math.max(settings.seed, ...streets().map((reel) => reel.settings.seed));
 
 $("another").onclick = () => change(streets().length || isMaking() ? { seed: nextSeed() } : {});
 onChoice($("light"), (light) => change({ light: light || null }));
+onChoice($("street-weather"), changeWeather);
+$("weather-strength").onchange = guarded(() => changeWeather(settings.weather.split(":")[0]));
+$("annotations").onchange = guarded(() => change({ annotations: $("annotations").checked }));
 onChoice($("looks"), (like) => change({ like: like || null }));
 onChoice($("extent"), (extent) => change({ num_frames: extent === "all" ? null : trialFrames() }));
 $("tables").onchange = guarded(() => change({ label_encoding: $("tables").value || null }));

@@ -9,7 +9,12 @@ import { announce, canBeChecked, enter, reelOf, remember, route, state, tools, v
 
 const NUM_AHEAD = 3; // frames that are fetched before they are due
 const NUM_KEPT = 8;
-const COMPANIONS = { "labels.mkv": "Save label maps", "instances.mkv": "Save instance maps", "mkv.table.json": "Save label table" };
+const COMPANIONS = {
+  "labels.mkv": "Save label maps",
+  "instances.mkv": "Save instance maps",
+  "mkv.table.json": "Save label table",
+  "annotations.zip": "Save ground truth",
+};
 const ANIMATED_IMAGES = { gif: "Save GIF", webp: "Save WebP" };
 let offered = null;
 

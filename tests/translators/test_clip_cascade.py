@@ -10,7 +10,8 @@ from vidgen.networks.clip_pyramid import VideoNoise
 from vidgen.runtime import Runtime
 from vidgen.training.loop import LoopSettings, Trainer
 from vidgen.translators import clip_diffusion, clip_singan
-from vidgen.types import Batch, Condition
+from vidgen.translators.cascade import critic_loss
+from vidgen.types import Batch, Condition, Output
 
 CLIP = to_tensor(waterfall(24))
 BOTH = pytest.mark.parametrize("module", [clip_diffusion, clip_singan], ids=["diffusion", "singan"])
@@ -51,6 +52,13 @@ def test_an_image_and_an_export_are_refused():
         calibrated(clip_diffusion, CLIP[:1])
     with pytest.raises(ConfigError, match="cannot be exported"):
         calibrated(clip_diffusion).step(batch_of(CLIP[:1]).condition, {})
+
+
+def test_a_critic_is_right_where_it_prefers_the_real_patch_whatever_its_offset():
+    real = torch.tensor([1.0, 11, 21, 31])
+    output = Output(torch.tensor([0.0, 10, 20, 32]))
+    assert critic_loss(lambda patches: patches, output.frames, real, output) == -0.5
+    assert output.accuracies == {"discriminator": 0.75}
 
 
 class _Silent:

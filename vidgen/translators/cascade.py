@@ -1,4 +1,4 @@
-"""Base of single-image generators: a cascade over a pyramid, trained level by level.
+"""SinGAN's cascade over a pyramid, trained level by level, and on it the base of single-image generators.
 
 Levels count from 0, the coarsest. Images are float [B,3,H,W] in -1..1; sizes are (height, width) in pixels.
 """
@@ -6,7 +6,7 @@ Levels count from 0, the coarsest. Images are float [B,3,H,W] in -1..1; sizes ar
 from __future__ import annotations
 
 from abc import abstractmethod
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Self
 
@@ -15,7 +15,7 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 
 from vidgen.errors import ConfigError
-from vidgen.networks.losses import gradient_penalty
+from vidgen.networks.losses import accuracy, gradient_penalty
 from vidgen.networks.single_image import (
     Pyramid,
     Size,
@@ -24,12 +24,52 @@ from vidgen.networks.single_image import (
     random_window,
     resize_to,
 )
-from vidgen.translators.base import Translator
+from vidgen.translators.base import CarryT, Translator
 from vidgen.translators.settings.cascade import SingleImageConfig
 from vidgen.types import Batch, Condition, Losses, Output, Stage
 
 _SAME_IMAGE = 0.04
 """Largest mean difference of equal images, in units of -1..1: it allows for other methods of downscaling and compression."""
+
+
+class Cascade(Translator[CarryT]):
+    """A pyramid of generators for one image or clip, trained from coarse to fine; each scale starts from the one below.
+
+    Buffers:
+        num_begun_scales: number of scales whose training has started.
+    """
+
+    num_begun_scales: Tensor
+    size_multiple = 1
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.register_buffer("num_begun_scales", torch.tensor(0))
+
+    def begin(self, stage: Stage) -> None:
+        """Start scales up to the number of the stage; no effect if they have already been started."""
+        if self.num_begun_scales.is_meta:
+            return
+        for level in range(int(self.num_begun_scales), stage.num_active_scales):
+            if level > 0:
+                self._start_from_scale_below(level)
+            self.num_begun_scales.fill_(level + 1)
+            self._prepare_scale(level)
+
+    @abstractmethod
+    def _start_from_scale_below(self, level: int) -> None:
+        """Initialize a scale from the previous one."""
+
+    def _prepare_scale(self, level: int) -> None:
+        """Measure what a scale needs before its first step."""
+
+
+def critic_loss(critic: Callable[[Tensor], Tensor], fake: Tensor, real: Tensor, output: Output) -> Tensor:
+    """Return a patch critic's Wasserstein loss, and note its accuracy in the output. Gradients do not reach `fake`."""
+    of_fake, of_real = critic(fake.detach()).float(), critic(real).float()
+    # A critic's scores have no fixed zero, so it is right if it prefers the real patch to the generated one in the same place.
+    output.accuracies["discriminator"] = accuracy([of_fake - of_real], [of_real - of_fake])
+    return of_fake.mean() - of_real.mean()
 
 
 @dataclass(frozen=True)
@@ -95,7 +135,7 @@ class Surroundings:
         return self.translator._finished(state, self.sizes, None)
 
 
-class SingleImageTranslator(Translator[Samples | ScaleMemory]):
+class SingleImageTranslator(Cascade[Samples | ScaleMemory]):
     """A generator trained on one image; every application is a cascade over its levels.
 
     Call the applications under `torch.inference_mode()` and the runtime's autocast, in eval mode. A "state" is passed from one
@@ -104,24 +144,20 @@ class SingleImageTranslator(Translator[Samples | ScaleMemory]):
     Buffers (all stored in the weights file, which suffices for every application):
         image: [1,3,H,W], -1..1, the image at the finest scale. has_image: whether it is set.
         amplitudes: [levels], of the noise; 1 at the coarsest.
-        num_begun_scales: number of scales whose training has started.
     """
 
     config: SingleImageConfig
     pyramid: Pyramid
     image: Tensor
     amplitudes: Tensor
-    num_begun_scales: Tensor
     has_image: Tensor
-    size_multiple = 1
 
     def _register_progress(self) -> None:
         """Register the common buffers."""
         self.register_buffer("image", torch.zeros(1, 3, *self.pyramid.finest))
         self.register_buffer("amplitudes", torch.full((self.pyramid.num_levels,), self.config.noise_amplitude))
         self.amplitudes[0] = 1.0
-        for name in ("num_begun_scales", "has_image"):
-            self.register_buffer(name, torch.tensor(0))
+        self.register_buffer("has_image", torch.tensor(0))
 
     @property
     def num_active_scales(self) -> int:
@@ -245,14 +281,9 @@ class SingleImageTranslator(Translator[Samples | ScaleMemory]):
             frames.append(resize_to(image, (height, width)).clamp(-1, 1))
         return Output(torch.stack(frames, dim=1)), Samples(begin + num_frames)
 
-    def begin(self, stage: Stage) -> None:
-        """Start scales up to the number of the stage; no effect if they have already been started."""
-        for level in range(self._num_begun, stage.num_active_scales):
-            if level > 0:
-                self._start_from_scale_below(level)
-            self.num_begun_scales.fill_(level + 1)
-            if self._knows_image:
-                self._measure_amplitude(level)
+    def _prepare_scale(self, level: int) -> None:
+        if self._knows_image:
+            self._measure_amplitude(level)
 
     def memory(self, stage: Stage, batch: Batch) -> ScaleMemory:
         """The image at the stage's scale.
@@ -263,10 +294,6 @@ class SingleImageTranslator(Translator[Samples | ScaleMemory]):
         self._set_training_image(batch.window_target)
         level = stage.num_active_scales - 1
         return ScaleMemory(level, self.pyramid.level(self.image, level))
-
-    @property
-    def _num_begun(self) -> int:
-        return self.pyramid.num_levels if self.num_begun_scales.is_meta else int(self.num_begun_scales)
 
     @property
     def _knows_image(self) -> bool:
@@ -293,19 +320,15 @@ class SingleImageTranslator(Translator[Samples | ScaleMemory]):
             raise ConfigError(f"{where}: the model was trained on another image", hint="choose another folder for this one")
 
     @abstractmethod
-    def _start_from_scale_below(self, level: int) -> None:
-        """Initialize a scale from the previous one."""
-
-    @abstractmethod
     def _measure_amplitude(self, level: int) -> None:
         """Set the noise amplitude of a level from the reconstruction error of the previous levels."""
 
     # -- losses -------------------------------------------------------------------------------------------------------
 
-    def _critic_losses(self, critic: nn.Module, fake: Tensor, real: Tensor) -> Losses:
-        """Losses of a critic; gradients do not reach `fake`."""
-        fake = fake.detach()
-        quality = critic(fake).float().mean() - critic(real).float().mean()
+    def _critic_losses(self, critic: nn.Module, output: Output, real: Tensor) -> Losses:
+        """Losses of a critic; gradients do not reach the output."""
+        fake = output.frames[:, 0].detach()
+        quality = critic_loss(critic, fake, real, output)
         top, left, height, width = random_window((real.shape[-2], real.shape[-1]), self.config.penalty_crop_size)
         rows, columns = slice(top, top + height), slice(left, left + width)
         penalty = gradient_penalty(critic, real[..., rows, columns], fake[..., rows, columns], per_pixel=True)

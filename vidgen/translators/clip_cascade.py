@@ -19,7 +19,8 @@ from torch.nn import functional as F
 from vidgen.errors import ConfigError, InputError
 from vidgen.networks.clip_pyramid import SceneStatistics, VideoNoise, measure_scene, split_level, upsample
 from vidgen.networks.single_image import resize_to
-from vidgen.translators.base import Networks, Translator
+from vidgen.translators.base import Networks
+from vidgen.translators.cascade import Cascade
 from vidgen.translators.settings.clip_cascade import SingleClipConfig
 from vidgen.types import Batch, Condition, Output, Stage, Step
 
@@ -83,14 +84,13 @@ def _variation(video: Tensor) -> float:
     return float((video[2:] - video[:-2]).abs().mean()) + 1e-9
 
 
-class SingleClipTranslator(Translator[Playback | LevelData]):
+class SingleClipTranslator(Cascade[Playback | LevelData]):
     """A generator trained on one clip.
 
     Buffers:
         clip: [max_frames,3,H,W], -1..1, the clip at the finest scale. num_frames: how many of these are set.
         scene_maps: its `SceneStatistics`.
         color_mixes: [levels,3,3], matrices that give white noise the covariance of each band's colors.
-        num_begun_scales: number of scales whose training has started.
     """
 
     config: SingleClipConfig
@@ -99,8 +99,6 @@ class SingleClipTranslator(Translator[Playback | LevelData]):
     num_frames: Tensor
     scene_maps: Tensor
     color_mixes: Tensor
-    num_begun_scales: Tensor
-    size_multiple = 1
     num_calibration_frames = 2**31  # consecutive frames, however long the clip is
 
     def __init__(self, config: SingleClipConfig) -> None:
@@ -109,8 +107,7 @@ class SingleClipTranslator(Translator[Playback | LevelData]):
         self.register_buffer("clip", torch.zeros(config.max_frames, 3, *config.known_size))
         self.register_buffer("scene_maps", torch.zeros(1, 3 + 2 * config.num_scales, *config.known_size))
         self.register_buffer("color_mixes", torch.eye(3).repeat(config.num_scales, 1, 1))
-        for name in ("num_frames", "num_begun_scales"):
-            self.register_buffer(name, torch.tensor(0))
+        self.register_buffer("num_frames", torch.tensor(0))
 
     @property
     def scene(self) -> SceneStatistics:
@@ -199,14 +196,9 @@ class SingleClipTranslator(Translator[Playback | LevelData]):
             covariance = colors.cov() + _MIN_COLOR_VARIANCE * torch.eye(3)
             self.color_mixes[level].copy_(torch.linalg.cholesky(covariance / covariance.diagonal().mean()).float())
 
-    def begin(self, stage: Stage) -> None:
-        """Start the networks of a new scale from those of the scale below."""
-        level = stage.num_active_scales - 1
-        if self.num_begun_scales.is_meta or level < self.num_begun_scales:
-            return
-        self.num_begun_scales.fill_(level + 1)
+    def _start_from_scale_below(self, level: int) -> None:
         for networks in self.children():
-            if level and isinstance(networks, nn.ModuleList):
+            if isinstance(networks, nn.ModuleList):
                 networks[level].load_state_dict(networks[level - 1].state_dict())
 
     def memory(self, stage: Stage, batch: Batch) -> LevelData:

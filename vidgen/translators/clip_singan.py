@@ -18,6 +18,7 @@ from vidgen.networks.clip_pyramid import NUM_CONDITION_CHANNELS
 from vidgen.networks.layers import without_autocast
 from vidgen.networks.space_time import ClipLevelNetwork
 from vidgen.translators.base import Networks
+from vidgen.translators.cascade import critic_loss
 from vidgen.translators.clip_cascade import LevelData, SingleClipTranslator
 from vidgen.translators.settings.clip_cascade import stages
 from vidgen.translators.settings.clip_singan import Config, inputs, pretrained
@@ -68,7 +69,7 @@ class ClipSinGAN(SingleClipTranslator):
         if phase.name == "discriminator":
             penalty = _zero_centered_penalty(critic, real, fake.detach())
             return {
-                "discriminator": critic(fake.detach()).mean() - critic(real).mean(),
+                "discriminator": critic_loss(critic, fake, real, output),
                 "discriminator_penalty": self.config.penalty_weight * penalty,
             }
         losses = {"generator": -critic(fake).mean()}

@@ -188,7 +188,7 @@ class ConSinGAN(SingleImageTranslator):
         memory: ScaleMemory = output.extras["memory"]
         fake = output.frames[:, 0]
         if phase.name == "discriminator":
-            return self._critic_losses(self.discriminator, fake, memory.real)
+            return self._critic_losses(self.discriminator, output, memory.real)
         return self._generator_losses(self.discriminator, fake, self._reconstruction(memory.level), memory.real)
 
 

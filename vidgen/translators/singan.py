@@ -235,7 +235,7 @@ class SinGAN(SingleImageTranslator):
     def _begin_painting(self, level: int) -> None:
         if self._has_palette:
             return
-        if not self._knows_image or self._num_begun <= level:
+        if not self._knows_image or self.num_begun_scales <= level:
             raise ConfigError(
                 "model.paint_scale: only a trained model can learn to paint",
                 hint="start from the weights of a model trained on the image",
@@ -315,7 +315,7 @@ class SinGAN(SingleImageTranslator):
         draw: Draw = output.extras["draw"]
         critic, fake = self.discriminators[draw.memory.level], output.frames[:, 0]
         if phase.name == "discriminator":
-            return self._critic_losses(critic, fake, draw.real)
+            return self._critic_losses(critic, output, draw.real)
         reconstruction = self._in_window(draw, draw.memory.noise, draw.memory.previous)
         return self._generator_losses(critic, fake, reconstruction, draw.real)
 

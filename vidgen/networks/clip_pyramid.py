@@ -90,7 +90,9 @@ def upsample(video: Tensor) -> Tensor:
 
 def local_mean(video: Tensor) -> Tensor:
     """Average each pixel with its eight neighbors."""
-    return F.avg_pool2d(video, 3, stride=1, padding=1, count_include_pad=False)
+    from kornia.filters import box_blur  # slow to import, and listing the translators imports this module
+
+    return box_blur(video, 3, border_type="replicate")
 
 
 def still_frame(clip: Tensor, num_octaves: int) -> Tensor:

@@ -22,11 +22,11 @@ from vidgen.single_image.options import Vary
 MAX_CLIP_FRAMES = 240
 LAYOUT_SIDE, LAYOUT_NOISE = 15, 4.0
 """Shorter side of the coarsest level, and the noise on it in units of -1..1, for a new layout. Source: VGPNN."""
+_LAYOUT_RATIO = 0.82
+"""Of the sides of consecutive levels. Source: VGPNN."""
 _WINDOW = patches.CLIP_PATCH_FRAMES, patches.PATCH_SIDE, patches.PATCH_SIDE
-_MATCHINGS = {
-    "motion": Matching(window=_WINDOW, num_iterations=3),
-    "layout": Matching(window=_WINDOW, num_iterations=4),
-}
+_MATCHING = Matching(window=_WINDOW, num_iterations=3)
+_LAYOUT_MATCHING = Matching(window=_WINDOW, num_iterations=5, layout=0.0)
 _CLIP_VOXELS = 1_500_000
 _CLIP_SIDES = (160, 320)
 """Total pixels of all frames when matching clips (about 20 CPU seconds per million), and limits of the longer side."""
@@ -91,7 +91,7 @@ def check_length(num_frames: int) -> None:
 def pyramid_sizes(size: patches.Size, vary: Vary) -> list[patches.Size]:
     """Return the sizes at which a clip is matched, coarsest first."""
     if vary == "layout":
-        return patches.level_sizes(size, coarsest_side=LAYOUT_SIDE, min_frames=patches.CLIP_PATCH_FRAMES)
+        return patches.level_sizes(size, coarsest_side=LAYOUT_SIDE, ratio=_LAYOUT_RATIO, min_frames=patches.CLIP_PATCH_FRAMES)
     return patches.level_sizes(size, min_frames=patches.CLIP_PATCH_FRAMES)
 
 
@@ -129,7 +129,7 @@ def _synthesis(clip: Sequence[np.ndarray], target: patches.Size, *, loop: bool, 
             return patches.resize(example, size) + noise * LAYOUT_NOISE * torch.randn(3, 1, *size[1:], generator=generator)
         return patches.resize(example, size) + noise * torch.randn(3, *size, generator=generator)
 
-    matching = _MATCHINGS[vary]
+    matching = _LAYOUT_MATCHING if vary == "layout" else _MATCHING
     sizes.append(target)
     voxels = [math.prod(size) for size in sizes for _ in range(matching.num_iterations)]
     done = itertools.accumulate(voxels)

@@ -265,16 +265,24 @@ def _model_share(scene: SceneStatistics) -> np.ndarray:
 
     Patches give truer shapes to what is opaque and quick. The model is smoother in time, and keeps the strength of faint changes.
     """
-    finest = scene.num_levels - 1
-    slow = scene.correlation(finest) ** 2
-    faint = 1 / (1 + (scene.total_deviation(finest) / _FAINT_DEVIATION) ** 4)
-    return torch.maximum(slow, faint)[0, 0, :, :, None].numpy()
+    slow = scene.correlation(scene.num_levels - 1) ** 2
+    return torch.maximum(slow, _faintness(scene))[0, 0, :, :, None].numpy()
+
+
+def _faintness(scene: SceneStatistics) -> Tensor:
+    """Return 1 where the change is faint, like ripples and rain, and 0 where it is strong; [1,1,h,w]."""
+    return 1 / (1 + (scene.total_deviation(scene.num_levels - 1) / _FAINT_DEVIATION) ** 4)
 
 
 def _key_interval(scene: SceneStatistics) -> int:
-    """Return the distance of key frames: one for flames, which are new in each frame, and more for slow water."""
+    """Return the distance of key frames: one for flames, which are new in each frame, and more for what is slow.
+
+    Faint patches add up without ghosts, so they play as long as possible, and a ripple or a drop goes on its way.
+    """
     finest = scene.num_levels - 1
     variance = scene.deviation(finest).square()
+    if (variance * _faintness(scene)).sum() > variance.sum() / 2:
+        return MAX_KEY_INTERVAL
     correlation = float((variance * scene.correlation(finest)).sum() / variance.sum())
     for interval in range(1, MAX_KEY_INTERVAL):
         lost_by_fading = correlation * (1 - math.cos(math.pi / 2 / interval))

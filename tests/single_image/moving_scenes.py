@@ -1,5 +1,6 @@
 """Small clips whose motion is known."""
 
+import cv2
 import numpy as np
 
 from vidgen.imaging.masks import blurred
@@ -19,6 +20,13 @@ def waterfall(num_frames=16, size=(48, 80), seed=0):
     for index, frame in enumerate(frames):
         frame[STREAM] = water[2 * (num_frames - index) :][: size[0]][STREAM]
     return frames
+
+
+def swinging_disk(num_frames=30, period=20):
+    """A white disk that swings before a dark wall."""
+    wall = texture(48, 80) // 3
+    columns = 40 + 12 * np.sin(2 * np.pi * np.arange(num_frames) / period)
+    return np.stack([cv2.circle(wall.copy(), (round(column), 24), 10, (255, 255, 255), -1) for column in columns])
 
 
 def steps_of_loop(frames):

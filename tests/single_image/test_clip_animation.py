@@ -10,9 +10,10 @@ import pytest
 
 import vidgen
 from tests.media_clips import write_clip
-from tests.single_image.moving_scenes import STREAM, steps_of_loop, texture, waterfall
+from tests.single_image.moving_scenes import STREAM, steps_of_loop, swinging_disk, texture, waterfall
 from vidgen import SingleImageOptions, cli
 from vidgen.errors import ConfigError, InputError
+from vidgen.imaging.masks import grown
 from vidgen.media import images
 from vidgen.media.frames import open_source
 from vidgen.single_image.cinemagraph.regions import RegionKind
@@ -110,6 +111,31 @@ def test_the_included_configuration_is_estimated_and_learns_all_frames(kind):
     assert vidgen.train(f"{kind}/clip", "run", sets=sets, dry_run=True)["memory_mb"] > 0
     assert vidgen.train(f"{kind}/clip", "run", sets=sets)["ended"] == "complete"
     assert vidgen.load("run").translator.num_frames == 16
+    assert ("accuracies" in Path("run/metrics.jsonl").read_text(encoding="utf-8")) == (kind == "clip_singan")
+
+
+@pytest.mark.long
+def test_a_solid_thing_needs_no_training_unless_it_is_to_be_redrawn(capsys):
+    write_clip(Path("disk.mp4"), list(swinging_disk()), codec_options={"crf": "8"})
+    assert run("disk.mp4 --method fast --dry-run", capsys)["training"] == "none"
+    assert "keeps its shape" in run("disk.mp4 --method fast --num-frames 2 -o a.mp4", capsys)["description"]
+    assert not Path("cache/vidgen/single").exists()
+    assert "keeps its shape" in run("disk.mp4 --method fast --run run --num-frames 2 -o b.mp4", capsys)["description"]
+    assert training.is_complete(Path("run"))
+    assert "model draws" in run("disk.mp4 --method fast --run run --vary texture --num-frames 2 -o c.mp4", capsys)["description"]
+
+
+def test_a_candle_keeps_its_own_flame(monkeypatch):
+    photo = np.zeros((120, 160, 3), np.uint8)
+    photo[40:70, 78:84] = 255
+    kinds = grown(photo[..., 0] > 0, 6) * np.uint8(RegionKind.PAINTED)
+    kinds[photo[..., 0] > 0] = RegionKind.FIRE
+    monkeypatch.setattr(regions, "_matching_regions", lambda *_: kinds)
+    frames = frames_of(photo, like="fall.mp4", num_frames=12)
+    assert frames.std(axis=0).max() > 50
+    assert (frames.max(axis=(1, 2, 3)) == 255).all()
+    assert not frames[:, kinds == 0].any()
+    assert not Path("cache/vidgen/single").exists()
 
 
 def finding(monkeypatch, in_clip, in_photo):
@@ -130,6 +156,8 @@ def test_a_photo_moves_like_a_clip_or_its_run_and_keeps_its_colors(monkeypatch, 
     frames = np.stack([frame.pixels for frame in open_source("frames")])
     assert (frames[:, :20] == PHOTO[:20]).all()
     assert frames.std(axis=0)[POOL].mean() > 3
+    water = frames[:, *POOL].astype(int)
+    assert np.abs(water[1:, 2:] - water[:-1, :-2]).mean() < 0.8 * np.abs(water[1:, :-2] - water[:-1, 2:]).mean()  # it falls
     assert frames.mean(axis=0)[POOL].mean(axis=(0, 1)) == pytest.approx(PHOTO[POOL].mean(axis=(0, 1)), abs=3)
     assert np.array_equal(frames_of("photo.png", like="run", num_frames=12, steering=vidgen.Steering(mask="mask.png")), frames)
     speck = np.zeros(PHOTO.shape[:2], bool)

@@ -87,8 +87,8 @@ class Animate(Shaped, OneImage, ClipTask):
     """auto: only what can move; patch: nearest patches; fast: train for minutes; consingan, singan: GANs, slower."""
     like: Annotated[Source | None, Option("CLIP")] = None
     """Move the photo's fire, water or smoke as in this clip, or in that of a --run."""
-    vary: Literal["motion", "layout"] = "motion"
-    """For a clip: keep its scene (motion), or rearrange it (layout)."""
+    vary: Literal["motion", "texture", "layout"] = "motion"
+    """For a clip: keep its scene (motion), also redraw cloth and solid things (texture), or rearrange it (layout)."""
     only: tuple[Literal["sky", "water", "smoke", "fire", "plants", "cloth", "lightning"], ...] = ()
     """Move only this; can be repeated."""
     camera: Literal["auto", "push", "pan", "orbit", "none"] = "auto"
@@ -202,7 +202,8 @@ class Animate(Shaped, OneImage, ClipTask):
 
         if self.like and file_types.is_model(self.like):
             raise ConfigError(f"`dry_run`: {self.like} is trained already")
-        return library.plan(self.like or self.clip, "animation", self.settings(), self._walk())
+        task = self.changed(vary="texture") if self.like else self  # all of that clip is learned
+        return library.plan(self.like or self.clip, "animation", self.settings(), task._walk())
 
     def make(self, claim: durable.Claim) -> dict[str, Any]:
         """Write the frames and measure them.

@@ -5,7 +5,7 @@ from __future__ import annotations
 import functools
 import itertools
 import logging
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -30,7 +30,8 @@ from vidgen.single_image.video_texture.footage import CLIP_FILE, Footage, first_
 from vidgen.single_image.video_texture.layout import rearrange
 from vidgen.single_image.video_texture.model import VideoTexture
 from vidgen.single_image.video_texture.regions import regions_like
-from vidgen.single_image.video_texture.transfer import animate_region
+from vidgen.single_image.video_texture.solids import Retiming, find_solids
+from vidgen.single_image.video_texture.transfer import animate_region, bend_flames, has_only_small_flames
 
 log = logging.getLogger(__name__)
 
@@ -66,7 +67,10 @@ def plan_clip(clip: FrameSource, walk: Walk, options: SingleImageOptions) -> Pla
         size = _reduced_size(clip, options.shown_side("animation", max(clip.size)))
         work = clips.at_side(size, clips.matching_side((clip.count(), *size)))
         return Plan("patch", tuple(clips.pyramid_sizes((clip.count(), *work), walk.vary)))
-    scales = training.plan_scales(_footage(clip, options), options)
+    footage = _footage(clip, options)
+    if not _needs_model(footage, _solids(footage, walk, options), options):
+        return Plan(options.method, (footage.frames.shape[:3],))
+    scales = training.plan_scales(footage, options)
     return Plan(options.method, tuple(scale.size for scale in scales), clip_scales=scales)
 
 
@@ -89,17 +93,18 @@ def animate_like(
     regions = regions_like(footage, image, photo, steering, contents)
     region = regions > 0
     framing = _framing(walk.shape, region)
-    texture = VideoTexture(run, options.device) if run else _trained_texture(footage, options)
     num_frames = walk.length(NUM_FRAMES)
-    frames = animate_region(texture, photo.pixels, regions, num_frames, seed=options.seed)
+    if has_only_small_flames(regions):
+        frames = bend_flames(photo.pixels, regions, num_frames, seed=options.seed)
+        method, description = "flow", "its flames are too small for those of the clip, so they only bend; nothing is trained"
+    else:
+        texture = VideoTexture(run, options.device) if run else _trained_texture(footage, options)
+        frames = animate_region(texture, photo.pixels, regions, num_frames, seed=options.seed)
+        method = next(method for method, config in training.CONFIGS.items() if config.kind == texture.config.kind)
+        description = f"{region.mean():.1%} of the photo moves like the clip"
+    original = [framing.of(photo.pixels)]
     return Animation(
-        map(framing.of, frames),
-        footage.frame_rate,
-        [framing.of(photo.pixels)],
-        num_frames,
-        method=next(method for method, config in training.CONFIGS.items() if config.kind == texture.config.kind),
-        description=f"{region.mean():.1%} of the photo moves like the clip",
-        regions=regions,
+        map(framing.of, frames), footage.frame_rate, original, num_frames, method=method, description=description, regions=regions
     )
 
 
@@ -157,12 +162,36 @@ def _patch_variation(clip: FrameSource, walk: Walk, options: SingleImageOptions)
 
 def _learned_variation(clip: FrameSource, walk: Walk, options: SingleImageOptions) -> Animation:
     walk.shape.of(clip.size)  # a wrong size is refused before the training
-    texture = _trained_texture(_footage(clip, options), options)
-    backdrop = rearrange(texture, options.seed) if walk.vary == "layout" else texture.backdrop
-    framing = _framing(walk.shape, backdrop.moving)
-    num_frames = walk.length(len(texture.footage.frames))
-    frames = texture.render(backdrop, num_frames, loop=walk.loop, seed=options.seed)
-    return Animation(map(framing.of, frames), clip.frame_rate, list(map(framing.of, texture.footage.frames)), num_frames)
+    footage = _footage(clip, options)
+    num_frames = walk.length(len(footage.frames))
+    solids, moving = _solids(footage, walk, options), footage.moving
+    frames: Iterator[np.ndarray] = itertools.repeat(footage.middle_frame, num_frames)
+    if _needs_model(footage, solids, options):
+        texture = _trained_texture(footage, options)
+        backdrop = rearrange(texture, options.seed) if walk.vary == "layout" else texture.backdrop
+        moving = backdrop.moving
+        frames = texture.render(replace(backdrop, moving=moving & ~solids), num_frames, loop=walk.loop, seed=options.seed)
+
+    description = f"the model draws {moving.mean():.0%} of the picture"
+    if solids.any():
+        retiming = Retiming(footage, solids, num_frames, loop=walk.loop, seed=options.seed)
+        frames = retiming.composite(frames)
+        order = "forward and back" if retiming.seam is None else "in a loop"
+        description = f"{solids[moving].mean():.0%} of what moves keeps its shape, so it plays {order} with new timing"
+        log.info("%s: a model would tear cloth and solid things; `vary` texture lets it draw them anyway", clip.name)
+    framing = _framing(walk.shape, moving)
+    original = [framing.of(frame) for frame in footage.frames]
+    return Animation(map(framing.of, frames), clip.frame_rate, original, num_frames, method=options.method, description=description)
+
+
+def _solids(footage: Footage, walk: Walk, options: SingleImageOptions) -> np.ndarray:
+    """Return the mask of what is retimed instead of drawn. SinGAN draws everything, as published."""
+    return find_solids(footage) if options.method == "fast" and walk.vary == "motion" else np.zeros(footage.size, bool)
+
+
+def _needs_model(footage: Footage, solids: np.ndarray, options: SingleImageOptions) -> bool:
+    """Tell whether anything is left to draw, or a run folder is asked for."""
+    return options.model is not None or not solids[footage.moving].all()
 
 
 def _footage(clip: FrameSource, options: SingleImageOptions) -> Footage:

@@ -88,7 +88,7 @@ def animate(
             raise ConfigError(f"`like`: gives the motion of a clip to a photo, but {source} is a clip")
         return animate_clip(open_source(str(source), allow_truncated=allow_truncated), walk, options)
     if walk.vary != "motion":
-        raise ConfigError(f"`vary` {walk.vary}: rearranges a clip, not an image")
+        raise ConfigError(f"`vary` {walk.vary}: redraws or rearranges a clip, not an image")
     image, rate = read_image(source), Fraction(frame_rate or 0).limit_denominator(1001)
     if image.opacity is not None:
         log.info("%s: transparent parts are shown on white", image.name)

@@ -18,7 +18,7 @@ from vidgen.single_image.images import MAX_SIDE, Size, size_text
 
 Method = Literal["auto", "patch", "fast", "consingan", "singan"]
 Kind = Literal["singan", "consingan"]
-Vary = Literal["motion", "layout"]
+Vary = Literal["motion", "texture", "layout"]
 Profile = Literal["fast", "faithful"]
 Purpose = Literal["sample", "animation", "super_resolution"]
 """The application, which determines a model's border, number of scales and loss weights."""
@@ -146,7 +146,7 @@ class Walk:
         beta: smoothness of the motion, 0..1.
         shape: size of the frames.
         motion: relative speed; 1 suits most images, 2 is about twice as fast.
-        vary: what is new in a variation of a clip: only the "motion", or also the "layout" of the scene.
+        vary: what is new in a variation of a clip: the "motion"; the "texture" even of cloth and solid things; or the "layout".
     """
 
     num_frames: int | None = None

@@ -27,8 +27,8 @@ class Animation:
         original: the source: the image, or the frames of the clip; uint8 [H,W,3] each, at one size.
         num_frames: how many there will be.
         motion: for the loop of a photo: its `regions`, `velocity`, `camera` and `description`; None for other methods.
-        method: the method that was chosen, if the options leave it open: "loop", "fast" or "singan"; otherwise None.
-        description: how a clip was looped, or how much of a photo moves like a clip; None for other methods.
+        method: "loop", "fast", "singan" or "flow", if a clip is looped, learned or imitated; otherwise None.
+        description: how a clip was looped or varied, or how much of a photo moves like a clip; None for other methods.
         regions: uint8 [H,W], not 0 where a photo moves like a clip; None for other methods.
         pixel_aspect: width of a pixel by its height.
     """

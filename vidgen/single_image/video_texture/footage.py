@@ -20,7 +20,7 @@ from vidgen.imaging.areas import box_of
 from vidgen.imaging.conditions import resize_image
 from vidgen.imaging.cuts import find_cuts
 from vidgen.imaging.masks import blurred, closed, grown, without_small
-from vidgen.imaging.motion import reduced, rough_flow
+from vidgen.imaging.motion import fine_flow, reduced, rough_flow
 from vidgen.media import images
 from vidgen.media.frames import FrameSource, open_sink, open_source
 from vidgen.networks.patches import MIN_SIDE
@@ -36,6 +36,7 @@ _MAX_VOXELS = 100_000_000
 """Pixels of all frames together; rendering needs about 25 bytes for each."""
 _ANALYSIS_ROWS = 360
 """Larger clips are analyzed at this height, to which the pixels below refer."""
+_NUM_FLOW_SAMPLES = 24
 _BLACK_LEVELS = 12
 _MIN_SHAKE_PIXELS = 0.5
 """Less is not worth the blur of resampling."""
@@ -195,6 +196,15 @@ def _is_pan(frames: np.ndarray) -> bool:
     quartiles = np.array([np.quantile(rough_flow(*pair), (0.25, 0.75), axis=(0, 1)) for pair in itertools.pairwise(small)])
     common = np.clip(0, quartiles[:, 0], quartiles[:, 1])
     return bool(np.ptp(common.cumsum(axis=0), axis=0).max() > _PAN_SIDES * min(small[0].shape[:2]))
+
+
+def sample_flows(frames: np.ndarray) -> dict[int, np.ndarray]:
+    """Return the velocity with which things arrive in some inner frames, by index: float32 [h,w,2], at a reduced size."""
+    flows = {}
+    for index in np.unique(np.linspace(1, len(frames) - 2, _NUM_FLOW_SAMPLES).astype(int)).tolist():
+        previous, here = (reduced(frame, _ANALYSIS_ROWS // 2) for frame in frames[index - 1 : index + 1])
+        flows[index] = -fine_flow(here, previous)
+    return flows
 
 
 def moving_mask(frames: np.ndarray) -> np.ndarray:

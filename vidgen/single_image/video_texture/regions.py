@@ -49,9 +49,8 @@ def regions_like(
         regions = np.zeros(photo.size, np.uint8)
     else:
         regions = _matching_regions(footage, photo, contents)
-    pointers = [
-        (where, "flow" if movement == "auto" else movement) for where, movement in steering.pointers
-    ]  # even if it seems rigid
+    # What is pointed at moves, even if it seems rigid.
+    pointers = [(where, "flow" if movement == "auto" else movement) for where, movement in steering.pointers]
     regions = apply_pointers(regions, original, photo, replace(steering, pointers=pointers), contents)
     if steering.freeze is not None:
         frozen = read_mask(steering.freeze, original.pixels, allow_empty=True)

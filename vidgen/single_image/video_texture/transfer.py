@@ -1,7 +1,8 @@
 """Gives the motion of a clip to a region of a photo.
 
 The region is brought to the scale and the colors of what moves in the clip. Each of its cells moves as much and as fast as the
-clip's cells that look like it. The model draws in this scene, and its frames get the photo's colors back.
+clip's cells that look like it. The model draws in this scene, and its frames get the photo's colors back. What the model
+does not replace of the photo's detail drifts with the clip's current.
 """
 
 from __future__ import annotations
@@ -16,10 +17,15 @@ import torch
 
 from vidgen.imaging.areas import box_of
 from vidgen.imaging.conditions import resize_image
-from vidgen.imaging.masks import blurred, closed, depth_inside, feathered
+from vidgen.imaging.masks import Component, blurred, closed, depth_inside, feathered
 from vidgen.networks.clip_pyramid import SceneStatistics
+from vidgen.single_image.cinemagraph.flames import Flames
+from vidgen.single_image.cinemagraph.fluids import fluid_layers
+from vidgen.single_image.cinemagraph.grids import extent, touched_cells
+from vidgen.single_image.cinemagraph.motion import PhotoMotion
 from vidgen.single_image.cinemagraph.regions import RegionKind
 from vidgen.single_image.images import Size, resize_mask
+from vidgen.single_image.video_texture.footage import Footage, sample_flows
 from vidgen.single_image.video_texture.model import Backdrop, VideoTexture, feather_inward
 from vidgen.single_image.video_texture.window import Window
 
@@ -37,6 +43,25 @@ _FLAME_LEVELS = 100.0
 _NUM_PROBE_FRAMES = 24
 _OVERSUBTRACTION = 1.5
 """Local contrast scatters around its mean, so removing only the mean would leave frozen flames and ripples."""
+_MIN_FIRE_EXTENTS = 0.08
+"""Thickness of a fire that has room for new flames."""
+_MIN_STEADY_SHARE = 0.7
+"""Of the mean speed, which the mean velocity reaches in a current."""
+
+
+def has_only_small_flames(regions: np.ndarray) -> bool:
+    """Tell whether the fire among some regions is like that of candles, which patches of a clip would smudge."""
+    thickness = 2 * depth_inside(regions == RegionKind.FIRE).max()
+    return bool(0 < thickness < _MIN_FIRE_EXTENTS * extent(regions.shape))
+
+
+def bend_flames(photo: np.ndarray, regions: np.ndarray, num_frames: int, *, seed: int = 0) -> Iterator[np.ndarray]:
+    """Yield a loop of a photo, uint8 [H,W,3], whose own flames bend within the regions."""
+    flames = Flames(photo, regions == RegionKind.FIRE, 1.0, num_frames, np.random.default_rng(seed % 2**64))
+    for index in range(num_frames):
+        frame = photo.copy()
+        flames.draw(frame, index / num_frames)
+        yield np.where(regions[..., None] > 0, frame, photo)
 
 
 def animate_region(
@@ -56,7 +81,7 @@ def animate_region(
     lively = texture.footage.lively
 
     size = _working_size(texture, region[box])
-    small, inside = resize_image(part, size), resize_mask(region[box].astype(np.float32), size) > 0
+    small, inside = resize_image(part, size), touched_cells(region[box], size)
     # Around a fire, the model draws in the dark, and only its flames are laid over the photo.
     core = feathered(is_fire[box], _RIM_PIXELS)[..., None] if is_fire.any() else np.ones_like(alpha)
     source = resize_image((core * part).astype(np.uint8), size)
@@ -67,13 +92,42 @@ def animate_region(
     probe = np.stack(list(itertools.islice(drawn, _NUM_PROBE_FRAMES)))
     to_photo = _gradient_map(probe[:, inside].reshape(-1, 3), small[inside])
     recolored = np.stack([_apply_map(frame, to_photo) for frame in probe])
-    kept = _kept_detail(part, recolored, texture.backdrop.window.factor)
 
-    for moving in itertools.chain(probe, drawn):
+    # What they lack of the photo is added to every frame.
+    mean_drawn = resize_mask(recolored.mean(axis=0, dtype=np.float32), part.shape[:2])
+    kept_share = _kept_share(part - mean_drawn, recolored, texture.backdrop.window.factor)
+    velocity, tint = np.zeros(2), np.zeros_like(mean_drawn)
+    if not is_fire.any():  # the color of a flame follows its brightness, that of water also its place
+        velocity = _current(texture.footage) * len(part) / size[0]
+        tint = blurred(alpha * (part - mean_drawn), texture.backdrop.window.factor)
+
+    for moving, drifted in zip(itertools.chain(probe, drawn), _advect(photo, region, velocity, num_frames, seed), strict=True):
+        kept = kept_share * (drifted[box] - mean_drawn) + (1 - kept_share) * tint
         moved = resize_image(_apply_map(moving, to_photo), part.shape[:2]) + kept
         flame = ((moved - part).max(axis=2, keepdims=True) / _FLAME_LEVELS).clip(0, 1) ** 2
         frame = photo.copy()
         frame[box] = np.rint(part + alpha * np.maximum(core, flame) * (moved - part)).clip(0, 255)
+        yield frame
+
+
+def _current(footage: Footage) -> np.ndarray:
+    """Return the mean velocity (dx, dy) of what is lively in a clip, in pixels per frame; zero if it has no steady direction."""
+    area = Component.of(footage.lively)
+    flows = np.stack(list(sample_flows(footage.frames[:, *area.window]).values()))
+    inside = touched_cells(area.mask, flows.shape[1:3])
+    velocities = flows[:, inside].reshape(-1, 2) * len(area.mask) / len(inside)
+    mean = velocities.mean(axis=0)
+    return mean * (np.linalg.norm(mean) >= _MIN_STEADY_SHARE * np.linalg.norm(velocities, axis=1).mean())
+
+
+def _advect(photo: np.ndarray, region: np.ndarray, velocity: np.ndarray, num_frames: int, seed: int) -> Iterator[np.ndarray]:
+    """Yield a loop of a photo whose detail flows through a region at one velocity."""
+    motion = PhotoMotion(region * np.uint8(RegionKind.RIVER), np.full((*region.shape, 2), velocity, np.float32))
+    layers = fluid_layers(photo, motion, num_frames, np.random.default_rng(seed % 2**64)) if velocity.any() else []
+    for index in range(num_frames):
+        frame = photo.copy()
+        for layer in layers:
+            layer.draw(frame, index / num_frames)
         yield frame
 
 
@@ -104,18 +158,17 @@ def _apply_map(image: np.ndarray, table: np.ndarray) -> np.ndarray:
     return table[cv2.cvtColor(image, cv2.COLOR_RGB2GRAY)]
 
 
-def _kept_detail(photo: np.ndarray, frames: np.ndarray, cell_pixels: int) -> np.ndarray:
-    """Return what a photo has and drawn frames of any size lack, less the contrast that their motion brings; float32 [H,W,3].
+def _kept_share(missing: np.ndarray, frames: np.ndarray, cell_pixels: int) -> np.ndarray:
+    """Return the share [H,W,1] to keep of the detail that drawn frames of any size lack: what their motion does not make up for.
 
-    So a rock in a river stays, and a flame gives way to the new ones.
+    So the ground of a lake stays, and a flame gives way to the new ones.
     """
-    size, drawn_size = photo.shape[:2], frames.shape[1:3]
-    missing = photo - resize_mask(frames.mean(axis=0, dtype=np.float32), size)
+    size, drawn_size = missing.shape[:2], frames.shape[1:3]
     sigma = _SURROUNDINGS_CELLS * cell_pixels
     missing_power = blurred(resize_mask(np.square(missing).mean(axis=2), drawn_size), sigma)
     moving_power = blurred(frames.var(axis=0, dtype=np.float32).mean(axis=2), sigma)
     share = np.maximum(0, 1 - _OVERSUBTRACTION * moving_power / (missing_power + 1e-6))
-    return resize_mask(share, size)[..., None] * missing
+    return resize_mask(share, size)[..., None]
 
 
 def _backdrop(texture: VideoTexture, image: np.ndarray, samples: np.ndarray) -> Backdrop:

@@ -1,17 +1,20 @@
-"""Measures `vidgen animate` on clips: new video, new layouts, and loops.
+"""Measures `vidgen animate` on clips: new video, new layouts, loops, and photos that move like them.
 
     python tools/bench_clips.py textures fire.mp4 lake.mp4 --out bench     # fast, patch and a cross-fade
     python tools/bench_clips.py layouts fish/input.mp4 --out bench         # beside the other videos of that folder
     python tools/bench_clips.py loops walk.mp4 --out bench
+    python tools/bench_clips.py photos hearth.jpg --like fire.mp4 --out bench
+    python tools/bench_clips.py memory fire.mp4 --out bench
 
 It prints a table, and writes a sheet per result: a frame of the clip and three consecutive frames of the result at full size, with
-slices through time. Trained models stay in `--out`, and are used again. Seconds are CPU seconds.
+slices through time. Trained models stay in vidgen's cache, and are used again. Seconds are CPU seconds.
 """
 
 from __future__ import annotations
 
 import argparse
 import re
+import resource
 import time
 import zlib
 from collections.abc import Iterator
@@ -24,6 +27,7 @@ import torch
 import vidgen
 from vidgen.imaging.conditions import resize_image
 from vidgen.imaging.masks import blurred
+from vidgen.imaging.motion import fine_flow, warp
 from vidgen.imaging.pixels import to_tensor
 from vidgen.media import images
 from vidgen.media.frames import open_source
@@ -37,6 +41,8 @@ Row = dict[str, str | float]
 
 _MOVING_LEVELS = 2.0
 """Standard deviation over time from which a pixel is measured."""
+_PHOTO_SIDE, _PHOTO_FRAMES = 640, 36
+_LONG_FRAMES, _REPORT_FRAMES = 640, 160
 _NNF_SIDE, _NNF_ROUNDS = 128, 8
 _NNF_MATCHING = patches.Matching(window=(3, 3, 3), num_components=24, layout=0.0)
 
@@ -44,6 +50,11 @@ _NNF_MATCHING = patches.Matching(window=(3, 3, 3), num_components=24, layout=0.0
 def read(path: Path) -> np.ndarray:
     """Read a video as uint8 [T,H,W,3]."""
     return np.stack([frame.pixels for frame in open_source(path)])
+
+
+def learned_part(path: Path) -> str:
+    """Return the source that names the first two thirds of a clip."""
+    return f"{path}[0:{2 * open_source(path).count() // 3}]"
 
 
 def gray(video: np.ndarray) -> np.ndarray:
@@ -62,7 +73,8 @@ def cross_fade(clip: np.ndarray) -> np.ndarray:
 def texture_scores(result: np.ndarray, learned: np.ndarray, unseen: np.ndarray) -> Row:
     """Compare a loop with the footage, where that moves; footage would get 1 for each.
 
-    Novelty is the distance to the nearest learned frame, relative to that of the unseen frames.
+    Novelty is the distance to the nearest learned frame, relative to that of the unseen frames. Warping is the change that
+    optical flow does not explain: it grows when things boil or tear.
     """
     result, learned, unseen = gray(result), gray(learned), gray(unseen)
     moving = blurred(learned.std(axis=0), 2) > _MOVING_LEVELS
@@ -74,6 +86,10 @@ def texture_scores(result: np.ndarray, learned: np.ndarray, unseen: np.ndarray) 
     def sharpness(video: np.ndarray) -> float:
         return float(np.mean([np.abs(cv2.Laplacian(frame, -1))[moving].mean() for frame in video]))
 
+    def warping(video: np.ndarray) -> float:
+        pairs = zip(video[:-1:3].astype(np.uint8), video[1::3].astype(np.uint8), strict=True)
+        return float(np.mean([cv2.absdiff(here, warp(there, fine_flow(here, there)))[moving].mean() for here, there in pairs]))
+
     def distance(video: np.ndarray) -> float:
         return float(torch.cdist(torch.from_numpy(video[:, moving]), known, p=1).amin(dim=1).mean())
 
@@ -81,6 +97,7 @@ def texture_scores(result: np.ndarray, learned: np.ndarray, unseen: np.ndarray) 
         "change": change(result) / change(learned),
         "sharpness": sharpness(result) / sharpness(learned),
         "novelty": distance(result) / distance(unseen),
+        "warping": warping(result) / warping(learned),
         "seam": change(result[[-1, 0]]) / change(result),
     }
 
@@ -103,7 +120,7 @@ def nnf_scores(result: np.ndarray, clip: np.ndarray) -> Row:
 
 def write_sheet(path: Path, result: np.ndarray, clip: np.ndarray) -> None:
     """Show the frames around the end of a loop, and the column that changes most through time, for the clip and the result."""
-    column = gray(clip[::4]).std(axis=0).sum(axis=0).argmax()
+    column = gray(result[::4]).std(axis=0).sum(axis=0).argmax()
     real, made = (video[:, :, column].swapaxes(0, 1).repeat(3, axis=1) for video in (clip, result))
     images.write_png(path, contact_sheet([clip[len(clip) // 2], result[-2], real, result[-1], result[0], made], num_columns=3))
 
@@ -117,9 +134,8 @@ def textures(path: Path, arguments: argparse.Namespace) -> Iterator[Row]:
         if method == "cross-fade":
             result = cross_fade(learned)
         else:
-            run = None if method == "patch" else arguments.out / f"{path.stem}-{method}"
-            options = vidgen.SingleImageOptions(method, arguments.time_limit, model=run, seed=1)
-            animation = vidgen.animate(f"{path}[0:{len(learned)}]", options=options, loop=True)
+            options = vidgen.SingleImageOptions(method, arguments.time_limit, seed=1)
+            animation = vidgen.animate(learned_part(path), options=options, loop=True)
             prepared = time.process_time()
             result = np.stack(list(animation.frames))
         times: Row = {"s to train or load": prepared - started, "s per frame": (time.process_time() - prepared) / len(result)}
@@ -154,9 +170,29 @@ def loops(path: Path, arguments: argparse.Namespace) -> Iterator[Row]:
     yield {"clip": path.stem, "loop": description, "seam": float(joint.max() / steps.mean()), "s": seconds}
 
 
+def photos(path: Path, arguments: argparse.Namespace) -> Iterator[Row]:
+    """Move a photo like a clip. Where it moves, measure the change between frames and the shift of the mean color, in levels."""
+    options = vidgen.SingleImageOptions("fast", arguments.time_limit, max_side=_PHOTO_SIDE)
+    animation = vidgen.animate(path, options=options, like=learned_part(arguments.like), num_frames=_PHOTO_FRAMES)
+    result, photo = np.stack(list(animation.frames)), animation.original[0]
+    write_sheet(arguments.out / f"{path.stem}-like-{arguments.like.stem}.png", result, photo[None])
+    moving = np.ptp(result, axis=0).any(axis=2)
+    change = np.abs(np.diff(gray(result)[:, moving], axis=0)).mean()
+    shift = np.abs(result[:, moving].mean(axis=(0, 1)) - photo[moving].mean(axis=0)).max()
+    yield {"photo": path.stem, "result": animation.description or "", "change": float(change), "color shift": float(shift)}
+
+
+def memory(path: Path, arguments: argparse.Namespace) -> Iterator[Row]:
+    """Draw a long video, and report the peak memory of the process along the way (on Linux)."""
+    options = vidgen.SingleImageOptions("fast", arguments.time_limit)
+    for count, _ in enumerate(vidgen.animate(learned_part(path), options=options, num_frames=_LONG_FRAMES).frames, 1):
+        if count % _REPORT_FRAMES == 0:
+            yield {"clip": path.stem, "frames": str(count), "peak MiB": resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1024}
+
+
 def main() -> None:
     """Print the table."""
-    benchmarks = {"textures": textures, "layouts": layouts, "loops": loops}
+    benchmarks = {"textures": textures, "layouts": layouts, "loops": loops, "photos": photos, "memory": memory}
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("benchmark", choices=benchmarks)
     parser.add_argument("clips", nargs="+", type=Path)
@@ -164,8 +200,11 @@ def main() -> None:
     parser.add_argument("--methods", nargs="+", default=["fast", "patch", "cross-fade"], help="for textures; also singan")
     parser.add_argument("--time-limit", type=float, help="seconds of training; the whole schedule by default")
     parser.add_argument("--beside", default="*.mp4", help="for layouts: the videos to compare with")
+    parser.add_argument("--like", type=Path, help="for photos: the clip")
     parser.add_argument("--threads", type=int, default=1)
     arguments = parser.parse_args()
+    if arguments.benchmark == "photos" and arguments.like is None:
+        parser.error("photos needs --like")
     keep_freed_memory()
     limit_threads(arguments.threads)
     arguments.out.mkdir(parents=True, exist_ok=True)

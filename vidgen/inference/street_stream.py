@@ -11,7 +11,7 @@ import itertools
 from collections import deque
 from collections.abc import Callable, Generator, Hashable, Iterator
 from contextlib import closing
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from functools import partial
 from typing import Any, NamedTuple
 
@@ -19,8 +19,9 @@ import numpy as np
 
 from vidgen.data.settings import Size
 from vidgen.imaging.conditions import resize_image
+from vidgen.imaging.run_lengths import RunLengths
 from vidgen.inference.inputs import Inputs, together
-from vidgen.inference.session import Arrays
+from vidgen.inference.session import Arrays, as_frame
 from vidgen.inference.streaming import Translated, conditions_of, new_smoother
 from vidgen.inference.streets import StreetMaps, StreetSession
 from vidgen.media.frames import Frame
@@ -45,9 +46,11 @@ class StreetFrame(Translated):
 
 
 class _Waiting(NamedTuple):
-    """What is kept of a frame during the look-ahead: its time, its classes as uint8, and its depth."""
+    """What is kept of a frame during the look-ahead."""
 
-    frame: Frame
+    pts: int
+    duration: int | None
+    classes: RunLengths
     depth_m: np.ndarray | None
 
 
@@ -58,10 +61,10 @@ class _Planning:
     planner: Planner
     waiting: deque[_Waiting] = field(default_factory=deque)
 
-    def next_plan(self, upcoming: Iterator[tuple[Frame, StreetMaps]]) -> tuple[_Waiting, Plan] | None:
+    def next_plan(self, upcoming: Iterator[tuple[_Waiting, StreetMaps]]) -> tuple[_Waiting, Plan] | None:
         """Read as far as the next plan needs; None at the end of the video."""
-        for frame, maps in upcoming:
-            self.waiting.append(_Waiting(frame, maps.depth_m))
+        for waiting, maps in upcoming:
+            self.waiting.append(waiting)
             if plan := self.planner.push(*maps):
                 return self.waiting.popleft(), plan
         return (self.waiting.popleft(), next(self.planner.finish())) if self.waiting else None
@@ -94,7 +97,7 @@ class StreetStream:
         self._smoother = new_smoother(smoothing)
         self._plan_key = plan_key
         self._planning = _Planning(session.new_planner(look_ahead))
-        self._upcoming: prefetch[tuple[Frame, StreetMaps]] | None = None
+        self._upcoming: prefetch[tuple[_Waiting, StreetMaps]] | None = None
 
     @property
     def state(self) -> Any:
@@ -130,9 +133,10 @@ class StreetStream:
         ):
             yield from itertools.starmap(self._generate, paintings)
 
-    def _read(self, start: int) -> Iterator[tuple[Frame, StreetMaps]]:
+    def _read(self, start: int) -> Iterator[tuple[_Waiting, StreetMaps]]:
         for frame, arrays in conditions_of(self.session, self.inputs, together(self.inputs.sources, start)):
-            yield replace(frame, pixels=self.session.labels_of(arrays)), self.session.maps_of(arrays)
+            maps = self.session.maps_of(arrays)
+            yield _Waiting(frame.pts, frame.duration, RunLengths(self.session.labels_of(arrays)), maps.depth_m), maps
 
     def _plan(self, start: int, length: int | None) -> Iterator[tuple[_Waiting, Plan]]:
         """Yield the plans of a part. The cache also has the planner as the part leaves it, so that planning can go on."""
@@ -142,7 +146,8 @@ class StreetStream:
             num_plans, self._planning = cache[part]
             yield from (cache[part, number] for number in range(num_plans))
             return
-        upcoming = self._upcoming = self._upcoming or prefetch(partial(self._read, start + len(self._planning.waiting)))
+        num_read = start + len(self._planning.waiting)
+        upcoming = self._upcoming = self._upcoming or prefetch(partial(self._read, num_read), _FRAMES_AHEAD)
         num_plans = 0
         while num_plans != length and (planned := self._planning.next_plan(upcoming)):
             if cache is not None:
@@ -152,10 +157,10 @@ class StreetStream:
         if cache is not None:
             cache[part] = num_plans, self._planning
 
-    def _paint(self, waiting: _Waiting, plan: Plan) -> tuple[Frame, PaintedCanvas]:
-        return waiting.frame, self.session.paint(plan, waiting.depth_m)
+    def _paint(self, waiting: _Waiting, plan: Plan) -> tuple[_Waiting, PaintedCanvas]:
+        return waiting, self.session.paint(plan, waiting.depth_m)
 
-    def _generate(self, frame: Frame, painting: PaintedCanvas) -> StreetFrame:
+    def _generate(self, frame: _Waiting, painting: PaintedCanvas) -> StreetFrame:
         given = self.inputs.first_frames[self.num_done :]
         pixels = resize_image(given[0], self.session.size) if given else self.session.generate(painting)
         if self._smoother is not None:
@@ -163,6 +168,7 @@ class StreetStream:
         self.num_done += 1
         return StreetFrame(pixels, partial(self._preview, frame), frame.pts, frame.duration, painting=painting)
 
-    def _preview(self, frame: Frame) -> np.ndarray:
-        classes = np.where(frame.pixels == NO_CLASS, np.int16(IGNORED), frame.pixels)
-        return self._show(frame, {"labels": classes[None, None]}, self.session.size, self.session.work_size)
+    def _preview(self, frame: _Waiting) -> np.ndarray:
+        stored = frame.classes.decode()
+        classes = np.where(stored == NO_CLASS, np.int16(IGNORED), stored)
+        return self._show(as_frame(stored, "labels"), {"labels": classes[None, None]}, self.session.size, self.session.work_size)

@@ -11,12 +11,10 @@ import functools
 import os
 import platform
 
-_M_TRIM_THRESHOLD, _M_TOP_PAD, _M_MMAP_THRESHOLD = -1, -2, -3
+_M_TRIM_THRESHOLD, _M_MMAP_THRESHOLD, _M_ARENA_MAX = -1, -3, -8
 _KEPT_BYTES = 256 << 20
 _LARGEST_BYTES = 32 << 20
 """Larger buffers are always returned; glibc accepts no higher limit."""
-_THREAD_HEAP_BYTES = 64 << 20
-"""The heaps of other threads have this size, and are only kept if the padding is as large."""
 
 
 @functools.cache
@@ -28,4 +26,4 @@ def keep_freed_memory() -> None:
     mallopt = ctypes.CDLL(None).mallopt
     if mallopt(_M_MMAP_THRESHOLD, _LARGEST_BYTES):
         mallopt(_M_TRIM_THRESHOLD, _KEPT_BYTES)
-        mallopt(_M_TOP_PAD, _THREAD_HEAP_BYTES)
+        mallopt(_M_ARENA_MAX, 1)  # with a heap for each thread, none could use what another has freed

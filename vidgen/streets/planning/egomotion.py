@@ -15,6 +15,7 @@ import numpy as np
 
 from vidgen.imaging.conditions import resize_labels
 from vidgen.imaging.cuts import CutRule
+from vidgen.imaging.run_lengths import RunLengths
 from vidgen.streets.camera import CameraStep
 from vidgen.streets.coordinates import grid, sample
 from vidgen.streets.planning.chamfer import OutlineMatch, Outlines
@@ -77,6 +78,19 @@ class Geometry:
         positions = grid(*self.disparity.shape)
         flow_px = width * (self.camera.previous(positions, self.disparity) - positions)
         return cv2.resize(flow_px.astype(np.float32), (width, height))
+
+
+class PackedGeometry:
+    """A `Geometry` that takes little memory, while it waits in the look-ahead."""
+
+    def __init__(self, geometry: Geometry) -> None:
+        self.camera, self.is_cut, self.plane = geometry.camera, geometry.is_cut, geometry.plane
+        self._labels, self._roles = RunLengths(geometry.labels), RunLengths(geometry.roles)
+        self._rest = replace(geometry, labels=np.empty(0), roles=np.empty(0))
+
+    def unpack(self) -> Geometry:
+        """Return it with its maps."""
+        return replace(self._rest, labels=self._labels.decode(), roles=self._roles.decode())
 
 
 class EgoMotion:

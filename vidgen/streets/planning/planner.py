@@ -19,7 +19,7 @@ from vidgen.streets.planning.bodies import Candidates, candidates_by_label
 from vidgen.streets.planning.calibration import Calibration
 from vidgen.streets.planning.cleaning import small_things, with_road_under
 from vidgen.streets.planning.detection import Detections, detect
-from vidgen.streets.planning.egomotion import EgoMotion, Geometry
+from vidgen.streets.planning.egomotion import EgoMotion, PackedGeometry
 from vidgen.streets.planning.figures.crowd import Crowd
 from vidgen.streets.planning.figures.detector import Detection, FigureDetector
 from vidgen.streets.planning.hood import hood_in
@@ -45,7 +45,7 @@ _WALKING_SPEED = 0.03
 class _Frame:
     """A label map that waits for its plan."""
 
-    geometry: Geometry
+    geometry: PackedGeometry
     figures: list[Detection]
     found: Detections
     road_x: float
@@ -90,7 +90,7 @@ class Planner:
             where_class(found.labels, self._is_asphalt), where_class(found.labels, self._is_object), geometry.camera.horizon
         )
         figures = self._figure_detector.detect(geometry.labels, geometry.roles, instances)
-        shot.add(_Frame(geometry, figures, found, shot.road.vanishing_x))
+        shot.add(_Frame(PackedGeometry(geometry), figures, found, shot.road.vanishing_x))
         return self._next_plan() if self._num_waiting > self._look_ahead else None
 
     def finish(self) -> Iterator[Plan]:
@@ -142,7 +142,7 @@ class _Shot:
         speeds = [frame.geometry.camera.speed for frame in self.frames]
         drives_on = self.frames[-1].geometry.is_cut or speeds[-1] > _WALKING_SPEED
         frame, viewpoint = self.frames.popleft(), self._viewpoints.popleft()
-        geometry = frame.geometry
+        geometry = frame.geometry.unpack()
         if not geometry.is_cut:
             geometry = replace(geometry, camera=replace(geometry.camera, speed=float(np.mean(speeds[:_SPEED_LEAD_FRAMES]))))
         vehicles = self._traffic.plan(frame.found, viewpoint)

@@ -1,0 +1,25 @@
+"""Label maps by their runs of equal pixels, which take a small part of their memory."""
+
+from __future__ import annotations
+
+import numpy as np
+
+
+class RunLengths:
+    """A map of any shape and type.
+
+    Example:
+        >>> RunLengths(np.array([[7, 7], [7, 2]])).decode().tolist()
+        [[7, 7], [7, 2]]
+    """
+
+    def __init__(self, labels: np.ndarray) -> None:
+        flat = labels.ravel()
+        ends = np.append(np.flatnonzero(flat[1:] != flat[:-1]) + 1, flat.size)
+        self._shape = labels.shape
+        self._values = flat[ends - 1]
+        self._lengths = np.diff(ends, prepend=0).astype(np.int32)
+
+    def decode(self) -> np.ndarray:
+        """Return the map."""
+        return self._values.repeat(self._lengths).reshape(self._shape)

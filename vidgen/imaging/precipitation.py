@@ -26,12 +26,11 @@ class _Particles:
     flutter_m: float
     diameter_m: float
     exposure_s: float
-    opacity: float
 
 
 _PARTICLES = {
-    "rain": _Particles(60_000, (1.0, 8.0, 0), flutter_m=0, diameter_m=0.003, exposure_s=1 / 70, opacity=0.25),
-    "snow": _Particles(40_000, (0.3, 1.0, 0), flutter_m=0.07, diameter_m=0.01, exposure_s=1 / 120, opacity=0.95),
+    "rain": _Particles(60_000, (1.0, 8.0, 0), flutter_m=0, diameter_m=0.003, exposure_s=1 / 70),
+    "snow": _Particles(40_000, (0.3, 1.0, 0), flutter_m=0.07, diameter_m=0.01, exposure_s=1 / 200),
 }
 _RANGE_M = 8.0
 """Half the side of the box. Farther particles are too small to see, and are part of the haze."""
@@ -95,7 +94,7 @@ class Precipitation:
         relative_m_s = self._velocities_m_s[:, seen] - observer.velocity_m_s[:, None]
         tails = heads[:, seen] - self._kind.exposure_s * into_pixels @ relative_m_s
         diameters_px = self._kind.diameter_m * self._sizes[seen] * np.sqrt(abs(np.linalg.det(into_pixels))) / z[seen]
-        opacities = self._kind.opacity * np.interp(np.linalg.norm(offsets_m[:, seen], axis=0), *_OPACITY_BY_DISTANCE)
+        opacities = np.interp(np.linalg.norm(offsets_m[:, seen], axis=0), *_OPACITY_BY_DISTANCE)
         opacities *= np.interp(ages[seen], (0, _FADE, 1 - _FADE, 1), (0, 1, 1, 0))
         ends_px = heads[:2, seen] / z[seen], tails[:2] / np.maximum(tails[2], z[seen] / 2)
         return _draw_streaks(np.array(ends_px).transpose(2, 0, 1), diameters_px, opacities, (height, width))
@@ -114,9 +113,11 @@ def overlay(frame: np.ndarray, alpha: np.ndarray, level: float) -> np.ndarray:
 
 
 def _draw_streaks(ends_px: np.ndarray, diameters_px: np.ndarray, opacities: np.ndarray, size: tuple[int, int]) -> np.ndarray:
-    """Draw lines [N,2,2]. One that is thinner than it can be drawn is fainter instead."""
+    """Draw lines [N,2,2]. One that is thinner than it can be drawn is fainter instead, and so is a long one."""
     thicknesses_px = diameters_px.astype(int).clip(min=1)
-    levels = 255 * opacities * (diameters_px / (thicknesses_px + 0.5)).clip(max=1)
+    lengths_px = np.linalg.norm(ends_px[:, 1] - ends_px[:, 0], axis=1)
+    exposures = np.sqrt(diameters_px / (diameters_px + lengths_px))  # a gray level is the root of an amount of light
+    levels = 255 * opacities * exposures * (diameters_px / (thicknesses_px + 0.5)).clip(max=1)
     fixed_point = np.rint(ends_px * 2**_SUBPIXEL_BITS).astype(int)
     streaks = np.zeros(size, np.uint8)
     for (head, tail), level, thickness_px in zip(fixed_point.tolist(), levels.tolist(), thicknesses_px.tolist(), strict=True):

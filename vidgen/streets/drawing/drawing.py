@@ -86,8 +86,12 @@ class Drawing:
         down, ahead = self._rays
         height_m = np.float32(self.plan.pinhole.height_m)
         depth_m = np.repeat(height_m / np.maximum(down, height_m / MAX_DISTANCE_M), self.labels.shape[1], axis=1)
+        farthest_m = np.zeros(self.labels.shape[1], np.float32)
         for label, distances_m in self.distances_m.items():
-            np.divide(distances_m, ahead, out=depth_m, where=self.scenery.labels == label)
+            mask = self.scenery.labels == label
+            np.divide(distances_m, ahead, out=depth_m, where=mask)
+            np.maximum(farthest_m, distances_m, out=farthest_m, where=mask.any(axis=0))
+        np.minimum(depth_m, farthest_m / ahead, out=depth_m, where=farthest_m > 0)  # the ground ends where something stands on it
         depth_m[where_role(self.scenery.roles, Role.HOOD)] = _HOOD_M
         if self.plan.depth_m is not None:
             is_known = (self.plan.depth_m > 0) & np.isfinite(self.plan.depth_m)

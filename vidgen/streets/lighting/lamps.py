@@ -85,7 +85,7 @@ class Lamps:
         """List where the lamps of each kind are, and how far they are turned up."""
         places_m = np.insert(self._street_lamps.local_m, 1, 0, axis=1)
         street_lamps = [
-            (Pose(place_m, 0), opacity) for place_m, opacity in zip(places_m, self._street_lamps.opacities, strict=True)
+            (Pose(place_m, 0), float(opacity)) for place_m, opacity in zip(places_m, self._street_lamps.opacities, strict=True)
         ]
         fronts, rears = [], []
         for vehicle in scene.drawing.plan.vehicles:

@@ -105,7 +105,10 @@ class Lighting:
         light = radiance_of(self._daylight.road)
         if lamplight is not None and spill is not None:
             exposure = 1 - _SNOW_EXPOSURE * self._weather.strength_of("snow")
-            light = scene.to_pixels(light + exposure * (self._daylight.darkness * lamplight + _SPILL * spill))
+            # Tail lights have a light map, so the spill is never much redder than a window.
+            light = scene.to_pixels(
+                light + exposure * (self._daylight.darkness * lamplight + _SPILL * np.minimum(spill, 2 * spill[1]))
+            )
         if self._sun is not None:
             light = light + self._weather.strength * radiance_of(self._daylight.sun) * self._sun.step(scene)
         return light

@@ -13,7 +13,7 @@ _GROUPS: Mapping[str, Mapping[str, str]] = {
     },
     "animate": {
         USUAL_HEADING: "out loop like num_frames camera strength arrow find aspect seed open overwrite",
-        "What moves in a photo": "only depth click mask freeze save_mask direction flow",
+        "What moves in a photo": "weather only depth click mask freeze save_mask direction flow",
         "Methods and training": "method vary start_scale alpha beta motion score time_limit run max_size dry_run",
     },
     "evaluate": {

@@ -14,6 +14,7 @@ from vidgen import durable, file_types, progress
 from vidgen.commands.functions import call
 from vidgen.commands.one_image import OneImage, Shaped, stated
 from vidgen.errors import ConfigError
+from vidgen.imaging.weather import FALLING, Weather
 from vidgen.tasks import AllowTruncated, Argument, Clips, ClipTask, Open, Option, Share, Source, VideoQuality
 
 if TYPE_CHECKING:
@@ -87,6 +88,8 @@ class Animate(Shaped, OneImage, ClipTask):
     """auto: only what can move; patch: nearest patches; fast: train for minutes; consingan, singan: GANs, slower."""
     like: Annotated[Source | None, Option("CLIP")] = None
     """Move the photo's fire, water or smoke as in this clip, or in that of a --run."""
+    weather: Annotated[str | None, Option("KIND[:STRENGTH]")] = None
+    """Let rain or snow fall, with a strength from 0 to 1, such as snow:0.3."""
     vary: Literal["motion", "texture", "layout"] = "motion"
     """For a clip: keep its scene (motion), also redraw cloth and solid things (texture), or rearrange it (layout)."""
     only: tuple[Literal["sky", "water", "smoke", "fire", "plants", "cloth", "lightning"], ...] = ()
@@ -129,6 +132,8 @@ class Animate(Shaped, OneImage, ClipTask):
     def check(self) -> None:
         """Check that the options fit one method."""
         super().check()
+        if self.weather is not None:
+            Weather.parse(self.weather, FALLING)
         directions = [f"`{name}`" for name in ("arrow", "direction", "flow") if getattr(self, name)]
         if len(directions) > 1:
             raise ConfigError(f"{' and '.join(directions)}: give one of them")
@@ -230,6 +235,7 @@ class Animate(Shaped, OneImage, ClipTask):
             allow_truncated=self.allow_truncated,
             steering=self._steering(),
             like=self.like,
+            weather=self.weather,
         )
         rate, motion = animation.frame_rate, animation.motion
         regions = animation.regions if motion is None else motion.regions
@@ -267,6 +273,8 @@ class Animate(Shaped, OneImage, ClipTask):
             values.update(method="flow", camera=camera, description=motion.description)
         elif animation.method is not None:
             values.update(method=animation.method, description=animation.description)
+        if self.weather is not None and "description" in values:
+            values["description"] = f"{Weather.parse(self.weather).kind} falls, {values['description']}"
         return values
 
 

@@ -15,6 +15,7 @@ from pathlib import Path
 import numpy as np
 
 from vidgen.errors import ConfigError, InputError
+from vidgen.imaging.weather import FALLING, Weather
 from vidgen.media import images, paths, video
 from vidgen.media.frames import open_source
 from vidgen.media.masks import read_mask
@@ -30,6 +31,7 @@ from vidgen.single_image.images import MAX_SIDE, InputImage, difference_mask, fr
 from vidgen.single_image.models import Patches, SingleImageModel, Trained
 from vidgen.single_image.options import TRAINED, Purpose, Shape, SingleImageOptions, Walk, cache_folder
 from vidgen.single_image.results import Animation, Plan
+from vidgen.single_image.weather import add_weather
 
 log = logging.getLogger(__name__)
 
@@ -53,6 +55,7 @@ def animate(
     allow_truncated: bool = False,
     steering: Steering = NO_STEERING,
     like: Path | str | None = None,
+    weather: str | None = None,
 ) -> Animation:
     """Animate a still image, or make a new clip from a short one.
 
@@ -73,6 +76,7 @@ def animate(
         allow_truncated: use the available frames of a truncated clip.
         steering: corrections to what moves in an image, and how.
         like: a clip, or the run folder of one, whose motion the image gets.
+        weather: "rain" or "snow", perhaps with a strength such as "snow:0.3". The camera then stands unless it is told to move.
 
     Raises:
         InputError: the source cannot be read, or is too small or too short.
@@ -80,6 +84,25 @@ def animate(
     """
     changes = {"loop": loop, "num_frames": num_frames, "motion": motion}
     walk = replace(walk, **{name: value for name, value in changes.items() if value is not None})  # type: ignore[arg-type]
+    falling = None if weather is None else Weather.parse(weather, FALLING)
+    animation = _animate(
+        source, walk, options, steering, like, frame_rate, allow_truncated=allow_truncated, may_stand=bool(falling)
+    )
+    return animation if falling is None else add_weather(animation, falling, options.seed)
+
+
+def _animate(
+    source: PictureLike,
+    walk: Walk,
+    options: SingleImageOptions,
+    steering: Steering,
+    like: Path | str | None,
+    frame_rate: Fraction | float | None,
+    *,
+    allow_truncated: bool,
+    may_stand: bool,
+) -> Animation:
+    """Choose the method that suits the source and the options."""
     is_steered = steering.needs_flow or steering.chooses_regions or steering.freeze is not None
     if is_clip(source):
         if is_steered:
@@ -97,7 +120,7 @@ def animate(
         return replace(animation, frame_rate=rate or animation.frame_rate)
     is_walk = options.method != "auto" or (walk.needs_noise and not steering.chooses_regions)
     if steering.needs_flow or not is_walk:
-        return _cinemagraph(image, walk, options, steering, rate or Fraction(rendering.FRAME_RATE))
+        return _cinemagraph(image, walk, options, steering, rate or Fraction(rendering.FRAME_RATE), may_stand=may_stand)
     if is_steered and walk.shape != Shape():
         raise ConfigError("`size` and `aspect`: with masks, a walk through noise keeps the shape of its image")
     still = _still_in_walk(image, steering)
@@ -117,7 +140,9 @@ def _still_in_walk(image: InputImage, steering: Steering) -> np.ndarray | None:
     return outside if still is None else outside | still
 
 
-def _cinemagraph(image: InputImage, walk: Walk, options: SingleImageOptions, steering: Steering, rate: Fraction) -> Animation:
+def _cinemagraph(
+    image: InputImage, walk: Walk, options: SingleImageOptions, steering: Steering, rate: Fraction, *, may_stand: bool
+) -> Animation:
     side = options.max_side or largest_side(image.size)
     if walk.shape.size is not None:
         height, width = walk.shape.size
@@ -128,7 +153,7 @@ def _cinemagraph(image: InputImage, walk: Walk, options: SingleImageOptions, ste
     if walk.shape.size is None and walk.shape.aspect is not None:
         size = largest_crop(photo.size, walk.shape.aspect)
     contents = PhotoContents(photo.pixels)
-    motion = steered_motion(image, photo, steering, walk.motion, contents)
+    motion = steered_motion(image, photo, steering, walk.motion, contents, may_stand=may_stand)
     framing = Framing(np.s_[:, :], photo.size) if size is None else frame_around(contents.interest(motion.regions), size)
     num_frames = walk.length(rendering.NUM_FRAMES) if steering.velocity is None else walk.length()
     frames = rendering.render_loop(photo.pixels, motion, num_frames, seed=options.seed)

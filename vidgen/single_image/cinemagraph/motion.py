@@ -138,6 +138,8 @@ class PhotoMotion:
         parts += [phrase for kind, phrase in _PHRASES_IN_PLACE.items() if (self.regions == kind).any()]
         if self.camera is not None:
             return ", ".join([*parts, self.camera.description])
+        if not self.regions.any():
+            return "the photo is still"
         return ", ".join(parts) + ("" if self.regions.all() else "; the rest is still")
 
 

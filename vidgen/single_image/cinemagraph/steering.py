@@ -105,12 +105,19 @@ def largest_side(size: Size) -> int:
 
 
 def steered_motion(
-    original: InputImage, photo: InputImage, steering: Steering, speed: float, contents: PhotoContents | None = None
+    original: InputImage,
+    photo: InputImage,
+    steering: Steering,
+    speed: float,
+    contents: PhotoContents | None = None,
+    *,
+    may_stand: bool = False,
 ) -> PhotoMotion:
     """The motion of a photo; masks, clicks, arrows and velocities refer to the original, which may be larger.
 
     Args:
         contents: of `photo`. Whoever keeps them can try another steering without running the networks again.
+        may_stand: whether nothing needs to move, since rain or snow will fall.
 
     Raises:
         InputError: a file cannot be read, sizes differ, or nothing is left to move.
@@ -129,9 +136,9 @@ def steered_motion(
     try:
         regions = steered_regions(original, photo, steering, contents)
     except NothingFoundError as error:
-        if is_directed or steering.chooses_regions or steering.camera == "none":
+        if is_directed or steering.chooses_regions or (steering.camera == "none" and not may_stand):
             raise
-        log.warning("%s; only the camera moves", error)
+        log.warning("%s; only the %s moves", error, "weather" if may_stand else "camera")
         regions = np.zeros(photo.size, np.uint8)
         is_recognized = False
     if frozen is not None:
@@ -148,12 +155,13 @@ def steered_motion(
         motion = PhotoMotion(regions, np.zeros((*photo.size, 2), np.float32), speed)
 
     camera = None
-    if _wants_camera(steering, contents, motion.regions):
+    if _wants_camera(steering, contents, motion.regions, may_stand=may_stand):
         layers = _layers(contents if is_recognized else None, photo.size, disparity, frozen)
         camera = CameraMove(_path(steering.camera, photo.pixels, layers), layers)
         if not contrast(photo.pixels).any():
             log.warning("%s: is of one color, so no motion will show", photo.name)
-    if (camera is None and not motion.regions.any()) or (frozen is not None and frozen.all()):
+    stands = (camera is None and not motion.regions.any()) or (frozen is not None and frozen.all())
+    if stands and not may_stand:
         hint = "move the `camera`, or `click` on what should move" if frozen is None else None
         raise NothingFoundError(f"{photo.name}: nothing moves: all of it is rigid or frozen", hint=hint)
     return replace(motion, camera=camera, frozen=frozen)
@@ -221,9 +229,11 @@ def shows_motion(photo: np.ndarray, regions: np.ndarray, min_area: float = _MIN_
     return bool((is_inside & (contrast(photo) > least_levels)).mean() > min_area)
 
 
-def _wants_camera(steering: Steering, contents: PhotoContents, regions: np.ndarray) -> bool:
+def _wants_camera(steering: Steering, contents: PhotoContents, regions: np.ndarray, *, may_stand: bool) -> bool:
     if steering.camera != "auto" or steering.depth is not None:
         return steering.camera != "none"
+    if may_stand:
+        return False
     only_stills = not steering.only and steering.mask is None and all(movement == "still" for _, movement in steering.pointers)
     min_area = _MIN_AREA_IN_PORTRAIT if contents.is_portrait else _MIN_VISIBLE_AREA
     return only_stills and not steering.needs_flow and not shows_motion(contents.photo, regions, min_area)

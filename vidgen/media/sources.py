@@ -484,8 +484,9 @@ class VideoSource(_FileSource):
         self.damage = damage
 
     def _accept(self, error: DamagedVideoError) -> None:
+        if self.damage != str(error):
+            log.warning("%s; continuing with the frames before it", error)
         self.damage = str(error)
-        log.warning("%s; continuing with the frames before it", error)
 
 
 class StandardInput(VideoSource):

@@ -55,14 +55,14 @@ class Dinov2Features(nn.Module):
         self.channels, self.patch = self._patches.out_channels, self._patches.stride[0]
         self._norm = fill(nn.LayerNorm(self.channels, eps=1e-6), tensors, _NAME, prefix="layernorm.")
 
-    def forward(self, images: Tensor, num_blocks: int | None = None) -> Tensor:
-        """[1,3,H,W] in -1..1 -> [1,channels,H/patch,W/patch], after all blocks or after the first few."""
+    def forward(self, images: Tensor, num_blocks: int | None = None, *, class_token: bool = False) -> Tensor:
+        """[1,3,H,W] in -1..1 -> [1,channels,H/patch,W/patch], after all blocks or the first few; or the class token."""
         cells = self._patches(normalized((images + 1) / 2, IMAGENET_MEAN, IMAGENET_DEVIATION))
         side, size = math.isqrt(self._positions.shape[1] - 1), cells.shape[-2:]
         cells = cells + F.interpolate(self._positions[:, 1:].mT.unflatten(2, (side, side)), size, mode="bicubic")
         tokens = torch.cat([self._token + self._positions[:, :1], cells.flatten(2).mT], dim=1)
-        features: Tensor = self._norm(self._blocks[:num_blocks](tokens))[:, 1:].mT.unflatten(2, size)
-        return features
+        features: Tensor = self._norm(self._blocks[:num_blocks](tokens))
+        return features[:, 0] if class_token else features[:, 1:].mT.unflatten(2, size)
 
 
 def _folded(tensors: Tensors) -> Tensors:

@@ -189,6 +189,19 @@ def fetch(network: Network[Any]) -> Path:
     return files[0].parent
 
 
+def is_downloaded(network: Network[Any]) -> bool:
+    """Tell whether a network is whole on this machine, so that `load` does not ask the hub."""
+    from huggingface_hub import try_to_load_from_cache
+
+    if own := os.environ.get(FOLDER_VARIABLE):
+        if not Path(own).is_dir():
+            return False
+        if (folder := Path(own, network.name)).is_dir():
+            return all(_is_intact(network, folder / name) for name in network.checksums)
+    files = (try_to_load_from_cache(network.repository, name, revision=network.revision) for name in network.checksums)
+    return all(isinstance(file, str) and _is_intact(network, Path(file)) for file in files)
+
+
 def find(network: Network[Any], *, otherwise: str) -> Path | None:
     """Like `fetch`, but offline it logs one line and returns None.
 

@@ -16,6 +16,7 @@ from typing import NamedTuple
 import click
 import cv2
 import numpy as np
+from PIL import Image
 
 from vidgen.errors import VidgenError
 from vidgen.imaging.motion import fine_flow
@@ -140,7 +141,7 @@ def slide(frames: Frames, percent: float) -> Frames:
 
 
 def morph(frames: Frames, other: Frames, percent: float) -> Frames:
-    """The middle turns into that of another clip, % of the height (with `--identity`)"""
+    """The middle turns into that of another clip, % of the height (with DINOv2)"""
     disk = _disk(frames[0], 0.5, 0.5, percent / 100)
     shares = np.linspace(-1, 2, len(frames), dtype=np.float32).clip(0, 1)
     return _stacked(
@@ -176,7 +177,7 @@ FAULTS = (
     Fault(pieces, "popping", (4, 8, 16)),
     Fault(jelly, "warping", (0.15, 0.5, 1)),
     Fault(slide, "wrong_motion", (0.5, 1.5, 3)),
-    Fault(morph, "identity_change", (40, 60, 80)),
+    Fault(morph, "morphing", (40, 60, 80)),
 )
 
 
@@ -260,8 +261,37 @@ def lengthen(frames: Frames) -> Frames:
     return np.concatenate([frames, frames[-2::-1]])
 
 
-CONVERSIONS = (shrink, thin, lengthen)
-"""Changes after which a video is as steady as it was."""
+CONVERSIONS = (thin, lengthen)
+"""Changes of time after which a video is as steady as it was."""
+
+
+def border(frames: Frames) -> Frames:
+    """A patterned border"""
+    depth = frames.shape[1] // 8
+    result = np.pad(frames, ((0, 0), (depth, depth), (depth, depth), (0, 0)))
+    result[:] = _stacked([np.float32([200, 170, 90]) + 25 * _texture(0, result[0], 40)[..., None]])
+    result[:, depth:-depth, depth:-depth] = frames
+    return result
+
+
+def caption(frames: Frames) -> Frames:
+    """A caption"""
+    height, width = frames.shape[1:3]
+    result = frames.copy()
+    for frame in result:
+        cv2.rectangle(frame, (width // 10, height * 8 // 10), (width * 6 // 10, height * 19 // 20), (0, 0, 0), -1)
+        cv2.putText(frame, "Take 7, seed 42", (width // 9, height * 9 // 10), 0, width / 550, (255, 255, 255), 1 + width // 300)
+    return result
+
+
+def dither(frames: Frames) -> Frames:
+    """A GIF: 256 colors for each frame, with error diffusion"""
+    images = map(Image.fromarray, frames)
+    return np.stack([image.quantize(palette=image.quantize(method=Image.Quantize.FASTOCTREE)).convert("RGB") for image in images])
+
+
+PACKAGINGS = (bars, border, caption, shrink, dither)
+"""Changes that leave the content of a video as it is."""
 
 
 def _checkered(frames: Frames) -> Frames:

@@ -11,9 +11,10 @@ import pytest
 
 from tests.evaluation.test_findings import inspect, pan
 from tests.evaluation.test_measure import save_video
+from tests.metrics.test_packaging import saved
 from tools import corrupt
 from vidgen.cli import main
-from vidgen.evaluation import Report, answer, read_reports
+from vidgen.evaluation import Report, answer, rank_videos, read_reports
 from vidgen.evaluation.standings import MIN_DIFFERENCE, ModelComparison, Standings, short_names, student_quantile
 
 
@@ -152,7 +153,7 @@ def test_several_videos_are_ranked_and_gated(capsys):
     assert (best.split()[0], worst.split()[0]) == ("new/cat", "old/cat")
     assert conclusion.startswith("new/cat is steadier: ")
     assert "old/cat: steadiness is " in printed.err
-    assert Path("a.csv").read_text().splitlines()[0].endswith(",steadiness")
+    assert Path("a.csv").read_text().splitlines()[0].endswith(",steadiness,motion")
 
 
 @pytest.mark.long
@@ -176,3 +177,39 @@ def test_a_video_of_another_length_is_compared_and_a_fault_names_its_remedy(caps
     assert "after is steadier: " in capsys.readouterr().err
     assert main(["evaluate", "old/cat.mkv"]) == 0
     assert "To reduce the color flicker: vidgen deflicker old" in capsys.readouterr().err
+
+
+@pytest.mark.long
+def test_no_frame_rate_hides_flicker(tmp_path: Path):
+    def pulsing(frames: np.ndarray, levels: list[int]) -> np.ndarray:
+        return frames + np.resize(np.uint8(levels), len(frames))[:, None, None, None]
+
+    weak = saved(tmp_path / "weak.mkv", pulsing(pan(8, speed=3), [0, 4]), 8)
+    interpolated = saved(tmp_path / "interpolated.mkv", pulsing(pan(24, speed=1), [0, 3, 6, 9, 6, 3]), 24)
+    saved(tmp_path / "quick.mkv", pulsing(pan(16), [0, 9]), 16)
+    saved(tmp_path / "calm.mkv", pan(10), 10)
+    standings = rank_videos([tmp_path], metrics="frame_diff")
+    assert list(standings.reports)[:2] == ["calm", "weak"]
+    assert standings.reports["calm"].findings == []
+    assert standings.conclusion().endswith("The frame rates differ, so steadiness was compared at 8 fps.")
+    assert score(interpolated, compare={"weak": weak}) == standings.reports["interpolated"].steadiness
+    apart = Standings.of({"weak": standings.reports["weak"], "interpolated": inspect(interpolated)})
+    assert "at different frame rates, 8 to 24 fps" in apart.conclusion()
+
+
+def test_motion_is_the_speed_in_shares_of_the_shorter_side():
+    report = unsteady()[1]
+    assert report.motion == pytest.approx(100 * 2 * 25 / 176, rel=0.25)
+    assert Standings.of({"a": report}).table()[0].split() == ["video", "steadiness", "motion", "findings"]
+
+
+def test_scores_of_different_formulas_are_not_ranked(tmp_path: Path):
+    stored = scored(90.0).to_dict()
+    assert stored["inspection"].pop("formulas")["steadiness"] == 2
+    old, new, page = tmp_path / "old.json", tmp_path / "new.json", tmp_path / "page.html"
+    old.write_text(json.dumps(stored))
+    scored(60.0).save(new)
+    conflict = "their steadiness comes from versions 1 and 2 of its formula"
+    assert conflict in Standings.of({"old": read_reports(old)[None], "new": scored(60.0)}).conclusion()
+    assert main(["report", str(old), str(new), "-o", str(page)]) == 0
+    assert conflict in page.read_text("utf-8")

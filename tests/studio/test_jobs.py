@@ -333,7 +333,11 @@ def test_the_commands_of_a_ranking_and_of_a_fix_give_the_same(client: Client, fo
     printed = json.loads(capsys.readouterr().out)
     assert printed["conclusion"] == checks["ranking"]["conclusion"]
     assert [video["steadiness"] for video in printed["videos"].values()] == [video["steadiness"] for video in checks["videos"]]
+    stored = folder / name / "video-1.scores.json"
+    stored.write_text(stored.read_text().replace('"formulas"', '"unknown"'))  # as an earlier version wrote it
+    assert "cannot be ranked" in client.get(f"/{name}/checks").json["ranking"]["conclusion"]
     assert_command_makes(finish(client, name, "deflicker?video=video-2")["reels"][-1], folder / name)
+    assert "cannot be ranked" not in client.get(f"/{name}/checks").json["ranking"]["conclusion"]
     scores = {video["id"]: video["steadiness"] for video in client.get(f"/{name}/checks").json["videos"]}
     assert scores["001"] > scores["video-2"] + 10
 

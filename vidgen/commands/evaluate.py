@@ -63,7 +63,7 @@ Rate = Annotated[str, pydantic.AfterValidator(_rate)]
 class Evaluate(ClipTask):
     """Check whether a video is steady, and measure its quality.
 
-    Several videos, or a folder of them, are ranked by their steadiness. Two folders are compared clip by clip.
+    Several videos, or a folder of them, are ranked by steadiness or consistency. Two folders are compared clip by clip.
 
     With -o, write the scores of each video; --source, --target and --label-maps are then folders with one file for each.
     """
@@ -88,6 +88,10 @@ class Evaluate(ClipTask):
     """Write a page that shows the findings, and open it."""
     table: Annotated[bool, Option(several="never")] = False
     """Print all scores after the answer."""
+    consistency: bool | None = None
+    """Measure whether things stay themselves; downloads DINOv2 once.  [default: if it is on this machine]"""
+    rank_by: Literal["steadiness", "consistency"] = "steadiness"
+    """Rank several videos by this score."""
     identity: bool = False
     """Also check that the subject stays the same; downloads DINOv2 once."""
     fail_on_findings: bool = False
@@ -112,6 +116,8 @@ class Evaluate(ClipTask):
     """Use coarse flow and stride 1 only."""
     fps: Annotated[Rate | None, Option("RATE")] = None
     """Resample all inputs to this frame rate first (the frame shown at each time)."""
+    compare_fps: Annotated[Rate | None, Option("RATE")] = None
+    """Measure steadiness at this lower frame rate too; the worse value counts.  [default: the lowest of the ranked videos]"""
     pretrained: MetricNetworks = ()
     segmenter: Annotated[str | None, Option("NET")] = None
     """Segmentation network: TorchScript, .onnx, or MODULE:FUNCTION. Its code is run."""
@@ -207,7 +213,9 @@ class Evaluate(ClipTask):
             return self._evaluate()
 
     def _evaluate(self) -> Any:
-        others, options = self._others(), self._options()
+        from vidgen.evaluation.standings import options_for
+
+        others, options = self._others(), options_for(self.rank_by, self._options())
         if self.out is None and self._ranks():
             standings = self._rank(others, options)
             self._present(standings.reports, standings.reports)
@@ -237,11 +245,11 @@ class Evaluate(ClipTask):
             raise ConfigError("`per_frame`: takes the values of one video", hint="with -o instead, the JSON of each video has them")
         places = [*self.clips, *others.values()]
         if len(places) == 2 and all(map(is_set, places)):
-            comparison = compare_models(places[0], places[1], **options)
+            comparison = compare_models(places[0], places[1], rank_by=self.rank_by, **options)
             return replace(comparison, names=(comparison.names[0], next(iter(others)))) if others else comparison
         if others:
             raise ConfigError("`compare`: needs one video, or one folder on either side", hint="list all videos without `compare`")
-        return rank_videos(places, **options)
+        return rank_videos(places, rank_by=self.rank_by, **options)
 
     def _measure(self, others: Mapping[str, str], options: Mapping[str, Any]) -> Report:
         from vidgen.evaluation.measure import evaluate
@@ -279,6 +287,7 @@ class Evaluate(ClipTask):
             "strides": _listed(self.strides),
             "eval_height": self.eval_height,
             "fps": None if self.fps is None else Fraction(self.fps),
+            "compare_fps": None if self.compare_fps is None else Fraction(self.compare_fps),
             "flow": self.flow,
             "flow_weights": self.flow_weights,
             "flow_from": self.flow_from,
@@ -293,6 +302,7 @@ class Evaluate(ClipTask):
             "cache": None if self.no_cache else self.cache or DEFAULT_CACHE,
             "fail_if": self.fail_if,
             "findings": self.open_ or None,
+            "consistency": self.consistency,
             "identity": self.identity,
             "fail_on_findings": self.fail_on_findings,
         }
@@ -308,10 +318,11 @@ class Evaluate(ClipTask):
 
     def _show(self, reports: Mapping[str, Report]) -> None:
         from vidgen.media.places import free
-        from vidgen.pages.report import ScoredVideo, write_report
+        from vidgen.pages.report import DEFAULT_RANK_KEY, ScoredVideo, write_report
 
+        rank_by = DEFAULT_RANK_KEY if self.rank_by == "steadiness" else self.rank_by
         page = free(Path("report.html"))
-        write_report([ScoredVideo(printable(name), None, each) for name, each in reports.items()], [], page)
+        write_report([ScoredVideo(printable(name), None, each) for name, each in reports.items()], [], page, rank_by=rank_by)
         log.info("the findings are shown in %s", page)
         webbrowser.open(page.resolve().as_uri())
 
@@ -342,6 +353,9 @@ class Evaluate(ClipTask):
             return None
         from vidgen.evaluation.report import Report
 
+        reports = [result] if isinstance(result, Report) else result.reports.values()
+        if any(report.inspection and report.inspection.lacks_network for report in reports):
+            log.info("To measure consistency too, add --consistency; it downloads DINOv2 (88 MB) once.")
         if not isinstance(result, Report):
             tables = [f"\n{printable(name)}\n{report.table(with_verdict=False)}" for name, report in result.reports.items()]
             return "\n".join([*result.lines(), *(tables if self.table else [])])
@@ -360,7 +374,7 @@ class Evaluate(ClipTask):
 
         lines = answer(report)
         if lines and report.compared:
-            return [*lines[:-1], *standings_of(report).lines()]
+            return [*lines[:-1], *standings_of(report, self.rank_by).lines()]
         return [*lines, *remedy(report, self.clip)]
 
     def enforce(self, result: Any) -> None:

@@ -11,6 +11,7 @@ import numpy as np
 
 from vidgen.evaluation.kinds import KINDS
 from vidgen.evaluation.report import MAX_HEAT, Finding
+from vidgen.metrics.packaging import Packaging
 
 MAX_GAP = 30
 """Frames; a fault that returns within about a second is one finding."""
@@ -82,28 +83,33 @@ class FaultLog:
         """How many frames faults of timing or motion take from the steadiness. The flow follows those, so unrest misses them."""
         return sum(_lost_frames(kind, span) for (kind, _), spans in self._spans.items() for span in spans)
 
-    def findings(self, times: Sequence[float], shape: Sequence[int]) -> list[Finding]:
+    def num_stalled_frames(self) -> float:
+        """Count the frames that are frozen or blank."""
+        return sum(span.total for kind in ("frozen", "blank_frames") for span in self._spans.get((kind, None), ()))
+
+    def findings(self, times: Sequence[float], packaging: Packaging) -> list[Finding]:
         """The most severe first.
 
         Args:
             times: seconds at which each frame begins, and the end of the last.
-            shape: height and width of the video.
+            packaging: where the picture, which the heat maps cover, lies in the frames.
         """
         findings = [
-            self._finding(kind, label, span, times, shape)
+            self._finding(kind, label, span, times, packaging)
             for (kind, label), spans in self._spans.items()
             for span in spans
             if span.count >= KINDS[kind].min_frames
         ]
         return sorted(findings, key=lambda each: (-each.level, -each.area * each.num_frames))
 
-    def _finding(self, name: str, label: str | None, span: _Span, times: Sequence[float], shape: Sequence[int]) -> Finding:
+    def _finding(self, name: str, label: str | None, span: _Span, times: Sequence[float], packaging: Packaging) -> Finding:
         assert span.heat is not None
         kind = KINDS[name]
         amount = span.total if kind.unit == "frames" else span.total / span.count
         area = int(np.count_nonzero(span.heat)) / span.heat.size
         severity = kind.severity(amount)
         squared_levels = self._squared_levels.get(name)
+        heat = span.heat if span.heat.size == 1 else np.pad(span.heat, packaging.margins(span.heat.shape))
         return Finding(
             kind=name,
             severity="moderate" if severity == "severe" and area < MIN_SEVERE_AREA else severity,
@@ -112,22 +118,23 @@ class FaultLog:
             worst=times[span.worst],
             worst_frame=span.worst,
             num_frames=span.count,
-            box=_box_of(span.heat, shape),
+            box=_box_of(span.heat, packaging),
             area=round(area, 3),
             label=label,
             amount=round(amount, 3),
             overall=round(float(np.mean(squared_levels)) ** 0.5, 3) if squared_levels else None,
             unit=kind.unit,
             remedy=kind.remedy,
-            heat=["".join(map(str, row)) for row in np.ceil(span.heat / span.heat.max() * MAX_HEAT).astype(int)],
+            heat=["".join(map(str, row)) for row in np.ceil(heat / heat.max() * MAX_HEAT).astype(int)],
         )
 
 
-def _box_of(heat: np.ndarray, shape: Sequence[int]) -> list[int]:
-    """Left, top, right and bottom of the cells that have heat, in pixels of a frame of that shape."""
+def _box_of(heat: np.ndarray, packaging: Packaging) -> list[int]:
+    """Left, top, right and bottom of the cells that have heat, in pixels of the whole frame."""
     rows, columns = np.nonzero(heat)
     corners = np.array([[columns.min(), rows.min()], [columns.max() + 1, rows.max() + 1]])
-    return [int(side) for side in (corners * shape[1::-1] // heat.shape[::-1]).flat]
+    in_picture = corners * packaging.picture_size[::-1] // heat.shape[::-1]
+    return [int(side) for side in (in_picture + packaging.corners[:2]).flat]
 
 
 def _lost_frames(kind: str, span: _Span) -> float:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Iterator
+from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 
@@ -15,7 +16,8 @@ from vidgen.evaluation.inputs import FramesLike, Inputs
 from vidgen.evaluation.inspection import Inspector
 from vidgen.evaluation.kinds import KINDS
 from vidgen.evaluation.options import Options
-from vidgen.evaluation.report import Finding, Inspection
+from vidgen.evaluation.rates import SAME_RATE_RATIO
+from vidgen.evaluation.report import FORMULAS, Finding, Inspection
 from vidgen.evaluation.shots import MIN_FRAMES, Expected
 from vidgen.imaging.areas import flat_share
 from vidgen.media import labels, paths
@@ -25,7 +27,8 @@ from vidgen.media.label_restoration import open_label_maps
 from vidgen.media.places import table_path
 from vidgen.metrics import detectors
 from vidgen.metrics.changes import CELL, cell_means
-from vidgen.metrics.identity import IdentityTracker
+from vidgen.metrics.consistency import PatchFeatures
+from vidgen.metrics.identity import IdentityTracker, patch_features
 from vidgen.metrics.outlines import OutlineMeter
 from vidgen.metrics.score import Score
 from vidgen.metrics.temporal import Frames
@@ -48,6 +51,8 @@ class InspectedFields(NamedTuple):
     steadiness: float | None
     findings: list[Finding]
     inspection: Inspection
+    consistency: float | None
+    motion: float
 
 
 class Finder:
@@ -61,7 +66,10 @@ class Finder:
         self._inputs, self._options, self._flow_from = inputs, options, flow_from
         self._rate = float(inputs.playing_rate)
         self._identity = IdentityTracker(hub.load(hub.DINOV2), self._rate) if options.identity else None
+        self._features = _consistency_features(options)
+        self._packaging = inputs.find_packaging()
         self._output: Inspector | None = None
+        self._slower: _SlowerCopy | None = None
         self._reference: Inspector | None = None
         self._labels: _LabelMaps | None = None
         self._notes: list[str] = []
@@ -75,33 +83,40 @@ class Finder:
         self._labels = None if where is None else _LabelMaps.open(where, options, self._inputs)
         is_labels |= self._labels is not None and where is options.source
         if self._flow_from == "target" or (self._flow_from and not is_labels):
-            self._reference = Inspector(shape, self._rate)
+            self._reference = Inspector(shape, self._rate, packaging=self._packaging)
         elif where is not None and (self._labels is None or self._labels.camera is None):
             self._notes.append("Motion was not compared: that needs footage, or label maps of a street in a known encoding.")
-        return Inspector(shape, self._rate, () if self._labels is None else self._labels.names, self._identity)
+        if options.compare_fps and (self._inputs.measured_rate or 0) > SAME_RATE_RATIO * options.compare_fps:
+            rate = float(options.compare_fps)
+            self._slower = _SlowerCopy(Inspector(shape, rate, packaging=self._packaging), rate)
+        names = () if self._labels is None else self._labels.names
+        return Inspector(shape, self._rate, names, self._identity, packaging=self._packaging, features=self._features)
 
     def add(self, frames: Frames) -> None:
         """Inspect the next frame."""
         self._output = self._output or self._begin(frames)
-        expected = self._labels.step(self._output.tracker.size, with_flow=self._reference is None) if self._labels else None
+        expected = self._labels.step(self._output, with_flow=self._reference is None) if self._labels else None
         seconds = self._inputs.times[self._num_frames]
         self._num_frames += 1
         if self._reference is not None:
             flow = detectors.trusted_flow(self._reference.add(frames.pixels[str(self._flow_from)], seconds=seconds))
             expected = Expected(flow, np.full(flow.shape[:2], -1) if expected is None else expected.classes)
         changes = self._output.add(frames.pixels["output"], expected, seconds)
+        if self._slower is not None:
+            self._slower.add(frames.pixels["output"], seconds + 0.5 / self._rate)
         if self._labels is not None and self._reference is None and self._labels.classes is not None:
             self._outlines.add(self._labels.classes, self._output.tracker.flow, detectors.has_texture(changes))
 
     def finish(self) -> InspectedFields:
-        """The steadiness, the findings, and what they rest on."""
+        """The scores, the findings, and what they rest on."""
         output, notes = self._output, self._notes
         assert output is not None
         duration = self._inputs.times[self._num_frames]
         for frame, share, heat in self._outlines.sliding():
             output.faults.note("sliding", frame, share, heat)
         findings = output.finish(duration)
-        steadiness = output.steadiness()
+        steadiness, compared_rate = self._steadiness(output)
+        consistency = output.consistency()
         lost_color = steadiness.value is not None and self._has_lost_color(output)
         if lost_color:
             steadiness = Score.missing(f"it has lost the color of the {self._flow_from}")
@@ -128,9 +143,27 @@ class Finder:
             has_color=output.content.has_color,
             lost_color=lost_color,
             outlines_followed=self._outlines.followed(),
+            formulas=FORMULAS,
+            picture=output.packaging.corners,
+            compared_rate=compared_rate,
+            consistency_withheld=None if consistency is None else consistency.reason,
+            lacks_network=consistency is None and self._options.consistency is None,
         )
-        score = None if steadiness.value is None else round(steadiness.value, 1)
-        return InspectedFields(score, [each for each in findings if each not in inherited], inspection)
+        own = [each for each in findings if each not in inherited]
+        return InspectedFields(_points(steadiness), own, inspection, _points(consistency), round(output.motion(), 1))
+
+    def _steadiness(self, output: Inspector) -> tuple[Score, float | None]:
+        """Score the video, and tell at which lower rate it was scored too.
+
+        The worse score counts: every other frame of a video that flickers from frame to frame is calm.
+        """
+        own = output.steadiness()
+        if self._slower is None:
+            return own, None
+        slower = output.steadiness(self._slower.inspector)
+        if own.value is None or slower.value is None:
+            return own, None
+        return slower if slower.value < own.value else own, self._slower.rate
 
     def _has_lost_color(self, output: Inspector) -> bool:
         """Graying a video removes its color flicker. Only a reference tells the result from a black-and-white film."""
@@ -139,6 +172,29 @@ class Finder:
             and self._reference is not None
             and self._reference.content.chroma_range > PLAIN_COLOR_LEVELS
         )
+
+
+class _SlowerCopy(NamedTuple):
+    """Inspects the frames of a video that are left at a lower rate."""
+
+    inspector: Inspector
+    rate: float
+
+    def add(self, pixels: np.ndarray, seconds: float) -> None:
+        """Take a frame if one is due at this time."""
+        if seconds >= len(self.inspector.times) / self.rate:
+            self.inspector.add(pixels)
+
+
+def _consistency_features(options: Options) -> PatchFeatures | None:
+    """Load DINOv2 if the consistency is asked for, or else if that takes no download."""
+    if options.asks_for_consistency or (options.consistency is None and hub.is_downloaded(hub.DINOV2)):
+        return partial(patch_features, hub.load(hub.DINOV2))
+    return None
+
+
+def _points(score: Score | None) -> float | None:
+    return None if score is None or score.value is None else round(score.value, 1)
 
 
 def _explains(theirs: Finding, ours: Finding) -> bool:
@@ -180,9 +236,10 @@ class _LabelMaps:
             return None  # the source only looked like label maps
         return None if name is None else _LabelMaps(inputs.in_step(source), labels.find(name))
 
-    def step(self, size: tuple[int, int], *, with_flow: bool) -> Expected:
-        """What the next map says about the cells of a frame of `size` = (width, height)."""
-        rows, columns = size[1] // CELL, size[0] // CELL
+    def step(self, output: Inspector, *, with_flow: bool) -> Expected:
+        """What the next map says about the cells of the output's picture."""
+        width, height = output.tracker.size
+        rows, columns = height // CELL, width // CELL
         flow, classes = np.full((rows, columns, 2), np.nan, np.float32), np.full((rows, columns), -1)
         try:
             pixels = self._table.read(next(self._frames))
@@ -192,10 +249,14 @@ class _LabelMaps:
             self._frames, self._has_ended = iter(()), True
             self.classes = None
             return Expected(flow, classes)
-        small = self.classes = cv2.resize(pixels.astype(np.int16), size, interpolation=cv2.INTER_NEAREST)
-        for index in np.unique(small):
-            classes[cell_means((small == index).astype(np.float32)) > MAJORITY] = index
+        # The camera is estimated from the whole map, whatever the output's bars hide of it.
+        (top, bottom), (left, right) = output.packaging.margins((height, width))
+        small = cv2.resize(pixels.astype(np.int16), (left + width + right, top + height + bottom), interpolation=cv2.INTER_NEAREST)
+        picture = np.s_[top : top + height, left : left + width]
+        self.classes = small[picture]
+        for index in np.unique(self.classes):
+            classes[cell_means((self.classes == index).astype(np.float32)) > MAJORITY] = index
         if with_flow and self.camera is not None and not (geometry := self.camera.step(small)).is_cut:
-            static = cell_means(geometry.static.astype(np.float32)) > MAJORITY
-            flow[static] = cell_means(geometry.flow)[static]
+            static = cell_means(geometry.static[picture].astype(np.float32)) > MAJORITY
+            flow[static] = cell_means(geometry.flow[picture])[static]
         return Expected(flow, classes)

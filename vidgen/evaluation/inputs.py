@@ -7,6 +7,7 @@ import os
 from array import array
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from fractions import Fraction
+from itertools import chain, islice
 from pathlib import Path
 from typing import Any
 
@@ -14,12 +15,14 @@ import numpy as np
 import torch
 from torch import Tensor
 
+from vidgen import progress
 from vidgen.data.sequences import check_numbers
 from vidgen.errors import InputError
 from vidgen.media.clock import has_clock, timed
 from vidgen.media.frames import FOLDER_FRAME_RATE, FrameSource, ImageSource, VideoSource, list_sources, open_source
 from vidgen.media.labels import LabelTable
 from vidgen.metrics import quality, temporal
+from vidgen.metrics.packaging import NUM_PROBE_FRAMES, Packaging, find_packaging
 
 MAX_ASPECT_DIFFERENCE = 0.02
 MAX_FRAME_RATE_DIFFERENCE = 0.01
@@ -81,6 +84,7 @@ class Inputs:
         self.places = dict(places)
         self.size, self.num_frames = (0, 0), 0
         self._streams = {name: _opened(name, where, allow_truncated) for name, where in places.items()}
+        self._names = {name: name_of(stream) for name, stream in self._streams.items()}
         self.times = array("d", [0.0])
         self._fps, self._height, self._table, self._allow_trim = fps, height, table, allow_trim
         self._contents = {name: hashlib.sha256() for name in places}
@@ -140,6 +144,17 @@ class Inputs:
             frames = {name: as_tensor(frame, self.size) for name, frame in pixels.items() if name != "labels"}
             yield temporal.Frames(**frames, pixels=pixels)
 
+    def find_packaging(self) -> Packaging | None:
+        """Find the output's bars and overlays, before the frames are read. Of a stream, only the beginning can be looked at."""
+        stream = self._streams["output"]
+        name = name_of(stream)
+        if isinstance(stream, FrameSource | Sequence | np.ndarray):
+            return find_packaging(progress.follow(pixels_of(stream, name), f"scanning {name}", self.expected_frames))
+        rest = pixels_of(stream, name)
+        beginning = [pixels.copy() for pixels in islice(rest, NUM_PROBE_FRAMES)]  # a generator may reuse its array
+        self._streams["output"] = chain(beginning, rest)
+        return find_packaging(beginning)
+
     def in_step(self, stream: Iterable[Any]) -> Iterator[Any]:
         """The frames of a stream at the rate of these inputs."""
         return resampled(stream, self._fps, self._assumed_rate)
@@ -154,16 +169,15 @@ class Inputs:
     def _decoded(self, name: str, stream: Iterable[Any]) -> Iterator[np.ndarray]:
         if name == "labels" and self._table is not None:
             return _classes(stream, self._table)
-        return pixels_of(stream, name_of(self._streams[name]))
+        return pixels_of(stream, self._names[name])
 
     def _check_ends(self, ended: Sequence[str]) -> None:
         if self.num_frames == 0:
-            raise InputError(f"{name_of(self._streams[ended[0]])}: has no frames")
+            raise InputError(f"{self._names[ended[0]]}: has no frames")
         if len(ended) < len(self._streams) and not self._allow_trim:
             longer = next(name for name in self._streams if name not in ended)
             raise InputError(
-                f"{name_of(self._streams[ended[0]])} (the {ended[0]}) ends after {self.num_frames} frames, "
-                f"but {name_of(self._streams[longer])} does not",
+                f"{self._names[ended[0]]} (the {ended[0]}) ends after {self.num_frames} frames, but {self._names[longer]} does not",
                 hint=self._hint_on_lengths(ended),
             )
 

@@ -17,8 +17,11 @@ from vidgen.evaluation.shots import Expected, ShotJudge
 from vidgen.media.clock import timed
 from vidgen.media.frames import FrameSource
 from vidgen.metrics import detectors
-from vidgen.metrics.cells import WINDOW
+from vidgen.metrics.cells import WINDOW, length
 from vidgen.metrics.changes import Changes, ChangeTracker
+from vidgen.metrics.consistency import ConsistencyMeter, PatchFeatures, deliberate_cuts
+from vidgen.metrics.dither import remove_ordered_dither
+from vidgen.metrics.packaging import Packaging, find_packaging
 from vidgen.metrics.score import Score
 from vidgen.metrics.steadiness import SteadinessMeter
 
@@ -31,6 +34,8 @@ HELD_DURATION = 1.75
 """Times the usual duration, from which a frame stands for several. The rounded times of a GIF differ by up to 1.5."""
 COLORLESS_LOSS = 0.05
 """Of a video without color, which would otherwise gain by having no noise in it."""
+FASTEST_SHARE = 0.05
+"""Of the cells, whose speed is the motion of a frame, as in VBench's dynamic degree."""
 
 
 class Inspector:
@@ -40,6 +45,8 @@ class Inspector:
         shape: its height and width.
         rate: frames per second, for frames that come without a time.
         names: of the classes of `Expected`.
+        packaging: what to leave out of each frame.
+        features: those of DINOv2, to measure the consistency.
 
     Attributes:
         cuts: frames at which a shot begins.
@@ -49,20 +56,29 @@ class Inspector:
     """
 
     def __init__(
-        self, shape: Sequence[int], rate: float, names: Sequence[str] = (), identity: IdentityTracker | None = None
+        self,
+        shape: Sequence[int],
+        rate: float,
+        names: Sequence[str] = (),
+        identity: IdentityTracker | None = None,
+        *,
+        packaging: Packaging | None = None,
+        features: PatchFeatures | None = None,
     ) -> None:
-        self.tracker = ChangeTracker(shape)
+        self.packaging = packaging or Packaging.none(shape)
+        self.tracker = ChangeTracker(self.packaging.picture_size, self.packaging.overlay)
         self.cuts: list[int] = []
         self.times = array("d")
         self.content = Content()
         self.faults = FaultLog()
         self.num_held_drawings = 0
-        self._shape = shape
         self._rate = rate
         self._identity = identity
         self._shots = ShotJudge(self.faults, names)
         self._blanks = Blanks(self.faults)
         self._meter = SteadinessMeter()
+        self._consistency = None if features is None else ConsistencyMeter(features, self.tracker.size, rate, self.tracker.covered)
+        self._moved_pixels = 0.0
         self._frame = -1
         self._previous: Changes | None = None
         self._num_repeats = 0  # in a row, up to this frame
@@ -75,15 +91,17 @@ class Inspector:
 
     def add(self, pixels: np.ndarray, expected: Expected | None = None, seconds: float | None = None) -> Changes:
         """Take the next frame, uint8 [H,W,3], which is shown from a time on."""
+        pixels = remove_ordered_dither(self.packaging.crop(pixels))
         changes = self.tracker.step(pixels)
         self._advance(seconds)
         self.content.add(changes.color)
         self._blanks.add(self._frame, changes, self._previous)
         self._add_step(changes, expected)
         self._previous = changes
+        if self._consistency is not None:
+            self._consistency.add(self._frame, self.times[-1], pixels, changes, self.tracker.flow)
         if self._identity is not None and (change := self._identity.step(pixels, self._frame - self._shots.start)) is not None:
-            for frame in range(self._frame - change.num_frames, self._frame + 1):
-                self.faults.note("identity_change", frame, change.amount, change.heat * (frame == self._frame))
+            self._note_change("identity_change", self._frame - change.num_frames, self._frame, change.heat)
         return changes
 
     def finish(self, seconds: float | None = None) -> list[Finding]:
@@ -95,17 +113,43 @@ class Inspector:
             if following - frame <= MAX_BROKEN_FRAMES:
                 self.faults.note("broken_frames", frame, 1)
         self._blanks.finish(self._frame, self.cuts)
-        return self.faults.findings(self.times, self._shape)
+        if self._consistency is not None:
+            for morphing in self._consistency.morphings(deliberate_cuts(self.cuts, self.times)):
+                self._note_change("morphing", *morphing)
+        return self.faults.findings(self.times, self.packaging)
 
-    def steadiness(self) -> Score:
-        """After `finish`: the score of `vidgen.metrics.steadiness`, or why it is withheld."""
+    def steadiness(self, slower: Inspector | None = None) -> Score:
+        """After `finish`: the score of `vidgen.metrics.steadiness`, or why it is withheld.
+
+        Args:
+            slower: has seen this video at a lower rate, and gives the unrest. Its uneven steps are no fault of the video.
+        """
         if self._shots.num_ablaze > self.num_inspected / 2:
             return Score.missing("it shows little but flames")
         lost_share = self.faults.num_lost_frames() / (self._frame + self._num_joined)
         if not self.content.has_color:
             lost_share += COLORLESS_LOSS
-        score = self._meter.score(min(lost_share, 1))
+        score = (slower or self)._meter.score(min(lost_share, 1))
         return Score.missing("nothing moves") if score.value is not None and not self.content.moves else score
+
+    def consistency(self) -> Score | None:
+        """After `finish`: the score of `vidgen.metrics.consistency`, or why it is withheld; None without `features`."""
+        if self._consistency is None:
+            return None
+        if not self.content.moves:
+            return Score.missing("nothing moves")
+        stalled_share = self.faults.num_stalled_frames() / (self._frame + self._num_joined)
+        return self._consistency.score(deliberate_cuts(self.cuts, self.times), min(stalled_share, 1))
+
+    def motion(self) -> float:
+        """After `finish`: the mean speed of the fastest cells, in percent of the picture's shorter side per second."""
+        seconds = self.times[-2] - self.times[0]
+        return 100 * self._moved_pixels / min(self.tracker.size) / seconds if seconds > 0 else 0.0
+
+    def _note_change(self, kind: str, first: int, last: int, heat: np.ndarray) -> None:
+        """Note a change that takes several frames, and shows in the last of them."""
+        for frame in range(first, last + 1):
+            self.faults.note(kind, frame, heat.max(), heat * (frame == last))
 
     def _advance(self, seconds: float | None) -> None:
         """Go to the next frame. One that was shown for long stands for the equal frames that GIF and WebP encoders join."""
@@ -143,6 +187,7 @@ class Inspector:
             self._shots.cut(self._frame)
         else:
             self._shots.add(self._frame, changes, expected)
+            self._moved_pixels += _fastest_speed(changes)
 
     def _end_repeats(self) -> None:
         count = self._num_repeats
@@ -160,13 +205,20 @@ class Inspector:
         return "frozen" if count >= MIN_FREEZE else "repeated_frames"
 
 
+def _fastest_speed(changes: Changes) -> float:
+    """Average the pixels by which the fastest cells move. The flow of flat cells is a guess."""
+    speeds = np.sort(length(changes.flow) * detectors.has_texture(changes), axis=None)
+    return float(speeds[-round(FASTEST_SHARE * len(speeds)) :].mean())
+
+
 def inspect_video(source: FrameSource) -> tuple[Score, list[Finding]]:
     """The steadiness and the findings of a video alone, without the other scores of `evaluate` and without torch.
 
     Raises:
         InputError: a frame cannot be read.
     """
-    inspector = Inspector(source.size, float(source.frame_rate))
+    packaging = find_packaging(frame.pixels for frame in progress.follow(source, f"scanning {source.name}", source.num_frames))
+    inspector = Inspector(source.size, float(source.frame_rate), packaging=packaging)
     duration = 0.0
     for start, end, frame in progress.follow(timed(source, source.frame_rate), f"inspecting {source.name}", source.num_frames):
         inspector.add(frame.pixels, seconds=float(start))

@@ -106,5 +106,8 @@ KINDS = {
     "popping": FaultKind("popping", "Something pops in or out {where}", _LEVELS, 25, 60, min_frames=1),
     "blur_drift": FaultKind("growing blur", "The image blurs over time: it loses {amount:.0%} of its detail", "share", 0.35, 0.6),
     "color_drift": FaultKind("color drift", "Color drifts over time by {amount:.0f} levels of 255", _LEVELS, 7, 14),
+    "morphing": FaultKind(
+        "morphing", "Something {where} melts or turns into something else", "cosine distance", 0.6, 0.7, min_frames=1
+    ),
     "identity_change": FaultKind("identity change", "The subject {where} turns into something else", "cosine distance", 0.55, 0.7),
 }

@@ -11,7 +11,7 @@ import re
 from collections import deque
 from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import Executor
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from fractions import Fraction
 from functools import partial
 from pathlib import Path
@@ -31,10 +31,12 @@ from vidgen.evaluation.inputs import FramesLike, Inputs, is_set, name_of, open_s
 from vidgen.evaluation.networks import WeightsFile, at_hand, load_networks, missing_weights
 from vidgen.evaluation.options import DEFAULT_CACHE as DEFAULT_CACHE
 from vidgen.evaluation.options import Options
+from vidgen.evaluation.rates import common_rate
 from vidgen.evaluation.report import Gate, MetricValue, Provenance, Report, SegmenterUsed, Verdict, WeightsUsed
 from vidgen.evaluation.sets import SetSample, VideoAgainstSet
 from vidgen.evaluation.styles import measure_styles
 from vidgen.media import labels as label_tables
+from vidgen.media.frames import open_source
 from vidgen.media.labels import LabelTable
 from vidgen.metrics import temporal
 from vidgen.metrics.features import KERNEL_METRICS, MIN_SIDE, FeatureMeter, feature_scores, unit_features
@@ -49,6 +51,8 @@ from vidgen.weights.devices import current_device
 log = logging.getLogger(__name__)
 
 SLOW_METRICS = {"tof_farneback"}
+DOWNLOADING_METRICS = {"dino_consistency"}
+"""Without a weights file, they are measured only if they are named, with a network of the hub."""
 VERDICT_NETWORKS = {"efficientnet_lite0"}
 SMALL_WEIGHTS = {"lpips-heads", "dists-weights"}
 IGNORED_ID = 255
@@ -74,10 +78,17 @@ def list_metrics() -> dict[str, dict[str, str]]:
             "about": metric.about,
             "unit": metric.unit,
             "better": metric.better,
-            "needs": " and ".join([*_missing(name), *([f"weights {metric.weights}"] if metric.weights else [])]) or "nothing else",
+            "needs": " and ".join([*_missing(name), *_needed_weights(name)]) or "nothing else",
         }
         for name, metric in METRICS.items()
     }
+
+
+def _needed_weights(name: str) -> list[str]:
+    weights = METRICS[name].weights
+    if name in DOWNLOADING_METRICS:
+        return [f"its name in metrics (downloads DINOv2), or weights {weights}"]
+    return [f"weights {weights}"] if weights else []
 
 
 def _missing(name: str, available: frozenset[Need] = frozenset()) -> list[str]:
@@ -117,6 +128,8 @@ def evaluate(
     findings: bool | None = None,
     identity: bool = False,
     fail_on_findings: bool = False,
+    consistency: bool | None = None,
+    compare_fps: Fraction | float | None = None,
 ) -> Report:
     """Measure the quality of a video.
 
@@ -152,6 +165,10 @@ def evaluate(
         findings: whether to measure the steadiness and look for faults; by default, unless `metrics` are chosen by name.
         identity: also check that the subject stays the same. This downloads DINOv2 once.
         fail_on_findings: let `Report.enforce` fail if there is a finding, or if the video cannot be judged.
+        consistency: whether to measure if things stay themselves. True downloads DINOv2 once, and so does a condition on it in
+            `fail_if`. By default, it is measured along with the steadiness if DINOv2 is on this machine.
+        compare_fps: measure the steadiness of a faster video at this frame rate too, and count the worse value. By default,
+            it is the lowest rate among `result` and `compare`.
 
     Raises:
         InputError: inputs cannot be read, or differ in length, shape or frame rate.
@@ -161,6 +178,10 @@ def evaluate(
     """
     options = Options(**{name: value for name, value in locals().items() if name != "result"})
     gates = [Gate.parse(text) for text in options.fail_if]
+    if compare and fps is None and compare_fps is None:
+        files = [each for each in (result, *compare.values()) if isinstance(each, str | Path) and str(each) != "-"]
+        videos = (open_source(file, allow_truncated=allow_truncated) for file in files if not is_set(file))
+        options = replace(options, compare_fps=common_rate(videos))
     evaluator = _Evaluator.create(options, holds_several=options.reference_set is not None and is_set(result))
     reference = evaluator.sample_reference_set()
     report = evaluator.measure(result, reference)
@@ -227,7 +248,7 @@ def _choose_metrics(
     chosen = {base_of(RENAMED.get(name.strip(), name.strip())) for name in names if name.strip()}
     if not chosen:
         raise ConfigError(f"`metrics` {metrics!r}: does not name a metric", hint="`list_metrics` shows them all")
-    for name in sorted(chosen - possible):
+    for name in sorted(chosen - possible - DOWNLOADING_METRICS):
         if name not in METRICS:
             raise ConfigError(f"`metrics`: no metric is called {name!r}", hint="`list_metrics` shows them all")
         if METRICS[name].needs <= available:

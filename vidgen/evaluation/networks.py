@@ -1,4 +1,4 @@
-"""The published networks that some metrics need: which files they are, and how they are loaded. Nothing is downloaded."""
+"""The published networks that some metrics need: which files they are, and how they are loaded."""
 
 from __future__ import annotations
 
@@ -27,10 +27,12 @@ from vidgen.metrics.backbones import (
     SifidInception,
     lpips_backbone,
 )
+from vidgen.metrics.identity import class_token
 from vidgen.metrics.learned import MetricNetworks
 from vidgen.metrics.programs import is_torchscript, load_torchscript
 from vidgen.networks.efficientnet import EfficientNetFeatures
 from vidgen.types import Pretrained
+from vidgen.weights import hub
 from vidgen.weights.devices import current_device, offload
 from vidgen.weights.pretrained import load as load_pretrained
 from vidgen.weights.state_dicts import read_state_dict
@@ -143,6 +145,8 @@ def load_networks(names: Iterable[str], files: Mapping[str, WeightsFile]) -> tup
             loader.load_paired(name)
         elif name == _PACKAGED:
             loader.load_features()
+        elif name == "dino" and name not in files:
+            loader.load_dinov2()
         else:
             loader.load(name)
     return loader.networks, loader.used
@@ -194,6 +198,12 @@ class _Loader:
         self.networks.features = partial(offload(features), fused=False)  # kernels round differently on each CPU
         if not files:
             self.used[_PACKAGED] = WeightsUsed(path=f"package {_PACKAGED}", sha256=loaded.sha256[_PACKAGED], published=True)
+
+    def load_dinov2(self) -> None:
+        """Let DINOv2 stand in for DINO; it is downloaded if need be."""
+        self.networks.dino = partial(class_token, hub.load(hub.DINOV2))
+        self.networks.substitutes["dino"] = hub.DINOV2.repository
+        self.used["dino"] = WeightsUsed(path=hub.DINOV2.repository, sha256=hub.DINOV2.checksums[hub.WEIGHTS], published=True)
 
     def _tensors(self, name: str) -> Mapping[str, Tensor]:
         return read_state_dict(self._files[name].path, None)

@@ -10,7 +10,8 @@ from pathlib import Path
 from vidgen.errors import ConfigError
 from vidgen.evaluation.inputs import FramesLike
 from vidgen.evaluation.networks import WeightsFile
-from vidgen.evaluation.report import STEADINESS, Gate
+from vidgen.evaluation.rates import MIN_COMMON_RATE
+from vidgen.evaluation.report import CONSISTENCY, INSPECTED_SCORES, Gate
 from vidgen.metrics.segmentation import InputRange, Segmenter
 
 DEFAULT_CACHE = Path("~/.cache/vidgen/flow")
@@ -52,12 +53,26 @@ class Options:
     findings: bool | None = None
     identity: bool = False
     fail_on_findings: bool = False
+    consistency: bool | None = None
+    compare_fps: Fraction | float | None = None
 
     def __post_init__(self) -> None:
         if self.eval_height is not None and self.eval_height < MIN_HEIGHT:
             raise ConfigError(f"`eval_height` {self.eval_height}: expected at least {MIN_HEIGHT}")
         if self.fps is not None and not 0 < self.fps <= MAX_FRAME_RATE:
             raise ConfigError(f"`fps` {float(self.fps):g}: expected more than 0 and at most {MAX_FRAME_RATE} frames per second")
+        if self.compare_fps is not None and not MIN_COMMON_RATE <= self.compare_fps <= MAX_FRAME_RATE:
+            raise ConfigError(f"`compare_fps`: expected {MIN_COMMON_RATE:g} to {MAX_FRAME_RATE} frames per second")
+        if self.consistency is False and self._gates(CONSISTENCY):
+            raise ConfigError("`fail_if`: has a condition on the consistency, which is turned off")
+
+    def _gates(self, *keys: str) -> bool:
+        return any(Gate.parse(text).key in keys for text in self.fail_if)
+
+    @property
+    def asks_for_consistency(self) -> bool:
+        """Whether the consistency is wanted even if DINOv2 must be downloaded."""
+        return bool(self.consistency) or self._gates(CONSISTENCY)
 
     @property
     def frame_rate(self) -> Fraction | None:
@@ -68,8 +83,7 @@ class Options:
     def inspects(self) -> bool:
         """Whether to look for findings."""
         is_wanted = self.metrics in ("default", "all") if self.findings is None else self.findings
-        gates_steadiness = any(Gate.parse(text).key == STEADINESS for text in self.fail_if)
-        return is_wanted or self.identity or self.fail_on_findings or gates_steadiness
+        return is_wanted or self.identity or self.fail_on_findings or bool(self.consistency) or self._gates(*INSPECTED_SCORES)
 
     @property
     def references(self) -> dict[str, FramesLike]:

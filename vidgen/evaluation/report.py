@@ -13,6 +13,7 @@ import re
 import sys
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from typing import Annotated, Any, Literal, get_args
 
@@ -46,7 +47,10 @@ SCHEMA_VERSION = 1
 SCHEMA_FILE = Path(__file__).with_name("scores.schema.json")
 MAX_FILE_BYTES = 1 << 29
 ROLES = ("output", "source", "target", "labels", "reference_set")
-STEADINESS = "steadiness"
+STEADINESS, CONSISTENCY, MOTION = "steadiness", "consistency", "motion"
+INSPECTED_SCORES = (STEADINESS, CONSISTENCY, MOTION)
+FORMULAS = {STEADINESS: 2, CONSISTENCY: 1, MOTION: 1}
+"""The version of each score. Raise it with any change after which stored values no longer compare with new ones."""
 MAX_HEAT = 9
 """Heat maps are stored as rows of digits."""
 _GATE = re.compile(r"\s*([\w@/]+)\s*(<=|>=|<|>)\s*(\S+)\s*")
@@ -84,7 +88,7 @@ class _Part(BaseModel):
         return {
             name: value
             for name, value in serialize(self).items()
-            if value is not None or fields[name].is_required() or name in ("ranking", "reference_set", "steadiness")
+            if value is not None or fields[name].is_required() or name in ("ranking", "reference_set", *INSPECTED_SCORES)
         }
 
 
@@ -184,6 +188,20 @@ class Inspection(_Part):
     outlines_followed: float | None = Field(
         default=None, description="share of the motion of the label maps' outlines that the texture beside them makes too"
     )
+    formulas: dict[str, int] = Field(
+        default={STEADINESS: 1}, description="by score: the version of its formula; only values of one version compare"
+    )
+    picture: list[int] | None = Field(
+        default=None,
+        description="left, top, right and bottom of what was inspected, within bars and borders",
+        min_length=4,
+        max_length=4,
+    )
+    compared_rate: float | None = Field(
+        default=None, gt=0, description="a lower frame rate at which the steadiness was measured too; the worse value counts"
+    )
+    consistency_withheld: str | None = Field(default=None, description="why there is no consistency, although it was measured")
+    lacks_network: bool = Field(default=False, description="whether the consistency was left out since DINOv2 was not downloaded")
 
 
 class Difference(_Part):
@@ -265,6 +283,15 @@ class Report(_Part):
     steadiness: float | None = Field(
         default=None, ge=0, le=100, description="from the video alone, 100 at best; null if withheld, or without an inspection"
     )
+    consistency: float | None = Field(
+        default=None,
+        ge=0,
+        le=100,
+        description="whether things stay themselves, by DINOv2, 100 at best; null if withheld or not measured",
+    )
+    motion: float | None = Field(
+        default=None, ge=0, description="speed of the fastest 5 % of the picture, in percent of its shorter side per second"
+    )
     findings: list[Finding] = Field(default_factory=list, description="the most severe first; empty for a clean video")
     inspection: Inspection | None = Field(default=None, description="absent if findings were not looked for")
     cuts: list[int] = Field(default_factory=list, description="frames at which the reference changes scene")
@@ -345,12 +372,17 @@ class Report(_Part):
         return self.model_copy(update={"provenance": self.provenance.with_paths(lambda path: _relative(path, folder))})
 
     def all_scores(self) -> dict[str, MetricValue]:
-        """The metrics, and the steadiness if the video was inspected."""
-        if self.inspection is None:
+        """The metrics, and the scores that an inspection has measured or withheld."""
+        inspection = self.inspection
+        if inspection is None:
             return self.metrics
-        count, reason = self.inspection.num_inspected, self.inspection.withheld
-        steadiness = MetricValue(value=self.steadiness, unit="0..100", better="high", n=count, skipped=0, reason=reason)
-        return self.metrics | {STEADINESS: steadiness}
+        entry = partial(MetricValue, unit="0..100", better="high", n=inspection.num_inspected, skipped=0)
+        scores = {STEADINESS: entry(value=self.steadiness, reason=inspection.withheld)}
+        if self.motion is not None:
+            scores[MOTION] = entry(value=self.motion, unit="% of the shorter side per second", better="context")
+        if self.consistency is not None or inspection.consistency_withheld:
+            scores[CONSISTENCY] = entry(value=self.consistency, reason=inspection.consistency_withheld)
+        return self.metrics | scores
 
     def grouped_findings(self) -> list[list[Finding]]:
         """The findings by kind and class, in their order."""
@@ -449,7 +481,7 @@ class Gate:
             raise ConfigError(
                 f"`fail_if` {text!r}: expected KEY, one of < <= > >=, and a number", hint="`fail_if` 'warp_error@1>0.02'"
             )
-        if base_of(gate.key) not in METRICS and gate.key != STEADINESS:
+        if base_of(gate.key) not in METRICS and gate.key not in INSPECTED_SCORES:
             raise ConfigError(f"`fail_if` {text!r}: no metric is called {gate.key!r}", hint="`list_metrics` shows them all")
         return gate
 

@@ -8,7 +8,7 @@ import numpy as np
 
 from vidgen.errors import printable
 from vidgen.evaluation.kinds import KINDS
-from vidgen.evaluation.report import Finding, Inspection, Report
+from vidgen.evaluation.report import STEADINESS, Finding, Inspection, Report
 from vidgen.evaluation.standings import Standings, short_names
 from vidgen.system.platforms import quoted
 
@@ -41,7 +41,7 @@ def answer(report: Report) -> list[str]:
     unchecked = [] if inspection.motion_from or report.provenance.source else ["motion against a source"]
     if inspection.motion_from == "label maps":
         unchecked += [_OUTLINES_UNCHECKED if inspection.outlines_followed is None else _BETWEEN_OUTLINES_UNCHECKED]
-    unchecked += [] if inspection.identity else ["the identity of the subject"]
+    unchecked += [] if inspection.identity or report.consistency is not None else ["the identity of the subject"]
     if unchecked and report.is_judged and not groups:
         lines.append(f"Not checked: {'; '.join(unchecked)}.")
     return [_conclusion(report, inspection), *lines[:room], *closing]
@@ -54,11 +54,11 @@ def remedy(report: Report, video: str) -> list[str]:
     return [printable(f"To reduce the {titles}: vidgen {mended[0].remedy} {quoted(Path(video))}")] if mended else []
 
 
-def standings_of(report: Report) -> Standings:
+def standings_of(report: Report, rank_by: str = STEADINESS) -> Standings:
     """A video among those that it was compared with."""
     output = report.provenance.output
     (name,) = short_names([Path(output)])
-    return Standings.of({output if name in report.compared else name: report, **report.compared})
+    return Standings.of({output if name in report.compared else name: report, **report.compared}, rank_by=rank_by)
 
 
 def sentence(finding: Finding, num_others: int = 0) -> str:
@@ -82,6 +82,10 @@ def _conclusion(report: Report, inspection: Inspection) -> str:
     score = "" if report.steadiness is None else f" Steadiness {report.steadiness:.0f} of 100."
     if inspection.withheld is not None:
         score = f" No steadiness score, since {inspection.withheld}."
+    if report.consistency is not None:
+        score += f" Consistency {report.consistency:.0f} of 100."
+    elif inspection.consistency_withheld and report.steadiness is not None:
+        score += f" No consistency score, since {inspection.consistency_withheld}."
     if report.findings:
         return f"Not steady: {_counted(len(report.findings), 'finding')} in {length}.{score}"
     if not report.is_judged:

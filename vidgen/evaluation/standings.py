@@ -1,9 +1,9 @@
-"""Which of several videos is the steadiest, and which of two models makes the steadier ones."""
+"""Which of several videos is the steadiest or the most consistent, and which of two models makes the better ones."""
 
 from __future__ import annotations
 
 import math
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -11,53 +11,68 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from vidgen import progress
-from vidgen.errors import DamagedVideoError, InputError, PartialFailure, QualityGateError, printable
-from vidgen.evaluation.report import Report, aligned
+from vidgen.errors import ConfigError, DamagedVideoError, InputError, PartialFailure, QualityGateError, printable
+from vidgen.evaluation.rates import common_rate, rates_differ
+from vidgen.evaluation.report import CONSISTENCY, INSPECTED_SCORES, STEADINESS, Report, aligned
 from vidgen.file_types import kind_of
-from vidgen.media.frames import list_sources, open_source
+from vidgen.media.frames import FrameSource, list_sources, open_source
 from vidgen.media.paths import split_cut
 
 MIN_DIFFERENCE = 3.0
-"""Points of steadiness that tell two videos apart; encoding or scaling a video again mostly changes it by less."""
+"""Points of a score that tell two videos apart; encoding or scaling a video again mostly changes it by less."""
 CONFIDENCE = 0.95
+_BETTER = {STEADINESS: "steadier", CONSISTENCY: "more consistent"}
+_BEST = {STEADINESS: "the steadiest", CONSISTENCY: "the most consistent"}
 
 
 @dataclass(frozen=True)
 class Standings:
-    """Videos, by name, in the order of their steadiness; those without one come last.
+    """Videos, by name, in the order of a score; those without it come last.
 
     Attributes:
         unreadable: the error of each video that was left out.
+        rank_by: "steadiness" or "consistency".
     """
 
     reports: Mapping[str, Report]
     unreadable: Sequence[str] = ()
+    rank_by: str = STEADINESS
 
     @staticmethod
-    def of(reports: Mapping[str, Report], unreadable: Sequence[str] = ()) -> Standings:
+    def of(reports: Mapping[str, Report], unreadable: Sequence[str] = (), rank_by: str = STEADINESS) -> Standings:
         """Put reports in order."""
-        order = sorted(reports.items(), key=lambda item: math.inf if item[1].steadiness is None else -item[1].steadiness)
-        return Standings(dict(order), unreadable)
+        order = sorted(reports.items(), key=lambda item: math.inf if (points := item[1].get(rank_by)) is None else -points)
+        return Standings(dict(order), unreadable, rank_by)
 
     def table(self) -> list[str]:
         """A line for each video, after a heading."""
-        rows = [(printable(name), _points(report.steadiness), _remark(report)) for name, report in self.reports.items()]
-        return aligned([("video", "steadiness", "findings"), *rows])
+        keys = _measured_scores(self.reports.values())
+        rows = [
+            (printable(name), *(_points(report.get(key)) for key in keys), _remark(report, self.rank_by))
+            for name, report in self.reports.items()
+        ]
+        return aligned([("video", *keys, "findings"), *rows])
 
     def conclusion(self) -> str:
-        """One sentence on the best two."""
-        scored = [(printable(name), each.steadiness, each) for name, each in self.reports.items() if each.steadiness is not None]
+        """One sentence on the best two, and another if their frame rates differ."""
+        return _with_conditions(self._winner(), self.reports.values(), self.rank_by)
+
+    def _winner(self) -> str:
+        key = self.rank_by
+        scored = [(printable(name), value, each) for name, each in self.reports.items() if (value := each.get(key)) is not None]
         if len(scored) < 2:
-            return f"They cannot be ranked: {f'only {scored[0][0]}' if scored else 'none'} has a steadiness."
+            return f"They cannot be ranked: {f'only {scored[0][0]}' if scored else 'none'} has a {key}."
         (best, best_points, best_report), (second, second_points, second_report) = scored[:2]
         points = f"{_points(best_points)} against {_points(second_points)}"
         if best_points - second_points < MIN_DIFFERENCE:
             return f"{best} and {second} cannot be told apart: {points}."
-        clauses = [f"{best} is steadier: {points}" if len(self.reports) == 2 else f"{best} is the steadiest: {points} for {second}"]
+        clauses = [
+            f"{best} is {_BETTER[key]}: {points}" if len(self.reports) == 2 else f"{best} is {_BEST[key]}: {points} for {second}"
+        ]
         shared = {finding.kind for finding in best_report.findings}
         if own := [finding.title for finding in second_report.findings if finding.kind not in shared]:
             clauses.append(f"{second} has {' and '.join(list(dict.fromkeys(own))[:2])}")
-        if _lacks_color(best_report, second_report):
+        if key == STEADINESS and _lacks_color(best_report, second_report):
             clauses.append(f"but {best} has no color that could flicker")
         return "; ".join(clauses) + "."
 
@@ -68,7 +83,7 @@ class Standings:
     def to_dict(self) -> dict[str, Any]:
         """As JSON values."""
         videos = {name: report.to_dict() for name, report in self.reports.items()}
-        return {"conclusion": self.conclusion(), "unreadable": list(self.unreadable), "videos": videos}
+        return {"conclusion": self.conclusion(), "rank_by": self.rank_by, "unreadable": list(self.unreadable), "videos": videos}
 
     def enforce(self, *, strict: bool = False) -> None:
         """`Report.enforce` for every video."""
@@ -76,7 +91,7 @@ class Standings:
 
 
 class Lead(NamedTuple):
-    """By how many points the first of two models is steadier, on average over clips; the interval is None for one clip."""
+    """By how many points the first of two models is better, on average over clips; the interval is None for one clip."""
 
     mean: float
     interval: tuple[float, float] | None
@@ -92,12 +107,14 @@ class ModelComparison:
         clips: by name, the report on each model's video.
         unpaired: videos that only one of them has.
         unreadable: the error of each video that was left out, with its partner.
+        rank_by: the score that decides, "steadiness" or "consistency".
     """
 
     names: tuple[str, str]
     clips: Mapping[str, tuple[Report, Report]]
     unpaired: Sequence[str] = ()
     unreadable: Sequence[str] = ()
+    rank_by: str = STEADINESS
 
     @property
     def reports(self) -> dict[str, Report]:
@@ -117,10 +134,13 @@ class ModelComparison:
         return Lead(mean, (mean - margin, mean + margin), count)
 
     def conclusion(self) -> str:
-        """One sentence on which model is steadier."""
+        """One sentence on which model is better, and another if their frame rates differ."""
+        return _with_conditions(self._winner(), self.reports.values(), self.rank_by)
+
+    def _winner(self) -> str:
         lead = self.lead()
         if lead is None:
-            return "They cannot be compared: no clip has a steadiness in both."
+            return f"They cannot be compared: no clip has a {self.rank_by} in both."
         better, worse = (0, 1) if lead.mean >= 0 else (1, 0)
         name, other = printable(self.names[better]), printable(self.names[worse])
         means = self._points().mean(axis=0)
@@ -132,16 +152,24 @@ class ModelComparison:
         if low <= 0:
             return f"{name} and {other} cannot be told apart: {evidence}."
         num_gray = sum(_lacks_color(pair[better], pair[worse]) for pair in self.clips.values())
-        caveat = f"; but in {num_gray} of them, only {other} has color that could flicker" if num_gray else ""
-        return f"{name} is steadier: {evidence}{caveat}."
+        caveat = (
+            f"; but in {num_gray} of them, only {other} has color that could flicker"
+            if num_gray and self.rank_by == STEADINESS
+            else ""
+        )
+        return f"{name} is {_BETTER[self.rank_by]}: {evidence}{caveat}."
 
     def lines(self) -> list[str]:
         """A table of the clips, what was left out, and the conclusion."""
-        rows = [(printable(clip), *(_points(report.steadiness) for report in pair)) for clip, pair in self.clips.items()]
-        left_out = [f"{name} ({_remark(report)})" for name, report in self.reports.items() if report.steadiness is None]
+        keys = _measured_scores(self.reports.values())
+        rows = [
+            (printable(clip), *(_points(report.get(key)) for key in keys for report in pair)) for clip, pair in self.clips.items()
+        ]
+        unscored = {name: report for name, report in self.reports.items() if report.get(self.rank_by) is None}
+        left_out = [f"{name} ({_remark(report, self.rank_by)})" for name, report in unscored.items()]
         left_out += [f"{name} (no video of that name in the other folder)" for name in self.unpaired]
         left_out += self.unreadable
-        table = aligned([("clip", *map(printable, self.names)), *rows])
+        table = aligned([("clip", *(f"{printable(name)} {key}" for key in keys for name in self.names)), *rows])
         return [*table, *(f"Left out: {printable(text)}." for text in left_out), self.conclusion()]
 
     def to_dict(self) -> dict[str, Any]:
@@ -150,6 +178,7 @@ class ModelComparison:
         return {
             "conclusion": self.conclusion(),
             "models": list(self.names),
+            "rank_by": self.rank_by,
             "lead": None if lead is None else lead._asdict(),
             "unpaired": list(self.unpaired),
             "unreadable": list(self.unreadable),
@@ -162,20 +191,23 @@ class ModelComparison:
 
     def _points(self) -> np.ndarray:
         """[N,2], of the clips that have both."""
-        pairs = [(first.steadiness, second.steadiness) for first, second in self.clips.values()]
+        pairs = [(first.get(self.rank_by), second.get(self.rank_by)) for first, second in self.clips.values()]
         return np.array([pair for pair in pairs if None not in pair], float).reshape(-1, 2)
 
 
-def rank_videos(places: Sequence[str | Path], **options: Any) -> Standings:
+def rank_videos(places: Sequence[str | Path], *, rank_by: str = STEADINESS, **options: Any) -> Standings:
     """Measure videos, folders of videos or patterns, and rank them; `options` are those of `evaluate`.
+
+    Args:
+        rank_by: "steadiness", or "consistency", which downloads DINOv2 once.
 
     Raises:
         InputError: unreadable videos leave fewer than two.
     """
     clips = list(dict.fromkeys(clip for place in places for clip in _clips_at(place)))
-    reports, unreadable = _measure_all(clips, options)
+    reports, unreadable = _measure_all(clips, options_for(rank_by, options))
     names = dict(zip(clips, short_names(clips), strict=True))
-    return Standings.of({names[clip]: report for clip, report in reports.items()}, unreadable)
+    return Standings.of({names[clip]: report for clip, report in reports.items()}, unreadable, rank_by)
 
 
 def _clips_at(place: str | Path) -> list[Path]:
@@ -183,8 +215,11 @@ def _clips_at(place: str | Path) -> list[Path]:
     return [Path(place)] if kind_of(place) == "a video" else list_sources(place)
 
 
-def compare_models(first: str | Path, second: str | Path, **options: Any) -> ModelComparison:
+def compare_models(first: str | Path, second: str | Path, *, rank_by: str = STEADINESS, **options: Any) -> ModelComparison:
     """Measure the videos of two folders that have the same names, apart from suffixes; `options` are those of `evaluate`.
+
+    Args:
+        rank_by: "steadiness", or "consistency", which downloads DINOv2 once.
 
     Raises:
         InputError: no name is in both, or unreadable videos leave fewer than two.
@@ -195,11 +230,13 @@ def compare_models(first: str | Path, second: str | Path, **options: Any) -> Mod
     if not shared:
         hint = "give the videos of a clip the same name in both; to rank all of them instead, name each video"
         raise InputError(f"{printable(first)} and {printable(second)}: no video has the same name in both", hint=hint)
-    reports, unreadable = _measure_all([folder[clip] for clip in shared for folder in (ours, theirs)], options)
+    reports, unreadable = _measure_all(
+        [folder[clip] for clip in shared for folder in (ours, theirs)], options_for(rank_by, options)
+    )
     unpaired = [f"{model}/{clip}" for model, clips in ((name, ours), (other_name, theirs)) for clip in clips if clip not in shared]
     complete = [clip for clip in shared if ours[clip] in reports and theirs[clip] in reports]
     pairs = {clip: (reports[ours[clip]], reports[theirs[clip]]) for clip in complete}
-    return ModelComparison((name, other_name), pairs, unpaired, unreadable)
+    return ModelComparison((name, other_name), pairs, unpaired, unreadable, rank_by)
 
 
 def _clips_by_name(*places: str | Path) -> list[dict[str, Path]]:
@@ -237,8 +274,23 @@ def student_quantile(confidence: float, degrees: int) -> float:
     return math.sqrt(degrees) * math.tan(np.interp(confidence * mass[-1], mass, angles))
 
 
+def options_for(rank_by: str, options: Mapping[str, Any]) -> dict[str, Any]:
+    """Complete the options of `evaluate`, so that it measures the score that ranks.
+
+    Raises:
+        ConfigError: that score is unknown, or turned off.
+    """
+    if rank_by not in _BETTER:
+        raise ConfigError(f"`rank_by` {rank_by!r}: expected {' or '.join(_BETTER)}")
+    if rank_by == STEADINESS:
+        return dict(options)
+    if options.get("consistency") is False:
+        raise ConfigError("`rank_by` consistency: that score is turned off")
+    return {**options, "consistency": True}
+
+
 def _measure_all(clips: Sequence[Path], options: Mapping[str, Any]) -> tuple[dict[Path, Report], list[str]]:
-    """Measure the clips that can be read, and collect the errors of the others."""
+    """Measure the clips that can be read, at one frame rate, and collect the errors of the others."""
     from vidgen.evaluation.measure import evaluate
 
     errors: dict[Path, InputError] = {}
@@ -248,12 +300,17 @@ def _measure_all(clips: Sequence[Path], options: Mapping[str, Any]) -> tuple[dic
         if len(clips) - len(errors) < 2:
             raise error
 
-    for clip in clips:
-        try:
-            if clip != Path("-"):
-                open_source(clip, allow_truncated=options.get("allow_truncated", False))
-        except InputError as error:
-            leave_out(clip, error)
+    def open_readable() -> Iterator[FrameSource]:
+        for clip in clips:
+            try:
+                if clip != Path("-"):
+                    yield open_source(clip, allow_truncated=options.get("allow_truncated", False))
+            except InputError as error:
+                leave_out(clip, error)
+
+    rate = common_rate(open_readable())
+    if options.get("fps") is None and options.get("compare_fps") is None:
+        options = {**options, "compare_fps": rate}
     reports, readable = {}, [clip for clip in clips if clip not in errors]
     for clip in progress.follow(readable, "measuring videos", len(readable)):
         try:
@@ -275,12 +332,45 @@ def _enforce(reports: Mapping[str, Report], unreadable: Sequence[str], *, strict
         raise PartialFailure(f"{len(unreadable)} of the videos could not be read; first error: {unreadable[0]}")
 
 
-def _points(steadiness: float | None) -> str:
-    return "-" if steadiness is None else f"{steadiness:.0f}"
+def formula_conflict(reports: Iterable[Report], key: str) -> str | None:
+    """Say so if the values of a score come from different versions of its formula."""
+    versions = {each.inspection.formulas.get(key, 1) for each in reports if each.inspection and each.get(key) is not None}
+    if len(versions) < 2:
+        return None
+    return f"their {key} comes from versions {' and '.join(map(str, sorted(versions)))} of its formula; evaluate them again"
 
 
-def _remark(report: Report) -> str:
-    withheld = None if report.inspection is None else report.inspection.withheld
+def rate_remark(reports: Iterable[Report]) -> str | None:
+    """Say at which frame rate the steadiness was compared, if the videos have different ones."""
+    timed = [each.inspection for each in reports if each.inspection and each.provenance.frame_rate and each.steadiness is not None]
+    own = [each.frame_rate for each in timed]
+    compared = [each.compared_rate or each.frame_rate for each in timed]
+    if rates_differ(compared):
+        rates = f"{min(compared):.3g} to {max(compared):.3g} fps"
+        return f"Steadiness was measured at different frame rates, {rates}, which favors the higher."
+    if own != compared:
+        return f"The frame rates differ, so steadiness was compared at {min(compared):.3g} fps."
+    return None
+
+
+def _with_conditions(conclusion: str, reports: Collection[Report], key: str) -> str:
+    if conflict := formula_conflict(reports, key):
+        return f"They cannot be ranked: {conflict}."
+    remark = rate_remark(reports)
+    return conclusion if remark is None else f"{conclusion} {remark}"
+
+
+def _measured_scores(reports: Collection[Report]) -> list[str]:
+    return [key for key in INSPECTED_SCORES if any(key in report.all_scores() for report in reports)]
+
+
+def _points(score: float | None) -> str:
+    return "-" if score is None else f"{score:.0f}"
+
+
+def _remark(report: Report, key: str) -> str:
+    score = report.all_scores().get(key)
+    withheld = None if score is None else score.reason
     return "; ".join(filter(None, [withheld and f"no score, since {withheld}", report.list_findings()])) or "none"
 
 

@@ -15,7 +15,7 @@ import cv2
 import numpy as np
 
 from flow.dis import DisSearch
-from vidgen.imaging.masks import blurred
+from vidgen.imaging.masks import blurred, grown
 from vidgen.imaging.motion import estimate_flow
 
 CELL = 16
@@ -38,6 +38,8 @@ _FINE_SIGMA, _COARSE_BOXES = 1, ((7, 7), (15, 15))
 """Pixels. Fine texture is what this blur removes; coarse structure is what lies between these two."""
 _TEXTURE_BOX = (9, 9)
 """Pixels. A change of texture is what this blur removes from a change."""
+_MAX_COVERED_AREA = 0.5
+"""Share of the cells; more is no caption."""
 _SEARCH = DisSearch(cv2.DISOPTICAL_FLOW_PRESET_FAST, finest_scale=1)
 
 
@@ -59,8 +61,9 @@ class Changes(NamedTuple):
         sparkle: the part of `transient` that is brighter than its neighbors, minus the part that is darker.
         blip: RMS of all that only the previous frame has, its light included.
         glow: mean change along the flow, counting only pixels that are about white in some channel.
-        soft_residual: `residual` of luma without its finest grain, which blur would remove.
-        lasting: variance of the fine texture that both frames share along the flow.
+        soft_residual, soft_transient, soft_sparkle: the same of luma without its finest grain, which depends on the video's
+            size, its compression and its dither.
+        lasting: variance of the texture that both frames share along the flow, also without that grain.
     """
 
     color: np.ndarray
@@ -81,6 +84,8 @@ class Changes(NamedTuple):
     glow: np.ndarray
     soft_residual: np.ndarray
     lasting: np.ndarray
+    soft_transient: np.ndarray
+    soft_sparkle: np.ndarray
 
     @staticmethod
     def stack(frames: Sequence[Changes]) -> Changes:
@@ -94,6 +99,7 @@ class _Bands(NamedTuple):
     fine: np.ndarray
     coarse: np.ndarray
     glows: np.ndarray
+    texture: np.ndarray
 
 
 class ChangeTracker:
@@ -101,13 +107,15 @@ class ChangeTracker:
 
     Args:
         shape: height and width of the video.
+        overlay: bool [H,W], the outlines of captions and logos.
 
     Attributes:
         size: width and height at which it is measured.
         flow: of the last step, for each pixel of that size.
+        covered: bool [h,w], the cells under the overlay. Their texture neither lasts nor stays, so it is not judged.
     """
 
-    def __init__(self, shape: Sequence[int]) -> None:
+    def __init__(self, shape: Sequence[int], overlay: np.ndarray | None = None) -> None:
         aspect = min(max(shape[1] / shape[0], 1 / _MAX_ASPECT), _MAX_ASPECT)
         self.size = CELL * round(math.sqrt(NUM_CELLS * aspect)), CELL * round(math.sqrt(NUM_CELLS / aspect))
         self._grid = np.dstack(np.meshgrid(*(np.arange(side, dtype=np.float32) for side in self.size)))
@@ -115,6 +123,7 @@ class ChangeTracker:
         self.flow = np.zeros_like(self._grid)
         self._luma_change = np.zeros(self.size[::-1], np.float32)
         self._difference = np.zeros(1)
+        self.covered = _covered_cells(overlay, self.size)
 
     def step(self, pixels: np.ndarray) -> Changes:
         """The changes up to the next frame, uint8 [H,W,3]."""
@@ -128,17 +137,17 @@ class ChangeTracker:
             return cv2.remap(values, places, None, cv2.INTER_LINEAR, outside, cv2.BORDER_TRANSPARENT)  # type: ignore[call-overload]
 
         # One image of four channels is warped as fast as one of a single channel.
-        bands = cv2.merge([before.coarse, before.fine, before.fine**2, self._luma_change])
-        beyond_frame = cv2.merge([before.coarse, now.fine, now.fine**2, np.zeros_like(now.fine)])
-        coarse_before, fine_before, fine_variance_before, last_luma = cv2.split(warped(bands, beyond_frame))
+        bands = cv2.merge([before.coarse, before.texture, before.fine**2, self._luma_change])
+        beyond_frame = cv2.merge([before.coarse, now.texture, now.fine**2, np.zeros_like(now.fine)])
+        coarse_before, texture_before, fine_variance_before, last_luma = cv2.split(warped(bands, beyond_frame))
         change = now.planes - warped(before.planes, now.planes.copy())
         shift = cell_means(change)
         luma = np.ascontiguousarray(change[..., 0])
         soft = blurred(luma, _FINE_SIGMA)
 
         # Texture that lasts one frame comes with one change and goes with the next. Water and dust change gradually instead.
-        came = last_luma - cv2.blur(last_luma, _TEXTURE_BOX)
-        transient = -came * (luma - cv2.blur(luma, _TEXTURE_BOX))
+        transient, sparkle = _transient(last_luma, luma)
+        soft_transient, soft_sparkle = _transient(blurred(last_luma, _FINE_SIGMA), soft)
         difference = np.sqrt(cell_means((now.planes - before.planes) ** 2).sum(axis=-1))
         if not stops(difference, self._difference):  # repeating a frame does not make its texture last
             self._luma_change, self._difference = luma, difference
@@ -152,15 +161,17 @@ class ChangeTracker:
             shift=shift,
             residual=np.sqrt((cell_means(change**2) - shift**2).sum(axis=-1).clip(0)),
             match=_correlation(now.coarse, coarse_before),
-            transient=cell_means(transient),
-            fine_stays=_correlation(now.fine, earlier.fine),
+            transient=transient,
+            fine_stays=_correlation(now.fine, earlier.fine) * ~self.covered,
             coarse_stays=_correlation(now.coarse, earlier.coarse),
             fine_before=np.sqrt(cell_means(fine_variance_before)),
-            sparkle=cell_means(np.maximum(transient, 0) * np.sign(came)),
+            sparkle=sparkle,
             blip=np.sqrt(cell_means(np.maximum(-luma * last_luma, 0))),
             glow=cell_means(np.abs(luma) * now.glows),
             soft_residual=np.sqrt((cell_means(soft**2) - cell_means(soft) ** 2).clip(0)),
-            lasting=cell_means(fine_before * now.fine),
+            lasting=cell_means(texture_before * now.texture) * ~self.covered,
+            soft_transient=soft_transient,
+            soft_sparkle=soft_sparkle,
         )
 
     def _bands(self, pixels: np.ndarray) -> _Bands:
@@ -172,7 +183,29 @@ class ChangeTracker:
         softer = cv2.blur(soft, _COARSE_BOXES[0])
         coarse = softer - cv2.blur(softer, _COARSE_BOXES[1])
         glows = cv2.inRange(small, np.zeros(3), np.full(3, GLOWING_LEVELS - 1.0)) == 0
-        return _Bands(cv2.convertScaleAbs(luma), planes, luma - soft, coarse, glows)
+        return _Bands(cv2.convertScaleAbs(luma), planes, luma - soft, coarse, glows, _texture(soft))
+
+
+def _covered_cells(overlay: np.ndarray | None, size: tuple[int, int]) -> np.ndarray:
+    """Find the cells of a frame of (width, height) that an overlay touches, or reaches through the blur of their bands."""
+    rows, columns = size[1] // CELL, size[0] // CELL
+    if overlay is not None:
+        outlines = cv2.resize(overlay.astype(np.float32), size, interpolation=cv2.INTER_AREA) > 0
+        covered = cell_means(grown(outlines, CELL / 2).astype(np.float32)) > 0
+        if covered.mean() <= _MAX_COVERED_AREA:
+            return covered
+    return np.zeros((rows, columns), bool)
+
+
+def _texture(luma: np.ndarray) -> np.ndarray:
+    return luma - cv2.blur(luma, _TEXTURE_BOX)
+
+
+def _transient(last_change: np.ndarray, change: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+    """Measure `Changes.transient` and `Changes.sparkle` from two successive changes of luma."""
+    came = _texture(last_change)
+    transient = -came * _texture(change)
+    return cell_means(transient), cell_means(np.maximum(transient, 0) * np.sign(came))
 
 
 def stops(difference: np.ndarray, last_difference: np.ndarray) -> bool:
@@ -186,5 +219,5 @@ def cell_means(values: np.ndarray) -> np.ndarray:
 
 
 def _correlation(first: np.ndarray, second: np.ndarray) -> np.ndarray:
-    """Of two band-passed images, per cell; near 0 where they are flat."""
+    """Correlate two band-passed images in each cell; near 0 where they are flat."""
     return cell_means(first * second) / (np.sqrt(cell_means(first**2) * cell_means(second**2)) + NOISE**2 / 4)

@@ -145,7 +145,7 @@ class AlignmentMeter(Meter):
         )
         if share < _MIN_BARS:
             return None
-        return f"black bars fill {share:.0%} of the image and always match: fidelity and steadiness look better than they are"
+        return f"black bars fill {share:.0%} of the image and always match: fidelity and warping errors look better than they are"
 
 
 def _small_luma(frame: Tensor) -> Tensor:

@@ -13,7 +13,7 @@ import torch
 from torch import Tensor
 from torch.nn import functional as F
 
-from vidgen.metrics.backbones import I3D_SIDE, ClipTransformer, DinoTransformer, Dists, FidInception, Lpips, SifidInception
+from vidgen.metrics.backbones import I3D_SIDE, ClipTransformer, Dists, FidInception, Lpips, SifidInception
 from vidgen.metrics.distribution import GaussianStatistics, frechet_distance, kernel_distance
 from vidgen.metrics.score import Score
 from vidgen.metrics.temporal import Columns, Frames, Meter, key_of, mean_score
@@ -33,8 +33,10 @@ class MetricNetworks:
 
     Attributes:
         i3d: [1,3,16,224,224] in -1..1 -> [1,400].
+        dino: [1,3,H,W] in 0..1 -> the class token, [1,C].
         features: EfficientNet-Lite0, see `vidgen.metrics.features`.
         unpublished: names of those whose weights are not the published ones.
+        substitutes: by name, the network that stands in for one whose file was not given.
     """
 
     lpips: Lpips | None = None
@@ -43,12 +45,15 @@ class MetricNetworks:
     inception: FidInception | None = None
     i3d: Callable[[Tensor], Tensor] | None = None
     clip: ClipTransformer | None = None
-    dino: DinoTransformer | None = None
+    dino: Callable[[Tensor], Tensor] | None = None
     features: Callable[[Tensor], list[Tensor]] | None = None
     unpublished: set[str] = field(default_factory=set)
+    substitutes: dict[str, str] = field(default_factory=dict)
 
     def note(self, weights: str) -> str | None:
         """A note for scores that depend on `weights`."""
+        if weights in self.substitutes:
+            return f"by {self.substitutes[weights]}: compare only with values from the same network"
         if weights in self.unpublished:
             return "not the published weights: compare only with values from the same file"
         return None

@@ -3,9 +3,9 @@
     steadiness = 100 (1 - lost) mean_t 1 / (1 + (u_t / HALF)^2),    u_t = unrest_t / contrast_t (1 + FAINT_LEVELS / contrast_t)
 
 Unrest is the change along the flow that real things do not make (see `unrest` and `jump`), and contrast is that of the structure
-that lasts. Both are in gray levels, so a darker or flatter video has no better ratio. Blur takes more from the contrast than from
-the unrest. `lost` is the share of the video that shows no new image in time, so that freezing it costs too. Nothing is summed over
-time or pixels, and the unrest compares each step with its neighbors, which leaves out the motion that grows as the rate falls.
+that lasts. Both are in gray levels, so a darker or flatter video has no better ratio. Both leave out the finest grain, so that
+size and dither hardly count. `lost` is the share of the video that shows no new image in time, so that freezing it costs too.
+Nothing is summed over time or pixels, and the unrest compares each step with its neighbors, which leaves out even motion.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from vidgen.metrics.cells import largest_nearby, length
 from vidgen.metrics.changes import NOISE, Changes
 from vidgen.metrics.score import Score
 
-HALF = 0.5
+HALF = 0.35
 """The ratio of unrest to contrast that scores 50."""
 GRADUAL_WEIGHT = 0.2
 """Of texture that changes at an even pace. Limbs and water do, but so does texture that slides."""
@@ -32,7 +32,7 @@ FULL_WEIGHT_QUANTILE = 0.9
 FAINT_LEVELS = NOISE
 """Compression hides some unrest of a faint video, so u grows by (contrast + these levels) / contrast."""
 MIN_STEPS = 6
-MIN_CONTRAST_LEVELS = 1.0
+MIN_CONTRAST_LEVELS = 1.5
 """Below it, rounding and compression decide the ratio."""
 _TINY = 1e-12
 
@@ -74,8 +74,8 @@ def unrest(before: Changes, step: Changes, after: Changes) -> np.ndarray:
     bend = (2 * step.shift - before.shift - after.shift) / 3  # 0 in a fade; in random flicker, as large as the steps
     tint = length(step.shift[..., 1:]) - np.abs(step.shift[..., 0])  # a fade takes colors along
     light = np.max([np.abs(bend[..., 0]), length(bend[..., 1:]), tint], axis=0)
-    transient = np.mean([each.transient for each in (before, step, after)], axis=0)
-    sparkle = np.mean([each.sparkle for each in (before, step, after)], axis=0)
+    transient = np.mean([each.soft_transient for each in (before, step, after)], axis=0)
+    sparkle = np.mean([each.soft_sparkle for each in (before, step, after)], axis=0)
     redrawn_variance = (transient - sparkle.clip(0)).clip(0)
     gradual = GRADUAL_WEIGHT * step.soft_residual
     return np.sqrt(light**2 + redrawn_variance + gradual**2 + (NOISE / 2) ** 2)
@@ -88,12 +88,12 @@ def jump(before: Changes, step: Changes, after: Changes) -> np.ndarray:
 
 
 def contrast(step: Changes) -> np.ndarray:
-    """Gray levels [h,w]: the geometric mean of the coarse contrast and of the fine contrast that both frames share."""
+    """Gray levels [h,w]: the geometric mean of the coarse contrast and of the texture that both frames share."""
     return np.sqrt(step.coarse * np.sqrt(step.lasting.clip(0)))
 
 
 def _row(before: Changes, step: Changes, after: Changes) -> tuple[float, float, float]:
-    """The unrest and the contrast of a frame, and its largest change. Bars and other flat cells have no weight."""
+    """The unrest and the contrast of a frame, and its largest change. Flat cells have no weight."""
     contrasts = contrast(step)
     weights = contrasts * np.minimum(before.match, after.match).clip(0) ** SHAPE_EXPONENT + _TINY
     jumped = np.sqrt(np.average(jump(before, step, after) ** 2, weights=weights))  # which strikes the eye even if it is small

@@ -20,8 +20,9 @@ import vidgen
 from vidgen import durable
 from vidgen.errors import ConfigError, InputError
 from vidgen.evaluation.compare import compare_reports, distance_from_best, is_contest
-from vidgen.evaluation.report import STEADINESS, Difference, MetricValue, Provenance, Report
+from vidgen.evaluation.report import INSPECTED_SCORES, MOTION, STEADINESS, Difference, MetricValue, Provenance, Report
 from vidgen.evaluation.sentences import answer, remedy
+from vidgen.evaluation.standings import formula_conflict, rate_remark
 from vidgen.media import images, paths
 from vidgen.media.frames import FOLDER_FRAME_RATE, Frame, FrameSource, ImageSource, open_source
 from vidgen.metrics.score import METRICS, RENAMED, Score, base_of
@@ -93,7 +94,7 @@ def write_report(
     if out.suffix.lower() not in (".html", ".htm"):
         raise ConfigError(f"{paths.display(out)}: expected a name that ends with .html")
     rank_by = RENAMED.get(rank_by, rank_by)
-    if base_of(rank_by) in METRICS and METRICS[base_of(rank_by)].better == "context":
+    if rank_by == MOTION or (base_of(rank_by) in METRICS and METRICS[base_of(rank_by)].better == "context"):
         raise ConfigError(f"`rank_by` {rank_by}: qualifies other scores and does not rank outputs")
     if scored and not any(rank_by in item.report.all_scores() for item in scored) and rank_by != DEFAULT_RANK_KEY:
         raise ConfigError(f"`rank_by` {rank_by}: not found in the scores")
@@ -170,6 +171,10 @@ class _Measured:
         if not any(rank_by in item.report.all_scores() for item in scored):
             has_steadiness = all(item.report.steadiness is not None for item in scored)
             rank_by = STEADINESS if has_steadiness else next(iter(key for item in scored for key in item.report.metrics), rank_by)
+        reports = [item.report for item in scored]
+        differences += filter(None, (formula_conflict(reports, key) for key in INSPECTED_SCORES))
+        if remark := rate_remark(reports):
+            notes.append(remark)
         if not differences:
             scored = sorted(scored, key=lambda item: _rank_key(item, rank_by))
         return _Measured(list(scored), differences, rank_by, notes, allow_paths)
@@ -207,14 +212,14 @@ class _Measured:
         best = self.scored[0]
         place, rows = 0, []
         for item in self.scored:
-            ranked = item.report.verdict.rankable and item.report.get(self.rank_by) is not None
+            ranked = _is_rankable(item, self.rank_by) and item.report.get(self.rank_by) is not None
             place += ranked
             rows.append(
                 {
                     "place": place if ranked else None,
                     "name": item.name,
                     "value": item.report.get(self.rank_by),
-                    "reasons": item.report.reasons,
+                    "reasons": [] if ranked else item.report.reasons,
                     "difference": None if item is best else self._difference(best, item),
                 }
             )
@@ -401,10 +406,15 @@ def _differences(scored: Sequence[ScoredVideo]) -> list[str]:
     return words
 
 
+def _is_rankable(item: ScoredVideo, key: str) -> bool:
+    """Tell whether an output gets a place. The verdict is about its warping error, not about the scores of an inspection."""
+    return key in INSPECTED_SCORES or item.report.verdict.rankable
+
+
 def _rank_key(item: ScoredVideo, key: str) -> tuple[bool, bool, float]:
     entry = item.report.all_scores().get(key, _NOT_MEASURED)
     distance = math.inf if entry.value is None else distance_from_best(entry.value, entry.better)
-    return not item.report.verdict.rankable, entry.value is None, distance
+    return not _is_rankable(item, key), entry.value is None, distance
 
 
 def _table_order(key: str) -> tuple[int, list[float], str]:

@@ -13,7 +13,7 @@ from pydantic import Field
 from vidgen import progress
 from vidgen.errors import InputError
 from vidgen.evaluation import answer, evaluate
-from vidgen.evaluation.report import Finding, Report, read_reports
+from vidgen.evaluation.report import FORMULAS, Finding, Report, read_reports
 from vidgen.evaluation.sentences import sentence
 from vidgen.evaluation.standings import Standings
 from vidgen.studio.edits import Document
@@ -57,8 +57,7 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
         reels = {reel: _footage(project, reel) for reel in body.videos}
 
         def work(_: Job) -> None:
-            for reel, found in progress.follow(reels.items(), "checking", len(reels)):
-                _check(project, reel, found.path)
+            _check(project, {reel: found.path for reel, found in reels.items()})
 
         return studio.jobs.start(project.id, "check", work)
 
@@ -70,8 +69,7 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
 
         def work(job: Job) -> None:
             result = run_command(project, job, "steadied", ["deflicker", path, "-o"], before=video)
-            _check(project, video, path)
-            _check(project, result.id, result.path)
+            _check(project, {video: path, result.id: result.path})
 
         return studio.jobs.start(project.id, "deflicker", work)
 
@@ -94,8 +92,14 @@ def _stored(project: Project, reel: str) -> Report | None:
     return None
 
 
-def _check(project: Project, reel: str, path: Path) -> None:
-    if _stored(project, reel) is None:
+def _check(project: Project, videos: dict[str, Path]) -> None:
+    """Evaluate those videos that have no scores, and all whose stored scores would not compare with the new ones."""
+    due = {reel: path for reel, path in videos.items() if _stored(project, reel) is None}
+    for reel, found in reels_of(project).items():
+        report = _stored(project, reel)
+        if report is not None and report.inspection is not None and report.inspection.formulas != FORMULAS:
+            due[reel] = found.path
+    for reel, path in progress.follow(due.items(), "checking", len(due)):
         evaluate(path, strides=_STRIDES, findings=True).save(_report_path(project, reel))
 
 

@@ -24,9 +24,11 @@ BOILING_LEVELS = 1.2
 """Of texture that lasts one frame; above sensor noise."""
 BOILING_SHARE = 0.2
 """Its share of the fine variance; above aliasing."""
+MIN_SOFT_SHARE = 0.15
+"""Of the variance of boiling texture, which is left without the finest grain. Dither is little else than that grain."""
 FAINT_BOILING_LEVELS = 0.9
 FAINT_BOILING_SHARE = 0.03
-"""The same, if it is widespread on solid things."""
+"""Its levels and its share of the fine variance, if it is widespread on solid things."""
 MAX_BOILING_SPEED = 1.0
 """Of a part of the frame that boils a little. Water is faster, and so is a road that the flow cannot follow."""
 PASSING_BOILING_LEVELS = 5.0
@@ -56,7 +58,8 @@ def _sticking(changes: Changes, speeds: np.ndarray) -> tuple[Evidence, np.ndarra
 
 def _boiling(changes: Changes, speeds: np.ndarray, sticks: np.ndarray) -> Evidence:
     """Texture that lasts one frame and was not filmed. Texture that `sticks` is new along the flow too."""
-    variance = np.median(windows(changes.transient), axis=-1)
+    without_dither = np.minimum(changes.transient, changes.soft_transient / MIN_SOFT_SHARE)
+    variance = np.median(windows(without_dither), axis=-1)
     fine_variance = np.median(windows(changes.fine), axis=-1) ** 2
     levels = np.sqrt(variance.clip(0))
     is_filmed = nature.is_firelit(changes) | nature.is_fluid(changes, levels, BOILING_LEVELS) | nature.sparkles(changes)

@@ -43,7 +43,7 @@ function showScore() {
   const score = found && make("b", { className: found.findings.length ? "" : "steady" }, points(found));
   const before = earlier ? [make("b", { className: "earlier" }, points(earlier)), "→"] : [];
   $("score").replaceChildren(...(found?.steadiness == null ? [] : [...before, score, "of 100"]));
-  $("conclusion").textContent = found?.conclusion.replace(/ Steadiness \d+ of 100\.$/, "") ?? "";
+  $("conclusion").textContent = found?.conclusion.replace(/ Steadiness \d+ of 100\./, "") ?? "";
   $("measure").hidden = Boolean(found);
   $("fix").hidden = !found || (chosen.kind === "steadied" && !found.findings.some(({ remedy }) => remedy));
   const isRanked = state.project.videos.length > 0 && checks.ranking;

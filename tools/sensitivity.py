@@ -4,8 +4,8 @@
     python tools/sensitivity.py DATA --table pairs --table ordinary
     python tools/sensitivity.py CLIP... -o tables.md
 
-DATA holds the clips that `HALVES` and `FRESH` list, steadiness/pairs/NAME/{flicker,steady}.mp4 and steadiness/clean/NAME.mp4.
-Other clips only get known faults. Each changed clip goes through H.264.
+DATA holds the clips that `HALVES` and `FRESH` list, steadiness/pairs/NAME/{flicker,steady}.mp4, steadiness/clean/NAME.mp4, and
+rated/ratings.csv with its clips. Other clips only get known faults. DINOv2 is downloaded if a table needs it.
 """
 
 from __future__ import annotations
@@ -14,6 +14,7 @@ import functools
 import sys
 import tempfile
 from collections.abc import Iterator, Sequence
+from fractions import Fraction
 from itertools import islice
 from pathlib import Path
 from typing import Any
@@ -21,7 +22,8 @@ from typing import Any
 import av
 import click
 import numpy as np
-from corrupt import CHEATS, CONVERSIONS, FAULTS, HARMLESS, Fault, Frames, morph
+from corrupt import CHEATS, CONVERSIONS, FAULTS, HARMLESS, PACKAGINGS, Fault, Frames, dither, morph
+from ratings import REAL, RatedClip, agreement, plain_scores, read_ratings
 from rich.console import Console
 from rich.progress import track
 
@@ -29,10 +31,11 @@ from vidgen import durable
 from vidgen.errors import InputError, VidgenError
 from vidgen.evaluation import Report, evaluate
 from vidgen.evaluation.standings import MIN_DIFFERENCE
-from vidgen.media.frames import list_sources, open_source
+from vidgen.media.frames import list_sources, open_sink, open_source
+from vidgen.metrics.perception import ranks
 from vidgen.pages.players import even_size, fit
 
-RATE = 24
+RATE = 25
 HALVES = {
     "development": [
         *(f"davis/{name}/clip.mp4" for name in ("bmx-trees", "car-shadow", "dog", "horsejump-high", "kite-surf")),
@@ -50,7 +53,10 @@ FRESH = ["video/cars.mp4", "roads/town"]
 """Ordinary footage that chose no setting; the beginning of every third clip is measured."""
 TIMING = {"frozen", "repeated_frames", "dropped_frames"}
 """Faults that many ordinary clips really have."""
-TABLES = ("pairs", "ordinary", "cheats", "faults", "harmless")
+TABLES = ("people", "pairs", "ordinary", "packaging", "cheats", "faults", "harmless")
+SHORT_FRAMES = 20
+"""Of fresh clips, and of flickering ones that are changed."""
+NUM_DISAGREEMENTS = 5
 
 
 @click.command(help=__doc__)
@@ -87,8 +93,12 @@ def main(
     if (data / "steadiness").is_dir():
         pairs = sorted((data / "steadiness/pairs").iterdir())
         makers["pairs"] = lambda: _pair_table(pairs)
-        makers["ordinary"] = lambda: _ordinary_table(data, frames)
-        makers["cheats"] = lambda: _cheat_table([pair / "flicker.mp4" for pair in pairs], frames, height)
+        makers["ordinary"] = lambda: _ordinary_table(data, min(frames, SHORT_FRAMES))
+        flickering = [pair / "flicker.mp4" for pair in pairs]
+        makers["packaging"] = lambda: _packaging_table(flickering, min(frames, SHORT_FRAMES), height)
+        makers["cheats"] = lambda: _cheat_table(flickering, min(frames, SHORT_FRAMES), height)
+    if (data / "rated").is_dir():
+        makers["people"] = lambda: _people_tables(read_ratings(data / "rated"))
     try:
         lines = []
         for name in filter(makers.__contains__, tables):
@@ -104,15 +114,55 @@ def main(
 # -- real videos ------------------------------------------------------------------------------------------------------------------
 
 
+def _people_tables(clips: Sequence[RatedClip]) -> Iterator[str]:
+    """Compare both scores and two baselines with people's ratings, and count the findings in real and generated clips."""
+    reports = {clip: _inspected(clip.path, consistency=True) for clip in clips}
+    scores = {clip: (report.steadiness, report.consistency, *plain_scores(clip.path)) for clip, report in reports.items()}
+    for clip, report in reports.items():
+        click.echo(
+            f"{clip.path.stem}: {clip.rating:.1f} {report.steadiness} {report.consistency} {report.list_findings()}", err=True
+        )
+    groups = clips, [clip for clip in clips if clip.is_held_out]
+    yield _heading("score", "all clips", "within a generator", "held out: all", "held out: within")
+    for index, name in enumerate(("steadiness", "consistency", "frame difference", "plain cosine")):
+        yield _line(name, *(cell for group in groups for cell in agreement(group, [scores[clip][index] for clip in group])))
+
+    real = {clip: np.stack([frame.pixels for frame in open_source(clip.path)]) for clip in clips if clip.model == REAL}
+    rows = {
+        "generated": [report for clip, report in reports.items() if clip not in real],
+        "real": [reports[clip] for clip in real],
+        "real, GIF with ordered dither": [_as_gif(frames) for frames in real.values()],
+        "real, GIF with error diffusion": [_inspected(dither(frames)) for frames in real.values()],
+    }
+    yield _heading("rated clips", "with a finding", "other than of timing", "morphing")
+    for name, group in rows.items():
+        found = list(map(_kinds, group))
+        num_morphing = "-" if "GIF" in name else sum("morphing" in kinds for kinds in found)
+        yield _line(name, f"{sum(map(bool, found))} of {len(found)}", sum(bool(kinds - TIMING) for kinds in found), num_morphing)
+    yield from _disagreement_table(reports)
+
+
+def _disagreement_table(reports: dict[RatedClip, Report]) -> Iterator[str]:
+    """List the clips whose mean rank by both scores is furthest from their rank by people."""
+    rows = [(clip.path.stem, round(clip.rating, 1), report.steadiness, report.consistency) for clip, report in reports.items()]
+    rows = [row for row in rows if None not in row]
+    by_people, *by_scores = map(ranks, np.array([row[1:] for row in rows]).T)
+    gaps = np.abs(by_people - np.mean(by_scores, axis=0))
+    yield _heading("largest disagreement", "rating", "steadiness", "consistency")
+    yield from (_line(*rows[index]) for index in np.argsort(-gaps)[:NUM_DISAGREEMENTS])
+
+
 def _pair_table(pairs: Sequence[Path]) -> Iterator[str]:
-    """The steadiness of both videos of each pair, and whether it and two plain scores put the steady one first."""
+    """The steadiness of both videos of each pair, and whether it and two plain scores put the steady one first. A tie is wrong."""
     yield _heading("pair", "held out", "flickering", "steady", "found", "steadiness", "warping error", "frame difference")
     totals = np.zeros(4, int)
     for index, pair in enumerate(pairs):
         videos = pair / "flicker.mp4", pair / "steady.mp4"
         flicker, steady = map(_inspected, videos)
         plain_flicker, plain_steady = map(_plain_scores, videos)
-        is_ordered = None not in (flicker.steadiness, steady.steadiness) and steady.steadiness > flicker.steadiness
+        is_ordered = (
+            None not in (flicker.steadiness, steady.steadiness) and steady.steadiness - flicker.steadiness >= MIN_DIFFERENCE
+        )
         right = [bool(_kinds(flicker) - TIMING), is_ordered, *np.less(plain_steady, plain_flicker)]
         totals += right
         click.echo(f"{pair.name}: {flicker.list_findings()} | {steady.list_findings()}", err=True)
@@ -136,13 +186,31 @@ def _ordinary_table(data: Path, num_frames: int) -> Iterator[str]:
     }
     yield _heading("ordinary clips", "with a finding other than of timing", "severe", "median steadiness", "lowest")
     for name, paths in groups.items():
-        reports = {path.stem: _inspected(path) for path in paths}
+        reports = {path.stem: _inspected(path, consistency=True) for path in paths}
         wrong = [[each for each in report.findings if each.kind not in TIMING] for report in reports.values()]
         num_severe = sum(any(each.severity == "severe" for each in findings) for findings in wrong)
         scores = [report.steadiness for report in reports.values() if report.steadiness is not None]
         for clip, report in reports.items():
-            click.echo(f"{clip}: {report.steadiness} {report.list_findings()}", err=True)
+            click.echo(f"{clip}: {report.steadiness} {report.consistency} {report.list_findings()}", err=True)
         yield _line(name, f"{sum(map(bool, wrong))} of {len(paths)}", num_severe, f"{np.median(scores):.0f}", f"{min(scores):.0f}")
+
+
+def _packaging_table(paths: Sequence[Path], num_frames: int, height: int) -> Iterator[str]:
+    """Measure by how many points each packaging changes the scores of flickering videos, in either direction."""
+    gains: dict[str, list[np.ndarray]] = {}
+    for path in paths:
+        clip = _read(path, num_frames, height)
+        plain = _inspected(clip, consistency=True)
+        reports = {str(change.__doc__): _inspected(change(clip), consistency=True) for change in PACKAGINGS}
+        reports["A GIF with ordered dither"] = _as_gif(clip, consistency=True)
+        reports |= {f"H.264 at CRF {crf}": _encoded(clip, crf, preset="medium", consistency=True) for crf in (18, 23)}
+        for name, report in reports.items():
+            before, after = np.array([(each.steadiness, each.consistency) for each in (plain, report)], float)
+            gains.setdefault(name, []).append(after - before)
+    yield _heading("packaging", "steadiness: median", "largest", "consistency: median", "largest")
+    for name, rows in gains.items():
+        click.echo(f"{name}: {np.round(rows, 1).T.tolist()}", err=True)
+        yield _line(name, *(f"{change:.1f}" for change in np.nanquantile(np.abs(rows), [0.5, 1], axis=0).T.flat))
 
 
 def _cheat_table(paths: Sequence[Path], num_frames: int, height: int) -> Iterator[str]:
@@ -164,8 +232,10 @@ def _cheat_table(paths: Sequence[Path], num_frames: int, height: int) -> Iterato
 def _fault_table(clips: dict[str, Frames], identity: bool) -> Iterator[str]:
     yield _heading("applied", "strengths", "finding", "slight", "plain", "strong", "with another finding", "steadiness")
     for fault in track(FAULTS, "applying faults", console=Console(stderr=True), disable=not sys.stderr.isatty()):
-        if fault.apply is not morph or (identity and len(clips) > 1):
+        if fault.apply is not morph or len(clips) > 1:
             yield _fault_row(fault, clips)
+            if fault.apply is morph and identity:
+                yield _fault_row(fault._replace(kind="identity_change"), clips)
 
 
 def _harmless_table(paths: list[Path], clips: dict[str, Frames], identity: bool) -> Iterator[str]:
@@ -180,11 +250,12 @@ def _harmless_table(paths: list[Path], clips: dict[str, Frames], identity: bool)
 
 def _fault_row(fault: Fault, clips: dict[str, Frames]) -> str:
     reports: dict[float, list[Report]] = {strength: [] for strength in fault.strengths}
+    networks = {"consistency": fault.kind == "morphing", "identity": fault.kind == "identity_change"}
     for index, (path, clip) in enumerate(clips.items()):
         others = [list(clips.values())[0 if index else 1]] if fault.apply is morph else []  # these two have a subject
         source = clip if fault.kind == "wrong_motion" else None
         for strength in fault.strengths:
-            report = _encoded(fault.apply(clip, *others, strength), 20, source=source, identity=bool(others))
+            report = _encoded(fault.apply(clip, *others, strength), 20, source=source, **networks)
             reports[strength].append(report)
             if _kinds(report) != {fault.kind}:
                 click.echo(f"{fault.apply.__name__} {strength}, {path}: {sorted(_kinds(report))}", err=True)
@@ -209,21 +280,31 @@ def _read(path: Path, max_frames: int, height: int) -> Frames:
     return np.stack([fit(frame.pixels, even_size(source.size, height)) for frame in islice(source, max_frames)])
 
 
-def _encoded(frames: Frames, crf: int, **options: Any) -> Report:
+def _encoded(frames: Frames, crf: int, preset: str = "veryfast", **options: Any) -> Report:
     """`_inspected` after compression."""
     with tempfile.TemporaryDirectory() as folder:
         path = Path(folder) / "clip.mp4"
         with av.open(path, "w") as file:
-            stream = file.add_stream("libx264", RATE, {"crf": str(crf), "preset": "veryfast", "threads": "1"})
+            stream = file.add_stream("libx264", RATE, {"crf": str(crf), "preset": preset, "threads": "1"})
             stream.height, stream.width = frames.shape[1:3]
             for frame in (*map(av.VideoFrame.from_ndarray, frames), None):
                 file.mux(stream.encode(frame))
         return _inspected(path, **options)
 
 
-def _inspected(path: Path, **options: Any) -> Report:
+def _as_gif(frames: Frames, **options: Any) -> Report:
+    """`_inspected` after vidgen has saved the frames as a GIF."""
+    with tempfile.TemporaryDirectory() as folder:
+        path = Path(folder) / "clip.gif"
+        with open_sink(path, time_base=Fraction(1, RATE), frame_rate=Fraction(RATE)) as sink:
+            for index, frame in enumerate(frames):
+                sink.write(frame, index)
+        return _inspected(path, **options)
+
+
+def _inspected(video: Path | Frames, *, consistency: bool = False, **options: Any) -> Report:
     """The steadiness and the findings, which depend neither on the metrics nor on their height."""
-    return evaluate(path, metrics="frame_diff", eval_height=32, findings=True, **options)
+    return evaluate(video, metrics="frame_diff", eval_height=32, findings=True, consistency=consistency, **options)
 
 
 def _kinds(report: Report) -> set[str]:

@@ -60,7 +60,7 @@ def test_weathers_and_seeds_of_a_pipe_share_one_plan(street_model, drive_file, m
     alone = street_model.translate(drive_file, end="4f", work_size="input", weather="fog:0.5", seed=1)
     assert np.array_equal(frames_of("a-fog0_5-2.apng"), list(alone))
     assert Path("v1.0-none-2/coco.json").read_text() == Path("v1.0-fog0_5-2/coco.json").read_text()
-    assert images.read_size(Path("sheet.png"))[1] == 5 * 488
+    assert images.read_size(Path("sheet.png"))[1] == 4 * 488
 
 
 @pytest.mark.long

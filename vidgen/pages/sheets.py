@@ -43,8 +43,11 @@ def write_sheet(path: Path, results: Sequence[Cell]) -> None:
     height = _CAPTIONED_CELL_HEIGHT if any(captions) else _CELL_HEIGHT
     size = height, max(1, round(first.shape[1] * height / first.shape[0]))
     cells = [[_cell(_middle(file), size) for file in row] for row in rows]
-    if any(captions):
-        cells[0] = list(map(add_caption, cells[0], ["input", *captions]))
+    if any(captions):  # of streets, whose label ids would look black
+        cells = [
+            [add_caption(cell, caption, paths.display(clip.name)) for cell, caption in zip(row[1:], captions, strict=True)]
+            for clip, row in zip(clips, cells, strict=True)
+        ]
     images.write_png(path, np.vstack([np.hstack(row) for row in cells]))
 
 

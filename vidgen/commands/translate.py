@@ -208,7 +208,7 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
         """The result; details are in its JSON file."""
         from vidgen.commands.answers import written_video
 
-        if self.weather and set(result) == {"results"}:
+        if self.weather and result.get("results"):
             return "\n".join(written_video(one) or f"{printable(one['output'])} exists" for one in result["results"])
         return written_video(result)
 

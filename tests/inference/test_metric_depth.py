@@ -54,6 +54,8 @@ def test_a_doubtful_unit_is_asked_for_and_a_wrong_one_refused():
     assert np.allclose(read(METERS, WALL, "m"), METERS, rtol=0.001)
     with pytest.raises(InputError, match="near things have the larger numbers"):
         read(1 / METERS, encoding="m")
+    with pytest.raises(InputError, match="shows no depth"):
+        read(np.nan * METERS, encoding="m")
 
 
 @pytest.mark.long

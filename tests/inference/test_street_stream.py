@@ -43,6 +43,13 @@ def test_a_session_has_the_same_weather(street_model, drive_file):
 
 
 @pytest.mark.long
+def test_keywords_take_the_words_of_the_command_and_are_never_dropped_silently(street_model, drive_file, caplog):
+    inputs = street_model.open(drive_file, end="1f")
+    street_model.translate(inputs, weather="none", look_ahead=np.float32(1), work_size="input", depth="depth").save("a.mp4")
+    assert "have no effect: depth" in caplog.text
+
+
+@pytest.mark.long
 def test_planning_goes_on_where_the_kept_plans_end(street_model, drive_file):
     options = {"work_size": "input", "look_ahead": 0.2}
     translation = street_model.translate(street_model.open(drive_file, keep_plans=True), **options)

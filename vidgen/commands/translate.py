@@ -16,7 +16,7 @@ import pydantic
 from vidgen import durable
 from vidgen.commands.functions import call
 from vidgen.errors import ConfigError, InputError, VidgenError, printable
-from vidgen.imaging.weather import Weather
+from vidgen.imaging.weather import NO_WEATHER, Weather
 from vidgen.media.paths import is_standard_input
 from vidgen.tasks import (
     ENCODINGS,
@@ -51,7 +51,6 @@ log = logging.getLogger(__name__)
 
 STYLE = "style"
 """Name of the style image input of a model."""
-NO_WEATHER = "none"
 _VARYING = ("out", "annotations", "overwrite", "weather", "seed")
 """Options by which the results of one clip differ, but not their inputs."""
 

@@ -9,6 +9,7 @@ from vidgen.errors import ConfigError
 
 KINDS = ("sun", "rain", "fog", "snow")
 FALLING = ("rain", "snow")
+NO_WEATHER = "none"
 USUAL_STRENGTH = 0.7
 
 

@@ -57,6 +57,8 @@ class DepthReader:
         frame, roles = max(samples, key=lambda sample: np.count_nonzero(where_role(sample[1], Role.GROUND)))
         coloring = depth.find_coloring(frame.pixels, frame.name)
         numbers = depth.to_numbers(resize_labels(frame.pixels, roles.shape), coloring)
+        if not (np.isfinite(numbers) & (numbers > 0)).any():
+            raise InputError(f"{frame.name}: shows no depth; expected finite numbers above 0")
         sky, ground = where_role(roles, Role.SKY), where_role(roles, Role.GROUND)
         is_inverse = depth.grows_with_distance(numbers, sky, ground) is False
         if coloring in (depth.CARLA, depth.CARLA_BGR):

@@ -8,6 +8,7 @@ from __future__ import annotations
 import copy
 import hashlib
 import json
+import logging
 import time
 from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
 from contextlib import closing, nullcontext
@@ -27,7 +28,7 @@ from vidgen.data.sequences import check_partners
 from vidgen.data.settings import ConditionSettings, FileInput, Size
 from vidgen.errors import ConfigError, InputError
 from vidgen.imaging import conditions, pixels
-from vidgen.imaging.weather import Weather
+from vidgen.imaging.weather import NO_WEATHER, Weather
 from vidgen.inference.backends.choice import BackendName, Choice
 from vidgen.inference.backends.graphs import TITLES, GraphBackend
 from vidgen.inference.facts import Facts
@@ -74,6 +75,8 @@ if TYPE_CHECKING:
     from vidgen.translators.base import Translator
     from vidgen.types import Condition
     from vidgen.weights.model_file import ModelCard
+
+log = logging.getLogger(__name__)
 
 __all__ = ["Inputs", "Model", "Options", "Translated", "Translation", "load"]
 Inputs.__module__ = Translated.__module__ = __name__  # their public home, for help() and for pickles
@@ -371,7 +374,7 @@ class Model:
         new_session: Callable[..., Session] = Session
         if self.library is not None:
             daylight = None if light is None else DAYLIGHTS[light]
-            parsed = None if weather is None else Weather.parse(weather)
+            parsed = None if weather in (None, NO_WEATHER) else Weather.parse(str(weather))
             new_session = partial(StreetSession, self._street, daylight=daylight, weather=parsed, depth_encoding=depth_encoding)
         return new_session(
             self,
@@ -536,8 +539,8 @@ class Model:
             >>> vidgen.load("street").translate("labels.mkv", weather="rain", light="dusk").save("rain.mp4")  # doctest: +SKIP
         """
         given = {option: opening.pop(keyword) for keyword, option in _OPTION_KEYWORDS.items() if keyword in opening}
-        if isinstance(video, Inputs) and opening.get(DEPTH) is not None:
-            raise ConfigError("`depth`: these inputs are open already", hint="give it to Model.open")
+        if isinstance(video, Inputs) and opening:
+            log.warning("%s: is open already, so these keywords have no effect: %s", video.main.name, ", ".join(opening))
         inputs = video if isinstance(video, Inputs) else self.open(video, **opening)
         return Translation(self, inputs, replace(options or Options(), **given))
 
@@ -691,7 +694,7 @@ class Translation:
             **({} if self.options.light is None else {"light": self.options.light}),
             **({} if self.options.weather is None else {"weather": self.options.weather}),
             **({DEPTH: self.inputs.further[DEPTH].name} if DEPTH in self.inputs.further else {}),
-            **({} if model.library is None else {"seed": self.options.seed}),
+            **({} if model.library is None else {"seed": int(self.options.seed)}),
             **({} if model.library is None else {"look_ahead_seconds": model._look_ahead_seconds(self.options)}),
             "footage": model.footage is not None and self.options.use_footage,
             "side_by_side": side_by_side,

@@ -157,7 +157,8 @@ def write_street(
 def _hash_job(inputs: Inputs, settings: Any) -> str:
     """Hash all that the frames depend on. That includes the source code, since snapshots hold the attributes of its classes."""
     table = table_beside(inputs.main)
-    digest = hashlib.sha256(json.dumps([settings, table and table[1].to_dict(), *map(_identify, inputs.sources)]).encode())
+    description = [settings, table and table[1].to_dict(), *map(_identify, inputs.sources)]
+    digest = hashlib.sha256(json.dumps(description, default=str).encode())
     for frame in inputs.first_frames:
         digest.update(frame.tobytes())
     for package in ("streets", "imaging", "inference"):

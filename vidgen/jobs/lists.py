@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import io
 import json
+import os
 import re
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from pathlib import Path
@@ -60,12 +61,12 @@ def entries(file: Path, *, inputs: Collection[str], options: Collection[str]) ->
             yield from _json_lines(file, name, lines)
             return
     text = paths.read_names(file, _MAX_BYTES)
-    if first == "[" and not (file.parent / text.split("\n", 1)[0].strip()).exists():  # names of files begin like this too
+    if first == "[" and not os.path.exists(file.parent / text.split("\n", 1)[0].strip()):  # names of files begin like this too
         yield from _array(name, text)
         return
 
     def columns(headings: Sequence[str]) -> Mapping[str, int] | None:
-        is_path = len(headings) == 1 and (file.parent / headings[0]).exists()
+        is_path = len(headings) == 1 and os.path.exists(file.parent / headings[0])
         return None if is_path else _columns(headings, inputs, options)
 
     found = tables.find_header(text, columns)

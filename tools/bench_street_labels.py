@@ -79,8 +79,10 @@ class Scores:
         right, true = self.confusion.diagonal(), self.confusion.sum(axis=1)
         ious = right / (true + self.confusion.sum(axis=0) - right).clip(min=1)
         seconds = self.seconds / self.counts["frames"]
+        listed = [label for label in KNOWN if true[label] > LEAST_SHARE * true.sum()]
         return {
-            **{f"IoU of {TABLE.names[label]}": f"{ious[label]:.2f}" for label in KNOWN if true[label] > LEAST_SHARE * true.sum()},
+            **{f"IoU of {TABLE.names[label]}": f"{ious[label]:.2f}" for label in listed},
+            "mean IoU": f"{ious[listed].mean():.3f}",
             "flicker": f"{self.counts['changed'] / self.counts['followed']:.2%}",
             "objects found": f"{self.counts['found']} of {self.counts['objects']}",
             "of these, with another number": str(self.counts["renumbered"]),

@@ -4,6 +4,8 @@
 
 DATA has camvid_stills/, cityscapes_stills/, roads/, rivers/, everyday/ and single/; `street_lessons.py` says what each teaches.
 DETR needs `pip install timm`. What the pretrained networks compute is kept in the cache, so a second run only trains.
+
+With --renders, the result of `street_renders.py`, it learns only from those, roads/ and flowers/, which all allow commercial use.
 """
 
 from __future__ import annotations
@@ -17,16 +19,17 @@ from pathlib import Path
 import numpy as np
 import torch
 from safetensors.torch import save_file
-from street_lessons import ANYTHING, Lesson, all_lessons, cached, camvid_lessons
+from street_lessons import ANYTHING, Lesson, all_lessons, cached, camvid_lessons, open_lessons
 from torch import Tensor
 from torch.nn import functional as F
 
 from vidgen.imaging.areas import box_of
-from vidgen.labeling.street.classes import KNOWN, TABLE
+from vidgen.labeling.street.classes import KNOWN, LANE_MARKING, TABLE
 from vidgen.labeling.street.network import CELL_PIXELS, Backbones, Features, StreetHead
 
 CROP_PATCHES = (16, 22)
 BATCH = ("camvid", "camvid", "camvid", "roads", "roads", "roads", "cityscapes")
+OPEN_BATCH = ("renders", "renders", "renders", "renders", "roads", "roads", "roads")
 """The source of each crop of a step."""
 OTHER_EVERY = 2
 """Steps between crops of images without a street."""
@@ -132,7 +135,10 @@ def train(examples: dict[str, list[Example]], num_steps: int, seed: int) -> Stre
     """A head from the examples of each source."""
     torch.manual_seed(seed)
     random, head = np.random.default_rng(seed), StreetHead()
-    weights = class_weights([*examples["camvid"], *examples["cityscapes"]])
+    batch = OPEN_BATCH if "renders" in examples else BATCH
+    weights = class_weights(examples.get("renders") or [*examples["camvid"], *examples["cityscapes"]])
+    if "renders" in examples:  # roads in rain and snow may be paint anywhere, which makes it seem common
+        weights[KNOWN.index(LANE_MARKING)] = MAX_RARITY
     optimizer = torch.optim.AdamW(head.parameters(), weight_decay=WEIGHT_DECAY, fused=True)
     schedule = torch.optim.lr_scheduler.OneCycleLR(optimizer, LEARNING_RATE, num_steps, pct_start=0.1)
 
@@ -140,7 +146,7 @@ def train(examples: dict[str, list[Example]], num_steps: int, seed: int) -> Stre
         return torch.cat(list(maps)).contiguous(memory_format=torch.channels_last)
 
     for step in range(num_steps):
-        sources = (*BATCH, "camvid" if step % OTHER_EVERY else "other")
+        sources = (*batch, batch[0] if step % OTHER_EVERY else "other")
         crops = [examples[source][random.integers(len(examples[source]))].crop(random) for source in sources]
         features = Features(
             *(joined(getattr(crop.features, name) for crop in crops) for name in ("patches", "eighths", "quarters"))
@@ -182,11 +188,14 @@ def main() -> None:
     parser.add_argument("data", type=Path)
     parser.add_argument("--cache", type=Path, required=True)
     parser.add_argument("-o", "--out", type=Path, required=True)
+    parser.add_argument("--renders", type=Path)
     parser.add_argument("--steps", type=int, default=2000)
     parser.add_argument("--seed", type=int, default=0)
     options = parser.parse_args()
     backbones, examples = Backbones(), {}
-    for number, lesson in enumerate(all_lessons(options.data, options.cache), 1):
+    data, cache = options.data, options.cache
+    lessons = open_lessons(data, options.renders, cache) if options.renders else all_lessons(data, cache)
+    for number, lesson in enumerate(lessons, 1):
         examples.setdefault(lesson.source, []).append(Example.of(lesson, backbones, options.cache))
         print(f"\rlesson {number}, {time.process_time():.0f} CPU s", end="", flush=True)
     print()

@@ -9,6 +9,7 @@ from __future__ import annotations
 import functools
 import hashlib
 import itertools
+import json
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from pathlib import Path
@@ -92,6 +93,7 @@ CITYSCAPES_STILLS = ("aachen_000001_000019", "aachen_000003_000019", "aachen_000
 """The other stills, and `cityscapes_clip`, are frames of the drives on which the head is measured."""
 CITYSCAPES_VIEWS = (np.s_[:, :], np.s_[:, ::-1], np.s_[:760, :1350], np.s_[:760, :-1351:-1])
 NO_STREETS = ("rivers/*.mp4", "everyday/*.*g", "single/*.png")
+FLOWER_STEP = 110
 NO_STREET_STEP = 2
 """The files in between are left for tests."""
 
@@ -254,11 +256,35 @@ def camvid_lessons(folder: Path, split: str, step: int, cache: Path) -> Iterator
         yield lesson
 
 
-def cityscapes_lessons(folder: Path) -> Iterator[Lesson]:
-    """Three stills of Cityscapes, in several views."""
+def cityscapes_bits() -> np.ndarray:
+    """Map the ids of Cityscapes to the classes that they allow."""
     bits = np.full(TABLE.num_classes, ANYTHING, np.int32)
     bits[list(KNOWN)] = 1 << np.arange(len(KNOWN))
     bits[list(ids_of("road"))] = ROAD
+    return bits
+
+
+def rendered_lessons(folder: Path) -> Iterator[Lesson]:
+    """Read the results of `street_renders.py`."""
+    for number, job in enumerate(json.loads((folder / "list.json").read_text(encoding="utf-8"))):
+        (path,) = (folder / "annotations" / Path(job["output"]).stem).glob("images/*.png")
+        image = images.read_image(path)
+        size = work_size(image.shape)
+        classes, objects = (
+            resize_labels(images.read_labels(path.parents[1] / kind / path.name), size) for kind in ("labels", "instances")
+        )
+        objects = np.where(objects < FIRST_OBJECT, 0, objects).astype(np.int32)
+        lesson = Lesson("renders", resize_image(image, size), cityscapes_bits()[classes], objects)
+        if job["options"]["weather"] not in ("rain", "snow"):  # whose reflections and tracks look like paint
+            add_markings(lesson)
+        if number % 4 == 0:
+            cover(lesson, np.random.default_rng(number))
+        yield lesson
+
+
+def cityscapes_lessons(folder: Path) -> Iterator[Lesson]:
+    """Three stills of Cityscapes, in several views."""
+    bits = cityscapes_bits()
     for name in CITYSCAPES_STILLS:
         image = images.read_image(folder / "images" / f"{name}_leftImg8bit.png")
         classes = images.read_labels(folder / "labels" / f"{name}_gtFine_labelIds.png")
@@ -352,9 +378,9 @@ def extend_sky(lesson: Lesson) -> None:
     lesson.narrow(grown(reached, 3), SKY)
 
 
-def other_lessons(data: Path) -> Iterator[Lesson]:
+def other_lessons(files: Iterable[Path]) -> Iterator[Lesson]:
     """Images without a street, so that not every floor or river is a road."""
-    for path in [path for pattern in NO_STREETS for path in sorted(data.glob(pattern))[::NO_STREET_STEP]]:
+    for path in files:
         image = open_source(path).read(0, 1)[0].pixels
         size = work_size(image.shape, FEWER_PATCHES)
         allowed = np.full(size, ANYTHING & ~(ROAD | EGO | any_of("sidewalk")), np.int32)
@@ -366,4 +392,11 @@ def all_lessons(data: Path, cache: Path) -> Iterator[Lesson]:
     yield from road_lessons(data / "roads", cache)
     yield from camvid_lessons(data / "camvid_stills", "train", CAMVID_STEP, cache)
     yield from cityscapes_lessons(data / "cityscapes_stills")
-    yield from other_lessons(data)
+    yield from other_lessons(path for pattern in NO_STREETS for path in sorted(data.glob(pattern))[::NO_STREET_STEP])
+
+
+def open_lessons(data: Path, renders: Path, cache: Path) -> Iterator[Lesson]:
+    """Yield only images whose terms allow commercial use."""
+    yield from road_lessons(data / "roads", cache)
+    yield from rendered_lessons(renders)
+    yield from other_lessons(sorted(data.glob("flowers/photos/*/*"))[::FLOWER_STEP])

@@ -30,7 +30,9 @@ addEventListener("updated", () => {
     const frames = runs.map(([first, last]) => (first === last ? first : `${first}–${last}`)).join(", ");
     return `Check frames ${frames}: they show a person or a vehicle for which “${name}” was not found.`;
   });
-  $("note").textContent = [project.note, ...missed].filter(Boolean).join(" ");
+  const hidesIdentities = project.classes.some(({ name }) => /(\bfaces|plates)\b/i.test(name));
+  const caution = hidesIdentities && "Distant and half-hidden faces and plates can be missed. Watch the result before you publish it.";
+  $("note").textContent = [project.note, ...missed, caution].filter(Boolean).join(" ");
   $("doubt").hidden = !$("note").textContent;
 });
 addEventListener("beforeunload", (event) => {

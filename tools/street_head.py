@@ -6,6 +6,7 @@ DATA has camvid_stills/, cityscapes_stills/, roads/, rivers/, everyday/ and sing
 DETR needs `pip install timm`. What the pretrained networks compute is kept in the cache, so a second run only trains.
 
 With --renders, the result of `street_renders.py`, it learns only from those, roads/ and flowers/, which all allow commercial use.
+Add free photos of water and rooms with --no-streets, or the head takes those for roads.
 """
 
 from __future__ import annotations
@@ -189,12 +190,13 @@ def main() -> None:
     parser.add_argument("--cache", type=Path, required=True)
     parser.add_argument("-o", "--out", type=Path, required=True)
     parser.add_argument("--renders", type=Path)
+    parser.add_argument("--no-streets", type=Path, nargs="+", default=[], metavar="PHOTO")
     parser.add_argument("--steps", type=int, default=2000)
     parser.add_argument("--seed", type=int, default=0)
     options = parser.parse_args()
     backbones, examples = Backbones(), {}
     data, cache = options.data, options.cache
-    lessons = open_lessons(data, options.renders, cache) if options.renders else all_lessons(data, cache)
+    lessons = open_lessons(data, options.renders, options.no_streets, cache) if options.renders else all_lessons(data, cache)
     for number, lesson in enumerate(lessons, 1):
         examples.setdefault(lesson.source, []).append(Example.of(lesson, backbones, options.cache))
         print(f"\rlesson {number}, {time.process_time():.0f} CPU s", end="", flush=True)

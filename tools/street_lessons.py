@@ -395,8 +395,8 @@ def all_lessons(data: Path, cache: Path) -> Iterator[Lesson]:
     yield from other_lessons(path for pattern in NO_STREETS for path in sorted(data.glob(pattern))[::NO_STREET_STEP])
 
 
-def open_lessons(data: Path, renders: Path, cache: Path) -> Iterator[Lesson]:
+def open_lessons(data: Path, renders: Path, no_streets: Iterable[Path], cache: Path) -> Iterator[Lesson]:
     """Yield only images whose terms allow commercial use."""
     yield from road_lessons(data / "roads", cache)
     yield from rendered_lessons(renders)
-    yield from other_lessons(sorted(data.glob("flowers/photos/*/*"))[::FLOWER_STEP])
+    yield from other_lessons([*sorted(data.glob("flowers/photos/*/*"))[::FLOWER_STEP], *no_streets])

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from dataclasses import dataclass
 
 import cv2
@@ -22,12 +23,13 @@ class Detections:
 
     Attributes:
         labels: uint8 [h,w].
-        undivided: where vehicles have no instance, bool [h,w].
+        vehicles, undivided: where vehicles are, and where they have no instance, bool [h,w].
         feet_px: the `foot_rows` of everything, int16 [h,w].
     """
 
     labels: np.ndarray
     instances: list[Instance]
+    vehicles: np.ndarray
     undivided: np.ndarray
     feet_px: np.ndarray
 
@@ -44,7 +46,8 @@ class Detections:
         """Measure how much of a silhouette lies where the labels show what would be behind it."""
         if not silhouette.num_pixels:
             return 1.0
-        return float(np.mean(self.feet_px[silhouette.window][silhouette.mask] < silhouette.box[3] - len(silhouette.mask) / 8))
+        is_behind = self.feet_px[silhouette.window] < math.ceil(silhouette.box[3] - len(silhouette.mask) / 8)
+        return int(np.count_nonzero(is_behind & silhouette.mask)) / silhouette.num_pixels
 
 
 def detect(
@@ -59,16 +62,17 @@ def detect(
 
     labels = reduce(labels)
     roles = cv2.LUT(labels, roles_by_label)
-    objects, undivided = where_role(roles, *OBJECTS), where_class(labels, is_vehicle)
+    objects, vehicles = where_role(roles, *OBJECTS), where_class(labels, is_vehicle)
     feet_px = foot_rows(roles)
-    feet_px[objects | _with_holes_filled(undivided) | reduce(hood.view(np.uint8)).view(bool)] = IN_FRONT
-    feet_px[undivided] = UNDIVIDED
-    found = [] if ids is None else instances_in(undivided, reduce(ids), ~objects)
+    feet_px[objects | _with_holes_filled(vehicles) | reduce(hood.view(np.uint8)).view(bool)] = IN_FRONT
+    feet_px[vehicles] = UNDIVIDED
+    found = [] if ids is None else instances_in(vehicles, reduce(ids), ~objects)
     instances = [area for area in found if area.num_pixels >= MIN_PIXELS]
+    undivided = vehicles.copy()
     for area in instances:
         undivided[area.window] &= ~area.mask
         feet_px[area.window][area.mask] = area.box[3] + len(area.mask) // 6  # of two that are abreast, either may hide the other
-    return Detections(labels, instances, undivided, feet_px)
+    return Detections(labels, instances, vehicles, undivided, feet_px)
 
 
 def _with_holes_filled(vehicles: np.ndarray) -> np.ndarray:

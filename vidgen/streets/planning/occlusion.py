@@ -10,10 +10,16 @@ from vidgen.streets.planning.pinhole import Pose, rotation_by
 
 _RAYS = rotation_by(np.linspace(-1, 1, 128))[..., 2]
 """Level directions across the view."""
+_CLEAR_RATIO = 2
 
 
-def near_to_far(hulls_m: Sequence[np.ndarray], poses: Sequence[Pose]) -> list[int]:
-    """Sort the indices of vehicles by where the rays that they share enter their footprints."""
+def near_to_far(hulls_m: Sequence[np.ndarray], poses: Sequence[Pose], shown_px: np.ndarray | None = None) -> list[int]:
+    """Sort the indices of vehicles by where the rays that they share enter their footprints.
+
+    Args:
+        shown_px: how many pixels the labels show of each within the silhouette of each other one, [N,N]. Where that is clear, it
+            overrules the footprints, since the distance of a half hidden vehicle is uncertain.
+    """
     if len(poses) < 2:
         return list(range(len(poses)))
     rotations = rotation_by(np.array([pose.heading for pose in poses]))
@@ -27,6 +33,9 @@ def near_to_far(hulls_m: Sequence[np.ndarray], poses: Sequence[Pose]) -> list[in
     entries_m[exits_m < entries_m.clip(min=0)] = np.nan
     num_nearer = (entries_m[:, None] < entries_m).sum(axis=2)
     hides = num_nearer > num_nearer.T
+    if shown_px is not None:
+        is_in_front = shown_px > _CLEAR_RATIO * shown_px.T
+        hides = np.where(is_in_front, shown_px, hides & ~is_in_front.T)
 
     waiting, order = np.argsort(np.linalg.norm(positions_m[:, 0], axis=1)).tolist(), []
     while waiting:

@@ -7,6 +7,7 @@ y = `height_m`. A *heading* is an angle in radians around the vertical: at 0 a v
 from __future__ import annotations
 
 import functools
+import math
 from dataclasses import dataclass
 
 import cv2
@@ -41,6 +42,10 @@ class Pinhole:
         intrinsics = np.array([[self.focal_length, 0, 0.5], [0, self.focal_length, self.frame_height / 2], [0, 0, 1]])
         return intrinsics @ [[1, 0, 0], [0, cos, -sin], [0, sin, cos]]
 
+    @functools.cached_property
+    def _inverse(self) -> np.ndarray:
+        return np.linalg.inv(self.matrix)
+
     def project(self, points_m: np.ndarray) -> np.ndarray:
         """Return the positions [N,2] of points [N,3]. Those behind the camera land far outside the frame, on their own side."""
         middle = np.array([0.5, self.frame_height / 2])
@@ -49,7 +54,7 @@ class Pinhole:
 
     def ray(self, x: float, y: float) -> np.ndarray:
         """Return the point [3] that a position shows at a depth of one meter."""
-        return np.linalg.solve(self.matrix, [x, y, 1])
+        return self._inverse @ (x, y, 1)
 
     def rays_by_row(self, y: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
         """Return how far down and ahead the points are that some rows show at a depth of one meter. None lies behind."""
@@ -67,6 +72,9 @@ class Pinhole:
 
 def rotation_by(headings: float | np.ndarray) -> np.ndarray:
     """Return the matrices [...,3,3] that turn a vehicle's own coordinates into level ones."""
+    if isinstance(headings, float):  # several times as fast
+        cos, sin = math.cos(headings), math.sin(headings)
+        return np.array([cos, 0, sin, 0, 1, 0, -sin, 0, cos]).reshape(3, 3)
     matrices = np.zeros((*np.shape(headings), 3, 3))
     matrices[..., 0, 0] = matrices[..., 2, 2] = np.cos(headings)
     matrices[..., 0, 2] = np.sin(headings)

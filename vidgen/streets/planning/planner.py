@@ -15,6 +15,7 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 
+from vidgen.imaging.masks import overlap
 from vidgen.streets.planning.bodies import Candidates, candidates_by_label
 from vidgen.streets.planning.calibration import Calibration
 from vidgen.streets.planning.cleaning import small_things, with_road_under
@@ -23,9 +24,10 @@ from vidgen.streets.planning.egomotion import EgoMotion, PackedGeometry
 from vidgen.streets.planning.figures.crowd import Crowd
 from vidgen.streets.planning.figures.detector import Detection, FigureDetector
 from vidgen.streets.planning.hood import hood_in
+from vidgen.streets.planning.key_frames import MAX_INTERVAL, MIN_IOU, KeyFrame, vehicles_between
 from vidgen.streets.planning.measured_depth import fit_pinhole
 from vidgen.streets.planning.pinhole import Pose, rotation_by
-from vidgen.streets.planning.plan import Plan, Shape
+from vidgen.streets.planning.plan import Plan, Shape, Vehicle
 from vidgen.streets.planning.road import Road
 from vidgen.streets.planning.track import Viewpoint
 from vidgen.streets.planning.traffic import Traffic
@@ -126,6 +128,9 @@ class _Shot:
         self._traffic = Traffic(candidates, seed, identities)
         self._crowd = Crowd(identities)
         self._viewpoints: deque[Viewpoint] = deque()
+        self._keys: deque[tuple[Detections, Viewpoint]] = deque()  # observed, but not yet planned
+        self._last_key: tuple[Detections, Viewpoint] | None = None
+        self._before = self._after = KeyFrame(-1, (), {})
         self._numbers = itertools.count()
         self._camera = Pose(np.zeros(3), 0.0)
         self._way = np.zeros(2)  # its recent turn and length
@@ -137,17 +142,37 @@ class _Shot:
     def plan(self) -> Plan:
         for frame in itertools.islice(self.frames, len(self._viewpoints), None):
             self._viewpoints.append(self._next_viewpoint(frame))
-            self._traffic.observe(frame.found, self._viewpoints[-1], self.road.suggests_left_hand_traffic)
+            if self._is_key(frame.found, self._viewpoints[-1].number):
+                self._add_key(frame.found, self._viewpoints[-1])
             self._crowd.observe(frame.figures, self._viewpoints[-1])
+        vehicles = self._vehicles_in(self._viewpoints[0].number)
         speeds = [frame.geometry.camera.speed for frame in self.frames]
         drives_on = self.frames[-1].geometry.is_cut or speeds[-1] > _WALKING_SPEED
         frame, viewpoint = self.frames.popleft(), self._viewpoints.popleft()
         geometry = frame.geometry.unpack()
         if not geometry.is_cut:
             geometry = replace(geometry, camera=replace(geometry.camera, speed=float(np.mean(speeds[:_SPEED_LEAD_FRAMES]))))
-        vehicles = self._traffic.plan(frame.found, viewpoint)
         figures = self._crowd.plan(viewpoint, self._traffic.keeps_left)
         return Plan(geometry, viewpoint.pinhole, vehicles, figures, self._traffic.keeps_left, drives_on)
+
+    def _is_key(self, found: Detections, number: int) -> bool:
+        if self._last_key is None or number == 1:  # the second frame tells the velocities
+            return True
+        last_found, last_viewpoint = self._last_key
+        return number - last_viewpoint.number >= MAX_INTERVAL or overlap(found.vehicles, last_found.vehicles) < MIN_IOU
+
+    def _add_key(self, found: Detections, viewpoint: Viewpoint) -> None:
+        self._last_key = found, viewpoint
+        self._keys.append(self._last_key)
+        self._traffic.observe(found, viewpoint, self.road.suggests_left_hand_traffic)
+
+    def _vehicles_in(self, number: int) -> tuple[Vehicle, ...]:
+        """Plan up to the next key frame. If the look-ahead holds none, its last frame becomes one."""
+        if number > self._after.number:
+            if not self._keys:
+                self._add_key(self.frames[-1].found, self._viewpoints[-1])
+            self._before, self._after = self._after, self._traffic.plan(*self._keys.popleft())
+        return vehicles_between(self._before, self._after, number)
 
     def _next_viewpoint(self, frame: _Frame) -> Viewpoint:
         """Move the camera through the world by the step that odometry has found."""

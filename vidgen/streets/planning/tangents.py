@@ -6,7 +6,7 @@ edge of the frame, the vehicle may go on: it has to reach the line, and to end w
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import cv2
 import numpy as np
@@ -42,6 +42,7 @@ class Tangents:
         free_share: of the tangents that it touches.
         box: (left, top, right, bottom) as positions.
         pixel: the side of a pixel, in frame widths.
+        area: the silhouette.
     """
 
     lines: np.ndarray
@@ -49,6 +50,7 @@ class Tangents:
     free_share: float
     box: np.ndarray
     pixel: float
+    area: Component
 
     @property
     def height(self) -> float:
@@ -59,6 +61,13 @@ class Tangents:
     def quality(self) -> float:
         """A rank for how much it tells about a shape: large and unhidden ones tell most."""
         return self.height * self.free_share**2
+
+    def ending_above(self, y: float) -> Tangents:
+        """Return the same with a limit on how far down the hidden part reaches."""
+        y = max(y, self.box[3] + self.pixel)
+        if self.sides[-1] == ENDS and y > -self.lines[-1, 2]:
+            return self
+        return replace(self, lines=np.vstack([self.lines[:-1], (0, 1, -y)]), sides=np.append(self.sides[:-1], ENDS))
 
 
 def foot_rows(roles: np.ndarray) -> np.ndarray:
@@ -93,7 +102,7 @@ def tangents_of(area: Component, feet_px: np.ndarray) -> Tangents:
     limits_px, is_limited = _ends_of_cover(area, feet_px)
     lines = np.column_stack([np.vstack([normals, _BOX_NORMALS]), -pixel * np.append(offsets_px, limits_px)])
     sides = np.append(np.where(is_free, TOUCHES, REACHES), np.where(is_limited, ENDS, REACHES))
-    return Tangents(lines, sides, float(is_free.mean()), area.box * pixel, pixel)
+    return Tangents(lines, sides, float(is_free.mean()), area.box * pixel, pixel, area)
 
 
 def _ends_of_cover(area: Component, feet_px: np.ndarray) -> tuple[np.ndarray, np.ndarray]:

@@ -18,11 +18,11 @@ from vidgen.streets.planning.tangents import Tangents
 
 AXES = HEADINGS[: len(HEADINGS) // 2]
 """Headings without front and rear, which a silhouette hardly tells apart."""
-_TURN_PER_FRAME = np.radians(2.2)
+_TURN_PER_KEY_FRAME = np.radians(3.2)
 _SUDDEN_TURN = 2e-4
-TURNS = np.exp(-np.square(np.sin(AXES - AXES[:, None]) / _TURN_PER_FRAME) / 2) + _SUDDEN_TURN
-"""The relative probability of each axis, given each one a frame earlier."""
-_FRAME_INDEPENDENCE = 0.4
+TURNS = np.exp(-np.square(np.sin(AXES - AXES[:, None]) / _TURN_PER_KEY_FRAME) / 2) + _SUDDEN_TURN
+"""The relative probability of each axis, given each one a key frame earlier."""
+_FRAME_INDEPENDENCE = 0.6
 """Consecutive silhouettes err alike, so each counts as this much of a measurement."""
 _FIRST_SPEED_M = np.array([0.35, 0.0, 0.7])
 """The deviation of a new vehicle's way in a frame, in its own axes."""
@@ -31,7 +31,7 @@ _JITTER_M, _SHAKE = 0.06, 0.004
 """By which a position seems to jump from frame to frame: in meters, and per meter of distance."""
 _RESTART_COST = 4.0
 """A filter that makes a clear silhouette fit this much worse has gone astray while the vehicle was hidden."""
-_WARM_UP_FRAMES = 5
+_WARM_UP_FRAMES = 3
 """After these, the filter knows a velocity."""
 _ROAD_SIGHT_M = 15.0
 """The direction of the road is measured at about this distance."""

@@ -8,6 +8,7 @@ parked cars is taken apart one car at a time.
 from __future__ import annotations
 
 import itertools
+from collections.abc import Collection
 from dataclasses import replace
 
 import cv2
@@ -17,18 +18,20 @@ from vidgen.imaging.association import associate, mask_overlaps, shared_pixels
 from vidgen.imaging.masks import Component, components, distance_to
 from vidgen.streets.planning.bodies import Candidates, choose_body
 from vidgen.streets.planning.detection import MIN_PIXELS, Detections, silhouette_of
+from vidgen.streets.planning.id_stability import IdStability
 from vidgen.streets.planning.instances import Instance, shift, without_strays
 from vidgen.streets.planning.occlusion import near_to_far
 from vidgen.streets.planning.pinhole import Pose, rotation_by
-from vidgen.streets.planning.tangents import tangents_of
+from vidgen.streets.planning.tangents import Tangents, tangents_of
 from vidgen.streets.planning.track import Track, Viewpoint
 
 MAX_HIDDEN_FRAMES, _MAX_MISSES = 40, 4
 _MAX_TRACKS, _MAX_BIRTHS = 80, 24
 """At a time, and tried in one frame. They bound the time that noise can take."""
 _MIN_IOU, _SURE_IOU = 0.15, 0.7
-_ID_BONUS, _KEPT_PER_CHANGED_ID = 0.4, 30
-_SETTLING_FRAMES = 3
+_ID_BONUS = 0.4
+_MIN_GAP_M = 2.0
+"""By which the near end of a vehicle lies behind that of one which hides it."""
 _REACH, _TOLERANCE = 0.3, 0.1
 """Heights of a silhouette within which it takes pixels when it is predicted, and explains them once it is fitted."""
 _RIM = 0.06
@@ -39,8 +42,8 @@ _MIN_VISIBLE = 0.1
 """Share of its silhouette that a track needs to be seen."""
 _CORE, _CLEARANCE_M = (0.92, 0.8, 0.95), 0.22
 _COST_OF_SPILL = 80.0
-_CLEAR_HEIGHT_PX = 14
-_REVIEW_AGES = (8, 20)
+_CLEAR_HEIGHT_PX, _CLEAR_SHARE = 14, 0.6
+_REVIEW_AGES = (4, 10)
 _GOOD_COST = 3.0
 """An area that one usual vehicle fits at this cost is one."""
 _USUAL_ASPECT, _MAX_ASPECT = 1.4, 3.5
@@ -63,7 +66,8 @@ class Tracker:
 
     def __init__(self, candidates: dict[int, Candidates]) -> None:
         self._candidates = candidates
-        self._num_kept_ids = self._num_changed_ids = 0
+        self._ids = IdStability()
+        self._previous_number = -1
         self.tracks: list[Track] = []
 
     def step(self, found: Detections, viewpoint: Viewpoint) -> None:
@@ -74,10 +78,7 @@ class Tracker:
         order = near_to_far([track.hull_m for track in self.tracks], poses)
         expected = {self.tracks[index]: self._silhouette(self.tracks[index], poses[index]) for index in order}
 
-        new_instances = self._follow_instances(expected)
-        for instance in sorted(new_instances, key=lambda area: -area.box[3])[:_MAX_BIRTHS]:
-            if track := self._admit(self._new_track(instance), is_distinct=self._ids_last and instance.number is not None):
-                track.instance = instance
+        self._follow_instances(expected)
         if found.undivided.any():
             self._follow_undivided(expected)
             self._explain_the_rest()
@@ -87,6 +88,7 @@ class Tracker:
                 self._reconsider_body(track)
             elif found.exposed_share(silhouette) > 0.5:
                 track.num_misses += 1
+        self._previous_number = viewpoint.number
         self.tracks = [
             track
             for track in self.tracks
@@ -99,7 +101,7 @@ class Tracker:
         for area in found.areas_in(undivided)[:_MAX_BIRTHS]:
             if len(area.mask) >= _CLEAR_HEIGHT_PX:
                 track = self._new_track(area, is_usual=True)
-                if track.last.tangents.free_share > 0.6 and self._misfit(track) < 2 * _GOOD_COST:
+                if track.last.tangents.free_share > _CLEAR_SHARE and self._misfit(track) < 2 * _GOOD_COST:
                     instances.append(Instance(area.box, area.mask, None))
                     undivided[area.window] &= ~area.mask
         return replace(found, instances=instances, undivided=undivided)
@@ -112,39 +114,35 @@ class Tracker:
         if not track.is_settled and len(track.observations) in _REVIEW_AGES and track.last.costs.min() > 2 * _GOOD_COST:
             track.reshape(*choose_body(track.observations, self._candidates[track.last.label]))
 
-    @property
-    def _ids_last(self) -> bool:
-        """Whether instances have kept their ids, as a simulator's do."""
-        return self._num_kept_ids > _KEPT_PER_CHANGED_ID * self._num_changed_ids + _SETTLING_FRAMES
+    def _follow_instances(self, expected: dict[Track, Component]) -> None:
+        """Let each instance continue or begin a track, the nearest first."""
+        partners = dict(zip(self._found.instances, self._match_instances(expected), strict=True))
+        for instance in sorted(partners, key=lambda area: -area.box[3])[:_MAX_TRACKS]:
+            if track := partners[instance]:
+                self._observe(track, instance)
+            else:
+                is_distinct = self._ids.is_stable and instance.number is not None
+                track = self._admit(self._new_track(instance), is_distinct=is_distinct, taken=partners.values())
+            if track:
+                track.instance = instance
 
-    def _follow_instances(self, expected: dict[Track, Component]) -> list[Instance]:
-        """Continue tracks by instances; returns the instances that continue none."""
+    def _match_instances(self, expected: dict[Track, Component]) -> list[Track | None]:
+        """Find the track that each instance continues."""
         instances, tracks = self._found.instances, list(expected)
         if not instances or not tracks:
-            return instances
+            return [None] * len(instances)
         is_taken = np.zeros_like(self._found.undivided)
         visible, before = [], []
         for track, silhouette in expected.items():
-            was_seen = track.last.viewpoint.number == self._viewpoint.number - 1
+            was_seen = track.last.viewpoint.number == self._previous_number
             visible.append(Component(silhouette.box, silhouette.mask & ~is_taken[silhouette.window]))
             before.append(track.instance if was_seen and track.instance else silhouette)
             is_taken[silhouette.window] |= silhouette.mask & was_seen
         ious = (mask_overlaps(visible, instances) + mask_overlaps(before, instances)) / 2
 
-        last_ids = np.array([[track.instance.number if track.instance else None] for track in tracks], float)
-        ids = np.array([instance.number for instance in instances], float)
-        has_same_id = last_ids == ids
-        has_other_id = np.abs(last_ids - ids) > 0
-        self._num_kept_ids += int(has_same_id[ious > _SURE_IOU].sum())
-        self._num_changed_ids += int(has_other_id[ious > _SURE_IOU].sum())
-        if self._ids_last:
-            ious += _ID_BONUS * (has_same_id - has_other_id / 2)
-        partners = associate(ious, _MIN_IOU).previous
-        for instance, partner in zip(instances, partners, strict=True):
-            if partner is not None:
-                self._observe(tracks[partner], instance)
-                tracks[partner].instance = instance
-        return [instance for instance, partner in zip(instances, partners, strict=True) if partner is None]
+        last_ids = [track.instance.number if track.instance else None for track in tracks]
+        ious += _ID_BONUS * self._ids.agreement(last_ids, [one.number for one in instances], is_sure=ious > _SURE_IOU)
+        return [None if partner is None else tracks[partner] for partner in associate(ious, _MIN_IOU).previous]
 
     def _follow_undivided(self, expected: dict[Track, Component]) -> None:
         """Give each pixel without an instance to the first silhouette that covers it, or else to the nearest."""
@@ -161,7 +159,7 @@ class Tracker:
                 continue
             (area,) = shift([without_strays(undivided[reach.window] & (owners[reach.window] == number))], reach.box)
             if area.num_pixels >= max(MIN_PIXELS, _MIN_VISIBLE * expected[track].num_pixels):
-                tangents = tangents_of(area, self._found.feet_px)
+                tangents = self._tangents_of(area)
                 if tangents.free_share:
                     track.observe(self._viewpoint, tangents, self._found.label_of(area))
                     self._end_if_impossible(track)
@@ -252,11 +250,12 @@ class Tracker:
             track.reshape(*choose_body(track.observations, candidates))
         return track
 
-    def _admit(self, new: Track, *, is_distinct: bool = False) -> Track | None:
+    def _admit(self, new: Track, *, is_distinct: bool = False, taken: Collection[Track | None] = ()) -> Track | None:
         """Let a new track begin, or continue one that was lost there. Returns None if there can be no such vehicle."""
         if (not is_distinct and self._rival_of(new)) or self._spill(new) > _MAX_SPILL:
             return None
-        lost = {track: self._surprise(track, new) for track in self.tracks if not is_distinct and not self._is_seen(track)}
+        unseen = [] if is_distinct else [track for track in self.tracks if track not in taken and not self._is_seen(track)]
+        lost = {track: self._surprise(track, new) for track in unseen}
         if lost and min(lost.values()) < _MAX_SURPRISE:
             found = min(lost, key=lost.__getitem__)
             found.observe(self._viewpoint, new.last.tangents, new.last.label)
@@ -284,7 +283,20 @@ class Tracker:
         return next(itertools.compress(others, shares[:, ::2].max(axis=1) < _COLLISION), None)
 
     def _observe(self, track: Track, area: Component) -> None:
-        track.observe(self._viewpoint, tangents_of(area, self._found.feet_px), self._found.label_of(area))
+        track.observe(self._viewpoint, self._tangents_of(area), self._found.label_of(area))
+
+    def _tangents_of(self, area: Component) -> Tangents:
+        """Lay lines around an area. If a fitted vehicle hides its foot, it stands behind that one."""
+        tangents, pinhole = tangents_of(area, self._found.feet_px), self._viewpoint.pinhole
+        if tangents.free_share > _CLEAR_SHARE:
+            return tangents
+        nearer = [one for one in self.tracks if self._is_seen(one) and one.last.tangents.area.box[3] > area.box[3]]
+        (contacts,) = shared_pixels(shift([area], np.array([0, 2])), [one.last.tangents.area for one in nearer])
+        if not contacts.any():
+            return tangents
+        cover = nearer[contacts.argmax()]
+        ahead_m = cover.last.pose.place(cover.hull_m)[:, 2].min() + _MIN_GAP_M
+        return tangents.ending_above(pinhole.project(np.array([[0, cover.last.pose.position_m[1], ahead_m]]))[0, 1])
 
     def _is_seen(self, track: Track) -> bool:
         return track.last.viewpoint is self._viewpoint

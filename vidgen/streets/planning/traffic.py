@@ -8,8 +8,10 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 
+from vidgen.imaging.association import shared_pixels
 from vidgen.streets.planning.bodies import Candidates, choose_body
 from vidgen.streets.planning.detection import Detections, silhouette_of
+from vidgen.streets.planning.key_frames import KeyFrame, turn_between
 from vidgen.streets.planning.occlusion import near_to_far
 from vidgen.streets.planning.pinhole import Pose
 from vidgen.streets.planning.plan import Vehicle
@@ -18,9 +20,9 @@ from vidgen.streets.planning.tracker import Tracker
 from vidgen.streets.planning.trajectory import Axes, smooth_axes, smooth_position
 
 _PAST_OBSERVATIONS = 20
-_MIN_OBSERVATIONS = 5
+_MIN_OBSERVATIONS = 3
 """A track that ends with fewer was a flicker of the labels."""
-_LEAD_FRAMES, _SHORT_GAP_FRAMES = 4, 4
+_LEAD_FRAMES, _SHORT_GAP_FRAMES = 4, 6
 """For how long a vehicle is drawn before and after it is seen, where it is hidden; and through a gap, even in plain view."""
 _MAX_EXPOSED, _MAX_SPILL = 0.2, 0.55
 """Share of a silhouette that may lie on the background: of a hidden vehicle, and of one that is seen."""
@@ -60,7 +62,7 @@ class Traffic:
         self._tracker = Tracker(candidates)
         self._tracks: dict[Track, _Shown | None] = {}
         self._latest = 0
-        self._last_plan: tuple[np.ndarray, tuple[Vehicle, ...]] | None = None
+        self._last_plan: tuple[np.ndarray, KeyFrame] | None = None
         self._votes_for_left: dict[int, float] = {}
         self._road_suggests_left = False
 
@@ -77,35 +79,30 @@ class Traffic:
         for track in self._tracker.tracks:
             self._tracks.setdefault(track)
 
-    def plan(self, found: Detections, viewpoint: Viewpoint) -> tuple[Vehicle, ...]:
-        """Return the vehicles of an observed frame, from far to near. While the labels stand still, so do they."""
+    def plan(self, found: Detections, viewpoint: Viewpoint) -> KeyFrame:
+        """Return the vehicles of an observed frame. While the labels stand still, so do they."""
         self._forget_before(viewpoint.number)
         if self._last_plan is None or not np.array_equal(self._last_plan[0], found.labels):
             self._last_plan = found.labels, self._vehicles_in(found, viewpoint)
-        return self._last_plan[1]
+        return replace(self._last_plan[1], number=viewpoint.number)
 
-    def _vehicles_in(self, found: Detections, viewpoint: Viewpoint) -> tuple[Vehicle, ...]:
+    def _vehicles_in(self, found: Detections, viewpoint: Viewpoint) -> KeyFrame:
         shown = {track: one or self._settle(track) for track, one in self._tracks.items() if self._is_due(track, viewpoint.number)}
         self._tracks.update(shown)
         axes = {track: smooth_axes(track.observations) for track in shown}
         for track, one in shown.items():
             one.has_moved |= abs(axes[track].by_motion) > _CLEAR_MOTION and _is_reliable(track)
             self._vote(one.vehicle.identity, track, axes[track])
-        seen, hidden = [], []
-        for track, one in shown.items():
-            vehicle = replace(one.vehicle, pose=self._pose(track, one, axes[track], viewpoint))
-            exposed = _exposed_share(vehicle, found, viewpoint)
-            if _is_in_view(track, viewpoint.number, exposed):
-                seen.append(vehicle)
-            elif exposed < _MAX_EXPOSED:
-                hidden.append(vehicle)
-        order = near_to_far([one.shape.hull_m * one.scale for one in seen], [one.pose for one in seen])
-        return (*hidden, *(seen[index] for index in reversed(order)))
+        vehicles = {
+            track: replace(one.vehicle, pose=self._pose(track, one, axes[track], viewpoint)) for track, one in shown.items()
+        }
+        poses = {one.identity: one.pose for one in vehicles.values()}
+        return KeyFrame(viewpoint.number, _far_to_near(vehicles, found, viewpoint), poses)
 
     def _forget_before(self, number: int) -> None:
         for track in list(self._tracks):
             num_past = sum(one.viewpoint.number < number for one in track.observations)
-            if num_past == len(track.observations) and track not in self._tracker.tracks:
+            if track.last.viewpoint.number < number - _LEAD_FRAMES and track not in self._tracker.tracks:
                 del self._tracks[track]
             del track.observations[: max(0, num_past - _PAST_OBSERVATIONS)]
 
@@ -141,7 +138,7 @@ class Traffic:
         heading = axis + np.pi * (odds < 0)
         if shown.heading is not None:
             height = np.interp(viewpoint.number, numbers, [one.tangents.height for one in track.observations])
-            turn = (axis - shown.heading + np.pi / 2) % np.pi - np.pi / 2
+            turn = turn_between(shown.heading, axis)
             is_backward = odds * np.cos(shown.heading + turn - axis) < -np.interp(height, *_LOYALTY)
             heading = shown.heading + np.clip(turn, -_MAX_TURN, _MAX_TURN) + np.pi * is_backward
         shown.heading = heading
@@ -171,6 +168,20 @@ def _is_reliable(track: Track) -> bool:
     return sum(one.tangents.free_share > 0.6 for one in track.observations) >= _MIN_OBSERVATIONS
 
 
-def _exposed_share(vehicle: Vehicle, found: Detections, viewpoint: Viewpoint) -> float:
+def _far_to_near(vehicles: dict[Track, Vehicle], found: Detections, viewpoint: Viewpoint) -> tuple[Vehicle, ...]:
+    """Order the vehicles to draw: first those that are hidden, and then those in view, as the labels show them."""
     size = found.labels.shape
-    return found.exposed_share(silhouette_of(viewpoint.pinhole.polygon_px(vehicle.hull_m, size[1]), size))
+    hidden, seen, silhouettes, areas = [], [], [], []
+    for track, vehicle in vehicles.items():
+        silhouette = silhouette_of(viewpoint.pinhole.polygon_px(vehicle.hull_m, size[1]), size)
+        exposed = found.exposed_share(silhouette)
+        if _is_in_view(track, viewpoint.number, exposed):
+            seen.append(vehicle)
+            silhouettes.append(silhouette)
+            areas.append(min(track.observations, key=lambda one: abs(one.viewpoint.number - viewpoint.number)).tangents.area)
+        elif exposed < _MAX_EXPOSED:
+            hidden.append(vehicle)
+    order = near_to_far(
+        [one.shape.hull_m * one.scale for one in seen], [one.pose for one in seen], shared_pixels(areas, silhouettes)
+    )
+    return (*sorted(hidden, key=lambda one: -one.pose.position_m[2]), *(seen[index] for index in reversed(order)))

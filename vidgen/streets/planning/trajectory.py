@@ -17,7 +17,7 @@ from vidgen.streets.planning.fitting import DIRECTIONS, HEADINGS
 from vidgen.streets.planning.track import AXES, TURNS, Observation, Viewpoint, likelihoods_of
 
 _AXIS_SPAN, _FRONT_SPAN = 8, 12
-"""Observations to each side over which motion is measured."""
+"""Frames to each side over which motion is measured."""
 _SPEED_ERROR, _TURN_ERROR = 0.3, 0.3
 """Shares of the camera's own way and turn by which a standing vehicle may seem to move."""
 _DISTANCE_ERROR, _BEARING_ERROR, _POSITION_ERROR_M = 0.02, 0.008, 0.3
@@ -25,8 +25,8 @@ _OVERCONFIDENCE = 2.5
 """Factor on the filter's covariance, which takes the errors of consecutive frames as independent."""
 _MAX_MOTION_COST = 8.0
 _MAX_SHAPE_EVIDENCE = 1.2
-_AXIS_BLUR_FRAMES = 2.5
-_PATH_SPAN = 8
+_AXIS_BLUR_FRAMES = 3.5
+_PATH_SPAN = 6
 """Observations to each side that a position is fitted to."""
 _ACCELERATION_M, _SHAKE = 0.025, 0.0008
 """Per frame squared: of a vehicle relative to the camera, and of the camera's direction in radians."""
@@ -62,7 +62,8 @@ def smooth_axes(observations: Sequence[Observation]) -> Axes:
     headings = np.unwrap(np.angle(sharpened @ np.exp(2j * AXES))) / 2
 
     steps = np.arange(len(costs))
-    kernel = np.exp(-np.square((steps - steps[:, None]) / _AXIS_BLUR_FRAMES) / 2)
+    numbers = np.array([one.viewpoint.number for one in observations])
+    kernel = np.exp(-np.square((numbers - numbers[:, None]) / _AXIS_BLUR_FRAMES) / 2)
     headings = kernel @ headings / kernel.sum(axis=1)
     ahead = np.rint(headings / HEADINGS[1]).astype(int) % len(HEADINGS)
     qualities = np.array([one.tangents.quality for one in observations]) + 1e-9
@@ -82,8 +83,9 @@ def motion_costs(observations: Sequence[Observation], spans: Sequence[int]) -> n
     cameras_m = np.array([one.viewpoint.pose.position_m[::2] for one in observations])
     turns = np.array([one.viewpoint.pose.heading for one in observations])
     scatters = np.array([one.covariance[:3:2, :3:2] for one in observations])
-    steps, reach = np.arange(len(observations)), np.array(spans)[:, None]
-    first, last = (steps - reach).clip(min=0), (steps + reach).clip(max=steps[-1])
+    numbers, reach = np.array([one.viewpoint.number for one in observations]), np.array(spans)[:, None]
+    first = (numbers.searchsorted(numbers - reach, "right") - 1).clip(min=0)
+    last = numbers.searchsorted(numbers + reach).clip(max=len(numbers) - 1)
 
     sights_m = places_m - cameras_m
     along_sight_m = sights_m * _DISTANCE_ERROR

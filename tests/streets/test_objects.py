@@ -17,6 +17,7 @@ from vidgen.streets.canvas import Canvas
 from vidgen.streets.drawing.solids import solids
 from vidgen.streets.library.library_file import Cutout
 from vidgen.streets.planning.instances import instances_in
+from vidgen.streets.roles import Role
 
 SIGN = len(CLASSES)
 
@@ -55,7 +56,7 @@ def test_a_sign_that_comes_out_from_behind_something_fills_its_label():
 def test_a_rim_that_its_instance_misses_joins_it():
     mask, instances = with_signs((40, 40, 90, 70)) == SIGN, np.zeros(SIZE, int)
     instances[41:69, 41:89] = 3
-    assert [one.num_pixels for one in instances_in(mask, instances, ~mask)] == [mask.sum()]
+    assert [one.num_pixels for one in instances_in(mask, instances, np.where(mask, Role.SIGN, Role.GROUND))] == [mask.sum()]
 
 
 def test_a_traffic_light_is_green_until_the_camera_is_seen_to_wait():

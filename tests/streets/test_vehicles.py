@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import itertools
+
 import cv2
 import numpy as np
 import pytest
@@ -11,14 +13,20 @@ from vidgen.imaging.masks import overlap
 from vidgen.imaging.motion import warp
 from vidgen.streets.canvas import Canvas
 from vidgen.streets.coordinates import scaling
-from vidgen.streets.drawing.bodywork import Bodywork
+from vidgen.streets.drawing import bodywork
+from vidgen.streets.drawing.impostors import hull_in_view
 from vidgen.streets.drawing.rasterizer import FAR_M, Triangles, corner_table
 from vidgen.streets.library import fleet
+from vidgen.streets.planning.bodies import candidates_by_label
+from vidgen.streets.planning.detection import detect
 from vidgen.streets.planning.hood import hood_in
 from vidgen.streets.planning.occlusion import near_to_far
 from vidgen.streets.planning.pinhole import Pinhole, Pose
 from vidgen.streets.planning.plan import Vehicle
 from vidgen.streets.planning.planner import Planner
+from vidgen.streets.planning.track import Viewpoint
+from vidgen.streets.planning.traffic import Traffic
+from vidgen.streets.roles import roles_of
 
 HEIGHT, WIDTH = 180, 320
 CAMERA = Pinhole(HEIGHT / WIDTH, horizon=0.26)
@@ -130,6 +138,33 @@ def test_a_car_hides_the_far_end_of_a_nearer_bus():
     assert near_to_far([SHAPES["coach"].hull_m, SHAPES["suv"].hull_m], [pose(6, 12), pose(3, 14)]) == [1, 0]
 
 
+def test_the_labels_overrule_a_distance_that_is_guessed_wrong():
+    hulls, poses = [SHAPES["suv"].hull_m] * 2, [pose(3, 12), pose(3, 14)]
+    assert near_to_far(hulls, poses, shown_px=np.array([[40, 5], [700, 900]])) == [1, 0]
+
+
+def test_each_car_of_a_queue_stands_behind_the_one_that_hides_it():
+    camera = Pinhole(HEIGHT / WIDTH, horizon=0.26, height_m=2)
+    (plan,) = plans([street(*((1.2, z) for z in (27, 21, 15, 9)), camera=camera)], has_instances=True)
+    assert len(plan.vehicles) >= 3
+    assert (np.diff([one.pose.position_m[2] for one in plan.vehicles]) < -2).all()
+
+
+def test_a_car_moves_evenly_through_key_frames_and_between_them():
+    places = [plan.vehicles[0].pose.position_m[0] for plan in plans([street((0.3 * time - 2, 14, 90)) for time in range(9)])]
+    assert np.diff(places) == pytest.approx(0.3, abs=0.05)
+
+
+def test_only_a_car_that_is_passed_beside_the_lanes_is_parked():
+    roles, hood = roles_of(CLASSES), np.zeros((HEIGHT, WIDTH), bool)
+    traffic, frames = Traffic(candidates_by_label(CLASSES, fleet.shapes()), 0, itertools.count(1)), []
+    for way in range(7):
+        found = detect(*street((0, 22 - way), (3.2, 18 - way)), hood, roles, np.arange(256) == CAR)
+        frames.append((found, Viewpoint(way, CAMERA, Pose(np.array([0, 0, way]), 0.0), road_heading=0)))
+        traffic.observe(*frames[-1], road_suggests_left=False)
+    assert {round(one.pose.position_m[0]): one.is_parked for one in traffic.plan(*frames[0]).vehicles} == {0: False, 3: True}
+
+
 def test_the_own_hood_is_no_car_even_where_the_car_ahead_touches_it():
     labels, ids = street((0, 7))
     assert not hood_in(street((0, 4))[1] > 0).any()
@@ -143,7 +178,7 @@ def test_the_own_hood_is_no_car_even_where_the_car_ahead_touches_it():
 
 def test_values_are_interpolated_in_perspective_and_backs_are_not_drawn():
     corners = np.float32([[[0, 0, 1], [0, 8, 1], [24, 0, 3]]])
-    front, back = (Triangles(one).rasterize(np.eye(3, 4), (8, 8), np.ones(1, bool)) for one in (corners, corners[:, ::-1]))
+    front, back = (Triangles(one, np.arange(1)).rasterize(np.eye(3, 4), (8, 8)) for one in (corners, corners[:, ::-1]))
     x, y, z = front.interpolate(corner_table(corners))[1, 4]
     assert (x / z, y / z, z) == pytest.approx((4.5, 1.5, front.depth_m[1, 4]), rel=0.05)
     assert (back.depth_m == FAR_M).all()
@@ -151,7 +186,7 @@ def test_values_are_interpolated_in_perspective_and_backs_are_not_drawn():
 
 def render(name, placed, identity=1):
     vehicle = Vehicle(identity, CAR, SHAPES[name], np.ones(3), placed)
-    return Bodywork(vehicle, seed=0, for_lighting=True).render(vehicle, scaling(WIDTH) @ CAMERA.matrix, (HEIGHT, WIDTH))
+    return bodywork.render(vehicle, 0, scaling(WIDTH) @ CAMERA.matrix, (HEIGHT, WIDTH), for_lighting=True).resize((HEIGHT, WIDTH))
 
 
 @pytest.mark.mostly_long
@@ -181,6 +216,18 @@ def test_lamps_glow_red_behind_and_white_ahead_on_an_end_that_faces_the_camera(n
         assert ((rendering.glow[is_lit, 1] > 150) == is_white).all()
         assert rendering.normals[is_lit, 2].mean() < -0.4
         assert rendering.depth_m[is_lit].mean() == pytest.approx(6.3, abs=0.5)
+
+
+def test_an_impostor_follows_its_car_until_that_turns():
+    first, moved, turned = (
+        Vehicle(1, CAR, SHAPES["suv"], np.ones(3), one) for one in (pose(2, 20), pose(2.1, 19.5), pose(2, 20, 9))
+    )
+    camera_px, size = scaling(WIDTH, np.array([-160, -70])) @ CAMERA.matrix, (50, 60)
+    impostor, fresh = bodywork.render(first, 0, camera_px, size), bodywork.render(moved, 0, camera_px, size).resize(size)
+    followed, refused = (impostor.follow(hull_in_view(one.hull_m, camera_px), size) for one in (moved, turned))
+    assert overlap(followed.alpha > 0.5, fresh.alpha > 0.5) > 0.94
+    assert followed.depth_m[25, 38] == pytest.approx(fresh.depth_m[25, 38], abs=0.15)
+    assert refused is None
 
 
 def test_a_car_is_drawn_on_its_label_behind_a_hedge_and_over_its_shadow():

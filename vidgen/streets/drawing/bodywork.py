@@ -9,19 +9,18 @@ Source: Schlick, "An Inexpensive BRDF Model for Physically-based Rendering", 199
 from __future__ import annotations
 
 import functools
-from dataclasses import dataclass, replace
 
 import cv2
 import numpy as np
 
+from vidgen.streets.drawing.impostors import Impostor, hull_in_view
 from vidgen.streets.drawing.lamps import vehicle_glow
 from vidgen.streets.drawing.rasterizer import FAR_M, Triangles, corner_table, simplify
-from vidgen.streets.drawing.views import develop, supersample
+from vidgen.streets.drawing.views import develop, lens_blur, supersample
 from vidgen.streets.library import fleet
 from vidgen.streets.library.fleet import Finish
 from vidgen.streets.planning.pinhole import rotation_by
 from vidgen.streets.planning.plan import Vehicle
-from vidgen.streets.textures import Texture
 
 _WHITE, _SILVER, _GRAY, _BLACK = (0.68, 0.68, 0.66), (0.33, 0.345, 0.36), (0.085, 0.09, 0.1), (0.008, 0.008, 0.01)
 _DARK_BLUE, _BLUE, _RED = (0.012, 0.022, 0.06), (0.035, 0.08, 0.2), (0.2, 0.014, 0.016)
@@ -37,106 +36,103 @@ _GRIME = ((0.1, 0.75), (0.55, 1.0))
 _WINDOW_TINT = (0.3, 0.35, 0.34)
 _BEYOND_WINDOWS = 0.12
 """The radiance of the street as it is seen through a cabin."""
-_COARSE_CELL_M = 0.09
-"""Details of this size are left out once they are smaller than two pixels."""
-_TEXELS_PER_M, _MAX_REDUCTION = 130, 6
+_CELLS_M, _MAX_CELL_PX = (0.0, 0.04, 0.09), 1.6
+"""Details of each size are left out once they are smaller than so many pixels."""
+_TEXELS_PER_M, _MAX_HALVINGS = 130, 2
 _PLATE_LETTERS = list("ABDEFHKLMNRSTVW")
 
 
-@dataclass(frozen=True)
-class Rendering:
-    """A vehicle in a view.
+def render(vehicle: Vehicle, seed: int, camera_px: np.ndarray, size: tuple[int, ...], *, for_lighting: bool = False) -> Impostor:
+    """Draw a vehicle for a view of (height, width), given the matrix from level coordinates to the pixels of that view.
 
-    Attributes:
-        colors: uint8 [h,w,3], not multiplied by alpha.
-        alpha, depth_m: float32 [h,w]. The depth holds where alpha is not 0.
-        normals, glow: see `ObjectLayer`.
+    Its paint and its plates follow from the seed and its identity.
     """
+    name, rotation = vehicle.shape.name, rotation_by(vehicle.pose.heading)
+    camera_px, fine_size = supersample(camera_px, size)
+    projection = camera_px @ np.column_stack([rotation * vehicle.scale, vehicle.pose.position_m])
+    density, sample_m = fine_size[0] / size[0], max(0, projection[2, 3] / camera_px[0, 0])
 
-    colors: np.ndarray
-    alpha: np.ndarray
-    depth_m: np.ndarray
-    normals: np.ndarray | None = None
-    glow: np.ndarray | None = None
+    # Find the opaque surface at each sample, and the outermost one, which may be a window.
+    cell_m = max(cell_m for cell_m in _CELLS_M if cell_m <= _MAX_CELL_PX * density * sample_m)
+    body, outermost = (triangles.rasterize(projection, fine_size) for triangles in _triangles(name, cell_m))
+    is_window = outermost.depth_m < body.depth_m
+    cv2.copyTo(body.places_px, (~is_window).view(np.uint8), outermost.places_px)
+    depth_m = np.minimum(body.depth_m, outermost.depth_m)
 
+    # Shade them.
+    materials, coats = _tables(name)
+    column_px, row_px, light, is_painted = cv2.split(body.interpolate(materials))
+    x, y, z, gloss = cv2.split(outermost.interpolate(coats))
+    cos, _, sin = rotation[0].tolist()
+    normals = _normalize([cv2.addWeighted(x, cos, z, sin, 0), y, cv2.addWeighted(z, cos, x, -sin, 0)])
+    mirrored, fresnel = _reflections(normals, camera_px)
+    share = np.minimum(gloss * fresnel, _MAX_REFLECTANCE)
+    diffuse = _reflectances(vehicle, seed, column_px, row_px, is_painted, sample_m) * cv2.merge([light] * 3)
+    cv2.add(diffuse, np.full((1, 3), _BEYOND_WINDOWS), diffuse, (is_window & (body.depth_m == FAR_M)).view(np.uint8))
+    cv2.copyTo(cv2.transform(diffuse, np.diag(_WINDOW_TINT)), is_window.view(np.uint8), diffuse)
+    radiance = cv2.blendLinear(mirrored, diffuse, share, 1 - share)
 
-@functools.cache
-def _prepare(name: str) -> tuple[Triangles, Triangles, np.ndarray, np.ndarray]:
-    """Return a shape's fine and coarse triangles, and its corner tables of (normal, light) and (texel, gloss, is painted)."""
-    mesh = fleet.mesh(name)
-    lighting = mesh.lighting.copy()
-    lighting[..., 3] = (lighting[..., 3] + _BOUNCED_LIGHT) * np.interp(-mesh.corners_m[..., 1], *_GRIME)
-    finishes = mesh.finishes[:, None].repeat(3, axis=1)
-    gloss = np.array([_GLOSS[finish] for finish in Finish])[finishes] * (lighting[..., 3] / _OPEN_LIGHT).clip(max=1)
-    materials = np.dstack([mesh.texels_px, gloss, finishes == Finish.PAINT])
-    return (
-        Triangles(mesh.corners_m),
-        Triangles(simplify(mesh.corners_m, _COARSE_CELL_M)),
-        corner_table(lighting),
-        corner_table(materials),
+    glow = None
+    if for_lighting and not vehicle.is_parked:
+        glow = lens_blur(vehicle_glow(vehicle.shape, outermost.interpolate(_points_table(name))), density)
+    return Impostor(
+        develop(np.sqrt(np.abs(radiance)), depth_m < FAR_M, density),
+        _extend_depth(depth_m),
+        cv2.merge(normals) if for_lighting else None,
+        glow,
+        hull_in_view(vehicle.hull_m, camera_px),
+        density,
     )
 
 
-class Bodywork:
-    """The look of one track, which follows from the seed and its identity."""
+@functools.cache
+def _triangles(name: str, cell_m: float) -> list[Triangles]:
+    """Return the opaque triangles of a shape and those of its windows, without details below some size."""
+    mesh = fleet.mesh(name)
+    points_m, is_glass = mesh.corners_m.reshape(-1, 3), mesh.finishes == Finish.GLASS
+    is_kept = np.ones_like(is_glass)
+    if cell_m:
+        points_m, is_kept = simplify(points_m, np.arange(len(points_m)).reshape(-1, 3), cell_m)
+        is_plate = mesh.finishes == Finish.PLATE  # it must not sink into the coarser body
+        points_m.reshape(-1, 3, 3)[is_plate] = (mesh.corners_m + cell_m / 2 * mesh.lighting[..., :3])[is_plate]
+        is_kept |= is_plate
+    return [Triangles(points_m.reshape(-1, 3, 3), np.flatnonzero(is_kept & part)) for part in (~is_glass, is_glass)]
 
-    def __init__(self, vehicle: Vehicle, seed: int, *, for_lighting: bool = False) -> None:
-        mesh = fleet.mesh(vehicle.shape.name)
-        self._points_m = corner_table(mesh.corners_m) if for_lighting else None
-        paints = _CAR_PAINTS if vehicle.shape.kind == "car" else _OTHER_PAINTS
-        self._paint = paints[(seed + vehicle.identity) % len(paints)]
-        self._is_glass = mesh.finishes == Finish.GLASS
-        self._atlas = Texture(_atlas_with_plate(mesh, np.random.default_rng([seed % 2**64, vehicle.identity])))
-        self._fine, self._coarse, self._lighting, self._materials = _prepare(vehicle.shape.name)
 
-    def render(self, vehicle: Vehicle, camera_px: np.ndarray, size: tuple[int, int]) -> Rendering:
-        """Draw it into a view of (height, width), given the matrix from level coordinates to the pixels of that view."""
-        camera_px, fine_size = supersample(camera_px, size)
-        factor = fine_size[0] / size[0]
-        rotation = rotation_by(vehicle.pose.heading)
-        projection = camera_px @ np.column_stack([rotation * vehicle.scale, vehicle.pose.position_m])
+@functools.cache
+def _points_table(name: str) -> np.ndarray:
+    return corner_table(fleet.mesh(name).corners_m)
 
-        # Find the opaque surface at each sample, and the outermost one, which may be a window.
-        sample_m = projection[2, 3] / camera_px[0, 0]
-        triangles = self._coarse if factor * sample_m > _COARSE_CELL_M / 2 else self._fine
-        body = triangles.rasterize(projection, fine_size, ~self._is_glass)
-        outermost = triangles.rasterize(projection, fine_size, self._is_glass)
-        is_window = outermost.depth_m < body.depth_m
-        cv2.copyTo(body.places_px, (~is_window).view(np.uint8), outermost.places_px)
-        depth_m = np.minimum(body.depth_m, outermost.depth_m)
 
-        # Shade them.
-        column_px, row_px, gloss, is_painted = cv2.split(body.interpolate(self._materials))
-        texels_per_sample = _TEXELS_PER_M * sample_m
-        reflectances = self._reflectances(column_px, row_px, is_painted, texels_per_sample)
-        light = cv2.extractChannel(body.interpolate(self._lighting), 3)
-        beyond = np.float32(_BEYOND_WINDOWS) * (body.depth_m == FAR_M)
-        gloss[is_window] = _GLOSS[Finish.GLASS]
-        normals = _normalize(list(cv2.split(cv2.transform(outermost.interpolate(self._lighting), rotation @ np.eye(3, 4)))))
-        mirrored, fresnel = _reflections(normals, camera_px)
-        share = np.minimum(gloss * fresnel, _MAX_REFLECTANCE)
-        radiances = []
-        for reflectance, tint, street in zip(reflectances, _WINDOW_TINT, cv2.split(mirrored), strict=True):
-            diffuse = (reflectance * light + beyond) * (1 - np.float32(1 - tint) * is_window)
-            radiances.append(diffuse + share * (street - diffuse))
-        rendering = _develop(cv2.merge(radiances), depth_m, size)
-        if self._points_m is None:
-            return rendering
-        glow = vehicle_glow(vehicle.shape, outermost.interpolate(self._points_m))
-        glow = cv2.resize(glow, size[::-1], interpolation=cv2.INTER_AREA)
-        return replace(rendering, normals=cv2.merge(_normalize([cv2.resize(one, size[::-1]) for one in normals])), glow=glow)
+@functools.cache
+def _tables(name: str) -> tuple[np.ndarray, np.ndarray]:
+    """Return a shape's corner tables of (texel, light, is painted) and of (normal, gloss)."""
+    mesh = fleet.mesh(name)
+    light = (mesh.lighting[..., 3] + _BOUNCED_LIGHT) * np.interp(-mesh.corners_m[..., 1], *_GRIME)
+    finishes = mesh.finishes[:, None].repeat(3, axis=1)
+    openness = np.where(finishes == Finish.GLASS, 1, (light / _OPEN_LIGHT).clip(max=1))
+    gloss = np.array([_GLOSS[finish] for finish in Finish])[finishes] * openness
+    materials = np.dstack([mesh.texels_px, light, finishes == Finish.PAINT])
+    return corner_table(materials), corner_table(np.dstack([mesh.lighting[..., :3], gloss]))
 
-    def _reflectances(
-        self, column_px: np.ndarray, row_px: np.ndarray, is_painted: np.ndarray, texels_per_sample: float
-    ) -> list[np.ndarray]:
-        """Sample the atlas and paint it; returns a plane for each color."""
-        atlas = self._atlas.reduced(np.full(2, 2 ** np.floor(np.log2(np.clip(texels_per_sample, 1, _MAX_REDUCTION)))))
-        across, down = (atlas.shape[1::-1] / self._atlas.size_px).tolist()
-        roots = cv2.split(cv2.remap(atlas, column_px * across - 0.5, row_px * down - 0.5, cv2.INTER_LINEAR))
-        return [
-            np.square(root * np.float32(1 / 255)) * (1 + (paint - 1) * is_painted)
-            for root, paint in zip(roots, self._paint, strict=True)
-        ]
+
+def _reflectances(
+    vehicle: Vehicle, seed: int, column_px: np.ndarray, row_px: np.ndarray, is_painted: np.ndarray, sample_m: float
+) -> np.ndarray:
+    """Sample the atlas and paint it, float32 [h,w,3]."""
+    halvings = min(int(np.log2(max(1, _TEXELS_PER_M * sample_m))), _MAX_HALVINGS)
+    plate = (seed % 2**64, vehicle.identity) if halvings < _MAX_HALVINGS else (0, 0)  # too small to read
+    atlas, factor = _atlas(vehicle.shape.name, plate, halvings), 0.5**halvings
+    roots = cv2.remap(atlas, column_px * factor - 0.5, row_px * factor - 0.5, cv2.INTER_LINEAR)
+    paints = _CAR_PAINTS if vehicle.shape.kind == "car" else _OTHER_PAINTS
+    painted = cv2.transform(roots, np.diag(np.sqrt(paints[(seed + vehicle.identity) % len(paints)])))
+    return np.square(cv2.copyTo(painted, (is_painted > 0.5).view(np.uint8), roots) * np.float32(1 / 255))
+
+
+@functools.lru_cache(32)
+def _atlas(name: str, plate: tuple[int, int], halvings: int) -> np.ndarray:
+    atlas = _atlas_with_plate(fleet.mesh(name), np.random.default_rng(plate))
+    return cv2.resize(atlas, None, fx=0.5**halvings, fy=0.5**halvings, interpolation=cv2.INTER_AREA)
 
 
 def _reflections(normals: list[np.ndarray], camera_px: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
@@ -144,7 +140,7 @@ def _reflections(normals: list[np.ndarray], camera_px: np.ndarray) -> tuple[np.n
     rows, columns = (np.arange(count, dtype=np.float32) + 0.5 for count in normals[0].shape)
     rays = _normalize([a * columns + (b * rows + c)[:, None] for a, b, c in np.linalg.inv(camera_px).tolist()])
     cosine = np.abs(rays[0] * normals[0] + rays[1] * normals[1] + rays[2] * normals[2])
-    x, y, _ = (ray + 2 * cosine * normal for ray, normal in zip(rays, normals, strict=True))
+    x, y = (cv2.scaleAdd(cosine * normals[axis], 2, rays[axis]) for axis in (0, 1))
     ball = _mirror_ball()
     radius_px = (len(ball) - 1) / 2
     mirrored = cv2.remap(ball, radius_px * (x + 1), radius_px * (y + 1), cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
@@ -168,12 +164,10 @@ def _normalize(vector: list[np.ndarray]) -> list[np.ndarray]:
     return [x * factor, y * factor, z * factor]
 
 
-def _develop(radiance: np.ndarray, depth_m: np.ndarray, size: tuple[int, int]) -> Rendering:
-    """Apply the tone curve, and average the samples of each pixel."""
-    colors, alpha = develop(np.sqrt(np.abs(radiance)), depth_m < FAR_M, size)
-    depth_m = cv2.erode(cv2.resize(depth_m, size[::-1], interpolation=cv2.INTER_NEAREST_EXACT), np.ones((3, 3), np.uint8))
-    depth_m = np.minimum(depth_m, cv2.minMaxLoc(depth_m, (depth_m < FAR_M).view(np.uint8))[1] or FAR_M)
-    return Rendering(colors, alpha, depth_m)
+def _extend_depth(depth_m: np.ndarray) -> np.ndarray:
+    """Continue the depth of a vehicle under its blurred outline, and beyond."""
+    _, farthest_m, _, _ = cv2.minMaxLoc(depth_m, (depth_m < FAR_M).view(np.uint8))
+    return np.minimum(cv2.erode(depth_m, np.ones((3, 3), np.uint8)), farthest_m or FAR_M)
 
 
 def _atlas_with_plate(mesh: fleet.Mesh, random: np.random.Generator) -> np.ndarray:

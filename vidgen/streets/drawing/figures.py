@@ -7,17 +7,14 @@ from dataclasses import replace
 import cv2
 import numpy as np
 
-from vidgen.imaging.masks import blurred
-from vidgen.streets.drawing.layers import ObjectLayer, Tier, Window
+from vidgen.streets.drawing.layers import ObjectLayer, Tier
 from vidgen.streets.drawing.outfits import choose_look, outfit_of
 from vidgen.streets.drawing.rasterizer import FAR_M, rasterize
-from vidgen.streets.drawing.views import develop, into_window, supersample, window_of
+from vidgen.streets.drawing.views import develop, into_window, split_alpha, supersample, visibility, window_of
 from vidgen.streets.library.figures import AnimatedMesh, Piece
 from vidgen.streets.library.light import Light
-from vidgen.streets.planning.depth import next_row_of
 from vidgen.streets.planning.pinhole import NEAR_M, rotation_by
 from vidgen.streets.planning.plan import Figure, Plan
-from vidgen.streets.planning.tangents import foot_rows
 
 _NUM_REMEMBERED = 500
 _BOUNCED_LIGHT = 0.12
@@ -69,17 +66,12 @@ class Figures:
         projection = into_window(window, width) @ pinhole.matrix @ figure.placement
 
         surface, depths_m = rasterize(points, mesh.faces, mesh.surface, *supersample(projection, size))
-        colors, alpha = develop(_shade(mesh, surface), depths_m < FAR_M, size)
+        samples = develop(_shade(mesh, surface), depths_m < FAR_M, len(surface) / size[0])
+        colors, alpha = split_alpha(cv2.resize(samples, size[::-1]))
         foot_px = width * pinhole.project(figure.pose.position_m[None])[0, 1]
-        alpha *= _visibility(window, foot_px + 1 + _ABREAST * height_px, plan.geometry.roles, vehicles)
+        alpha *= visibility(window, min(foot_px + 1 + _ABREAST * height_px, len(vehicles) - 1), plan.geometry.roles, vehicles)
 
-        flow = normals = None
-        if figure.identities[0] in self._previous:
-            before, camera = self._previous[figure.identities[0]]
-            earlier = _project(mesh.points_at(before.phase, before.swing), into_window(window, width) @ camera @ before.placement)
-            motion_px = earlier - _project(points, projection)
-            faces = mesh.faces if height_px > _MIN_LIMB_FLOW_PX else mesh.faces[:0]
-            flow = rasterize(points, faces, motion_px, projection, size, cv2.mean(motion_px[None])[:3])[0][..., :2].copy()
+        flow, normals = self._flow(figure, into_window(window, width), projection, size), None
         if self._for_lighting:
             normals, _ = rasterize(
                 points, mesh.faces, mesh.normals @ rotation_by(figure.pose.heading).T, projection, size, (0, 0, -1)
@@ -94,6 +86,21 @@ class Figures:
         rider = replace(whole, label=figure.labels[0], identity=figure.identities[0], alpha=alpha * is_rider)
         return [replace(whole, alpha=alpha * ~is_rider), rider]
 
+    def _flow(self, figure: Figure, into_view: np.ndarray, projection: np.ndarray, size: tuple[int, ...]) -> np.ndarray | None:
+        """Render the motion of a coarse mesh. Around it, and all over a small figure, the flow is its mean motion."""
+        if figure.identities[0] not in self._previous:
+            return None
+        before, camera = self._previous[figure.identities[0]]
+        mesh = outfit_of(figure.kind.name, self._looks[figure.identities[0]], size[0] / 2)
+        points = mesh.points_at(figure.phase, figure.swing)
+        earlier_px = _project(mesh.points_at(before.phase, before.swing), into_view @ camera @ before.placement)
+        motion_px = earlier_px - _project(points, projection)
+        mean_px = cv2.mean(motion_px[None])
+        if size[0] < _MIN_LIMB_FLOW_PX:
+            return np.full((*size, 2), mean_px[:2], np.float32)
+        flow, _ = rasterize(points, mesh.faces, motion_px, projection, size, mean_px[:3])
+        return cv2.merge(cv2.split(flow)[:2])
+
 
 def _shade(mesh: AnimatedMesh, surface: np.ndarray) -> np.ndarray:
     """Return the square roots of the radiances [h,w,3] of matte cloth."""
@@ -105,13 +112,3 @@ def _shade(mesh: AnimatedMesh, surface: np.ndarray) -> np.ndarray:
 def _project(points: np.ndarray, projection: np.ndarray) -> np.ndarray:
     """Return the pixel coordinates of points [V,3], with a third one of 1."""
     return cv2.perspectiveTransform(points[None], projection[[0, 1, 2, 2]])[0]
-
-
-def _visibility(window: Window, foot_px: float, roles: np.ndarray, vehicles: np.ndarray) -> np.ndarray:
-    """Return 0 where a window shows something that reaches down below a row, and 1 elsewhere."""
-    rows, columns = window
-    strip = np.s_[rows.start : max(rows.stop, int(foot_px) + 2), columns]
-    feet_px = foot_rows(roles[strip])
-    if vehicles[window].any():
-        feet_px += next_row_of(~vehicles[strip]) * vehicles[strip]
-    return 1 - blurred(feet_px[: rows.stop - rows.start] > min(foot_px, len(roles) - 1) - rows.start, 0.6)

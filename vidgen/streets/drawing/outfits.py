@@ -10,7 +10,7 @@ from dataclasses import replace
 import cv2
 import numpy as np
 
-from vidgen.streets.drawing.rasterizer import simplify_faces
+from vidgen.streets.drawing.rasterizer import simplify
 from vidgen.streets.library import figures
 from vidgen.streets.library.figures import AnimatedMesh, Piece
 
@@ -24,7 +24,7 @@ _DYES = {
 """The square roots of reflectances, of 255. Figures take them in turn, so that neighbors differ."""
 _FOLD_CONTRAST = 0.7
 _FULL_DETAIL_PX, _MAX_HALVINGS = 256, 3
-_CELL_PX = 1.0
+_CELL_PX = 1.4
 
 
 def choose_look(kind: str, start: int, in_view: Iterable[int]) -> int:
@@ -40,7 +40,7 @@ def outfit_of(kind: str, look: int, height_px: float) -> AnimatedMesh:
     return _dress(kind, look, halvings)
 
 
-@functools.lru_cache(96)
+@functools.lru_cache(160)
 def _dress(kind: str, look: int, halvings: int) -> AnimatedMesh:
     mesh = _reduce(kind, look % figures.count(kind), halvings)
     atlas = mesh.atlas.copy()
@@ -54,14 +54,14 @@ def _dress(kind: str, look: int, halvings: int) -> AnimatedMesh:
 
 @functools.cache
 def _reduce(kind: str, number: int, halvings: int) -> AnimatedMesh:
-    """Shrink the atlas, and leave out triangles that are smaller than a pixel."""
+    """Shrink the atlas, and leave out triangles that are no larger than a pixel."""
     mesh = figures.mesh(kind, number)
     if not halvings:
         return mesh
     factor = 2**halvings
     atlas = cv2.resize(mesh.atlas, None, fx=1 / factor, fy=1 / factor, interpolation=cv2.INTER_AREA)
     pieces = cv2.resize(mesh.pieces[:, None], (1, len(atlas)), interpolation=cv2.INTER_NEAREST_EXACT)[:, 0]
-    moved_to, is_kept = simplify_faces(mesh.key_frames[0], mesh.faces, _CELL_PX * factor / _FULL_DETAIL_PX)
+    moved, is_kept = simplify(np.hstack(list(mesh.key_frames)), mesh.faces, _CELL_PX * factor / _FULL_DETAIL_PX)
     used, faces = np.unique(mesh.faces[is_kept], return_inverse=True)
-    key_frames = mesh.key_frames.take(moved_to[used], axis=1)
+    key_frames = np.stack(np.hsplit(moved[used], len(mesh.key_frames)))
     return AnimatedMesh(key_frames, mesh.normals[used], mesh.surface[used], faces.reshape(-1, 3).astype(np.int32), atlas, pieces)

@@ -44,49 +44,38 @@ def corner_table(values: np.ndarray) -> np.ndarray:
     return blocks.reshape(-1, _BLOCKS_PER_ROW, 2, 2, channels).swapaxes(1, 2).reshape(-1, _TABLE_PX, channels)
 
 
-def simplify(corners_m: np.ndarray, cell_m: float) -> np.ndarray:
-    """Merge the corners [N,3,3] within each cell of a grid. Triangles that collapse have no front, and so cost no time.
+def simplify(points: np.ndarray, faces: np.ndarray, cell: float) -> tuple[np.ndarray, np.ndarray]:
+    """Merge the vertices [V,C] whose first three values share a cell of a grid; returns them moved, and which faces are left.
 
     Source: Rossignac and Borrel, "Multi-resolution 3D Approximations for Rendering Complex Scenes", 1993.
     """
-    points_m = corners_m.reshape(-1, 3)
-    cells = ((points_m - points_m.min(axis=0)) / cell_m).astype(int)
-    _, clusters, counts = np.unique(
-        np.ravel_multi_index(tuple(cells.T), cells.max(axis=0) + 1), return_inverse=True, return_counts=True
-    )
-    means_m = np.column_stack([np.bincount(clusters, values) / counts for values in points_m.T])
-    return means_m[clusters].reshape(corners_m.shape).astype(np.float32)
-
-
-def simplify_faces(points: np.ndarray, faces: np.ndarray, cell: float) -> tuple[np.ndarray, np.ndarray]:
-    """Merge the vertices [V,3] within each cell of a grid; returns the vertex that each moves to, and which faces are left."""
-    cells = ((points - points.min(axis=0)) / cell).astype(int)
-    _, firsts, clusters = np.unique(
-        np.ravel_multi_index(tuple(cells.T), cells.max(axis=0) + 1), return_index=True, return_inverse=True
-    )
-    corners = clusters[faces]
-    return firsts[clusters], (corners != np.roll(corners, 1, axis=1)).all(axis=1)
+    cells = [((values - values.min()) / cell).astype(int) for values in points.T[:3]]
+    keys = np.ravel_multi_index(cells, [along.max() + 1 for along in cells])
+    _, clusters, counts = np.unique(keys, return_inverse=True, return_counts=True)
+    means = np.column_stack([np.bincount(clusters, values) / counts for values in points.T]).astype(np.float32)
+    first, second, third = clusters[faces.T]
+    return means.take(clusters, axis=0), (first != second) & (second != third) & (third != first)
 
 
 class Triangles:
-    """Up to 65,536 triangles float32 [N,3,3], each seen from the side on which its corners run counterclockwise."""
+    """Some of up to 65,536 triangles float32 [N,3,3], each seen from the side on which its corners run counterclockwise."""
 
-    def __init__(self, corners_m: np.ndarray) -> None:
-        self._corners_m = corners_m
+    def __init__(self, corners_m: np.ndarray, numbers: np.ndarray) -> None:
+        self._corners_m = corners_m = corners_m[numbers]
         normals = np.cross(corners_m[:, 1] - corners_m[:, 0], corners_m[:, 2] - corners_m[:, 0])
         self._planes = np.vstack([normals.T, -(normals * corners_m[:, 0]).sum(axis=1)])
-        rows, columns = np.divmod(np.arange(len(corners_m)), _BLOCKS_PER_ROW)
+        rows, columns = np.divmod(numbers, _BLOCKS_PER_ROW)
         blocks_px = 2 * np.column_stack([columns, rows, 0 * rows])
         self._places = ((blocks_px[:, None] + np.eye(3, k=-1)) / _TABLE_PX).astype(np.float32)
 
-    def rasterize(self, projection: np.ndarray, size: tuple[int, int], is_drawn: np.ndarray) -> Fragments:
-        """Draw some of them, bool [N], into a view of (height, width).
+    def rasterize(self, projection: np.ndarray, size: tuple[int, int]) -> Fragments:
+        """Draw them into a view of (height, width).
 
         Args:
             projection: [3,4], from a point to its pixel coordinates times its depth, and that depth.
         """
         eye = np.append(np.linalg.solve(projection[:, :3], -projection[:, 3]), 1)
-        chosen = np.flatnonzero(is_drawn & (eye.astype(np.float32) @ self._planes > 0))
+        chosen = np.flatnonzero(eye.astype(np.float32) @ self._planes > 0)
         faces = np.arange(3 * len(chosen), dtype=np.int32).reshape(-1, 3)
         corners_m, places = (values.take(chosen, axis=0).reshape(-1, 3) for values in (self._corners_m, self._places))
         found, depth_m = rasterize(corners_m, faces, places, projection, size)

@@ -8,7 +8,7 @@ from __future__ import annotations
 import numpy as np
 
 from vidgen.imaging.association import box_overlaps
-from vidgen.imaging.masks import Component, components, distance_to
+from vidgen.imaging.masks import Component, distance_to
 from vidgen.streets.coordinates import grid
 from vidgen.streets.drawing.casting import Casting
 from vidgen.streets.drawing.lamps import lens_glow
@@ -17,6 +17,7 @@ from vidgen.streets.drawing.sprite import Sprite
 from vidgen.streets.library.index import cut_sides
 from vidgen.streets.library.retrieval import Retrieval
 from vidgen.streets.planning.egomotion import Geometry
+from vidgen.streets.planning.instances import sparse_components
 from vidgen.streets.planning.plan import Plan
 
 _MIN_OBJECT = 0.006
@@ -42,7 +43,7 @@ class Sprites:
         frame, previous_boxes_px = plan.geometry, self._boxes_px
         self._casting.is_green = plan.drives_on
         mask = frame.labels == self._casting.label
-        areas = components(mask, round((_MIN_OBJECT * mask.shape[1]) ** 2))
+        areas = sparse_components(mask, round((_MIN_OBJECT * mask.shape[1]) ** 2))
         areas = sorted(areas, key=lambda area: -area.num_pixels)[:_MAX_AREAS]
         self._boxes_px = np.reshape([area.box for area in areas], (-1, 4))
         has_moved = not np.array_equal(self._boxes_px, previous_boxes_px)

@@ -22,7 +22,7 @@ _NUM_VIEWS, _MAX_INDEPENDENT = 3, 2.5
 _CAR_SPREAD, _OTHER_SPREAD = np.array([0.05, 0.05, 0.07]), np.array([0.08, 0.12, 0.2])
 """By which the width, height and length of real vehicles differ from those of their shape."""
 _MAX_DEVIATIONS = 2.5
-_SHORTLIST, _NUM_STEPS = 3, 3
+_SHORTLIST, _NUM_STEPS = 2, 3
 _VARIETY = 0.7
 
 
@@ -46,14 +46,23 @@ def choose_body(
     ranked = sorted(observations, key=lambda one: -one.tangents.quality)
     views = ranked[:: max(1, len(ranked) // (2 * _NUM_VIEWS))][:_NUM_VIEWS]
     priors = {shape: cost - (_VARIETY * random.gumbel() if random else 0) for shape, cost in candidates.items()}
-    at_a_glance = {shape: priors[shape] + _weight_of(views) * len(views) * _place(shape.hull_m, views[:1])[0] for shape in priors}
     bodies = []
-    for shape in sorted(candidates, key=at_a_glance.__getitem__)[:_SHORTLIST]:
+    for shape in _shortlist(priors, views):
         spread = _CAR_SPREAD if shape.kind == "car" else _OTHER_SPREAD
         scale = _fit_scale(shape.hull_m, spread, views, *_place(shape.hull_m, views)[1:])
         cost = priors[shape] + _place(shape.hull_m * scale, views)[0] + np.square((scale - 1) / spread).sum() / 2
         bodies.append((cost, shape, scale))
     return min(bodies, key=lambda body: body[0])[1:]
+
+
+def _shortlist(priors: Candidates, views: Sequence[Observation]) -> list[Shape]:
+    """Rank shapes by their fit to the best view, the most probable first, until no further one can make the list."""
+    costs: Candidates = {}
+    for shape in sorted(priors, key=priors.__getitem__):
+        if sum(cost < priors[shape] for cost in costs.values()) >= _SHORTLIST:
+            break
+        costs[shape] = priors[shape] + _weight_of(views) * len(views) * _place(shape.hull_m, views[:1])[0]
+    return sorted(costs, key=costs.__getitem__)[:_SHORTLIST]
 
 
 def _weight_of(views: Sequence[Observation]) -> float:

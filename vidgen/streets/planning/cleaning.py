@@ -5,13 +5,18 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from vidgen.imaging.masks import Component, components, nearest_filled
+from vidgen.imaging.masks import Component, nearest_filled
+from vidgen.streets.planning.instances import sparse_components
 from vidgen.streets.roles import NO_CLASS, Role, where_class, where_role
 
 _HOOD_SHARE = 0.2
 """Of the height. An object that lies entirely within this strip at the bottom is a mislabeled hood."""
 _MIN_NEIGHBORS = 2
 """A pixel with fewer neighbors of its class is stray."""
+_MAX_ISLAND = 0.012
+"""Frame widths. A wall or a plant amid the ground with less area than a square of this side comes from compression."""
+_FILL_WIDTH_PX = 480
+"""Gaps are filled at no less than this width."""
 _THING_SIDE_PX = 5
 """An unlabeled area that is at least this thick is a thing, not a gap between two outlines."""
 _THING_ASPECTS = (0.15, 1.6)
@@ -22,7 +27,11 @@ def cleaned(labels: np.ndarray, roles_by_label: np.ndarray) -> np.ndarray:
     """A label map as uint8 without stray pixels. Unlabeled ones join the nearest surface, so that objects keep their outlines."""
     labels = without_stray_pixels(labels.astype(np.uint8))
     roles = cv2.LUT(labels, roles_by_label)
-    roles[specks_on_the_hood(~where_role(roles, Role.GROUND, Role.HOOD))] = Role.VOID
+    is_above_ground = ~where_role(roles, Role.GROUND, Role.HOOD)
+    roles[specks_on_the_hood(is_above_ground)] = Role.VOID
+    for island in sparse_components(is_above_ground):
+        if island.num_pixels < (_MAX_ISLAND * labels.shape[1]) ** 2:
+            roles[island.window][island.mask & where_role(roles[island.window], Role.WALL, Role.FOLIAGE, Role.SKY)] = Role.VOID
     return with_void_filled(labels, roles)
 
 
@@ -30,17 +39,16 @@ def without_stray_pixels(labels: np.ndarray) -> np.ndarray:
     """Lone pixels take the median of their neighbors, while lines of one pixel stay."""
     shifted = np.lib.stride_tricks.sliding_window_view(np.pad(labels, 1, constant_values=NO_CLASS), labels.shape)
     num_neighbors = sum((one == labels).view(np.uint8) for row in shifted for one in row) - 1
-    return np.where(num_neighbors < _MIN_NEIGHBORS, cv2.medianBlur(labels, 3), labels)
+    return cv2.copyTo(labels, np.greater_equal(num_neighbors, _MIN_NEIGHBORS).view(np.uint8), cv2.medianBlur(labels, 3))
 
 
 def specks_on_the_hood(is_suspect: np.ndarray) -> np.ndarray:
     """The areas of a mask that lie entirely in the strip at the bottom, where segmenters take the hood for something else."""
     top = int((1 - _HOOD_SHARE) * len(is_suspect))
-    count, areas = cv2.connectedComponents(is_suspect[top:].view(np.uint8))
-    is_enclosed = np.ones(count, bool)
-    is_enclosed[0] = is_enclosed[areas[0]] = False
     specks = np.zeros(is_suspect.shape, bool)
-    specks[top:] = is_enclosed[areas]
+    for area in sparse_components(is_suspect[top:]):
+        if area.box[1] > 0:
+            specks[top:][area.window] |= area.mask
     return specks
 
 
@@ -60,7 +68,7 @@ def small_things(labels: np.ndarray, roles_by_label: np.ndarray) -> list[Compone
     height, width = labels.shape
     is_thick = cv2.morphologyEx(is_void.view(np.uint8), cv2.MORPH_OPEN, np.ones((_THING_SIDE_PX, _THING_SIDE_PX), np.uint8)) > 0
     things = []
-    for area in components(is_thick):
+    for area in sparse_components(is_thick):
         left, top, right, bottom = area.box
         beside_foot = labels[bottom - 2, [max(0, left - 2), min(width - 1, right + 1)]]
         is_compact = _THING_ASPECTS[0] < (right - left) / (bottom - top) < _THING_ASPECTS[1] and area.mask.mean() > 0.5
@@ -74,11 +82,13 @@ def with_void_filled(labels: np.ndarray, roles: np.ndarray) -> np.ndarray:
     is_void = where_role(roles, Role.VOID)
     if not is_void.any():
         return labels
+    is_thick = cv2.morphologyEx(is_void.view(np.uint8), cv2.MORPH_OPEN, np.ones((_THING_SIDE_PX, _THING_SIDE_PX), np.uint8))
+    stride = max(1, labels.shape[1] // _FILL_WIDTH_PX)
+    coarse, roles, is_thick = (values[::stride, ::stride].copy() for values in (labels, roles, is_thick))
     is_upright = where_role(roles, Role.WALL, Role.FOLIAGE)
-    is_ground = where_role(roles, Role.GROUND)
     first_ground_row = where_role(roles, Role.GROUND, Role.TRAFFIC).argmax(axis=0)
-    is_above_ground = np.arange(len(labels))[:, None] < first_ground_row
-    is_thick = cv2.morphologyEx(is_void.view(np.uint8), cv2.MORPH_OPEN, np.ones((_THING_SIDE_PX, _THING_SIDE_PX), np.uint8)) > 0
-    is_thing = is_thick & is_above_ground & is_upright.any()
-    labels = nearest_filled(labels, known=is_upright, holes=is_thing)
-    return nearest_filled(labels, known=is_upright | is_thing | is_ground | where_role(roles, Role.SKY), holes=is_void & ~is_thing)
+    is_thing = is_thick.view(bool) & (np.arange(len(roles))[:, None] < first_ground_row) & is_upright.any()
+    coarse = nearest_filled(coarse, known=is_upright, holes=is_thing)
+    coarse = nearest_filled(coarse, known=is_upright | is_thing | where_role(roles, Role.GROUND, Role.SKY))
+    fill = cv2.resize(coarse, None, fx=stride, fy=stride, interpolation=cv2.INTER_NEAREST)[: len(labels), : labels.shape[1]]
+    return cv2.copyTo(fill, is_void.view(np.uint8), labels.copy())

@@ -6,11 +6,12 @@ Source: Badino et al., "The Stixel World", DAGM 2009.
 
 from __future__ import annotations
 
+import cv2
 import numpy as np
 
 from vidgen.imaging.masks import FAR_PIXELS
 from vidgen.streets.coordinates import grid
-from vidgen.streets.roles import UPRIGHT, Role, classes_in
+from vidgen.streets.roles import UPRIGHT, Role, classes_in, where_role
 
 MIN_DISPARITY = 0.02
 """Frame widths. The farthest ground that label maps show lies this far below the horizon."""
@@ -24,13 +25,13 @@ Stixels = dict[int, np.ndarray]
 def vanishing_point(roles: np.ndarray) -> np.ndarray:
     """A position, from a map of roles: just above the far end of the ground, and halfway to the middle, since roads bend."""
     height, width = roles.shape
-    rows, columns = np.nonzero(roles == Role.GROUND)  # from the top down
+    rows, columns = np.nonzero(where_role(roles, Role.GROUND))  # from the top down
     num_far = len(rows) * _FAR_GROUND_PERCENT // 100
     if not num_far:
         return np.array([0.5, height / width / 2])
     far_x = np.median(columns[:num_far]) / width
     horizon = rows[num_far // 2] / width - MIN_DISPARITY
-    traffic = roles == Role.TRAFFIC
+    traffic = where_role(roles, Role.TRAFFIC)
     if traffic.any():  # it hides the far ground, but roofs and heads are about as high as the camera
         tops = traffic.argmax(axis=0)[traffic.any(axis=0)] / width
         horizon = np.clip(np.median(tops), horizon - MIN_DISPARITY, horizon)
@@ -41,9 +42,9 @@ def stixels_of(labels: np.ndarray, roles_by_label: np.ndarray, horizon: float) -
     """The disparity of the first ground below each upright class. A foot that traffic hides is in the middle of the hidden part."""
     height, width = labels.shape
     columns = np.arange(width)
-    roles = roles_by_label[labels]
-    next_ground = next_row_of(roles == Role.GROUND)
-    next_traffic = next_row_of(roles == Role.TRAFFIC)
+    roles = cv2.LUT(labels, roles_by_label)
+    next_ground = next_row_of(where_role(roles, Role.GROUND))
+    next_traffic = next_row_of(where_role(roles, Role.TRAFFIC))
     stixels = {}
     for label in classes_in(labels):
         if roles_by_label[label] not in UPRIGHT:
@@ -61,7 +62,7 @@ def stixels_of(labels: np.ndarray, roles_by_label: np.ndarray, horizon: float) -
 def disparity_of(labels: np.ndarray, roles: np.ndarray, stixels: Stixels, horizon: float) -> np.ndarray:
     """The disparity of each pixel, float32 [H,W]; 0 in the sky."""
     below_horizon = (grid(*labels.shape)[..., 1] - np.float64(horizon)).clip(min=0)
-    disparity = (below_horizon * (roles == Role.GROUND)).astype(np.float32)
+    disparity = (below_horizon * (where_role(roles, Role.GROUND))).astype(np.float32)
     for label, by_column in stixels.items():
         np.copyto(disparity, by_column, where=labels == label)
     return disparity

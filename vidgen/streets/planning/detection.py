@@ -66,7 +66,7 @@ def detect(
     feet_px = foot_rows(roles)
     feet_px[objects | _with_holes_filled(vehicles) | reduce(hood.view(np.uint8)).view(bool)] = IN_FRONT
     feet_px[vehicles] = UNDIVIDED
-    found = [] if ids is None else instances_in(vehicles, reduce(ids), ~objects)
+    found = [] if ids is None else instances_in(vehicles, reduce(ids), roles)
     instances = [area for area in found if area.num_pixels >= MIN_PIXELS]
     undivided = vehicles.copy()
     for area in instances:

@@ -125,13 +125,16 @@ def fit_positions(
     outer_products = (planes[:, :, None] * planes[:, None]).reshape(-1, 9)
     supports_m = supports_of(hull_m, planes, headings)
     noise_m = noise_of(hull_m, tangents, pinhole, start_m)
-    weights = weights_of(np.zeros_like(supports_m), tangents.sides, noise_m)
-    for _ in range(_NUM_STEPS):
+    weights = weights_of(np.zeros(len(planes)), tangents.sides, noise_m)
+    for step in range(_NUM_STEPS):
         information = (weights @ outer_products).reshape(-1, 3, 3) + prior.information
         evidence = prior.evidence - (weights * supports_m) @ planes
-        positions_m = np.linalg.solve(information, evidence[..., None])[..., 0]
+        positions_m = (
+            np.linalg.solve(information, evidence[..., None])[..., 0] if step else evidence @ np.linalg.inv(information[0])
+        )
         residuals_m = positions_m @ planes.T + supports_m
-        weights = _DAMPING * weights + (1 - _DAMPING) * weights_of(residuals_m, tangents.sides, noise_m)
+        if step < _NUM_STEPS - 1:
+            weights = _DAMPING * weights + (1 - _DAMPING) * weights_of(residuals_m, tangents.sides, noise_m)
     surprise_m = positions_m - start_m
     of_prior = (surprise_m @ precision * surprise_m).sum(axis=1) + np.square(positions_m - pinhole.height_m) @ on_ground
     return Fit(positions_m, costs_of(residuals_m, tangents.sides, noise_m) + of_prior / 2, information)

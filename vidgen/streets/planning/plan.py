@@ -31,11 +31,12 @@ class Shape:
 
 @dataclass(frozen=True)
 class Vehicle:
-    """A rigid body in one frame. Only its pose changes along its track.
+    """A rigid body in one frame. It keeps its shape and size along its track.
 
     Attributes:
         identity: the number of its track, from 1 on.
         scale: factors [3] on the width, height and length of its shape.
+        is_parked: whether it stands beside the lanes, and has not been seen to move.
     """
 
     identity: int
@@ -43,6 +44,7 @@ class Vehicle:
     shape: Shape
     scale: np.ndarray
     pose: Pose
+    is_parked: bool = False
 
     @property
     def hull_m(self) -> np.ndarray:

@@ -22,13 +22,15 @@ from vidgen.streets.planning.trajectory import Axes, smooth_axes, smooth_positio
 _PAST_OBSERVATIONS = 20
 _MIN_OBSERVATIONS = 3
 """A track that ends with fewer was a flicker of the labels."""
-_LEAD_FRAMES, _SHORT_GAP_FRAMES = 4, 6
+_LEAD_FRAMES, _SHORT_GAP_FRAMES = 4, 4
 """For how long a vehicle is drawn before and after it is seen, where it is hidden; and through a gap, even in plain view."""
 _MAX_EXPOSED, _MAX_SPILL = 0.2, 0.55
 """Share of a silhouette that may lie on the background: of a hidden vehicle, and of one that is seen."""
 _ONCOMING_ODDS = ((1.0, 2.6), (-2.2, 1.8))
 """The log odds that a vehicle faces the camera, by meters toward the oncoming side."""
 _CLEAR_MOTION = 3.0
+_LANES_M, _PASSING_M = (-2.0, 4.8), 4.0
+"""The extent of two lanes toward the oncoming side, and the camera's way from which it tells a parked vehicle."""
 _LOYALTY = ((0.015, 0.06), (0.6, 2.5))
 """The log odds that it takes to correct the front of a vehicle in view, by its height in frame widths."""
 _MAX_TURN = np.radians(8)
@@ -72,7 +74,7 @@ class Traffic:
         return sum(self._votes_for_left.values()) + _VOTE_OF_ROAD[self._road_suggests_left] > 0
 
     def observe(self, found: Detections, viewpoint: Viewpoint, road_suggests_left: bool) -> None:
-        """Follow the vehicles into the next frame."""
+        """Follow the vehicles into the next key frame."""
         self._tracker.step(found, viewpoint)
         self._latest = viewpoint.number
         self._road_suggests_left = road_suggests_left
@@ -92,6 +94,8 @@ class Traffic:
         axes = {track: smooth_axes(track.observations) for track in shown}
         for track, one in shown.items():
             one.has_moved |= abs(axes[track].by_motion) > _CLEAR_MOTION and _is_reliable(track)
+            is_parked = one.vehicle.is_parked if one.heading is not None else self._seems_parked(track, axes[track])
+            one.vehicle = replace(one.vehicle, is_parked=is_parked and not one.has_moved)
             self._vote(one.vehicle.identity, track, axes[track])
         vehicles = {
             track: replace(one.vehicle, pose=self._pose(track, one, axes[track], viewpoint)) for track, one in shown.items()
@@ -118,6 +122,14 @@ class Traffic:
         track.reshape(*choose_body(track.observations, self._candidates[label], random))
         track.is_settled = True
         return _Shown(Vehicle(identity, label, track.shape, track.scale, track.last.pose))
+
+    def _seems_parked(self, track: Track, axes: Axes) -> bool:
+        """Whether the camera drives past a vehicle that is clear of its own lane and of the oncoming one."""
+        aside_m, _ = _on_the_road(track, axes)
+        first, last = track.observations[0].viewpoint, track.last.viewpoint
+        is_passed = np.linalg.norm(last.pose.position_m - first.pose.position_m) > _PASSING_M
+        is_in_lane = _LANES_M[0] < (aside_m if self.keeps_left else -aside_m) < _LANES_M[1]
+        return bool(is_passed and not is_in_lane and abs(axes.by_motion) < _CLEAR_MOTION / 3)
 
     def _vote(self, identity: int, track: Track, axes: Axes) -> None:
         """Count the side on which an oncoming vehicle passes. Its vote is revised for as long as it is in view."""

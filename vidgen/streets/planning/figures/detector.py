@@ -12,8 +12,8 @@ from vidgen.imaging.masks import Component, components
 from vidgen.media.label_names import lineage
 from vidgen.streets.planning.figures.heads import split_at_heads, split_evenly
 from vidgen.streets.planning.figures.kinds import BY_CLASS, PEDESTRIAN, RIDDEN, Kind
-from vidgen.streets.planning.instances import instances_in, shift
-from vidgen.streets.roles import OBJECTS, Role, classes_in, where_class, where_role
+from vidgen.streets.planning.instances import instances_in, shift, sparse_components
+from vidgen.streets.roles import Role, classes_in, where_class, where_role
 
 MAX_FIGURES = 60
 """In a frame, the tallest first. It bounds the time that noise can take."""
@@ -88,7 +88,7 @@ class FigureDetector:
     def _segments(self, label: int, mask: np.ndarray, roles: np.ndarray, ids: np.ndarray | None) -> list[_Segment]:
         """Divide a class by its instances, and what is left by heads and by size."""
         kind, min_pixels = self._kinds[label], round((_MIN_SIDE * mask.shape[1]) ** 2)
-        instances = [] if ids is None else instances_in(mask, ids, ~where_role(roles, *OBJECTS))
+        instances = [] if ids is None else instances_in(mask, ids, roles)
         segments = [_Segment(kind, (label,), one, one.number) for one in instances]
         for one in instances:
             mask[one.window] &= ~one.mask
@@ -153,7 +153,7 @@ def _groups_in(mask: np.ndarray, roles: np.ndarray, min_pixels: int) -> list[Com
         return []
     across_pole = np.ones((1, 3 + 2 * int(_MAX_POLE * mask.shape[1] / 2)), np.uint8)
     is_between = cv2.morphologyEx(whole.mask.view(np.uint8), cv2.MORPH_CLOSE, across_pole).view(bool)
-    return shift(components(whole.mask | (is_between & where_role(roles[whole.window], Role.POLE)), min_pixels), whole.box)
+    return shift(sparse_components(whole.mask | (is_between & where_role(roles[whole.window], Role.POLE)), min_pixels), whole.box)
 
 
 def _whole_height(area: Component, kind: Kind, roles: np.ndarray) -> tuple[float, bool]:

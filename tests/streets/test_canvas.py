@@ -40,7 +40,8 @@ from vidgen.streets.drawing.shutter import expose
 from vidgen.streets.library.library_file import Photo
 from vidgen.streets.library.retrieval import Retrieval
 from vidgen.streets.lighting.daylight import DAYLIGHTS
-from vidgen.streets.roles import Role
+from vidgen.streets.planning.cleaning import cleaned
+from vidgen.streets.roles import Role, roles_of
 from vidgen.streets.textures import Texture, tiled
 from vidgen.types import DaylightName
 
@@ -247,6 +248,19 @@ def test_lane_lines_stop_at_a_junction():
     assert crossed[y > 0.1].sum() == pytest.approx(plain[y > 0.1].sum(), rel=0.1)
 
 
+def test_a_junction_that_fills_the_view_has_no_lane_lines_but_a_wide_road_has():
+    x, y = np.moveaxis(grid(180, 320) - CENTER, -1, 0)
+    junction, square, wide = (y > 0.04) | (np.abs(x) < 3.5 * y), y > 0.03, (x < 4 * y) & (x > -12 * y)
+    painted = [markings.Markings(True).step(np.zeros_like(one), one, CameraStep(CENTER)) for one in (junction, square, wide)]
+    assert [alpha[y > 0.045].any() for alpha in painted] == [False, False, True]
+
+
+def test_a_speck_of_a_tree_amid_the_road_is_dropped():
+    classes = plain_street((256, 512))
+    classes[150:154, 100:104] = classes[150:170, 200:220] = TREE
+    assert cleaned(classes, roles_of(CLASSES))[152, [102, 210]].tolist() == [ROAD, TREE]
+
+
 def test_dashes_come_nearer_by_the_way_that_the_car_has_driven():
     disparities = 1 / np.array([7.5, 9.0, 10.0, 13.5])
     assert markings.dash_coverage(disparities, 1e-6, traveled=0).round().tolist() == [1, 1, 0, 0]
@@ -256,8 +270,10 @@ def test_dashes_come_nearer_by_the_way_that_the_car_has_driven():
 
 def test_photos_whose_roads_may_have_markings_get_no_more():
     names = tuple("paint" if name == "lane marking" else name for name in CLASSES)
-    assert Canvas(library_of([gray_photo()], names=names)).step(plain_street()).image[50:].max() < 105
-    assert Canvas(library_of([gray_photo()])).step(plain_street()).image[50:].max() > 180
+    x, y = np.moveaxis(grid(*SIZE) - (0.5, 0.23), -1, 0)
+    classes = np.where((plain_street() == ROAD) & (np.abs(x) > 4 * y), BUILDING, plain_street())
+    assert Canvas(library_of([gray_photo()])).step(classes).image[50:].max() > 180
+    assert Canvas(library_of([gray_photo()], names=names)).step(classes).image[50:].max() < 105
 
 
 def test_each_time_of_day_has_its_sky_and_headlights_light_the_night():

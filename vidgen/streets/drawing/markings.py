@@ -20,8 +20,12 @@ _LINES = np.array([-3.9, -1.3, 1.3, 3.9])
 """Camera heights to the side: the car is in the middle of its lane."""
 _ROOM_TO_BEGIN, _ROOM_TO_LAST = 1.7, 0.6
 """Camera heights of road beyond a line."""
-_SIDE_STREET = 3.5
-"""Camera heights by which the road reaches beyond its edge at a junction."""
+_SIDE_STREET, _CROSSROADS = 3.5, 1.5
+"""Camera heights by which the road reaches beyond its edge at a junction: on one side, or on both."""
+_MAX_HALF_WIDTH = 6.5
+"""Camera heights. Without an edge this near on either side, the car is on a junction or a square."""
+_CORNER, _MIN_SPEED = 0.04, 0.1
+"""A sharper turn, in radians for each camera height, goes around a corner. A slower car counts as this fast."""
 _AHEAD = np.arange(0, FOCAL_LENGTH / MIN_DISPARITY, 0.25)
 """Camera heights; junctions are remembered at these distances, since their corners leave the frame before they are reached."""
 _JUNCTION_GAIN = 0.25
@@ -94,12 +98,23 @@ class Markings:
     def _between_junctions(self, road: np.ndarray, disparities: np.ndarray, camera: CameraStep) -> np.ndarray:
         """Probe for road well beyond its edges, and return the opacity of lines in each row."""
         height, width = road.shape
-        left, right, *course = self._road
-        curves = np.array([[left - _SIDE_STREET, *course], [right + _SIDE_STREET, *course]])
+        sides = np.array([-1, 1])
+        half_widths = sides * self._road[:2]
+        narrow = np.minimum(half_widths, _MAX_HALF_WIDTH)
+        probes = [*sides * (narrow + _CROSSROADS), *(sides * (half_widths + _SIDE_STREET))[half_widths == narrow]]
+        curves = np.array([[aside, *self._road[2:]] for aside in probes])
         columns = ((camera.vanishing_point[0] + curves @ curve_terms(disparities).T) * width).astype(int)
         is_in_frame = (columns >= 0) & (columns < width)
-        is_junction = (is_in_frame & road[np.arange(height), columns.clip(0, width - 1)]).any(axis=0)
+        is_road = is_in_frame & road[np.arange(height), columns.clip(0, width - 1)]
+        is_turning = abs(camera.rotation.yaw) > _CORNER * max(abs(camera.speed), _MIN_SPEED)
+        is_junction = is_road[:2].all(axis=0) | is_road[2:].any(axis=0) | is_turning
+
+        # In a first frame, a junction whose near corners are out of view reaches up to the camera.
         is_known = is_junction | is_in_frame.all(axis=0)
+        if self._opacities is None and is_known.any():
+            nearest = np.flatnonzero(is_known)[-1]
+            is_junction[nearest:] |= is_junction[nearest] & road[nearest:, [0, -1]].all()
+            is_known[:] = True
 
         distances = FOCAL_LENGTH / disparities
         seen, certainty = (np.interp(_AHEAD, distances[::-1], rows[::-1]) for rows in (is_junction, is_known))

@@ -1,7 +1,7 @@
 """Measure how well the vehicles of a street hold together, and the time and memory that its canvases take.
 
 python tools/street_tracks.py                                 headings and identities on procedural drives
-python tools/street_tracks.py --strips LABELS [INSTANCES]     each near vehicle along its track, and CPU seconds
+python tools/street_tracks.py --strips LABELS [INSTANCES]     each near object along its track, and CPU seconds
 python tools/street_tracks.py --memory 3000                   the peak memory along a long drive
 """
 
@@ -105,7 +105,7 @@ def track_scores(seed: int = 100) -> dict[str, dict[str, float]]:
 
 
 def strips_of(paintings: Iterable[PaintedCanvas]) -> np.ndarray:
-    """Return a row of crops for each vehicle that comes near."""
+    """Return a row of crops for each vehicle, person and two-wheeler that comes near."""
     crops, near = defaultdict(list), set()
     for painting in paintings:
         for identity in np.unique(painting.ids[painting.ids > 0]):
@@ -145,7 +145,7 @@ def peak_megabytes(model: vidgen.Model, num_frames: int) -> list[int]:
 def main() -> None:
     """Print one of the measurements."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--seed", type=int, default=100, help="of the first drive; the planner was tuned on 0 to 8")
+    parser.add_argument("--seed", type=int, default=200, help="of the first drive; the planner was tuned on 0 and 100")
     parser.add_argument("--strips", type=Path, nargs="+", metavar=("LABELS", "INSTANCES"))
     parser.add_argument("--memory", type=int, metavar="FRAMES")
     parser.add_argument("-o", "--out", type=Path, default=Path("strips.png"))

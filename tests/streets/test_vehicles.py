@@ -230,6 +230,13 @@ def test_an_impostor_follows_its_car_until_that_turns():
     assert refused is None
 
 
+@pytest.mark.parametrize(("foot_row", "shown"), [(100, "car"), (150, "pole")])
+def test_a_pole_covers_a_car_only_if_it_stands_nearer(foot_row, shown):
+    labels, ids = street((0, 10))
+    labels[30:foot_row, 150:154] = CLASSES.index("pole")
+    assert CLASSES[paintings([(labels, ids)])[0].labels[95, 152]] == shown
+
+
 def test_a_car_is_drawn_on_its_label_behind_a_hedge_and_over_its_shadow():
     labels, ids = street((0, 10, 30))
     labels[60:160, 195:230] = TREE

@@ -12,7 +12,7 @@ from vidgen.streets.drawing import markings, trees, trim
 from vidgen.streets.drawing.contact_shadows import cast_shadows
 from vidgen.streets.drawing.drawing import Drawing
 from vidgen.streets.drawing.figures import Figures
-from vidgen.streets.drawing.layers import ObjectLayer
+from vidgen.streets.drawing.layers import ObjectLayer, Tier
 from vidgen.streets.drawing.scenery import Scenery, fill_behind
 from vidgen.streets.drawing.shading import shade
 from vidgen.streets.drawing.shutter import expose
@@ -69,6 +69,7 @@ class Painter:
         cast_shadows(image, where_role(scenery.roles, Role.GROUND), plan)
 
         layers = self._traffic_layers(plan) + self._trunk_layers(frame, trunks, retrieval) + self._object_layers(plan, retrieval)
+        _hide_poles(layers, shown.shape)
         ids = np.zeros(shown.shape, np.int32)
         for layer in layers:
             image[layer.window] = cv2.blendLinear(layer.colors, image[layer.window], layer.alpha, 1 - layer.alpha)
@@ -127,6 +128,17 @@ class Painter:
         for sprites in self._sprites.values():
             layers += sprites.step(plan)
         return sorted(layers, key=lambda layer: layer.order)
+
+
+def _hide_poles(layers: list[ObjectLayer], size: tuple[int, ...]) -> None:
+    """Erase poles and trunks where the mesh of a nearer vehicle reaches beyond its label. Vehicles come first in the layers."""
+    feet_px = np.zeros(size, np.int16)
+    for layer in layers:
+        tier, foot_px = layer.order
+        if tier == Tier.VEHICLES:
+            feet_px[layer.window][layer.alpha > 0.5] = np.clip(foot_px, 0, size[0])
+        elif tier == Tier.POLES:
+            layer.alpha[feet_px[layer.window] > foot_px] = 0
 
 
 def _record(layer: ObjectLayer, labels: np.ndarray, ids: np.ndarray, flow: np.ndarray, frame: Geometry) -> None:

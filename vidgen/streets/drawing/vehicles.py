@@ -77,6 +77,7 @@ class Vehicles:
         if previous is not None:
             into_previous = previous @ np.linalg.inv(self._projections[vehicle.identity])
             flow = width * _motion_of(grid(*roles.shape)[window], rendering.depth_m, into_previous)
+        middle_px = width * plan.pinhole.project(vehicle.pose.position_m[None])[0, 1]
         colors = self._light.relit_rendering(rendering.colors)
         return ObjectLayer(
             vehicle.label,
@@ -84,7 +85,7 @@ class Vehicles:
             colors,
             alpha,
             flow,
-            (Tier.VEHICLES, 0),
+            (Tier.VEHICLES, middle_px),
             vehicle.identity,
             rendering.depth_m,
             rendering.normals,

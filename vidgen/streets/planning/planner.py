@@ -1,7 +1,7 @@
 """Makes a `Plan` for each label map, from those before it and a bounded number after it.
 
-    label map -> hood, egomotion, road, detection -> calibration -> tracker      as each map arrives
-                                                     bodies, trajectory -> Plan  once the look-ahead is full
+    label map -> hood, egomotion, road, detection -> calibration -> tracker, figures      as each map arrives
+                                         bodies, trajectory, key frames, gaits -> Plan    once the look-ahead is full
 
 Without a look-ahead both happen at once, by the same code. Nothing is carried across a cut.
 """

@@ -34,7 +34,7 @@ _LANES_M, _PASSING_M = (-2.0, 4.8), 4.0
 _LOYALTY = ((0.015, 0.06), (0.6, 2.5))
 """The log odds that it takes to correct the front of a vehicle in view, by its height in frame widths."""
 _MAX_TURN = np.radians(8)
-"""In a frame."""
+"""From one key frame to the next."""
 _MAX_VOTES, _FULL_VOTE_HEIGHT = 8, 0.04
 """The last so many oncoming vehicles vote on the side of the traffic; in full from this height in frame widths on."""
 _VOTE_OF_ROAD = {False: -0.5, True: 0.9}
@@ -55,7 +55,7 @@ class _Shown:
 
 
 class Traffic:
-    """The vehicles of one shot. Frames are first observed, and then planned in the same order."""
+    """The vehicles of one shot. Key frames are first observed, and then planned in the same order."""
 
     def __init__(self, candidates: dict[int, Candidates], seed: int, identities: Iterator[int]) -> None:
         self._candidates = candidates

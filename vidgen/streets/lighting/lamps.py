@@ -89,6 +89,8 @@ class Lamps:
         ]
         fronts, rears = [], []
         for vehicle in scene.drawing.plan.vehicles:
+            if vehicle.is_parked:
+                continue
             half_length_m = vehicle.shape.hull_m[:, 2].max() * vehicle.scale[2]
             front_m, rear_m = vehicle.pose.place(np.array([[0, 0, half_length_m], [0, 0, -half_length_m]]))
             fronts.append((Pose(front_m, vehicle.pose.heading), 1.0))

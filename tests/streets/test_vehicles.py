@@ -165,6 +165,12 @@ def test_only_a_car_that_is_passed_beside_the_lanes_is_parked():
     assert {round(one.pose.position_m[0]): one.is_parked for one in traffic.plan(*frames[0]).vehicles} == {0: False, 3: True}
 
 
+def test_a_car_goes_on_beyond_an_unlabeled_border():
+    labels, ids = street((3.2, 6))
+    labels[:, -3:] = 255
+    assert plans([(labels, ids)])[0].vehicles[0].pose.position_m[::2] == pytest.approx((3.2, 6), rel=0.12)
+
+
 def test_the_own_hood_is_no_car_even_where_the_car_ahead_touches_it():
     labels, ids = street((0, 7))
     assert not hood_in(street((0, 4))[1] > 0).any()

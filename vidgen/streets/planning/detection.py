@@ -15,6 +15,8 @@ from vidgen.streets.roles import OBJECTS, classes_in, where_class, where_role
 
 MIN_PIXELS = 12
 _MAX_WIDTH_PX = 512
+_BORDER = 0.01
+"""Frame widths at each side that may be unlabeled, as in Cityscapes. A vehicle that ends there goes on beyond the frame."""
 
 
 @dataclass(frozen=True)
@@ -65,6 +67,8 @@ def detect(
     objects, vehicles = where_role(roles, *OBJECTS), where_class(labels, is_vehicle)
     feet_px = foot_rows(roles)
     feet_px[objects | _with_holes_filled(vehicles) | reduce(hood.view(np.uint8)).view(bool)] = IN_FRONT
+    border_px = math.ceil(_BORDER * size[0])
+    feet_px[:, :border_px] = feet_px[:, -border_px:] = IN_FRONT
     feet_px[vehicles] = UNDIVIDED
     found = [] if ids is None else instances_in(vehicles, reduce(ids), roles)
     instances = [area for area in found if area.num_pixels >= MIN_PIXELS]

@@ -13,6 +13,7 @@ from tests.streets.test_vehicles import CAMERA, WIDTH, error_degrees, pose, stre
 from vidgen.imaging.masks import Component, components
 from vidgen.imaging.motion import warp
 from vidgen.streets.canvas import Canvas
+from vidgen.streets.drawing.outfits import outfit_of
 from vidgen.streets.library import figures, fleet
 from vidgen.streets.planning.figures import kinds
 from vidgen.streets.planning.figures.detector import MAX_FIGURES
@@ -71,6 +72,14 @@ def test_a_crowd_without_heads_is_divided_by_its_instances_or_else_by_its_size()
     labels[75:125, 100:170] = PEDESTRIAN
     ids = (labels == PEDESTRIAN) * (1 + (np.arange(WIDTH) > 135))
     assert [len(planned([labels], instances=one)[0]) for one in (ids, None)] == [2, 4]
+
+
+def test_the_legs_of_a_distant_walker_stay_apart():
+    for look in range(figures.count("pedestrian")):
+        mesh = outfit_of("pedestrian", look, height_px=20)
+        corners = mesh.points_at(phase=0, swing=1)[mesh.faces]
+        at_ankles = corners[(corners[..., 1] > -0.1).any(axis=1)]
+        assert np.abs(at_ankles[..., 2].mean(axis=1)).min() > 0.03
 
 
 def test_noise_gives_a_bounded_number_of_people():

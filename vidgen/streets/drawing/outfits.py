@@ -61,7 +61,8 @@ def _reduce(kind: str, number: int, halvings: int) -> AnimatedMesh:
     factor = 2**halvings
     atlas = cv2.resize(mesh.atlas, None, fx=1 / factor, fy=1 / factor, interpolation=cv2.INTER_AREA)
     pieces = cv2.resize(mesh.pieces[:, None], (1, len(atlas)), interpolation=cv2.INTER_NEAREST_EXACT)[:, 0]
-    moved, is_kept = simplify(np.hstack(list(mesh.key_frames)), mesh.faces, _CELL_PX * factor / _FULL_DETAIL_PX)
+    in_stride = mesh.points_at(phase=0, swing=1)  # at rest, the legs would merge into a skirt
+    moved, is_kept = simplify(np.hstack([in_stride, *mesh.key_frames]), mesh.faces, _CELL_PX * factor / _FULL_DETAIL_PX)
     used, faces = np.unique(mesh.faces[is_kept], return_inverse=True)
-    key_frames = np.stack(np.hsplit(moved[used], len(mesh.key_frames)))
+    key_frames = np.stack(np.hsplit(moved[used, 3:], len(mesh.key_frames)))
     return AnimatedMesh(key_frames, mesh.normals[used], mesh.surface[used], faces.reshape(-1, 3).astype(np.int32), atlas, pieces)

@@ -15,7 +15,7 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 
 from vidgen.networks.choices import NormKind
-from vidgen.networks.losses import adversarial
+from vidgen.networks.losses import accuracy, adversarial
 from vidgen.networks.style_unet import Conv, initialize_he
 from vidgen.types import Losses
 
@@ -100,13 +100,18 @@ class StyleAdversary:
                 loss = F.binary_cross_entropy_with_logits(logits, wanted)
         return {"gan": self.gan_weight * factor * loss}
 
-    def discriminator_losses(self, fake: Tensor, real: Tensor, target: Tensor, *, realness: bool = False) -> Losses:
+    def discriminator_losses(
+        self, fake: Tensor, real: Tensor, target: Tensor, *, realness: bool = False, accuracies: dict[str, Tensor] | None = None
+    ) -> Losses:
         """Losses of the discriminator; gradients do not reach `fake`.
 
         Args:
             target: soft targets [N,K] of the real images.
+            accuracies: gets the discriminator's. A real image should have the higher mean output.
         """
         of_real, of_fake = (self.discriminator(images, realness=realness) for images in (real, fake.detach()))
+        if accuracies is not None:
+            accuracies["discriminator"] = accuracy([of_fake.flatten(1).mean(1)], [of_real.flatten(1).mean(1)], "wasserstein")
         if realness:
             losses = [
                 adversarial(logits, real=is_real, learner="discriminator", objective="vanilla")

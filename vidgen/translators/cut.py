@@ -30,6 +30,7 @@ from vidgen.networks.feature_discriminators import (
 )
 from vidgen.networks.layers import frame_by_frame, without_autocast
 from vidgen.networks.light import LightUNet
+from vidgen.networks.losses import accuracy
 from vidgen.translators.base import Carry, Networks, Translator
 from vidgen.translators.settings.cut import Config, Generator, LossWeights, inputs, pretrained
 from vidgen.types import Batch, Condition, Losses, OptimizerSettings, Output, Phase, Stage, Step
@@ -84,8 +85,11 @@ class Cut(Translator[Carry]):
             ]
         of_fake, of_real, of_source = output.extras["features"]
         if phase.name == "feature_discriminator":
-            logits = (self.discriminator([[values.detach() for values in side]], None) for side in (of_fake, of_real))
-            return {"feature_discriminator": hinge_discriminator(*logits)}
+            fake_logits, real_logits = (
+                self.discriminator([[values.detach() for values in side]], None) for side in (of_fake, of_real)
+            )
+            output.accuracies[phase.name] = accuracy(fake_logits, real_logits)
+            return {"feature_discriminator": hinge_discriminator(fake_logits, real_logits)}
         contrasts = [patch_contrast(*parts, weights) for parts in zip(self.patch_heads, of_fake, of_source, strict=True)]
         return {
             "feature_gan": weights.gan_weight

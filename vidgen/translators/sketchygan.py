@@ -20,7 +20,15 @@ from torch.nn import functional as F
 from vidgen.networks.encoding import encode, fold_time
 from vidgen.networks.feature_adversary import FeatureAdversary
 from vidgen.networks.layers import frame_by_frame, pooled_to
-from vidgen.networks.losses import adversarial, diversity, dragan_penalty, focal_cross_entropy, gradient_penalty, perceptual
+from vidgen.networks.losses import (
+    accuracy,
+    adversarial,
+    diversity,
+    dragan_penalty,
+    focal_cross_entropy,
+    gradient_penalty,
+    perceptual,
+)
 from vidgen.networks.masked_residual import SketchDiscriminator, SketchGenerator, num_downsamplings
 from vidgen.networks.noise import normal_of_video, seed_of
 from vidgen.networks.sketch_light import NUM_LEVELS, LightSketchGenerator
@@ -148,7 +156,7 @@ class SketchyGAN(Translator[Carry]):
         if self._discriminates_both:
             fake, real, sketch, classes = _both(fake, real, sketch, classes, output)
         if phase.name == "discriminator":
-            return self._discriminator_losses(fake.detach(), real, sketch, classes)
+            return self._discriminator_losses(fake.detach(), real, sketch, classes, output)
         if phase.name == "feature_discriminator":
             assert self.features is not None
             network = networks["efficientnet_lite0"]
@@ -156,7 +164,7 @@ class SketchyGAN(Translator[Carry]):
             return self.features.discriminator_losses(*images, output, network)
         return self._generator_losses(fake, real, sketch, classes, output, networks)
 
-    def _discriminator_losses(self, fake: Tensor, real: Tensor, sketch: Tensor, classes: Tensor) -> Losses:
+    def _discriminator_losses(self, fake: Tensor, real: Tensor, sketch: Tensor, classes: Tensor, output: Output) -> Losses:
         weights, settings, discriminator = self.config.losses, self.config.discriminator, self.discriminator
         assert settings is not None
         assert discriminator is not None
@@ -164,6 +172,7 @@ class SketchyGAN(Translator[Carry]):
         objective: Literal["vanilla", "wasserstein"] = "wasserstein" if settings.objective == "wasserstein" else "vanilla"
         real_logits, class_logits = discriminator(real, classes, seen)
         fake_logits, _ = discriminator(fake, classes, seen)
+        output.accuracies["discriminator"] = accuracy([fake_logits], [real_logits], objective)
         losses = {
             f"discriminator_{name}": weights.gan_weight
             * adversarial(logits, real=name == "real", learner="discriminator", objective=objective)

@@ -205,7 +205,7 @@ class Style2Paints(FeatureTranslator[StyleCarry]):
         fake, real = fold_time(output.frames), fold_time(batch.window_target)
         target, realness = soft_targets(output.extras["hint"]), self._plays_dcgan(step)
         if phase.name == "discriminator":
-            return self._adversary.discriminator_losses(fake, real, target, realness=realness)
+            return self._adversary.discriminator_losses(fake, real, target, realness=realness, accuracies=output.accuracies)
         if phase.name == "feature_discriminator":
             return self.feature_losses(phase, step, batch, output, networks)
         losses = self._likeness(fake, real, output)

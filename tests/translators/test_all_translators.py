@@ -322,6 +322,7 @@ def test_each_phase_gives_gradients_to_its_modules_while_the_others_are_frozen(c
         if translator.applies(phase, batch):
             losses = translator.losses(phase, step, batch, output, NETWORKS)
             assert losses
+            assert "discriminator" not in phase.name or output.accuracies
             assert all(torch.isfinite(loss) and loss.ndim == 0 for loss in losses.values())
             torch.stack(list(losses.values())).sum().backward()
             reached = [parameter for parameter in learners if parameter.grad is not None]

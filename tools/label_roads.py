@@ -25,10 +25,11 @@ def main() -> None:
     parser.add_argument("-o", "--out", type=Path, required=True)
     parser.add_argument("--shots", type=int, default=3, help="of each clip")
     parser.add_argument("--frames", type=int, default=5, help="of each shot")
+    parser.add_argument("--photos", type=Path, nargs="+", default=[], help="stills to add to train/")
     options = parser.parse_args()
     clips, labeler, table = sorted(options.roads.rglob("*.mp4")), StreetLabeler(), vidgen.load("street").table
     held_out = clips[1::3]
-    for split, chosen in (("train", [clip for clip in clips if clip not in held_out]), ("held_out", held_out)):
+    for split, chosen in (("train", [clip for clip in clips if clip not in held_out] + options.photos), ("held_out", held_out)):
         if chosen:
             print(f"{split}: {', '.join(clip.stem for clip in chosen)}", flush=True)
             sources, num_shots = [open_source(clip) for clip in chosen], options.shots * len(chosen)

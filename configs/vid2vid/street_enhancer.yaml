@@ -15,6 +15,7 @@ model:
     warp_error_gan_weight: 2
     perceptual_weight: 0
     l1_weight: 4
+    foreground_l1_weight: 16
     flow_warp_weight: 10
     warp_weight: 5
   schedules:

@@ -61,4 +61,3 @@ def test_canvas_and_footage_get_the_same_weather():
     assert np.array_equal(results[:, 0], results[:, 1])
     levels = results.reshape(60, -1).mean(axis=1)
     assert levels.min() < 60 < np.median(levels) == 100 < 140 < levels.max()
-    assert (results[:, 0, 0] != results[:, 0, 1]).any(), "rain falls"

@@ -6,7 +6,6 @@ trees on one side would have the generator paint trees into the sky (Richter et 
 
 from __future__ import annotations
 
-import cv2
 import numpy as np
 import torch
 from torch import Tensor
@@ -19,10 +18,10 @@ from vidgen.imaging import pixels
 from vidgen.types import Batch, Condition
 
 _NUM_SHOWN_FRAMES = 4
-_NIGHT_SHARE, _FOG_SHARE, _RAIN_SHARE = 0.1, 0.1, 0.1
+_NIGHT_SHARE, _FOG_SHARE, _SUN_SHARE = 0.1, 0.1, 0.1
 _NIGHT_GAINS, _NIGHT_TINT = (0.15, 0.7), 0.2
 _FOG_OPACITIES, _FOG_LEVELS = (0.2, 0.9), (140, 230)
-_PIXELS_PER_STREAK, _STREAK_PX, _STREAK_OPACITY = 800, (8, 30), 0.25
+_SUN_GAINS = (1.2, 2.0)
 
 
 class CanvasClips(Clips):
@@ -89,23 +88,13 @@ class CanvasClips(Clips):
 
 
 def add_weather(clips: np.ndarray, random: np.random.Generator) -> np.ndarray:
-    """Sometimes lay the same night, fog or rain over clips uint8 [N,T,H,W,3], so that a generator learns to leave them alone."""
+    """Sometimes lay the same sun, fog or night over clips uint8 [N,T,H,W,3], so that a generator learns to leave them alone."""
     changed = clips.astype(np.float32)
+    if random.random() < _SUN_SHARE:
+        changed = 255 * np.tanh(changed * (random.uniform(*_SUN_GAINS) / 255))
     if random.random() < _FOG_SHARE:
         changed += random.uniform(*_FOG_OPACITIES) * (random.uniform(*_FOG_LEVELS) - changed)
-    if random.random() < _RAIN_SHARE:
-        streaks = np.stack([_streaks(clips.shape[2], clips.shape[3], random) for _ in range(clips.shape[1])])
-        changed += _STREAK_OPACITY * streaks[..., None] * (255 - changed)
     if random.random() < _NIGHT_SHARE:
         warmth = random.uniform(-_NIGHT_TINT, _NIGHT_TINT)
         changed *= random.uniform(*_NIGHT_GAINS) * np.array([1 + warmth, 1, 1 - warmth])
     return np.rint(changed).astype(np.uint8)
-
-
-def _streaks(height: int, width: int, random: np.random.Generator) -> np.ndarray:
-    """Draw the rain of one frame, [H,W] in 0..1."""
-    image = np.zeros((height, width), np.uint8)
-    for x, y in random.integers((width, height), size=(height * width // _PIXELS_PER_STREAK, 2)).tolist():
-        length = int(random.integers(*_STREAK_PX))
-        cv2.line(image, (x, y), (x + int(random.integers(-3, 4)), y + length), 255, 1, cv2.LINE_AA)
-    return image / np.float32(255)

@@ -127,7 +127,7 @@ class Enhancer(SequentialGenerator):
     def _features(self, canvas: Tensor, labels: Tensor) -> Tensor:
         """Run the U-Net; [N,C,H/2,W/2]."""
         classes = F.embedding(labels % self.classes.shape[1], self.classes.t().contiguous()).movedim(-1, 1)
-        skips = [convolved(self.stem, canvas, plus=classes, slope=SLOPE)]
+        skips = [convolved(self.stem, beside(canvas), plus=classes, slope=SLOPE)]
         levels = [level for level in self.levels if isinstance(level, _Level)]
         for level in levels:
             skips.append(level.encode(skips[-1]))

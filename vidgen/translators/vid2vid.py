@@ -476,7 +476,8 @@ class Vid2Vid(Translator[Vid2VidCarry]):
     def losses(self, phase: Phase, step: Step, batch: Batch, output: Output, networks: Networks) -> Losses:
         objective: VideoLosses | unpaired.EnhancerLosses = self.objective
         if self.class_discriminator is not None and self.config.features is not None:
-            objective = unpaired.EnhancerLosses(self.config.losses, self.config.features, self.class_discriminator)
+            foreground = self.config.generator.foreground_labels
+            objective = unpaired.EnhancerLosses(self.config.losses, self.config.features, self.class_discriminator, foreground)
         if phase.name == "generator":
             losses = objective.generator(step, batch, output, networks)
             if self.warp_error_discriminator is not None:

@@ -145,6 +145,8 @@ class LossWeights(Settings):
     """Needs `train.pretrained.vgg19`, the file of a pretrained VGG-19; without one set this to 0."""
     l1_weight: Weight = 0.0
     """Plain L1 to the real frame; not in the original, useful where no perceptual weights are at hand."""
+    foreground_l1_weight: Weight = 0.0
+    """For the enhancer: a further L1 to the canvas in the foreground classes, whose details blurred footage would wipe out."""
     flow_weight: Weight = 10.0
     """Predicted flow against the reference flow, where that is confident; divided by 2^(scales - 1)."""
     flow_warp_weight: Weight = 10.0

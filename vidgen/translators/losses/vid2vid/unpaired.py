@@ -47,6 +47,7 @@ class EnhancerLosses:
     weights: LossWeights
     feature_weights: FeatureSettings
     of_images: ClassDiscriminator
+    foreground_labels: tuple[int, ...]
 
     def generator(self, step: Step, batch: Batch, output: Output, networks: Networks) -> Losses:
         """Compute the losses of look, content and motion."""
@@ -59,6 +60,10 @@ class EnhancerLosses:
             * feature_loss(judged.features[_CONTENT_MAPS], of_canvas[_CONTENT_MAPS]),
             "l1": self.weights.l1_weight * F.l1_loss(output.frames, canvases),
         }
+        if weight := self.weights.foreground_l1_weight:
+            labels = batch.window_condition.tensors["labels"]
+            is_foreground = torch.isin(labels, labels.new_tensor(self.foreground_labels)).unsqueeze(2)
+            losses["foreground_l1"] = weight * ((output.frames - canvases).abs() * is_foreground).mean()
         if weight := self.feature_weights.gan_weight * step.between(step.stage.adversarial):
             losses["image_gan"] = weight * logistic_loss(self.of_images(judged.features, judged.labels), real=True)
         if canvases.shape[1] > 1:

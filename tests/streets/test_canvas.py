@@ -74,7 +74,7 @@ def test_a_later_card_lies_on_top_and_the_nearest_fills_a_gap():
 
 def test_floors_of_a_wall_repeat_in_perspective():
     known = np.ones((20, 100), bool)
-    upward = segments.repetitions(known, np.array([0.01, 0, 0.505]), X)[3]
+    _, upward, *_ = segments.repetitions(known, np.array([0.01, 0, 0.505]), X)
     ends = np.array([[0.0, 0], [99, 0]])
     assert transformed(upward, ends) - ends == pytest.approx(np.array([[0, 14 * 0.505], [0, 14 * 1.495]]))
 

@@ -28,8 +28,8 @@ _OWN_COLOR_POWER = 0.6
 _STEPS_ACROSS = (0.7, 1.5, 0.3, 3.0)
 _STEPS_ALONG = (0.7, 1.5)
 """Steps by which a segment is repeated across and along the axis of depth, in multiples of its extent."""
-_STEPS_TO_THE_FOOT = (-0.035, -0.07, -0.14)
-"""A gap at the foot of a wall takes the plinth again, not a shop window or the roof."""
+_STEP_TO_THE_FOOT = -0.15
+"""A gap at the foot of a wall takes the foot again, not the roof."""
 
 
 def locate(segment: np.ndarray, role: Role, into_photo_px: np.ndarray, size: tuple[int, int]) -> tuple[np.ndarray, np.ndarray]:
@@ -93,5 +93,5 @@ def repetitions(known: np.ndarray, plane_px: np.ndarray, depth_axis: int) -> lis
     short_along, long_along = (step * along for step in _STEPS_ALONG)
     steps = [sign * step for step in (*short_across, short_along, longest_across, long_along) for sign in (1, -1)]
     if depth_axis == X:
-        steps = [step * across for step in _STEPS_TO_THE_FOOT] + steps
+        steps.insert(0, _STEP_TO_THE_FOOT * across)
     return [np.eye(3) + step for step in steps]

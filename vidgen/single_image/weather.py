@@ -16,7 +16,7 @@ from vidgen.single_image.results import Animation
 _MAX_PERIOD_S = 20.0
 _LEVEL_BY_BRIGHTNESS = ((0, 110), (130, 250))
 """The gray of drops and flakes, by the mean of the photo: they are lit as its scene is."""
-_DENSITY, _CONTRAST = 4.0, 1.8
+_DENSITY, _CONTRAST = 4.0, 1.5
 """Factors on the number and the opacity of particles. A street also has wet or white ground to show its weather."""
 _HAZE = 0.1
 """The opacity of all that falls too far away to be seen, at full strength."""
@@ -38,6 +38,6 @@ def add_weather(animation: Animation, weather: Weather, seed: int) -> Animation:
                 float(index / animation.frame_rate), Observer.on_tripod(*size), np.broadcast_to(np.inf, size)
             )
             hazy = cv2.convertScaleAbs(frame[..., :3], alpha=1 - haze, beta=haze * brightness)
-            yield overlay(hazy, np.minimum(_CONTRAST * alpha, 1), level)
+            yield overlay(hazy, np.tanh(_CONTRAST * alpha), level)
 
     return replace(animation, frames=frames())

@@ -11,6 +11,7 @@ import numpy as np
 from vidgen.imaging.association import shared_pixels
 from vidgen.streets.planning.bodies import Candidates, choose_body
 from vidgen.streets.planning.detection import Detections, silhouette_of
+from vidgen.streets.planning.instances import Instance
 from vidgen.streets.planning.key_frames import KeyFrame, turn_between
 from vidgen.streets.planning.occlusion import near_to_far
 from vidgen.streets.planning.pinhole import Pose
@@ -180,20 +181,26 @@ def _is_reliable(track: Track) -> bool:
     return sum(one.tangents.free_share > 0.6 for one in track.observations) >= _MIN_OBSERVATIONS
 
 
+def _has_instances(track: Track) -> bool:
+    """Whether an instance map mostly tells its borders. Guessed ones do not show which vehicle is in front."""
+    areas = [one.tangents.area for one in track.observations]
+    return 2 * sum(isinstance(area, Instance) and area.number is not None for area in areas) > len(areas)
+
+
 def _far_to_near(vehicles: dict[Track, Vehicle], found: Detections, viewpoint: Viewpoint) -> tuple[Vehicle, ...]:
     """Order the vehicles to draw: first those that are hidden, and then those in view, as the labels show them."""
     size = found.labels.shape
-    hidden, seen, silhouettes, areas = [], [], [], []
+    hidden, seen, silhouettes, areas, is_outlined = [], [], [], [], []
     for track, vehicle in vehicles.items():
         silhouette = silhouette_of(viewpoint.pinhole.polygon_px(vehicle.hull_m, size[1]), size)
         exposed = found.exposed_share(silhouette)
         if _is_in_view(track, viewpoint.number, exposed):
             seen.append(vehicle)
+            is_outlined.append(_has_instances(track))
             silhouettes.append(silhouette)
             areas.append(min(track.observations, key=lambda one: abs(one.viewpoint.number - viewpoint.number)).tangents.area)
         elif exposed < _MAX_EXPOSED:
             hidden.append(vehicle)
-    order = near_to_far(
-        [one.shape.hull_m * one.scale for one in seen], [one.pose for one in seen], shared_pixels(areas, silhouettes)
-    )
+    shown_px = shared_pixels(areas, silhouettes) * np.outer(is_outlined, is_outlined)
+    order = near_to_far([one.shape.hull_m * one.scale for one in seen], [one.pose for one in seen], shown_px)
     return (*sorted(hidden, key=lambda one: -one.pose.position_m[2]), *(seen[index] for index in reversed(order)))

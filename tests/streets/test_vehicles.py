@@ -15,6 +15,7 @@ from vidgen.streets.canvas import Canvas
 from vidgen.streets.coordinates import scaling
 from vidgen.streets.drawing import bodywork
 from vidgen.streets.drawing.impostors import hull_in_view
+from vidgen.streets.drawing.lamps import vehicle_glow
 from vidgen.streets.drawing.rasterizer import FAR_M, Triangles, corner_table
 from vidgen.streets.library import fleet
 from vidgen.streets.planning.bodies import candidates_by_label
@@ -222,6 +223,12 @@ def test_lamps_glow_red_behind_and_white_ahead_on_an_end_that_faces_the_camera(n
         assert ((rendering.glow[is_lit, 1] > 150) == is_white).all()
         assert rendering.normals[is_lit, 2].mean() < -0.4
         assert rendering.depth_m[is_lit].mean() == pytest.approx(6.3, abs=0.5)
+
+
+def test_a_parked_car_shows_only_its_rear_reflectors():
+    parked = Vehicle(1, CAR, SHAPES["suv"], np.ones(3), pose(0, 8), is_parked=True)
+    glow = vehicle_glow(parked, fleet.mesh("suv").corners_m)
+    assert glow[..., 1].max() < 20 < glow[..., 0].max() < 128
 
 
 def test_an_impostor_follows_its_car_until_that_turns():

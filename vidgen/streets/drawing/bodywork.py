@@ -73,8 +73,8 @@ def render(vehicle: Vehicle, seed: int, camera_px: np.ndarray, size: tuple[int, 
     radiance = cv2.blendLinear(mirrored, diffuse, share, 1 - share)
 
     glow = None
-    if for_lighting and not vehicle.is_parked:
-        glow = lens_blur(vehicle_glow(vehicle.shape, outermost.interpolate(_points_table(name))), density)
+    if for_lighting:
+        glow = lens_blur(vehicle_glow(vehicle, outermost.interpolate(_points_table(name))), density)
     return Impostor(
         develop(np.sqrt(np.abs(radiance)), depth_m < FAR_M, density),
         _extend_depth(depth_m),

@@ -5,11 +5,12 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from vidgen.streets.planning.plan import Shape
+from vidgen.streets.planning.plan import Vehicle
 
 LENS_PURITY = 50
 """Levels by which red and green differ in a lens that is lit."""
-_HEADLIGHT, _TAIL_LIGHT = (255, 244, 220), (255, 24, 12)
+_LIT, _PARKED = ((255, 244, 220), (255, 24, 12)), ((0, 0, 0), (110, 8, 4))
+"""The colors of headlights and tail lights. Those of a parked car are off, but its rear reflectors return the camera's light."""
 _LAMPS_M = {
     "hatchback": ((0.68, 0.81, 0.15, 0.08), (0.72, 1.02, 0.09, 0.13)),
     "compact": ((0.56, 0.66, 0.18, 0.06), (0.56, 0.89, 0.17, 0.06)),
@@ -29,11 +30,12 @@ _LAMP_DEPTH_M = 0.8
 """Lamps lie within this distance from an end."""
 
 
-def vehicle_glow(shape: Shape, points_m: np.ndarray) -> np.ndarray:
+def vehicle_glow(vehicle: Vehicle, points_m: np.ndarray) -> np.ndarray:
     """Return the light that a vehicle emits at points [h,w,3] in its own coordinates, uint8 [h,w,3]."""
+    shape, colors = vehicle.shape, _PARKED if vehicle.is_parked else _LIT
     x, y, z = cv2.split(points_m)
     glow = np.zeros(points_m.shape, np.uint8)
-    for end, color, lamp_m in zip((1, -1), (_HEADLIGHT, _TAIL_LIGHT), _LAMPS_M[shape.name], strict=True):
+    for end, color, lamp_m in zip((1, -1), colors, _LAMPS_M[shape.name], strict=True):
         aside_m, height_m, half_width_m, half_height_m = lamp_m
         across, down = np.square((np.abs(x) - aside_m) / half_width_m), np.square((y + height_m) / half_height_m)
         is_at_end = end * z > (end * shape.hull_m[:, 2]).max() - _LAMP_DEPTH_M

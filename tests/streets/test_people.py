@@ -82,6 +82,10 @@ def test_the_legs_of_a_distant_walker_stay_apart():
         assert np.abs(at_ankles[..., 2].mean(axis=1)).min() > 0.03
 
 
+def test_a_distant_outline_that_is_frozen_does_not_walk():
+    assert [one.swing for (one,) in planned([scene((1, 40))] * 3)] == [0, 0, 0]
+
+
 def test_noise_gives_a_bounded_number_of_people():
     labels = scene()
     labels[np.ix_(np.arange(len(labels)) % 10 < 7, np.arange(WIDTH) % 6 < 2)] = PEDESTRIAN

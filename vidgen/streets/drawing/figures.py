@@ -20,6 +20,8 @@ _NUM_REMEMBERED = 500
 _BOUNCED_LIGHT = 0.12
 _ABREAST = 0.06
 """Share of a figure's height by which the foot of an occluder must lie below its own."""
+_MAX_ON_VEHICLES = 0.6
+"""A figure with more than this share of it on labeled vehicles is behind them, wherever its feet are guessed."""
 _MIN_LIMB_FLOW_PX = 48
 """A figure that is lower moves as a whole in the flow."""
 
@@ -69,6 +71,8 @@ class Figures:
         samples = develop(_shade(mesh, surface), depths_m < FAR_M, len(surface) / size[0])
         colors, alpha = split_alpha(cv2.resize(samples, size[::-1]))
         foot_px = width * pinhole.project(figure.pose.position_m[None])[0, 1]
+        if alpha[vehicles[window]].sum() > _MAX_ON_VEHICLES * alpha.sum():
+            alpha *= ~vehicles[window]
         alpha *= visibility(window, min(foot_px + 1 + _ABREAST * height_px, len(vehicles) - 1), plan.geometry.roles, vehicles)
 
         flow, normals = self._flow(figure, into_window(window, width), projection, size), None

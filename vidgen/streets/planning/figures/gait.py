@@ -48,6 +48,8 @@ def next_gait(last: Gait | None, path: Path, kind: Kind, now: Viewpoint, usual_h
     weights = kernel(times, _MOTION_FRAMES) * [one.height_weight for one in path.detections]
     sight_m = path.places_m[np.abs(times).argmin()] - now.pose.position_m[::2]
     costs, speeds_m = _motion_costs(kind, *_velocity_of(path, times, weights, sight_m))
+    if len(times) > 1 and path.detections[0] == path.detections[-1]:  # however far it is, a frozen outline does not walk
+        speeds_m[:] = 0
     costs += _outline_costs(path, kind, weights, HEADINGS - np.arctan2(*sight_m))
     costs += _ROAD_WEIGHT * road_costs(HEADINGS - usual_heading) - _WRONG_WAY_COST / 2 * np.cos(HEADINGS - usual_heading)
     if last is None:

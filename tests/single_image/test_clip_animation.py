@@ -85,7 +85,10 @@ def test_an_interrupted_training_resumes_to_the_same_frames(method, monkeypatch)
 def test_a_time_limit_shortens_the_schedule_and_the_run_belongs_to_its_clip(monkeypatch, capsys):
     monkeypatch.setitem(training.CONFIGS, "fast", training.CONFIGS["fast"].model_copy(update={"steps_per_scale": 10**7}))
     assert len(run("fall.mp4 --method fast --dry-run", capsys)["scales"]) == 2
-    assert run("fall.mp4 --method fast --time-limit 1s --run run --num-frames 2 --aspect 1:1 -o a.mp4", capsys)["size"] == "48x48"
+    line = "animate fall.mp4 --method fast --time-limit 1s --run run --num-frames 2 --aspect 1:1 -o a.mp4"
+    assert cli.main(line.split()) == 0
+    assert "too few to learn" in capsys.readouterr().err
+    assert open_source("a.mp4").size == (48, 48)
     assert training.is_complete(Path("run"))
     write_clip(Path("other.mp4"), list(waterfall(seed=3)))
     with pytest.raises(ConfigError, match="another clip"):

@@ -38,6 +38,7 @@ CONFIGS = {"fast": clip_diffusion.Config(), "singan": clip_singan.Config()}
 _SAME_CLIP_LEVELS = 1.0
 """Largest mean difference of equal frames; decoders round differently."""
 _MEASURING_SECONDS, _MIN_SECONDS = 5.0, 1.0
+_MIN_SCHEDULE_SHARE = 0.1
 _PROGRESS_PARTS = 1000
 
 
@@ -168,9 +169,9 @@ class _Training:
 
     def run(self, files: Folder, limit: timing.TimeLimit | None) -> None:
         """Train to the end of the schedule, which is kept within the limit."""
+        most_steps = self.settings.model.num_scales * self.settings.model.steps_per_scale
 
         def reschedule(step: int, factor: float) -> tuple[Stage, ...]:
-            most_steps = self.settings.model.num_scales * self.settings.model.steps_per_scale
             factor = min(factor, max(1, most_steps - step) / (trainer.total_steps - step))
             train = self.settings.train.model_copy(update={"stretch_from": (*self.settings.train.stretch_from, (step, factor))})
             self.settings = self.settings.model_copy(update={"train": train})
@@ -197,6 +198,10 @@ class _Training:
         if stop.signal is not None:
             message = f"saved after step {trainer.progress.step} of {trainer.total_steps}; run the same command to resume"
             raise Terminated(message) if stop.signal == signal.SIGTERM else KeyboardInterrupt(message)
+        if trainer.total_steps < _MIN_SCHEDULE_SHARE * most_steps:
+            log.warning(
+                "the time limit allowed %d of %d steps, too few to learn how the clip moves", trainer.total_steps, most_steps
+            )
 
 
 @dataclass(frozen=True)

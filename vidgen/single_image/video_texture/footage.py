@@ -46,7 +46,7 @@ _NOISE_LEVELS = 1.2
 """Standard deviation over time that sensor and compression cause in slightly blurred frames."""
 _JITTER_PIXELS = 0.5
 """An edge that moves by less stands still."""
-_LIVELY_SHARE = 0.3
+_HIGH_MOTION_SHARE = 0.3
 """Of the change of the pixels that change most."""
 _MIN_MOVING_PIXELS, _GAP_PIXELS, _RIM_PIXELS = 60, 12, 6
 
@@ -76,12 +76,12 @@ class Footage:
         return self.frames[len(self.frames) // 2]
 
     @functools.cached_property
-    def lively(self) -> np.ndarray:
+    def high_motion_mask(self) -> np.ndarray:
         """The part of `moving` that changes most, such as the flames without the glow around them; bool [H,W], not empty."""
         change = np.zeros(self.size, np.float32)
         for pair in itertools.pairwise(self.frames):
             change += cv2.cvtColor(cv2.absdiff(*pair), cv2.COLOR_RGB2GRAY)
-        return self.moving & (change >= _LIVELY_SHARE * np.quantile(change[self.moving], 0.95))
+        return self.moving & (change >= _HIGH_MOTION_SHARE * np.quantile(change[self.moving], 0.95))
 
     @property
     def sha256(self) -> str:

@@ -24,7 +24,7 @@ _KINDS = {
 }
 """What can take its motion from a clip of the same name."""
 _MIN_RECOGNIZED_SHARE = 0.15
-"""Of a clip's lively pixels; a flame covers only some of them at a time."""
+"""Of a clip's pixels with high motion; a flame covers only some of them at a time."""
 _FLAME_ROOM = 0.25
 """How far flames may reach beyond those of the photo, relative to their size."""
 _HINT = "paint what should move, and pass it as `mask`"
@@ -62,7 +62,7 @@ def regions_like(
 
 def _matching_regions(footage: Footage, photo: InputImage, contents: PhotoContents) -> np.ndarray:
     frame = InputImage(footage.middle_frame, name=footage.name)
-    in_clip = steered_regions(frame, frame, Steering(), PhotoContents(frame.pixels))[footage.lively]
+    in_clip = steered_regions(frame, frame, Steering(), PhotoContents(frame.pixels))[footage.high_motion_mask]
     share, name = max((np.isin(in_clip, kinds).mean(), name) for name, kinds in _KINDS.items())
     if share < _MIN_RECOGNIZED_SHARE:
         raise NothingFoundError(f"{footage.name}: what moves in it was not recognized as fire, water, smoke or sky", hint=_HINT)

@@ -78,14 +78,14 @@ def animate_region(
     part, alpha = photo[box], feather_inward(region)[box][..., None]
     frames = texture.footage.frames
     samples = frames[:: math.ceil(len(frames) / _NUM_SAMPLE_FRAMES)]
-    lively = texture.footage.lively
+    is_active = texture.footage.high_motion_mask
 
     size = _working_size(texture, region[box])
     small, inside = resize_image(part, size), touched_cells(region[box], size)
     # Around a fire, the model draws in the dark, and only its flames are laid over the photo.
     core = feathered(is_fire[box], _RIM_PIXELS)[..., None] if is_fire.any() else np.ones_like(alpha)
     source = resize_image((core * part).astype(np.uint8), size)
-    to_clip = _gradient_map(source[inside], samples[:, lively].reshape(-1, 3))
+    to_clip = _gradient_map(source[inside], samples[:, is_active].reshape(-1, 3))
     drawn = texture.render(_backdrop(texture, _apply_map(source, to_clip), samples), num_frames, loop=True, seed=seed)
 
     # The first frames tell which shades the model draws, and how much they vary.
@@ -111,8 +111,8 @@ def animate_region(
 
 
 def _current(footage: Footage) -> np.ndarray:
-    """Return the mean velocity (dx, dy) of what is lively in a clip, in pixels per frame; zero if it has no steady direction."""
-    area = Component.of(footage.lively)
+    """Return the mean velocity (dx, dy) of what moves most in a clip, in pixels per frame; zero if it has no steady direction."""
+    area = Component.of(footage.high_motion_mask)
     flows = np.stack(list(sample_flows(footage.frames[:, *area.window]).values()))
     inside = touched_cells(area.mask, flows.shape[1:3])
     velocities = flows[:, inside].reshape(-1, 2) * len(area.mask) / len(inside)
@@ -134,7 +134,7 @@ def _advect(photo: np.ndarray, region: np.ndarray, velocity: np.ndarray, num_fra
 def _working_size(texture: VideoTexture, region: np.ndarray) -> Size:
     """Return the size at which a region is about as thick as what moves in the clip, as far as sharpness and time allow."""
     factor = texture.backdrop.window.factor
-    zoom = depth_inside(closed(texture.footage.lively, factor)).max() / depth_inside(region).max()
+    zoom = depth_inside(closed(texture.footage.high_motion_mask, factor)).max() / depth_inside(region).max()
     affordable = factor * math.sqrt(_MAX_AREA * texture.config.max_pixels / region.size)
     scale = min(float(np.clip(zoom, _MIN_ZOOM, _MAX_ZOOM)), affordable)
     height, width = (max(factor, round(side * scale)) for side in region.shape)
@@ -176,10 +176,10 @@ def _backdrop(texture: VideoTexture, image: np.ndarray, samples: np.ndarray) -> 
     own = texture.backdrop
     everywhere = np.ones(image.shape[:2], bool)
     window = Window.around(everywhere, texture.config, own.window.factor)
-    is_lively = own.window.reduce(texture.footage.lively.astype(np.float32)) > 0
+    is_active = own.window.reduce(texture.footage.high_motion_mask.astype(np.float32)) > 0
 
-    examples = np.concatenate([_appearance(own.window.reduce(frame))[is_lively] for frame in samples])
-    motions = np.tile(own.scene.motion_maps[is_lively], (len(samples), 1))
+    examples = np.concatenate([_appearance(own.window.reduce(frame))[is_active] for frame in samples])
+    motions = np.tile(own.scene.motion_maps[is_active], (len(samples), 1))
     motion = blurred(_nearest_mean(_appearance(window.reduce(image)), examples, motions), 1)
 
     still = blurred(image, window.factor)

@@ -6,7 +6,7 @@ import pytest
 
 import vidgen
 from tests.media_clips import write_clip
-from tests.single_image.moving_scenes import steps_of_loop, texture
+from tests.single_image.moving_scenes import steps_of_loop, swinging_disk, texture
 from vidgen.media.frames import open_source
 from vidgen.single_image import clip_animation
 from vidgen.single_image.looping import Seam, find_seam, forward_and_back, morph
@@ -24,6 +24,11 @@ def pendulum(num_frames, period):
 
 def test_a_pendulum_loops_after_a_whole_swing_although_it_passes_each_place_twice():
     assert find_seam(pendulum(34, period=24), 16).period == 24
+
+
+def test_half_a_swing_is_not_cut_where_it_returns_in_the_other_direction():
+    seam = find_seam(list(swinging_disk(14, period=20)), 16)
+    assert seam is None or seam.overlap > 0
 
 
 def test_a_slow_drift_is_spread_over_the_seam():

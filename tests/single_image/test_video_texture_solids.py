@@ -40,6 +40,11 @@ def test_a_disk_stays_whole_in_a_loop_of_new_frames(length, has_seam):
     assert not any(np.array_equal(frames[0], own) for own in clip)
 
 
+def test_a_swing_is_slowed_to_fill_a_loop_instead_of_playing_backward():
+    seam, _ = retime(swinging_disk(period=20), 23)
+    assert seam.period == 20
+
+
 @pytest.mark.parametrize(("num_frames", "loop"), [(1, True), (3, True), (2, False)])
 def test_each_seed_gives_other_frames_at_any_length(num_frames, loop):
     first, other = (retime(swinging_disk(8), num_frames, loop=loop, seed=seed)[1] for seed in (-1, 2))

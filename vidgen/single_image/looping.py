@@ -68,7 +68,9 @@ def for_analysis(frame: np.ndarray) -> np.ndarray:
     return reduced(frame, _ANALYSIS_ROWS)
 
 
-def find_seam(small: Sequence[np.ndarray], frame_rate: float, num_frames: int | None = None) -> Seam | None:
+def find_seam(
+    small: Sequence[np.ndarray], frame_rate: float, num_frames: int | None = None, max_speed_change: float = _MAX_SPEED_CHANGE
+) -> Seam | None:
     """Find the best invisible seam in frames from `for_analysis`, and whose loop fills `num_frames`; None if there is none."""
     steps = np.array([_difference(*pair) for pair in itertools.pairwise(small)])
     steps = np.maximum(np.minimum(steps, np.quantile(steps, 0.9)), _MIN_STEP_LEVELS)  # a cut is no usual step
@@ -77,7 +79,7 @@ def find_seam(small: Sequence[np.ndarray], frame_rate: float, num_frames: int | 
     periods = [
         period
         for period in range(max(shortest, overlap + 1), len(small) - overlap + 1)
-        if num_frames is None or abs(_whole_periods(num_frames, period) / num_frames - 1) <= _MAX_SPEED_CHANGE
+        if num_frames is None or abs(_whole_periods(num_frames, period) / num_frames - 1) <= max_speed_change
     ]
     for seam in _best_matches(small, steps, periods, overlap):
         if _shows_ghost(small, seam):
@@ -85,7 +87,9 @@ def find_seam(small: Sequence[np.ndarray], frame_rate: float, num_frames: int | 
         usual_step = np.median(steps[seam.start : seam.stop])  # some clips repeat frames
         cuts = (Seam(seam.start + offset, seam.stop + offset, 0) for offset in range(overlap))
         cut = min(cuts, key=lambda cut: _largest_step(small, cut))
-        if _largest_step(small, cut) <= _MAX_CUT_STEPS * usual_step:
+        # At a cut between equal pictures that go on differently, things would bounce.
+        mismatch = np.mean([_difference(small[seam.start + offset], small[seam.stop + offset]) for offset in range(overlap)])
+        if _largest_step(small, cut) <= _MAX_CUT_STEPS * usual_step and mismatch <= _MAX_SEAM_STEPS * usual_step:
             return cut
         if _largest_step(small, seam) <= _MAX_SEAM_STEPS * usual_step:
             return seam

@@ -35,6 +35,8 @@ _MAX_SPREAD_FRAMES = 12
 _PERIODS_FRAMES = (67, 109, 277)
 _SPEED_VARIATION = 0.06
 """Caused by each period."""
+_MAX_SPEED_CHANGE = 0.2
+"""With which whole cycles are fitted into a loop."""
 _ENDLESS_FRAMES = 10**6
 _TURN_SHARPNESS = 0.98
 """Of playing forward and back: 0 is a sine wave, and 1 turns at once."""
@@ -87,7 +89,7 @@ class Retiming:
 
         # Choose the cycle that repeats, a whole number of times in a loop.
         small = [looping.for_analysis(frame) for frame in self._frames]
-        self.seam = looping.find_seam(small, float(footage.frame_rate), num_frames if loop else None)
+        self.seam = looping.find_seam(small, float(footage.frame_rate), num_frames if loop else None, _MAX_SPEED_CHANGE)
         if self.seam is None:
             length = min(len(self._frames), max(2, self._period // 2 + 1))
             self._frames = self._frames[random.integers(len(self._frames) - length + 1) :][:length]

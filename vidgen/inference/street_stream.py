@@ -30,12 +30,14 @@ from vidgen.streets.canvas import PaintedCanvas
 from vidgen.streets.planning.plan import Plan
 from vidgen.streets.planning.planner import Planner
 from vidgen.streets.roles import NO_CLASS
+from vidgen.system.heap import release_freed_memory
 from vidgen.system.threads import prefetch
 
 FIRST_PART_FRAMES, MAX_PART_FRAMES = 32, 256
 """Parts double in length: little work is lost early on, and later they are as long as the gaps between a video's key frames."""
 _FRAMES_AHEAD = 1
 """By which a stage may lead the next one. Each frame that waits takes memory."""
+_FRAMES_BETWEEN_RELEASES = 4
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -166,6 +168,8 @@ class StreetStream:
         if self._smoother is not None:
             pixels = self._smoother(pixels, self._preview(frame))
         self.num_done += 1
+        if self.num_done % _FRAMES_BETWEEN_RELEASES == 0:
+            release_freed_memory()
         return StreetFrame(pixels, partial(self._preview, frame), frame.pts, frame.duration, painting=painting)
 
     def _preview(self, frame: _Waiting) -> np.ndarray:

@@ -27,3 +27,9 @@ def keep_freed_memory() -> None:
     if mallopt(_M_MMAP_THRESHOLD, _LARGEST_BYTES):
         mallopt(_M_TRIM_THRESHOLD, _KEPT_BYTES)
         mallopt(_M_ARENA_MAX, 1)  # with a heap for each thread, none could use what another has freed
+
+
+def release_freed_memory() -> None:
+    """Return the gaps between the buffers of the heap to the system. Buffers of changing sizes leave more and more of them."""
+    if platform.libc_ver()[0] == "glibc":
+        ctypes.CDLL(None).malloc_trim(0)

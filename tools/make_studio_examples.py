@@ -1,23 +1,28 @@
-"""Write the examples of the studio's start page, which vidgen renders itself.
+"""Write the examples of the studio's start page, and the README's street. The model `street` draws them.
 
-python tools/make_studio_examples.py                # all of them, into vidgen/data/examples
-python tools/make_studio_examples.py --only covers  # after the street model has changed
+python tools/make_studio_examples.py  # all of them, into vidgen/data/examples
+python tools/make_studio_examples.py --only covers
 """
 
 from __future__ import annotations
 
 import argparse
+import tempfile
 from collections.abc import Iterable, Sequence
 from fractions import Fraction
 from pathlib import Path
+from typing import Any
 
 import cv2
 import numpy as np
+from PIL import Image
 
 import vidgen
 from vidgen import durable
-from vidgen.data.street import Street
+from vidgen.data.street import Street, StreetFrame
 from vidgen.imaging.conditions import resize_image
+from vidgen.imaging.panels import grid
+from vidgen.inference.model import Translation
 from vidgen.labeling.writing import overlay
 from vidgen.media import images, labels
 from vidgen.media.frames import FrameKind, open_sink, open_source
@@ -33,8 +38,11 @@ WALKER_PIXEL = (370, 1124)
 """The row and the column of a pedestrian in the first of these frames."""
 SHAKY, SHAKY_START = Street(25, HEIGHT, WIDTH, RATE, variety=0.6, speed=5), 96
 FLICKER_FRAMES, FLICKER_GAIN = range(3, 22), 0.07
-BOILING_FRAMES, BOILING_AREA, BOILING_LEVELS = range(27, 46), np.s_[0:150, 130:400], 12
+BOILING_FRAMES, BOILING_AREA, BOILING_LEVELS = range(27, 46), np.s_[0:170, 0:400], 12
 GRAIN_PIXELS = 4
+FIRST_INSTANCE = 1000
+README_PICTURE = Path(__file__).parents[1] / "docs" / "street.webp"
+README_WEATHERS = (("sun", "day"), ("rain", "dusk"), ("snow", "overcast"))
 
 
 def write(path: Path, frames: Iterable[np.ndarray], kind: FrameKind = "pictures", rate: int = RATE) -> None:
@@ -52,12 +60,26 @@ def street(folder: Path) -> None:
     durable.write_json(folder / "street.mkv.table.json", labels.named("street").to_dict())
 
 
+def translate(frames: Iterable[StreetFrame], **options: Any) -> Translation:
+    """Make a street of the maps of a procedural drive."""
+    maps, instances = zip(*((frame.labels, frame.instances) for frame in frames), strict=True)
+    return vidgen.load("street").translate(np.stack(maps), instances=np.stack(instances), table=labels.named("street"), **options)
+
+
 def clip(folder: Path) -> None:
     """A pedestrian before a standing camera, with the true masks."""
     frames = list(TRIPOD.frames(len(TRIPOD_FRAMES), TRIPOD_FRAMES.start))
     walker = frames[0].instances[WALKER_PIXEL]
-    masks = ((frame.instances[TRIPOD_WINDOW] == walker).astype(np.uint8) for frame in frames)
-    write(folder / "walker.mp4", (frame.image[TRIPOD_WINDOW].copy() for frame in frames), rate=TRIPOD.fps)
+    with tempfile.TemporaryDirectory() as scratch:
+        truth = Path(scratch, "truth")
+        translate(frames, light="day", work_size="input").save(Path(scratch, "street.mp4"), annotations=truth)
+        pictures = [images.read_image(file)[TRIPOD_WINDOW].copy() for file in sorted((truth / "images").iterdir())]
+        drawn = [images.read_labels(file) for file in sorted((truth / "instances").iterdir())]
+    masks = []
+    for frame, ids in zip(frames, drawn, strict=True):
+        on_walker = ids[(frame.instances == walker) & (ids >= FIRST_INSTANCE)]
+        masks.append((ids[TRIPOD_WINDOW] == np.bincount(on_walker).argmax()).astype(np.uint8))
+    write(folder / "walker.mp4", pictures, rate=TRIPOD.fps)
     write(folder / "walker.labels.mkv", masks, "labels", TRIPOD.fps)
     table = labels.LabelTable(("background", "walker"), ((0, 0, 0), (40, 200, 255)), (0, 1), (255,))
     durable.write_json(folder / "walker.labels.mkv.table.json", table.to_dict())
@@ -80,8 +102,8 @@ def flicker(folder: Path) -> None:
             pixels[BOILING_AREA] += (fading * cv2.resize(grain, (width, height), interpolation=cv2.INTER_CUBIC))[..., None]
         return pixels.clip(0, 255).round().astype(np.uint8)
 
-    frames = SHAKY.frames(NUM_FRAMES, SHAKY_START)
-    write(folder / "flicker.mp4", (spoiled(index, frame.image) for index, frame in enumerate(frames)))
+    frames = translate(SHAKY.frames(NUM_FRAMES, SHAKY_START), weather="sun")
+    write(folder / "flicker.mp4", (spoiled(index, frame) for index, frame in enumerate(frames)))
 
 
 def covers(folder: Path) -> None:
@@ -93,7 +115,9 @@ def covers(folder: Path) -> None:
     def halves(left: np.ndarray, right: np.ndarray) -> np.ndarray:
         return np.hstack([left[:, : WIDTH // 2], right[:, WIDTH // 2 :]])
 
-    made = next(iter(vidgen.load("street").translate(folder / "street.mkv", instances=folder / "street.instances.mkv")))
+    made = next(
+        iter(vidgen.load("street").translate(folder / "street.mkv", instances=folder / "street.instances.mkv", weather="sun"))
+    )
     sidewalk = frame("walker.mp4", 0)
     is_walker = frame("walker.labels.mkv", 0, "labels")
     marked = overlay(sidewalk, is_walker, labels.LabelTable.from_file(folder / "walker.labels.mkv.table.json"))
@@ -108,9 +132,20 @@ def covers(folder: Path) -> None:
         durable.write_bytes(folder / f"{name}-cover.jpg", images.encode_jpeg(resize_image(pixels, COVER_SIZE), 82))
 
 
+def readme(folder: Path) -> None:
+    """The label maps of the example, and its drive in three weathers."""
+    model = vidgen.load("street")
+    drive = model.open(folder / "street.mkv", instances=folder / "street.instances.mkv", keep_plans=True)
+    videos = [[labels.named("street").colorize(frame.pixels) for frame in drive.main]]
+    videos += [list(model.translate(drive, weather=weather, light=light)) for weather, light in README_WEATHERS]
+    moments = list(zip(*videos, strict=True))[::2]
+    first, *rest = (Image.fromarray(grid([resize_image(panel, COVER_SIZE) for panel in panels], 2)) for panels in moments)
+    first.save(README_PICTURE, save_all=True, append_images=rest, duration=2000 // RATE, loop=0, quality=55)
+
+
 def main(arguments: Sequence[str] | None = None) -> None:
     """Write them."""
-    parts = {part.__name__: part for part in (street, clip, flicker, covers)}
+    parts = {part.__name__: part for part in (street, clip, flicker, covers, readme)}
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--only", choices=parts, help="write only this part")
     parser.add_argument("-o", "--out", type=Path, default=Path(vidgen.__file__).parent / "data" / "examples", help="folder")

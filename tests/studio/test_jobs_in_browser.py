@@ -223,7 +223,7 @@ def test_the_walker_of_the_example_is_removed(user: User) -> None:
     reach(user.page, "result")
     is_walker = frames_of(EXAMPLES / "walker.labels.mkv", "labels") == 1
     blueness = edited[..., 2] - edited[..., 0]
-    assert (blueness[is_walker] > 20).mean() < 0.02  # the walker wears blue, before a brown wall
+    assert (blueness[is_walker] > 20).mean() < 0.02  # the walker wears blue trousers, before a beige wall
     assert "--remove walker" in user.text("#command")
     user.click("#compare")
     user.looks("result")

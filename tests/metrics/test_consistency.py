@@ -97,3 +97,9 @@ def test_dino_consistency_names_its_network(real_weights) -> None:
     assert report["dino_consistency"] > 0.9
     assert report.provenance.weights["dino"].path == "facebook/dinov2-small"
     assert "by facebook/dinov2-small" in report.table()
+
+
+@pytest.mark.long
+def test_a_dissolve_is_no_morphing(real_weights, tmp_path: Path) -> None:
+    dissolve = corrupt.morph(pan(10), pan(10, photo=skimage.data.astronaut()), 300)
+    assert "morphing" not in inspect(saved(tmp_path / "dissolve.mp4", dissolve, 10)).list_findings()

@@ -34,6 +34,8 @@ STRUCTURE_LEVELS = 1.0
 MORPHING_INTERVALS = 2
 MORPHING_DISTANCE = 0.5
 """Over so many intervals, averaged over 3x3 patches; a new pose stays below."""
+MIN_BACKGROUND_SHARE = 0.1
+"""Of the patches, which stay themselves unless the whole scene dissolves into another."""
 MIN_SHOT_SECONDS = 0.65
 """Cuts that are closer to each other are no editing: the video falls apart."""
 _UNRELATED = 1.0
@@ -130,6 +132,8 @@ class ConsistencyMeter:
         """Note where one thing is gone and another is new. A thing that comes out of hiding is only new."""
         flow = resized_flow(before.flow, self._grid)
         new, gone = match_patches(now.features, before.features, flow)
+        if np.mean(new < MORPHING_DISTANCE) < MIN_BACKGROUND_SHARE:
+            return
         has_structure = np.minimum(now.weights, warp(before.weights, flow)) > 0.5
         replaced = np.minimum(new, gone) * has_structure * stays_inside(flow, slack=0.5)
         heat = cv2.blur(replaced, (3, 3), borderType=cv2.BORDER_CONSTANT)

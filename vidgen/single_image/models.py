@@ -337,7 +337,8 @@ class Trained(SingleImageModel):
             amplitude, motion = _reach(goal, widest, partial(_mean_motion, surroundings, completion, pairs))
             if not motion < _NEAR_GOAL * goal:
                 break
-        log.info("motion starts at scale %d, with about %.2f pixels per frame", scale, motion)
+        speed = "" if np.isnan(motion) else f", with about {motion:.2f} pixels per frame"  # a tiny image has no flow
+        log.info("motion starts at scale %d%s", scale, speed)
         return surroundings, amplitude
 
     def _probes(self, surroundings: Surroundings, walk: Walk, seed: int) -> list[_Pair]:

@@ -332,6 +332,7 @@ def test_vid2vid_weights_are_the_published_ones() -> None:
         "gan_weight": 1.0,
         "temporal_gan_weight": 1.0,
         "warp_error_gan_weight": 0.0,
+        "foreground_l1_weight": 0.0,
         "feature_matching_weight": 10.0,
         "perceptual_weight": 10.0,
         "l1_weight": 0.0,

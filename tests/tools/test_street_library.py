@@ -46,7 +46,7 @@ def test_a_stride_moves_the_feet_apart_and_the_hands_against_them(load: Load) ->
     lines = [(-0.08, 0, 0.9), (0.08, 0, 0.9), (-0.22, 0.8, 1.45), (0.22, 0.8, 1.45), (0, 0.9, 1.8)]  # legs, arms, trunk
     points = np.array([(x, 0, z) for x, bottom, top in lines for z in np.linspace(bottom, top, 30)])
     edges = np.array([(start, start + 1) for start in range(len(points)) if start % 30 < 29])
-    ahead = -poses.posed(points, edges, poses.STRIDE, moves_arms=True)[::30, 1]
+    ahead = -poses.apply(poses.WALKING[1], points, edges, moves_arms=True)[::30, 1]
     foot, other_foot, hand, other_hand, hips = ahead
     assert foot > 0.2
     assert other_foot < -0.2

@@ -36,7 +36,7 @@ class _Lamp:
 
 
 _STREET_LAMP = _Lamp((74, 62, 45), reach_m=4.5, height_m=6.0)
-_HEADLIGHTS = _Lamp((108, 108, 104), reach_m=10.0, height_m=0.6, spread=0.17)
+_HEADLIGHTS = _Lamp((96, 96, 93), reach_m=10.0, height_m=0.6, spread=0.17)
 _TAIL_LIGHTS = _Lamp((60, 10, 7), reach_m=1.1, height_m=1.0, spread=0.5)
 _HALF_TRACK_M = 0.8
 _MAP_CELLS, _CELL_M = 256, 0.4

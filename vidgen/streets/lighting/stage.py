@@ -31,7 +31,7 @@ _NO_WEATHER = Weather("sun", 0.0)
 _LUMA = np.array([0.299, 0.587, 0.114])
 _MIN_ASPHALT = 20
 """Levels of 255. Brightening darker footage further would show only its noise."""
-_WINDOWS, _SPILL = 2.5, 0.35
+_WINDOWS, _SPILL = 2.5, 0.25
 """The radiance of a white window at night, and the light that windows and lamps shed on what is near them in the frame."""
 _LAMPS_BY_DAY = 0.3
 """How much the lamps of traffic show in the worst weather."""

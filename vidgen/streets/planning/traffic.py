@@ -65,6 +65,7 @@ class Traffic:
         self._tracker = Tracker(candidates)
         self._tracks: dict[Track, _Shown | None] = {}
         self._latest = 0
+        self._lacks_instances = False
         self._last_plan: tuple[np.ndarray, KeyFrame] | None = None
         self._votes_for_left: dict[int, float] = {}
         self._road_suggests_left = False
@@ -78,6 +79,7 @@ class Traffic:
         """Follow the vehicles into the next key frame."""
         self._tracker.step(found, viewpoint)
         self._latest = viewpoint.number
+        self._lacks_instances = bool(found.undivided.any())
         self._road_suggests_left = road_suggests_left
         for track in self._tracker.tracks:
             self._tracks.setdefault(track)
@@ -86,7 +88,11 @@ class Traffic:
         """Return the vehicles of an observed frame. While the labels stand still, so do they."""
         self._forget_before(viewpoint.number)
         if self._last_plan is None or not np.array_equal(self._last_plan[0], found.labels):
-            self._last_plan = found.labels, self._vehicles_in(found, viewpoint)
+            key_frame = self._vehicles_in(found, viewpoint)
+            if viewpoint.number == self._latest and any(map(self._is_tentative, self._tracks)):  # the same labels again would confirm it
+                self._last_plan = None
+                return key_frame
+            self._last_plan = found.labels, key_frame
         return replace(self._last_plan[1], number=viewpoint.number)
 
     def _vehicles_in(self, found: Detections, viewpoint: Viewpoint) -> KeyFrame:
@@ -111,7 +117,13 @@ class Traffic:
                 del self._tracks[track]
             del track.observations[: max(0, num_past - _PAST_OBSERVATIONS)]
 
+    def _is_tentative(self, track: Track) -> bool:
+        """Whether it has only just been seen, and may be a scrap of another vehicle's outline."""
+        return self._lacks_instances and track.observations[0].viewpoint.number == self._latest > 0
+
     def _is_due(self, track: Track, number: int) -> bool:
+        if self._is_tentative(track):
+            return False
         is_flicker = len(track.observations) < _MIN_OBSERVATIONS and track.last.viewpoint.number < self._latest
         is_flicker &= track.observations[0].viewpoint.number > 0
         return not is_flicker and any(abs(one.viewpoint.number - number) <= _LEAD_FRAMES for one in track.observations)

@@ -39,6 +39,8 @@ _BEYOND_WINDOWS = 0.12
 _CELLS_M, _MAX_CELL_PX = (0.0, 0.04, 0.09), 1.6
 """Details of each size are left out once they are smaller than so many pixels."""
 _TEXELS_PER_M, _MAX_HALVINGS = 130, 2
+_NUM_NEAR_VEHICLES = 6
+"""Whose atlases are kept. More would mostly be those of vehicles that have passed."""
 _PLATE_LETTERS = list("ABDEFHKLMNRSTVW")
 
 
@@ -121,15 +123,25 @@ def _reflectances(
 ) -> np.ndarray:
     """Sample the atlas and paint it, float32 [h,w,3]."""
     halvings = min(int(np.log2(max(1, _TEXELS_PER_M * sample_m))), _MAX_HALVINGS)
-    plate = (seed % 2**64, vehicle.identity) if halvings < _MAX_HALVINGS else (0, 0)  # too small to read
-    atlas, factor = _atlas(vehicle.shape.name, plate, halvings), 0.5**halvings
+    name, factor = vehicle.shape.name, 0.5**halvings
+    atlas = _near_atlas(name, (seed % 2**64, vehicle.identity), halvings) if halvings < _MAX_HALVINGS else _far_atlas(name)
     roots = cv2.remap(atlas, column_px * factor - 0.5, row_px * factor - 0.5, cv2.INTER_LINEAR)
     paints = _CAR_PAINTS if vehicle.shape.kind == "car" else _OTHER_PAINTS
     painted = cv2.transform(roots, np.diag(np.sqrt(paints[(seed + vehicle.identity) % len(paints)])))
     return np.square(cv2.copyTo(painted, (is_painted > 0.5).view(np.uint8), roots) * np.float32(1 / 255))
 
 
-@functools.lru_cache(32)
+@functools.lru_cache(_NUM_NEAR_VEHICLES)
+def _near_atlas(name: str, plate: tuple[int, int], halvings: int) -> np.ndarray:
+    return _atlas(name, plate, halvings)
+
+
+@functools.cache
+def _far_atlas(name: str) -> np.ndarray:
+    """Return the atlas that all far vehicles of a shape share, since their plates are too small to read."""
+    return _atlas(name, (0, 0), _MAX_HALVINGS)
+
+
 def _atlas(name: str, plate: tuple[int, int], halvings: int) -> np.ndarray:
     atlas = _atlas_with_plate(fleet.mesh(name), np.random.default_rng(plate))
     return cv2.resize(atlas, None, fx=0.5**halvings, fy=0.5**halvings, interpolation=cv2.INTER_AREA)

@@ -30,14 +30,18 @@ from vidgen.streets.canvas import PaintedCanvas
 from vidgen.streets.planning.plan import Plan
 from vidgen.streets.planning.planner import Planner
 from vidgen.streets.roles import NO_CLASS
+from vidgen.system import blas
 from vidgen.system.heap import release_freed_memory
 from vidgen.system.threads import prefetch
 
 FIRST_PART_FRAMES, MAX_PART_FRAMES = 32, 256
 """Parts double in length: little work is lost early on, and later they are as long as the gaps between a video's key frames."""
-_FRAMES_AHEAD = 1
+_FRAMES_AHEAD = 2
 """By which a stage may lead the next one. Each frame that waits takes memory."""
-_FRAMES_BETWEEN_RELEASES = 4
+_PLANS_AHEAD = 6
+"""Planning comes in bursts, as when a vehicle gets its body."""
+_FRAMES_BETWEEN_RELEASES = 32
+"""The next frames must fault the released pages in again."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -130,7 +134,8 @@ class StreetStream:
     def part(self, length: int | None) -> Generator[StreetFrame, None, None]:
         """Generate the frames of the next part."""
         with (
-            closing(prefetch(partial(self._plan, self.num_done, length), _FRAMES_AHEAD)) as plans,
+            blas.one_thread(),
+            closing(prefetch(partial(self._plan, self.num_done, length), _PLANS_AHEAD)) as plans,
             closing(prefetch(lambda: itertools.starmap(self._paint, plans), _FRAMES_AHEAD)) as paintings,
         ):
             yield from itertools.starmap(self._generate, paintings)

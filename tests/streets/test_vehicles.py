@@ -19,7 +19,7 @@ from vidgen.streets.drawing.lamps import vehicle_glow
 from vidgen.streets.drawing.rasterizer import FAR_M, Triangles, corner_table
 from vidgen.streets.library import fleet
 from vidgen.streets.planning.bodies import candidates_by_label
-from vidgen.streets.planning.detection import detect
+from vidgen.streets.planning.detection import detect, silhouette_of
 from vidgen.streets.planning.hood import hood_in
 from vidgen.streets.planning.occlusion import near_to_far
 from vidgen.streets.planning.pinhole import Pinhole, Pose
@@ -284,3 +284,11 @@ def test_blotches_that_leap_about_give_a_finite_picture(seed):
             cv2.rectangle(ids, box, number, cv2.FILLED)
         video.append((np.where(ids, CAR, labels), ids if seed % 2 else None))
     assert [np.isfinite(one.flow).all() for one in paintings(video, look_ahead=seed // 2 * 3)] == [True] * 6
+
+
+@pytest.mark.parametrize("car", [(-4, 5, 0), (-5, 7, 0), (-6, 8, 60)])
+def test_a_car_that_leaves_the_frame_is_not_taken_to_lie_on_the_background(car):
+    labels, ids = street(car)
+    found = detect(labels, ids, np.zeros_like(labels, bool), roles_of(CLASSES), np.arange(256) == CAR)
+    hull_m = pose(*car).place(SHAPES["hatchback"].hull_m)
+    assert found.exposed_share(silhouette_of(CAMERA.polygon_px(hull_m, WIDTH), labels.shape)) < 0.1

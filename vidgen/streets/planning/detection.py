@@ -48,7 +48,9 @@ class Detections:
         """Measure how much of a silhouette lies where the labels show what would be behind it."""
         if not silhouette.num_pixels:
             return 1.0
-        is_behind = self.feet_px[silhouette.window] < math.ceil(silhouette.box[3] - len(silhouette.mask) / 8)
+        _, top, _, height = cv2.boundingRect(silhouette.mask.view(np.uint8))  # its box also spans what lies beside the frame
+        foot_px = silhouette.box[1] + top + height
+        is_behind = self.feet_px[silhouette.window] < math.ceil(foot_px - height / 8)
         return int(np.count_nonzero(is_behind & silhouette.mask)) / silhouette.num_pixels
 
 

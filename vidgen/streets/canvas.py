@@ -29,7 +29,7 @@ class PaintedCanvas:
         labels: the classes that it shows, uint8 [H,W]; objects have the outlines that they were drawn with.
         flow: how its surfaces and objects have moved: float32 [H,W,2], pixels into the previous canvas.
         is_cut: whether a shot begins here.
-        ids: the identity of the vehicle at each pixel, int32 [H,W]; 0 elsewhere.
+        ids: the track of the vehicle or figure at each pixel, int32 [H,W]; 0 elsewhere.
     """
 
     image: np.ndarray

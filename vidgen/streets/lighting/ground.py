@@ -36,10 +36,8 @@ class Ground:
         """Move on by the camera's step."""
         pinhole, step = plan.pinhole, plan.geometry.camera
         from_world = np.linalg.inv(self.into_world)
-        heading = self.camera.heading + step.rotation.yaw / pinhole.focal_length
-        forward = rotation_by(heading + pinhole.heading_toward(step.vanishing_point[0]))[:, 2]
-        self.step_m = forward * step.speed * pinhole.focal_length * pinhole.height_m
-        self.camera = Pose(self.camera.position_m + self.step_m, heading)
+        before, self.camera = self.camera, pinhole.advance(self.camera, step)
+        self.step_m = self.camera.position_m - before.position_m
         as_the_road = np.linalg.solve(step.homography(step.ground), self.into_frame @ from_world @ self.into_world)
         self.into_frame = as_the_road + _LEVELING * (_level_view(plan) - as_the_road)
 

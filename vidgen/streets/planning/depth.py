@@ -38,13 +38,17 @@ def vanishing_point(roles: np.ndarray) -> np.ndarray:
     return np.array([(far_x + 0.5) / 2, horizon])
 
 
+def rows_of_feet(roles: np.ndarray) -> np.ndarray:
+    """Find the first ground below each pixel. A foot that traffic hides is in the middle of the hidden part."""
+    nearest, farthest = next_row_of(where_role(roles, Role.GROUND)), next_row_of(where_role(roles, Role.GROUND, Role.TRAFFIC))
+    return (nearest + farthest) / 2
+
+
 def stixels_of(labels: np.ndarray, roles_by_label: np.ndarray, horizon: float) -> Stixels:
-    """The disparity of the first ground below each upright class. A foot that traffic hides is in the middle of the hidden part."""
+    """The disparity of the first ground below each upright class."""
     height, width = labels.shape
     columns = np.arange(width)
-    roles = cv2.LUT(labels, roles_by_label)
-    next_ground = next_row_of(where_role(roles, Role.GROUND))
-    next_traffic = next_row_of(where_role(roles, Role.TRAFFIC))
+    feet_px = rows_of_feet(cv2.LUT(labels, roles_by_label))
     stixels = {}
     for label in classes_in(labels):
         if roles_by_label[label] not in UPRIGHT:
@@ -52,9 +56,7 @@ def stixels_of(labels: np.ndarray, roles_by_label: np.ndarray, horizon: float) -
         mask = labels == label
         is_shown = mask.any(axis=0)
         lowest_row = height - 1 - mask[::-1].argmax(axis=0)
-        nearest_foot_px = next_ground[lowest_row, columns]
-        farthest_foot_px = np.minimum(nearest_foot_px, next_traffic[lowest_row, columns])
-        foot_px = np.interp(columns, columns[is_shown], (nearest_foot_px + farthest_foot_px)[is_shown] / 2)
+        foot_px = np.interp(columns, columns[is_shown], feet_px[lowest_row, columns][is_shown])
         stixels[label] = np.maximum(foot_px / width - horizon, MIN_DISPARITY)
     return stixels
 

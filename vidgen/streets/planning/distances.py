@@ -13,9 +13,9 @@ from vidgen.imaging.conditions import resize_labels
 from vidgen.imaging.masks import blurred
 from vidgen.streets.camera import CameraStep
 from vidgen.streets.coordinates import grid
-from vidgen.streets.planning.depth import MIN_DISPARITY, Stixels, next_row_of
+from vidgen.streets.planning.depth import MIN_DISPARITY, Stixels, rows_of_feet
 from vidgen.streets.planning.plan import Plan
-from vidgen.streets.roles import OBJECTS, UPRIGHT, Role, classes_in, where_role
+from vidgen.streets.roles import OBJECTS, UPRIGHT, Role, classes_in
 
 _WIDTH_PX = 256
 _SURFACE_SMOOTHING, _OBJECT_SMOOTHING = 0.03, 0.003
@@ -37,7 +37,7 @@ class Distances:
         """Return the meters along the ground to each upright class, by column: float32 [W]."""
         height, width = plan.geometry.labels.shape
         labels = resize_labels(plan.geometry.labels, (max(2, height * _WIDTH_PX // width), _WIDTH_PX))
-        feet = _foot_disparities(cv2.LUT(labels, self._roles), plan.pinhole.horizon)
+        feet = np.maximum(rows_of_feet(cv2.LUT(labels, self._roles)) / _WIDTH_PX - plan.pinhole.horizon, MIN_DISPARITY)
         previous, self._stixels = self._stixels, {}
         for label in classes_in(labels):
             if self._roles[label] not in UPRIGHT:
@@ -50,12 +50,6 @@ class Distances:
                 measured = _GAIN * measured + (1 - _GAIN) * _advance(previous[label], plan.geometry.camera)
             self._stixels[label] = measured
         return {label: _in_meters(disparities, plan) for label, disparities in self._stixels.items()}
-
-
-def _foot_disparities(roles: np.ndarray, horizon: float) -> np.ndarray:
-    """Return the disparity of the first ground below each pixel. A foot that traffic hides is in the middle of the hidden part."""
-    nearest, farthest = next_row_of(where_role(roles, Role.GROUND)), next_row_of(where_role(roles, Role.GROUND, Role.TRAFFIC))
-    return np.maximum((nearest + farthest) / (2 * _WIDTH_PX) - horizon, MIN_DISPARITY)
 
 
 def _mean_by_column(values: np.ndarray, mask: np.ndarray, sigma_px: float) -> np.ndarray:

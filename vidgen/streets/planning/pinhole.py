@@ -13,6 +13,8 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
+from vidgen.streets.camera import CameraStep
+
 NEAR_M = 0.3
 """Nothing nearer is seen."""
 
@@ -58,12 +60,22 @@ class Pinhole:
 
     def rays_by_row(self, y: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
         """Return how far down and ahead the points are that some rows show at a depth of one meter. None lies behind."""
-        (down, down_at_top), (ahead, ahead_at_top) = np.linalg.inv(self.matrix)[1:, 1:].tolist()
+        (down, down_at_top), (ahead, ahead_at_top) = self._inverse[1:, 1:].tolist()
         return down * y + down_at_top, np.maximum(ahead * y + ahead_at_top, 1e-3)
 
     def heading_toward(self, x: float) -> float:
         """Return the heading of lines on the ground that vanish at a place on the horizon."""
         return float(np.arctan2((x - 0.5) * np.cos(self.pitch), self.focal_length))
+
+    def length_m(self, step: CameraStep) -> float:
+        """Return how far a step takes it; negative in reverse."""
+        return step.speed * self.focal_length * self.height_m
+
+    def advance(self, pose: Pose, step: CameraStep) -> Pose:
+        """Return its pose in the world after a step."""
+        heading = pose.heading + step.rotation.yaw / self.focal_length
+        forward = rotation_by(heading + self.heading_toward(step.vanishing_point[0]))[:, 2]
+        return Pose(pose.position_m + self.length_m(step) * forward, heading)
 
     def polygon_px(self, points_m: np.ndarray, width_px: int) -> np.ndarray:
         """Return the convex hull of points in a frame, as the indices of pixels: int32 [N,2]."""

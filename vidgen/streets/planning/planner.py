@@ -26,7 +26,7 @@ from vidgen.streets.planning.figures.detector import Detection, FigureDetector
 from vidgen.streets.planning.hood import hood_in
 from vidgen.streets.planning.key_frames import MAX_INTERVAL, MIN_IOU, KeyFrame, vehicles_between
 from vidgen.streets.planning.measured_depth import fit_pinhole
-from vidgen.streets.planning.pinhole import Pose, rotation_by
+from vidgen.streets.planning.pinhole import Pose
 from vidgen.streets.planning.plan import Plan, Shape, Vehicle
 from vidgen.streets.planning.road import Road
 from vidgen.streets.planning.track import Viewpoint
@@ -179,11 +179,7 @@ class _Shot:
         pinhole, step = self._calibration.next_pinhole(), frame.geometry.camera
         if frame.geometry.plane is not None:
             pinhole = fit_pinhole(pinhole, frame.geometry.plane)
-        turn = step.rotation.yaw / pinhole.focal_length
-        heading = self._camera.heading + turn
-        forward = rotation_by(heading + pinhole.heading_toward(step.vanishing_point[0]))[:, 2]
-        step_m = forward * step.speed * pinhole.focal_length * pinhole.height_m
-        self._camera = Pose(self._camera.position_m + step_m, heading)
-        self._way = _BEND_MEMORY * self._way + (turn, step_m @ forward)
+        before, self._camera = self._camera, pinhole.advance(self._camera, step)
+        self._way = _BEND_MEMORY * self._way + (self._camera.heading - before.heading, pinhole.length_m(step))
         bend = np.clip(self._way.prod() / (self._way[1] ** 2 + 1), -_MAX_BEND, _MAX_BEND)
         return Viewpoint(next(self._numbers), pinhole, self._camera, pinhole.heading_toward(frame.road_x), bend)

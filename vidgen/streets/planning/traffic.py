@@ -89,9 +89,8 @@ class Traffic:
         self._forget_before(viewpoint.number)
         if self._last_plan is None or not np.array_equal(self._last_plan[0], found.labels):
             key_frame = self._vehicles_in(found, viewpoint)
-            if viewpoint.number == self._latest and any(
-                map(self._is_tentative, self._tracks)
-            ):  # the same labels again would confirm it
+            is_unconfirmed = viewpoint.number == self._latest and any(map(self._is_tentative, self._tracks))
+            if is_unconfirmed:  # the same labels again would confirm it
                 self._last_plan = None
                 return key_frame
             self._last_plan = found.labels, key_frame

@@ -10,11 +10,6 @@ from __future__ import annotations
 
 import argparse
 import itertools
-import json
-import os
-import resource
-import subprocess
-import sys
 import tempfile
 import time
 from collections.abc import Iterator, Mapping, Sequence
@@ -208,24 +203,7 @@ def class_ious(head: torch.nn.Linear, examples: Sequence[Example]) -> np.ndarray
     return confusion.diagonal() / (confusion.sum(0) + confusion.sum(1) - confusion.diagonal())
 
 
-def measure_command(model: Model, data: Path, out: Path) -> None:
-    """Print the time and the peak memory of the whole command, with all cores, on a drive forth, back and forth (Linux)."""
-    with tempfile.TemporaryDirectory() as scratch:
-        for kind in ("labels", "instances"):
-            forth = sorted((data / "stuttgart" / kind).resolve().iterdir())
-            Path(scratch, kind).mkdir()
-            for number, file in enumerate(forth + forth[::-1] + forth):
-                Path(scratch, kind, f"{number}.png").symlink_to(file)
-        words = ["translate", "street", "labels", "--instances", "instances", "-o", "street.mp4", "--json"]
-        environment = {name: value for name, value in os.environ.items() if name != "OMP_NUM_THREADS"}
-        result = json.loads(subprocess.check_output([sys.executable, "-m", "vidgen", *words], cwd=scratch, env=environment))
-    usage = resource.getrusage(resource.RUSAGE_CHILDREN)
-    print(f"{result['frames']} frames in {result['seconds']:.0f} s; {usage.ru_utime + usage.ru_stime:.0f} CPU s with the start")
-    print(f"peak memory {usage.ru_maxrss // 1024} MiB")
-
-
 PARTS = {
-    "command": measure_command,
     "weathers": measure_weathers,
     "junction": draw_junction,
     "annotations": measure_annotations,

@@ -12,7 +12,7 @@ model:
   discriminators: {patch: false, num_temporal_scales: 0}  # the published ones
   features: {gan_weight: 1, likeness_weight: 1, learning_rate_scale: 2, max_shift: 2}
   losses:
-    warp_error_gan_weight: 2
+    warp_error_gan_weight: 3
     perceptual_weight: 0
     l1_weight: 4
     foreground_l1_weight: 16
@@ -21,7 +21,7 @@ model:
   schedules:
     - epochs: 1500
       decay_epochs: 1500
-      frame_only_epochs: 2000
+      frame_only_epochs: 0  # a batch that holds a still is cut to one frame anyway
       warmup_epochs: 20
       final_rate_share: 0.1
       learning_rate: 1.0e-3
@@ -43,7 +43,7 @@ data:
   crop_to_edges: true
 train:
   optimizer: muon
-  steps_per_epoch: 1
+  steps_per_epoch: 10
   batch_size: 4
   micro_batch_size: 4
   ema_decay: 0.995

@@ -27,6 +27,8 @@ OF_LABELS, OF_EDGES, OF_STILLS = "vid2vid/one_clip_lean", "vid2vid/one_clip", "p
 """The included configurations to choose from."""
 OF_STREETS, OF_RETOUCHING = "vid2vid/street_enhancer", "sims/street"
 _STREET_CANVASES = 96
+_STREET_STILL_EPOCHS = 2000
+"""Single frames teach a look at half the cost, and the included generator knows motion already."""
 _STREET_PIXELS = 768 * 432
 _FULL = "vid2vid/one_clip_labels"
 _FOOTAGE = "model.generator.num_footage_frames"
@@ -203,6 +205,7 @@ def _fine_tuning(table: LabelTable | None, library: str) -> dict[str, Any]:
         "model.generator.foreground_labels": [label for label, name in enumerate(table.names) if role_of(name) in OBJECTS],
         "data.condition.canvas.library": library,
         "data.condition.canvas.num_pairs": _STREET_CANVASES,
+        "model.schedules.0.frame_only_epochs": _STREET_STILL_EPOCHS,
         "train.init": "street",
         "train.steps_per_epoch": 1,
     }

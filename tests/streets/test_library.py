@@ -73,6 +73,13 @@ def test_a_stored_library_of_format_2_opens_whole():
     assert [stored.cutout(number).shape for number in (14, 16)] == [(20, 30, 4), (20, 20, 4)]
 
 
+def test_a_stored_library_has_the_material_and_the_detail_of_its_photo():
+    stored = Library((STORED / "library-2-materials.safetensors").read_bytes(), CLASSES, "stored")
+    assert stored.material(0)[20, 20].tolist() == pytest.approx([40, 200, 120], abs=3)
+    assert stored.detail(0)[20, 20].tolist() == pytest.approx([90, 100, 110], abs=3)
+    assert stored.detail(0).shape == (2 * SIZE[0], 2 * SIZE[1], 3)
+
+
 def two_touching_cars():
     photo, instances = gray_photo(), np.zeros(SIZE, np.uint16)
     photo.labels[50:70, 40:90] = CAR

@@ -95,7 +95,8 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
     [default: next to the input; for a run folder, in its results/]"""
     open_: Open = False
     like: Annotated[tuple[Source, ...], Option("DRIVE", several="all")] = ()
-    """For street models: take the town, weather and light of this drive, or folder of photos; repeatable."""
+    """For street models: take the town, weather and light of this drive, or folder of photos; repeatable. Its labeler is for
+    non-commercial research only."""
     light: DaylightName | None = None
     """For street models: the time of day.  [default: that of the photos]"""
     weather: Annotated[tuple[str, ...], pydantic.BeforeValidator(_split_weathers), Option("KIND[:STRENGTH]")] = ()

@@ -292,3 +292,10 @@ def test_a_car_that_leaves_the_frame_is_not_taken_to_lie_on_the_background(car):
     found = detect(labels, ids, np.zeros_like(labels, bool), roles_of(CLASSES), np.arange(256) == CAR)
     hull_m = pose(*car).place(SHAPES["hatchback"].hull_m)
     assert found.exposed_share(silhouette_of(CAMERA.polygon_px(hull_m, WIDTH), labels.shape)) < 0.1
+
+
+def test_a_near_car_stays_when_one_instance_map_cuts_it_into_bands():
+    video = [street((-3.2, 4.4 - time / 20)) for time in range(7)]
+    _, ids = video[3]
+    ids *= (1 + np.arange(HEIGHT, dtype=np.uint8) // 20)[:, None]
+    assert all(1 in [one.identity for one in plan.vehicles] for plan in plans(video, has_instances=True))

@@ -44,13 +44,15 @@ class Detections:
         labels = classes_in(self.labels[mask]) if mask.any() else []
         return [area for label in labels for area in components(mask & (self.labels == label), MIN_PIXELS)]
 
-    def exposed_share(self, silhouette: Component) -> float:
-        """Measure how much of a silhouette lies where the labels show what would be behind it."""
+    def exposed_share(self, silhouette: Component, *, on_vehicles: bool = True) -> float:
+        """Measure how much of a silhouette lies where the labels show what would be behind it, with or without vehicles."""
         if not silhouette.num_pixels:
             return 1.0
         _, top, _, height = cv2.boundingRect(silhouette.mask.view(np.uint8))  # its box also spans what lies beside the frame
         foot_px = silhouette.box[1] + top + height
         is_behind = self.feet_px[silhouette.window] < math.ceil(foot_px - height / 8)
+        if not on_vehicles:
+            is_behind &= ~self.vehicles[silhouette.window]
         return int(np.count_nonzero(is_behind & silhouette.mask)) / silhouette.num_pixels
 
 

@@ -181,11 +181,11 @@ def _on_the_road(track: Track, axes: Axes) -> tuple[float, float]:
     return float(x_m - lane_m), float(np.cos(axes.headings[step] - nearest.viewpoint.pose.heading - road_heading))
 
 
-def _is_in_view(track: Track, number: int, exposed: float) -> bool:
+def _is_in_view(track: Track, number: int, spill: float) -> bool:
     """Whether it was seen where it is planned, or is reliable and was seen shortly before and after."""
     times = np.array([one.viewpoint.number - number for one in track.observations], float)
     if not _is_reliable(track):
-        return 0 in times and exposed < _MAX_SPILL
+        return 0 in times and spill < _MAX_SPILL
     return bool(times[times >= 0].min(initial=np.inf) - times[times <= 0].max(initial=-np.inf) <= _SHORT_GAP_FRAMES)
 
 
@@ -206,13 +206,13 @@ def _far_to_near(vehicles: dict[Track, Vehicle], found: Detections, viewpoint: V
     hidden, seen, silhouettes, areas, is_outlined = [], [], [], [], []
     for track, vehicle in vehicles.items():
         silhouette = silhouette_of(viewpoint.pinhole.polygon_px(vehicle.hull_m, size[1]), size)
-        exposed = found.exposed_share(silhouette)
-        if _is_in_view(track, viewpoint.number, exposed):
+        spill = found.exposed_share(silhouette, on_vehicles=False)  # other instances there may be scraps of its own
+        if _is_in_view(track, viewpoint.number, spill):
             seen.append(vehicle)
             is_outlined.append(_has_instances(track))
             silhouettes.append(silhouette)
             areas.append(min(track.observations, key=lambda one: abs(one.viewpoint.number - viewpoint.number)).tangents.area)
-        elif exposed < _MAX_EXPOSED:
+        elif found.exposed_share(silhouette) < _MAX_EXPOSED:
             hidden.append(vehicle)
     shown_px = shared_pixels(areas, silhouettes) * np.outer(is_outlined, is_outlined)
     order = near_to_far([one.shape.hull_m * one.scale for one in seen], [one.pose for one in seen], shown_px)

@@ -11,6 +11,7 @@ not show.
 from __future__ import annotations
 
 import argparse
+import json
 import sys
 import tempfile
 from collections.abc import Iterable, Sequence
@@ -30,6 +31,13 @@ from vidgen.studio.app import create_app
 
 WINDOW = (1280, 720)
 IS_IDLE = "!busy.textContent && (!strip.offsetParent || [...thumbnails.children].every((slot) => slot.firstChild))"
+SHORTEN_PATHS = """
+(folder) => {
+  for (const word of command.children) {
+    if (word.textContent.startsWith(folder)) word.textContent = word.textContent.slice(folder.length);
+  }
+}
+"""
 POINTER = """
 (() => {
   const space = 'http://www.w3.org/2000/svg';
@@ -58,6 +66,7 @@ class Recorder:
     def take(self, seconds: float) -> None:
         """One image, once the page shows everything."""
         self.page.wait(IS_IDLE)
+        self.page.ask(f"({SHORTEN_PATHS})({json.dumps(f'{self._scratch.parent}/')})")
         self.page.screenshot(self._scratch, whole=False)
         pixels = images.read_image(self._scratch)
         size = round(pixels.shape[0] * self._width / pixels.shape[1]), self._width

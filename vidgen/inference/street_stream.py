@@ -67,6 +67,7 @@ class _Planning:
     planner: Planner
     waiting: deque[_Waiting] = field(default_factory=deque)
 
+    @blas.one_thread()
     def next_plan(self, upcoming: Iterator[tuple[_Waiting, StreetMaps]]) -> tuple[_Waiting, Plan] | None:
         """Read as far as the next plan needs; None at the end of the video."""
         for waiting, maps in upcoming:
@@ -134,7 +135,6 @@ class StreetStream:
     def part(self, length: int | None) -> Generator[StreetFrame, None, None]:
         """Generate the frames of the next part."""
         with (
-            blas.one_thread(),
             closing(prefetch(partial(self._plan, self.num_done, length), _PLANS_AHEAD)) as plans,
             closing(prefetch(lambda: itertools.starmap(self._paint, plans), _FRAMES_AHEAD)) as paintings,
         ):
@@ -164,6 +164,7 @@ class StreetStream:
         if cache is not None:
             cache[part] = num_plans, self._planning
 
+    @blas.one_thread()
     def _paint(self, waiting: _Waiting, plan: Plan) -> tuple[_Waiting, PaintedCanvas]:
         return waiting, self.session.paint(plan, waiting.depth_m)
 

@@ -30,7 +30,6 @@ from vidgen.streets.canvas import PaintedCanvas
 from vidgen.streets.planning.plan import Plan
 from vidgen.streets.planning.planner import Planner
 from vidgen.streets.roles import NO_CLASS
-from vidgen.system import blas
 from vidgen.system.heap import release_freed_memory
 from vidgen.system.threads import prefetch
 
@@ -67,7 +66,6 @@ class _Planning:
     planner: Planner
     waiting: deque[_Waiting] = field(default_factory=deque)
 
-    @blas.one_thread()
     def next_plan(self, upcoming: Iterator[tuple[_Waiting, StreetMaps]]) -> tuple[_Waiting, Plan] | None:
         """Read as far as the next plan needs; None at the end of the video."""
         for waiting, maps in upcoming:
@@ -164,7 +162,6 @@ class StreetStream:
         if cache is not None:
             cache[part] = num_plans, self._planning
 
-    @blas.one_thread()
     def _paint(self, waiting: _Waiting, plan: Plan) -> tuple[_Waiting, PaintedCanvas]:
         return waiting, self.session.paint(plan, waiting.depth_m)
 

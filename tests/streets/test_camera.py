@@ -81,7 +81,7 @@ def test_the_derivatives_of_a_match_predict_its_residuals():
 
 def test_an_unseen_cell_takes_the_speed_of_the_others_and_a_turn_goes_on():
     seen = Belief.around(np.array([0.5]), np.array([1e6])).padded(after=chamfer.NUM_UNKNOWNS - 1)
-    belief = seen + odometry.cells_agree(odometry.cell_precisions(0.5)) + odometry.steady_rotation(0.02, pixel=1 / 320)
+    belief = seen + odometry.cells_agree(odometry.cell_precisions(0.5, 0.1)) + odometry.steady_rotation(0.02, pixel=1 / 320)
     assert belief.solve() == pytest.approx([*[0.5] * chamfer.NUM_CELLS, 0.02, 0, 0], abs=0.005)
 
 

@@ -163,7 +163,7 @@ def test_only_a_car_that_is_passed_beside_the_lanes_is_parked():
         found = detect(*street((0, 22 - way), (3.2, 18 - way)), hood, roles, np.arange(256) == CAR)
         frames.append((found, Viewpoint(way, CAMERA, Pose(np.array([0, 0, way]), 0.0), road_heading=0)))
         traffic.observe(*frames[-1], road_suggests_left=False)
-    assert {round(one.pose.position_m[0]): one.is_parked for one in traffic.plan(*frames[0]).vehicles} == {0: False, 3: True}
+    assert {round(one.pose.position_m[0]): one.is_parked for one in traffic.plan(frames[0][1])} == {0: False, 3: True}
 
 
 def test_a_car_goes_on_beyond_an_unlabeled_border():

@@ -13,6 +13,7 @@ from dataclasses import dataclass, replace
 import numpy as np
 
 from vidgen.streets.planning.bodies import Candidates
+from vidgen.streets.planning.clock import frames_in
 from vidgen.streets.planning.detection import Detections
 from vidgen.streets.planning.fitting import HEADINGS, fit_positions, road_costs
 from vidgen.streets.planning.pinhole import Pinhole
@@ -29,10 +30,11 @@ _OUTLIER_COST = 9.0
 """No sample costs more; it may be a van, or a row of cars."""
 _MAX_INDEPENDENT = 6
 """More samples mostly show the same cars again."""
-_SAMPLE_EVERY, _SAMPLES_PER_FRAME, _NUM_SAMPLES = 6, 5, 40
+_SAMPLE_INTERVAL_S = 0.4
+_SAMPLES_PER_FRAME, _NUM_SAMPLES = 5, 40
 _MIN_QUALITY = 0.008
-_MAX_DRIFT = {"horizon": 0.001, "focal_length": 0.004, "height_m": 0.02}
-"""By which the camera follows a new estimate in a frame; a jump would look like motion of all vehicles."""
+_MAX_DRIFT = {"horizon": 0.015, "focal_length": 0.06, "height_m": 0.3}
+"""By which the camera follows a new estimate in a second; a jump would look like motion of all vehicles."""
 
 
 @dataclass(frozen=True)
@@ -46,7 +48,9 @@ class Sample:
 class Calibration:
     """The camera of one shot, which is estimated anew whenever half of its samples are new."""
 
-    def __init__(self, candidates: dict[int, Candidates]) -> None:
+    def __init__(self, candidates: dict[int, Candidates], interval_s: float) -> None:
+        self._frames_per_sample = frames_in(_SAMPLE_INTERVAL_S, interval_s)
+        self._max_steps = {name: drift * interval_s for name, drift in _MAX_DRIFT.items()}
         usual_shapes = {label: next(iter(shapes)) for label, shapes in candidates.items()}
         self._cars = {label: shape for label, shape in usual_shapes.items() if shape.kind == "car"}
         self._samples: deque[Sample] = deque(maxlen=_NUM_SAMPLES)
@@ -57,7 +61,7 @@ class Calibration:
     def add(self, found: Detections, road_x: float, horizon: float) -> None:
         """Take the clearest cars of the next frame, and the horizon that its ground suggests."""
         self._guess = Pinhole(len(found.labels) / found.labels.shape[1], horizon)
-        if self._num_frames % _SAMPLE_EVERY == 0:
+        if self._num_frames % self._frames_per_sample == 0:
             areas = sorted(found.instances or found.areas_in(found.undivided), key=lambda area: -area.num_pixels)
             cars = [tangents_of(area, found.feet_px) for area in areas[:_NUM_SAMPLES] if found.label_of(area) in self._cars]
             clear = [Sample(car, road_x) for car in cars if car.quality > _MIN_QUALITY][:_SAMPLES_PER_FRAME]
@@ -73,7 +77,9 @@ class Calibration:
             self._estimate = calibrate(self._samples, next(iter(self._cars.values())).hull_m, self._guess)
             self._num_new = 0
         last, wanted = vars(self._pinhole or self._estimate), vars(self._estimate)
-        values = {name: float(np.clip(wanted[name], last[name] - step, last[name] + step)) for name, step in _MAX_DRIFT.items()}
+        values = {
+            name: float(np.clip(wanted[name], last[name] - step, last[name] + step)) for name, step in self._max_steps.items()
+        }
         self._pinhole = replace(self._estimate, **values)
         return self._pinhole
 

@@ -20,6 +20,7 @@ from vidgen.streets.camera import CameraStep
 from vidgen.streets.coordinates import grid, sample
 from vidgen.streets.planning.chamfer import OutlineMatch, Outlines
 from vidgen.streets.planning.cleaning import cleaned
+from vidgen.streets.planning.clock import DEFAULT_FPS, retention
 from vidgen.streets.planning.depth import Stixels, disparity_of, stixels_of, vanishing_point
 from vidgen.streets.planning.measured_depth import GroundPlane, fit_ground, measure_stixels
 from vidgen.streets.planning.odometry import Odometry
@@ -27,8 +28,8 @@ from vidgen.streets.roles import OBJECTS, Role, has_geometry, roles_of
 
 _FITTING_WIDTH_PX = 320
 """Motion is fitted at this width; poles are still a pixel or two wide."""
-_HORIZON_GAIN = 0.0225
-"""Share of its distance by which the vanishing point follows that of each map, once the mean of all maps would move less."""
+_HORIZON_MEMORY_S = 2.93
+"""The vanishing point is the mean of those of all maps, and later of about this time."""
 _CUT = CutRule(min_change=0.16, suddenness=4.0)
 """For the share of the scenery that the camera's step fails to explain. The usual one is that of the last frame."""
 _FIRST_MISMATCH = 0.06
@@ -98,16 +99,18 @@ class EgoMotion:
 
     Args:
         roles: see `roles_of`.
+        fps: label maps a second.
     """
 
-    def __init__(self, roles: np.ndarray) -> None:
+    def __init__(self, roles: np.ndarray, fps: float = DEFAULT_FPS) -> None:
         self._roles = roles
+        self._interval_s = 1 / float(fps)
         self._start_shot()
 
     def _start_shot(self) -> None:
         self._outlines: Outlines | None = None
         self._camera = CameraStep(np.zeros(2))
-        self._odometry = Odometry()
+        self._odometry = Odometry(self._interval_s)
         self._plane: GroundPlane | None = None
         self._num_frames = 0
         self._mismatch = _FIRST_MISMATCH
@@ -143,7 +146,7 @@ class EgoMotion:
     def _follow_horizon(self, roles: np.ndarray) -> None:
         self._num_frames += 1
         point = self._camera.vanishing_point
-        gain = max(1 / self._num_frames, _HORIZON_GAIN)
+        gain = max(1 / self._num_frames, 1 - retention(self._interval_s, _HORIZON_MEMORY_S))
         x, horizon = point + gain * (vanishing_point(roles) - point)
         self._camera = replace(self._camera, vanishing_point=np.array([x, horizon if self._plane is None else self._plane.horizon]))
 

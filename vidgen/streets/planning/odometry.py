@@ -13,18 +13,19 @@ import numpy as np
 
 from vidgen.streets.camera import CameraStep, Rotation
 from vidgen.streets.planning.chamfer import NUM_CELLS, NUM_SECTORS, OutlineMatch
+from vidgen.streets.planning.clock import retention
 from vidgen.streets.planning.least_squares import Belief, cauchy_weights
 from vidgen.streets.roles import STANDING, Role
 
-_SPEED_MEMORY = 0.85
-"""Share of what is known about speeds that is kept from frame to frame: cars change speed slowly."""
+_SPEED_MEMORY_S = 0.41
+"""For how long speeds are remembered: cars change speed slowly."""
 _OUTLINE_CORRELATION_PX = 30.0
 """The errors of an outline are alike over about this length, so its points do not count one by one."""
 _MIN_NOISE_PX = 0.5
 _DEPTH_ERRORS = {Role.GROUND: 0.15, Role.WALL: 0.3, Role.FOLIAGE: 0.6, Role.POLE: 0.15, Role.SIGN: 0.6}
 """Relative error of the depth that a foot tells: crowns and signs are often far from the ground below them."""
-_CREEPING_SPEED = 0.05
-"""Cells may differ as if the car went at least this fast, or a standing car could never start."""
+_CREEPING_SPEED = 0.75
+"""Camera heights a second. Cells may differ as if the car went at least this fast, or a standing car could never start."""
 _UNKNOWN_YAW = 0.01
 """Certainty of the yaw before any has been measured, relative to that of pitch and roll."""
 _NUM_FIRST_STEPS, _NUM_LATER_STEPS = 12, 4
@@ -36,7 +37,8 @@ _STANDSTILL = 1e-6
 class Odometry:
     """The filter of one shot."""
 
-    def __init__(self) -> None:
+    def __init__(self, interval_s: float) -> None:
+        self._interval_s = interval_s
         self._cell_speeds = np.zeros(NUM_CELLS)
         self._known_speeds = Belief.nothing(NUM_CELLS)
         self._is_first = True
@@ -46,7 +48,7 @@ class Odometry:
         is_first, self._is_first = self._is_first, False
         if not len(match.positions):
             return replace(last, rotation=Rotation())
-        remembered = self._known_speeds.faded(_SPEED_MEMORY).padded(after=len(last.rotation))
+        remembered = self._known_speeds.faded(retention(self._interval_s, _SPEED_MEMORY_S)).padded(after=len(last.rotation))
         steady = steady_rotation(None if is_first else last.rotation.yaw, match.pixel)
         camera, cell_speeds = last, self._cell_speeds
         for _ in range(_NUM_FIRST_STEPS if is_first else _NUM_LATER_STEPS):
@@ -54,7 +56,7 @@ class Odometry:
             weights = cauchy_weights(residuals, _MIN_NOISE_PX * match.pixel) / _OUTLINE_CORRELATION_PX
             seen = Belief.from_residuals(np.r_[cell_speeds, camera.rotation], residuals, jacobian, weights)
             measured = seen + remembered + steady
-            precisions = cell_precisions(camera.speed)
+            precisions = cell_precisions(camera.speed, self._interval_s)
             cell_speeds, rotation = np.split((measured + cells_agree(precisions)).solve(), [NUM_CELLS])
             speed = float(np.average(cell_speeds, weights=precisions))
             camera = CameraStep(last.vanishing_point, speed, Rotation(*rotation))
@@ -77,9 +79,9 @@ def steady_rotation(last_yaw: float | None, pixel: float) -> Belief:
     return Belief.around(np.array([last_yaw or 0, 0, 0]), precisions).padded(before=NUM_CELLS)
 
 
-def cell_precisions(speed: float) -> np.ndarray:
+def cell_precisions(speed: float, interval_s: float) -> np.ndarray:
     """How closely each cell follows the camera's speed: 1 / (depth error * speed)^2, [NUM_CELLS]."""
-    deviations = np.array([_DEPTH_ERRORS[role] for role in STANDING]) * (abs(speed) + _CREEPING_SPEED)
+    deviations = np.array([_DEPTH_ERRORS[role] for role in STANDING]) * (abs(speed) + _CREEPING_SPEED * interval_s)
     return np.repeat(deviations**-2.0, NUM_SECTORS)
 
 

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 
 import numpy as np
 
+from vidgen.streets.planning.clock import DEFAULT_FPS
 from vidgen.streets.planning.egomotion import Geometry
 from vidgen.streets.planning.figures.kinds import Kind
 from vidgen.streets.planning.pinhole import Pinhole, Pose, rotation_by
@@ -91,6 +92,7 @@ class Plan:
         keeps_left: whether traffic drives on the left.
         drives_on: whether the camera is moving at the end of the look-ahead.
         depth_m: a simulator's depth along the camera's axis, float32 [H,W].
+        interval_s: the time from one frame to the next.
     """
 
     geometry: Geometry
@@ -100,3 +102,4 @@ class Plan:
     keeps_left: bool
     drives_on: bool
     depth_m: np.ndarray | None = None
+    interval_s: float = 1 / DEFAULT_FPS

@@ -15,32 +15,32 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 
-from vidgen.imaging.masks import overlap
 from vidgen.streets.planning.bodies import Candidates, candidates_by_label
 from vidgen.streets.planning.calibration import Calibration
 from vidgen.streets.planning.cleaning import small_things, with_road_under
+from vidgen.streets.planning.clock import DEFAULT_FPS, frames_in, retention
 from vidgen.streets.planning.detection import Detections, detect
 from vidgen.streets.planning.egomotion import EgoMotion, PackedGeometry
 from vidgen.streets.planning.figures.crowd import Crowd
 from vidgen.streets.planning.figures.detector import Detection, FigureDetector
 from vidgen.streets.planning.hood import hood_in
-from vidgen.streets.planning.key_frames import MAX_INTERVAL, MIN_IOU, KeyFrame, vehicles_between
 from vidgen.streets.planning.measured_depth import fit_pinhole
 from vidgen.streets.planning.pinhole import Pose
-from vidgen.streets.planning.plan import Plan, Shape, Vehicle
+from vidgen.streets.planning.plan import Plan, Shape
 from vidgen.streets.planning.road import Road
 from vidgen.streets.planning.track import Viewpoint
 from vidgen.streets.planning.traffic import Traffic
 from vidgen.streets.roles import OBJECTS, Role, is_kind_of, roles_of, where_class
 
-_SPEED_LEAD_FRAMES = 8
-"""Odometry's filter lags. The mean over this many frames ahead is centered on the present."""
-_BEND_MEMORY, _MAX_BEND = 0.93, 0.01
+_SPEED_LEAD_S = 0.53
+"""Odometry's filter lags. The mean over this time ahead is centered on the present."""
+_BEND_MEMORY_S = 0.92
+_MAX_BEND = 0.01
 """A sharper turn, in radians a meter, is one around a corner, and says nothing about the road ahead."""
 _HIGH_HORIZON = 0.3
 """Of the frame's height. A camera that looks down so far is on a mast: what it sees at the bottom is traffic, not its hood."""
-_WALKING_SPEED = 0.03
-"""Camera heights a frame."""
+_WALKING_SPEED = 0.45
+"""Camera heights a second."""
 
 
 @dataclass(frozen=True)
@@ -59,9 +59,13 @@ class Planner:
     Args:
         shapes: the vehicles to choose from.
         look_ahead: how many label maps it reads beyond the one that it plans.
+        fps: label maps a second.
     """
 
-    def __init__(self, class_names: Sequence[str], shapes: Sequence[Shape], seed: int = 0, look_ahead: int = 0) -> None:
+    def __init__(
+        self, class_names: Sequence[str], shapes: Sequence[Shape], seed: int = 0, look_ahead: int = 0, fps: float = DEFAULT_FPS
+    ) -> None:
+        self._interval_s = 1 / float(fps)
         self._seed = seed
         self._look_ahead = look_ahead
         self._roles = roles_of(class_names)
@@ -71,7 +75,7 @@ class Planner:
         self._is_bare_ground = (self._roles == Role.GROUND) & ~is_kind_of(class_names, "lane marking")
         self._is_asphalt = self._is_bare_ground & is_kind_of(class_names, "road")
         self._figure_detector = FigureDetector(class_names)
-        self._motion = EgoMotion(self._roles)
+        self._motion = EgoMotion(self._roles, fps)
         self._identities = itertools.count(1)
         self._shots: deque[_Shot] = deque()
 
@@ -81,7 +85,7 @@ class Planner:
         hood = hood_in(vehicles)
         geometry = self._motion.step(self._repair(labels, hood), None if depth_m is None else np.where(hood, np.inf, depth_m))
         if geometry.is_cut:
-            self._shots.append(_Shot(self._candidates, self._seed, self._identities))
+            self._shots.append(_Shot(self._candidates, self._seed, self._identities, self._interval_s))
         shot = self._shots[-1]
         if instances is not None:
             instances = instances.astype(np.uint16 if 0 <= instances.min() <= instances.max() < 2**16 else np.int32)
@@ -121,16 +125,14 @@ class Planner:
 class _Shot:
     """The frames between two cuts. Vehicles are tracked only when a plan is due, so that the camera is calibrated first."""
 
-    def __init__(self, candidates: dict[int, Candidates], seed: int, identities: Iterator[int]) -> None:
+    def __init__(self, candidates: dict[int, Candidates], seed: int, identities: Iterator[int], interval_s: float) -> None:
+        self._interval_s = interval_s
         self.frames: deque[_Frame] = deque()
-        self.road = Road()
-        self._calibration = Calibration(candidates)
+        self.road = Road(interval_s)
+        self._calibration = Calibration(candidates, interval_s)
         self._traffic = Traffic(candidates, seed, identities)
         self._crowd = Crowd(identities)
         self._viewpoints: deque[Viewpoint] = deque()
-        self._keys: deque[tuple[Detections, Viewpoint]] = deque()  # observed, but not yet planned
-        self._last_key: tuple[Detections, Viewpoint] | None = None
-        self._before = self._after = KeyFrame(-1, (), {})
         self._numbers = itertools.count()
         self._camera = Pose(np.zeros(3), 0.0)
         self._way = np.zeros(2)  # its recent turn and length
@@ -142,37 +144,20 @@ class _Shot:
     def plan(self) -> Plan:
         for frame in itertools.islice(self.frames, len(self._viewpoints), None):
             self._viewpoints.append(self._next_viewpoint(frame))
-            if self._is_key(frame.found, self._viewpoints[-1].number):
-                self._add_key(frame.found, self._viewpoints[-1])
+            self._traffic.observe(frame.found, self._viewpoints[-1], self.road.suggests_left_hand_traffic)
             self._crowd.observe(frame.figures, self._viewpoints[-1])
-        vehicles = self._vehicles_in(self._viewpoints[0].number)
+        vehicles = self._traffic.plan(self._viewpoints[0])
         speeds = [frame.geometry.camera.speed for frame in self.frames]
-        drives_on = self.frames[-1].geometry.is_cut or speeds[-1] > _WALKING_SPEED
+        drives_on = self.frames[-1].geometry.is_cut or speeds[-1] > _WALKING_SPEED * self._interval_s
         frame, viewpoint = self.frames.popleft(), self._viewpoints.popleft()
         geometry = frame.geometry.unpack()
         if not geometry.is_cut:
-            geometry = replace(geometry, camera=replace(geometry.camera, speed=float(np.mean(speeds[:_SPEED_LEAD_FRAMES]))))
+            speed = float(np.mean(speeds[: frames_in(_SPEED_LEAD_S, self._interval_s)]))
+            geometry = replace(geometry, camera=replace(geometry.camera, speed=speed))
         figures = self._crowd.plan(viewpoint, self._traffic.keeps_left)
-        return Plan(geometry, viewpoint.pinhole, vehicles, figures, self._traffic.keeps_left, drives_on)
-
-    def _is_key(self, found: Detections, number: int) -> bool:
-        if self._last_key is None or number == 1:  # the second frame tells the velocities
-            return True
-        last_found, last_viewpoint = self._last_key
-        return number - last_viewpoint.number >= MAX_INTERVAL or overlap(found.vehicles, last_found.vehicles) < MIN_IOU
-
-    def _add_key(self, found: Detections, viewpoint: Viewpoint) -> None:
-        self._last_key = found, viewpoint
-        self._keys.append(self._last_key)
-        self._traffic.observe(found, viewpoint, self.road.suggests_left_hand_traffic)
-
-    def _vehicles_in(self, number: int) -> tuple[Vehicle, ...]:
-        """Plan up to the next key frame. If the look-ahead holds none, its last frame becomes one."""
-        if number > self._after.number:
-            if not self._keys:
-                self._add_key(self.frames[-1].found, self._viewpoints[-1])
-            self._before, self._after = self._after, self._traffic.plan(*self._keys.popleft())
-        return vehicles_between(self._before, self._after, number)
+        return Plan(
+            geometry, viewpoint.pinhole, vehicles, figures, self._traffic.keeps_left, drives_on, interval_s=self._interval_s
+        )
 
     def _next_viewpoint(self, frame: _Frame) -> Viewpoint:
         """Move the camera through the world by the step that odometry has found."""
@@ -180,6 +165,7 @@ class _Shot:
         if frame.geometry.plane is not None:
             pinhole = fit_pinhole(pinhole, frame.geometry.plane)
         before, self._camera = self._camera, pinhole.advance(self._camera, step)
-        self._way = _BEND_MEMORY * self._way + (self._camera.heading - before.heading, pinhole.length_m(step))
+        self._way *= retention(self._interval_s, _BEND_MEMORY_S)
+        self._way += (self._camera.heading - before.heading, pinhole.length_m(step))
         bend = np.clip(self._way.prod() / (self._way[1] ** 2 + 1), -_MAX_BEND, _MAX_BEND)
-        return Viewpoint(next(self._numbers), pinhole, self._camera, pinhole.heading_toward(frame.road_x), bend)
+        return Viewpoint(next(self._numbers), pinhole, self._camera, pinhole.heading_toward(frame.road_x), bend, self._interval_s)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
+from vidgen.streets.planning.clock import retention
 from vidgen.streets.planning.depth import MIN_DISPARITY
 
 _PLACES = np.linspace(-0.2, 1.2, 141)
@@ -17,7 +18,8 @@ _ANGLE_NOISE, _BEND = 0.02, 0.02
 """Errors of an edge: in radians, and in frame widths at the horizon."""
 _AHEAD = 0.06 * np.exp(-np.square((_PLACES - 0.5) / 0.15) / 2)
 """Votes for a road that lies ahead, in frame widths of edges."""
-_VOTE_MEMORY, _SIDE_MEMORY = 0.85, 0.98
+_VOTE_MEMORY_S = 0.41
+_SIDE_MEMORY_S = 3.3
 _OFF_CENTER = 0.7
 """Camera heights by which the middle of the road lies to the right in left-hand traffic, at least."""
 
@@ -29,7 +31,8 @@ class Road:
         vanishing_x: where it leads, in frame widths.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, interval_s: float) -> None:
+        self._interval_s = interval_s
         self._votes = np.zeros(len(_PLACES))
         self._room_on_the_right = 0.0
         self.vanishing_x = 0.5
@@ -41,7 +44,8 @@ class Road:
 
     def step(self, asphalt: np.ndarray, objects: np.ndarray, horizon: float) -> None:
         """Take in the next masks of the road without its markings, and of what stands on it."""
-        self._votes = _VOTE_MEMORY * self._votes + _AHEAD + _votes_of(_straight_edges(asphalt, objects), horizon)
+        self._votes *= retention(self._interval_s, _VOTE_MEMORY_S)
+        self._votes += _AHEAD + _votes_of(_straight_edges(asphalt, objects), horizon)
         self.vanishing_x = float(np.average(_PLACES, weights=(self._votes / self._votes.max()) ** 8))
 
         height, width = asphalt.shape
@@ -51,7 +55,8 @@ class Road:
         rows = rows[~objects[rows, lefts[rows] - 1] & ~objects[rows, rights[rows]]]
         if len(rows) and _is_straight(lefts[rows], rights[rows]):
             middle = np.median(((lefts + rights)[rows] / (2 * width) - self.vanishing_x) / disparities[rows])
-            self._room_on_the_right = _SIDE_MEMORY * self._room_on_the_right + np.clip(middle - _OFF_CENTER, -1, 1)
+            self._room_on_the_right *= retention(self._interval_s, _SIDE_MEMORY_S)
+            self._room_on_the_right += np.clip(middle - _OFF_CENTER, -1, 1)
 
 
 def _is_straight(lefts: np.ndarray, rights: np.ndarray) -> bool:

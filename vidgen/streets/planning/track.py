@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 
 import numpy as np
 
+from vidgen.streets.planning.clock import DEFAULT_FPS
 from vidgen.streets.planning.fitting import HEADINGS, fit_positions, noise_of, planes_of, road_costs
 from vidgen.streets.planning.instances import Instance
 from vidgen.streets.planning.pinhole import Pinhole, Pose, rotation_by
@@ -45,6 +46,7 @@ class Viewpoint:
         pose: in the world.
         road_heading: of the road ahead, in level coordinates.
         bend: of the camera's path, in radians a meter.
+        interval_s: the time from one frame to the next.
     """
 
     number: int
@@ -52,6 +54,12 @@ class Viewpoint:
     pose: Pose
     road_heading: float
     bend: float = 0.0
+    interval_s: float = 1 / DEFAULT_FPS
+
+    @property
+    def time_s(self) -> float:
+        """Since the shot began."""
+        return self.number * self.interval_s
 
     def road_at(self, ahead_m: float) -> tuple[float, float]:
         """Return the x of the camera's lane at some distance, and the heading of the road there."""

@@ -3,16 +3,19 @@
 from __future__ import annotations
 
 import statistics
+from collections import deque
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 
 import numpy as np
 
 from vidgen.imaging.association import shared_pixels
+from vidgen.imaging.masks import overlap
 from vidgen.streets.planning.bodies import Candidates, choose_body
+from vidgen.streets.planning.clock import frames_in
 from vidgen.streets.planning.detection import Detections, silhouette_of
 from vidgen.streets.planning.instances import Instance
-from vidgen.streets.planning.key_frames import KeyFrame, turn_between
+from vidgen.streets.planning.key_frames import MAX_INTERVAL_S, MIN_IOU, KeyFrame, turn_between, vehicles_between
 from vidgen.streets.planning.occlusion import near_to_far
 from vidgen.streets.planning.pinhole import Pose
 from vidgen.streets.planning.plan import Vehicle
@@ -56,7 +59,7 @@ class _Shown:
 
 
 class Traffic:
-    """The vehicles of one shot. Key frames are first observed, and then planned in the same order."""
+    """The vehicles of one shot. Frames are first observed, and then planned in the same order."""
 
     def __init__(self, candidates: dict[int, Candidates], seed: int, identities: Iterator[int]) -> None:
         self._candidates = candidates
@@ -64,6 +67,9 @@ class Traffic:
         self._identities = identities
         self._tracker = Tracker(candidates)
         self._tracks: dict[Track, _Shown | None] = {}
+        self._keys: deque[tuple[Detections, Viewpoint]] = deque()  # observed, but not yet planned
+        self._last_key: tuple[Detections, Viewpoint] | None = None
+        self._before = self._after = KeyFrame(-1, (), {})
         self._latest = 0
         self._lacks_instances = False
         self._last_plan: tuple[np.ndarray, KeyFrame] | None = None
@@ -76,16 +82,38 @@ class Traffic:
         return sum(self._votes_for_left.values()) + _VOTE_OF_ROAD[self._road_suggests_left] > 0
 
     def observe(self, found: Detections, viewpoint: Viewpoint, road_suggests_left: bool) -> None:
-        """Follow the vehicles into the next key frame."""
+        """Take in the next frame."""
+        self._road_suggests_left = road_suggests_left
+        self._newest = found, viewpoint
+        if self._is_key(found, viewpoint):
+            self._add_key(found, viewpoint)
+
+    def plan(self, viewpoint: Viewpoint) -> tuple[Vehicle, ...]:
+        """Return the vehicles of an observed frame, from far to near. If no key frame follows it, the newest frame becomes one."""
+        if viewpoint.number > self._after.number:
+            if not self._keys:
+                self._add_key(*self._newest)
+            self._before, self._after = self._after, self._plan_key(*self._keys.popleft())
+        return vehicles_between(self._before, self._after, viewpoint.number)
+
+    def _is_key(self, found: Detections, viewpoint: Viewpoint) -> bool:
+        if self._last_key is None or viewpoint.number == 1:  # the second frame tells the velocities
+            return True
+        last_found, last_viewpoint = self._last_key
+        is_due = viewpoint.number - last_viewpoint.number >= frames_in(MAX_INTERVAL_S, viewpoint.interval_s)
+        return is_due or overlap(found.vehicles, last_found.vehicles) < MIN_IOU
+
+    def _add_key(self, found: Detections, viewpoint: Viewpoint) -> None:
+        self._last_key = found, viewpoint
+        self._keys.append(self._last_key)
         self._tracker.step(found, viewpoint)
         self._latest = viewpoint.number
         self._lacks_instances = bool(found.undivided.any())
-        self._road_suggests_left = road_suggests_left
         for track in self._tracker.tracks:
             self._tracks.setdefault(track)
 
-    def plan(self, found: Detections, viewpoint: Viewpoint) -> KeyFrame:
-        """Return the vehicles of an observed frame. While the labels stand still, so do they."""
+    def _plan_key(self, found: Detections, viewpoint: Viewpoint) -> KeyFrame:
+        """Return the vehicles of a key frame. While the labels stand still, so do they."""
         self._forget_before(viewpoint.number)
         if self._last_plan is None or not np.array_equal(self._last_plan[0], found.labels):
             key_frame = self._vehicles_in(found, viewpoint)

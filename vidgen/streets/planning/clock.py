@@ -1,0 +1,18 @@
+"""Planning counts in seconds, so that a drive is the same street at any frame rate."""
+
+from __future__ import annotations
+
+import math
+
+DEFAULT_FPS = 15.0
+"""Of label maps whose rate is not known."""
+
+
+def retention(interval_s: float, memory_s: float) -> float:
+    """Return the share of an exponentially fading memory that outlasts an interval."""
+    return math.exp(-interval_s / memory_s)
+
+
+def frames_in(duration_s: float, interval_s: float) -> int:
+    """Count the frames of a duration, at least one."""
+    return max(1, round(duration_s / interval_s))

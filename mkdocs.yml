@@ -59,6 +59,7 @@ nav:
       - The studio: recipes/studio.md
   - Streets:
       - Streets from label maps: recipes/streets.md
+      - A drive from nothing: recipes/drives.md
       - Weather and ground truth: recipes/weather.md
       - Train on your footage: recipes/street-training.md
       - Label a drive: recipes/label-drives.md

@@ -40,6 +40,7 @@ COMMANDS = {
     "models slim street-world -o OUT": ".safetensors",
     "models import --from pix2pix a.pth -o OUT": ".safetensors",
     "data check . --write-labels OUT": ".json",
+    "data drive -o OUT --seconds 0.1": ".mkv",
     "data preview . -o OUT": ".png",
     "config new OUT": ".yaml",
     "demo -o OUT": "",

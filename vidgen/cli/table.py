@@ -85,9 +85,10 @@ HEADINGS: Mapping[str, Mapping[str, Row | Table]] = {
     "Train a model": {
         "train": Row("train:Train", "Train a model on your own clips, or from a configuration file."),
         "data": Table(
-            "Check, import, pack and preview training data.",
+            "Generate, check, import, pack and preview data.",
             {
                 "check": Row("data:CheckData", "Check a data set by reading every file as in training."),
+                "drive": Row("drive:GenerateDrive", "Generate the label and instance maps of a drive."),
                 "import": Row("data:ImportData", "Convert a well-known data set for training."),
                 "pack": Row("data:PackData", "Pack a data set into tar shards for training."),
                 "preview": Row("data:PreviewData", "Draw a contact sheet, with label maps in color."),

@@ -89,6 +89,8 @@ def rasterize(
     projection: np.ndarray,
     size: tuple[int, ...],
     background: Sequence[float] = (-1, -1, -1),
+    *,
+    is_flat: bool = False,
 ) -> tuple[np.ndarray, np.ndarray]:
     """Draw both sides of triangles into a view of (height, width); returns their values [h,w,3] and their depth, or `FAR_M`.
 
@@ -96,6 +98,7 @@ def rasterize(
         points, values: of the vertices, float32 [V,3].
         faces: int32 [N,3].
         projection: [3,4], from a point to its pixel coordinates times its depth, and that depth.
+        is_flat: whether each triangle has exactly the value of its first vertex.
     """
     height, width = size
     image = cv2.merge([np.full(size, value, np.float32) for value in background])
@@ -107,9 +110,8 @@ def rasterize(
     if not len(faces):
         return image, depth_m
     to_opengl = np.array([[2, 0, -width], [0, -2, height], [0, 0, -height]]) / height  # for a field of view of 90 degrees
-    settings = (
-        cv2.TriangleRasterizeSettings().setCullingMode(cv2.RASTERIZE_CULLING_NONE).setShadingType(cv2.RASTERIZE_SHADING_SHADED)
-    )
+    shading = cv2.RASTERIZE_SHADING_FLAT if is_flat else cv2.RASTERIZE_SHADING_SHADED
+    settings = cv2.TriangleRasterizeSettings().setCullingMode(cv2.RASTERIZE_CULLING_NONE).setShadingType(shading)
     mesh = points[:, None], faces[:, None], values.astype(np.float32, copy=False)[:, None]
     image, depth_m = cv2.triangleRasterize(
         *mesh, image, depth_m, to_opengl @ projection, np.pi / 2, max(NEAR_M, nearest_m / 2), FAR_M, settings

@@ -1,0 +1,95 @@
+"""`vidgen data drive`: label maps for those who have none."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from fractions import Fraction
+from functools import partial
+from pathlib import Path
+from typing import Annotated, Any, Literal
+
+from pydantic import AfterValidator, Field
+
+from vidgen import durable, progress
+from vidgen.commands.functions import call
+from vidgen.media.frames import open_sink, output_place
+from vidgen.media.places import table_path
+from vidgen.system.platforms import quoted
+from vidgen.tasks import Option, Overwrite, Seed, Task
+
+_MAX_SECONDS = 24 * 3600
+_SIDES_PX = range(32, 4097)
+
+
+def _checked_size(text: str) -> str:
+    found = re.fullmatch(r"(\d+)x(\d+)", text.lower())
+    if not found or any(int(side) not in _SIDES_PX for side in found.groups()):
+        raise ValueError(f"expected WIDTHxHEIGHT from {_SIDES_PX[0]} to {_SIDES_PX[-1]} pixels, such as 1024x512")
+    return found[0]
+
+
+class GenerateDrive(Task):
+    """Generate the label and instance maps of a drive.
+
+    It has vehicles, people, cyclists, signs and lights, in the colors of Cityscapes. 'vidgen translate street' makes a video of it.
+    """
+
+    examples = "vidgen data drive -o bends.mkv --road bends --seconds 1 --size 256x128"
+
+    out: Annotated[Path, Option(also="-o")]
+    """Label maps to write: a .mkv file or a folder."""
+    instances: Annotated[Path | None, Option(reads=False)] = None
+    """Instance maps to write.  [default: NAME.instances.mkv beside NAME.mkv]"""
+    seconds: Annotated[float, Field(gt=0, le=_MAX_SECONDS)] = 10.0
+    """Length of the drive."""
+    road: Literal["town", "country", "bends", "junctions"] = "town"
+    """Kind of road. At junctions, the car waits for cross traffic."""
+    traffic: Literal["none", "light", "normal", "jam"] = "normal"
+    """Density of vehicles and people."""
+    side: Literal["right", "left"] = "right"
+    """Side on which traffic drives."""
+    size: Annotated[Annotated[str, AfterValidator(_checked_size)], Option("WxH")] = "1024x512"
+    """Frame size."""
+    fps: Annotated[float, Field(ge=1, le=120)] = 25.0
+    """Frame rate."""
+    seed: Seed = 0
+    overwrite: Overwrite = False
+
+    def places(self) -> list[durable.Output]:
+        """Both maps, and the label table."""
+        labels = output_place(self.out, kind="labels")
+        return [labels, output_place(self._instances(), kind="labels"), durable.Output(table_path(self.out))]
+
+    def run(self, claim: durable.Claim) -> dict[str, Any]:
+        """Write the maps, a frame at a time."""
+        from vidgen.data.drives import TABLE, Drive
+
+        width, height = map(int, self.size.split("x"))
+        num_frames, rate = max(1, round(self.seconds * self.fps)), Fraction(self.fps).limit_denominator(1001)
+        frames = Drive(self.seed, self.road, self.traffic, self.side, (height, width), self.fps).frames(num_frames)
+        opened = partial(open_sink, time_base=1 / rate, frame_rate=rate, kind="labels", overwrite=self.overwrite, claim=claim)
+        with opened(self.out) as labels, opened(self._instances()) as instances:
+            for number, frame in enumerate(progress.follow(frames, "driving", num_frames)):
+                labels.write(TABLE.colorize(frame.labels), number)
+                instances.write(frame.instances, number)
+        durable.write_json(table_path(self.out), TABLE.by_color.to_dict())
+        return {"labels": str(self.out), "instances": str(self._instances()), "frames": num_frames}
+
+    def to_text(self, result: Mapping[str, Any]) -> str:
+        """What was written, and the command that makes a street of it."""
+        rate = "" if self.out.suffix.lower() == ".mkv" else f" --fps {self.fps:g}"
+        return (
+            f"Wrote {result['frames']} frames. To make a video of them:\n"
+            f"vidgen translate street {quoted(self.out)} --instances {quoted(self._instances())}{rate} -o street.mp4"
+        )
+
+    def _instances(self) -> Path:
+        out = self.out.resolve() if self.out.name in ("", "..") else self.out
+        mark = ".instances" if out.suffix else "-instances"
+        return self.instances or out.parent / f"{out.stem}{mark}{out.suffix}"
+
+
+def drive(out: Path | str, **options: Any) -> dict[str, Any]:
+    """See `GenerateDrive`."""
+    return call(GenerateDrive, out=out, **options)

@@ -21,6 +21,7 @@ os.environ.setdefault(
     "HUB_OF_USER", json.dumps({name: os.environ.get(name) for name in ("HF_HUB_OFFLINE", "HF_HUB_CACHE", "VIDGEN_PRETRAINED")})
 )
 os.environ.update(HF_HUB_OFFLINE="1", HF_HUB_CACHE=str(Path(__file__).with_name("no-cache")), VIDGEN_PRETRAINED="")
+os.environ["VIDGEN_FEATURE_NETWORK"] = "efficientnet_lite0"  # which needs no download; `real_weights` restores the default
 
 import cv2
 import pytest
@@ -76,6 +77,7 @@ def pretrained_folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
 def real_weights(pretrained_folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Give the real pretrained networks to a `long` test, and to the programs that it starts."""
     monkeypatch.setenv(hub.FOLDER_VARIABLE, str(pretrained_folder))
+    monkeypatch.delenv("VIDGEN_FEATURE_NETWORK")
 
 
 @pytest.fixture(autouse=True, scope="session")

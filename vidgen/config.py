@@ -44,6 +44,8 @@ class Settings(pydantic.BaseModel):
     model_config = pydantic.ConfigDict(
         extra="forbid", frozen=True, validate_default=True, allow_inf_nan=False, use_attribute_docstrings=True
     )
+    earlier_defaults: ClassVar[Mapping[str, Any]] = {}
+    """For keys whose default is not what stored files without them mean."""
     renamed: ClassVar[Mapping[str, str]] = {}
 
     @pydantic.field_validator("*", mode="after")
@@ -107,7 +109,7 @@ def load(
 
     Args:
         values: further changes by key path, as values instead of YAML text.
-        is_stored: whether vidgen wrote the file, so old keys are not reported.
+        is_stored: whether vidgen wrote the file, so old keys are not reported, and absent ones have their earlier defaults.
 
     Raises:
         ConfigError: the file cannot be read, or its content does not match `schema`; one line per error.
@@ -118,7 +120,16 @@ def load(
         _assign(document, assignment, schema)
     for key, value in (values or {}).items():
         _put(document, key.split("."), value, Origin(0, 0, f"{key}={value}"))
-    return validate(document, schema)
+    settings = validate(document, schema)
+    return with_earlier_defaults(settings) if is_stored else settings
+
+
+def with_earlier_defaults(settings: T) -> T:
+    """Give the keys that a stored file lacks the values that held before they existed. They still count as not set."""
+    sections = {name: with_earlier_defaults(value) for name, value in settings if isinstance(value, Settings)}
+    defaults = settings.earlier_defaults if isinstance(settings, Settings) else {}
+    absent = {name: value for name, value in defaults.items() if name not in settings.model_fields_set}
+    return settings.model_construct(set(settings.model_fields_set), **(dict(settings) | sections | absent))
 
 
 def read(path: Path, sets: Sequence[str] = ()) -> Document:

@@ -9,7 +9,8 @@ from torch.nn import functional as F
 
 from vidgen.errors import ConfigError
 from vidgen.networks.choices import DiscriminatorInput
-from vidgen.networks.feature_adversary import LITE0_CHANNELS, LITE0_STRIDES, FeatureAdversary, FeatureWeights
+from vidgen.networks.feature_adversary import FeatureAdversary, FeatureWeights
+from vidgen.networks.feature_maps import FEATURE_MAPS, LITE0
 from vidgen.translators.settings import FeatureSettings, feature_adversary
 from vidgen.types import Losses, Output
 
@@ -19,9 +20,9 @@ NUM_LABELS = 3
 class Backbone(nn.Module):
     """Features of the shapes of EfficientNet-Lite0: averages of red, in as many channels."""
 
-    def forward(self, frames: Tensor, num_maps: int = len(LITE0_CHANNELS)) -> list[Tensor]:
+    def forward(self, frames: Tensor, num_maps: int = len(FEATURE_MAPS[LITE0].channels)) -> list[Tensor]:
         red = frames[:, :1]
-        shapes = list(zip(LITE0_CHANNELS, LITE0_STRIDES, strict=True))[:num_maps]
+        shapes = list(zip(FEATURE_MAPS[LITE0].channels, FEATURE_MAPS[LITE0].strides, strict=True))[:num_maps]
         return [F.avg_pool2d(red, stride).expand(-1, channels, -1, -1) for channels, stride in shapes]
 
 

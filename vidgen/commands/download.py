@@ -13,8 +13,8 @@ from vidgen.weights import hub
 class Download(Task):
     """Download the pretrained networks, to work offline later.
 
-    They are sam2.1-hiera-tiny (156 MB), dinov2-small (88 MB) and owlvit-base-patch32 (613 MB), all under the Apache-2.0 license.
-    Without a NAME, all three are downloaded. Prints their folders.
+    They are sam2.1-hiera-tiny (156 MB), dinov2-small (88 MB), owlvit-base-patch32 (613 MB) and resnet18.a1_in1k (47 MB), all
+    under the Apache-2.0 license. Without a NAME, all four are downloaded. Prints their folders.
     """
 
     examples = "vidgen models download"

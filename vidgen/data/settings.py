@@ -337,7 +337,7 @@ class DataSettings(Settings):
     frames: str | None = None
     """The part of every sequence to use, `first:stop` in frames, such as 0:70; for single images, a part of their list."""
     held_out: str | None = None
-    """The part of every sequence excluded from training, such as 70:80. At every checkpoint the EfficientNet-Lite0 feature distance
+    """The part of every sequence excluded from training, such as 70:80. At every checkpoint the feature distance
     between generated and real frames is logged, and the best weights are saved as best.safetensors."""
     width: Annotated[int, Field(ge=8)] | None = None
     """Working width in pixels; by default that of the source, or determined by the height."""

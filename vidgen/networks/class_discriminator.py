@@ -1,6 +1,6 @@
 """An image discriminator for training without pairs: it compares road with road, and trees with trees.
 
-Small heads judge the features of a frozen EfficientNet-Lite0. Each gives one logit for all classes and one for each class:
+Small heads judge the features of a frozen network. Each gives one logit for all classes and one for each class:
 
     logit = common logit + sum over the classes (share of the class in the patch * its logit)
 
@@ -20,12 +20,12 @@ from torch.nn import functional as F
 from torch.nn.utils.parametrizations import spectral_norm
 
 from vidgen.networks.encoding import tile_averages
-from vidgen.networks.feature_adversary import LITE0_CHANNELS, LITE0_STRIDES
 from vidgen.networks.feature_discriminators import Features, FeatureStatistics
+from vidgen.networks.feature_maps import FEATURE_MAPS, LITE0, FeatureNetwork
 from vidgen.networks.light import SLOPE
 
-_FIRST_MAP, _NUM_MAPS = 1, 5
-"""The features at strides 2, 4, 8 and 16."""
+_FINEST_STRIDE = 2
+_COARSEST_STRIDE = 16
 _CHANNELS = 48
 
 
@@ -39,23 +39,26 @@ class Verdict(NamedTuple):
 class ClassDiscriminator(nn.Module):
     """The heads, and the statistics by which features are standardized."""
 
-    def __init__(self, num_labels: int) -> None:
+    def __init__(self, num_labels: int, network: FeatureNetwork = LITE0) -> None:
         super().__init__()
         self.num_labels = num_labels
-        self.statistics = FeatureStatistics(LITE0_CHANNELS[_FIRST_MAP:_NUM_MAPS])
+        self.network = network
+        shapes = FEATURE_MAPS[network]
+        self._maps = shapes.between(_FINEST_STRIDE, _COARSEST_STRIDE)
+        self.statistics = FeatureStatistics(shapes.channels[self._maps])
         self.heads = nn.ModuleList(
-            _head(LITE0_CHANNELS[index], 1 + num_labels, stride=2 if LITE0_STRIDES[index] < 8 else 1)
-            for index in range(_FIRST_MAP, _NUM_MAPS)
+            _head(channels, 1 + num_labels, stride=2 if stride < 8 else 1)
+            for channels, stride in zip(shapes.channels[self._maps], shapes.strides[self._maps], strict=True)
         )
 
     def calibrate(self, frames: Iterable[Tensor], backbone: nn.Module) -> None:
         """Measure the statistics of real frames, [N,3,H,W] in -1..1 each."""
-        self.statistics.measure(backbone(frame, _NUM_MAPS)[_FIRST_MAP:] for frame in frames)
+        self.statistics.measure(backbone(frame, self._maps.stop)[self._maps] for frame in frames)
 
     def features(self, frames: Tensor, backbone: nn.Module) -> Features:
         """Compute the standardized features of frames [N,3,H,W] in -1..1, shallow to deep."""
         strip = rearrange(frames, "n c h w -> 1 c (n h) w")  # the backbone's kernels take one image at a time
-        features = self.statistics(backbone(strip, _NUM_MAPS)[_FIRST_MAP:])
+        features = self.statistics(backbone(strip, self._maps.stop)[self._maps])
         return [rearrange(values, "1 c (n h) w -> n c h w", n=len(frames)) for values in features]
 
     def forward(self, features: Features, labels: Tensor) -> list[Verdict]:

@@ -19,11 +19,13 @@ from torch.nn import functional as F
 
 from vidgen.kernels import compiler
 from vidgen.kernels.bottleneck import Bottleneck
+from vidgen.networks.frozen import fold_batch_norm
 from vidgen.networks.layers import without_autocast
 from vidgen.networks.onednn import per_sample, stacked
 
 _BATCH_NORM_EPS = 1e-3
 _STEM_CHANNELS = 32
+_fold = functools.partial(fold_batch_norm, eps=_BATCH_NORM_EPS)
 
 
 @dataclass(frozen=True)
@@ -179,20 +181,3 @@ class EfficientNetFeatures(nn.Module):
                 if index in self.tapped_blocks:
                     taps.append(x)
         return taps
-
-
-@torch.no_grad()
-def _fold(convolution: nn.Conv2d, weights: Mapping[str, Tensor], name: str, norm: str) -> None:
-    """Fill a convolution from its published weight and the batch normalization after it."""
-    names = (f"{name}.weight", *(f"{norm}.{part}" for part in ("weight", "bias", "running_mean", "running_var")))
-    weight, gain, offset, mean, variance = (weights[key].double() for key in names)
-    width = len(convolution.weight)
-    for key, found, expected in zip(
-        names, (weight, gain, offset, mean, variance), (convolution.weight.shape, *[(width,)] * 4), strict=True
-    ):
-        if found.shape != expected:
-            raise ValueError(f"{key}: the shape is {tuple(found.shape)}; expected {tuple(expected)}")
-    scale = gain / (variance + _BATCH_NORM_EPS).sqrt()
-    convolution.weight.copy_(weight * scale[:, None, None, None])
-    assert convolution.bias is not None
-    convolution.bias.copy_(offset - mean * scale)

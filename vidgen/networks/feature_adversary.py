@@ -24,16 +24,15 @@ from vidgen.networks.feature_discriminators import (
     shift,
     texture_loss,
 )
+from vidgen.networks.feature_maps import FEATURE_MAPS, LITE0, FeatureNetwork
 from vidgen.networks.losses import accuracy
 from vidgen.types import Losses, Output
 
-LITE0_CHANNELS = (32, 16, 24, 40, 112, 320)
-LITE0_STRIDES = (2, 2, 4, 8, 16, 32)
-"""Feature maps of EfficientNet-Lite0."""
-
 _MOST_PIXELS = 1024 * 512
 _KEY = "features"
-_NUM_TEXTURE_MAPS, _NUM_LIKENESS_MAPS = 3, 5
+_TEXTURE_STRIDE = 4
+_LIKENESS_STRIDE = 16
+"""The deepest maps that these losses compare."""
 
 
 @dataclass(frozen=True)
@@ -83,6 +82,7 @@ class FeatureAdversary(nn.Module):
     Args:
         condition_channels: channels of the encoded condition.
         weights: weights of the losses; without `gan` there is no discriminator for frames, without `pair_gan` none for pairs.
+        network: the name of the backbone that its methods are given.
         discriminator: input of the discriminator for frames.
         num_labels: classes, whose ids are the first channel of a condition; a segmentation discriminator predicts them.
         head_strides: strides of the features with a discriminator head.
@@ -99,6 +99,7 @@ class FeatureAdversary(nn.Module):
         condition_channels: int,
         weights: FeatureWeights,
         *,
+        network: FeatureNetwork = LITE0,
         discriminator: DiscriminatorInput = "features",
         num_labels: int = 0,
         head_strides: tuple[int, ...] = (4, 8),
@@ -106,11 +107,15 @@ class FeatureAdversary(nn.Module):
     ) -> None:
         super().__init__()
         self.weights, self.max_shift, self.num_labels = weights, max_shift, num_labels
-        self.statistics = FeatureStatistics(LITE0_CHANNELS)
+        self.network = network
+        self._shapes = FEATURE_MAPS[network]
+        self._num_likeness_maps = self._shapes.count_to(_LIKENESS_STRIDE)
+        self.statistics = FeatureStatistics(self._shapes.channels)
         self.register_buffer("calibrated", torch.tensor(0))
         self.discriminator: FeatureDiscriminator | PixelDiscriminator | SegmentationDiscriminator | None = None
         self.pair_discriminator: FeatureDiscriminator | None = None
-        self._maps = [index for index in range(1, len(LITE0_STRIDES)) if LITE0_STRIDES[index] >= min(head_strides)]
+        judged = self._shapes.between(min(head_strides), max(self._shapes.critic_stride, *head_strides))
+        self._maps = range(judged.start, judged.stop)
         if weights.gan and discriminator == "pixels":
             self.discriminator = PixelDiscriminator(condition_channels, num_labels=num_labels)
         elif weights.gan and discriminator == "segmentation":
@@ -121,7 +126,7 @@ class FeatureAdversary(nn.Module):
             self.pair_discriminator = self._of_features(condition_channels, head_strides, num_frames=2)
 
     def _of_features(self, condition_channels: int, head_strides: tuple[int, ...], *, num_frames: int = 1) -> FeatureDiscriminator:
-        channels, strides = ([values[index] for index in self._maps] for values in (LITE0_CHANNELS, LITE0_STRIDES))
+        channels, strides = ([values[index] for index in self._maps] for values in (self._shapes.channels, self._shapes.strides))
         return FeatureDiscriminator(
             channels, strides, condition_channels, num_labels=self.num_labels, num_frames=num_frames, head_strides=head_strides
         )
@@ -153,14 +158,16 @@ class FeatureAdversary(nn.Module):
             num_alike: number of leading frames that should match the real ones; the others are only for the discriminator.
         """
         plays = factor > 0 and self.discriminates(output.frames.shape[1])
-        compared = self._compare(fake, real, condition, output, backbone, self._num_critic_maps if plays else _NUM_LIKENESS_MAPS)
+        num_maps = self._num_critic_maps if plays else self._num_likeness_maps
+        compared = self._compare(fake, real, condition, output, backbone, num_maps)
         output.extras[_KEY] = compared.detach()
         features, truth = ([values[:num_alike] for values in side] for side in (compared.fake.features, compared.real.features))
         losses: Losses = {}
         if self.weights.likeness:
-            losses["feature"] = self.weights.likeness * feature_loss(features[:_NUM_LIKENESS_MAPS], truth[:_NUM_LIKENESS_MAPS])
+            maps = slice(0, self._num_likeness_maps)
+            losses["feature"] = self.weights.likeness * feature_loss(features[maps], truth[maps])
         if self.weights.texture:
-            maps = slice(0, _NUM_TEXTURE_MAPS)
+            maps = slice(0, self._shapes.count_to(_TEXTURE_STRIDE))
             losses["texture"] = self.weights.texture * texture_loss(features[maps], truth[maps])
         if self.weights.detail:
             losses["detail"] = self.weights.detail * detail_loss(fake[:num_alike], real[:num_alike])
@@ -239,7 +246,7 @@ class FeatureAdversary(nn.Module):
     @property
     def _num_critic_maps(self) -> int:
         on_features = self.pair_discriminator is not None or isinstance(self.discriminator, FeatureDiscriminator)
-        return len(LITE0_CHANNELS) if on_features else _NUM_LIKENESS_MAPS
+        return self._maps.stop if on_features else self._num_likeness_maps
 
     def _compare(
         self, fake: Tensor, real: Tensor, condition: Tensor, output: Output, backbone: nn.Module, num_maps: int

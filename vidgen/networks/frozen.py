@@ -38,6 +38,28 @@ def fill(module: Module, tensors: Tensors, what: str, *, prefix: str = "") -> Mo
     return module.eval().requires_grad_(False)
 
 
+@torch.no_grad()
+def fold_batch_norm(convolution: nn.Conv2d, weights: Tensors, name: str, norm: str, *, eps: float) -> None:
+    """Fill a convolution from its published weight and the batch normalization after it.
+
+    Raises:
+        KeyError: a tensor is missing.
+        ValueError: a tensor has another shape.
+    """
+    names = (f"{name}.weight", *(f"{norm}.{part}" for part in ("weight", "bias", "running_mean", "running_var")))
+    weight, gain, offset, mean, variance = (weights[key].double() for key in names)
+    width = len(convolution.weight)
+    for key, found, expected in zip(
+        names, (weight, gain, offset, mean, variance), (convolution.weight.shape, *[(width,)] * 4), strict=True
+    ):
+        if found.shape != expected:
+            raise ValueError(f"{key}: the shape is {tuple(found.shape)}; expected {tuple(expected)}")
+    scale = gain / (variance + eps).sqrt()
+    convolution.weight.copy_(weight * scale[:, None, None, None])
+    assert convolution.bias is not None
+    convolution.bias.copy_(offset - mean * scale)
+
+
 def empty(build: Callable[[], Module]) -> Module:
     """The module that `build` makes, with uninitialized tensors: drawing random values would take seconds."""
     with torch.device("meta"):

@@ -13,7 +13,6 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 
 from vidgen.networks.choices import HintNormalization
-from vidgen.networks.efficientnet import EfficientNetFeatures
 from vidgen.networks.layers import pooled_to, without_autocast
 
 HintEncoder = Callable[[Tensor], Tensor]
@@ -26,7 +25,7 @@ _EPSILON = 1e-5
 _SOFT_LIMIT = 3.0
 
 
-def pooled_features(network: EfficientNetFeatures, images: Tensor) -> Tensor:
+def pooled_features(network: torch.nn.Module, images: Tensor) -> Tensor:
     """Mean and deviation over the image of each channel of all feature maps: [N,1088] for Lite0."""
     maps = network(images)
     return torch.cat([value.flatten(2).mean(2) for value in maps] + [value.flatten(2).std(2) for value in maps], dim=1)

@@ -11,13 +11,13 @@ from vidgen.data.clips import Clips
 from vidgen.data.sequences import find_sequences
 from vidgen.data.settings import DataSettings
 from vidgen.metrics.features import feature_distance, unit_features
+from vidgen.networks.feature_maps import LITE0, RESNET18
 from vidgen.training.loop import Trainer
 from vidgen.types import Condition, Input, Pretrained
 from vidgen.weights import pretrained
 
 MAX_SEQUENCES = 4
 MAX_FRAMES = 16
-NETWORK = "efficientnet_lite0"
 
 
 def held_out_settings(settings: DataSettings) -> DataSettings:
@@ -30,7 +30,7 @@ class HeldOut:
 
     Args:
         training: the clips of the training.
-        networks: pretrained networks of the run; EfficientNet-Lite0 is loaded unless it is among them.
+        networks: pretrained networks of the run; EfficientNet-Lite0 is loaded if they hold no feature network.
         inputs: those that the translator declares.
     """
 
@@ -41,13 +41,11 @@ class HeldOut:
         sequences = find_sequences(left)[:MAX_SEQUENCES]
         self._clips = training.for_validation(left, sequences)
         self._inputs = inputs
-        if NETWORK in networks:
-            self._backbone = networks[NETWORK]
-        else:
-            self._backbone = pretrained.load([Pretrained(NETWORK, "data.held_out")], {}).networks[NETWORK]
+        name = RESNET18 if RESNET18 in networks else LITE0
+        self._backbone = networks.get(name) or pretrained.load([Pretrained(name, "data.held_out")], {}).networks[name]
 
     def distance(self, trainer: Trainer) -> float:
-        """Distance between generated and real frames in the features of EfficientNet-Lite0, 0 (equal) to 4.
+        """Distance between generated and real frames in pretrained features, 0 (equal) to 4.
 
         Every sequence starts without known frames, as in use, and with the averaged weights if there are any.
         """

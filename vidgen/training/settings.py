@@ -14,6 +14,7 @@ from pydantic import BeforeValidator, Field, create_model
 from vidgen import config, translators
 from vidgen.config import Settings
 from vidgen.data.settings import DataSettings
+from vidgen.networks.feature_maps import LITE0
 from vidgen.types import OptimizerName
 
 log = logging.getLogger(__name__)
@@ -89,7 +90,7 @@ class TrainSettings(Settings):
     sample_frames: Annotated[int, Field(ge=1)] = 8
     pretrained: Mapping[str, Path] = Field(default_factory=dict)
     """Weights files of pretrained networks by name, such as `vgg19: vgg19-dcbb9e9d.pth` (torchvision's state dict) for
-    model.losses.perceptual_weight; those included in an installed package need none."""
+    model.losses.perceptual_weight; those that are downloaded need none."""
     perceptual_input_normalization: Annotated[Literal["none", "imagenet"], BeforeValidator(_old_convention)] = "none"
     """none passes images in -1..1 to VGG-19 unchanged, as pix2pixHD and vid2vid do."""
     flow: Annotated[FlowSettings, BeforeValidator(_named_engine)] = FlowSettings()
@@ -141,6 +142,11 @@ def as_started(settings: S, stored: Settings, sets: Sequence[str]) -> S:
         elif isinstance(value, Settings):
             changes[name] = as_started(getattr(settings, name), value, sets)
     return settings.model_copy(update=changes)
+
+
+def with_given_network(settings: RunSettings) -> RunSettings:
+    """The settings with EfficientNet-Lite0 as the feature network, if they give its file and choose no other."""
+    return config.with_earlier_defaults(settings) if LITE0 in settings.train.pretrained else settings
 
 
 def without_absent_sketches(settings: RunSettings) -> RunSettings:

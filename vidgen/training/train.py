@@ -155,6 +155,7 @@ def train(
     if overwrite and folder.is_run and not dry_run:
         folder.check_keeps(_inputs_of(settings))
     is_new = overwrite or not folder.config.is_file() or (time_limit_seconds is not None and not folder.has_checkpoint)
+    settings = run_settings.with_given_network(settings)
     settings = run_settings.without_absent_sketches(settings)
     if not is_new:
         before = run_settings.load_run_config(folder.config, [])

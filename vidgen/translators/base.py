@@ -163,13 +163,13 @@ class FeatureTranslator(Translator[CarryT]):
 
     def calibrate(self, batches: Iterable[Batch], networks: Networks) -> None:
         if self.features is not None:
-            self.features.calibrate((fold_time(batch.target) for batch in batches), networks["efficientnet_lite0"])
+            self.features.calibrate((fold_time(batch.target) for batch in batches), networks[self.features.network])
 
     def feature_losses(self, phase: Phase, step: Step, batch: Batch, output: Output, networks: Networks) -> Losses:
         """The losses of the feature discriminator in its phase, and otherwise those of the generator."""
         if self.features is None:
             return {}
-        inputs = (*feature_inputs(self.config, batch, output), output, networks["efficientnet_lite0"])
+        inputs = (*feature_inputs(self.config, batch, output), output, networks[self.features.network])
         if phase.name == "feature_discriminator":
             return self.features.discriminator_losses(*inputs)
         return self.features.generator_losses(*inputs, factor=step.between(step.stage.adversarial))

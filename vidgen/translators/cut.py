@@ -18,7 +18,6 @@ from torch.nn import functional as F
 from vidgen.errors import ConfigError
 from vidgen.networks.compact import ADAM_BETAS
 from vidgen.networks.encoding import fold_time
-from vidgen.networks.feature_adversary import LITE0_CHANNELS, LITE0_STRIDES
 from vidgen.networks.feature_discriminators import (
     FeatureDiscriminator,
     FeatureStatistics,
@@ -28,6 +27,7 @@ from vidgen.networks.feature_discriminators import (
     local_deviation,
     shift,
 )
+from vidgen.networks.feature_maps import FEATURE_MAPS
 from vidgen.networks.layers import frame_by_frame, without_autocast
 from vidgen.networks.light import LightUNet
 from vidgen.networks.losses import accuracy
@@ -40,8 +40,8 @@ __all__ = ["RENAMES", "Config", "Cut", "Generator", "LossWeights", "build", "inp
 RENAMES: dict[str, object] = {}
 """The authors' weights are for another generator."""
 
-_MAPS = slice(2, 5)
-"""The feature maps at 1/4, 1/8 and 1/16 of the size."""
+_FINEST_STRIDE = 4
+_COARSEST_STRIDE = 16
 _HEAD_CHANNELS, _NUM_DIRECTIONS, _NUM_SORTED, _MAX_SHIFT = 64, 32, 2048, 7
 
 
@@ -54,18 +54,21 @@ class Cut(Translator[Carry]):
         self.generator = LightUNet(3, width=config.generator.width, num_levels=config.generator.num_levels, is_residual=True)
         self.size_multiple = 2**config.generator.num_levels
         if config.losses is not None:
-            self.statistics = FeatureStatistics(LITE0_CHANNELS)
-            self.discriminator = FeatureDiscriminator(list(LITE0_CHANNELS)[_MAPS], list(LITE0_STRIDES)[_MAPS], 0)
+            self.network = config.losses.network
+            shapes = FEATURE_MAPS[self.network]
+            self._maps = shapes.between(_FINEST_STRIDE, _COARSEST_STRIDE)
+            self.statistics = FeatureStatistics(shapes.channels)
+            self.discriminator = FeatureDiscriminator(shapes.channels[self._maps], shapes.strides[self._maps], 0)
             self.patch_heads = nn.ModuleList(
                 nn.Sequential(nn.Linear(channels, _HEAD_CHANNELS), nn.ReLU(), nn.Linear(_HEAD_CHANNELS, _HEAD_CHANNELS))
-                for channels in list(LITE0_CHANNELS)[_MAPS]
+                for channels in shapes.channels[self._maps]
             )
 
     def translate(self, condition: Condition, carry: Carry | None = None) -> tuple[Output, None]:
         return Output(frame_by_frame(self.generator, condition.main, together=self.training)), None
 
     def calibrate(self, batches: Iterable[Batch], networks: Networks) -> None:
-        self.statistics.measure(networks["efficientnet_lite0"](fold_time(batch.target)) for batch in batches)
+        self.statistics.measure(networks[self.network](fold_time(batch.target)) for batch in batches)
 
     def phases(self, stage: Stage) -> tuple[Phase, ...]:
         return (
@@ -79,9 +82,9 @@ class Cut(Translator[Carry]):
         fake, real, source = (fold_time(frames) for frames in (output.frames, batch.window_target, batch.window_condition.main))
         if "features" not in output.extras:  # both phases use them
             shifted = Variation.draw(len(fake), torch.default_generator)
-            backbone = networks["efficientnet_lite0"]
+            backbone = networks[self.network]
             output.extras["features"] = [
-                self.statistics(backbone(shifted(side), _MAPS.stop))[_MAPS] for side in (fake, real, source)
+                self.statistics(backbone(shifted(side), self._maps.stop))[self._maps] for side in (fake, real, source)
             ]
         of_fake, of_real, of_source = output.extras["features"]
         if phase.name == "feature_discriminator":

@@ -74,14 +74,14 @@ class Sims(Translator[Carry]):
 
     def calibrate(self, batches: Iterable[Batch], networks: Networks) -> None:
         if self.features is not None:
-            self.features.calibrate((fold_time(batch.target) for batch in batches), networks["efficientnet_lite0"])
+            self.features.calibrate((fold_time(batch.target) for batch in batches), networks[self.features.network])
 
     def losses(self, phase: Phase, step: Step, batch: Batch, output: Output, networks: Networks) -> Losses:
         fake, real = fold_time(output.frames), fold_time(batch.window_target)
         canvas, labels, margins = (output.extras[name] for name in ("canvas", "labels", "margins"))
         losses: Losses = {}
         if self.features is not None:
-            compared = fake, real, labels, output, networks["efficientnet_lite0"]
+            compared = fake, real, labels, output, networks[self.features.network]
             if phase.name == "feature_discriminator":
                 return self.features.discriminator_losses(*compared)
             losses = self.features.generator_losses(*compared, factor=step.between(step.stage.adversarial))

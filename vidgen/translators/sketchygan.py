@@ -86,7 +86,11 @@ class SketchyGAN(Translator[Carry]):
             shift = min(8, config.size // 8)
             seen = config.channels_per_frame + config.num_classes
             self.features = FeatureAdversary(
-                seen, config.losses.features(), head_strides=config.losses.feature_head_strides, max_shift=shift
+                seen,
+                config.losses.features(),
+                network=config.losses.feature_network,
+                head_strides=config.losses.feature_head_strides,
+                max_shift=shift,
             )
 
     # -- use ------------------------------------------------------------------------------------------------------------
@@ -117,7 +121,7 @@ class SketchyGAN(Translator[Carry]):
             batches = _with_palettes_kept(self.generator, batches)
         if self.features is not None:
             frames = (self._enlarged(fold_time(batch.target)) for batch in batches)
-            self.features.calibrate(frames, networks["efficientnet_lite0"])
+            self.features.calibrate(frames, networks[self.features.network])
 
     def rollout(self, batch: Batch, step: Step, carry: Carry | None = None) -> tuple[Output, None]:
         """Generate two images per sketch from different noise if there is a diversity loss."""
@@ -159,7 +163,7 @@ class SketchyGAN(Translator[Carry]):
             return self._discriminator_losses(fake.detach(), real, sketch, classes, output)
         if phase.name == "feature_discriminator":
             assert self.features is not None
-            network = networks["efficientnet_lite0"]
+            network = networks[self.features.network]
             images = self._enlarged(fake).detach(), self._enlarged(real), self._shown(sketch, classes)
             return self.features.discriminator_losses(*images, output, network)
         return self._generator_losses(fake, real, sketch, classes, output, networks)
@@ -210,7 +214,7 @@ class SketchyGAN(Translator[Carry]):
             losses["l1"] = weights.l1_weight * F.l1_loss(fake[:num_alike].float(), real[:num_alike])
         if self.features is not None:
             images = self._enlarged(fake), self._enlarged(real), self._shown(sketch, classes)
-            found = self.features.generator_losses(*images, output, networks["efficientnet_lite0"], num_alike=num_alike)
+            found = self.features.generator_losses(*images, output, networks[self.features.network], num_alike=num_alike)
             losses |= {"perceptual" if name == "feature" else name: value for name, value in found.items()}
         if weights.perceptual_network == "vgg19" and weights.perceptual_weight:
             likeness = perceptual(networks["vgg19"], self._enlarged(fake[:num_alike]), self._enlarged(real[:num_alike]))

@@ -20,7 +20,7 @@ from torch.nn import functional as F
 
 from vidgen.networks.compact import ADAM_BETAS
 from vidgen.networks.encoding import encode, fold_time
-from vidgen.networks.feature_adversary import LITE0_CHANNELS
+from vidgen.networks.feature_maps import FEATURE_MAPS
 from vidgen.networks.flat_painter import FlatPainter
 from vidgen.networks.style_adversary import StyleAdversary, StyleDiscriminator, StyleObjective, soft_targets
 from vidgen.networks.style_compact import CompactPainter
@@ -60,7 +60,7 @@ RENAMES: dict[str, str] = {}
 """There are no published weights for this system."""
 
 HINT_CHANNELS: dict[str, int] = {
-    "efficientnet_lite0": 2 * sum(LITE0_CHANNELS),
+    **{name: 2 * sum(shapes.channels) for name, shapes in FEATURE_MAPS.items()},
     "vgg19_fc1": 4096,
     "color_statistics": 70,
     "palette": 9,
@@ -320,7 +320,7 @@ def _encoder(name: EncoderName, networks: Networks) -> HintEncoder:
     def encoder(images: Tensor) -> Tensor:
         if name not in networks:
             raise ValueError(f"the style hint encoder {name} is not loaded")
-        if name == "efficientnet_lite0":
+        if name in FEATURE_MAPS:
             return pooled_features(networks[name], images)
         hints: Tensor = networks[name](images)
         return hints

@@ -173,7 +173,9 @@ class Vid2Vid(Translator[Vid2VidCarry]):
         self.footage = KeptFootage(shape.num_footage_frames) if shape.num_footage_frames else None
         paired = None if shape.kind == "enhancer" else config.features
         self.features = feature_adversary(paired, config.channels_per_frame, config.num_labels, has_clips=True)
-        self.class_discriminator = ClassDiscriminator(config.num_labels) if config.features and not paired else None
+        self.class_discriminator: ClassDiscriminator | None = None
+        if config.features and not paired:
+            self.class_discriminator = ClassDiscriminator(config.num_labels, config.features.network)
         self.warp_error_discriminator = WarpErrorDiscriminator() if config.losses.warp_error_gan_weight else None
         self.needs_flow = self.num_past_frames > 0 or self._reach > 0
 
@@ -499,7 +501,7 @@ class Vid2Vid(Translator[Vid2VidCarry]):
             batches = self._kept(self.references, batches)
         if on_features := self.features or self.class_discriminator:
             frames = (fold_time(batch.target) for batch in batches)
-            on_features.calibrate(frames, networks["efficientnet_lite0"])
+            on_features.calibrate(frames, networks[on_features.network])
         for _ in batches:  # what is left of them
             pass
 

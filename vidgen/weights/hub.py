@@ -27,7 +27,9 @@ from vidgen.weights.devices import current_device, offload
 
 if TYPE_CHECKING:
     from vidgen.networks.dinov2 import Dinov2Features
+    from vidgen.networks.frozen import Tensors
     from vidgen.networks.named_layers import Layers
+    from vidgen.networks.resnet import ResNetFeatures
     from vidgen.weights.detector import Detector
     from vidgen.weights.sam import Sam
 
@@ -91,6 +93,12 @@ def load_dinov2(path: Path) -> Dinov2Features:
         raise CheckpointError(f"{file}: {error}") from error
 
 
+def _build_resnet(folder: Path) -> ResNetFeatures:
+    from vidgen.networks.resnet import ResNetFeatures
+
+    return offload(ResNetFeatures(_tensors(folder)).eval())
+
+
 def _build_sam(folder: Path) -> Sam:
     from vidgen.weights.sam import Sam
 
@@ -104,17 +112,20 @@ def _build_detector(folder: Path) -> Detector:
 
 
 def _layers(folder: Path) -> Layers:
+    from vidgen.networks.named_layers import Layers
+
+    return Layers({name: tensor.to(current_device()) for name, tensor in _tensors(folder).items()})
+
+
+def _tensors(folder: Path) -> Tensors:
     """The tensors of a network. Their checksum is known, so they are mapped into memory without a further look."""
     from safetensors import SafetensorError
     from safetensors.torch import load, load_file
 
-    from vidgen.networks.named_layers import Layers
-
     try:
-        tensors = load_file(folder / WEIGHTS)
+        return load_file(folder / WEIGHTS)
     except (OSError, RuntimeError, SafetensorError):  # some network and FUSE mounts cannot map files
-        tensors = load((folder / WEIGHTS).read_bytes())
-    return Layers({name: tensor.to(current_device()) for name, tensor in tensors.items()})
+        return load((folder / WEIGHTS).read_bytes())
 
 
 SAM = Network(
@@ -142,7 +153,13 @@ OWL_VIT = Network(
     },
     build=_build_detector,
 )
-NETWORKS: dict[str, Network[Any]] = {network.name: network for network in (SAM, DINOV2, OWL_VIT)}
+RESNET18 = Network(
+    "timm/resnet18.a1_in1k",
+    "491b427b45c94c7fb0e78b5474cc919aff584bbf",
+    {WEIGHTS: "80c49dee3da4822c009c5a7fe591e9223c5a2cfcf95a4067ca4dfb5a7b89c612"},
+    build=_build_resnet,
+)
+NETWORKS: dict[str, Network[Any]] = {network.name: network for network in (SAM, DINOV2, OWL_VIT, RESNET18)}
 
 
 def load(network: Network[Built]) -> Built:

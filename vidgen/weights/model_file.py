@@ -115,7 +115,7 @@ class ModelCard:
             pretrained = dict(pretrained)
         except (KeyError, TypeError, ValueError, AttributeError, IndexError, RecursionError, VidgenError) as error:
             raise CheckpointError(f"{where}: its model card is damaged ({error})") from error
-        settings = config.from_data(model, translators.find(kind, where).Config, where)
+        settings = config.with_earlier_defaults(config.from_data(model, translators.find(kind, where).Config, where))
         extra = {name: text for name, text in metadata.items() if name == "imported"}
         card = ModelCard(settings, condition, table, size, pretrained, extra, metadata.get("vidgen", "0.1"))
         unknown = names - {item.name for item in card.inputs}

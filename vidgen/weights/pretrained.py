@@ -1,6 +1,6 @@
-"""Third-party pretrained networks: included or located by path, verified, loaded once.
+"""Third-party pretrained networks: downloaded or located by path, verified, loaded once.
 
-Translators declare their networks (`pretrained(config)`). Nothing is downloaded, and a missing network is always an error.
+Translators declare their networks (`pretrained(config)`). A missing network is always an error.
 """
 
 from __future__ import annotations
@@ -19,7 +19,10 @@ from vidgen.errors import CheckpointError, ConfigError
 from vidgen.networks.efficientnet import EfficientNetFeatures
 from vidgen.networks.features import Vgg19Features, Vgg19FirstDense
 from vidgen.networks.hed import HolisticallyNestedEdges
+from vidgen.networks.resnet import ResNetFeatures
 from vidgen.types import Pretrained
+from vidgen.weights import hub
+from vidgen.weights.devices import on_device
 from vidgen.weights.files import load_into
 from vidgen.weights.state_dicts import read_state_dict
 
@@ -31,14 +34,13 @@ class Entry:
     Attributes:
         load: weights file and checksum -> the frozen network, in eval mode.
         about: description of the file, for messages.
-        file, file_sha256: the included file; None if it must be given by path.
-        sha256: of the published file that it was converted from, by which runs and reports identify the network.
+        published: gives the published network, which all callers share; None if its file must be given by path.
+        sha256: of the published file, by which runs and reports identify the network.
     """
 
     load: Callable[[Path, str | None], nn.Module]
     about: str
-    file: Path | None = None
-    file_sha256: str | None = None
+    published: Callable[[], nn.Module] | None = None
     sha256: str | None = None
 
 
@@ -87,6 +89,29 @@ def load_efficientnet_lite0(path: Path, sha256: str | None = None) -> EfficientN
         raise CheckpointError(f"{path}: not EfficientNet-Lite0 ({error})") from error
 
 
+def load_resnet18(path: Path, sha256: str | None = None) -> ResNetFeatures:
+    """ResNet-18 features from the state dict of timm or torchvision.
+
+    Raises:
+        CheckpointError: the file is missing or is not ResNet-18.
+    """
+    try:
+        return ResNetFeatures(read_state_dict(path, sha256)).eval()
+    except (KeyError, ValueError) as error:
+        raise CheckpointError(f"{path}: not ResNet-18 ({error})") from error
+
+
+def _published_resnet18() -> nn.Module:
+    with on_device("cpu"):
+        return hub.load(hub.RESNET18)
+
+
+@functools.cache
+def _published_lite0() -> nn.Module:
+    file = Path(__file__).with_name("efficientnet") / "lite0.safetensors"
+    return load_efficientnet_lite0(file, "1f0cf57923b993a5d27e6b7754fc2500c2b705534d8833308daf46c45a8bd91e")
+
+
 def load_hed(path: Path, sha256: str | None = None, *, width_divisor: int = 1) -> HolisticallyNestedEdges:
     """The edge detector of SketchyGAN, from the state dict of its PyTorch port, old or new.
 
@@ -103,9 +128,11 @@ CATALOG: dict[str, Entry] = {
     "efficientnet_lite0": Entry(
         load_efficientnet_lite0,
         "the state dict of EfficientNet-Lite0",
-        file=Path(__file__).with_name("efficientnet") / "lite0.safetensors",
-        file_sha256="1f0cf57923b993a5d27e6b7754fc2500c2b705534d8833308daf46c45a8bd91e",
+        published=_published_lite0,
         sha256="579344248a93e23026e6b78f1f6faf0bc1d282386f6c881cdbaacd49cabf77db",
+    ),
+    "resnet18": Entry(
+        load_resnet18, "the state dict of ResNet-18", published=_published_resnet18, sha256=hub.RESNET18.checksums[hub.WEIGHTS]
     ),
     "vgg19": Entry(load_vgg19, "the state dict of torchvision.models.vgg19 (vgg19-dcbb9e9d.pth)"),
     "vgg19_fc1": Entry(load_vgg19_fc1, "the state dict of torchvision.models.vgg19 (vgg19-dcbb9e9d.pth)"),
@@ -116,7 +143,7 @@ def load(declared: Iterable[Pretrained], files: Mapping[str, Path]) -> Loaded:
     """The declared networks.
 
     Args:
-        files: weights files by name, for networks that are not included, or to override the included file.
+        files: weights files by name, for networks that are not downloaded, or in place of the published weights.
 
     Raises:
         ConfigError: a declared network has no file, or a file belongs to no known network.
@@ -126,7 +153,11 @@ def load(declared: Iterable[Pretrained], files: Mapping[str, Path]) -> Loaded:
     hashes: dict[str, str] = {}
     for item in declared:
         entry = CATALOG[item.name]
-        path, expected = (files[item.name], None) if item.name in files else (entry.file, entry.sha256)
+        path = files.get(item.name)
+        if path is None and entry.published and entry.sha256:
+            networks[item.name] = copy.deepcopy(entry.published())
+            hashes[item.name] = entry.sha256
+            continue
         if path is None:
             raise ConfigError(
                 f"{item.because}: needs {item.name}, but train.pretrained.{item.name} is not set",
@@ -134,15 +165,9 @@ def load(declared: Iterable[Pretrained], files: Mapping[str, Path]) -> Loaded:
             )
         if not path.is_file():
             raise CheckpointError(f"train.pretrained.{item.name}: {path}: no such file; expected {entry.about}")
-        networks[item.name] = copy.deepcopy(_verified(entry, path)) if expected else entry.load(path, None)
-        hashes[item.name] = expected or durable.fingerprint(path).sha256
+        networks[item.name] = entry.load(path, None)
+        hashes[item.name] = durable.fingerprint(path).sha256
     unknown = files.keys() - CATALOG.keys()
     if unknown:
         raise ConfigError(f"train.pretrained: {sorted(unknown)[0]!r} is not a pretrained network; known are {', '.join(CATALOG)}")
     return Loaded(networks, hashes)
-
-
-@functools.cache
-def _verified(entry: Entry, path: Path) -> nn.Module:
-    """An included network; labeling, training and measuring share one read."""
-    return entry.load(path, entry.file_sha256)

@@ -6,7 +6,7 @@ The modules of this package hold the configurations of the translators, so that 
 from __future__ import annotations
 
 import itertools
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Self
 
@@ -15,6 +15,7 @@ from pydantic import Field
 from vidgen.config import Settings
 from vidgen.errors import ConfigError
 from vidgen.networks.choices import DiscriminatorInput
+from vidgen.networks.feature_maps import LITE0, FeatureNetwork, default_network
 from vidgen.types import Input, OptimizerSettings, Phase, Stage
 
 if TYPE_CHECKING:
@@ -123,8 +124,17 @@ class ConditionalConfig(ModelConfig):
             raise ConfigError("model: neither num_labels nor condition_channels is set; the model needs a condition")
 
 
-class FeatureSettings(Settings):
-    """Losses and a discriminator on features of EfficientNet-Lite0, which is included with vidgen."""
+class OnFeatures(Settings):
+    """Base of the settings of losses that need a pretrained network."""
+
+    earlier_defaults: ClassVar[Mapping[str, Any]] = {"network": LITE0}
+
+    network: FeatureNetwork = Field(default_factory=default_network)
+    """The pretrained network, which is downloaded at first use; resnet18 by default."""
+
+
+class FeatureSettings(OnFeatures):
+    """Losses and a discriminator on the features of a pretrained network."""
 
     likeness_weight: Weight = 10.0
     """Difference between the normalized features of the generated and the real image."""
@@ -177,6 +187,7 @@ def feature_adversary(
     return FeatureAdversary(
         condition_channels,
         chosen.weights(),
+        network=chosen.network,
         discriminator=chosen.discriminator,
         num_labels=num_labels,
         head_strides=chosen.head_strides,

@@ -8,7 +8,7 @@ from pydantic import Field
 
 from vidgen.config import Settings
 from vidgen.errors import ConfigError
-from vidgen.translators.settings import ConditionalConfig, Count, ScaleSchedule, Weight
+from vidgen.translators.settings import ConditionalConfig, Count, OnFeatures, ScaleSchedule, Weight
 from vidgen.types import Input, Pretrained
 
 
@@ -21,7 +21,7 @@ class Generator(Settings):
     """Number of halvings; sides are multiples of 2^num_levels."""
 
 
-class LossWeights(Settings):
+class LossWeights(OnFeatures):
     """Weights of the loss terms."""
 
     gan_weight: Weight = 0.7
@@ -70,5 +70,5 @@ def inputs(config: Config) -> tuple[Input, ...]:
 
 
 def pretrained(config: Config) -> tuple[Pretrained, ...]:
-    """EfficientNet-Lite0 for the losses."""
-    return () if config.losses is None else (Pretrained("efficientnet_lite0", "model.losses"),)
+    """The network for the losses."""
+    return () if config.losses is None else (Pretrained(config.losses.network, "model.losses"),)

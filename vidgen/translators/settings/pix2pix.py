@@ -99,5 +99,5 @@ def inputs(config: Config) -> tuple[Input, ...]:
 
 
 def pretrained(config: Config) -> tuple[Pretrained, ...]:
-    """EfficientNet-Lite0 for feature losses."""
-    return () if config.features is None else (Pretrained("efficientnet_lite0", "model.features"),)
+    """The network for feature losses."""
+    return () if config.features is None else (Pretrained(config.features.network, "model.features"),)

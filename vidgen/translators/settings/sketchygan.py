@@ -9,6 +9,7 @@ from pydantic import Field, field_validator, model_validator
 from vidgen.config import Settings
 from vidgen.errors import ConfigError
 from vidgen.networks.choices import Form, NormKind
+from vidgen.networks.feature_maps import LITE0, FeatureNetwork
 from vidgen.translators.settings import ConditionalConfig, Count, DataFacts, Weight
 from vidgen.types import Input, Pretrained
 
@@ -71,15 +72,15 @@ class LossWeights(Settings):
     l1_weight: Weight = 10.0
     perceptual_weight: Weight = 3.0
     """Feature difference between the generated and the real image."""
-    perceptual_network: Literal["efficientnet_lite0", "vgg19"] = "efficientnet_lite0"
-    """Network for the features; the authors used Inception-V4. EfficientNet-Lite0 is included with vidgen."""
+    perceptual_network: Literal["efficientnet_lite0", "resnet18", "vgg19"] = "efficientnet_lite0"
+    """Network for the features; the authors used Inception-V4. With vgg19, the other feature losses use efficientnet_lite0."""
     perceptual_size: Annotated[int, Field(ge=32)] | None = None
     """Enlarge images to this height for the network; unchanged by default."""
     texture_weight: Weight = 0.0
-    """Difference of the local deviation of shallow EfficientNet-Lite0 features: the same amount of fine structure, but not pixel by
+    """Difference of the local deviation of shallow features: the same amount of fine structure, but not pixel by
     pixel."""
     feature_gan_weight: Weight = 0.0
-    """A second discriminator, on features of EfficientNet-Lite0."""
+    """A second discriminator, on pretrained features."""
     feature_head_strides: tuple[Literal[4, 8, 16, 32], ...] = Field(default=(4, 8), min_length=1)
     """Strides of the features that it sees; larger ones see whole objects."""
     diversity_weight: Weight = 10.0
@@ -92,16 +93,21 @@ class LossWeights(Settings):
     decay_weight: Weight = 0.0
     """Half the sum of the squared weights of convolutions; 1e-5 in the release."""
 
+    @property
+    def feature_network(self) -> FeatureNetwork:
+        """The network of the texture loss and of the second discriminator."""
+        return LITE0 if self.perceptual_network == "vgg19" else self.perceptual_network
+
     def features(self) -> FeatureWeights:
-        """Weights of the losses on EfficientNet-Lite0."""
+        """Weights of the losses on the `feature_network`."""
         from vidgen.networks.feature_adversary import FeatureWeights  # needs torch
 
-        likeness = self.perceptual_weight if self.perceptual_network == "efficientnet_lite0" else 0.0
+        likeness = self.perceptual_weight if self.perceptual_network != "vgg19" else 0.0
         return FeatureWeights(likeness, self.texture_weight, self.feature_gan_weight)
 
     @property
     def feature_setting(self) -> str | None:
-        """The setting that requires EfficientNet-Lite0."""
+        """The setting that requires the `feature_network`."""
         weights = self.features()
         named = {"perceptual_weight": weights.likeness, "texture_weight": weights.texture, "feature_gan_weight": weights.gan}
         return next((name for name, weight in named.items() if weight), None)
@@ -209,7 +215,7 @@ def pretrained(config: Config) -> tuple[Pretrained, ...]:
     """The networks for the feature losses."""
     weights, needed = config.losses, []
     if weights.feature_setting is not None:
-        needed.append(Pretrained("efficientnet_lite0", f"model.losses.{weights.feature_setting}"))
+        needed.append(Pretrained(weights.feature_network, f"model.losses.{weights.feature_setting}"))
     if weights.perceptual_network == "vgg19" and weights.perceptual_weight:
         needed.append(Pretrained("vgg19", "model.losses.perceptual_weight"))
     return tuple(needed)

@@ -11,7 +11,7 @@ from vidgen.networks.choices import HintNormalization, NormKind, SkipKind, Upsam
 from vidgen.translators.settings import ConditionalConfig, Count, FeatureSettings, ScaleSchedule, Weight
 from vidgen.types import Input, Pretrained
 
-EncoderName = Literal["efficientnet_lite0", "vgg19_fc1", "color_statistics", "palette", "random_features"]
+EncoderName = Literal["efficientnet_lite0", "resnet18", "vgg19_fc1", "color_statistics", "palette", "random_features"]
 
 
 class Generator(Settings):
@@ -39,8 +39,8 @@ class Hint(Settings):
     """The representation of a style."""
 
     encoder: EncoderName = "efficientnet_lite0"
-    """vgg19_fc1 is the paper's (4096 numbers; needs `train.pretrained.vgg19_fc1`, torchvision's file); efficientnet_lite0 (1088
-    pooled features) comes with vidgen; color_statistics are 70 numbers for color only; palette is the colors of subject,
+    """vgg19_fc1 is the paper's (4096 numbers; needs `train.pretrained.vgg19_fc1`, torchvision's file); efficientnet_lite0 and
+    resnet18 give pooled features; color_statistics are 70 numbers for color only; palette is the colors of subject,
     background and center; random_features are for comparison."""
     normalization: HintNormalization = "picture"
     """The paper's "global normalization": over the numbers of each hint, or, with data, of each number over the training
@@ -115,10 +115,10 @@ def inputs(config: Config) -> tuple[Input, ...]:
 
 
 def pretrained(config: Config) -> tuple[Pretrained, ...]:
-    """The encoder of hints, which is needed in use too, and EfficientNet-Lite0 for feature losses."""
+    """The encoder of hints, which is needed in use too, and the network for feature losses."""
     networks: dict[str, Pretrained] = {}
     if config.features is not None:
-        networks["efficientnet_lite0"] = Pretrained("efficientnet_lite0", "model.features")
-    if config.hint.encoder in ("efficientnet_lite0", "vgg19_fc1"):
+        networks[config.features.network] = Pretrained(config.features.network, "model.features")
+    if config.hint.encoder in ("efficientnet_lite0", "resnet18", "vgg19_fc1"):
         networks[config.hint.encoder] = Pretrained(config.hint.encoder, "model.hint.encoder", when="both")
     return tuple(networks.values())

@@ -276,10 +276,10 @@ def inputs(config: Config) -> tuple[Input, ...]:
 
 
 def pretrained(config: Config) -> tuple[Pretrained, ...]:
-    """VGG-19 for the perceptual loss, EfficientNet-Lite0 for losses on features."""
+    """VGG-19 for the perceptual loss, and the network for losses on features."""
     networks = []
     if config.losses.perceptual_weight:
         networks.append(Pretrained("vgg19", "model.losses.perceptual_weight"))
     if config.features is not None:
-        networks.append(Pretrained("efficientnet_lite0", "model.features"))
+        networks.append(Pretrained(config.features.network, "model.features"))
     return tuple(networks)

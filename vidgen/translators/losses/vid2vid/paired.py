@@ -51,7 +51,7 @@ class VideoLosses:
             pairs, real_pair = self._frame_pairs(batch, output, fakes)
             losses |= self._frames.generator_losses(pairs, real_pair, num_scales=num_scales, factor=factor)
         if self.on_features is not None:
-            backbone = networks["efficientnet_lite0"]
+            backbone = networks[self.on_features.network]
             losses |= self.on_features.generator_losses(
                 *feature_inputs(self.config, batch, output), output, backbone, factor=factor
             )
@@ -98,7 +98,7 @@ class VideoLosses:
         match phase.name:
             case "feature_discriminator":
                 assert self.on_features is not None
-                backbone = networks["efficientnet_lite0"]
+                backbone = networks[self.on_features.network]
                 return self.on_features.discriminator_losses(*feature_inputs(self.config, batch, output), output, backbone)
             case "discriminator":
                 fakes, real = self._frame_pairs(batch, output, self._versions(output))

@@ -51,7 +51,7 @@ class EnhancerLosses:
 
     def generator(self, step: Step, batch: Batch, output: Output, networks: Networks) -> Losses:
         """Compute the losses of look, content and motion."""
-        backbone, canvases = networks["efficientnet_lite0"], batch.window_condition.tensors["frames"]
+        backbone, canvases = networks[self.of_images.network], batch.window_condition.tensors["frames"]
         judged = self._judged(batch, output, backbone)
         with torch.no_grad():
             of_canvas = self.of_images.features(judged.variation(canvases[:, -1]), backbone)
@@ -72,7 +72,7 @@ class EnhancerLosses:
 
     def discriminator(self, phase: Phase, step: Step, batch: Batch, output: Output, networks: Networks) -> Losses:
         """Compute the image discriminator's losses, on the same places of the generated and the real frames."""
-        backbone = networks["efficientnet_lite0"]
+        backbone = networks[self.of_images.network]
         with torch.no_grad():
             judged = self._judged(batch, output, backbone)
             of_footage = self.of_images.features(judged.variation(batch.window_target[:, -1]), backbone)

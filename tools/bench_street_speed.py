@@ -37,9 +37,9 @@ def join_drives(root: Path, folder: Path) -> None:
 
 def generator_seconds(labels: Path) -> float:
     """Return the median CPU time that the generator takes for a frame."""
-    from vidgen.inference.streets import CanvasNetwork  # only after `tune_process`
+    from vidgen.inference.backends.pytorch import TorchBackend  # only after `tune_process`
 
-    step, times = CanvasNetwork.step, []
+    step, times = TorchBackend.step, []
 
     def timed_step(*arguments: Any) -> Any:
         started = time.thread_time()
@@ -47,7 +47,7 @@ def generator_seconds(labels: Path) -> float:
         times.append(time.thread_time() - started)
         return result
 
-    with patch.object(CanvasNetwork, "step", timed_step):
+    with patch.object(TorchBackend, "step", timed_step):
         list(vidgen.Model.load("street", threads=1).translate(f"{labels}[0:{_GENERATOR_FRAMES}]"))
     return statistics.median(times)
 

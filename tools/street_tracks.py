@@ -128,7 +128,7 @@ def paint(model: vidgen.Model, labels: Path, instances: Path | None = None) -> t
     classes = [reader.read(replace(frame, pixels=resize_labels(frame.pixels, size))) for frame in inputs.main]
     ids = [resize_labels(frame.pixels, size) for frame in inputs.further.get("instances", ())]
     started = time.process_time()
-    paintings = list(Canvas(model.library).stream(itertools.zip_longest(classes, ids), LOOK_AHEAD))
+    paintings = list(Canvas(model.library, look_ahead=LOOK_AHEAD).stream(itertools.zip_longest(classes, ids)))
     return paintings, (time.process_time() - started) / len(paintings)
 
 
@@ -137,7 +137,9 @@ def peak_megabytes(model: vidgen.Model, num_frames: int) -> list[int]:
     import resource
 
     forth = [(truth.labels, truth.ids) for truth in frames_of(replace(DRIVES["straight"], size=(144, 256)), 0, 150)]
-    paintings = Canvas(model.library).stream(itertools.islice(itertools.cycle(forth + forth[::-1]), num_frames), LOOK_AHEAD)
+    paintings = Canvas(model.library, look_ahead=LOOK_AHEAD).stream(
+        itertools.islice(itertools.cycle(forth + forth[::-1]), num_frames)
+    )
     peaks = [resource.getrusage(resource.RUSAGE_SELF).ru_maxrss // 1024 for _ in paintings]
     return [int(part[-1]) for part in np.array_split(peaks, 5)]
 

@@ -34,6 +34,7 @@ _HOMES = {
     "Shape": "vidgen.single_image.options",
     "SingleImageOptions": "vidgen.single_image.options",
     "Steering": "vidgen.single_image.cinemagraph.steering",
+    "StreetModel": "vidgen.inference.street.model",
     "StyleAssignment": "vidgen.inference.styles",
     "Translation": "vidgen.inference.model",
     "Walk": "vidgen.single_image.options",
@@ -66,6 +67,7 @@ __all__ = [
     "Shape",
     "SingleImageOptions",
     "Steering",
+    "StreetModel",
     "StyleAssignment",
     "Translation",
     "Walk",
@@ -91,6 +93,7 @@ if TYPE_CHECKING:
     from vidgen.evaluation.report import Report
     from vidgen.inference.model import Inputs, Model, Options, Translation, load
     from vidgen.inference.session import Session
+    from vidgen.inference.street.model import StreetModel
     from vidgen.inference.styles import StyleAssignment
     from vidgen.labeling.clips import Labeling, label
     from vidgen.looks import street_like

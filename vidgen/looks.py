@@ -18,7 +18,8 @@ from vidgen.errors import CheckpointError, ConfigError, InputError, OutputError
 from vidgen.imaging.conditions import resize_image
 from vidgen.imaging.masks import grown
 from vidgen.inference.backends.choice import cache_folder
-from vidgen.inference.model import STREET, Model
+from vidgen.inference.model import Model
+from vidgen.inference.street.model import STREET, StreetModel
 from vidgen.media import images, paths
 from vidgen.media.frames import files_read, list_sources, open_source
 from vidgen.media.label_names import nearest_classes
@@ -49,7 +50,7 @@ _MAX_CACHED = 20
 """Looks of about 3 MB each."""
 
 
-def street_like(footage: Footage, *, model: Model | None = None) -> Model:
+def street_like(footage: Footage, *, model: Model | None = None) -> StreetModel:
     """A street model with the town, the weather and the light of some footage.
 
     The first call labels up to 16 stills of each clip, and keeps them in vidgen's cache folder. What they lack or show badly comes
@@ -67,7 +68,7 @@ def street_like(footage: Footage, *, model: Model | None = None) -> Model:
         CheckpointError: DINOv2 is not on this machine, and cannot be downloaded.
     """
     model = model or Model.load(shipped()[STREET])
-    if model.library is None or model.table is None:
+    if not isinstance(model, StreetModel) or model.table is None:
         raise ConfigError(f"`like`: is for street models, and {model.path} is none", hint="use the included model: street")
     given = [footage] if isinstance(footage, str | Path) else footage
     clips = [clip for where in given for clip in list_sources(where)]
@@ -77,7 +78,7 @@ def street_like(footage: Footage, *, model: Model | None = None) -> Model:
     return model.with_library(_cached_library(clips, model.table, name))
 
 
-def save_model(model: Model, path: Path) -> None:
+def save_model(model: StreetModel, path: Path) -> None:
     """Write a result of `street_like` as a weights file, with its stills.
 
     Raises:
@@ -87,7 +88,6 @@ def save_model(model: Model, path: Path) -> None:
     from vidgen.weights import files
     from vidgen.weights.model_file import for_use, read_card
 
-    assert model.library is not None
     card, weights, file = read_card(model.path)
     stills = KeptFootage(0)
     stills.fill(model.library.content)

@@ -64,7 +64,7 @@ def test_a_traffic_light_is_green_until_the_camera_is_seen_to_wait():
     classes[10:30, 100:108] = len(CLASSES)
     colors = [(200, 0, 0, 255), (0, 200, 0, 255)]
     lights = [Cutout(np.full((40, 16, 4), color, np.uint8), len(CLASSES), number, 180) for number, color in enumerate(colors)]
-    first, *_, last = Canvas(library_of([gray_photo()], lights, names)).stream([(classes, None)] * 8, look_ahead=0)
+    first, *_, last = Canvas(library_of([gray_photo()], lights, names)).stream([(classes, None)] * 8)
     assert (first.image[20, 104].argmax(), last.image[20, 104].argmax()) == (1, 0)
 
 

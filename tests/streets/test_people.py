@@ -50,7 +50,7 @@ def planned(video, look_ahead=30, instances=None):
 
 
 def painted(video):
-    return list(Canvas(library_of([gray_photo()], names=NAMES)).stream([(labels, None) for labels in video], 30))
+    return list(Canvas(library_of([gray_photo()], names=NAMES), look_ahead=30).stream(zip(video)))
 
 
 def test_people_who_touch_are_drawn_apart_each_with_a_head():

@@ -58,7 +58,7 @@ def plans(video, look_ahead=30, has_instances=False):
 
 
 def paintings(video, look_ahead=30):
-    return list(Canvas(library_of([gray_photo()])).stream(video, look_ahead))
+    return list(Canvas(library_of([gray_photo()]), look_ahead=look_ahead).stream(video))
 
 
 def error_degrees(vehicle, degrees):

@@ -118,7 +118,7 @@ class Train(Compute):
     def _keep_look(self) -> dict[str, Any]:
         from vidgen import looks
         from vidgen.commands.inputs import load_model
-        from vidgen.inference.model import STREET
+        from vidgen.inference.street.model import STREET
         from vidgen.weights.checkpoints import LOOK, shipped
 
         assert self.config is not None
@@ -126,7 +126,6 @@ class Train(Compute):
         if (file.parent / "checkpoints").exists() and file.name == LOOK:
             raise OutputError(f"{file.parent}: holds a training run", hint="choose another `out`")
         model = looks.street_like(self.config, model=load_model(shipped()[STREET], self))
-        assert model.library is not None
         looks.save_model(model, file)
         return {"model": str(file.parent if file.name == LOOK else file), "stills": len(model.library.file.photos)}
 

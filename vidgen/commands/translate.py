@@ -331,7 +331,7 @@ class Translator:
         if opened.main.name != self._last_main:
             self._last_main = opened.main.name
             _check_drawing(self.model, opened.main)
-        is_image_model = not self.model.facts.fixed_size and self.model.facts.num_past_frames == 0 and self.model.library is None
+        is_image_model = not self.model.facts.fixed_size and not self.model.is_sequential
         if task.smoothing is None and is_image_model and opened.main.num_frames != 1 and not self._has_warned:
             self._has_warned = True
             log.warning(

@@ -20,7 +20,7 @@ from vidgen.imaging.conditions import resize_image, resize_labels
 from vidgen.imaging.motion import fine_flow
 from vidgen.media.labels import IGNORED, LabelTable
 from vidgen.media.sampling import spread_over
-from vidgen.streets.canvas import Canvas
+from vidgen.streets.canvas import Canvas, StreetMaps
 from vidgen.streets.library import Library
 from vidgen.streets.roles import Role
 from vidgen.weights.checkpoints import shipped
@@ -75,12 +75,13 @@ class ShotPainter:
         return by_shot
 
     def _paint_shot(self, shot: Sequence, seed: int) -> Iterator[Layers]:
-        canvas = Canvas(self.library, seed, None if self._own is None else self._own.photo_of(shot))
+        own = None if self._own is None else self._own.photo_of(shot)
+        canvas = Canvas(self.library, seed, own, look_ahead=shot.num_frames, fps=float(shot.target.frame_rate))
         footage, maps = [], []
         for frames in shot.frames():
             footage.append(resize_image(frames["target"].pixels, self.size))
             maps.append(resize_labels(self.table.read(frames["labels"]), self.size).astype(np.uint8))
-        paintings = canvas.stream(((labels, None) for labels in maps), look_ahead=len(maps))
+        paintings = canvas.stream(map(StreetMaps, maps))
         before = None
         for real, labels, painting in zip(footage, maps, paintings, strict=True):
             is_judged = (painting.labels == labels) & (self.library.roles[labels] < Role.HOOD)

@@ -3,9 +3,6 @@
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Generator
-from contextlib import closing
-from dataclasses import replace
 from typing import Any
 
 import numpy as np
@@ -16,6 +13,7 @@ from vidgen.imaging.panels import add_caption, grid
 from vidgen.imaging.pixels import to_pixels
 from vidgen.inference.backends.pytorch import TorchBackend
 from vidgen.inference.model import Inputs, Model, Options, Translated, Translation
+from vidgen.inference.streaming import LayOut
 from vidgen.types import Condition
 
 _NUM_COLUMNS = 4
@@ -37,21 +35,17 @@ class Explanation(Translation):
             raise ConfigError("`explain`: cannot be used with `first_frame`, since a given frame has no parts")
         super().__init__(model, inputs, options)
 
-    @property
-    def _is_street(self) -> bool:
-        return False  # its sheets are saved in one go
+    def _prepare(self, *, side_by_side: bool) -> tuple[Model, LayOut]:
+        backend = _ExplainingBackend(self.model)
+        return self.model.with_backend(backend), lambda frame: self._sheet(frame, backend.parts.popleft())
 
-    def _frames(self) -> Generator[Translated, None, None]:
-        model, backend = self.model, _ExplainingBackend(self.model)
-        height, width = model.working_size(self.inputs.main.size, self.options.work_size)
+    def _sheet(self, frame: Translated, parts: dict[str, np.ndarray]) -> np.ndarray:
+        height, width = self.model.working_size(self.inputs.main.size, self.options.work_size)
         scale = min(1.0, _MAX_PANEL_WIDTH / width)
         panel_size = round(scale * height), round(scale * width)
-        with closing(model.with_backend(backend).stream(self.inputs, self.options)) as frames:
-            for frame in frames:
-                parts = {name: np.ascontiguousarray(image[:height, :width]) for name, image in backend.parts.popleft().items()}
-                panels = {"input": frame.preview(), **parts, "frame": frame.pixels}
-                captioned = [add_caption(resize_image(image, panel_size), name) for name, image in panels.items()]
-                yield replace(frame, pixels=grid(captioned, _NUM_COLUMNS))
+        unpadded = {name: np.ascontiguousarray(image[:height, :width]) for name, image in parts.items()}
+        panels = {"input": frame.preview(), **unpadded, "frame": frame.pixels}
+        return grid([add_caption(resize_image(image, panel_size), name) for name, image in panels.items()], _NUM_COLUMNS)
 
 
 class _ExplainingBackend(TorchBackend):

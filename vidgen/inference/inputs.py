@@ -7,21 +7,25 @@ import logging
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
 from vidgen.data.settings import FileInput, Size
 from vidgen.errors import InputError
 from vidgen.imaging import conditions
-from vidgen.inference.plan_cache import PlanCache
 from vidgen.media.frames import FOLDER_FRAME_RATE, Frame, FrameSource, open_source
 from vidgen.media.label_restoration import open_label_maps
 from vidgen.media.labels import LabelTable
 from vidgen.media.sources import ArraySource
 
+if TYPE_CHECKING:
+    from vidgen.inference.street.plan_cache import PlanCache
+
 log = logging.getLogger(__name__)
 
+Video = str | Path | np.ndarray | Sequence[np.ndarray]
+"""A video, folder, pattern or image, or frames in memory."""
 _SMALLEST_STYLE = 8
 
 

@@ -6,18 +6,16 @@ A model runs on torch, or as an exported graph. torch is only imported when need
 from __future__ import annotations
 
 import copy
-import hashlib
-import json
 import logging
 import time
-from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
-from contextlib import closing, nullcontext
+from collections.abc import Callable, Generator, Iterator, Mapping
+from contextlib import nullcontext
 from dataclasses import dataclass, fields, replace
 from fractions import Fraction
-from functools import cached_property, partial
+from functools import partial
 from pathlib import Path
 from types import SimpleNamespace
-from typing import TYPE_CHECKING, Any, Literal
+from typing import TYPE_CHECKING, Any, ClassVar, Literal, Self
 
 import numpy as np
 
@@ -28,28 +26,14 @@ from vidgen.data.sequences import check_partners
 from vidgen.data.settings import ConditionSettings, FileInput, Size
 from vidgen.errors import ConfigError, InputError
 from vidgen.imaging import conditions, pixels
-from vidgen.imaging.weather import NO_WEATHER, Weather
 from vidgen.inference.backends.choice import BackendName, Choice
 from vidgen.inference.backends.graphs import TITLES, GraphBackend
 from vidgen.inference.facts import Facts
-from vidgen.inference.inputs import Inputs, check_further, only_frame, open_input, read_first_frames
+from vidgen.inference.inputs import Inputs, Video, check_further, only_frame, open_input, read_first_frames
 from vidgen.inference.loading import Prefer, TorchParts, load_parts
-from vidgen.inference.plan_cache import PlanCache
-from vidgen.inference.resuming import Checkpoints, write_street
 from vidgen.inference.session import UNEDITED, Arrays, Backend, Session, WorkSize, fit, image_array, regions, working_size
-from vidgen.inference.streaming import Translated, generate, reporting, write_frames
-from vidgen.inference.street_stream import StreetStream
-from vidgen.inference.streets import (
-    DEPTH,
-    INSTANCES,
-    LOOK_AHEAD_SECONDS,
-    MAX_LOOK_AHEAD_SECONDS,
-    CanvasNetwork,
-    StreetParts,
-    StreetSession,
-)
+from vidgen.inference.streaming import Destination, LayOut, Translated, generate, reporting, write_frames
 from vidgen.inference.styles import ObjectFeatures, StyleAssignment, object_features
-from vidgen.media.depth import open_depth
 from vidgen.media.frames import (
     FOLDER_FRAME_RATE,
     Frame,
@@ -64,9 +48,6 @@ from vidgen.media.label_recognition import LabelReader
 from vidgen.media.labels import LabelTable
 from vidgen.media.paths import expanded
 from vidgen.scene.footage import Footage
-from vidgen.streets.library import Library
-from vidgen.streets.lighting.daylight import DAYLIGHTS
-from vidgen.weights.checkpoints import shipped
 
 if TYPE_CHECKING:
     from torch import Tensor
@@ -111,9 +92,7 @@ class Options:
     depth_encoding: str | None = None
 
 
-STREET = "street"
-"""The included model whose library and generator complete every street model."""
-
+_STREET_KEYWORDS = ("depth", "depth_encoding", "light", "weather", "look_ahead", "fps", "annotations")
 _OPTION_KEYWORDS = {
     **{field.name: field.name for field in fields(Options) if field.name != "inverted"},  # that one is a keyword of `Model.open`
     "look_ahead": "look_ahead_seconds",
@@ -133,8 +112,11 @@ class Model:
         path: of the weights or the exported graph.
         sha256: of the weights file.
         footage: the real frames that it keeps at the size of its clip, or None.
-        library: the photos that a street model keeps, or None.
     """
+
+    library: Any = None
+    """Only a `StreetModel` has one."""
+    _optional_inputs: ClassVar[tuple[FileInput, ...]] = ()
 
     def __init__(
         self,
@@ -145,10 +127,8 @@ class Model:
         sha256: str,
         parts: TorchParts | None = None,
         footage: Footage | None = None,
-        library: Library | None = None,
     ) -> None:
         self.facts = facts
-        self.library = library
         self.backend = backend
         self.choice = chosen
         self.path = path
@@ -170,7 +150,7 @@ class Model:
         pretrained: Mapping[str, Path] | None = None,
         compiled: bool = False,
     ) -> Model:
-        """Load from a run folder, a checkpoint folder, a weights file, or an exported graph.
+        """Load from a run folder, a checkpoint folder, a weights file, or an exported graph. A street gives a `StreetModel`.
 
         Args:
             weights: of a checkpoint: the averaged ones, the last ones, or the averaged ones where there are any.
@@ -187,7 +167,9 @@ class Model:
             ConfigError: the device does not exist, or the backend does not fit it.
             MissingExtraError: the backend is not installed.
         """
-        return cls(*load_parts(Path(path), device, precision, weights, backend, threads, num_frames, pretrained, compiled))
+        *parts, library = load_parts(Path(path), device, precision, weights, backend, threads, num_frames, pretrained, compiled)
+        new: Callable[..., Model] = cls if library is None else partial(vidgen.StreetModel, library=library)
+        return new(*parts)
 
     @property
     def condition(self) -> ConditionSettings:
@@ -261,25 +243,24 @@ class Model:
 
     def open(
         self,
-        where: str | Path | np.ndarray | Sequence[np.ndarray],
+        where: Video,
         *,
-        instances: str | Path | np.ndarray | Sequence[np.ndarray] | None = None,
-        further: Mapping[str, str | Path | np.ndarray | Sequence[np.ndarray]] | None = None,
+        instances: Video | None = None,
+        further: Mapping[str, Video] | None = None,
         first_frames: str | Path | Model | None = None,
         start: str | None = None,
         end: str | None = None,
         frame_rate: Fraction | None = None,
         inverted: bool = False,
-        unedited: str | Path | np.ndarray | Sequence[np.ndarray] | None = None,
-        depth: str | Path | np.ndarray | Sequence[np.ndarray] | None = None,
+        unedited: Video | None = None,
         keep_plans: bool = False,
+        **for_streets: Any,
     ) -> Inputs:
         """Open the inputs of a video.
 
         Args:
             where: a video, folder, pattern or image of the model's main input; or its frames: arrays [H,W] of labels, or [H,W,3].
             instances: the same for instance maps, if the model reads them; by default, each connected area of a class is an object.
-                A street model takes them to tell touching objects apart.
             further: the same for all other inputs, by name; see `inputs`. Of those for the whole video, such as a style image,
                 the first frame is used.
             inverted: invert the main input, an image whose lines are light on dark.
@@ -287,18 +268,18 @@ class Model:
             frame_rate: for folders of frames, which have none; 25 by default.
             unedited: the label maps that the input was edited from. A model that keeps its clip tells from them which frame each
                 map shows, however much was changed.
-            depth: for a street model, a simulator's depth maps, which replace its estimate.
-            keep_plans: plan a street only once, however often these inputs are translated.
+            keep_plans: has an effect only on streets.
+            for_streets: see `StreetModel.open`.
 
         Raises:
             InputError: something is missing, unreadable, or of another length.
         """
+        self._refuse_street_options(**for_streets)
         first, *others = self.inputs or (FileInput("pictures", "picture", None),)
         rate = frame_rate or FOLDER_FRAME_RATE
         main: FrameSource = open_input(where, first, self.table, start=start, end=end, frame_rate=rate)
         named = {**(further or {}), **({} if instances is None else {"instances": instances})}
-        if self.library is not None and INSTANCES in named:
-            others.append(FileInput(INSTANCES, "instances", None))
+        others += [item for item in self._optional_inputs if item.name in named]
         check_further((first, *others) if self.inputs else (), main.name, named)
         if inverted:
             if first.reading != "pictures":
@@ -313,14 +294,9 @@ class Model:
             if first.kind != "labels":
                 raise InputError(f"`unedited`: is for label maps, but this model reads {first.description}")
             opened[UNEDITED] = open_input(unedited, first, self.table, start=start, end=end, frame_rate=rate)
-        if depth is not None:
-            self._require_street(DEPTH)
-            opened[DEPTH] = maps = open_depth(depth, start=start, end=end, frame_rate=main.frame_rate)
-            if maps.count() != main.count():
-                raise InputError(f"{maps.name}: has {maps.count()} depth maps, but {main.name} has {main.count()} frames")
         check_partners([main, *opened.values()])
         whole = {item.name: only_frame(named[item.name]) for item in others if not item.per_frame}
-        inputs = Inputs(main, opened, whole_video=whole, plans=PlanCache() if keep_plans and self.library is not None else None)
+        inputs = Inputs(main, opened, whole_video=whole)
         if first_frames is None:
             return inputs
         if isinstance(first_frames, Model):
@@ -338,9 +314,7 @@ class Model:
         class_name: str | None = None,
         inverted: bool = False,
         use_footage: bool = True,
-        light: str | None = None,
-        weather: str | None = None,
-        depth_encoding: str | None = None,
+        **for_streets: Any,
     ) -> Session:
         """Start a video with inputs of `size` (height, width): one frame in, one frame out.
 
@@ -352,36 +326,23 @@ class Model:
             class_name: what the video shows, for models of several classes.
             inverted: whether sketches are light on dark.
             use_footage: whether to take texture from the real frames that the model keeps, if it keeps any.
-            light: of a street: day, overcast, dusk or night; by default that of its photos.
-            weather: of a street: sun, rain, fog or snow, perhaps with a strength from 0 to 1, as in "fog:0.5".
-            depth_encoding: of depth maps: m, cm, mm, km, kitti, carla-gray, carla-log or relative; by default it is recognized.
+            for_streets: see `StreetModel.session`.
 
         Raises:
             ConfigError: an option does not apply to the model.
             InputError: the size is too small for the model, or it does not know the class.
         """
-        if self.condition.canvas is not None and self.library is None:
+        if self.condition.canvas is not None:
             raise ConfigError(
                 f"{self.path}: a graph lacks the photos that streets are made of", hint="use the model it was exported from"
             )
-        if self.library is not None and not use_footage:
-            raise ConfigError(f"{self.path}: a street model cannot do without its footage, since its canvas is made of it")
-        for name, value in {"light": light, "weather": weather, "depth_encoding": depth_encoding}.items():
-            if value is not None:
-                self._require_street(name)
-        if light is not None and light not in DAYLIGHTS:
-            raise ConfigError(f"`light` {light}: expected one of {', '.join(DAYLIGHTS)}")
-        new_session: Callable[..., Session] = Session
-        if self.library is not None:
-            daylight = None if light is None else DAYLIGHTS[light]
-            parsed = None if weather in (None, NO_WEATHER) else Weather.parse(str(weather))
-            new_session = partial(StreetSession, self._street, daylight=daylight, weather=parsed, depth_encoding=depth_encoding)
-        return new_session(
+        self._refuse_street_options(**for_streets)
+        return Session(
             self,
             self.backend,
             size,
             seed=seed,
-            table=table if self.table is None or isinstance(table, LabelReader) else LabelReader(self.table, table),
+            table=self._label_reader(table),
             work_size=work_size,
             style=style,
             class_name=class_name,
@@ -389,43 +350,33 @@ class Model:
             footage=self.footage if use_footage else None,
         )
 
-    def _require_street(self, option: str) -> None:
-        if self.library is None:
-            raise ConfigError(f"`{option}`: is for street models, and {self.path} is none")
+    def _label_reader(
+        self, table: LabelTable | LabelReader | None, inputs: Inputs | None = None
+    ) -> LabelTable | LabelReader | None:
+        """Return what maps the input's labels to the model's. With `inputs`, it recognizes them by frames from all over the video."""
+        if self.table is None or isinstance(table, LabelReader):
+            return table
+        reader = LabelReader(self.table, table)
+        if inputs is not None:
+            reader.inspect(inputs.main)
+        return reader
 
-    def with_library(self, library: Library) -> Model:
-        """This street model with other photos; see `vidgen.street_like`."""
-        return self._copy_with(library=library)
+    def _refuse_street_options(self, **given: Any) -> None:
+        for name, value in given.items():
+            if name not in _STREET_KEYWORDS:
+                raise TypeError(f"unexpected keyword argument {name!r}")
+            if value is not None:
+                raise ConfigError(f"`{name}`: is for street models, and {self.path} is none")
 
-    def with_backend(self, backend: Backend) -> Model:
+    def with_library(self, library: Any) -> Model:
+        """See `StreetModel.with_library`; any other model raises a `ConfigError`."""
+        raise ConfigError(f"{self.path}: is no street model")
+
+    def with_backend(self, backend: Backend) -> Self:
         """This model with another way to compute its steps."""
-        return self._copy_with(backend=backend)
-
-    def _copy_with(self, **attributes: Any) -> Model:
         other = copy.copy(self)
-        vars(other).update(attributes)
-        vars(other).pop("_street", None)
+        other.backend = backend
         return other
-
-    @cached_property
-    def _street(self) -> StreetParts:
-        """The included model supplies what its photos lack, and a sequential generator if it has none."""
-        assert self.library is not None
-        own = CanvasNetwork(self.facts, self.backend)
-        path = shipped()[STREET]
-        if self.library.where == str(path):
-            return StreetParts(self.library, own)
-        included = Model.load(path, device=str(self._parts.runtime.device) if self._parts else "cpu", precision=self._precision)
-        assert included.library is not None
-        if self.facts.num_past_frames:
-            is_trusted = self.condition.canvas is not None and self.condition.canvas.has_own_photos
-            return StreetParts(self.library.backed_by(included.library, is_trusted=is_trusted), own)
-        library = self.library.backed_by(included.library, is_trusted=True)
-        return StreetParts(library, CanvasNetwork(included.facts, included.backend), retoucher=own)
-
-    @property
-    def _precision(self) -> Precision:
-        return "bf16" if self.choice.precision == "bf16" else "fp32"
 
     def stream(self, inputs: Inputs, options: Options | None = None) -> Generator[Translated, None, None]:
         """Generate the frames one after the other; inputs are read ahead in another thread.
@@ -435,41 +386,26 @@ class Model:
             ConfigError: smoothing for a model that sees its own past.
         """
         options = options or Options()
-        if self.library is None:
-            yield from generate(self._session_for(inputs, options), inputs, self.preview, options.smoothing)
-            return
-        with closing(self._street_stream(inputs, options)) as street:
-            for length in street.part_lengths():
-                yield from street.part(length)
+        self._check_smoothing(options)
+        self._refuse_street_options(look_ahead=options.look_ahead_seconds or None)
+        chosen = {name: value for name, value in vars(options).items() if name not in ("smoothing", "look_ahead_seconds")}
+        chosen["table"] = self._label_reader(options.table, inputs)
+        yield from generate(self.session(inputs.main.size, **chosen), inputs, self.preview, options.smoothing)
 
-    def _session_for(self, inputs: Inputs, options: Options) -> Session:
+    def _check_smoothing(self, options: Options) -> None:
         if options.smoothing and self.facts.num_past_frames:
             raise ConfigError(f"smoothing: {self.kind} sees its own earlier frames and needs no blending; leave it out")
-        if options.look_ahead_seconds:
-            self._require_street("look_ahead")
-        chosen = {name: value for name, value in vars(options).items() if name not in ("smoothing", "look_ahead_seconds")}
-        if self.table is not None:
-            chosen["table"] = reader = LabelReader(self.table, options.table)
-            reader.inspect(inputs.main)
-        return self.session(inputs.main.size, **chosen)
 
-    def _street_stream(self, inputs: Inputs, options: Options) -> StreetStream:
-        look_ahead = round(self._look_ahead_seconds(options) * inputs.main.frame_rate)
-        session = self._session_for(inputs, options)
-        assert isinstance(session, StreetSession)
-        if DEPTH in inputs.further:
-            session.inspect_depth(inputs)
-        elif options.depth_encoding is not None:
-            raise ConfigError(f"`depth_encoding` {options.depth_encoding}: there is no `depth`")
-        table = None if options.table is None else json.dumps(options.table.to_dict())
-        plan_key = session.library, session.work_size, look_ahead, table, options.depth_encoding
-        return StreetStream(session, inputs, self.preview, look_ahead, plan_key, options.smoothing)
+    def _write(self, inputs: Inputs, options: Options, destination: Destination) -> tuple[int, int]:
+        """Save a video; returns the number of its frames, and of those that an interrupted run had made."""
+        self._refuse_street_options(annotations=destination.annotations)
+        with destination.sink as sink, reporting(sink.name, inputs.main.num_frames, destination.report) as update:
+            frames = self.stream(inputs, options)
+            return write_frames(frames, sink, lay_out=destination.lay_out, report=update, listeners=[destination.on_frame]), 0
 
-    def _look_ahead_seconds(self, options: Options) -> float:
-        seconds = options.look_ahead_seconds
-        if seconds is not None and not 0 <= seconds <= MAX_LOOK_AHEAD_SECONDS:
-            raise ConfigError(f"`look_ahead` {seconds:g}: expected 0 to {MAX_LOOK_AHEAD_SECONDS:g} seconds")
-        return LOOK_AHEAD_SECONDS if seconds is None else seconds
+    def _details(self, inputs: Inputs, options: Options) -> Mapping[str, Any]:
+        """Return what this kind of model adds to the JSON file beside a result."""
+        return {}
 
     def picture(
         self, main: Frame, further: Mapping[str, Frame], *, style: StyleAssignment | None = None, seed: int = 0
@@ -483,10 +419,13 @@ class Model:
         return session.step(main, **further)
 
     @property
+    def is_sequential(self) -> bool:
+        """Whether a frame depends on those before it."""
+        return self.facts.num_past_frames > 0
+
+    @property
     def has_noise(self) -> bool:
         """Whether its images depend on the seed."""
-        if self.library is not None:
-            return True
         if isinstance(self.backend, GraphBackend):
             return bool(self.backend.card.noise)
         return any(item.kind == "noise" for item in self.card.inputs)
@@ -530,9 +469,7 @@ class Model:
         frames = torch.from_numpy(image_array(picture.pixels, size, self.size_multiple))[None, None]
         return self.object_features(frames, builder.condition([padded]))
 
-    def translate(
-        self, video: str | Path | np.ndarray | Sequence[np.ndarray] | Inputs, *, options: Options | None = None, **opening: Any
-    ) -> Translation:
+    def translate(self, video: Video | Inputs, *, options: Options | None = None, **opening: Any) -> Translation:
         """Translate a video; frames are generated when asked for. Keywords are those of `open` and of `Options`.
 
         Example:
@@ -601,14 +538,12 @@ class Translation:
 
     def __iter__(self) -> Iterator[np.ndarray]:
         """uint8 [H,W,3] RGB."""
-        return (frame.pixels for frame in self._frames())
+        model, lay_out = self._prepare(side_by_side=False)
+        return (lay_out(frame) for frame in model.stream(self.inputs, self.options))
 
-    def _frames(self) -> Generator[Translated, None, None]:
-        return self.model.stream(self.inputs, self.options)
-
-    @property
-    def _is_street(self) -> bool:
-        return self.model.library is not None
+    def _prepare(self, *, side_by_side: bool) -> tuple[Model, LayOut]:
+        """Return the model for one pass over the video, and how its frames are shown."""
+        return self.model, lambda frame: np.hstack([frame.preview(), frame.pixels]) if side_by_side else frame.pixels
 
     def save(
         self,
@@ -640,38 +575,21 @@ class Translation:
             OutputError: the output exists or cannot be written.
         """
         main = self.inputs.main
-        if annotations is not None and not self._is_street:
-            raise ConfigError(f"`annotations`: is for street models, and {self.model.path} is none")
         place = output_place(path, single=main.single)
         folder = None if annotations is None else durable.Output(Path(expanded(annotations)), "folder")
         places = [place, sidecar_place(path), *filter(None, [folder])]
         with nullcontext(claim) if claim else durable.claim(places, inputs=self.inputs.files, overwrite=overwrite) as held:
-            started, num_resumed = time.monotonic(), 0
-            output = sink_like(main, path, audio=main.audio, quality=quality, single=main.single, claim=held)
-            if self._is_street:
-                settings = [*self._street_settings(), side_by_side, quality, folder is not None]
-                with (
-                    closing(self.model._street_stream(self.inputs, self.options)) as stream,
-                    Checkpoints(place, stream, settings) as checkpoints,
-                ):
-                    write_street(stream, checkpoints, output, folder, side_by_side=side_by_side, report=report, on_frame=on_frame)
-                count, num_resumed = stream.num_done, checkpoints.num_resumed
-            else:
-                with output as sink, reporting(sink.name, main.num_frames, report) as update:
-                    count = write_frames(self._frames(), sink, side_by_side=side_by_side, report=update, listeners=[on_frame])
+            started = time.monotonic()
+            sink = sink_like(main, path, audio=main.audio, quality=quality, single=main.single, claim=held)
+            model, lay_out = self._prepare(side_by_side=side_by_side)
+            settings = [type(self).__name__, side_by_side, quality, folder is not None]
+            destination = Destination(place, sink, lay_out, folder, settings, report, on_frame)
+            count, num_resumed = model._write(self.inputs, self.options, destination)
             details = self.describe(count - num_resumed, time.monotonic() - started, side_by_side)
             details |= {"frames": count, "frames_resumed": num_resumed} if num_resumed else {}
             details |= {} if annotations is None else {"annotations": str(annotations)}
             durable.write_json(sidecar_path(path), details)
         return {"output": str(path), **details}
-
-    def _street_settings(self) -> list[Any]:
-        """List what a street's frames and its saved state depend on, besides the inputs."""
-        model, table = self.model, self.options.table
-        assert model.library is not None
-        engine = model.choice.backend, model.choice.precision, model._parts and str(model.runtime.device)
-        options = {**vars(self.options), "style": None, "table": None if table is None else table.to_dict()}
-        return [vidgen.__version__, model.sha256, hashlib.sha256(model.library.content).hexdigest(), engine, options]
 
     def describe(self, num_frames: int, seconds: float, side_by_side: bool = False) -> dict[str, Any]:
         """What the JSON file beside a result says."""
@@ -690,12 +608,7 @@ class Translation:
             **{name: frame.name for name, frame in self.inputs.whole_video.items()},
             "smoothing": self.options.smoothing,
             **({} if self.options.class_name is None else {"class": self.options.class_name}),
-            **({} if model.library is None or model.library.where == str(model.path) else {"like": model.library.where}),
-            **({} if self.options.light is None else {"light": self.options.light}),
-            **({} if self.options.weather is None else {"weather": self.options.weather}),
-            **({DEPTH: self.inputs.further[DEPTH].name} if DEPTH in self.inputs.further else {}),
-            **({} if model.library is None else {"seed": int(self.options.seed)}),
-            **({} if model.library is None else {"look_ahead_seconds": model._look_ahead_seconds(self.options)}),
+            **model._details(self.inputs, self.options),
             "footage": model.footage is not None and self.options.use_footage,
             "side_by_side": side_by_side,
             "runtime": model.backend.describe(),

@@ -3,15 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Generator, Iterator, Sequence
-from contextlib import closing, contextmanager
+from contextlib import AbstractContextManager, closing, contextmanager
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar
 
 import numpy as np
 
-from vidgen import progress
+from vidgen import durable, progress
 from vidgen.data.settings import Size
 from vidgen.inference.inputs import Inputs, together
 from vidgen.inference.session import Arrays, Session
@@ -41,6 +41,26 @@ class Translated:
 
 
 TranslatedT = TypeVar("TranslatedT", bound=Translated)
+LayOut = Callable[[Translated], np.ndarray]
+"""Makes the picture that is written for a frame."""
+
+
+@dataclass(frozen=True)
+class Destination:
+    """Where and how a video is saved; see `Translation.save`.
+
+    Attributes:
+        place, annotations: the claimed outputs.
+        settings: all that decides the files' content besides model, inputs and options, as JSON values.
+    """
+
+    place: durable.Output
+    sink: AbstractContextManager[FrameSink]
+    lay_out: LayOut
+    annotations: durable.Output | None
+    settings: Any
+    report: progress.Update | None
+    on_frame: Callable[[Translated], None] | None
 
 
 def conditions_of(
@@ -106,7 +126,7 @@ def write_frames(
     frames: Generator[TranslatedT, None, None],
     sink: FrameSink,
     *,
-    side_by_side: bool,
+    lay_out: LayOut,
     report: Callable[[int], None] | None,
     listeners: Sequence[Callable[[TranslatedT], None] | None] = (),
 ) -> int:
@@ -114,8 +134,7 @@ def write_frames(
     count = 0
 
     def write(frame: TranslatedT) -> None:
-        image = np.concatenate([frame.preview(), frame.pixels], axis=1) if side_by_side else frame.pixels
-        sink.write(image, frame.pts, frame.duration)
+        sink.write(lay_out(frame), frame.pts, frame.duration)
         for listener in filter(None, listeners):
             listener(frame)
 

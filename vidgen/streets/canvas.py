@@ -1,9 +1,16 @@
-"""The canvas of a street: pieces of photos, laid where a label map asks for them. A generator makes a filmed frame of it."""
+"""The one way from label maps to canvases, of which a generator makes filmed frames.
+
+    label maps -> plan -> draw -> light -> canvas
+
+Videos, sessions and training differ only in their look-ahead.
+"""
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from typing import Any, NamedTuple, TypeVar
 
 import cv2
 import numpy as np
@@ -16,8 +23,24 @@ from vidgen.streets.library import Library, fleet
 from vidgen.streets.library.retrieval import Retrieval
 from vidgen.streets.lighting.daylight import Daylight
 from vidgen.streets.lighting.stage import Falling, Lighting
+from vidgen.streets.planning.clock import DEFAULT_FPS
 from vidgen.streets.planning.plan import Plan
 from vidgen.streets.planning.planner import Planner
+
+Tag = TypeVar("Tag")
+
+
+class StreetMaps(NamedTuple):
+    """What is given of a frame, [H,W] each.
+
+    Attributes:
+        instances: they tell touching objects apart; their ids may change between frames.
+        depth_m: a simulator's depth along the camera's axis.
+    """
+
+    labels: np.ndarray
+    instances: np.ndarray | None = None
+    depth_m: np.ndarray | None = None
 
 
 @dataclass(frozen=True)
@@ -50,12 +73,44 @@ class PaintedCanvas:
         return frame if self.falling is None else overlay(frame, self.falling.alpha, self.falling.level)
 
 
+class Planning:
+    """The first stage: a planner, and the frames that it has read and not yet planned.
+
+    Neither seed nor weather has a part in it, so all streets of a drive can share their plans.
+    """
+
+    def __init__(self, library: Library, look_ahead: int, fps: float) -> None:
+        self._substitutes = library.substitutes
+        self._planner = Planner(library.class_names, fleet.shapes(), look_ahead=look_ahead, fps=fps)
+        self._waiting: deque[tuple[Any, np.ndarray | None]] = deque()
+
+    @property
+    def num_waiting(self) -> int:
+        """How many frames it has read beyond the last plan."""
+        return len(self._waiting)
+
+    def next_plan(self, upcoming: Iterator[tuple[Tag, StreetMaps]]) -> tuple[Tag, Plan] | None:
+        """Read as far as the next plan needs, and return it with the tag of its maps; None at the end of the video."""
+        for tag, maps in upcoming:
+            self._waiting.append((tag, maps.depth_m))
+            drawable = cv2.LUT(maps.labels.astype(np.uint8, copy=False), self._substitutes)
+            if plan := self._planner.push(drawable, maps.instances, maps.depth_m):
+                return self._hand_over(plan)
+        return self._hand_over(next(self._planner.finish())) if self._waiting else None
+
+    def _hand_over(self, plan: Plan) -> tuple[Any, Plan]:
+        tag, depth_m = self._waiting.popleft()
+        return tag, plan if depth_m is None else replace(plan, depth_m=depth_m.astype(np.float32))
+
+
 class Canvas:
-    """Paints the canvases of one video, in constant memory.
+    """Paints the canvases of one video, in constant memory. Its `planning` and `draw` may run in different threads.
 
     Args:
         seed, own: see `Retrieval`.
         daylight, weather: others than those of the photos. They change no house and no car.
+        look_ahead: how many label maps it reads beyond the one that it plans.
+        fps: label maps a second.
     """
 
     def __init__(
@@ -65,28 +120,28 @@ class Canvas:
         own: int | None = None,
         daylight: Daylight | None = None,
         weather: Weather | None = None,
+        *,
+        look_ahead: int = 0,
+        fps: float = DEFAULT_FPS,
     ) -> None:
-        self._library = library
+        self.library = library
+        self.planning = Planning(library, look_ahead, fps)
         self._seed = seed
         self._own = own
         self._daylight = daylight
         self._weather = weather
-        self._planner = Planner(library.class_names, fleet.shapes(), seed)
         self._retrieval: Retrieval | None = None
 
-    def step(self, labels: np.ndarray, instances: np.ndarray | None = None) -> PaintedCanvas:
-        """Paint the next label map, int [H,W]. `instances` tell touching objects apart; their ids may change between frames."""
-        plan = self._planner.push(self._substitute(labels), instances)
-        assert plan is not None
-        return self.draw(plan)
+    def stream(self, video: Iterable[tuple[Any, ...]]) -> Iterator[PaintedCanvas]:
+        """Paint a video, whose frames have the fields of `StreetMaps`."""
+        upcoming = enumerate(StreetMaps(*maps) for maps in video)
+        while planned := self.planning.next_plan(upcoming):
+            _, plan = planned
+            yield self.draw(plan)
 
-    def stream(self, maps: Iterable[tuple[np.ndarray, np.ndarray | None]], look_ahead: int) -> Iterator[PaintedCanvas]:
-        """Paint a whole video of labels and instances, reading some frames ahead. With none, it equals `step` for each."""
-        planner = Planner(self._library.class_names, fleet.shapes(), self._seed, look_ahead)
-        for labels, instances in maps:
-            if plan := planner.push(self._substitute(labels), instances):
-                yield self.draw(plan)
-        yield from map(self.draw, planner.finish())
+    def step(self, labels: np.ndarray, instances: np.ndarray | None = None, depth_m: np.ndarray | None = None) -> PaintedCanvas:
+        """Paint the next frame without waiting for later ones."""
+        return next(self.stream([(labels, instances, depth_m)]))
 
     def draw(self, plan: Plan) -> PaintedCanvas:
         """Paint the next planned frame."""
@@ -97,11 +152,8 @@ class Canvas:
         image, falling = (drawing.image, None) if self._lighting is None else self._lighting.step(drawing)
         return PaintedCanvas(image, drawing.labels, drawing.flow, is_cut, drawing.ids, drawing, falling)
 
-    def _substitute(self, labels: np.ndarray) -> np.ndarray:
-        return cv2.LUT(labels.astype(np.uint8, copy=False), self._library.substitutes)
-
     def _start_shot(self, first: Plan) -> None:
-        self._retrieval = self._retrieval or Retrieval(self._library, first.geometry, self._seed, self._own)
+        self._retrieval = self._retrieval or Retrieval(self.library, first.geometry, self._seed, self._own)
         is_lit = self._daylight is not None or self._weather is not None
         self._painter = Painter(self._retrieval, self._seed, for_lighting=is_lit)
         self._lighting = Lighting(first, self._daylight, self._weather, self._seed) if is_lit else None

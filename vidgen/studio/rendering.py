@@ -19,7 +19,7 @@ from pydantic import ValidationError
 
 from vidgen.durable.places import fingerprint
 from vidgen.errors import VidgenError
-from vidgen.inference.model import STREET
+from vidgen.inference.street.model import STREET
 from vidgen.media import images, labels
 from vidgen.media.cameras import decode_picture
 from vidgen.media.frames import open_source

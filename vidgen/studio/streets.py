@@ -11,7 +11,8 @@ from pydantic import Field, field_validator
 from vidgen import durable, progress
 from vidgen.errors import ConfigError
 from vidgen.imaging.weather import Weather
-from vidgen.inference.model import STREET, Model
+from vidgen.inference.model import Model
+from vidgen.inference.street.model import STREET
 from vidgen.looks import street_like
 from vidgen.media import labels
 from vidgen.media.label_names import is_street

@@ -8,7 +8,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from tests.inference.test_snapshots import restore
+from tests.inference.street.test_snapshots import restore
 from tests.street_scenes import library, maps
 from vidgen.imaging.weather import Weather
 from vidgen.streets.canvas import Canvas

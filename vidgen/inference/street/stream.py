@@ -8,27 +8,24 @@ The video is made in parts. At the end of each, all stages have come to the same
 from __future__ import annotations
 
 import itertools
-from collections import deque
 from collections.abc import Callable, Generator, Hashable, Iterator
 from contextlib import closing
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from functools import partial
 from typing import Any, NamedTuple
 
 import numpy as np
 
 from vidgen.data.settings import Size
-from vidgen.imaging.conditions import resize_image
 from vidgen.imaging.run_lengths import RunLengths
 from vidgen.inference.inputs import Inputs, together
 from vidgen.inference.session import Arrays, as_frame
 from vidgen.inference.streaming import Translated, conditions_of, new_smoother
-from vidgen.inference.streets import StreetMaps, StreetSession
+from vidgen.inference.street.session import StreetSession
 from vidgen.media.frames import Frame
 from vidgen.media.labels import IGNORED
-from vidgen.streets.canvas import PaintedCanvas
+from vidgen.streets.canvas import PaintedCanvas, StreetMaps
 from vidgen.streets.planning.plan import Plan
-from vidgen.streets.planning.planner import Planner
 from vidgen.streets.roles import NO_CLASS
 from vidgen.system.heap import release_freed_memory
 from vidgen.system.threads import prefetch
@@ -56,23 +53,6 @@ class _Waiting(NamedTuple):
     pts: int
     duration: int | None
     classes: RunLengths
-    depth_m: np.ndarray | None
-
-
-@dataclass
-class _Planning:
-    """A planner, and the frames that it has read and not yet planned."""
-
-    planner: Planner
-    waiting: deque[_Waiting] = field(default_factory=deque)
-
-    def next_plan(self, upcoming: Iterator[tuple[_Waiting, StreetMaps]]) -> tuple[_Waiting, Plan] | None:
-        """Read as far as the next plan needs; None at the end of the video."""
-        for waiting, maps in upcoming:
-            self.waiting.append(waiting)
-            if plan := self.planner.push(*maps):
-                return self.waiting.popleft(), plan
-        return (self.waiting.popleft(), next(self.planner.finish())) if self.waiting else None
 
 
 class StreetStream:
@@ -80,7 +60,6 @@ class StreetStream:
 
     Args:
         show: see `Model.preview`.
-        look_ahead: in frames.
         plan_key: all that plans depend on besides the inputs, for those that keep their plans.
         smoothing: see `Options`.
     """
@@ -90,7 +69,6 @@ class StreetStream:
         session: StreetSession,
         inputs: Inputs,
         show: Callable[[Frame, Arrays, Size, Size], np.ndarray],
-        look_ahead: int,
         plan_key: Hashable,
         smoothing: float = 0.0,
     ) -> None:
@@ -101,18 +79,17 @@ class StreetStream:
         self._show = show
         self._smoother = new_smoother(smoothing)
         self._plan_key = plan_key
-        self._planning = _Planning(session.new_planner(look_ahead))
         self._upcoming: prefetch[tuple[_Waiting, StreetMaps]] | None = None
 
     @property
     def state(self) -> Any:
         """All that changes along the video; it may be read and set between parts."""
-        return self.num_done, self._planning, self.session.state, self._smoother and self._smoother.last
+        return self.num_done, self.session.state, self._smoother and self._smoother.last
 
     @state.setter
     def state(self, state: Any) -> None:
         self.close()
-        self.num_done, self._planning, self.session.state, last_smoothed = state
+        self.num_done, self.session.state, last_smoothed = state
         if self._smoother is not None:
             self._smoother.last = last_smoothed
 
@@ -141,33 +118,33 @@ class StreetStream:
     def _read(self, start: int) -> Iterator[tuple[_Waiting, StreetMaps]]:
         for frame, arrays in conditions_of(self.session, self.inputs, together(self.inputs.sources, start)):
             maps = self.session.maps_of(arrays)
-            yield _Waiting(frame.pts, frame.duration, RunLengths(self.session.labels_of(arrays)), maps.depth_m), maps
+            yield _Waiting(frame.pts, frame.duration, RunLengths(maps.labels)), maps
 
     def _plan(self, start: int, length: int | None) -> Iterator[tuple[_Waiting, Plan]]:
         """Yield the plans of a part. The cache also has the planner as the part leaves it, so that planning can go on."""
+        canvas = self.session.canvas
         cache, part = self.inputs.plans, (self._plan_key, start)
         if cache is not None and part in cache:
             self.close()
-            num_plans, self._planning = cache[part]
+            num_plans, canvas.planning = cache[part]
             yield from (cache[part, number] for number in range(num_plans))
             return
-        num_read = start + len(self._planning.waiting)
+        num_read = start + canvas.planning.num_waiting
         upcoming = self._upcoming = self._upcoming or prefetch(partial(self._read, num_read), _FRAMES_AHEAD)
         num_plans = 0
-        while num_plans != length and (planned := self._planning.next_plan(upcoming)):
+        while num_plans != length and (planned := canvas.planning.next_plan(upcoming)):
             if cache is not None:
                 cache[part, num_plans] = planned
             num_plans += 1
             yield planned
         if cache is not None:
-            cache[part] = num_plans, self._planning
+            cache[part] = num_plans, canvas.planning
 
     def _paint(self, waiting: _Waiting, plan: Plan) -> tuple[_Waiting, PaintedCanvas]:
-        return waiting, self.session.paint(plan, waiting.depth_m)
+        return waiting, self.session.canvas.draw(plan)
 
     def _generate(self, frame: _Waiting, painting: PaintedCanvas) -> StreetFrame:
-        given = self.inputs.first_frames[self.num_done :]
-        pixels = resize_image(given[0], self.session.size) if given else self.session.generate(painting)
+        pixels = self.session.generate(painting)
         if self._smoother is not None:
             pixels = self._smoother(pixels, self._preview(frame))
         self.num_done += 1

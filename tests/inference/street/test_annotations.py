@@ -13,7 +13,7 @@ from pycocotools.cocoeval import COCOeval
 from flow.files import read_flow
 from tests.street_scenes import CAR, CLASSES, MARKING, PEDESTRIAN, SKY, plain_street
 from vidgen import durable
-from vidgen.inference.annotations import AnnotationWriter
+from vidgen.inference.street.annotations import AnnotationWriter
 from vidgen.media.coco import describe_mask
 from vidgen.media.images import read_labels
 from vidgen.media.sources import ArraySource

@@ -18,7 +18,7 @@ from vidgen import durable
 from vidgen.imaging.areas import values_of
 from vidgen.imaging.conditions import resize_labels
 from vidgen.imaging.motion import invert_flow, resized_flow, stays_inside, warp
-from vidgen.inference.street_stream import StreetFrame
+from vidgen.inference.street.stream import StreetFrame
 from vidgen.media import labels
 from vidgen.media.coco import describe_mask
 from vidgen.media.frames import FrameSource

@@ -9,19 +9,21 @@ from __future__ import annotations
 import hashlib
 import json
 import logging
-from collections.abc import Callable, Iterator
-from contextlib import AbstractContextManager, ExitStack, contextmanager
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from typing import Any
 
+import numpy as np
+
 import vidgen
-from vidgen import durable, progress
+from vidgen import durable
 from vidgen.errors import InputError
-from vidgen.inference import snapshots
-from vidgen.inference.annotations import AnnotationWriter
 from vidgen.inference.inputs import Inputs
-from vidgen.inference.streaming import Translated, reporting, write_frames
-from vidgen.inference.street_stream import StreetStream
+from vidgen.inference.streaming import Destination, Translated, reporting, write_frames
+from vidgen.inference.street import snapshots
+from vidgen.inference.street.annotations import AnnotationWriter
+from vidgen.inference.street.stream import StreetStream
 from vidgen.media.frames import FrameSink, FrameSource
 from vidgen.media.journal import Packet, read_journal, write_journal
 from vidgen.media.label_recognition import table_beside
@@ -112,40 +114,39 @@ class Checkpoints:
         return self.folder / f"{frame:08d}{suffix}"
 
 
-def write_street(
-    stream: StreetStream,
-    checkpoints: Checkpoints,
-    output: AbstractContextManager[FrameSink],
-    annotations: durable.Output | None,
-    *,
-    side_by_side: bool,
-    report: progress.Update | None,
-    on_frame: Callable[[Translated], None] | None,
-) -> None:
+def write_street(stream: StreetStream, checkpoints: Checkpoints, destination: Destination) -> None:
     """Write a street and its annotations, from the last checkpoint on. Both appear together."""
-    main = stream.inputs.main
+    main, annotations = stream.inputs.main, destination.annotations
+    written_size = main.size
+
+    def lay_out(frame: Translated) -> np.ndarray:
+        nonlocal written_size
+        picture = destination.lay_out(frame)
+        written_size = picture.shape[0], picture.shape[1]
+        return picture
+
     with ExitStack() as opened:
-        sink = opened.enter_context(output)
+        sink = opened.enter_context(destination.sink)
         state = checkpoints.load()
         annotator = annotations and AnnotationWriter(checkpoints.folder / _ANNOTATIONS, stream.session.library.class_names, main)
         if state is not None:
-            stream.state, annotated = state
+            stream.state, annotated, written_size = state
             log.info("%s: going on after frame %d of %d", sink.name, stream.num_done, stream.num_frames)
-            sink.replay(checkpoints.packets(), (main.size[0], main.size[1] * (1 + side_by_side)))
+            sink.replay(checkpoints.packets(), written_size)
             if annotator:
                 annotator.state = annotated
 
-        with reporting(sink.name, stream.num_frames, report, stream.num_done) as update:
+        with reporting(sink.name, stream.num_frames, destination.report, stream.num_done) as update:
 
             def write_part(length: int | None) -> None:
-                frames, listeners = stream.part(length), (annotator.write if annotator else None, on_frame)
-                write_frames(frames, sink, side_by_side=side_by_side, report=lambda _: update(stream.num_done), listeners=listeners)
+                frames, listeners = stream.part(length), (annotator.write if annotator else None, destination.on_frame)
+                write_frames(frames, sink, lay_out=lay_out, report=lambda _: update(stream.num_done), listeners=listeners)
 
             *lengths, rest = stream.part_lengths()
             for length in lengths:
                 with checkpoints.recording(sink):
                     write_part(length)
-                checkpoints.save(stream.num_done, (stream.state, annotator and annotator.state))
+                checkpoints.save(stream.num_done, (stream.state, annotator and annotator.state, written_size))
             write_part(rest)
 
         with durable.together():
@@ -159,8 +160,6 @@ def _hash_job(inputs: Inputs, settings: Any) -> str:
     table = table_beside(inputs.main)
     description = [settings, table and table[1].to_dict(), *map(_identify, inputs.sources)]
     digest = hashlib.sha256(json.dumps(description, default=str).encode())
-    for frame in inputs.first_frames:
-        digest.update(frame.tobytes())
     for package in ("streets", "imaging", "inference"):
         for file in sorted(Path(vidgen.__file__).with_name(package).rglob("*.py")):
             digest.update(file.read_bytes())

@@ -9,7 +9,7 @@ import pytest
 
 import vidgen
 from tests.street_scenes import maps
-from vidgen.inference import street_stream
+from vidgen.inference.street import stream
 from vidgen.media.frames import open_sink
 
 
@@ -21,7 +21,7 @@ def street_model():
 @pytest.fixture
 def drive_file(tmp_path, monkeypatch):
     """Ten maps with Cityscapes' ids, which are translated in parts of 3, 3 and 4 frames."""
-    monkeypatch.setattr(street_stream, "FIRST_PART_FRAMES", 3)
+    monkeypatch.setattr(stream, "FIRST_PART_FRAMES", 3)
     monkeypatch.chdir(tmp_path)
     with open_sink("drive.mkv", time_base=Fraction(1, 10), frame_rate=Fraction(10), kind="labels") as sink:
         for index, classes in enumerate(maps()):

@@ -10,7 +10,7 @@ import numpy as np
 import pytest
 import torch
 
-from vidgen.inference import snapshots
+from vidgen.inference.street import snapshots
 from vidgen.streets.camera import CameraStep, Rotation
 from vidgen.streets.roles import Role
 

@@ -12,7 +12,7 @@ import pytest
 
 from tests.street_scenes import SIZE
 from vidgen import cli
-from vidgen.inference import street_stream
+from vidgen.inference.street import stream
 from vidgen.media import images
 from vidgen.media.frames import open_source
 from vidgen.streets.planning.planner import Planner
@@ -30,8 +30,8 @@ def frames_of(path, **options):
 def test_stages_side_by_side_give_the_frames_of_stages_in_series(street_model, drive_file, monkeypatch):
     translation = street_model.translate(drive_file, work_size="input", look_ahead=0.3, weather="rain", light="dusk")
     side_by_side = list(translation)
-    monkeypatch.setattr(street_stream, "FIRST_PART_FRAMES", 100)
-    monkeypatch.setattr(street_stream, "prefetch", lambda start, *_: (item for item in start()))
+    monkeypatch.setattr(stream, "FIRST_PART_FRAMES", 100)
+    monkeypatch.setattr(stream, "prefetch", lambda start, *_: (item for item in start()))
     assert np.array_equal(side_by_side, list(translation))
 
 

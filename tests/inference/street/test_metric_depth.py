@@ -8,10 +8,10 @@ import cv2
 import numpy as np
 import pytest
 
-from tests.inference.test_street_stream import translate
+from tests.inference.street.test_stream import translate
 from tests.media.test_depth import GROUND, METERS, SKY, as_carla
 from vidgen.errors import InputError
-from vidgen.inference.metric_depth import DepthReader
+from vidgen.inference.street.metric_depth import DepthReader
 from vidgen.media import images
 from vidgen.media.frames import Frame
 from vidgen.streets.roles import Role

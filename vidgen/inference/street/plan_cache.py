@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from vidgen import durable
-from vidgen.inference import snapshots
+from vidgen.inference.street import snapshots
 from vidgen.streets.library import fleet
 
 

@@ -1,0 +1,67 @@
+"""Films the canvases of a street with a vid2vid generator."""
+
+from __future__ import annotations
+
+import functools
+from dataclasses import dataclass, replace
+from typing import Any
+
+import numpy as np
+
+from vidgen.imaging import pixels
+from vidgen.imaging.conditions import pad_to_multiple
+from vidgen.inference.facts import Facts
+from vidgen.inference.session import Backend, fit, flow_array, image_array
+from vidgen.media.label_names import nearest_classes
+from vidgen.media.labels import IGNORED
+from vidgen.streets.canvas import PaintedCanvas
+
+
+@dataclass(frozen=True)
+class CanvasNetwork:
+    """A network that reads canvases."""
+
+    facts: Facts
+    backend: Backend
+
+    def step(self, painting: PaintedCanvas, class_names: tuple[str, ...], state: Any) -> tuple[np.ndarray, Any]:
+        """Its frame uint8 [H,W,3] for a painting with these classes, and its next state."""
+        size, multiple = (painting.labels.shape[0], painting.labels.shape[1]), self.facts.size_multiple
+        assert self.facts.table is not None
+        own_classes = _relabeling(class_names, self.facts.table.names)
+        condition = {
+            "labels": pad_to_multiple(own_classes[painting.labels], multiple),
+            "frames": image_array(painting.image, size, multiple),
+        }
+        if self.facts.condition.camera_flow:
+            condition["camera_flow"] = flow_array(painting.flow, multiple)
+        frame, state = self.backend.step({name: array[None, None] for name, array in condition.items()}, state, 0)
+        return fit(pixels.quantize(frame).transpose(1, 2, 0), size, size), state
+
+
+@functools.lru_cache(8)
+def _relabeling(given: tuple[str, ...], known: tuple[str, ...]) -> np.ndarray:
+    """The known class for each given one, int [256]."""
+    nearest = nearest_classes(given, known)
+    return np.array([nearest.get(label, IGNORED) for label in range(256)])
+
+
+@dataclass(frozen=True)
+class StreetGenerator:
+    """The networks of a street model.
+
+    Attributes:
+        class_names: those of the canvases.
+        retoucher: the network of a `sims` model, which sees each canvas alone before the sequential one does.
+    """
+
+    class_names: tuple[str, ...]
+    sequential: CanvasNetwork
+    retoucher: CanvasNetwork | None = None
+
+    def step(self, painting: PaintedCanvas, state: Any) -> tuple[np.ndarray, Any]:
+        """Return the frame of a canvas, uint8 [H,W,3], and the next state."""
+        if self.retoucher is not None:
+            retouched, _ = self.retoucher.step(painting, self.class_names, None)
+            painting = replace(painting, image=retouched)
+        return self.sequential.step(painting, self.class_names, None if painting.is_cut else state)

@@ -1,0 +1,225 @@
+"""A model that makes a street of label maps."""
+
+from __future__ import annotations
+
+import copy
+import hashlib
+import json
+import logging
+import math
+from collections.abc import Generator, Mapping
+from contextlib import closing
+from dataclasses import replace
+from functools import cached_property, partial
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+import vidgen
+from vidgen.data.sequences import check_partners
+from vidgen.data.settings import FileInput, Size
+from vidgen.errors import ConfigError, InputError
+from vidgen.imaging.weather import NO_WEATHER, Weather
+from vidgen.inference.inputs import Inputs, Video
+from vidgen.inference.model import Model, Options
+from vidgen.inference.streaming import Destination
+from vidgen.inference.street.generator import CanvasNetwork, StreetGenerator
+from vidgen.inference.street.plan_cache import PlanCache
+from vidgen.inference.street.resuming import Checkpoints, write_street
+from vidgen.inference.street.session import DEPTH, INSTANCES, StreetSession
+from vidgen.inference.street.stream import StreetFrame, StreetStream
+from vidgen.media.depth import open_depth
+from vidgen.media.frames import FOLDER_FRAME_RATE
+from vidgen.streets.canvas import Canvas
+from vidgen.streets.library import Library
+from vidgen.streets.lighting.daylight import DAYLIGHTS
+from vidgen.weights.checkpoints import shipped
+
+if TYPE_CHECKING:
+    from vidgen.runtime import Precision
+
+log = logging.getLogger(__name__)
+
+STREET = "street"
+"""The included model whose library and generator complete every street model."""
+LOOK_AHEAD_SECONDS = 2.0
+MAX_LOOK_AHEAD_SECONDS = 10.0
+MAX_LOOK_AHEAD_FRAMES = 150
+"""It bounds the memory at any frame rate."""
+
+
+class StreetModel(Model):
+    """A `Model` that plans, draws and lights a street, and whose network films it. Get one from `vidgen.load("street")`.
+
+    Attributes:
+        library: the textures that it keeps.
+    """
+
+    library: Library
+    _optional_inputs = (FileInput(INSTANCES, "instances", None),)
+
+    def __init__(self, *parts: Any, library: Library) -> None:
+        super().__init__(*parts)
+        self.library = library
+
+    @property
+    def has_noise(self) -> bool:
+        """True: the seed chooses the town."""
+        return True
+
+    @property
+    def is_sequential(self) -> bool:
+        """True: a model without a sequential generator borrows the included one."""
+        return True
+
+    def with_library(self, library: Library) -> StreetModel:
+        """This model with other photos; see `vidgen.street_like`."""
+        other = copy.copy(self)
+        other.library = library
+        vars(other).pop("_whole_library", None)
+        return other
+
+    def open(
+        self,
+        where: Video,
+        *,
+        depth: Video | None = None,
+        keep_plans: bool = False,
+        first_frames: str | Path | Model | None = None,
+        start: str | None = None,
+        end: str | None = None,
+        **opening: Any,
+    ) -> Inputs:
+        """Open the label maps of a drive. Keywords are those of `Model.open`; `instances` tell touching objects apart.
+
+        Args:
+            depth: a simulator's depth maps, which replace the estimate.
+            keep_plans: plan the drive only once, however often these inputs are translated.
+        """
+        if first_frames is not None:
+            log.warning("the first frame is not used, since a street cannot continue a picture")
+        inputs = super().open(where, start=start, end=end, **opening)
+        main, further = inputs.main, dict(inputs.further)
+        if depth is not None:
+            further[DEPTH] = maps = open_depth(depth, start=start, end=end, frame_rate=main.frame_rate)
+            if maps.count() != main.count():
+                raise InputError(f"{maps.name}: has {maps.count()} depth maps, but {main.name} has {main.count()} frames")
+            check_partners([main, maps])
+        return replace(inputs, further=further, plans=PlanCache() if keep_plans else None)
+
+    def session(
+        self,
+        size: Size,
+        *,
+        light: str | None = None,
+        weather: str | None = None,
+        depth_encoding: str | None = None,
+        fps: float = float(FOLDER_FRAME_RATE),
+        **options: Any,
+    ) -> StreetSession:
+        """Start a drive without a look-ahead. Keywords are those of `Model.session`.
+
+        Args:
+            light: see `Options`.
+            weather: see `Options`.
+            depth_encoding: see `Options`.
+            fps: label maps a second.
+        """
+        if unknown := options.keys() & {"smoothing", "look_ahead_seconds"}:
+            raise TypeError(f"a session takes no {min(unknown)}")
+        return self._start(size, Options(light=light, weather=weather, depth_encoding=depth_encoding, **options), fps, look_ahead=0)
+
+    def stream(self, inputs: Inputs, options: Options | None = None) -> Generator[StreetFrame, None, None]:
+        """Generate the frames one after the other, each with the canvas that it was made of."""
+        with closing(self._stream(inputs, options or Options())) as street:
+            for length in street.part_lengths():
+                yield from street.part(length)
+
+    def _stream(self, inputs: Inputs, options: Options) -> StreetStream:
+        self._check_smoothing(options)
+        fps = float(inputs.main.frame_rate)
+        look_ahead = min(round(_look_ahead_seconds(options) * fps), MAX_LOOK_AHEAD_FRAMES)
+        session = self._start(inputs.main.size, options, fps, look_ahead, inputs)
+        if DEPTH in inputs.further:
+            session.inspect_depth(inputs)
+        elif options.depth_encoding is not None:
+            raise ConfigError(f"`depth_encoding` {options.depth_encoding}: there is no `depth`")
+        table = None if options.table is None else json.dumps(options.table.to_dict())
+        plan_key = self._whole_library, session.work_size, look_ahead, table, options.depth_encoding
+        return StreetStream(session, inputs, self.preview, plan_key, options.smoothing)
+
+    def _start(self, size: Size, options: Options, fps: float, look_ahead: int, inputs: Inputs | None = None) -> StreetSession:
+        if not options.use_footage:
+            raise ConfigError(f"{self.path}: a street model cannot do without its footage, since its canvas is made of it")
+        if options.light is not None and options.light not in DAYLIGHTS:
+            raise ConfigError(f"`light` {options.light}: expected one of {', '.join(DAYLIGHTS)}")
+        if not 0 < fps < math.inf:
+            raise ConfigError(f"`fps` {fps}: expected a number above 0")
+        daylight = None if options.light is None else DAYLIGHTS[options.light]
+        weather = None if options.weather in (None, NO_WEATHER) else Weather.parse(str(options.weather))
+        return StreetSession(
+            partial(Canvas, self._whole_library, options.seed, daylight=daylight, weather=weather, look_ahead=look_ahead, fps=fps),
+            self._generator(),
+            self,
+            self.backend,
+            size,
+            depth_encoding=options.depth_encoding,
+            table=self._label_reader(options.table, inputs),
+            work_size=options.work_size,
+            style=options.style,
+            class_name=options.class_name,
+            inverted=options.inverted,
+        )
+
+    def _generator(self) -> StreetGenerator:
+        own = CanvasNetwork(self.facts, self.backend)
+        if self.facts.num_past_frames:
+            return StreetGenerator(self.library.class_names, own)
+        included = CanvasNetwork(self._included.facts, self._included.backend)
+        return StreetGenerator(self.library.class_names, included, retoucher=own)
+
+    @cached_property
+    def _whole_library(self) -> Library:
+        """Its library, with that of the included model for what it lacks."""
+        if self.library.where == str(shipped()[STREET]):
+            return self.library
+        assert self.condition.canvas is not None
+        is_trusted = self.condition.canvas.has_own_photos or not self.facts.num_past_frames
+        return self.library.backed_by(self._included.library, is_trusted=is_trusted)
+
+    @cached_property
+    def _included(self) -> Model:
+        precision: Precision = "bf16" if self.choice.precision == "bf16" else "fp32"
+        return Model.load(shipped()[STREET], device=self._device, precision=precision)
+
+    @property
+    def _device(self) -> str:
+        return str(self._parts.runtime.device) if self._parts else "cpu"
+
+    def _write(self, inputs: Inputs, options: Options, destination: Destination) -> tuple[int, int]:
+        engine = self.choice.backend, self.choice.precision, self._device
+        chosen = {**vars(options), "style": None, "table": None if options.table is None else options.table.to_dict()}
+        settings = [vidgen.__version__, self.sha256, hashlib.sha256(self.library.content).hexdigest(), engine, chosen]
+        with (
+            closing(self._stream(inputs, options)) as stream,
+            Checkpoints(destination.place, stream, [*settings, destination.settings]) as checkpoints,
+        ):
+            write_street(stream, checkpoints, destination)
+        return stream.num_done, checkpoints.num_resumed
+
+    def _details(self, inputs: Inputs, options: Options) -> Mapping[str, Any]:
+        details = {
+            "like": None if self.library.where == str(self.path) else self.library.where,
+            "light": options.light,
+            "weather": options.weather,
+            "depth": inputs.further[DEPTH].name if DEPTH in inputs.further else None,
+            "seed": int(options.seed),
+            "look_ahead_seconds": _look_ahead_seconds(options),
+        }
+        return {name: value for name, value in details.items() if value is not None}
+
+
+def _look_ahead_seconds(options: Options) -> float:
+    seconds = options.look_ahead_seconds
+    if seconds is not None and not 0 <= seconds <= MAX_LOOK_AHEAD_SECONDS:
+        raise ConfigError(f"`look_ahead` {seconds:g}: expected 0 to {MAX_LOOK_AHEAD_SECONDS:g} seconds")
+    return LOOK_AHEAD_SECONDS if seconds is None else seconds

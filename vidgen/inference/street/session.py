@@ -1,0 +1,118 @@
+"""The session of a street model: a canvas is painted for each label map, and a vid2vid generator makes the frame of it."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
+from typing import Any
+
+import cv2
+import numpy as np
+
+from vidgen.errors import InputError
+from vidgen.imaging.conditions import resize_image, resize_labels
+from vidgen.inference.inputs import Inputs
+from vidgen.inference.session import Arrays, Session, fit
+from vidgen.inference.street.generator import StreetGenerator
+from vidgen.inference.street.metric_depth import DepthReader
+from vidgen.media.depth import read_map
+from vidgen.media.frames import Frame
+from vidgen.media.labels import instance_ids
+from vidgen.media.panoptic import split_panoptic
+from vidgen.streets.canvas import Canvas, PaintedCanvas, StreetMaps
+
+INSTANCES, DEPTH = "instances", "depth"
+"""Further inputs that any street model may be given."""
+_NUM_DEPTH_SAMPLES = 3
+
+
+class StreetSession(Session):
+    """A `Session` whose network reads a canvas.
+
+    `draw` plans, paints and generates a frame. For a whole video, `StreetStream` runs the same stages side by side.
+    """
+
+    def __init__(
+        self,
+        new_canvas: Callable[[], Canvas],
+        generator: StreetGenerator,
+        *arguments: Any,
+        depth_encoding: str | None,
+        **options: Any,
+    ) -> None:
+        super().__init__(*arguments, **options)
+        self._new_canvas = new_canvas
+        self._generator = generator
+        self._depth_encoding = depth_encoding
+        self.reset()
+        self.library = self.canvas.library
+
+    @property
+    def optional_inputs(self) -> tuple[str, ...]:
+        return (*super().optional_inputs, INSTANCES, DEPTH)
+
+    @property
+    def state(self) -> Any:
+        """What its stages carry from frame to frame."""
+        return self.canvas, self._state
+
+    @state.setter
+    def state(self, state: Any) -> None:
+        self.canvas, self._state = state
+
+    def reset(self) -> None:
+        super().reset()
+        self.canvas = self._new_canvas()
+        self._depth_reader = DepthReader(self._depth_encoding)
+
+    def inspect_depth(self, inputs: Inputs) -> None:
+        """Find the unit of the depth by frames from all over the video, instead of by the first."""
+        samples = []
+        for index in np.linspace(0, inputs.main.count() - 1, _NUM_DEPTH_SAMPLES).astype(int).tolist():
+            (labels,), (depth,) = (source.read(index, index + 1) for source in (inputs.main, inputs.further[DEPTH]))
+            samples.append((depth, self._roles_of(self.build({self.main_input: labels}))))
+        self._depth_reader.inspect(samples)
+
+    def build(self, frames: Mapping[str, Frame]) -> Arrays:
+        arrays = dict(super().build(frames))
+        labels = frames[self.main_input]
+        for other in filter(None, map(frames.get, (INSTANCES, DEPTH))):
+            if other.pixels.shape[:2] != labels.pixels.shape[:2]:
+                raise InputError(f"{other.name}: differs in size from {labels.name}; matching frames must have equal sizes")
+        if INSTANCES in frames or split_panoptic(labels.pixels) is not None:
+            instances = frames.get(INSTANCES, labels)
+            arrays[INSTANCES] = instance_ids(resize_labels(instances.pixels, self.work_size), instances.name)[None, None]
+        if DEPTH in frames:
+            depth = replace(frames[DEPTH], pixels=read_map(frames[DEPTH].pixels))
+            arrays[DEPTH] = self._depth_reader.read(depth, self._roles_of(arrays))[None, None]
+        return arrays
+
+    def draw(self, arrays: Arrays) -> np.ndarray:
+        return self.generate(self.canvas.step(*self.maps_of(arrays)))
+
+    def generate(self, painting: PaintedCanvas) -> np.ndarray:
+        """Make the next frame of its canvas, uint8 [H,W,3] at the size of the inputs."""
+        return fit(painting.finish(self._generated(painting)), self.work_size, self.size)
+
+    def prime(self, main: np.ndarray | Frame | Arrays, known: Sequence[np.ndarray], /, **further: np.ndarray | Frame) -> np.ndarray:
+        """Show the last known frame. The street does not continue it, since it is made of other photos."""
+        return resize_image(known[-1], self.size)
+
+    def maps_of(self, arrays: Arrays) -> StreetMaps:
+        """Take the maps from the result of `build`."""
+        return StreetMaps(self.labels_of(arrays), self._instances_of(arrays), arrays[DEPTH][0, 0] if DEPTH in arrays else None)
+
+    def labels_of(self, arrays: Arrays) -> np.ndarray:
+        """Take the classes from the result of `build`, uint8 [H,W]."""
+        height, width = self.work_size
+        return arrays["labels"][0, 0, :height, :width].astype(np.uint8)
+
+    def _roles_of(self, arrays: Arrays) -> np.ndarray:
+        return cv2.LUT(self.labels_of(arrays), self.library.roles)
+
+    def _instances_of(self, arrays: Arrays) -> np.ndarray | None:
+        return arrays[INSTANCES][0, 0] if INSTANCES in arrays else None
+
+    def _generated(self, painting: PaintedCanvas) -> np.ndarray:
+        frame, self._state = self._generator.step(painting, self._state)
+        return frame

@@ -305,6 +305,11 @@ def test_imports_run_in_no_circle(sources: list[Source]) -> None:
         pytest.fail(" <- ".join(error.args[1]))
 
 
+def test_nothing_new_builds_on_what_is_kept_for_stored_models(sources: list[Source]) -> None:
+    users = {source.name for source in sources if any(".legacy." in item.target for item in source.imports(KNOWN))}
+    assert users == {"vidgen.data.clips", "vidgen.training.train", "vidgen.translators.vid2vid"}
+
+
 def test_the_training_loop_names_no_translator_and_no_file_format(sources: list[Source]) -> None:
     loop = next((source for source in sources if source.name == "vidgen.training.loop"), None)
     assert loop is not None

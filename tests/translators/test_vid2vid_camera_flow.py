@@ -14,13 +14,13 @@ from flow.warp import warp
 from tests.street_scenes import ROAD, SIZE, drive, maps
 from vidgen import config
 from vidgen.data.clips import Clips
-from vidgen.data.rough_copies import Roughness, continued, rough_copy
+from vidgen.data.legacy.rough_copies import Roughness, continued, rough_copy
 from vidgen.data.sequences import find_sequences, find_table
 from vidgen.data.settings import DataSettings
 from vidgen.data.street import Street, write_clip
 from vidgen.errors import ConfigError
 from vidgen.inference.model import Options
-from vidgen.networks.canvas_generator import lucas_kanade
+from vidgen.networks.flow_head import lucas_kanade
 from vidgen.networks.guidance import Guide, stabilized
 from vidgen.translators import vid2vid
 from vidgen.translators.settings import DataFacts
@@ -199,7 +199,7 @@ def clip(tmp_path_factory):
 @pytest.mark.parametrize("canvas", [None, {}], ids=["from the labels", "of rough copies"])
 @pytest.mark.mostly_long
 def test_training_clips_have_the_flow_of_the_camera_also_when_mirrored(clip, canvas, monkeypatch):
-    monkeypatch.setattr("vidgen.data.rough_copies._MAX_FLOW_ERROR_PX", 0)
+    monkeypatch.setattr("vidgen.data.legacy.rough_copies._MAX_FLOW_ERROR_PX", 0)
     condition = {"labels": {"table": "street"}, "camera_flow": True, "canvas": canvas}
     settings = config.from_data({"root": str(clip), "condition": condition, "flip": True}, DataSettings, "test")
     sequences = find_sequences(settings)

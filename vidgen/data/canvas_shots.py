@@ -12,7 +12,7 @@ import cv2
 import numpy as np
 
 from vidgen import progress
-from vidgen.data.canvases import Canvases
+from vidgen.data.own_photos import OwnPhotos
 from vidgen.data.sequences import Sequence
 from vidgen.data.settings import CanvasSettings, Size
 from vidgen.errors import ConfigError
@@ -55,7 +55,7 @@ class ShotPainter:
         self, settings: CanvasSettings, root: Path, sequences: Listed[Sequence], table: LabelTable | None, size: Size
     ) -> None:
         assert settings.library is not None
-        self._own = Canvases(settings, sequences, table, size) if settings.has_own_photos else None
+        self._own = OwnPhotos(settings, sequences, table, size) if settings.has_own_photos else None
         in_data = root / settings.library
         library = self._own.library if self._own else _library_of(in_data if in_data.is_file() else Path(settings.library))
         if table is None or table.names != library.class_names:

@@ -21,11 +21,11 @@ from flow.engines import create_engine
 from flow.warp import warp
 from vidgen.data import augment
 from vidgen.data.camera_flow import CameraFlows
-from vidgen.data.canvases import Canvases
 from vidgen.data.conditions import ConditionBuilder, distances, sketch_layer
+from vidgen.data.legacy.canvases import Canvases
+from vidgen.data.legacy.rough_copies import Roughness, imprecise_flow, rough_copy
 from vidgen.data.people import PeopleVariation
 from vidgen.data.reference_flow import CachedFlow, FlowFiles
-from vidgen.data.rough_copies import Roughness, imprecise_flow, rough_copy
 from vidgen.data.sequences import Sequence, class_name, find_classes, find_sequences
 from vidgen.data.settings import DataSettings, Size, source_settings
 from vidgen.data.style_images import StyleView, as_style, draw_recoloring, recolor

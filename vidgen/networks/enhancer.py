@@ -21,9 +21,9 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 
 from flow.warp import in_frame
-from vidgen.networks.canvas_generator import FlowHead
 from vidgen.networks.compact import ADAM_BETAS
 from vidgen.networks.fast_convolution import convolved
+from vidgen.networks.flow_head import FlowHead
 from vidgen.networks.guidance import same_class
 from vidgen.networks.layers import beside
 from vidgen.networks.light import SLOPE, convolution

@@ -19,10 +19,10 @@ from flow.errors import FlowError
 from vidgen import translators
 from vidgen.data.canvas_clips import CanvasClips
 from vidgen.data.canvas_shots import ShotPainter
-from vidgen.data.canvases import Canvases
 from vidgen.data.clips import Clips
 from vidgen.data.discovery import PhotosError
 from vidgen.data.excerpts import excerpts, footage_of
+from vidgen.data.legacy.canvases import Canvases
 from vidgen.data.reference_flow import CachedFlow, FlowFiles
 from vidgen.data.sequences import Sequence as ClipSequence
 from vidgen.data.sequences import find_classes, find_sequences, find_table, validation_of

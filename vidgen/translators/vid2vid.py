@@ -20,7 +20,6 @@ from torch import Tensor, nn
 from vidgen.errors import ConfigError
 from vidgen.networks import compact, composite, discriminators
 from vidgen.networks.anchor import Anchor
-from vidgen.networks.canvas_generator import CanvasGenerator
 from vidgen.networks.class_discriminator import ClassDiscriminator
 from vidgen.networks.compact import CompactGenerator, default_blocks, default_widths, draw_noise_shift
 from vidgen.networks.composite import CompositeGenerator, LocalCompositeGenerator
@@ -29,6 +28,7 @@ from vidgen.networks.encoding import encode, fold_time
 from vidgen.networks.enhancer import Enhancer
 from vidgen.networks.explanation import explain_frame
 from vidgen.networks.layers import initialize, is_plain_inference, pyramid
+from vidgen.networks.legacy.canvas_generator import CanvasGenerator
 from vidgen.networks.references import KeptFootage, ReferenceFrames
 from vidgen.networks.sequential import Composition, ConditionWindow, FrameInputs, SequentialGenerator
 from vidgen.networks.warp_error_discriminator import NUM_FRAMES, WarpErrorDiscriminator

@@ -19,6 +19,7 @@ from torch.nn import functional as F
 
 from flow.warp import in_frame
 from vidgen.networks.compact import ADAM_BETAS
+from vidgen.networks.flow_head import DIFFERENCE_GAIN, FLOW_STRIDE, FlowHead
 from vidgen.networks.guidance import same_class
 from vidgen.networks.light import SLOPE, LightUNet, changed_image, convolution, subpixel_head
 from vidgen.networks.sequential import Composition, FrameInputs, SequentialGenerator
@@ -26,13 +27,8 @@ from vidgen.networks.warps import warp_bicubic, warp_bilinear
 
 _NUM_INPUTS = 9
 """The canvas, the warped past's difference from it, and where the canvas, its classes and its neighbors' classes have changed."""
-_DIFFERENCE_GAIN = 4.0
-"""Differences between frames are small; this brings them to the range of colors."""
 _MIN_MASK, _MIN_FOREGROUND_MASK = 0.15, 0.6
 """Least new share of a pixel, so that no fault stays. Objects move by themselves, and would fade or leave trails with less."""
-_FLOW_STRIDE, _FLOW_CHANNELS = 8, 24
-_MIN_CONTRAST = 1e-3
-"""Squared gradient below which a window does not tell its motion."""
 
 
 class CanvasGenerator(SequentialGenerator):
@@ -47,7 +43,7 @@ class CanvasGenerator(SequentialGenerator):
 
     def __init__(self, num_labels: int, *, width: float, num_levels: int, use_foreground: bool) -> None:
         super().__init__()
-        self.size_multiple = max(2**num_levels, _FLOW_STRIDE)
+        self.size_multiple = max(2**num_levels, FLOW_STRIDE)
         self.unet = LightUNet(_NUM_INPUTS, width=width, num_levels=num_levels, is_residual=True)
         channels = self.unet.head.in_channels
         self.classes = nn.Parameter(torch.randn(channels, num_labels + 1) / 4)  # the last is for pixels without a class
@@ -78,7 +74,7 @@ class CanvasGenerator(SequentialGenerator):
         warped = warp_bicubic(past, flow)
         has_past = in_frame(flow) if raw_only is None else in_frame(flow) & ~raw_only
 
-        changes = torch.cat([warped - canvas, brightness_before - brightness], dim=1) * (_DIFFERENCE_GAIN * has_past)
+        changes = torch.cat([warped - canvas, brightness_before - brightness], dim=1) * (DIFFERENCE_GAIN * has_past)
         seen = torch.cat([canvas, changes, torch.where(has_past, new_class, 1.0), _outlines(labels)], dim=1)
         classes = F.embedding(labels[:, ::2, ::2] % self.classes.shape[1], self.classes.t()).movedim(-1, 1)
         features = self.unet.features(seen, beside=classes)
@@ -95,53 +91,6 @@ class CanvasGenerator(SequentialGenerator):
         raw = changed_image(canvas, change)
         mask = occlusion_mask(_pixels(self.mask_head, features), min_mask, has_past)
         return Composition(torch.lerp(warped, raw, mask), raw, flow, mask, warped=warped)
-
-
-class FlowHead(nn.Module):
-    """The motion that the camera's flow leaves: a Lucas-Kanade step, as far as a small network trusts it, and an offset."""
-
-    def __init__(self) -> None:
-        super().__init__()
-        num_inputs = 5  # the step, the contrast that it rests on, the change of brightness, and that of classes
-        self.layers = nn.Sequential(
-            convolution(num_inputs, _FLOW_CHANNELS),
-            nn.LeakyReLU(SLOPE),
-            convolution(_FLOW_CHANNELS, _FLOW_CHANNELS),
-            nn.LeakyReLU(SLOPE),
-            convolution(_FLOW_CHANNELS, 3, gain=0.02),
-        )
-
-    def forward(self, now: Tensor, before: Tensor) -> Tensor:
-        """Flow [N,2,H,W] in pixels.
-
-        Args:
-            now: the brightness of the canvas, and where its classes are new: [N,2,H,W].
-            before: the brightness of the previous canvas, moved along the camera's flow: [N,1,H,W].
-        """
-        brightness, new_class = F.avg_pool2d(now, 2).split(1, dim=1)
-        before = F.avg_pool2d(before, 2)
-        side = _FLOW_STRIDE // 2
-        step, contrast = lucas_kanade(brightness, before, side)
-        changes = F.avg_pool2d(torch.cat([_DIFFERENCE_GAIN * (before - brightness).abs(), new_class], dim=1), side)
-        trust, offset = self.layers(torch.cat([step, _DIFFERENCE_GAIN * contrast, changes], dim=1)).float().split([1, 2], dim=1)
-        flow = 2 * torch.sigmoid(trust) * step + offset  # the step is in pixels of half the size
-        return F.interpolate(flow, scale_factor=float(_FLOW_STRIDE), mode="bilinear", align_corners=False)
-
-
-def lucas_kanade(now: Tensor, before: Tensor, side: int) -> tuple[Tensor, Tensor]:
-    """The small shift u with before(p + u) = now(p) around each tile, and the contrast there: [N,2,h,w] and [N,1,h,w].
-
-    With the gradient g, it solves (mean(g g^T) + e I) u = mean(g (now - before)) over 3x3 tiles of images [N,1,H,W].
-    """
-    padded = F.pad((now + before) / 2, (1, 1, 1, 1), mode="replicate")
-    across = (padded[..., 1:-1, 2:] - padded[..., 1:-1, :-2]) / 2
-    down = (padded[..., 2:, 1:-1] - padded[..., :-2, 1:-1]) / 2
-    change = now - before
-    products = torch.cat([across * across, across * down, down * down, across * change, down * change], dim=1)
-    xx, xy, yy, xt, yt = F.avg_pool2d(F.avg_pool2d(products, side), 3, 1, 1).split(1, dim=1)
-    xx, yy = xx + _MIN_CONTRAST, yy + _MIN_CONTRAST
-    shift = torch.cat([yy * xt - xy * yt, xx * yt - xy * xt], dim=1) / (xx * yy - xy * xy)
-    return shift, (xx + yy).sqrt()
 
 
 def occlusion_mask(logit: Tensor, min_mask: Tensor, has_past: Tensor) -> Tensor:

@@ -162,7 +162,7 @@ def test_landmarks_stay_in_place_fade_in_and_are_forgotten():
         lamps.step(ground, ahead_m, np.ones(1))
         if frame == 25:
             assert lamps.local_m[0] == pytest.approx([2, 30 - 25 * 0.45])
-            assert lamps.opacities.tolist() == [1, 2 / 16]
+            assert lamps.opacities.tolist() == pytest.approx([1, 2 / 15])
     assert len(lamps.local_m) <= 6
 
 

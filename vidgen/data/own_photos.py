@@ -57,6 +57,7 @@ class OwnPhotos:
 
 
 def stills_of(sequences: Listed[Sequence]) -> list[Still]:
+    """List every frame of some sequences."""
     return [(sequence, index) for sequence in sequences for index in range(sequence.num_frames)]
 
 

@@ -353,7 +353,7 @@ class Model:
     def _label_reader(
         self, table: LabelTable | LabelReader | None, inputs: Inputs | None = None
     ) -> LabelTable | LabelReader | None:
-        """Return what maps the input's labels to the model's. With `inputs`, it recognizes them by frames from all over the video."""
+        """Return what maps the input's labels to the model's. It recognizes them by frames from all over any `inputs`."""
         if self.table is None or isinstance(table, LabelReader):
             return table
         reader = LabelReader(self.table, table)

@@ -8,11 +8,12 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
+from vidgen.streets.planning.clock import retention
 from vidgen.streets.planning.pinhole import Pose, rotation_by
 from vidgen.streets.planning.plan import Plan
 
-_LEVELING = 0.1
-"""Share of its tilt that the ground loses in a frame. It shakes as the road's texture does, but errors do not add up."""
+_LEVELING_S = 0.6
+"""In this time the ground loses most of its tilt. It shakes as the road's texture does, but errors do not add up."""
 _IN_VIEW_M = np.array([[-6, 1], [6, 1], [400, 250], [-400, 250]], np.float32)
 _SUBPIXEL_BITS = 4
 _MAX_POSITION = 16.0
@@ -23,13 +24,15 @@ class Ground:
 
     Attributes:
         camera: its pose in the world.
-        step_m: its way since the last frame, [3].
+        velocity_m_s: the camera's, [3].
+        interval_s: the time between frames.
         into_frame: the homography from local places to positions.
     """
 
     def __init__(self, first: Plan) -> None:
         self.camera = Pose(np.zeros(3), 0.0)
-        self.step_m = np.zeros(3)
+        self.velocity_m_s = np.zeros(3)
+        self.interval_s = first.interval_s
         self.into_frame = _level_view(first)
 
     def advance(self, plan: Plan) -> None:
@@ -37,9 +40,9 @@ class Ground:
         pinhole, step = plan.pinhole, plan.geometry.camera
         from_world = np.linalg.inv(self.into_world)
         before, self.camera = self.camera, pinhole.advance(self.camera, step)
-        self.step_m = self.camera.position_m - before.position_m
+        self.velocity_m_s = (self.camera.position_m - before.position_m) / self.interval_s
         as_the_road = np.linalg.solve(step.homography(step.ground), self.into_frame @ from_world @ self.into_world)
-        self.into_frame = as_the_road + _LEVELING * (_level_view(plan) - as_the_road)
+        self.into_frame = as_the_road + (1 - retention(self.interval_s, _LEVELING_S)) * (_level_view(plan) - as_the_road)
 
     @property
     def into_world(self) -> np.ndarray:

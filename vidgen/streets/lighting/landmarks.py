@@ -11,7 +11,7 @@ from vidgen.streets.lighting.ground import Ground
 
 RANGE_M = 70.0
 _BEHIND_M = 25.0
-_FADE_FRAMES = 16
+_FADE_S = 1.0
 
 
 class Landmarks:
@@ -37,7 +37,8 @@ class Landmarks:
         chosen = self._choose(candidates_m, local_m[stays])
         self.local_m = np.vstack([local_m[stays], candidates_m[chosen]])
         self.heights_m = np.append(self.heights_m[stays], heights_m[chosen])
-        self.opacities = np.append((self.opacities[stays] + 1 / _FADE_FRAMES).clip(max=1), [self._first_opacity] * len(chosen))
+        faded_in = (self.opacities[stays] + ground.interval_s / _FADE_S).clip(max=1)
+        self.opacities = np.append(faded_in, [self._first_opacity] * len(chosen))
         self._places_m = ground.to_world(self.local_m)
         self._first_opacity = 0.0
 

@@ -41,7 +41,7 @@ _SNOW_EXPOSURE = 0.4
 """By what share a camera dims the light of lamps when snow throws it back."""
 _BURN_OUT = 0.03
 """The share of each color that reaches the sensor's other two, so that the middle of a lamp is whiter than its rim."""
-_FRAME_S, _FALL_PERIOD_S = 1 / 20, 4.0
+_FALL_PERIOD_S = 4.0
 _FALLING_LEVELS = (235, 130)
 """The gray of drops and flakes by day and at night."""
 
@@ -70,7 +70,7 @@ class Lighting:
 
     def step(self, drawing: Drawing) -> tuple[np.ndarray, Falling | None]:
         """Return the image of the next frame, uint8 [H,W,3], and what falls in front of it."""
-        self._time_s += _FRAME_S
+        self._time_s += drawing.plan.interval_s
         self._ground.advance(drawing.plan)
         scene = Scene(drawing, self._ground, self._seed)
 
@@ -127,7 +127,7 @@ class Lighting:
         if self._precipitation is None:
             return None
         camera = self._ground.camera
-        observer = Observer(scene.pinhole.matrix @ rotation_by(-camera.heading), camera.position_m, self._ground.step_m / _FRAME_S)
+        observer = Observer(scene.pinhole.matrix @ rotation_by(-camera.heading), camera.position_m, self._ground.velocity_m_s)
         alpha = self._precipitation.alpha(self._time_s, observer, scene.drawing.depth_m)
         return Falling(alpha, float(np.interp(self._daylight.darkness, (0, 1), _FALLING_LEVELS)))
 

@@ -15,6 +15,7 @@ from tests.jobs_task import clips_of, job_of
 from vidgen.errors import ConfigError, VidgenError
 from vidgen.jobs import batch, ledger
 from vidgen.jobs.cluster import on_ray
+from vidgen.jobs.local_ray import confined
 
 ray = pytest.importorskip("ray")
 pytestmark = pytest.mark.slow
@@ -25,10 +26,16 @@ def cluster() -> Iterator[Any]:
     """Two nodes of one processor each beside a head that has none."""
     from ray.cluster_utils import Cluster
 
-    cluster = Cluster(initialize_head=True, head_node_args={"num_cpus": 0})
-    yield cluster
-    ray.shutdown()
-    cluster.shutdown()
+    with confined():
+        cluster = Cluster(initialize_head=True, head_node_args={"num_cpus": 0})
+        yield cluster
+        ray.shutdown()
+        cluster.shutdown()
+
+
+def test_a_ray_of_its_own_works_without_an_api_server(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("ray._private.services.start_api_server", lambda *_, **__: pytest.fail("it would ask three clouds"))
+    assert batch.run(job_of(tmp_path), clips_of(tmp_path, {"x": b"12"}), engine=on_ray(num_workers=1)).num_done == 1
 
 
 def test_a_clip_is_done_once_or_listed_though_a_node_is_killed(tmp_path: Path, cluster: Any) -> None:

@@ -14,6 +14,7 @@ import socket
 import time
 from collections import deque
 from collections.abc import Iterable, Iterator, Mapping
+from contextlib import nullcontext
 from dataclasses import asdict
 from typing import Any
 
@@ -22,6 +23,7 @@ from vidgen.errors import ConfigError, MissingExtraError, VidgenError, install_h
 from vidgen.jobs import engines
 from vidgen.jobs.clips import Clip
 from vidgen.jobs.engines import MAX_LOST_STARTS, Begin, Engine, Outcome, Work, attempt, error_of, outcome_of, reason_of
+from vidgen.jobs.local_ray import confined
 from vidgen.system import cpus
 from vidgen.system.tuning import tune_process
 
@@ -59,15 +61,21 @@ def on_ray(address: str | None = None, num_workers: int | None = None, gpus: flo
     def run(work: Work, clips: deque[Clip], begin: Begin) -> Iterator[Outcome]:
         if not clips:
             return
-        _connect(ray, address)
-        try:
-            wanted = num_workers or _room(ray, gpus)
-            _check_room(ray, gpus)
-            yield from _Actors(ray, work, min(wanted, len(clips)), gpus).run(clips, begin)
-        finally:
-            ray.shutdown()
+        with confined() if _is_local(address) else nullcontext():
+            _connect(ray, address)
+            try:
+                wanted = num_workers or _room(ray, gpus)
+                _check_room(ray, gpus)
+                yield from _Actors(ray, work, min(wanted, len(clips)), gpus).run(clips, begin)
+            finally:
+                ray.shutdown()
 
     return run
+
+
+def _is_local(address: str | None) -> bool:
+    """Whether Ray starts a new head for this address."""
+    return not address or address == "local"
 
 
 def _connect(ray: Any, address: str | None) -> None:
@@ -76,7 +84,7 @@ def _connect(ray: Any, address: str | None) -> None:
     try:
         ray.init(
             address=address or "local",
-            include_dashboard=None if address else False,
+            include_dashboard=False if _is_local(address) else None,
             log_to_driver=False,
             logging_level=logging.ERROR,
         )

@@ -7,6 +7,7 @@ from fractions import Fraction
 import av
 import cv2
 import numpy as np
+import OpenEXR
 import pytest
 
 from vidgen.errors import InputError
@@ -35,8 +36,10 @@ def numbers_in(source):
         ("a.tiff", METERS, 1),
         ("a.png", np.uint16(100 * METERS), 100),
         ("a.png", np.dstack([np.uint16(100 * METERS)] * 3), 100),
-        ("a.png", as_carla(METERS), 1),
-        ("a.png", cv2.cvtColor(as_carla(METERS), cv2.COLOR_RGB2BGRA), 1),
+        ("a.png", as_carla(METERS), 2**24 / 1000),
+        ("a.png", cv2.cvtColor(as_carla(METERS), cv2.COLOR_RGB2BGRA), 2**24 / 1000),
+        ("a.pfm", np.dstack([METERS] * 3), 1),
+        ("a.tiff", np.float64(METERS), 1),
     ],
 )
 def test_images_keep_their_numbers(tmp_path, name, stored, scale):
@@ -50,6 +53,38 @@ def test_exr_gets_no_display_curve(tmp_path):
     (packet,) = encoder.encode(av.VideoFrame.from_ndarray(METERS, "grayf32le")) + encoder.encode(None)
     (tmp_path / "a.exr").write_bytes(bytes(packet))
     assert np.array_equal(numbers_in(tmp_path / "a.exr"), METERS)
+
+
+PICTURE = {"R": ROWS, "G": ROWS / 2, "B": ROWS / 3}
+
+
+@pytest.mark.parametrize(
+    "channels",
+    [
+        {**PICTURE, "Z": METERS},
+        {"V": METERS, "A": ROWS},
+        {"R": METERS, "G": 0 * ROWS, "B": 0 * ROWS},
+        dict.fromkeys("RGB", METERS),
+        {**PICTURE, "View.Depth.Z": METERS},
+        {"normal.X": ROWS, "normal.Z": ROWS, "left.Z": METERS},
+    ],
+)
+def test_the_depth_of_an_exr_is_found_among_its_channels(tmp_path, channels):
+    OpenEXR.File({}, dict(channels)).write(str(tmp_path / "a.exr"))
+    assert np.array_equal(numbers_in(tmp_path / "a.exr"), METERS)
+
+
+def test_an_exr_without_depth_or_without_its_end_is_refused(tmp_path):
+    OpenEXR.File({}, dict(PICTURE)).write(str(path := tmp_path / "a.exr"))
+    with pytest.raises(InputError, match="has the channels B, G, R"):
+        numbers_in(path)
+    path.write_bytes(path.read_bytes()[:-100])
+    with pytest.raises(InputError, match="damaged"):
+        numbers_in(path)
+
+
+def test_three_bytes_are_recognized_with_little_ground():
+    assert depth.find_coloring(as_carla(np.vstack([METERS[[30] * 300], METERS])), "map") == depth.CARLA
 
 
 @pytest.mark.parametrize("name", depth.COLOR_MAPS)

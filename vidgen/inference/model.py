@@ -75,7 +75,8 @@ class Options:
         light: of a street: day, overcast, dusk or night; by default that of its photos.
         look_ahead_seconds: how far a street is planned ahead; 2 by default. With 0, the frames equal those of a session.
         weather: of a street: sun, rain, fog or snow, perhaps with a strength from 0 to 1, as in "fog:0.5".
-        depth_encoding: of depth maps: m, cm, mm, km, kitti, carla-gray, carla-log or relative; by default it is recognized.
+        depth_encoding: of depth maps: m, cm, mm, km, kitti, carla, carla-gray, carla-log, relative, or meters per unit;
+            by default it is recognized.
     """
 
     seed: int = 0

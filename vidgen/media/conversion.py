@@ -107,17 +107,6 @@ def decode_image(content: bytes, codec: str) -> NativeImage | None:
         return None
 
 
-def decode_exr_values(content: bytes) -> np.ndarray | None:
-    """Decode the red or only channel of an OpenEXR file as it is stored, float [H,W]; None if that fails."""
-    try:
-        frame = _decode_still(content, "exr")
-        if frame.format.name[-5:] not in _FLOATS or len(frame.planes) < len(frame.format.components):
-            return None
-        return _planes(frame, f"<f{frame.format.components[0].bits // 8}")[2 if frame.format.is_rgb else 0]
-    except (av.FFmpegError, IndexError, ValueError):
-        return None
-
-
 def _decode_still(content: bytes, codec: str) -> Any:
     packet = av.Packet(len(content))  # FFmpeg's own buffer, with the padding that decoders read into
     packet.update(content)

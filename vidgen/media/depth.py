@@ -20,7 +20,6 @@ from vidgen.media.sources import Frame, FrameSource, cut_range
 
 GRAY, CARLA, CARLA_BGR = "gray", "carla", "carla bgr"
 COLOR_MAPS = {name: getattr(cv2, f"COLORMAP_{name.upper()}") for name in ("inferno", "magma", "plasma", "viridis", "turbo", "jet")}
-CARLA_RANGE_M = 1000.0
 _MAX_COLOR_SHARE = 0.02
 """Of the range of a gray map, by which compression makes its channels differ."""
 _MAX_COLOR_ERROR, _MIN_LEVELS = 8.0, 16
@@ -66,27 +65,29 @@ def find_coloring(pixels: np.ndarray, name: str) -> str:
     if np.ptp(channels, axis=2).mean() <= _MAX_COLOR_SHARE * np.ptp(channels):
         return GRAY
     if pixels.dtype == np.uint8:
-        # From row to row, the lowest of three bytes leaps, while the highest hardly changes.
-        steps = np.abs(np.diff(channels, axis=0))
-        red, _, blue = np.percentile(steps, 80, axis=(0, 1))
-        if min(red, blue) <= 1 and max(red, blue) >= _MIN_LOW_BYTE_STEP:
-            return CARLA if red > blue else CARLA_BGR
         stride = max(1, len(pixels) // _SAMPLE_SIDE)
         matches = {coloring: _match_colors(pixels[::stride, ::stride], coloring) for coloring in COLOR_MAPS}
         coloring, (levels, errors) = min(matches.items(), key=lambda match: match[1][1].mean())
         if errors.mean() <= _MAX_COLOR_ERROR and len(np.unique(levels)) >= _MIN_LEVELS:
             return coloring
+        # Where depth changes from row to row, the lowest of three bytes leaps, while the highest hardly changes.
+        steps = np.abs(np.diff(channels, axis=0))
+        changes = steps.any(axis=2)
+        if changes.mean() > _MIN_SHARE:
+            red, _, blue = np.percentile(steps[changes], 80, axis=0)
+            if min(red, blue) <= 1 and max(red, blue) >= _MIN_LOW_BYTE_STEP:
+                return CARLA if red > blue else CARLA_BGR
     known = f"neither CARLA's in a lossless file, nor those of {', '.join(COLOR_MAPS)}"
     raise InputError(f"{name}: has colors that are no depth: {known}", hint="save the depth in gray, or as floats")
 
 
 def to_numbers(pixels: np.ndarray, coloring: str) -> np.ndarray:
-    """Return the number of each pixel, float32 [H,W]. Those of CARLA are meters."""
+    """Return the number of each pixel, float32 [H,W]."""
     if pixels.ndim == 2 or coloring == GRAY:
         return np.atleast_3d(pixels)[..., 0].astype(np.float32)
     if coloring in COLOR_MAPS:
         return _match_colors(pixels, coloring)[0].astype(np.float32)
-    return (_pack(pixels if coloring == CARLA else pixels[..., ::-1]) * (CARLA_RANGE_M / (2**24 - 1))).astype(np.float32)
+    return _pack(pixels if coloring == CARLA else pixels[..., ::-1]).astype(np.float32)
 
 
 def _pack(pixels: np.ndarray) -> np.ndarray:

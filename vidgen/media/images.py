@@ -21,7 +21,7 @@ from PIL import ExifTags, Image, ImageCms, ImageColor, ImageOps, UnidentifiedIma
 
 from vidgen import durable, file_types
 from vidgen.errors import InputError, LossyLabelsError
-from vidgen.media import integrity, paths
+from vidgen.media import exr, integrity, paths
 from vidgen.media.color import (
     HLG,
     LINEAR,
@@ -36,7 +36,7 @@ from vidgen.media.color import (
     to_uint8,
     without_opaque_alpha,
 )
-from vidgen.media.conversion import decode_exr_values, decode_image, log_once
+from vidgen.media.conversion import decode_image, log_once
 from vidgen.media.panoptic import from_bdd_bitmask
 
 log = logging.getLogger(__name__)
@@ -303,10 +303,30 @@ def read_values(path: Path) -> np.ndarray:
         InputError: as for `read_image`.
     """
     if path.suffix.lower() == ".exr":
-        paths.check_file(path)
-        if (values := decode_exr_values(paths.read_bounded(path, _MAX_FILE_BYTES))) is None:
-            raise InputError(f"{paths.display(path)}: damaged, or an EXR without floats in the channels Y or RGB")
+        return exr.read_depth(path)
+    try:
+        return _read_stored_values(path)
+    except InputError as error:
+        if not isinstance(error.__cause__, UnidentifiedImageError) or (values := _decode_floats(path)) is None:
+            raise
         return values
+
+
+def _decode_floats(path: Path) -> np.ndarray | None:
+    """Decode what Pillow cannot: PFM in color, and TIFF with 64 bits or with floats in color. None for any other file."""
+    if path.suffix.lower() not in (".pfm", ".tif", ".tiff"):
+        return None
+    try:
+        values = cv2.imdecode(np.frombuffer(paths.read_bounded(path, _MAX_FILE_BYTES), np.uint8), cv2.IMREAD_UNCHANGED)
+    except cv2.error:
+        return None
+    if values is None or values.dtype.kind != "f":
+        return None
+    integrity.check_size(paths.display(path), values.shape[1], values.shape[0])
+    return values if values.ndim == 2 else values[..., 2::-1]
+
+
+def _read_stored_values(path: Path) -> np.ndarray:
     if not is_dpx_or_exr(path):
         with _opened(path) as image:
             if image.mode in ("L", "F", *_SIXTEEN_BIT_MODES):

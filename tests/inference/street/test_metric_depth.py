@@ -10,7 +10,7 @@ import pytest
 
 from tests.inference.street.test_stream import translate
 from tests.media.test_depth import GROUND, METERS, SKY, as_carla
-from vidgen.errors import InputError
+from vidgen.errors import ConfigError, InputError
 from vidgen.inference.street.metric_depth import DepthReader
 from vidgen.media import images
 from vidgen.media.frames import Frame
@@ -32,7 +32,7 @@ def read(pixels, roles=ROLES, encoding=None):
         (as_carla(METERS), 0.001),
         (np.uint8(np.rint(255 * (1 + np.log(METERS / 1000) / 5.70378))), 0.02),
         (np.uint8(np.rint(0.255 * METERS)), 0.35),
-        (np.uint16(100 * METERS), 0.01),
+        (np.uint8(np.rint(METERS.clip(max=255))), 0.15),
         (np.uint16(1000 * METERS.clip(max=65)), 0.01),
         (np.uint16(256 * METERS * ~SKY), 0.01),
         (np.where(SKY, np.inf, METERS), 0.001),
@@ -44,16 +44,60 @@ def test_every_form_gives_meters(pixels, tolerance, top):
     assert np.allclose(read(pixels[top:], ROLES[top:]), np.where(SKY, np.inf, METERS)[top:], rtol=tolerance)
 
 
+def test_logarithmic_depth_that_is_clipped_near_the_camera_is_not_taken_for_linear():
+    pixels = np.uint8(np.rint(255 * (1 + np.log(0.7 * METERS / 1000) / 5.70378)).clip(min=1))
+    assert np.allclose(read(pixels)[20:70], 0.7 * METERS[20:70], rtol=0.02)
+
+
 def test_the_gaps_of_a_laser_scan_are_filled():
     assert np.allclose(read(np.uint16(256 * METERS * ~SKY * (np.arange(160) % 4 == 0)))[20:], METERS[20:], rtol=0.01)
 
 
-def test_a_doubtful_unit_is_asked_for_and_a_wrong_one_refused():
+def test_where_two_units_are_plausible_it_asks():
+    with pytest.raises(InputError, match="may be cm or kitti"):
+        read(np.uint16(100 * METERS))
+    assert np.allclose(read(np.uint16(70 * METERS))[20:], 0.7 * METERS[20:], rtol=0.01)  # Virtual KITTI's camera
+
+
+@pytest.mark.parametrize("pixels", [as_carla(METERS / 5), METERS**2, METERS * np.hypot(1, np.linspace(-1, 1, 160))])
+def test_where_no_unit_is_plausible_it_asks(pixels):
+    with pytest.raises(InputError, match="cannot tell its unit"):
+        read(pixels)
+
+
+@pytest.mark.parametrize(
+    ("pixels", "encoding"),
+    [(as_carla(METERS * 1e6 / 2**24), "mm"), (as_carla(METERS), "m"), (as_carla(METERS / 5), 5000 / 2**24), (10 * METERS, "0.1")],
+)
+def test_a_stated_encoding_counts(pixels, encoding, caplog):
+    assert np.allclose(read(pixels, encoding=encoding)[20:], METERS[20:], rtol=0.002)
+    assert "WARNING" not in caplog.text
+
+
+@pytest.mark.parametrize(
+    ("pixels", "encoding", "factor", "warning"),
+    [
+        (METERS[::-1], None, 1, "upside down"),
+        (METERS[::-1], "m", 1, "upside down"),
+        (5 * METERS, None, 5, "on a mast"),
+        (METERS, "0.1", 0.1, "not at a plausible depth"),
+    ],
+)
+def test_what_is_unusual_is_read_with_a_warning(pixels, encoding, factor, warning, caplog):
+    assert np.allclose(read(pixels, encoding=encoding)[20:], factor * METERS[20:], rtol=0.002)
+    assert warning in caplog.text
+
+
+@pytest.mark.parametrize("encoding", ["feet", "0", "-1", "nan", "inf"])
+def test_an_unknown_encoding_is_refused(encoding):
+    with pytest.raises(ConfigError, match="or meters per unit"):
+        DepthReader(encoding)
+
+
+def test_without_a_road_the_unit_must_be_stated():
     with pytest.raises(InputError, match="cannot tell its unit"):
         read(METERS, WALL)
     assert np.allclose(read(METERS, WALL, "m"), METERS, rtol=0.001)
-    with pytest.raises(InputError, match="near things have the larger numbers"):
-        read(1 / METERS, encoding="m")
     with pytest.raises(InputError, match="shows no depth"):
         read(np.nan * METERS, encoding="m")
 

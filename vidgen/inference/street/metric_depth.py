@@ -1,6 +1,6 @@
 """Converts the depth maps of a drive to meters.
 
-Files do not state their unit. But the road's depth tells how high the camera is, and only one unit gives a likely height.
+Files do not state their encoding. But under the right one the road is flat, and lies below the camera at a plausible height.
 """
 
 from __future__ import annotations
@@ -8,6 +8,7 @@ from __future__ import annotations
 import logging
 import math
 from collections.abc import Iterable
+from dataclasses import dataclass, replace
 
 import numpy as np
 
@@ -16,106 +17,209 @@ from vidgen.imaging.conditions import resize_labels
 from vidgen.imaging.masks import nearest_filled
 from vidgen.media import depth
 from vidgen.media.frames import Frame
-from vidgen.streets.planning.measured_depth import GroundPlane, fit_ground
+from vidgen.streets.planning.measured_depth import fit_ground
 from vidgen.streets.roles import Role, where_role
 
 log = logging.getLogger(__name__)
 
-_METERS_PER_UNIT = {"m": 1.0, "cm": 0.01, "mm": 0.001, "km": 1000.0, "kitti": 1 / 256, "carla-gray": depth.CARLA_RANGE_M / 255}
-_CARLA_LOG, _RELATIVE = "carla-log", "relative"
-ENCODINGS = ("auto", *_METERS_PER_UNIT, _CARLA_LOG, _RELATIVE)
+_CARLA_RANGE_M = 1000.0
 _CARLA_LOG_RANGE = 5.70378
-_USUAL_SCALE, _LIKELY_SCALES = 1.2, (0.3, 30.0)
-"""Of a `GroundPlane`: that of a dash camera, and those from a wide lens on a bumper to a mast."""
+_METERS_PER_UNIT = {
+    "m": 1.0,
+    "cm": 0.01,
+    "mm": 0.001,
+    "km": 1000.0,
+    "kitti": 1 / 256,
+    "carla": _CARLA_RANGE_M / (2**24 - 1),
+    "carla-gray": _CARLA_RANGE_M / 255,
+}
+_CARLA_LOG = "carla-log"
+_RELATIVE = "relative"
+_CHOICES = f"{', '.join([*_METERS_PER_UNIT, _CARLA_LOG, _RELATIVE])}, or meters per unit, such as 0.1"
+_MAX_UNEVENNESS = 0.05
+"""The median distance of the road's inverse depth from a plane, as a share of its interquartile range."""
+_ON_A_VEHICLE = (0.4, 3.0)
+"""Depth tells only a camera's height in meters times its focal length in frame widths: the scale of a `GroundPlane`."""
+_ON_A_MAST = (3.0, 30.0)
+_DASH_CAMERA = 1.2
 _RANGE_M = (0.1, 10_000.0)
+
+
+@dataclass(frozen=True)
+class _Encoding:
+    """How numbers become meters. Those of inverse depth have a `level_of_infinity`."""
+
+    name: str
+    meters_per_unit: float = 1.0
+    level_of_infinity: float | None = None
+
+    @classmethod
+    def parse(cls, text: str) -> _Encoding:
+        if text in (_CARLA_LOG, _RELATIVE):
+            return cls(text)
+        try:
+            meters_per_unit = _METERS_PER_UNIT.get(text) or float(text)
+        except ValueError:
+            meters_per_unit = math.nan
+        if not 0 < meters_per_unit < math.inf:
+            raise ConfigError(f"`depth_encoding` {text}: expected {_CHOICES}")
+        return cls(text, meters_per_unit)
+
+    def to_meters(self, numbers: np.ndarray) -> np.ndarray:
+        if self.name == _CARLA_LOG:
+            return _CARLA_RANGE_M * np.exp(_CARLA_LOG_RANGE * (numbers.clip(0, 255) / 255 - 1))
+        with np.errstate(divide="ignore", over="ignore"):
+            return self.meters_per_unit * (numbers if self.level_of_infinity is None else 1 / (numbers - self.level_of_infinity))
+
+
+@dataclass(frozen=True)
+class _Road:
+    """The road under an encoding; see `_ON_A_VEHICLE` and `_MAX_UNEVENNESS`."""
+
+    encoding: _Encoding
+    scale: float
+    unevenness: float
+
+
+@dataclass(frozen=True)
+class _Sample:
+    """A map's numbers, the roles of its labels, and by how much rounding may have changed a number."""
+
+    numbers: np.ndarray
+    roles: np.ndarray
+    rounding: float
+
+    def plausible_roads(self, encodings: Iterable[_Encoding]) -> list[_Road]:
+        """List the flat roads that a vehicle's camera would see, or else one on a mast."""
+        flat = [road for road in self.roads(encodings) if road.unevenness <= _MAX_UNEVENNESS]
+        for lowest, highest in (_ON_A_VEHICLE, _ON_A_MAST):
+            if plausible := [road for road in flat if lowest <= road.scale <= highest]:
+                return plausible
+        return []
+
+    def roads(self, encodings: Iterable[_Encoding]) -> list[_Road]:
+        """List the roads that recede upward. Relative depth is scaled to a dash camera."""
+        roads = []
+        for encoding in encodings:
+            if road := self._road(encoding):
+                scaled = _Road(replace(encoding, meters_per_unit=_DASH_CAMERA / road.scale), _DASH_CAMERA, road.unevenness)
+                roads.append(scaled if encoding.name == _RELATIVE else road)
+        return roads
+
+    @property
+    def inverse(self) -> _Encoding:
+        """The encoding of inverse depth that is infinite in the sky."""
+        of_sky = np.nan_to_num(self.numbers[where_role(self.roles, Role.SKY)], posinf=0)
+        return _Encoding(_RELATIVE, level_of_infinity=float(np.median(of_sky)) if of_sky.size else 0.0)
+
+    def _road(self, encoding: _Encoding) -> _Road | None:
+        meters = encoding.to_meters(self.numbers)
+        ground = where_role(self.roles, Role.GROUND) & (meters > 0) & np.isfinite(meters)
+        if encoding.name == _CARLA_LOG:
+            ground &= self.numbers > 1  # all that is nearer than 3.4 m has this level
+        if (plane := fit_ground(meters, ground)) is None:
+            return None
+        y = (np.nonzero(ground)[0] + 0.5) / ground.shape[1]
+        if_flat = (y - plane.horizon) / plane.scale
+        with np.errstate(divide="ignore"):
+            bounds = [1 / encoding.to_meters(self.numbers[ground] + shift) for shift in (-self.rounding, self.rounding)]
+        misfit = np.abs(if_flat - if_flat.clip(np.minimum(*bounds), np.maximum(*bounds)))
+        return _Road(encoding, plane.scale, float(np.median(misfit) / np.ptp(np.percentile(if_flat, (25, 75)))))
 
 
 class DepthReader:
     """Reads the depth maps of one video. They come with the roles of their labels, uint8 [h,w], and are resized to those.
 
     Args:
-        encoding: one of `ENCODINGS`.
+        encoding: its name, or meters per unit; by default it is recognized.
 
     Raises:
-        ConfigError: it is none.
+        ConfigError: it is neither.
     """
 
-    def __init__(self, encoding: str | None = None) -> None:
-        self.encoding = encoding or "auto"
-        if self.encoding not in ENCODINGS:
-            raise ConfigError(f"`depth_encoding` {encoding}: expected one of {', '.join(ENCODINGS)}")
-        self._coloring: str | None = None
-        self._relative_scale = 1.0
-        self._level_of_infinity: float | None = None  # of inverse depth
+    def __init__(self, encoding: str | float | None = None) -> None:
+        self._stated = None if encoding in (None, "auto") else _Encoding.parse(str(encoding))
+        self._encoding: _Encoding | None = None
+        self._coloring = depth.GRAY
+        self._is_upside_down = False
 
     def inspect(self, samples: Iterable[tuple[Frame, np.ndarray]]) -> None:
         """Decide how to read all maps, by the sample with the most ground.
 
         Raises:
-            InputError: they are no depth, contradict the given encoding, or their unit is in doubt.
+            InputError: they are no depth, or their encoding is in doubt.
         """
         frame, roles = max(samples, key=lambda sample: np.count_nonzero(where_role(sample[1], Role.GROUND)))
-        coloring = depth.find_coloring(frame.pixels, frame.name)
-        numbers = depth.to_numbers(resize_labels(frame.pixels, roles.shape), coloring)
-        if not (np.isfinite(numbers) & (numbers > 0)).any():
+        self._coloring, self._is_upside_down = depth.find_coloring(frame.pixels, frame.name), False
+        upright = _Sample(self._numbers(frame, roles), roles, rounding=0.0 if frame.pixels.dtype.kind == "f" else 0.5)
+        if not (np.isfinite(upright.numbers) & (upright.numbers > 0)).any():
             raise InputError(f"{frame.name}: shows no depth; expected finite numbers above 0")
-        sky, ground = where_role(roles, Role.SKY), where_role(roles, Role.GROUND)
-        is_inverse = depth.grows_with_distance(numbers, sky, ground) is False
-        if coloring in (depth.CARLA, depth.CARLA_BGR):
-            self.encoding = "m"
-        elif self.encoding == "auto" and (is_inverse or coloring in depth.COLOR_MAPS):
-            self.encoding = _RELATIVE
-        elif self.encoding == "auto":
-            self.encoding = self._guess_unit(frame, numbers, sky, ground)
-        if is_inverse and self.encoding != _RELATIVE:
-            hint = "leave out `depth_encoding`" if coloring == depth.GRAY else None
-            raise InputError(f"{frame.name}: is no depth in {self.encoding}, since near things have the larger numbers", hint=hint)
 
-        if is_inverse:
-            self._level_of_infinity = float(np.median(np.nan_to_num(numbers[sky]))) if sky.any() else 0.0
-        if self.encoding == _RELATIVE:
-            self._relative_scale = _USUAL_SCALE / self._require_ground(frame, numbers, ground).scale
-        self._coloring = coloring
+        roads = upright.plausible_roads(self._candidates(frame, upright))
+        turned = replace(upright, numbers=upright.numbers[::-1])
+        if not roads and (roads := turned.plausible_roads(self._candidates(frame, turned))):
+            log.warning("%s: fits its label map only upside down, so all depth maps are turned over", frame.name)
+            self._is_upside_down = True
+        self._encoding = self._only_one(frame, roads) if roads else self._despite_the_road(frame, upright)
+
         nearest_m = np.percentile(self.read(frame, roles), 1, method="nearest")
-        log.info("%s: read as depth (%s); the nearest things are %.1f m away", frame.name, self.encoding, nearest_m)
-        if self.encoding == "carla-gray":
+        log.info("%s: read as depth (%s); the nearest things are %.1f m away", frame.name, self._encoding.name, nearest_m)
+        if self._encoding.name == "carla-gray":
             log.warning("%s: has steps of 3.9 m, which show in fog; CARLA's raw and logarithmic depth are finer", frame.name)
 
     def read(self, frame: Frame, roles: np.ndarray) -> np.ndarray:
         """Return meters, float16 [h,w]. The sky is infinite, and unknown pixels have the depth of the nearest known one."""
-        if self._coloring is None:
+        if self._encoding is None:
             self.inspect([(frame, roles)])
-        assert self._coloring is not None
-        meters = self._to_meters(depth.to_numbers(resize_labels(frame.pixels, roles.shape), self._coloring), self.encoding)
+        assert self._encoding is not None
+        meters = self._encoding.to_meters(self._numbers(frame, roles))
         sky = where_role(roles, Role.SKY)
         is_known = (meters > 0) & np.isfinite(meters) & ~sky
         meters = nearest_filled(meters, is_known, ~is_known & ~sky).clip(*_RANGE_M)
         return np.where(sky | ~is_known.any(), np.inf, meters).astype(np.float16)
 
-    def _to_meters(self, numbers: np.ndarray, encoding: str) -> np.ndarray:
-        if encoding == _CARLA_LOG:
-            return depth.CARLA_RANGE_M * np.exp(_CARLA_LOG_RANGE * (numbers.clip(0, 255) / 255 - 1))
-        with np.errstate(divide="ignore", over="ignore"):
-            distances = numbers if self._level_of_infinity is None else 1 / (numbers - self._level_of_infinity)
-            return distances * _METERS_PER_UNIT.get(encoding, self._relative_scale)
+    def _numbers(self, frame: Frame, roles: np.ndarray) -> np.ndarray:
+        pixels = np.flipud(frame.pixels) if self._is_upside_down else frame.pixels
+        return depth.to_numbers(resize_labels(pixels, roles.shape), self._coloring)
 
-    def _guess_unit(self, frame: Frame, numbers: np.ndarray, sky: np.ndarray, ground: np.ndarray) -> str:
+    def _candidates(self, frame: Frame, sample: _Sample) -> list[_Encoding]:
+        """List the stated encoding, or those that are in use for such pixels."""
+        has_24_bits = self._coloring in (depth.CARLA, depth.CARLA_BGR)
+        name = None if self._stated is None else self._stated.name
+        if has_24_bits and name in (None, "m"):  # CARLA documents its colors as meters, and nobody counts whole ones in 24 bits
+            return [_Encoding.parse("carla")]
+        if name == _RELATIVE or (name is None and self._coloring in depth.COLOR_MAPS):
+            return [_Encoding(_RELATIVE), sample.inverse]
+        if self._stated is not None:
+            return [self._stated]
         if frame.pixels.dtype == np.uint8:
-            candidates = [_CARLA_LOG, "carla-gray"]
-        elif frame.pixels.dtype.kind == "f":
-            candidates = ["m", "cm", "mm", "km"]
-        else:  # KITTI has no depth in the sky
-            candidates = ["cm", "mm"] if sky.any() and np.median(numbers[sky]) else ["cm", "mm", "kitti"]
-        planes = {encoding: fit_ground(self._to_meters(numbers, encoding), ground) for encoding in candidates}
-        lowest, highest = _LIKELY_SCALES
-        scales = {encoding: plane.scale for encoding, plane in planes.items() if plane and lowest <= plane.scale <= highest}
-        if not scales:
-            hint = f"if it is the depth of these label maps, give `depth_encoding`: {', '.join(ENCODINGS[1:])}"
-            raise InputError(f"{frame.name}: cannot tell its unit, since it shows no road at a likely distance", hint=hint)
-        return min(scales, key=lambda encoding: abs(math.log(scales[encoding] / _USUAL_SCALE)))
+            names = [_CARLA_LOG, "carla-gray", "m"]
+        else:
+            names = ["m", "cm", "mm", "km" if frame.pixels.dtype.kind == "f" else "kitti"]
+        return [*map(_Encoding.parse, names), sample.inverse]
 
-    def _require_ground(self, frame: Frame, numbers: np.ndarray, ground: np.ndarray) -> GroundPlane:
-        plane = fit_ground(self._to_meters(numbers, _RELATIVE), ground)
-        if plane is None:
+    def _only_one(self, frame: Frame, roads: list[_Road]) -> _Encoding:
+        names = " or ".join(road.encoding.name for road in roads)
+        if len(roads) > 1:
+            raise InputError(f"{frame.name}: cannot tell its unit; it may be {names}", hint=f"give `depth_encoding`: {names}")
+        if self._stated is None and roads[0].scale > _ON_A_MAST[0]:
+            log.warning("%s: in the unit %s, the camera is as high as on a mast; if it is not, state the unit", frame.name, names)
+        return roads[0].encoding
+
+    def _despite_the_road(self, frame: Frame, sample: _Sample) -> _Encoding:
+        """Return the stated encoding although the road does not confirm it."""
+        if self._stated is None:
+            raise InputError(
+                f"{frame.name}: cannot tell its unit, since none makes the road flat and puts the camera at a plausible height",
+                hint=f"if it is the depth of these label maps, give `depth_encoding`: {_CHOICES}",
+            )
+        encodings = self._candidates(frame, sample)
+        if self._stated.name == _RELATIVE:
+            encodings = [road.encoding for road in sample.roads(encodings)]
+        if not encodings:
             raise InputError(f"{frame.name}: has no unit, and no road by which it could be scaled", hint="give depth in meters")
-        return plane
+        if where_role(sample.roles, Role.GROUND).any():
+            log.warning(
+                "%s: in the stated unit %s, the road is not flat or not at a plausible depth", frame.name, self._stated.name
+            )
+        return encodings[0]

@@ -164,6 +164,8 @@ def test_the_numbers_that_count_frames_are_found_in_their_names(names, numbers):
         ([0, 1, 3, 4], [0, 1, 2, 4], ([3], [2])),
         ([1, 2, 4], [11, 12, 14], ([], [])),  # the same gap
         ([0, 1, 2], [1, 2, 3], ([], [])),  # without gaps, counted from elsewhere
+        ([100, 101, 102], [101, 102, 103], ([100], [103])),  # a sensor started late
+        ([10, 11, 12], [10, 12, 14], ([11], [14])),
         ([0, 1, 2], [0, 10, 20], ([], [])),
         ([0, 1, 2, 3], [0, 1, 2], ([3], [])),
         ([0, 1, 3], [0, 1, 2], ([3], [2])),  # as many, but one has a gap

@@ -24,6 +24,7 @@ from vidgen.errors import ConfigError, InputError, VidgenError
 from vidgen.imaging import conditions
 from vidgen.media import images, video
 from vidgen.media import paths as names_of
+from vidgen.media.conversion import log_once
 from vidgen.media.folders import videos_in
 from vidgen.media.frames import Frame, FrameSource, MappedSource, list_sources, open_source
 from vidgen.media.images import GRAY_LEVELS
@@ -307,7 +308,7 @@ def _turned(files: Listed[Path], size: Listed[int], other: Listed[int]) -> str |
 
 
 def check_numbers(sources: Listed[FrameSource]) -> None:
-    """Check that the numbers of frame files match, including gaps.
+    """Check that the numbers of frame files match, including gaps. Those of a renumbered sequence get a warning.
 
     Raises:
         InputError: a numbered file has no partner.
@@ -324,6 +325,9 @@ def check_numbers(sources: Listed[FrameSource]) -> None:
                 f"{other.name}: its numbers do not match those of {first.name}; without a partner: {' and '.join(missing)}",
                 hint="remove files without a partner, or renumber both",
             )
+        if shifted := names_of.first_shifted_pair(first.paths, other.paths):
+            pair = " with ".join(names_of.display(path.name) for path in shifted)
+            log_once(logging.WARNING, f"inputs are numbered differently, and are paired in their order: {pair}, and so on")
 
 
 def _check_counts(sources: Listed[FrameSource]) -> None:

@@ -305,19 +305,29 @@ def frame_numbers(files: Sequence[Path]) -> list[int] | None:
 def unpaired(first: Sequence[Path], second: Sequence[Path]) -> tuple[list[Path], list[Path]]:
     """The files of two numbered sequences whose number is missing in the other; empty if names have no numbers.
 
-    Sequences with the same gaps belong together even if they start at different numbers.
+    Sequences with the same gaps belong together if one was renumbered: it counts from 0 or 1, or they share no number.
     """
     numbers, others = frame_numbers(first), frame_numbers(second)
     if numbers is None or others is None:
         return [], []
     steps, other_steps = ([after - before for before, after in itertools.pairwise(found)] for found in (numbers, others))
+    shared = {*numbers} & {*others}
     both_regular = len(set(steps)) == len(set(other_steps)) == 1
-    if steps == other_steps or (both_regular and len(steps) == len(other_steps)):
+    is_renumbered = min(numbers[0], others[0]) <= 1 or not shared
+    if is_renumbered and (steps == other_steps or (both_regular and len(steps) == len(other_steps))):
         return [], []
     return (
-        [path for path, number in zip(first, numbers, strict=True) if number not in {*others}],
-        [path for path, number in zip(second, others, strict=True) if number not in {*numbers}],
+        [path for path, number in zip(first, numbers, strict=True) if number not in shared],
+        [path for path, number in zip(second, others, strict=True) if number not in shared],
     )
+
+
+def first_shifted_pair(first: Sequence[Path], second: Sequence[Path]) -> tuple[Path, Path] | None:
+    """The first files at the same position of two numbered sequences that have different numbers."""
+    for position, (number, other) in enumerate(zip(frame_numbers(first) or (), frame_numbers(second) or (), strict=False)):
+        if number != other:
+            return first[position], second[position]
+    return None
 
 
 def few(names: Sequence[str], most: int = 5) -> str:

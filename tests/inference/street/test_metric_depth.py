@@ -122,3 +122,14 @@ def test_the_given_depth_is_what_is_drawn(tmp_path, monkeypatch, line, truth):
         cv2.imwrite(f"depth/{name}.pfm", factor * METERS)
     assert translate(f"{line} --annotations truth --weather fog --label-encoding cityscapes") == 0
     assert np.allclose(images.read_labels(Path(truth, "depth/1.png")) / 256, 2 * METERS * ~SKY, rtol=0.002)
+
+
+@pytest.mark.parametrize("further", ["depth", "instances"])
+def test_a_shift_between_inputs_is_named(street_model, tmp_path, caplog, further):
+    for first in (0, 100, 101):
+        for number in (first, first + 1):
+            images.write_png(tmp_path / str(first) / f"{further}{number}.png", LABELS)
+    with pytest.raises(InputError, match=r"without a partner: \w+100.png .* and \w+102.png"):
+        street_model.open(tmp_path / "100", **{further: tmp_path / "101"})
+    street_model.open(tmp_path / "100", **{further: tmp_path / "0"})
+    assert f"{further}100.png with {further}0.png" in caplog.text

@@ -163,7 +163,7 @@ def test_an_image_is_enlarged_harmonized_edited_and_painted(home, capsys):
         ("sample none.png -o x.png", "error: none.png: not found\n"),
         (
             "sample a.png -o other.png",
-            "error: other.png: exists already\nhint: add --overwrite to replace it, or choose another name with -o\n",
+            "error: other.png: exists already\nhint: add --overwrite to replace it, or give this output another name\n",
         ),
         ("sample a.png -o a.png", "error: a.png: is also read as an input (a.png)\n"),
         ("sample a.png -o x.jpg", "error: x.jpg: images are written as .png, or into a folder\n"),

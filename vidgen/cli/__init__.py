@@ -222,7 +222,7 @@ _MEMORY_HINT = "close other programs, raise the memory limit, or use smaller ima
 
 def _hint_for(error: VidgenError | FlowError) -> str | None:
     if isinstance(error, OutputExistsError):
-        return "add --overwrite to replace it, or choose another name with -o"
+        return "add --overwrite to replace it, or give this output another name"
     if isinstance(error, DamagedVideoError) and error.hint is None:
         return "with --allow-truncated, animate and evaluate use the available frames"
     return error.hint

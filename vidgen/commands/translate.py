@@ -51,6 +51,7 @@ log = logging.getLogger(__name__)
 
 STYLE = "style"
 """Name of the style image input of a model."""
+_MAX_SAMPLES = 10_000
 _VARYING = ("out", "annotations", "overwrite", "weather", "seed")
 """Options by which the results of one clip differ, but not their inputs."""
 
@@ -119,7 +120,7 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
     """Show the input next to the result."""
     explain: bool = False
     """For vid2vid models: show the parts of each frame: canvas, flow, warped past, occlusion mask, foreground and background."""
-    num_samples: Annotated[Count, Option(several="all")] = 1
+    num_samples: Annotated[Count, pydantic.Field(le=_MAX_SAMPLES), Option(several="all")] = 1
     """Results per input, with consecutive seeds, for streets and models with noise."""
     class_: Annotated[str | None, Option("NAME")] = None
     """Class of the inputs, for models with classes."""
@@ -161,6 +162,8 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
 
     def check(self) -> None:
         """Check that the model comes first and that the sheet can be written."""
+        if str(self.model) == "street" and not self.clips and self.inputs is None:
+            raise ConfigError("no input given", hint="add label maps; 'vidgen data drive -o drive.mkv' makes some")
         super().check()
         from vidgen.commands.inputs import check_order
 
@@ -202,7 +205,10 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
         from vidgen.media.frames import output_place, sidecar_place
 
         folders = [] if self.annotations is None else [durable.Output(self.annotations.expanduser(), "folder")]
-        return [output_place(self.output, single=is_still_image(place_of(self.clip))), sidecar_place(self.output), *folders]
+        places = [output_place(self.output, single=is_still_image(place_of(self.clip))), sidecar_place(self.output), *folders]
+        if self.sheet is not None and output_place(self.sheet, single=True).location in [place.location for place in places]:
+            raise ConfigError(f"`sheet` {printable(self.sheet)}: is also the name of a result", hint="give it another name")
+        return places
 
     def to_text(self, result: Mapping[str, Any]) -> str | None:
         """The result; details are in its JSON file."""

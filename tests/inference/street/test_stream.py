@@ -12,6 +12,7 @@ import pytest
 
 from tests.street_scenes import SIZE
 from vidgen import cli
+from vidgen.errors import ConfigError
 from vidgen.inference.street import stream
 from vidgen.media import images
 from vidgen.media.frames import open_source
@@ -86,6 +87,8 @@ def test_weathers_in_a_folder_are_a_batch_that_continues(drive_file, capsys):
     [
         ("--weather rain,hail", "expected sun, rain, fog or snow"),
         ("--weather fog:2", "from 0 to 1"),
+        ("--num-samples 123456789", "10000"),
+        ("--annotations a.png --sheet a.png", "also the name of a result"),
         ("--annotations mine -y", "has other files"),
         ("--annotations truth --explain", "cannot be used with"),
     ],
@@ -96,3 +99,29 @@ def test_bad_options_are_refused_before_any_work(drive_file, capsys, options, me
     assert translate(f"drive.mkv -o a.mp4 {options}") != 0
     assert message in capsys.readouterr().err
     assert sorted(path.name for path in Path().rglob("*")) == ["coco.json", "drive.mkv", "mine"]
+
+
+@pytest.mark.parametrize("options", ["-o a.png --sheet a.png", "-o a.png --sheet a-fog.png --weather rain,fog -y"])
+def test_a_sheet_replaces_no_result(drive_file, capsys, options):
+    images.write_png(Path("map.png"), frames_of(drive_file, kind="labels")[0])
+    assert translate(f"map.png {options}") == 2
+    assert "also the name of a result" in capsys.readouterr().err
+
+
+def test_without_an_input_it_says_where_to_get_one(capsys):
+    assert translate("") == 2
+    assert "vidgen data drive" in capsys.readouterr().err
+
+
+def test_maps_wider_than_8k_are_drawn_smaller_or_refused(street_model):
+    assert max(street_model.session((1024, 10240)).work_size) < 8192
+    with pytest.raises(ConfigError, match="10240x1024"):
+        street_model.session((1024, 10240), work_size="input")
+
+
+@pytest.mark.long
+def test_a_first_frame_is_named_and_stays_out_of_the_street(street_model, drive_file, caplog):
+    images.write_png(Path("black.png"), np.zeros((*SIZE, 3), np.uint8))
+    (frame,) = street_model.translate(drive_file, end="1f", work_size="input", first_frames="black.png")
+    assert frame.mean() > 30
+    assert "first frame is not used" in caplog.text

@@ -9,7 +9,7 @@ from typing import Any
 import cv2
 import numpy as np
 
-from vidgen.errors import InputError
+from vidgen.errors import ConfigError, InputError
 from vidgen.imaging.conditions import resize_image, resize_labels
 from vidgen.inference.inputs import Inputs
 from vidgen.inference.session import Arrays, Session, fit
@@ -24,6 +24,7 @@ from vidgen.streets.canvas import Canvas, PaintedCanvas, StreetMaps
 INSTANCES, DEPTH = "instances", "depth"
 """Further inputs that any street model may be given."""
 _NUM_DEPTH_SAMPLES = 3
+_MAX_SIDE_PX = 8192
 
 
 class StreetSession(Session):
@@ -41,6 +42,10 @@ class StreetSession(Session):
         **options: Any,
     ) -> None:
         super().__init__(*arguments, **options)
+        if max(self.work_size) > _MAX_SIDE_PX:
+            height, width = self.work_size
+            hint = "set `work_size` to auto" if max(self._model.working_size(self.size)) <= _MAX_SIDE_PX else "crop the label maps"
+            raise ConfigError(f"the street would be drawn at {width}x{height}; a side may have {_MAX_SIDE_PX} pixels", hint=hint)
         self._new_canvas = new_canvas
         self._generator = generator
         self._depth_encoding = depth_encoding

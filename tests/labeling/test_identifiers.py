@@ -1,14 +1,21 @@
 """Faces and license plates are hidden whole, however they are named."""
 
+import json
+from pathlib import Path
+
 import numpy as np
 import pytest
 
 import vidgen
+from tests.labeling.test_objects import TABLE
 from tests.labeling.test_words import ColorDetector, boxes, film
+from tests.single_image.moving_scenes import texture
 from vidgen.errors import InputError
 from vidgen.labeling.identifiers import FACE, PLATE
+from vidgen.labeling.jumps import jumps_in
 from vidgen.labeling.words import Query, parse_queries
 from vidgen.media.frames import open_source
+from vidgen.media.images import read_image, write_png
 from vidgen.scene.effects import obscured
 from vidgen.weights import hub
 from vidgen.weights.detector import Detection
@@ -123,3 +130,48 @@ def test_a_layer_with_sharp_faces_gets_a_warning(caplog):
     film([boxes(face=A_FACE)])
     vidgen.edit("clip.mkv", blur="faces", cutout="layer/")
     assert "nothing is blurred or pixelated in a layer" in caplog.text
+
+
+def face_at(left):
+    return boxes(face=np.s_[20:50, left : left + 30])
+
+
+@pytest.mark.parametrize("lefts", [(20, 300, 120, 220, 20), (20, 200, 200, 200, 20)], ids=["time lapse", "held frames"])
+def test_faces_that_leap_between_keyframes_are_covered(lefts):
+    maps = film(list(map(face_at, lefts)))
+    masks = open_source(vidgen.edit("clip.mkv", blur="faces")["labeled"]["faces"]["output"], kind="labels")
+    assert all(mask.pixels[classes > 0].all() for mask, classes in zip(masks, maps, strict=True))
+
+
+def test_a_pan_has_no_jumps_until_something_appears():
+    frames = [texture(144, 300)[:, 3 * index :][:, :256] // 2 for index in range(6)]
+    frames[3][60:76, 100:116] = 255
+    assert list(jumps_in(frames)) == [3, 4]
+
+
+def test_kept_maps_that_skipped_frames_are_not_used():
+    film([face_at(20), face_at(300), face_at(20)])
+    vidgen.edit("clip.mkv", blur="faces")
+    assert not vidgen.edit("clip.mkv", blur="faces")["labeled"]
+    file = Path("clip.labels.mkv.json")
+    file.write_text(json.dumps({key: value for key, value in json.loads(file.read_text()).items() if key != "searched_jumps"}))
+    assert vidgen.edit("clip.mkv", blur="faces")["labeled"]
+
+
+@pytest.mark.parametrize(
+    ("widths", "warning"), [((360,) * 4, "nothing is covered in frames c;"), ((360, 300, 100, 200), "c.png, so it stays as it is")]
+)
+def test_each_photo_of_a_folder_is_searched_and_one_without_a_face_is_named(caplog, widths, warning):
+    Path("album").mkdir()
+    faces = {name: classes > 0 for name, classes in zip("abcd", [face_at(20), face_at(250), boxes(), face_at(140)], strict=True)}
+    for number, ((name, face), width) in enumerate(zip(faces.items(), widths, strict=True)):
+        wall = np.random.default_rng(number).integers(0, 40, (*face.shape, 3), np.uint8) + 60 * number
+        wall[face] = TABLE.colors[3]
+        write_png(Path(f"album/{name}.png"), wall[:, :width])
+    vidgen.edit("album", "out/", blur="faces")
+    for (name, face), width in zip(faces.items(), widths, strict=True):
+        changed = (read_image(Path(f"album/{name}.png")) != read_image(Path(f"out/{name}.png"))).any(axis=2)
+        assert changed[face[:, :width]].sum() >= face.sum() / 2
+        assert changed.sum() <= 6 * face.sum()
+    assert warning in caplog.text
+    assert len(list(Path("album").iterdir())) == 4

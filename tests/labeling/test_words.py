@@ -173,7 +173,7 @@ def test_a_plural_takes_those_that_enter_later_or_return_and_counts_each_once(de
     maps = film([disks(20, 215 - 4 * time, 60 if time < 3 or time > 12 else -50) for time in range(17)])
     labeling = vidgen.label("clip.mkv", find="balls")
     assert all(overlap(frame.classes > 0, maps[frame.index] > 0) > 0.85 for frame in labeling)
-    assert [one["frame"] for one in labeling.summary()["found"]] == ["0", "0", "4", "16"]
+    assert [one["frame"] for one in labeling.summary()["found"]] == ["0", "0", "3", "13"]
 
 
 @pytest.mark.parametrize(
@@ -226,7 +226,7 @@ def test_a_person_whose_face_is_not_found_is_named_in_every_edit(detector, capsy
     film([alone] * 6 + [alone + boxes(person=np.s_[20:100, 200:230])] * 3)
     for _ in range(2):
         assert cli.main(["edit", "clip.mkv", "--pixelate", "faces"]) == 0
-        assert "faces: not found on every person or vehicle in frames 5-8" in capsys.readouterr().out
+        assert "faces: not found on every person or vehicle in frames 6-8" in capsys.readouterr().out
 
 
 @pytest.mark.parametrize(

@@ -55,9 +55,10 @@ def lost_lines(result: Mapping[str, Any]) -> list[str]:
     ]
 
 
-def listed_runs(runs: Sequence[Sequence[int]]) -> str:
-    """Such as `3, 7-12`."""
-    listed = ", ".join(str(first) if first == last else f"{first}-{last}" for first, last in runs[:_MAX_RUNS])
+def listed_runs(runs: Sequence[Sequence[int]], names: Sequence[str] | None = None) -> str:
+    """Such as `3, 7-12`, or with the names of the frames `a, c to f`."""
+    name, until = (names.__getitem__, " to ") if names else (str, "-")
+    listed = ", ".join(until.join(map(name, sorted({first, last}))) for first, last in runs[:_MAX_RUNS])
     return listed + ", ..." * (len(runs) > _MAX_RUNS)
 
 

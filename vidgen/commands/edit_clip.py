@@ -18,7 +18,7 @@ from vidgen.commands.answers import listed_runs, lost_lines, written_video
 from vidgen.commands.functions import call
 from vidgen.deprecation import deprecated
 from vidgen.editing.options import EditOptions, EffectOptions, object_names, obscured_names
-from vidgen.errors import ConfigError, printable
+from vidgen.errors import ConfigError, InputError, printable
 from vidgen.labeling.runs import runs_of
 from vidgen.system.platforms import quoted
 from vidgen.tasks import (
@@ -41,6 +41,7 @@ if TYPE_CHECKING:
     from vidgen.editing.clips import Editor
     from vidgen.editing.kept_maps import KeptMaps
     from vidgen.editing.naming import NamedLabels
+    from vidgen.media.frames import ImageSource
     from vidgen.scene import edits
 
 log = logging.getLogger(__name__)
@@ -125,6 +126,7 @@ class Edit(EditOptions, EffectOptions, Compute, _Former):
 
     def run(self, claim: durable.Claim) -> dict[str, Any]:
         """Write the edited video and the layers."""
+        from vidgen.editing.albums import is_album
         from vidgen.editing.kept_maps import KeptMaps
         from vidgen.jobs import driver
         from vidgen.media.frames import folder_rate
@@ -134,7 +136,24 @@ class Edit(EditOptions, EffectOptions, Compute, _Former):
         self._check_options()
         kept = KeptMaps(self.clip, folder_rate(self.fps))
         with on_device(self.device):
-            return self._with_defaults(kept)._run(kept)
+            return self._run_album(kept.source) if is_album(kept.source) else self._with_defaults(kept)._run(kept)
+
+    def _run_album(self, album: ImageSource) -> dict[str, Any]:
+        from vidgen.editing.albums import edit_album
+        from vidgen.editing.kept_maps import KeptMaps
+        from vidgen.media.places import result_beside
+
+        if self.labels or self.instances or self.preview or self._layers or not (object_names(self, self) or self.background):
+            raise InputError(
+                f"{album.name}: its photos differ in size, so they take only edits of named objects",
+                hint="for label maps, layers or a preview, give one photo at a time",
+            )
+
+        def edit_photo(photo: Path, out: Path) -> dict[str, Any]:
+            kept = KeptMaps(str(photo))
+            return self.changed(clip=photo, out=out)._with_defaults(kept)._run(kept, keep_maps=False)
+
+        return edit_album(album, self.out or f"{result_beside(self.clip, '', '-edited')}/", edit_photo, overwrite=self.overwrite)
 
     def _with_defaults(self, kept: KeptMaps) -> Edit:
         """Put people in front of a new background, unless label maps have subjects. Without edits, list even cached classes."""
@@ -150,7 +169,7 @@ class Edit(EditOptions, EffectOptions, Compute, _Former):
             return self.changed(labels=kept.matching(kept.main_file))
         return self
 
-    def _run(self, kept: KeptMaps) -> dict[str, Any]:
+    def _run(self, kept: KeptMaps, *, keep_maps: bool = True) -> dict[str, Any]:
         from vidgen.editing import naming
         from vidgen.labeling.previews import write_preview
 
@@ -162,7 +181,7 @@ class Edit(EditOptions, EffectOptions, Compute, _Former):
             picture = naming.first_outlines(kept, names, obscured, self.labels)
             return {"output": str(write_preview(picture, self.clip, overwrite=self.overwrite))}
         given = None if self.labels is None else nullcontext(naming.NamedLabels(self.labels))
-        with given or naming.labeled(kept, names, obscured) as maps:
+        with given or naming.labeled(kept, names, obscured, keep=keep_maps) as maps:
             result = self._write(self._editor(maps, names))
             if "output" not in result:
                 return result
@@ -239,9 +258,8 @@ class Edit(EditOptions, EffectOptions, Compute, _Former):
                 return None
         for text, item in zip((*self.blur, *self.pixelate), edit.obscured, strict=True):
             if bare := [index for index in editor.frames_without(item.area) if item.times[0] <= index < item.times[1]]:
-                log.warning(
-                    "%s: nothing is covered in frames %s; check that it is out of view there", text, listed_runs(runs_of(bare))
-                )
+                listed = listed_runs(runs_of(bare), editor.timing.frame_names)
+                log.warning("%s: nothing is covered in frames %s; check that it is out of view there", text, listed)
         selected = [parse_object(name, editor, f"`select` {name}") for name in self.select]
         objects = [*edit.objects, *selected]
         if self._layers and not objects:

@@ -15,6 +15,7 @@ from pathlib import Path
 
 from vidgen.editing.clips import table_of
 from vidgen.errors import InputError
+from vidgen.labeling.jumps import find_jumps
 from vidgen.labeling.overpainting import BACKGROUND
 from vidgen.labeling.words import Query, class_named, names_identifier
 from vidgen.media import paths
@@ -76,9 +77,18 @@ class KeptMaps:
         for clip in dict.fromkeys((self.clip, self._location)):
             files = [self.main_file] if clip == self._location and self.report.is_cache else []
             for file in (*files, *itertools.takewhile(Path.exists, _cache_files(clip, query))):
-                if _holds(file, query) and (maps := self.matching(file, is_of_cut=clip != self._location)):
+                maps = _holds(file, query) and self.matching(file, is_of_cut=clip != self._location)
+                if maps and not (query.is_obscured and self.may_skip_frames(file)):
                     return maps
         return None
+
+    def may_skip_frames(self, file: Path) -> bool:
+        """Whether the search behind some maps left out frames that no tracker reaches."""
+        return not LabelReport.beside(file).searched_jumps and self._has_jumps
+
+    @functools.cached_property
+    def _has_jumps(self) -> bool:
+        return bool(find_jumps(self.source))
 
     def free_file(self, query: Query) -> Path:
         """Choose the file for new maps of an object, so that nothing is replaced."""

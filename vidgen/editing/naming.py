@@ -63,17 +63,17 @@ def missing_objects(kept: KeptMaps, names: Sequence[str], obscured: Sequence[str
 
 
 @contextmanager
-def labeled(kept: KeptMaps, names: Sequence[str], obscured: Sequence[str] = ()) -> Iterator[NamedLabels]:
+def labeled(kept: KeptMaps, names: Sequence[str], obscured: Sequence[str] = (), *, keep: bool = True) -> Iterator[NamedLabels]:
     """Provide the maps of a clip, and those of its `missing_objects`, which are searched unless an earlier edit has kept them.
 
-    If the clip's folder cannot be written, new maps last as long as this context.
+    Without `keep`, or if the clip's folder cannot be written, new maps last as long as this context.
 
     Raises:
         InputError: an object is not in the clip, or there are neither maps nor names.
         ConfigError: the same, if the clip has maps: the name may be a mistyped class.
         CheckpointError: a network cannot be downloaded.
     """
-    _warn_of_outlines(kept, obscured)
+    _warn_of_gaps(kept, obscured)
     queries = missing_objects(kept, names, obscured)
     maps = {query.name: kept.cached(query) for query in queries}
     new = [query for query in queries if maps[query.name] is None]
@@ -87,10 +87,11 @@ def labeled(kept: KeptMaps, names: Sequence[str], obscured: Sequence[str] = ()) 
                 continue
             from vidgen.labeling.finding import open_search
 
-            out = kept.free_file(query)
+            passing = Path(scratch, f"{number}.mkv")
+            out = kept.free_file(query) if keep else passing
             if not os.access(out.parent, os.W_OK):
                 log.warning("%s cannot be written, so the label maps are not kept", paths.display(out.parent))
-                out = Path(scratch, f"{number}.mkv")
+                out = passing
             with _mistyped(query.name, kept.classes), absences.tolerate(query):
                 search = search or open_search(kept.source, new)
                 found[query.name] = _label(kept.source, query, out, search)
@@ -114,12 +115,14 @@ def _no_maps(kept: KeptMaps) -> InputError:
     return InputError(f"{kept.source.name}: has no label maps; expected {paths.display(kept.main_file)}", hint=hint)
 
 
-def _warn_of_outlines(kept: KeptMaps, obscured: Sequence[str]) -> None:
-    """Warn if faces or plates would be hidden by the outlines that the clip's own maps have of them."""
+def _warn_of_gaps(kept: KeptMaps, obscured: Sequence[str]) -> None:
+    """Warn if faces or plates may not be hidden whole by the clip's own maps of them."""
     outlined = [name for one in kept.report.found if (name := one.get("name")) in kept.classes and name not in kept.report.boxes]
     for name in single_names(obscured, kept.classes):
         if class_named(name, list(map(str, outlined))) is not None and names_identifier(name):
             log.warning("%s: the outlines in %s may leave parts uncovered; label the clip again", name, kept.labels)
+        elif kept.classes and class_named(name, kept.report.boxes) is not None and kept.may_skip_frames(kept.main_file):
+            log.warning("%s: the search behind %s skipped frames; label the clip again", name, kept.labels)
 
 
 def unknown_names(names: Sequence[str], known: Sequence[str]) -> list[str]:

@@ -95,6 +95,11 @@ def _changes(frames: Iterable[np.ndarray]) -> Iterator[_Change]:
         last_gray = gray
 
 
+def are_unrelated(first: np.ndarray, second: np.ndarray) -> bool:
+    """Whether two pictures, uint8 [H,W,3], differ as they would across a cut."""
+    return bool(_RULE.holds(frame_difference(first, second))) and seen_again(_gray(first), _gray(second)) <= _MIN_SEEN_AGAIN
+
+
 def seen_again(before: np.ndarray, after: np.ndarray) -> float:
     """Share of the corners of a gray image that are found in another one and, from there, back at their original position."""
     corners = cv2.goodFeaturesToTrack(before, _MAX_CORNERS, qualityLevel=0.01, minDistance=5)

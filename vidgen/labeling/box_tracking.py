@@ -130,6 +130,12 @@ def box_mask(boxes: Sequence[np.ndarray], size: tuple[int, int]) -> np.ndarray:
     return mask
 
 
+def covers(box: np.ndarray, one: FrameDetection) -> bool:
+    """Whether the mask of a box holds all of a detection."""
+    margin = _MARGIN * (box[2:] - box[:2])
+    return bool((box[:2] - margin <= one.box[:2]).all() and (box[2:] + margin >= one.box[2:]).all())
+
+
 def _boxes_at(paths: Sequence[np.ndarray], step: int) -> np.ndarray:
     return np.array([path[step] for path in paths])
 

@@ -196,7 +196,7 @@ class Labeling:
             for one in finds.detections
         ]
         overlooked = {name: runs_of(frames) for name, frames in finds.overlooked.items()}
-        return {"found": found, "overlooked": overlooked, "boxes": finds.boxes}
+        return {"found": found, "overlooked": overlooked, "boxes": finds.boxes, "searched_jumps": True}
 
 
 def label(

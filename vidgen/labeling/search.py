@@ -3,19 +3,22 @@
 from __future__ import annotations
 
 import functools
+import itertools
 import logging
 from collections import Counter, defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
 import numpy as np
 
 from vidgen import progress
+from vidgen.imaging.cuts import are_unrelated
 from vidgen.labeling.belongings import belongings_of
-from vidgen.labeling.box_tracking import BoxTrack, BoxTracker
+from vidgen.labeling.box_tracking import BoxTrack, BoxTracker, covers
 from vidgen.labeling.clip_detector import SURE_SCORE, ClipDetector
 from vidgen.labeling.detections import FrameDetection
 from vidgen.labeling.identifier_search import detect_identifiers
+from vidgen.labeling.jumps import find_jumps
 from vidgen.labeling.painted import frame_label
 from vidgen.labeling.qualifiers import has_color, prominence
 from vidgen.labeling.riders import partners_of
@@ -27,7 +30,7 @@ from vidgen.weights.detector import Detector
 log = logging.getLogger(__name__)
 
 _KEYFRAME_SECONDS = 0.5
-"""Between the frames in which the detector runs. What is in view for a shorter time may be missed."""
+"""Between the frames in which the detector runs, besides those around a jump."""
 _MIN_KEYFRAMES, _MAX_KEYFRAMES = 3, 15
 """Frames of a scene in which one object is looked for: as long as the detector is in doubt, and as long as it sees nothing."""
 _RIVAL_SHARE = 0.6
@@ -71,24 +74,72 @@ class Search:
         Raises:
             NotFoundError: there is nothing.
         """
+        shots = self._split_between_photos(parts)
+        regular = self._track(f"looking for {query.name}", shots, self._regular_keyframes, functools.partial(self._detect, query))
+        further = self._track_across_jumps(query, regular)
         tracks = []
-        frames = (frame.pixels for frame in self._source)
-        with progress.task(f"looking for {query.name}", parts[-1].stop) as report:
-            for part in parts:
-                tracker = BoxTracker(frames, part.start)
-                for index in self.keyframes(part):
-                    tracker.update(index, self._detect(query, index))
-                    for kind in self._planned_kinds:  # while the frame's candidates are at hand
-                        self._identifiers(kind, index)
-                    report(index + 1)
-                tracks += tracker.tracks if query.is_plural else self._choose_tracks(query, tracker.tracks)
+        for shot in shots:
+            found = [*regular[shot], *further.get(shot, ())]
+            tracks += found if query.is_plural else self._choose_tracks(query, found)
         if not tracks:
             raise self._not_found(query)
         return tracks
 
+    def _track(
+        self,
+        what: str,
+        shots: Sequence[range],
+        keyframes_of: Callable[[range], Iterable[int]],
+        detect: Callable[[int], list[FrameDetection]],
+    ) -> dict[range, list[BoxTrack]]:
+        tracks = {}
+        num_done = itertools.count(1)
+        with progress.task(what, sum(1 for shot in shots for _ in keyframes_of(shot))) as report:
+            for shot in shots:
+                tracker = BoxTracker((frame.pixels for frame in self._source.between(shot.start, shot.stop)), shot.start)
+                for index in keyframes_of(shot):
+                    tracker.update(index, detect(index))
+                    for kind in self._planned_kinds:  # while the frame's candidates are at hand
+                        self._identifiers(kind, index)
+                    report(next(num_done))
+                tracks[shot] = tracker.tracks
+        return tracks
+
+    def _track_across_jumps(self, query: Query, regular: Mapping[range, Sequence[BoxTrack]]) -> dict[range, list[BoxTrack]]:
+        """Track what the regular tracks leave uncovered. They stay as they are: more keyframes would end a lost track sooner."""
+        shots = [shot for shot in regular if len(self.keyframes(shot)) > len(self._regular_keyframes(shot))]
+        if not shots:
+            return {}
+        boxes = defaultdict(list)
+        for track in itertools.chain(*regular.values()):
+            for index, box in track.boxes.items():
+                boxes[index].append(box)
+
+        def uncovered(index: int) -> list[FrameDetection]:
+            return [one for one in self._detect(query, index) if not any(covers(box, one) for box in boxes[index])]
+
+        return self._track(f"looking for {query.name} where frames jump", shots, self.keyframes, uncovered)
+
+    @functools.cached_property
+    def _jumps(self) -> set[int]:
+        return set(find_jumps(self._source))
+
+    def _split_between_photos(self, parts: Sequence[range]) -> Sequence[range]:
+        """Split a folder between unrelated photos, so that the boxes of one do not drift over the next."""
+        if self._source.has_clock:
+            return parts
+        pixels = self._detector.pixels
+        starts = {index for index in sorted(self._jumps) if are_unrelated(pixels(index - 1), pixels(index))}
+        limits = sorted({*starts, *(part.start for part in parts), parts[-1].stop})
+        return list(itertools.starmap(range, itertools.pairwise(limits)))
+
+    def _regular_keyframes(self, part: range) -> list[int]:
+        return sorted({*part[:: self._spacing], part[-1]})
+
     def keyframes(self, part: range) -> dict[int, range]:
         """Map the frames of a scene on which the detector runs to the frames between their two neighbors."""
-        indices = sorted({*part[:: self._spacing], part[-1]})
+        beside_jumps = (index for index in part if index in self._jumps or index + 1 in self._jumps)
+        indices = sorted({*self._regular_keyframes(part), *beside_jumps})
         limits = [part.start - 1, *indices, part.stop]
         return {index: range(limits[place] + 1, limits[place + 2]) for place, index in enumerate(indices)}
 

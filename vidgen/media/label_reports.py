@@ -34,6 +34,7 @@ class LabelReport(pydantic.BaseModel):
         input: the name of their clip.
         found: the objects that were found by name.
         boxes: the classes whose masks are widened boxes.
+        searched_jumps: whether the detector also saw the frames that do not follow from their neighbors.
         lost, overlooked: by class, the first and last frame of each range to check.
     """
 
@@ -42,6 +43,7 @@ class LabelReport(pydantic.BaseModel):
     head: str | None = None
     found: list[dict[str, Any]] = []
     boxes: list[str] = []
+    searched_jumps: bool = False
     lost: dict[str, list[tuple[int, int]]] = {}
     overlooked: dict[str, list[tuple[int, int]]] = {}
 

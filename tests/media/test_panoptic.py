@@ -18,6 +18,8 @@ CITYSCAPES = np.where(OBJECTS, 26000 + OBJECTS, street("cityscapes"))
 LAYOUTS = {
     "Cityscapes' instanceIds": CITYSCAPES,
     "Cityscapes' panoptic": np.uint8(np.dstack([CITYSCAPES % 256, CITYSCAPES // 256, 0 * OBJECTS])),
+    "KITTI-360": street("cityscapes").astype(np.uint16) * 1000 + OBJECTS,
+    "DeepLab, where road is 0": street("cityscapes_train_ids").astype(np.uint16) * 1000 + OBJECTS,
     "KITTI": street("cityscapes").astype(np.uint16) * 256 + OBJECTS,
     "Mapillary": street("mapillary").astype(np.uint16) * 256 + OBJECTS,
     "KITTI-STEP": np.uint8(np.dstack([street("cityscapes_train_ids"), 0 * OBJECTS, OBJECTS])),
@@ -61,3 +63,13 @@ def test_a_model_gets_the_objects_without_a_second_input(model):
     session = vidgen.load(model).session(OBJECTS.shape, work_size="input")
     arrays = session.build({"labels": Frame(LAYOUTS["Cityscapes' panoptic"], 0, "map")})
     assert np.array_equal(arrays["instances"][0, 0], CITYSCAPES)
+
+
+def test_an_object_of_bdd100k_keeps_its_id_whatever_else_is_in_view(tmp_path):
+    bitmask = np.zeros((64, 96, 4), np.uint8)
+    found = []
+    for place, values in enumerate([(0, 0, 0, 0), (3, 0, 0, 1), (3, 4, 0, 2), (1, 0, 1, 2)]):
+        bitmask[20:40, 20 * place : 20 * place + 20] = values
+        images.write_png(tmp_path / "map.png", bitmask)
+        found.append(set(labels.instance_ids(images.read_labels(tmp_path / "map.png"), "map").ravel()))
+    assert {0} == found[0] < found[1] < found[2] < found[3]

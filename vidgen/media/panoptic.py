@@ -3,6 +3,7 @@
 | data set | layout |
 |---|---|
 | Cityscapes | 1000 * class + object, or the class alone; in 16 bits of gray, or as red + 256 * green |
+| KITTI-360, DeepLab | 1000 * class + object, also for classes without objects |
 | KITTI, Mapillary Vistas | 256 * class + object, in 16 bits of gray |
 | KITTI-STEP, CARLA | the class in red, the object in green and blue |
 | BDD100K | the class in red, flags in green, the object in blue and alpha |
@@ -21,6 +22,8 @@ _MIN_CLASSES = 3
 """Fewer values can fit a layout by chance."""
 _MIN_FLAT_SHARE = 0.75
 _MAX_BDD_FLAGS = 0b1111
+_NUM_BDD_OBJECT_CLASSES = 10
+_OPAQUE = 255
 _CITYSCAPES_FACTOR, _MAX_CITYSCAPES_CLASS = 1000, 34
 _KITTI_FACTOR, _MIN_STUFF_SHARE = 256, 0.25
 
@@ -35,7 +38,7 @@ class Panoptic(NamedTuple):
 def split_panoptic(pixels: np.ndarray) -> Panoptic | None:
     """Split a map, [H,W] or uint8 [H,W,3], into classes and objects; None if it has no objects in a known layout."""
     if pixels.ndim == 2:
-        return None if pixels.max() <= _VOID else _split_cityscapes(pixels) or _split_kitti(pixels)
+        return None if pixels.max() <= _VOID else _split_cityscapes(pixels) or _split_thousands(pixels) or _split_kitti(pixels)
     red, green, blue = np.moveaxis(pixels, 2, 0)
     if not blue.any() and (found := _split_cityscapes(red + 256 * green.astype(np.uint16))):
         return found
@@ -53,8 +56,18 @@ def from_bdd_bitmask(pixels: np.ndarray) -> np.ndarray | None:
     if pixels[..., 0].max() > _MAX_RED_CLASS or pixels[..., 1].max() > _MAX_BDD_FLAGS:
         return None
     converted = np.ascontiguousarray(pixels[..., [0, 2, 3]])
+    if _is_bdd_instance_mask(pixels):
+        return converted
     is_mostly_transparent = np.mean(pixels[..., 3] == 0) > 0.5  # a layer with dark paint
     return converted if _has_class_regions(converted) and not is_mostly_transparent else None
+
+
+def _is_bdd_instance_mask(pixels: np.ndarray) -> bool:
+    """Whether a bitmask holds only objects, as those of `ins_seg` and `seg_track` do. Paint would be mostly opaque."""
+    is_object = pixels[..., 0] > 0
+    if not is_object.any() or pixels[~is_object].any() or pixels[..., 0].max() > _NUM_BDD_OBJECT_CLASSES:
+        return False
+    return bool(np.median(pixels[..., 3][is_object]) < _OPAQUE and flat_share(pixels[..., 3]) > _MIN_FLAT_SHARE)
 
 
 def _has_class_regions(pixels: np.ndarray) -> bool:
@@ -68,6 +81,14 @@ def _split_cityscapes(ids: np.ndarray) -> Panoptic | None:
     is_void = classes == _VOID
     has_stuff = classes[~is_object & ~is_void].any()
     if not (is_object.any() and has_stuff) or classes[~is_void].max() > _MAX_CITYSCAPES_CLASS:
+        return None
+    return Panoptic(classes.astype(np.uint8), ids.astype(np.int64))
+
+
+def _split_thousands(ids: np.ndarray) -> Panoptic | None:
+    classes, objects = np.divmod(ids, _CITYSCAPES_FACTOR)
+    stuff = classes[(classes > 0) & (objects == 0)]
+    if stuff.size <= _MIN_STUFF_SHARE * ids.size or classes.max() > _VOID or np.count_nonzero(np.bincount(stuff)) < _MIN_CLASSES:
         return None
     return Panoptic(classes.astype(np.uint8), ids.astype(np.int64))
 

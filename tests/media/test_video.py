@@ -386,20 +386,6 @@ def test_a_gif_is_never_lossless(tmp_path):
     assert not list(tmp_path.iterdir())
 
 
-@pytest.mark.parametrize("rate", [60, 120])
-@pytest.mark.mostly_long
-def test_a_gif_of_a_fast_clip_plays_at_its_speed(tmp_path, caplog, rate):
-    with frames.open_sink(tmp_path / "a.gif", time_base=Fraction(1, rate), frame_rate=Fraction(rate)) as sink:
-        for index, pixels in enumerate(media_clips.smooth_frames(rate // 2)):
-            sink.write(pixels, index)
-    source = frames.open_source(tmp_path / "a.gif")
-    *_, last = found = list(source)
-    steps = np.diff([frame.pts for frame in found]) * source.time_base
-    assert min(steps) == Fraction(2, 100)
-    assert (last.pts + last.duration) * source.time_base == pytest.approx(0.5, abs=0.011)
-    assert caplog.messages == [f"{tmp_path / 'a.gif'}: a GIF shows at most 50 frames a second; some are left out"]
-
-
 @pytest.mark.parametrize("name", ["a.mp4", "a.mkv"])
 def test_frames_before_time_0_are_not_lost(tmp_path, name):
     path = write(tmp_path / name, media_clips.smooth_frames(8), pts=list(range(-3, 5)))

@@ -474,6 +474,11 @@ def _check_lossless(name: str, stream: Any) -> None:
 def mean_frame_rate(stream: Any) -> Fraction:
     """Frames per second stated by a file, or 25."""
     rate = stream.average_rate or stream.guessed_rate or stream.base_rate
+    if rate and stream.container.format.name == "gif" and stream.frames and stream.duration:
+        # Where rounded delays alternate, FFmpeg takes one of them for all.
+        mean_delay = Fraction(stream.duration, stream.frames) * Fraction(stream.time_base)
+        if abs(mean_delay - 1 / Fraction(rate)) < Fraction(stream.time_base):
+            return 1 / mean_delay
     return Fraction(rate) if rate else Fraction(25)
 
 

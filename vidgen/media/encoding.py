@@ -36,8 +36,6 @@ _MATROSKA_OPTIONS = {"avoid_negative_ts": "disabled"}
 _MUXER_OPTIONS = {"mp4": _MP4_OPTIONS, "mov": _MP4_OPTIONS, "matroska": _MATROSKA_OPTIONS, "webm": _MATROSKA_OPTIONS}
 _LEAST_HEVC_SIDE = 64
 """Pixels of one coding tree unit; x265 refuses some smaller frames."""
-_GIF_TICKS_PER_SECOND, _MIN_GIF_TICKS = 100, 2
-"""Players show images with a duration of one tick for ten ticks."""
 
 
 @dataclass(frozen=True)
@@ -169,8 +167,6 @@ class VideoWriter:
         self._journal: Journal | None = None
         self._last_dts: int | None = None
         self._held: Any = None
-        self._last_tick: int | None = None
-        self._has_left_out = False
         self.path, self.name, self.suffix = path, name, suffix
         self.time_base, self.frame_rate = time_base, frame_rate
         self.kind, self.quality, self.audio = kind, quality, audio
@@ -205,9 +201,6 @@ class VideoWriter:
             pts += self._delay
             self._end = (pts + duration) * self.time_base if duration is not None else pts * self.time_base + 1 / self.frame_rate
             self._last_duration = duration
-            if self.suffix == ".gif" and self._is_too_soon(pts):
-                return
-            self._last_pts = pts
             if duration is not None:
                 self._durations[pts] = duration
             for frame in self._prepared(pixels, pts):
@@ -257,17 +250,6 @@ class VideoWriter:
         if self.pixel_aspect != 1:
             encoder.sample_aspect_ratio = self.pixel_aspect
         conversion.tag(encoder, self._stored)
-
-    def _is_too_soon(self, pts: int) -> bool:
-        """Whether this frame follows the previous one too quickly for GIF players, which would slow down."""
-        tick = round(pts * self.time_base * _GIF_TICKS_PER_SECOND)
-        if self._last_tick is not None and tick - self._last_tick < _MIN_GIF_TICKS:
-            if not self._has_left_out:
-                log.warning("%s: a GIF shows at most 50 frames a second; some are left out", self.name)
-            self._has_left_out = True
-            return True
-        self._last_tick = tick
-        return False
 
     def _mux(self, packets: list[Any]) -> None:
         """Write packets with a delay of one, since the duration of the last is known only at the end."""
@@ -347,8 +329,8 @@ class VideoWriter:
         for copy in self._copies:
             copy.finish(self._end)
         self._container.close()
-        if self.suffix == ".gif" and (self._last_duration is not None or self._has_left_out):
-            _set_last_gif_delay(self.path, self._end - self._last_pts * self.time_base)
+        if self.suffix == ".gif" and self._last_duration is not None:
+            _set_last_gif_delay(self.path, self._last_duration * self.time_base)
 
     def _release(self) -> None:
         """Close the file, and end the encoder's threads, which live as long as its stream or any of its packets."""

@@ -12,7 +12,7 @@ from pathlib import Path
 
 from vidgen import file_types
 from vidgen.errors import InputError
-from vidgen.media import folders, images, label_arrays, masks_beside, paths
+from vidgen.media import folders, images, integrity, label_arrays, masks_beside, paths
 from vidgen.media.sinks import (
     OUTPUT_SUFFIXES,
     FrameSink,
@@ -113,6 +113,10 @@ def open_source(
         path = _single_match(location)
     _check_kind(path)
     if images.is_animation(path):
+        return AnimationSource(path, kind, cut)
+    paths.check_file(path)
+    if path.suffix.lower() == ".gif" and integrity.lacks_gif_delays(path):  # FFmpeg would merge such frames
+        integrity.check_size(paths.display(path), *images.read_size(path)[::-1], integrity.MAX_GIF_PIXELS)
         return AnimationSource(path, kind, cut)
     return VideoSource(path, kind, cut, allow_truncated)
 

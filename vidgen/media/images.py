@@ -56,6 +56,7 @@ _CAMERA_TAGS = {ExifTags.Base.Make, ExifTags.Base.DateTime, ExifTags.Base.Copyri
 _MAX_ANIMATION_FRAMES = 100_000
 _UNTIMED_MILLISECONDS = 100
 """Milliseconds for which browsers show an animation frame without a stated duration."""
+_WEBP_QUALITIES: dict[str, dict[str, int]] = {"draft": {"quality": 60}, "good": {"quality": 90}, "lossless": {"lossless": True}}
 _TIFF_BITS, _TIFF_PHOTOMETRIC = 258, 262
 _FEW_LEVELS = 32
 _TIFF_MIN_IS_WHITE, _TIFF_MIN_IS_BLACK = 0, 1
@@ -488,17 +489,18 @@ def write_png(path: Path, pixels: np.ndarray) -> None:
     durable.write_bytes(path, encode_png(pixels))
 
 
-def encode_animation(frames: Sequence[np.ndarray], seconds: Sequence[float], suffix: str) -> bytes:
+def encode_animation(frames: Sequence[np.ndarray], seconds: Sequence[float], suffix: str, quality: str = "good") -> bytes:
     """File content of an endlessly looping animation: .webp, or .apng, which is exact.
 
     Args:
         frames: uint8 [H,W,3] or [H,W,4], of one size.
         seconds: how long each is shown.
+        quality: of a .webp: draft, good or lossless.
     """
     first, *rest = (Image.fromarray(np.ascontiguousarray(frame)) for frame in frames)
     milliseconds = [max(1, round(1000 * value)) for value in seconds]
     kind = "WEBP" if suffix == ".webp" else "PNG"
-    options: dict[str, Any] = {"quality": 90, "method": 4} if kind == "WEBP" else {"default_image": False}
+    options: dict[str, Any] = {**_WEBP_QUALITIES[quality], "method": 4} if kind == "WEBP" else {"default_image": False}
     if any(np.array_equal(one, other) for one, other in itertools.pairwise(frames)):
         # Encoders merge equal images, which would change the number of frames.
         if kind == "WEBP":

@@ -232,6 +232,23 @@ def gif_blocks(file: BinaryIO) -> Iterator[GifBlock]:
         position = end
 
 
+def lacks_gif_delays(path: Path) -> bool:
+    """Whether a file is a complete, animated GIF that states no delay for some of its images."""
+    num_pictures = num_delays = 0
+    with open(path, "rb") as file:
+        if file.read(4) != b"GIF8":
+            return False
+        file.seek(0)
+        for block in gif_blocks(file):
+            if block.kind == "trailer":
+                return num_pictures > max(1, num_delays)
+            if block.kind == "delay":
+                file.seek(block.start + 4)
+                num_delays += any(file.read(2))
+            num_pictures += block.kind == "picture"
+    return False
+
+
 def _gif_colors(flags: int) -> int:
     """Size in bytes of the color table, from the flags."""
     return 3 * 2 ** ((flags & 7) + 1) if flags & 0x80 else 0

@@ -20,6 +20,7 @@ from vidgen.errors import InputError
 from vidgen.media import images, paths, tracks, video
 from vidgen.media.color import RGB, SRGB, Color, NativeImage
 from vidgen.media.conversion import log_once
+from vidgen.media.delays import GIF_TICK, MAX_FRAME_RATE, MILLISECOND, Delays
 from vidgen.media.journal import Journal, Packet
 from vidgen.media.sources import Frame, FrameSource
 from vidgen.media.video import FrameKind, Quality
@@ -31,8 +32,10 @@ OUTPUT_SUFFIXES = file_types.WRITTEN
 """Suffixes of single files; any other name is a folder or refused."""
 
 _FOLDER_PATTERN = "%05d.png"
-_ANIMATION_SUFFIXES = (images.ANIMATION_SUFFIX, ".webp")
-_WITHOUT_TAGS = (".gif", *_ANIMATION_SUFFIXES)
+_BYTES_PER_PIXEL = {".gif": 0.7, images.ANIMATION_SUFFIX: 1.7, ".webp": 0.25}
+"""Of detailed footage in the formats of animations, roughly."""
+_ANIMATION_SUFFIXES = tuple(_BYTES_PER_PIXEL)
+_HUGE_MEGABYTES = 50
 _WITHOUT_ALPHA = (".mp4", ".gif")
 _WITH_TRACKS = (".mp4", ".mov", ".mkv", ".webm")
 _ABOVE_WHITE = 265
@@ -99,6 +102,8 @@ class FrameSink(ABC):
 
 
 class _VideoSink(FrameSink):
+    """A video, whose journal holds the encoder's own packets."""
+
     def __init__(self, name: str, kind: FrameKind, writer: video.VideoWriter) -> None:
         super().__init__(name, kind, writer.color)
         self._writer = writer
@@ -107,10 +112,6 @@ class _VideoSink(FrameSink):
         if pixels.shape[2:] == (4,) and not self.num_frames:
             check_alpha(self.name)
         self._writer.write(pixels, pts, duration)
-
-
-class _PacketSink(_VideoSink):
-    """A video whose journal holds the encoder's own packets. A GIF's cannot, since its header is part of the first one."""
 
     @contextmanager
     def recording(self, journal: Journal) -> Iterator[None]:
@@ -152,26 +153,43 @@ class _SingleImageSink(FrameSink):
 
 
 class _AnimationSink(FrameSink):
-    """An animated image file; frames are kept until the end, since its encoder needs them all at once."""
+    """A GIF, an animated WebP or an animated PNG."""
 
-    def __init__(self, name: str, path: Path, time_base: Fraction, frame_rate: Fraction) -> None:
+    def __init__(self, name: str, delays: Delays, time_base: Fraction, frame_rate: Fraction, num_expected: int | None) -> None:
         super().__init__(name, "pictures")
-        self._path, self._time_base, self._frame_rate = path, time_base, frame_rate
-        self._frames: list[np.ndarray] = []
-        self._times: list[int] = []
+        self._delays, self._time_base, self._frame_rate = delays, time_base, frame_rate
+        self._num_expected = num_expected
 
     def _write(self, pixels: np.ndarray, pts: int, duration: int | None) -> None:
-        self._frames.append(pixels.copy())
-        self._times.append(pts)
-        self._last_duration = float(duration * self._time_base) if duration is not None else float(1 / self._frame_rate)
+        if not self.num_frames:
+            if pixels.shape[2] == 4:
+                check_alpha(self.name)
+            self._warn_if_huge(*pixels.shape[:2])
+        self._delays.add(pixels, pts * self._time_base, 1 / self._frame_rate if duration is None else duration * self._time_base)
 
-    def finish(self) -> None:
-        """Write the file."""
-        lengths = [float((after - before) * self._time_base) for before, after in itertools.pairwise(self._times)]
-        if self._frames:
-            suffix = self._path.suffix.lower()
-            content = images.encode_animation(self._frames, [*lengths, self._last_duration], suffix)
-            durable.operations.write(self._path, content)
+    def _warn_if_huge(self, height: int, width: int) -> None:
+        num_shown = round((self._num_expected or 0) * min(1, MAX_FRAME_RATE / self._frame_rate))
+        megabytes = num_shown * height * width * _BYTES_PER_PIXEL[_suffix(self.name)] / 1e6
+        if megabytes >= _HUGE_MEGABYTES:
+            frames = f"{num_shown} frames of {width}x{height}"
+            log.warning("%s: %s may take %.0f MB; an .mp4 is many times smaller", self.name, frames, megabytes)
+
+
+@contextmanager
+def _animation(path: Path, name: str, frame_rate: Fraction, quality: Quality, pixel_aspect: Fraction) -> Iterator[Delays]:
+    """Write a GIF frame by frame. The encoders of the other formats need all frames at once."""
+    suffix = path.suffix.lower()
+    if suffix == ".gif":
+        with video.VideoWriter(
+            path, name=name, suffix=suffix, time_base=GIF_TICK, frame_rate=frame_rate, quality=quality, pixel_aspect=pixel_aspect
+        ) as writer:
+            yield Delays(name, GIF_TICK, writer.write)
+        return
+    shown: list[tuple[np.ndarray, float]] = []
+    yield Delays(name, MILLISECOND, lambda pixels, _, delay: shown.append((pixels, float(delay * MILLISECOND))))
+    if shown:
+        frames, seconds = zip(*shown, strict=True)
+        durable.operations.write(path, images.encode_animation(frames, seconds, suffix, quality))
 
 
 def output_place(path: str | Path, *, kind: FrameKind = "pictures", single: bool = False) -> durable.Output:
@@ -232,6 +250,7 @@ def sink_like(source: FrameSource, out: str | Path, **options: Any) -> AbstractC
         frame_rate=source.frame_rate,
         pixel_aspect=source.pixel_aspect,
         names=source.frame_names,
+        num_frames=source.num_frames,
         **options,
     )
 
@@ -270,6 +289,15 @@ def write_like(source: FrameSource, frames: Iterable[Frame], out: str | Path, **
             writer.put(frame)
 
 
+def storable_color(own: Color, out: str | Path) -> Color:
+    """Return the nearest color that an output can state, with a warning if it holds less."""
+    name, suffix = paths.display(out), _suffix(out)
+    color = SRGB if suffix in _ANIMATION_SUFFIXES else own.as_srgb() if own.profile and suffix != ".png" else own
+    if color.is_srgb != own.is_srgb or color.bits != own.bits:
+        log.warning("%s: colors are converted to %ssRGB; a folder of frames keeps them", name, "8-bit " * (color.bits != own.bits))
+    return color
+
+
 def write_native(source: FrameSource, frames: Iterable[Frame], out: str | Path, *, has_alpha: bool = False, **options: Any) -> None:
     """`write_like` for frames in the color and depth of the clip, as those of `source.native()`.
 
@@ -279,9 +307,7 @@ def write_native(source: FrameSource, frames: Iterable[Frame], out: str | Path, 
         has_alpha: whether any of the frames is transparent.
     """
     name, suffix, own = paths.display(out), _suffix(out), source.color
-    color = SRGB if suffix in _WITHOUT_TAGS else own.as_srgb() if own.profile and suffix != ".png" else own
-    if color.is_srgb != own.is_srgb or color.bits != own.bits:
-        log.warning("%s: colors are converted to %ssRGB; a folder of frames keeps them", name, "8-bit " * (color.bits != own.bits))
+    color = storable_color(own, out)
     if has_alpha and suffix in _WITHOUT_ALPHA:
         log.warning("%s: transparent parts are shown on white; to keep them, %s", name, _ALPHA_HINT)
         has_alpha = False
@@ -337,6 +363,7 @@ def open_sink(
     numbers: Sequence[int] | None = None,
     single: bool = False,
     claim: durable.Claim | None = None,
+    num_frames: int | None = None,
 ) -> Iterator[FrameSink]:
     """Write frames to `path`; the output appears, complete, when the `with` block ends, and not at all if it fails.
 
@@ -353,6 +380,7 @@ def open_sink(
         numbers: of the files of a pattern, one for each frame; from 0 by default.
         single: see `output_place`.
         claim: the caller's claim; without it, the output is claimed here.
+        num_frames: how many are expected, to announce a huge animation.
 
     Raises:
         InputError: no frame was written, or the suffix is unknown or does not keep labels exact.
@@ -378,10 +406,10 @@ def open_sink(
             sink = _SingleImageSink(name, kind, color, temporary)
             yield sink
         elif suffix in _ANIMATION_SUFFIXES:
-            animation = _AnimationSink(name, temporary, time_base, frame_rate)
-            sink = animation
-            yield sink
-            animation.finish()
+            with _animation(temporary, name, frame_rate, quality, pixel_aspect) as delays:
+                sink = _AnimationSink(name, delays, time_base, frame_rate, num_frames)
+                yield sink
+                delays.finish()
         else:
             with video.VideoWriter(
                 temporary,
@@ -396,7 +424,7 @@ def open_sink(
                 audio=tracks.Origin(audio) if isinstance(audio, Path) else audio,
                 pixel_aspect=pixel_aspect,
             ) as writer:
-                sink = (_VideoSink if suffix == ".gif" else _PacketSink)(name, kind, writer)
+                sink = _VideoSink(name, kind, writer)
                 yield sink
         if sink.num_frames == 0:
             raise InputError(f"{name}: there were no frames to write")

@@ -325,7 +325,7 @@ class NegativeSource(MappedSource):
 
 
 class AnimationSource(_FileSource):
-    """The images of an animated .apng, .png or .webp file, always decoded from the start."""
+    """The images of an animated .apng, .png or .webp file, or of a GIF without delays, always decoded from the start."""
 
     has_clock = True
 

@@ -17,6 +17,7 @@ from vidgen import durable
 from vidgen.commands.functions import call
 from vidgen.errors import ConfigError, InputError, VidgenError, printable
 from vidgen.imaging.weather import NO_WEATHER, Weather
+from vidgen.inference.street.annotation_options import AnnotationOptions
 from vidgen.media.paths import is_standard_input
 from vidgen.tasks import (
     ENCODINGS,
@@ -56,8 +57,8 @@ _VARYING = ("out", "annotations", "overwrite", "weather", "seed")
 """Options by which the results of one clip differ, but not their inputs."""
 
 
-def _split_weathers(given: Any) -> Any:
-    """Accept one weather or several, also joined by commas."""
+def _split_commas(given: Any) -> Any:
+    """Accept one value or several, also joined by commas."""
     entries = [given] if isinstance(given, str) else given or ()
     return tuple(text.strip() for entry in entries for text in str(entry).split(",")) if isinstance(entries, Sequence) else given
 
@@ -100,11 +101,15 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
     non-commercial research only."""
     light: DaylightName | None = None
     """For street models: the time of day.  [default: that of the photos]"""
-    weather: Annotated[tuple[str, ...], pydantic.BeforeValidator(_split_weathers), Option("KIND[:STRENGTH]")] = ()
+    weather: Annotated[tuple[str, ...], pydantic.BeforeValidator(_split_commas), Option("KIND[:STRENGTH]")] = ()
     """For street models: sun, rain, fog, snow or none, with a strength such as fog:0.5. Several, such as rain,fog, give a video
     each."""
     annotations: Annotated[Path | None, Option("FOLDER", several="./")] = None
     """For street models: also write the frames with their labels, instances, depth, flow and coco.json."""
+    annotation_format: Annotated[tuple[str, ...], pydantic.BeforeValidator(_split_commas), Option("FORMAT")] = ()
+    """Also write the annotations as yolo, mot, cityscapes or coco (with polygons), or as several, such as yolo,mot."""
+    min_box_size: Annotated[Count | None, Option("PIXELS")] = None
+    """Leave boxes out of those formats if their longer side is shorter.  [default: 10]"""
     depth: Annotated[Source | None, Option("INPUT", several="each")] = None
     """For street models: a simulator's depth maps, in place of the estimate."""
     depth_encoding: Annotated[str | None, Option("UNIT")] = None
@@ -173,6 +178,7 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
         if self.explain and self.annotations is not None:
             raise ConfigError("`explain`: cannot be used with `annotations`")
         self._weathers()
+        AnnotationOptions.parse(self.annotation_format, self.min_box_size, has_folder=self.annotations is not None)
         if self.sheet is not None:
             from vidgen.media.frames import files_read, output_place
 
@@ -370,7 +376,13 @@ class Translator:
 
             translation = Explanation(self.model, opened, chosen)
         return translation.save(
-            task.output, side_by_side=task.side_by_side, quality=task.quality, claim=claim, annotations=task.annotations
+            task.output,
+            side_by_side=task.side_by_side,
+            quality=task.quality,
+            claim=claim,
+            annotations=task.annotations,
+            annotation_format=task.annotation_format,
+            min_box_size=task.min_box_size,
         )
 
     @property

@@ -30,6 +30,7 @@ from vidgen.durable.locks import holder, lock
 from vidgen.durable.opening import NO_FOLLOW, describe_write_failure, open_to_write
 from vidgen.durable.places import (
     MANIFEST,
+    MANIFEST_BESIDE_JSON,
     Fingerprint,
     Output,
     check_place,
@@ -353,7 +354,7 @@ def replacing_output(output: Output) -> Iterator[Path]:
         check_place(output, overwrite=True)
         names = {file.relative_to(temporary).as_posix(): fingerprint(file) for file in temporary.rglob("*") if file.is_file()}
         if output.kind == "folder":
-            _write_manifest(temporary / MANIFEST, names)
+            _write_manifest(temporary / (MANIFEST_BESIDE_JSON if any(temporary.glob("*.json")) else MANIFEST), names)
             _hand_in(_Finished(temporary, path), held)
         else:
             _hand_in(_Finished(temporary, path, numbered=(output, names)), held)

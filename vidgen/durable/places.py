@@ -18,6 +18,8 @@ from vidgen.errors import OutputError, OutputExistsError, printable
 
 MANIFEST = ".vidgen.json"
 """In a folder that vidgen filled: names, sizes and SHA-256 of the files that it wrote, the only ones that it ever replaces."""
+MANIFEST_BESIDE_JSON = ".vidgen"
+"""Its name in a folder with JSON files, since other tools read all of those, even hidden ones."""
 
 _MAX_MANIFEST_BYTES = 256 << 20
 _MAX_SIDECAR_BYTES = 1 << 20
@@ -72,7 +74,8 @@ class Output:
     def manifest(self) -> Path:
         if self.kind == "numbered":
             return self.location / f".{zlib.crc32(self.numbered.encode(errors='surrogateescape')):08x}{MANIFEST}"
-        return self.location / MANIFEST
+        beside_json = self.location / MANIFEST_BESIDE_JSON
+        return beside_json if read_manifest(beside_json) else self.location / MANIFEST
 
     def exists(self) -> bool:
         """Whether something is there already: a file, a folder that is not empty, or one of the numbered files."""
@@ -152,10 +155,11 @@ def _check_folder_place(output: Output, overwrite: bool) -> None:
 
 def _foreign_entry(output: Output, entries: Sequence[str]) -> str | None:
     """A file or folder that vidgen did not write there, or that somebody has changed since."""
-    written = read_manifest(output.manifest)
+    manifest = output.manifest
+    written = read_manifest(manifest)
     for entry in entries:
         path = output.location / entry
-        if path == output.manifest:
+        if path == manifest:
             continue
         files = [path] if path.is_symlink() or not path.is_dir() else [child for child in path.rglob("*") if not child.is_dir()]
         for file in files:

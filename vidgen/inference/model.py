@@ -8,7 +8,7 @@ from __future__ import annotations
 import copy
 import logging
 import time
-from collections.abc import Callable, Generator, Iterator, Mapping
+from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
 from contextlib import nullcontext
 from dataclasses import dataclass, fields, replace
 from fractions import Fraction
@@ -33,6 +33,7 @@ from vidgen.inference.inputs import Inputs, Video, check_further, only_frame, op
 from vidgen.inference.loading import Prefer, TorchParts, load_parts
 from vidgen.inference.session import UNEDITED, Arrays, Backend, Session, WorkSize, fit, image_array, regions, working_size
 from vidgen.inference.streaming import Destination, LayOut, Translated, generate, reporting, write_frames
+from vidgen.inference.street.annotation_options import AnnotationOptions
 from vidgen.inference.styles import ObjectFeatures, StyleAssignment, object_features
 from vidgen.media.frames import (
     FOLDER_FRAME_RATE,
@@ -556,6 +557,8 @@ class Translation:
         report: Callable[[int], None] | None = None,
         claim: durable.Claim | None = None,
         annotations: Path | str | None = None,
+        annotation_format: str | Sequence[str] = (),
+        min_box_size: int | None = None,
         on_frame: Callable[[Translated], None] | None = None,
     ) -> dict[str, Any]:
         """Write the video, completely or not at all, and a JSON file beside it that says how it was made.
@@ -567,6 +570,8 @@ class Translation:
             report: called with the number of frames done.
             claim: the caller's claim of the output, its `sidecar_place` and the annotations.
             annotations: for a street, a folder for its frames with their labels, instances, depth, flow and `coco.json`.
+            annotation_format: further formats within that folder: yolo, mot, cityscapes or coco (with polygons), as in "yolo,mot".
+            min_box_size: the pixels that the longer side of a box must have in those; 10 by default.
             on_frame: called with each new frame, in the thread that writes it.
 
         Returns:
@@ -576,6 +581,7 @@ class Translation:
             OutputError: the output exists or cannot be written.
         """
         main = self.inputs.main
+        formats = AnnotationOptions.parse(annotation_format, min_box_size, has_folder=annotations is not None)
         place = output_place(path, single=main.single)
         folder = None if annotations is None else durable.Output(Path(expanded(annotations)), "folder")
         places = [place, sidecar_place(path), *filter(None, [folder])]
@@ -583,8 +589,8 @@ class Translation:
             started = time.monotonic()
             sink = sink_like(main, path, audio=main.audio, quality=quality, single=main.single, claim=held)
             model, lay_out = self._prepare(side_by_side=side_by_side)
-            settings = [type(self).__name__, side_by_side, quality, folder is not None]
-            destination = Destination(place, sink, lay_out, folder, settings, report, on_frame)
+            settings = [type(self).__name__, side_by_side, quality, folder is not None, bool(formats.formats)]
+            destination = Destination(place, sink, lay_out, folder, formats, settings, report, on_frame)
             count, num_resumed = model._write(self.inputs, self.options, destination)
             details = self.describe(count - num_resumed, time.monotonic() - started, side_by_side)
             details |= {"frames": count, "frames_resumed": num_resumed} if num_resumed else {}

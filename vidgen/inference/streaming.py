@@ -15,6 +15,7 @@ from vidgen import durable, progress
 from vidgen.data.settings import Size
 from vidgen.inference.inputs import Inputs, together
 from vidgen.inference.session import Arrays, Session
+from vidgen.inference.street.annotation_options import AnnotationOptions
 from vidgen.media.frames import Frame, FrameSink
 from vidgen.system import cpus
 from vidgen.system.threads import BackgroundWriter, in_order, prefetch
@@ -58,6 +59,7 @@ class Destination:
     sink: AbstractContextManager[FrameSink]
     lay_out: LayOut
     annotations: durable.Output | None
+    annotation_options: AnnotationOptions
     settings: Any
     report: progress.Update | None
     on_frame: Callable[[Translated], None] | None

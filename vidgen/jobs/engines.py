@@ -118,7 +118,7 @@ def attempt(worker: Worker, clip: Clip) -> dict[str, Any]:
 def sha256_of(output: str) -> str | None:
     """SHA-256 of a file, or of a folder's manifest, which has a hash of each file in it; None for other outputs."""
     path = Path(output)
-    file = path / durable.MANIFEST if path.is_dir() else path
+    file = durable.Output(path, "folder").manifest if path.is_dir() else path
     return durable.fingerprint(file).sha256 if file.is_file() else None
 
 

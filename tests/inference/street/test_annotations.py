@@ -13,6 +13,7 @@ from pycocotools.cocoeval import COCOeval
 from flow.files import read_flow
 from tests.street_scenes import CAR, CLASSES, MARKING, PEDESTRIAN, SKY, plain_street
 from vidgen import durable
+from vidgen.inference.street.annotation_options import AnnotationOptions
 from vidgen.inference.street.annotations import AnnotationWriter
 from vidgen.media.coco import describe_mask
 from vidgen.media.images import read_labels
@@ -25,7 +26,7 @@ pytestmark = pytest.mark.filterwarnings("ignore::DeprecationWarning:pycocotools"
 def folder(tmp_path_factory):
     """A car moves 4 pixels to the right on canvases of half the video's size. The third frame follows a cut."""
     root, pixels = tmp_path_factory.mktemp("annotations"), np.zeros((192, 320, 3), np.uint8)
-    writer = AnnotationWriter(root / "work", CLASSES, ArraySource([pixels]))
+    writer = AnnotationWriter(root / "work", CLASSES, ArraySource([pixels]), AnnotationOptions())
     for index in range(3):
         labels, car = plain_street(), np.s_[50:60, 20 + 4 * index : 40 + 4 * index]
         ids, flow = np.zeros(labels.shape, np.int32), np.zeros((*labels.shape, 2), np.float32)

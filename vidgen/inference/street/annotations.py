@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import os
 import shutil
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
@@ -14,21 +13,33 @@ import cv2
 import numpy as np
 
 import vidgen
-from vidgen import durable
+from vidgen import durable, progress
 from vidgen.imaging.areas import values_of
 from vidgen.imaging.conditions import resize_labels
 from vidgen.imaging.motion import invert_flow, resized_flow, stays_inside, warp
+from vidgen.imaging.polygons import polygons_around
+from vidgen.inference.street.annotation_formats import (
+    CLASS_NAMES,
+    THINGS,
+    WRITERS,
+    AnnotatedFrame,
+    AnnotatedVideo,
+    coco_lines,
+    link_or_copy,
+    write_lines,
+)
+from vidgen.inference.street.annotation_options import AnnotationOptions
 from vidgen.inference.street.stream import StreetFrame
-from vidgen.media import labels
+from vidgen.inference.street.visibility import visible_share
 from vidgen.media.coco import describe_mask
 from vidgen.media.frames import FrameSource
 from vidgen.media.label_names import nearest_classes
+from vidgen.streets.canvas import PaintedCanvas
 
 FOLDERS = ("images", "labels", "instances", "depth", "flow", "flow_backward")
 _OBJECTS = "objects"
-"""A folder with the COCO annotations of each frame, until they are joined."""
-_THINGS = range(24, 34)
-"""The ids of Cityscapes that have instances: from person to bicycle."""
+_OUTLINED = "outlined"
+"""Folders with the COCO annotations of each frame, with run lengths and with polygons, until they are joined."""
 _INSTANCES_PER_CLASS = 1000
 _DEPTH_STEPS_PER_METER, _FLOW_STEPS_PER_PIXEL, _FLOW_ZERO = 256, 64, 2**15
 
@@ -50,28 +61,31 @@ class AnnotationWriter:
         source: the label maps, whose size and frame names the files get.
     """
 
-    def __init__(self, folder: Path, class_names: Sequence[str], source: FrameSource) -> None:
+    def __init__(self, folder: Path, class_names: Sequence[str], source: FrameSource, options: AnnotationOptions) -> None:
         self.state = _State()
         self._folder = folder
         self._source = source
-        self._names = labels.named("cityscapes").names[: _THINGS.stop]
-        nearest = nearest_classes(class_names, self._names)
+        self._options = options
+        nearest = nearest_classes(class_names, CLASS_NAMES)
         self._to_cityscapes = np.array([nearest.get(label, 0) for label in range(256)], np.uint8)
-        for name in (*FOLDERS, _OBJECTS):
+        for name in (*FOLDERS, _OBJECTS, _OUTLINED):
             durable.operations.make_folder(folder / name)
 
     def write(self, frame: StreetFrame) -> None:
         """Annotate the next frame."""
         painting, index, size = frame.painting, self.state.num_frames, self._source.size
         classes = cv2.LUT(resize_labels(painting.labels, size), self._to_cityscapes)
-        tracks = np.where(classes >= _THINGS.start, resize_labels(painting.ids, size), 0)
+        tracks = np.where(classes >= THINGS.start, resize_labels(painting.ids, size), 0)
         segments = (256 * tracks + classes).astype(np.int32)
         instances, objects = self._list_objects(segments)
         self._write_png("images", index, frame.pixels)
         self._write_png("labels", index, classes)
         self._write_png("instances", index, instances)
         self._write_png("depth", index, encode_depth(resize_labels(painting.depth_m, size)))
-        self._write_file(self._folder / _OBJECTS / str(index), ",\n".join(map(json.dumps, objects)).encode())
+        self._write_file(self._folder / _OBJECTS / str(index), json.dumps(objects).encode())
+        if self._options.formats:
+            outlined = [_outlined(one, instances == one["instance_value"], painting) for one in objects]
+            self._write_file(self._folder / _OUTLINED / str(index), json.dumps(outlined).encode())
         if self.state.segments is not None:
             backward = resized_flow(painting.flow, size)
             was_visible = _stays_on_segment(backward, segments, self.state.segments) & (not painting.is_cut)
@@ -81,14 +95,24 @@ class AnnotationWriter:
         self.state = _State(index + 1, self.state.num_objects + len(objects), segments)
 
     def publish(self, output: durable.Output) -> None:
-        """Fill a claimed folder with all maps and `coco.json`. Its own files stay, in case it is interrupted."""
+        """Fill a claimed folder with all maps, `coco.json` and each format. Its own files stay, in case it is interrupted."""
         with durable.replacing_output(output) as temporary:
             for name in FOLDERS:
                 if any((self._folder / name).iterdir()):  # one frame has no flow
-                    shutil.copytree(self._folder / name, temporary / name, copy_function=_link_or_copy)
-            with durable.appending(temporary / "coco.json") as file:
-                for line in self._coco_lines():
-                    file.write_line(line)
+                    shutil.copytree(self._folder / name, temporary / name, copy_function=link_or_copy)
+            head = self._coco_head()
+            write_lines(
+                temporary / "coco.json", coco_lines(head, (one for frame in self._frames(_OBJECTS) for one in frame.objects))
+            )
+            for name in self._options.formats:
+                frames = progress.follow(self._frames(_OUTLINED), f"writing {name} annotations", self.state.num_frames)
+                WRITERS[name](
+                    AnnotatedVideo(output.location.name, temporary, head, frames, self._options.min_box_size), temporary / name
+                )
+
+    def _frames(self, kind: str) -> Iterator[AnnotatedFrame]:
+        for index in range(self.state.num_frames):
+            yield AnnotatedFrame(self._file_name(index), json.loads((self._folder / kind / str(index)).read_bytes()))
 
     def _list_objects(self, segments: np.ndarray) -> tuple[np.ndarray, list[dict[str, Any]]]:
         """Return the instance map and the COCO annotations of a frame. What has no track is a crowd, and keeps its class's id."""
@@ -96,30 +120,26 @@ class AnnotationWriter:
         objects: list[dict[str, Any]] = []
         for segment in values_of(segments).tolist():
             track, label = divmod(segment, 256)
-            if label not in _THINGS:
+            if label not in THINGS:
                 continue
             mask = segments == segment
             number = sum(other["category_id"] == label and not other["iscrowd"] for other in objects)
+            track = track if number < _INSTANCES_PER_CLASS else 0  # a further number would be one of the next class
             instances[mask] = instance = _INSTANCES_PER_CLASS * label + number if track else label
             ids = {"id": self.state.num_objects + len(objects) + 1, "image_id": self.state.num_frames + 1, "category_id": label}
             objects.append({**ids, "track_id": track, "instance_value": instance, "iscrowd": int(not track), **describe_mask(mask)})
         return instances, objects
 
-    def _coco_lines(self) -> Iterator[str]:
+    def _coco_head(self) -> dict[str, Any]:
         frames, (height, width) = range(self.state.num_frames), self._source.size
         common = {"height": height, "width": width, "video_id": 1}
-        head = {
+        return {
             "info": {"description": "A generated street", "version": vidgen.__version__},
             "licenses": [],
-            "categories": [{"id": label, "name": self._names[label]} for label in _THINGS],
+            "categories": [{"id": label, "name": CLASS_NAMES[label]} for label in THINGS],
             "videos": [{"id": 1, "name": Path(self._source.name).name, "fps": float(self._source.frame_rate)}],
             "images": [{"id": index + 1, "frame_id": index, "file_name": self._file_name(index), **common} for index in frames],
         }
-        yield json.dumps(head).removesuffix("}") + ', "annotations": ['
-        of_frames = ((self._folder / _OBJECTS / str(index)).read_text(encoding="ascii") for index in frames)
-        for number, objects in enumerate(filter(None, of_frames)):
-            yield f",{objects}" if number else objects
-        yield "]}"
 
     def _file_name(self, index: int) -> str:
         return f"{self._source.frame_names[index]}.png" if self._source.frame_names else f"{index:05d}.png"
@@ -133,6 +153,11 @@ class AnnotationWriter:
         durable.operations.remove(path)  # it may be linked to a published one
         durable.operations.write(path, content)
         durable.operations.sync(path)
+
+
+def _outlined(annotation: dict[str, Any], mask: np.ndarray, painting: PaintedCanvas) -> dict[str, Any]:
+    polygons = [polygon.ravel().tolist() for polygon in polygons_around(mask)]
+    return {**annotation, "segmentation": polygons, "visibility": round(visible_share(mask, painting), 3)}
 
 
 def encode_depth(depth_m: np.ndarray) -> np.ndarray:
@@ -150,10 +175,3 @@ def encode_flow(flow: np.ndarray, is_valid: np.ndarray) -> np.ndarray:
 
 def _stays_on_segment(flow: np.ndarray, here: np.ndarray, there: np.ndarray) -> np.ndarray:
     return stays_inside(flow, slack=0) & (warp(there, flow, cv2.INTER_NEAREST) == here)
-
-
-def _link_or_copy(source: str, target: str) -> None:
-    try:
-        os.link(source, target)
-    except OSError:
-        shutil.copyfile(source, target)

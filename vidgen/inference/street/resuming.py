@@ -11,6 +11,7 @@ import json
 import logging
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
+from importlib import metadata
 from pathlib import Path
 from typing import Any
 
@@ -128,7 +129,9 @@ def write_street(stream: StreetStream, checkpoints: Checkpoints, destination: De
     with ExitStack() as opened:
         sink = opened.enter_context(destination.sink)
         state = checkpoints.load()
-        annotator = annotations and AnnotationWriter(checkpoints.folder / _ANNOTATIONS, stream.session.library.class_names, main)
+        annotator = annotations and AnnotationWriter(
+            checkpoints.folder / _ANNOTATIONS, stream.session.library.class_names, main, destination.annotation_options
+        )
         if state is not None:
             stream.state, annotated, written_size = state
             log.info("%s: going on after frame %d of %d", sink.name, stream.num_done, stream.num_frames)
@@ -158,7 +161,7 @@ def write_street(stream: StreetStream, checkpoints: Checkpoints, destination: De
 def _hash_job(inputs: Inputs, settings: Any) -> str:
     """Hash all that the frames depend on. That includes the source code, since snapshots hold the attributes of its classes."""
     table = table_beside(inputs.main)
-    description = [settings, table and table[1].to_dict(), *map(_identify, inputs.sources)]
+    description = [settings, metadata.version("av"), table and table[1].to_dict(), *map(_identify, inputs.sources)]
     digest = hashlib.sha256(json.dumps(description, default=str).encode())
     for package in ("streets", "imaging", "inference"):
         for file in sorted(Path(vidgen.__file__).with_name(package).rglob("*.py")):

@@ -106,6 +106,11 @@ def test_the_sky_or_the_ground_tells_which_end_is_near(sky, ground):
     assert depth.grows_with_distance(1 / METERS, sky, ground) is False
 
 
+def test_an_uneven_sky_tells_that_a_map_is_upside_down():
+    assert depth.seems_upside_down(1 / METERS[::-1], SKY)
+    assert not any(depth.seems_upside_down(numbers, SKY) for numbers in (METERS, 1 / METERS, ROWS))
+
+
 def test_a_sky_of_zeros_is_no_evidence():
     assert depth.grows_with_distance(METERS * ~SKY, SKY, GROUND) is True
     assert depth.grows_with_distance(METERS * ~SKY, SKY, NOTHING) is None

@@ -28,6 +28,8 @@ _MIN_LOW_BYTE_STEP = 8
 _SAMPLE_SIDE = 64
 _MIN_SHARE = 0.01
 """Of a picture. Less sky or ground tells nothing."""
+_MAX_SKY_SPREAD = 0.1
+"""Of the spread of the whole map."""
 
 
 def read_map(source: Path | np.ndarray) -> np.ndarray:
@@ -117,6 +119,15 @@ def grows_with_distance(numbers: np.ndarray, sky: np.ndarray, ground: np.ndarray
         if min(far.size, near.size) > _MIN_SHARE * np.count_nonzero(is_known) and np.median(far) != np.median(near):
             return bool(np.median(far) > np.median(near))
     return None
+
+
+def seems_upside_down(numbers: np.ndarray, sky: np.ndarray) -> bool:
+    """Tell whether the sky, which is equally far everywhere, is even in a map only after that is turned or flipped."""
+    if sky.mean() < _MIN_SHARE:
+        return False
+    parts = numbers, numbers[sky], numbers[::-1][sky], numbers[::-1, ::-1][sky]
+    whole, upright, *turned = (np.ptp(np.percentile(part, (10, 90))) for part in parts)
+    return bool(min(turned) < _MAX_SKY_SPREAD * whole < upright)
 
 
 def open_depth(

@@ -134,6 +134,8 @@ def read_disparity(
         raise InputError(f"{name}: shows no depth; all of it is equally bright")
     masks = find_sky_and_ground() if find_sky_and_ground else [np.zeros(size, bool)] * 2
     sky, ground = (resize_labels(mask, values.shape) for mask in masks)
+    if depth.seems_upside_down(values, sky):
+        log.warning("%s: seems to be upside down, as happens if only the photo has an EXIF rotation; if so, turn it", name)
     if coloring in (depth.CARLA, depth.CARLA_BGR) or depth.grows_with_distance(values, sky, ground):
         log.info("%s: far is bright, so it is read as distance", name)
         values = _invert_distance(np.where(sky & (values == 0), values.max(), values))

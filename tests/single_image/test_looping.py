@@ -1,5 +1,7 @@
 """Loops of a clip's own frames."""
 
+from fractions import Fraction
+
 import cv2
 import numpy as np
 import pytest
@@ -7,9 +9,11 @@ import pytest
 import vidgen
 from tests.media_clips import write_clip
 from tests.single_image.moving_scenes import steps_of_loop, swinging_disk, texture
-from vidgen.media.frames import open_source
-from vidgen.single_image import clip_animation
-from vidgen.single_image.looping import Seam, find_seam, forward_and_back, morph
+from vidgen.errors import InputError
+from vidgen.media.color import HLG, Color
+from vidgen.media.frames import open_sink, open_source
+from vidgen.single_image import clip_loop, still_part
+from vidgen.single_image.looping import Seam, find_seam, forward_and_back, morph, own_seam
 
 GROUND = texture(48, 96) // 3
 
@@ -67,7 +71,7 @@ def test_forward_and_back_has_any_length_and_never_jumps():
 
 
 def test_a_long_pan_with_sound_plays_its_first_frames_forward_and_back_and_says_so(tmp_path, monkeypatch, caplog):
-    monkeypatch.setattr(clip_animation, "MAX_LOOP_FRAMES", 20)
+    monkeypatch.setattr(clip_loop, "MAX_LOOP_FRAMES", 20)
     wide = texture(48, 200)
     path = write_clip(tmp_path / "pan.mp4", [wide[:, 4 * index :][:, :64].copy() for index in range(24)], with_sound=True)
     with caplog.at_level("INFO", "vidgen"):
@@ -84,3 +88,85 @@ def test_a_short_clip_in_which_nothing_moves_loops_in_any_shape(tmp_path, length
     path = write_clip(tmp_path / "still.mp4", [GROUND] * length)
     animation = vidgen.animate(path, vidgen.Walk(num_frames=7, loop=True, shape=vidgen.Shape(aspect=1.0)))
     assert np.shape(list(animation.frames)) == (7, 48, 48, 3)
+
+
+def film(path, frames, durations_ms=None, **options):
+    durations_ms = durations_ms or [40] * len(frames)
+    with open_sink(path, time_base=Fraction(1, 1000), frame_rate=Fraction(25), **options) as sink:
+        for index, frame in enumerate(frames):
+            sink.write(frame, sum(durations_ms[:index]), durations_ms[index])
+    return path
+
+
+@pytest.mark.parametrize(("length", "period"), [(24, 24), (25, 24), (48, 48), (12, None), (13, None), (21, None), (30, None)])
+def test_only_whole_swings_are_a_loop_already_and_a_repeated_end_is_dropped(length, period):
+    assert own_seam(pendulum(length, period=24)) == (period and Seam(0, period, 0))
+
+
+@pytest.mark.parametrize("name", ["in.mkv", "in.webp", "in.apng", "%03d.png"])
+def test_a_loop_in_any_format_repeats_as_it_is(tmp_path, name):
+    frames = pendulum(12, period=12)
+    animation = vidgen.animate(film(tmp_path / name, frames, quality="lossless"), loop=True, num_frames=36)
+    assert np.array_equal(list(animation.frames), 3 * frames)
+
+
+@pytest.mark.parametrize("name", ["out.gif", "out.webp", "out.mp4"])
+@pytest.mark.parametrize("paused", [3, 11])
+def test_a_loop_keeps_its_pause(tmp_path, name, paused):
+    durations = [1000 if index == paused else 50 for index in range(12)]
+    clip = film(tmp_path / "in.apng", pendulum(12, period=12), durations)
+    result = open_source(vidgen.animate(clip, loop=True).save(tmp_path / name))
+    *_, last = frames = list(result)
+    assert (np.diff([*(frame.pts for frame in frames), last.pts + last.duration]) * result.time_base * 1000).tolist() == durations
+
+
+@pytest.mark.parametrize(("num_frames", "num_loops"), [(None, 1), (24, 2)])
+def test_another_rate_keeps_the_speed(tmp_path, num_frames, num_loops):
+    frames = pendulum(24, period=24)
+    animation = vidgen.animate(film(tmp_path / "in.apng", frames), loop=True, frame_rate=12.5, num_frames=num_frames)
+    assert animation.frame_rate == 12.5
+    assert np.array_equal(list(animation.frames), num_loops * frames[::2])
+
+
+def test_a_loop_keeps_hdr_and_its_bits_or_says_that_the_format_cannot(tmp_path, caplog):
+    frames = [frame * np.float32(0.9) for frame in pendulum(12, period=12)]
+    clip = film(tmp_path / "in.mkv", frames, quality="lossless", color=Color(9, HLG, bits=10))
+    result = open_source(vidgen.animate(clip, loop=True).save(tmp_path / "out.mkv", quality="lossless"))
+    assert (result.color.transfer, result.color.bits) == (HLG, 10)
+    assert np.abs(np.subtract([frame.pixels for frame in result.native()], frames)).max() < 0.2
+    assert morph(frames[0], frames[1], 0.5).dtype == np.float32
+    vidgen.animate(clip, loop=True, weather="snow").save(tmp_path / "out.gif")
+    assert "converted to 8-bit sRGB" in caplog.text
+
+
+UPPER_HALF = np.repeat([True, False], 48 * 96).reshape(96, 96)
+
+
+@pytest.fixture
+def pendulum_above_passer_by(tmp_path):
+    frames = [np.vstack([swing, ball(5 + 2.5 * index)]) for index, swing in enumerate(pendulum(34, period=24))]
+    return frames, film(tmp_path / "in.mkv", frames, quality="lossless")
+
+
+@pytest.mark.parametrize("steering", [{"mask": UPPER_HALF}, {"freeze": ~UPPER_HALF}, {"pointers": [("pendulum", "auto")]}])
+def test_a_cinemagraph_loops_its_part_whatever_passes_elsewhere(pendulum_above_passer_by, monkeypatch, steering):
+    frames, clip = pendulum_above_passer_by
+    monkeypatch.setattr(still_part, "apply_pointers", lambda *_: (frames[0][..., 0] == 255) & UPPER_HALF)
+    played = np.array(list(vidgen.animate(clip, loop=True, steering=vidgen.Steering(**steering)).frames))
+    assert len(played) == 24
+    assert (played[:, 48:] == frames[0][48:]).all()
+    areas = (played[:, :48, :, 0] > 200).sum(axis=(1, 2))
+    assert areas.min() >= 0.95 * (frames[0][:48, :, 0] > 200).sum()  # the ball is whole, wherever it swings
+
+
+def test_a_clip_that_is_all_frozen_is_refused(pendulum_above_passer_by):
+    with pytest.raises(InputError, match="all of it is frozen"):
+        vidgen.animate(pendulum_above_passer_by[1], loop=True, steering=vidgen.Steering(freeze=np.ones((96, 96), bool)))
+
+
+def test_the_part_of_a_shaking_clip_does_not_slide_against_the_rest(tmp_path):
+    wall = texture(190, 250)
+    frames = [wall[y : y + 180, x : x + 240].copy() for y, x in np.random.default_rng(0).integers(0, 3, (8, 2))]
+    steering = vidgen.Steering(mask=np.pad(np.ones((60, 120), bool), 60))
+    played = list(vidgen.animate(film(tmp_path / "in.apng", frames), loop=True, steering=steering).frames)
+    assert np.ptp(played, axis=0)[60:120, 60:180].mean() < 0.1 * np.ptp(frames, axis=0).mean()

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import itertools
 import math
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Literal
 
@@ -81,7 +81,7 @@ class Animate(Shaped, OneImage, ClipTask):
     num_frames: Annotated[int, Field(ge=1, le=1_000_000)] | None = None
     """Number of frames.  [default: 72, or 48 with a --method, or the length of the clip]"""
     fps: Annotated[float, Field(ge=1, le=120)] | None = None
-    """Frame rate for a still image.  [default: 24, or 12 with a --method]"""
+    """Frame rate for a still image, or for the loop of a clip.  [default: 24, or 12 with a --method, or the clip's]"""
     loop: bool = False
     """Make it loop seamlessly; without a --method, a photo always does, and a clip keeps its own frames."""
     method: Literal["auto", "patch", "fast", "consingan", "singan"] = "auto"
@@ -220,12 +220,13 @@ class Animate(Shaped, OneImage, ClipTask):
 
         from vidgen.imaging.conditions import resize_image
         from vidgen.media import images
-        from vidgen.media.frames import FrameSink, open_sink
+        from vidgen.media.frames import open_source
         from vidgen.metrics.single import AnimationMeter
         from vidgen.single_image import library
         from vidgen.single_image.cinemagraph.regions import resize_regions, to_colors
         from vidgen.single_image.clips import loop_gap
-        from vidgen.single_image.images import read_image, size_text
+        from vidgen.single_image.images import size_text
+        from vidgen.single_image.results import open_writer
 
         animation = library.animate(
             self.clip,
@@ -241,33 +242,31 @@ class Animate(Shaped, OneImage, ClipTask):
         regions = animation.regions if motion is None else motion.regions
         if self.save_mask is not None and regions is None:
             raise ConfigError(f"`save_mask`: all of {self.clip} moves, so there is no mask", hint="leave it out")
-        values: dict[str, Any] = {}
+        values: dict[str, Any] = {"frames": 0}
 
-        def write_frames(sink: FrameSink) -> Iterator[np.ndarray]:
+        def write_frames(write: Callable[[np.ndarray], None]) -> Iterator[np.ndarray]:
             """Write and measure each frame, and yield a thumbnail of it."""
             meter = None
             first = next(animation.frames)  # what a method prepares would distort the time left
-            for index, frame in enumerate(
-                progress.follow(itertools.chain([first], animation.frames), "rendering", animation.num_frames)
-            ):
-                sink.write(np.ascontiguousarray(frame[:, :, :3]), index)
+            for frame in progress.follow(itertools.chain([first], animation.frames), "rendering", animation.num_frames):
+                write(frame)
+                values["frames"] += 1
                 if self.score:
                     meter = meter or AnimationMeter([resize_image(pixels, frame.shape[:2]) for pixels in animation.original])
                     meter.add(frame[:, :, :3])
                 stride = max(2, max(frame.shape) // 160)
                 yield frame[::stride, ::stride, :3].copy()
-            values.update(frames=index + 1, size=size_text(first.shape), fps=float(rate))
+            values.update(size=size_text(first.shape), fps=float(rate))
             if meter is not None:
                 values["scores"] = stated(meter.scores())
 
-        with open_sink(
-            self.output, time_base=1 / rate, frame_rate=rate, pixel_aspect=animation.pixel_aspect, quality=self.quality, claim=claim
-        ) as sink:
-            gap = loop_gap(write_frames(sink))
+        with open_writer(animation, self.output, quality=self.quality, claim=claim) as write:
+            gap = loop_gap(write_frames(write))
         if self.loop or regions is not None:
             values["loop_gap"] = round(gap, 3)
         if self.save_mask is not None and regions is not None:
-            images.write_png(self.save_mask, to_colors(resize_regions(regions, read_image(self.clip).size)))
+            size = open_source(self.clip, allow_truncated=self.allow_truncated).size
+            images.write_png(self.save_mask, to_colors(resize_regions(regions, size)))
         if motion is not None:
             camera = "none" if motion.camera is None else motion.camera.path
             values.update(method="flow", camera=camera, description=motion.description)

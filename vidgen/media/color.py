@@ -83,6 +83,11 @@ class Color:
         """Whether values can be shown as they are."""
         return self.profile is None and self.primaries not in _WIDE_PRIMARIES and self.transfer not in (LINEAR, PQ, HLG)
 
+    @property
+    def is_plain(self) -> bool:
+        """Whether 8-bit sRGB holds all of it."""
+        return self.is_srgb and self.bits == 8
+
     def as_srgb(self) -> Color:
         """sRGB at the same depth."""
         return replace(self, primaries=BT709, transfer=BT709, profile=None)
@@ -144,6 +149,11 @@ class NativeImage:
         colors = to_uint8(self.color.to_srgb(self.pixels[..., :3]))
         return colors if self.alpha is None else over_white(colors, to_uint8(self.alpha))
 
+    def on_white(self) -> np.ndarray:
+        """Native pixels without transparency, [H,W,3]."""
+        shown = self.shown()
+        return self.edited(shown, shown)
+
     def converted(self, color: Color) -> np.ndarray:
         """The native pixels of another color."""
         own = self.color
@@ -156,7 +166,7 @@ class NativeImage:
 
         What 8-bit sRGB cannot hold stays where pixels are unchanged, and fades as they change, so that edits have no seam.
         """
-        if self.color.is_srgb and self.color.bits == 8:
+        if self.color.is_plain:
             return image
         after = np.ascontiguousarray(image[..., :3])
         change = np.maximum.reduce(cv2.split(cv2.absdiff(before, after)))

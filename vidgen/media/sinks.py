@@ -321,8 +321,7 @@ def write_native(source: FrameSource, frames: Iterable[Frame], out: str | Path, 
             return replace(frame, pixels=image.pixels)
         if has_alpha:
             return replace(frame, pixels=np.insert(image.pixels, 3, 255, axis=2))
-        on_white = image.shown()
-        return replace(frame, pixels=image.edited(on_white, on_white))
+        return replace(frame, pixels=image.on_white())
 
     write_like(source, map(stored, frames), out, color=color, **options)
 

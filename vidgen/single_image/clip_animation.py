@@ -2,31 +2,33 @@
 
 from __future__ import annotations
 
-import functools
 import itertools
 import logging
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator
 from dataclasses import replace
+from fractions import Fraction
 from pathlib import Path
-from typing import Any
 
 import numpy as np
 
 from vidgen import file_types
 from vidgen.errors import ConfigError, InputError
-from vidgen.imaging.conditions import resize_image
+from vidgen.imaging.conditions import resize_image, resize_labels
 from vidgen.media import paths
 from vidgen.media.frames import FrameSource, open_source
-from vidgen.single_image import clips, looping
+from vidgen.single_image import clips
 from vidgen.single_image.cinemagraph.contents import PhotoContents
 from vidgen.single_image.cinemagraph.framing import Framing, frame_around, largest_crop
+from vidgen.single_image.cinemagraph.regions import RegionKind
 from vidgen.single_image.cinemagraph.rendering import NUM_FRAMES
 from vidgen.single_image.cinemagraph.steering import Steering, largest_side
+from vidgen.single_image.clip_loop import MAX_LOOP_FRAMES, loop_clip
 from vidgen.single_image.images import InputImage, Size, check_size, size_text
 from vidgen.single_image.options import Shape, SingleImageOptions, Walk, cache_folder
 from vidgen.single_image.results import Animation, Plan
+from vidgen.single_image.still_part import MovingPart, find_moving_part, over_still
 from vidgen.single_image.video_texture import training
-from vidgen.single_image.video_texture.footage import CLIP_FILE, Footage, first_frames, inside_black_bars, read_footage
+from vidgen.single_image.video_texture.footage import CLIP_FILE, Footage, inside_black_bars, read_footage
 from vidgen.single_image.video_texture.layout import rearrange
 from vidgen.single_image.video_texture.model import VideoTexture
 from vidgen.single_image.video_texture.regions import regions_like
@@ -35,25 +37,28 @@ from vidgen.single_image.video_texture.transfer import animate_region, bend_flam
 
 log = logging.getLogger(__name__)
 
-MAX_LOOP_FRAMES = 600
 _MAX_LEARNED_SIDE = 1920
 """A model keeps its clip in memory."""
-_BLOCK_FRAMES = 16
 
 
-def animate_clip(clip: FrameSource, walk: Walk, options: SingleImageOptions) -> Animation:
-    """Make a loop or a variation of a clip.
+def animate_clip(
+    clip: FrameSource, walk: Walk, options: SingleImageOptions, steering: Steering, rate: Fraction | None
+) -> Animation:
+    """Make a loop or a variation of a clip. Only a loop of its own frames takes another `rate`.
 
     Raises:
         InputError: the clip is too short, too long or too small for the method, or has no motion to learn.
         ConfigError: the options do not fit it.
     """
-    if options.trains:
-        animation = _learned_variation(clip, walk, options)
-    elif _is_plain_loop(walk, options):
-        animation = _loop(clip, walk, options)
+    size = _reduced_size(clip, options.max_side or max(clip.size)) if is_plain_loop(walk, options) else clip.size
+    is_masked = steering.chooses_regions or steering.freeze is not None
+    part = find_moving_part(clip, steering, size, MAX_LOOP_FRAMES) if is_masked else MovingPart(np.ones(size, bool))
+    if is_plain_loop(walk, options):
+        animation = loop_clip(clip, part, _framing(walk.shape, part.mask), walk.num_frames, rate)
     else:
-        animation = _patch_variation(clip, walk, options)
+        animation = _variation(clip, walk, options, part.mask)
+    if is_masked:
+        animation = replace(animation, regions=part.mask * np.uint8(RegionKind.PAINTED))
     if clip.audio is not None:
         log.info("%s: its sound is left out, since it would not fit the new order of events", clip.name)
     return replace(animation, pixel_aspect=clip.pixel_aspect)
@@ -61,7 +66,7 @@ def animate_clip(clip: FrameSource, walk: Walk, options: SingleImageOptions) -> 
 
 def plan_clip(clip: FrameSource, walk: Walk, options: SingleImageOptions) -> Plan:
     """Preview `animate_clip`."""
-    if _is_plain_loop(walk, options):
+    if is_plain_loop(walk, options):
         return Plan("loop", ((min(clip.count(), MAX_LOOP_FRAMES), *_reduced_size(clip, options.max_side or max(clip.size))),))
     if not options.trains:
         size = _reduced_size(clip, options.shown_side("animation", max(clip.size)))
@@ -108,31 +113,21 @@ def animate_like(
     )
 
 
-def _is_plain_loop(walk: Walk, options: SingleImageOptions) -> bool:
+def is_plain_loop(walk: Walk, options: SingleImageOptions) -> bool:
+    """Whether a clip is looped with its own frames."""
     return options.method == "auto" and walk.loop and walk.vary == "motion"
 
 
-def _loop(clip: FrameSource, walk: Walk, options: SingleImageOptions) -> Animation:
-    size = _reduced_size(clip, options.max_side or max(clip.size))
-    framing = _framing(walk.shape, np.ones(size, bool))
-
-    def prepare(pixels: np.ndarray) -> np.ndarray:
-        return framing.of(resize_image(pixels, size))
-
-    small = [looping.for_analysis(prepare(pixels)) for pixels in first_frames(clip, MAX_LOOP_FRAMES)]
-    if len(small) < 2:
-        raise InputError(f"{clip.name}: has one frame; a loop needs at least 2")
-    frames = _SeekableFrames(clip, len(small), prepare)
-    seam = looping.find_seam(small, float(clip.frame_rate), walk.num_frames)
-    if seam is None:
-        num_frames = walk.length(2 * len(frames) - 2)
-        played = (frames[index] for index in looping.forward_and_back(len(frames), num_frames))
-        description = "no two moments match well enough for a seam, so the clip plays forward and back"
-        return Animation(played, clip.frame_rate, frames, num_frames, method="loop", description=description)
-    num_frames = walk.length(seam.period)
-    joint = f"along the flow over {seam.overlap} frames" if seam.overlap else "by a cut"
-    description = f"frames {seam.start} to {seam.stop - 1} loop, joined {joint}"
-    return Animation(seam.play(frames, num_frames), clip.frame_rate, frames, num_frames, method="loop", description=description)
+def _variation(clip: FrameSource, walk: Walk, options: SingleImageOptions, moving: np.ndarray) -> Animation:
+    if not moving.all() and walk.shape != Shape():
+        raise ConfigError("`size` and `aspect`: with masks, a variation keeps the shape of its clip")
+    if not clip.color.is_plain:
+        log.warning("%s: a variation has 8-bit sRGB; `loop` without a `method` keeps the clip's colors", clip.name)
+    if clip.has_variable_rate():
+        log.warning("%s: a variation has a constant rate; `loop` without a `method` keeps the clip's frame times", clip.name)
+    animation = (_learned_variation if options.trains else _patch_variation)(clip, walk, options)
+    still = animation.original[0]
+    return replace(animation, frames=over_still(animation.frames, still, resize_labels(moving, still.shape[:2])))
 
 
 def _patch_variation(clip: FrameSource, walk: Walk, options: SingleImageOptions) -> Animation:
@@ -230,23 +225,3 @@ def _framing(shape: Shape, interest: np.ndarray) -> Framing:
     if shape.size is None and shape.aspect is not None:
         size = largest_crop(own, shape.aspect)
     return Framing(np.s_[:, :], own) if size is None else frame_around(interest.astype(np.float32), size)
-
-
-class _SeekableFrames(Sequence[np.ndarray]):
-    """The first frames of a clip in any order, with only a few in memory."""
-
-    def __init__(self, clip: FrameSource, length: int, prepare: Callable[[np.ndarray], np.ndarray]) -> None:
-        def read_block(start: int) -> list[np.ndarray]:
-            return [prepare(frame.pixels) for frame in clip.read(start, min(start + _BLOCK_FRAMES, length))]
-
-        self._indices = range(length)
-        self._block = functools.lru_cache(maxsize=2)(read_block)
-
-    def __len__(self) -> int:
-        return len(self._indices)
-
-    def __getitem__(self, index: int | slice) -> Any:
-        if isinstance(index, slice):
-            return [self[one] for one in self._indices[index]]
-        block, offset = divmod(self._indices[index], _BLOCK_FRAMES)
-        return self._block(block * _BLOCK_FRAMES)[offset]

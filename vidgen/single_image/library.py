@@ -72,9 +72,9 @@ def animate(
         source: an image, or the path of a video or of a folder of frames.
         walk: the motion; for a clip, only length, loop, shape and vary are used.
         loop, num_frames, motion: override those of `walk`.
-        frame_rate: by default 24 for the loop of a photo, and 12 for a walk; a clip keeps its frame rate.
+        frame_rate: by default 24 for the loop of a photo, and 12 for a walk; a clip has its own, which only its loop can change.
         allow_truncated: use the available frames of a truncated clip.
-        steering: corrections to what moves in an image, and how.
+        steering: corrections to what moves in an image, and how; for a clip, only what moves.
         like: a clip, or the run folder of one, whose motion the image gets.
         weather: "rain" or "snow", perhaps with a strength such as "snow:0.3". The camera then stands unless it is told to move.
 
@@ -104,22 +104,22 @@ def _animate(
 ) -> Animation:
     """Choose the method that suits the source and the options."""
     is_steered = steering.needs_flow or steering.chooses_regions or steering.freeze is not None
+    rate = Fraction(frame_rate or 0).limit_denominator(1001)
     if is_clip(source):
-        if is_steered:
-            raise ConfigError(f"{source} is a clip; only still images flow or have frozen parts")
+        if steering.needs_flow:
+            raise ConfigError(f"{source} is a clip; only still images take an `arrow`, `direction`, `flow`, `camera` or `depth`")
         if like is not None:
             raise ConfigError(f"`like`: gives the motion of a clip to a photo, but {source} is a clip")
-        return animate_clip(open_source(str(source), allow_truncated=allow_truncated), walk, options)
+        return animate_clip(open_source(str(source), allow_truncated=allow_truncated), walk, options, steering, rate or None)
     if walk.vary != "motion":
         raise ConfigError(f"`vary` {walk.vary}: redraws or rearranges a clip, not an image")
-    image, rate = read_image(source), Fraction(frame_rate or 0).limit_denominator(1001)
+    image = read_image(source)
     if image.opacity is not None:
         log.info("%s: transparent parts are shown on white", image.name)
     if like is not None:
         animation = animate_like(image, like, walk, options, steering, allow_truncated=allow_truncated)
         return replace(animation, frame_rate=rate or animation.frame_rate)
-    is_walk = options.method != "auto" or (walk.needs_noise and not steering.chooses_regions)
-    if steering.needs_flow or not is_walk:
+    if not is_walk(walk, options, steering):
         return _cinemagraph(image, walk, options, steering, rate or Fraction(rendering.FRAME_RATE), may_stand=may_stand)
     if is_steered and walk.shape != Shape():
         raise ConfigError("`size` and `aspect`: with masks, a walk through noise keeps the shape of its image")
@@ -128,6 +128,11 @@ def _animate(
     moving = model.animate(walk, seed=options.seed)
     moving = moving if still is None else frozen(moving, image, still)
     return Animation(moving, rate or IMAGE_RATE, [model.original.pixels], walk.length())
+
+
+def is_walk(walk: Walk, options: SingleImageOptions, steering: Steering) -> bool:
+    """Whether an image gets a walk through noise, and not a loop of what can move in it."""
+    return not steering.needs_flow and (options.method != "auto" or (walk.needs_noise and not steering.chooses_regions))
 
 
 def _still_in_walk(image: InputImage, steering: Steering) -> np.ndarray | None:
@@ -291,12 +296,14 @@ def prepare(image: PictureLike, purpose: Purpose, options: SingleImageOptions = 
 
 
 def is_clip(source: PictureLike) -> bool:
-    """Whether the source is the path of a video or of a folder of frames."""
+    """Whether the source is the path of a video, an animated image or a folder of frames."""
     if not isinstance(source, Path | str):
         return False
     path = Path(paths.split_cut(str(source))[0])
+    if not path.exists() and (paths.is_pattern(str(path)) or paths.is_glob(str(path))):
+        return True
     is_gif_of_one_frame = path.suffix.lower() == ".gif" and images.is_still(path)
-    return (video.is_video(path) and not is_gif_of_one_frame) or path.is_dir()
+    return (video.is_video(path) and not is_gif_of_one_frame) or images.is_animation(path) or path.is_dir()
 
 
 def _at_work(image: InputImage, purpose: Purpose, options: SingleImageOptions) -> InputImage:

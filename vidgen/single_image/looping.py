@@ -19,6 +19,7 @@ import torch
 
 from vidgen.imaging.masks import blurred, feathered, grown
 from vidgen.imaging.motion import fine_flow, reduced, resized_flow, warp
+from vidgen.media.color import to_uint8
 from vidgen.scene.camera import inverted
 
 _ANALYSIS_ROWS, _THUMBNAIL_ROWS, _FLOW_ROWS = 180, 48, 540
@@ -36,6 +37,12 @@ _GHOST_PIXELS, _INVISIBLE_LEVELS = 2.5, 24.0
 """A difference that is weaker after this blur is not noticed while it fades."""
 _MIN_STEP_LEVELS = 0.25
 """Less is only noise."""
+_REPEAT_STEPS = 0.25
+"""A frame that differs from another by less than this share of the usual step repeats it."""
+_MIN_OWN_PERIOD = 6
+"""Fewer frames do not tell what change is usual."""
+_JOLT_BLURS_PIXELS = (1, 8)
+"""In a thumbnail: for detail, and for what moves far."""
 
 
 @dataclass(frozen=True)
@@ -50,22 +57,49 @@ class Seam:
     def period(self) -> int:
         return self.stop - self.start
 
+    def source(self, index: int) -> int:
+        """Return the clip's frame that a frame of the loop shows, or morphs into."""
+        return self.start + (index + self.overlap) % self.period
+
     def frame(self, frames: Sequence[np.ndarray], index: int) -> np.ndarray:
         """Return a frame of the loop, which ends with the morph."""
-        offset = (index + self.overlap) % self.period
+        offset = self.source(index) - self.start
         if offset >= self.overlap:
             return frames[self.start + offset]
         return morph(frames[self.stop + offset], frames[self.start + offset], (offset + 1) / (self.overlap + 1))
 
-    def play(self, frames: Sequence[np.ndarray], num_frames: int) -> Iterator[np.ndarray]:
-        """Yield the loop a whole number of times, in so many frames."""
+    def indices(self, num_frames: int) -> list[int]:
+        """List the frames of the loop that play it a whole number of times, in so many frames."""
         length = _whole_periods(num_frames, self.period)
-        return (self.frame(frames, (2 * index + 1) * length // (2 * num_frames)) for index in range(num_frames))
+        return [(2 * index + 1) * length // (2 * num_frames) for index in range(num_frames)]
+
+    def play(self, frames: Sequence[np.ndarray], num_frames: int) -> Iterator[np.ndarray]:
+        """Yield those frames."""
+        return (self.frame(frames, index) for index in self.indices(num_frames))
 
 
 def for_analysis(frame: np.ndarray) -> np.ndarray:
     """Reduce a frame, uint8 [H,W,3], to the size that `find_seam` expects."""
     return reduced(frame, _ANALYSIS_ROWS)
+
+
+def own_seam(small: Sequence[np.ndarray], num_frames: int | None = None) -> Seam | None:
+    """Return the seam of a clip whose end already leads into its start, if that loop fills `num_frames`.
+
+    A jump or a bounce shows in the second difference over time. After a wide blur, that is the acceleration even of fast things.
+    """
+    usual_step = np.median([_difference(*pair) for pair in itertools.pairwise(small)])
+    repeats_first = _difference(small[-1], small[0]) < _REPEAT_STEPS * usual_step
+    period = len(small) - int(repeats_first)
+    if period < _MIN_OWN_PERIOD or not _fills(period, num_frames, _MAX_SPEED_CHANGE):
+        return None
+    thumbnails = np.stack([reduced(frame, _THUMBNAIL_ROWS) for frame in small[:period]]).astype(np.float32)
+    second_differences = np.roll(thumbnails, 1, axis=0) - 2 * thumbnails + np.roll(thumbnails, -1, axis=0)
+    for pixels in _JOLT_BLURS_PIXELS:
+        jolts = np.array([np.abs(blurred(difference, pixels)).max() for difference in second_differences])
+        if jolts[[0, -1]].max() > _MAX_CUT_STEPS * np.quantile(jolts[1:-1], 0.9) + _MIN_STEP_LEVELS:
+            return None
+    return Seam(0, period, 0)
 
 
 def find_seam(
@@ -79,7 +113,7 @@ def find_seam(
     periods = [
         period
         for period in range(max(shortest, overlap + 1), len(small) - overlap + 1)
-        if num_frames is None or abs(_whole_periods(num_frames, period) / num_frames - 1) <= max_speed_change
+        if _fills(period, num_frames, max_speed_change)
     ]
     for seam in _best_matches(small, steps, periods, overlap):
         if _shows_ghost(small, seam):
@@ -106,7 +140,7 @@ def forward_and_back(length: int, num_frames: int) -> Iterator[int]:
 
 def morph(first: np.ndarray, second: np.ndarray, share: float) -> np.ndarray:
     """Return the picture a share of the way from one frame to another: both move along the flow, and are blended."""
-    small = reduced(first, _FLOW_ROWS), reduced(second, _FLOW_ROWS)
+    small = [to_uint8(reduced(frame, _FLOW_ROWS)) for frame in (first, second)]
     moved = []
     for frame, pair, way in ((first, small, share), (second, small[::-1], 1 - share)):
         flow = inverted(way * fine_flow(*pair))
@@ -155,6 +189,10 @@ def _largest_step(frames: Sequence[np.ndarray], seam: Seam) -> float:
 
 def _difference(first: np.ndarray, second: np.ndarray) -> float:
     return float(cv2.absdiff(first, second).mean())
+
+
+def _fills(period: int, num_frames: int | None, max_speed_change: float) -> bool:
+    return num_frames is None or abs(_whole_periods(num_frames, period) / num_frames - 1) <= max_speed_change
 
 
 def _whole_periods(num_frames: int, period: int) -> int:

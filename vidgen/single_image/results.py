@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+import bisect
+import itertools
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass
 from fractions import Fraction
 from pathlib import Path
@@ -10,11 +13,56 @@ from typing import Any
 
 import numpy as np
 
-from vidgen.media.frames import open_sink
+from vidgen.media.color import SRGB, Color, NativeImage
+from vidgen.media.sinks import open_sink, storable_color
 from vidgen.media.video import Quality
 from vidgen.single_image.budget import ScalePlan, TrainingPlan
 from vidgen.single_image.cinemagraph.motion import PhotoMotion
 from vidgen.single_image.images import size_text
+
+
+@dataclass(frozen=True)
+class Timing:
+    """How long each frame is shown, in units of `time_base` seconds."""
+
+    time_base: Fraction
+    durations: Sequence[int]
+
+    @property
+    def seconds(self) -> Fraction:
+        return sum(self.durations) * self.time_base
+
+    @property
+    def mean_rate(self) -> Fraction:
+        return (len(self.durations) / self.seconds).limit_denominator(1001)
+
+    def sample(self, count: int) -> list[int]:
+        """List the frames that are shown at so many evenly spaced moments."""
+        ends = list(itertools.accumulate(self.durations))
+        first = min(Fraction(ends[-1], count), ends[0]) / Fraction(2)  # away from where rounded frame times begin
+        return [bisect.bisect_right(ends, first + Fraction(index * ends[-1], count)) for index in range(count)]
+
+
+class NativeFrames:
+    """Frames in a color that 8-bit sRGB cannot hold. Each is shown as that, and gets the rest back when it is written."""
+
+    def __init__(self, color: Color, frames: Iterator[np.ndarray]) -> None:
+        self.color, self._frames = color, frames
+        self._latest: tuple[NativeImage, np.ndarray] | None = None
+
+    def shown(self) -> Iterator[np.ndarray]:
+        """Yield the frames as uint8 [H,W,3]."""
+        for pixels in self._frames:
+            image = NativeImage(pixels, self.color)
+            self._latest = image, image.shown()
+            yield self._latest[1].copy()
+
+    def restored(self, frame: np.ndarray, color: Color) -> np.ndarray:
+        """Return the latest frame, which may have been drawn on since, as native pixels of a color."""
+        if self._latest is None or self._latest[1].shape != frame.shape:
+            return NativeImage(frame, SRGB).converted(color)
+        image, shown = self._latest
+        return NativeImage(image.edited(shown, frame), self.color).converted(color)
 
 
 @dataclass(frozen=True)
@@ -29,8 +77,10 @@ class Animation:
         motion: for the loop of a photo: its `regions`, `velocity`, `camera` and `description`; None for other methods.
         method: "loop", "fast", "singan" or "flow", if a clip is looped, learned or imitated; otherwise None.
         description: how a clip was looped or varied, or how much of a photo moves like a clip; None for other methods.
-        regions: uint8 [H,W], not 0 where a photo moves like a clip; None for other methods.
+        regions: uint8 [H,W], not 0 where a photo moves like a clip, or where a masked clip moves; None for other methods.
         pixel_aspect: width of a pixel by its height.
+        timing: of a loop whose frames differ in length; `frame_rate` is then their mean.
+        native: the colors and bits of a loop that has more than 8-bit sRGB.
     """
 
     frames: Iterator[np.ndarray]
@@ -42,6 +92,8 @@ class Animation:
     description: str | None = None
     regions: np.ndarray | None = None
     pixel_aspect: Fraction = Fraction(1)
+    timing: Timing | None = None
+    native: NativeFrames | None = None
 
     def save(self, path: str | Path, *, quality: Quality = "good", overwrite: bool = False) -> Path:
         """Generate the frames and write them: .mp4 .webm .mkv .gif .apng .webp, or a folder of PNG files.
@@ -49,13 +101,34 @@ class Animation:
         Raises:
             OutputError: the output exists or cannot be written.
         """
-        rate = self.frame_rate
-        with open_sink(
-            path, time_base=1 / rate, frame_rate=rate, pixel_aspect=self.pixel_aspect, quality=quality, overwrite=overwrite
-        ) as sink:
-            for index, frame in enumerate(self.frames):
-                sink.write(np.ascontiguousarray(frame[:, :, :3]), index)
+        with open_writer(self, path, quality=quality, overwrite=overwrite) as write:
+            for frame in self.frames:
+                write(frame)
         return Path(path)
+
+
+@contextmanager
+def open_writer(animation: Animation, path: str | Path, **options: Any) -> Iterator[Callable[[np.ndarray], None]]:
+    """Provide a function that writes each frame of an animation with its time and color; `options` go to `open_sink`."""
+    timing, native = animation.timing, animation.native
+    color = SRGB if native is None else storable_color(native.color, path)
+    starts = itertools.accumulate(timing.durations, initial=0) if timing else itertools.count()
+    durations = iter(timing.durations if timing else ())
+    with open_sink(
+        path,
+        time_base=timing.time_base if timing else 1 / animation.frame_rate,
+        frame_rate=animation.frame_rate,
+        pixel_aspect=animation.pixel_aspect,
+        color=color,
+        num_frames=animation.num_frames,
+        **options,
+    ) as sink:
+
+        def write(frame: np.ndarray) -> None:
+            pixels = np.ascontiguousarray(frame[:, :, :3])
+            sink.write(pixels if native is None else native.restored(pixels, color), next(starts), next(durations, None))
+
+        yield write
 
 
 @dataclass(frozen=True)

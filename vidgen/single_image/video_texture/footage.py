@@ -6,7 +6,7 @@ import functools
 import hashlib
 import itertools
 import logging
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from fractions import Fraction
 from pathlib import Path
@@ -22,7 +22,7 @@ from vidgen.imaging.cuts import find_cuts
 from vidgen.imaging.masks import blurred, closed, grown, without_small
 from vidgen.imaging.motion import fine_flow, reduced, rough_flow
 from vidgen.media import images
-from vidgen.media.frames import FrameSource, open_sink, open_source
+from vidgen.media.frames import Frame, FrameSource, open_sink, open_source
 from vidgen.networks.patches import MIN_SIDE
 from vidgen.scene.tripod import fitted_sway
 from vidgen.single_image.images import Size, resize_mask
@@ -113,13 +113,13 @@ def read_footage(clip: FrameSource, size: Size) -> Footage:
         InputError: it is too short, or nothing moves in it.
     """
     limit = max(MIN_FRAMES, min(MAX_FRAMES, _MAX_VOXELS // (size[0] * size[1])))
-    frames = _longest_shot(np.stack([resize_image(pixels, size) for pixels in first_frames(clip, limit)]), clip.name)
+    frames = _longest_shot(np.stack([resize_image(frame.pixels, size) for frame in first_frames(clip, limit)]), clip.name)
     if len(frames) < MIN_FRAMES:
         raise InputError(f"{clip.name}: has {len(frames)} frames in one shot; training needs at least {MIN_FRAMES}")
 
     rows, columns = inside_black_bars(frames)
     picture = frames[:, rows, columns]
-    if not stabilize(picture) and _is_pan(picture):
+    if not stabilize(picture) and is_pan(picture):
         log.warning("%s: the whole picture travels, as in a pan, so solid things will melt; a fixed camera works best", clip.name)
     moving = np.zeros(size, bool)
     moving[rows, columns] = moving_mask(picture)
@@ -128,13 +128,13 @@ def read_footage(clip: FrameSource, size: Size) -> Footage:
     return Footage(frames, moving, clip.frame_rate, clip.name)
 
 
-def first_frames(clip: FrameSource, limit: int) -> Iterator[np.ndarray]:
+def first_frames(clip: FrameSource, limit: int) -> Iterator[Frame]:
     """Yield the frames of a clip up to a limit, and warn if it has more."""
     for index, frame in enumerate(progress.follow(clip, "reading", min(limit, clip.num_frames or limit))):
         if index == limit:
             log.warning("%s: using its first %d frames; a cut such as [10s:14s] after its name chooses others", clip.name, limit)
             return
-        yield frame.pixels
+        yield frame
 
 
 def _longest_shot(frames: np.ndarray, name: str) -> np.ndarray:
@@ -154,35 +154,49 @@ def inside_black_bars(frames: Iterable[np.ndarray]) -> tuple[slice, slice]:
 
 def stabilize(frames: np.ndarray) -> bool:
     """Align frames, uint8 [T,H,W,3], with the middle one, in place; return False if they show too little that stands still."""
-    grays = [cv2.cvtColor(reduced(frame, _ANALYSIS_ROWS), cv2.COLOR_RGB2GRAY) for frame in frames]
+    grays = list(map(analysis_gray, frames))
     middle = len(frames) // 2
-    height, width = grays[middle].shape
-    everywhere = np.ones((height, width), bool)
+    sways = fit_sways(grays, middle, np.ones(grays[middle].shape, bool), frames.shape[1:3])
+    if sways:
+        log.info("the camera moves; steadying the clip on its middle frame")
+        reference = frames[middle].copy()
+        for index, sway in enumerate(sways):
+            frames[index] = warp_over(reference, frames[index], sway)
+    return sways is not None
+
+
+def analysis_gray(frame: np.ndarray) -> np.ndarray:
+    """Reduce a frame, uint8 [H,W,3], to what `fit_sways` expects."""
+    return cv2.cvtColor(reduced(frame, _ANALYSIS_ROWS), cv2.COLOR_RGB2GRAY)
+
+
+def fit_sways(grays: Sequence[np.ndarray], reference: int, usable: np.ndarray, size: Size) -> list[np.ndarray] | None:
+    """Fit the camera's motion [3,3] from one frame to each, in a part of the picture, and scale it to frames of `size`.
+
+    Returns:
+        an empty list if the camera stands, and None if too little stands still to tell.
+    """
+    height, width = usable.shape
     fitted = {}
-    for indices in (range(middle, len(frames)), range(middle - 1, -1, -1)):
+    for indices in (range(reference, len(grays)), range(reference - 1, -1, -1)):
         # Each fit starts from that of its neighbor, so the camera may wander further than one fit reaches.
         sway = np.eye(3)
         for index in indices:
-            rest = fitted_sway(grays[middle], _warp_over(grays[middle], grays[index], sway), everywhere)
+            rest = fitted_sway(grays[reference], warp_over(grays[reference], grays[index], sway), usable)
             if rest is not None:
                 sway = fitted[index] = sway @ rest
-    if 2 * len(fitted) < len(frames):
-        return False
+    if 2 * len(fitted) < len(grays):
+        return None
     corners = np.array([[0, width, 0, width], [0, 0, height, height], [1, 1, 1, 1]])
     if np.median([np.abs(sway @ corners - corners).max() for sway in fitted.values()]) < _MIN_SHAKE_PIXELS:
-        return True
-
-    log.info("the camera moves; steadying the clip on its middle frame")
-    to_full_size = np.diag([frames.shape[2] / width, frames.shape[1] / height, 1])
-    reference = frames[middle].copy()
+        return []
+    to_full_size = np.diag([size[1] / width, size[0] / height, 1])
     known = np.array(list(fitted))
-    for index, frame in enumerate(frames):
-        sway = fitted[known[np.abs(known - index).argmin()]]
-        frames[index] = _warp_over(reference, frame, to_full_size @ sway @ np.linalg.inv(to_full_size))
-    return True
+    nearest = (fitted[known[np.abs(known - index).argmin()]] for index in range(len(grays)))
+    return [to_full_size @ sway @ np.linalg.inv(to_full_size) for sway in nearest]
 
 
-def _warp_over(reference: np.ndarray, frame: np.ndarray, sway: np.ndarray) -> np.ndarray:
+def warp_over(reference: np.ndarray, frame: np.ndarray, sway: np.ndarray) -> np.ndarray:
     """Undo the sway [3,3] of a frame; what is then out of its view comes from the reference."""
     size = frame.shape[1::-1]
     warped = cv2.warpAffine(frame, sway[:2], size, flags=cv2.INTER_CUBIC | cv2.WARP_INVERSE_MAP, borderMode=cv2.BORDER_REPLICATE)
@@ -190,7 +204,7 @@ def _warp_over(reference: np.ndarray, frame: np.ndarray, sway: np.ndarray) -> np
     return np.where(in_view, warped, reference)
 
 
-def _is_pan(frames: np.ndarray) -> bool:
+def is_pan(frames: Iterable[np.ndarray]) -> bool:
     """Tell whether three quarters of the picture travel far in one direction."""
     small = [reduced(frame, _ANALYSIS_ROWS // 2) for frame in frames]
     quartiles = np.array([np.quantile(rough_flow(*pair), (0.25, 0.75), axis=(0, 1)) for pair in itertools.pairwise(small)])

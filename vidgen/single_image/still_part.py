@@ -1,0 +1,93 @@
+"""Makes a cinemagraph of a clip: one part moves, and the rest is its first frame, to which masks and clicks refer."""
+
+from __future__ import annotations
+
+import itertools
+import logging
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, replace
+
+import cv2
+import numpy as np
+
+from vidgen.errors import InputError
+from vidgen.imaging.conditions import resize_labels
+from vidgen.imaging.masks import feathered, grown
+from vidgen.imaging.motion import fine_flow, warp
+from vidgen.media.frames import FrameSource
+from vidgen.media.masks import read_mask
+from vidgen.single_image.cinemagraph.contents import PhotoContents
+from vidgen.single_image.cinemagraph.regions import read_regions
+from vidgen.single_image.cinemagraph.steering import Steering, apply_pointers, steered_regions
+from vidgen.single_image.images import InputImage, Size
+from vidgen.single_image.video_texture.footage import analysis_gray, fit_sways, is_pan
+
+log = logging.getLogger(__name__)
+
+_REACHED_SHARE = 0.25
+"""Each warp softens the outline, and too wide a part does less harm than a thing that is cut off."""
+_FEATHER_SIDES = 0.015
+"""Share of the shorter side over which motion fades in."""
+
+
+@dataclass(frozen=True)
+class MovingPart:
+    """The part of a clip that moves.
+
+    Attributes:
+        mask: bool [H,W].
+        sways: the camera's motion [3,3] from the first frame to each; none if it stands.
+    """
+
+    mask: np.ndarray
+    sways: Sequence[np.ndarray] = ()
+
+
+def find_moving_part(clip: FrameSource, steering: Steering, size: Size, max_frames: int) -> MovingPart:
+    """Return what a steering lets move in frames of `size`.
+
+    Raises:
+        InputError: a mask cannot be read, a word is not found, or nothing is left to move.
+    """
+    first = InputImage(clip.read(0, 1)[0].pixels, name=clip.name)
+    grays = [analysis_gray(frame.pixels) for frame in itertools.islice(clip, max_frames)]
+    mask = resize_labels(_steered_mask(first, grays, steering), size)
+    if not mask.any():
+        raise InputError(f"{clip.name}: nothing moves: all of it is frozen")
+    sways = fit_sways(grays, 0, ~resize_labels(mask, grays[0].shape[:2]), size)
+    if sways is None and is_pan(grays):
+        log.warning("%s: the camera travels, so what moves will slide against what is frozen", clip.name)
+    return MovingPart(mask, sways or ())
+
+
+def _steered_mask(first: InputImage, grays: Sequence[np.ndarray], steering: Steering) -> np.ndarray:
+    contents = PhotoContents(first.pixels)
+    if steering.only:
+        mask = steered_regions(first, first, replace(steering, pointers=()), contents) > 0
+    elif steering.mask is not None:
+        mask = read_regions(steering.mask, first.pixels) > 0
+    else:
+        mask = np.full(first.size, all(movement == "still" for _, movement in steering.pointers))
+    for where, movement in steering.pointers:
+        anything = Steering(pointers=[(where, "flow")])  # in a clip, even a rigid thing may move
+        outline = apply_pointers(np.zeros(first.size, np.uint8), first, first, anything, contents) > 0
+        mask[grown(swept(outline, grays), 2 * _FEATHER_SIDES * min(first.size))] = movement != "still"
+    return mask if steering.freeze is None else mask & ~read_mask(steering.freeze, first.pixels, allow_empty=True)
+
+
+def swept(outline: np.ndarray, grays: Sequence[np.ndarray]) -> np.ndarray:
+    """Return every place, bool [H,W], to which the flow carries a thing of the first frame."""
+    here = resize_labels(outline, grays[0].shape[:2]).astype(np.float32)
+    reached = here > 0
+    for before, after in itertools.pairwise(grays):
+        here = warp(here, fine_flow(after, before))
+        reached |= here > _REACHED_SHARE
+    return outline | resize_labels(reached, outline.shape[:2])
+
+
+def over_still(frames: Iterable[np.ndarray], still: np.ndarray, moving: np.ndarray) -> Iterator[np.ndarray]:
+    """Yield frames [H,W,3] that equal a still one outside a mask, bool [H,W]."""
+    if moving.all():
+        return iter(frames)
+    weight = feathered(~moving, _FEATHER_SIDES * min(moving.shape))
+    return (cv2.blendLinear(frame, still, 1 - weight, weight) for frame in frames)

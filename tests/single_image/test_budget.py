@@ -16,11 +16,13 @@ from vidgen.errors import ConfigError
 from vidgen.inference.model import Model
 from vidgen.runtime import Runtime
 from vidgen.single_image import budget, training
-from vidgen.single_image.budget import ScalePlan, TrainingPlan, divide, replan
+from vidgen.single_image.budget import ScalePlan, TrainingPlan, divide
 from vidgen.single_image.images import InputImage
 from vidgen.single_image.options import SingleImageOptions
 from vidgen.single_image.training import model_config, plan_training
+from vidgen.training import run, timing
 from vidgen.training.recorder import Recorder
+from vidgen.training.settings import load_run_config
 from vidgen.translators import consingan, singan
 from vidgen.weights.checkpoints import find_weights
 
@@ -37,15 +39,12 @@ def test_steps_fill_the_time_and_cheap_scales_get_more() -> None:
     assert divide(1e9, costs) == [budget.MOST_STEPS] * 4
 
 
-def test_a_slower_machine_than_measured_gets_fewer_steps_for_what_is_left() -> None:
+def test_a_slower_machine_than_measured_is_expected_to_be_slower_at_finer_scales_too() -> None:
     config = singan.Config(image_size=(48, 64), min_size=25, max_size=64)
-    assert config.pyramid.num_levels == 5
-    scales = tuple(ScalePlan(level, (20, 30), 8, 100, 10.0) for level in range(5))
-    changed = replan(TrainingPlan(config, scales), 2, seconds_taken=60.0, seconds_left=20.0)
-    assert changed.steps[:2] == (100, 100)
-    assert all(count < 50 for count in changed.steps[2:])
-    assert 15 < sum(scale.seconds for scale in changed.scales[2:]) <= 20
-    assert changed.config.steps_per_scale == changed.steps
+    scales = tuple(ScalePlan(level, (20, 30), 8, 100, 10.0 * (level + 1)) for level in range(5))
+    pace, stages = timing.Pace(TrainingPlan(config, scales).seconds_per_step), singan.stages(config, 1)
+    pace.note(stages[0], seconds=0.3, price=0.2)
+    assert pace.seconds_per_step(stages[-1]) == pytest.approx(1.5)
 
 
 def _config(kind: str) -> Any:
@@ -104,7 +103,7 @@ def test_training_on_one_image_follows_its_plan_and_is_not_done_twice(photo: Inp
     model = Model.load(folder, device="cpu")
     with torch.inference_mode(), model.runtime.autocast():
         assert model.translator.generate().shape[-1] == model.translator.pyramid.finest[1]
-    assert len(lines) <= sum(model.card.model.steps_per_scale)
+    assert len(lines) <= sum(stage.num_steps for stage in run.stages(load_run_config(folder / "config.yaml", [])))
     weights = sorted((folder / "checkpoints").rglob("model.safetensors"))[-1].read_bytes()
     training.train(photo, folder, "sample", options)
     assert sorted((folder / "checkpoints").rglob("model.safetensors"))[-1].read_bytes() == weights
@@ -142,20 +141,23 @@ def test_an_interrupted_training_goes_on_to_the_same_bits_and_keeps_its_plan(
 
 
 @pytest.mark.long
-def test_a_plan_is_changed_while_the_training_runs(photo: InputImage, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_plan_that_changed_on_the_way_is_resumed_elsewhere(
+    photo: InputImage, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(budget, "MOST_STEPS", 6)
     monkeypatch.setattr(budget, "FEWEST_STEPS", 1)
-    planned = budget.replan
-
-    def slower(plan: TrainingPlan, num_done: int, seconds_taken: float, seconds_left: float) -> TrainingPlan:
-        return planned(plan, num_done, 1e9 * seconds_taken, seconds_left)
-
-    monkeypatch.setattr(budget, "replan", slower)
-    training.train(photo, tmp_path / "run", "sample", _options(budget_seconds=500))
-    steps = Model.load(tmp_path / "run", device="cpu").card.model.steps_per_scale
-    assert steps[0] == 6
-    assert steps[-1] == 1
-    assert len((tmp_path / "run" / "metrics.jsonl").read_text().splitlines()) == sum(steps)
+    monkeypatch.setattr(timing, "_LOOKING_SHARE", 0.0)
+    monkeypatch.setattr(timing, "_TOLERANCE", 0.0)
+    monkeypatch.setattr(timing, "_shared", lambda _: 1e-6)
+    _interrupt_after(2, monkeypatch)
+    with pytest.raises(KeyboardInterrupt) as stop:
+        training.train(photo, tmp_path / "run", "sample", _options(budget_seconds=500))
+    moved = (tmp_path / "run").rename(tmp_path / "moved")
+    training.train(photo, moved, "sample", _options(budget_seconds=500))
+    num_steps = len((moved / "metrics.jsonl").read_text().splitlines())
+    assert f"step 2 of {num_steps};" in str(stop.value)
+    assert num_steps < sum(Model.load(moved, device="cpu").card.model.steps_per_scale)
+    assert not [file for file in moved.rglob("*.*") if os.fsencode(tmp_path) in file.read_bytes()]
 
 
 @pytest.mark.long

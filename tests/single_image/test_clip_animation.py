@@ -192,3 +192,15 @@ def test_options_that_do_not_fit_are_refused(line, message, capsys):
     assert cli.main(["animate", *line.split(), "-o", "out.mp4"]) == 2
     assert message in capsys.readouterr().err
     assert not Path("out.mp4").exists()
+
+
+@pytest.mark.long
+def test_a_model_that_was_cut_short_says_so_until_it_gets_more_time(monkeypatch, caplog, tmp_path):
+    monkeypatch.setitem(training.CONFIGS, "fast", training.CONFIGS["fast"].model_copy(update={"steps_per_scale": 11}))
+    monkeypatch.setattr(training, "_MIN_SECONDS", 1e-6)
+    for seconds, trains, warns in [(1e-3, True, True), (1e-3, False, True), (1e6, True, False), (1e7, False, False)]:
+        caplog.clear()
+        with caplog.at_level("INFO", "vidgen"):
+            vidgen.animate("fall.mp4", options=SingleImageOptions("fast", budget_seconds=seconds, model=tmp_path / "run"))
+        assert ("training on it" in caplog.text, "too few to learn" in caplog.text) == (trains, warns)
+    assert not [file for file in Path("run").rglob("*.*") if bytes(tmp_path) in file.read_bytes()]

@@ -320,17 +320,30 @@ def test_a_run_is_not_discarded_for_one_that_cannot_start(quick_config: Path, tm
     assert tiny.contents(folder) == before
 
 
-def test_a_run_does_not_replace_the_one_it_starts_from(quick_config: Path, tmp_path: Path) -> None:
+@pytest.mark.long
+def test_a_run_replaces_the_one_it_starts_from_and_a_crash_loses_no_weights(quick_config, tmp_path, monkeypatch):
     folder, link = tmp_path / "run", tmp_path / "link"
     train(quick_config, folder, steps=1)
     link.symlink_to(folder)
-    before = tiny.contents(folder)
-    for weights in (folder, link, folder / "checkpoints" / "step-0000001"):
-        with pytest.raises(OutputError, match="is also read as an input"):
-            train(quick_config, folder, steps=1, init=weights, overwrite=True)
-    with pytest.raises(OutputError, match="is also read as an input"):
-        train(quick_config, link, steps=1, sets=[f"train.init={folder}"], overwrite=True)
-    assert tiny.contents(folder) == before
+    train(quick_config, tmp_path / "elsewhere", steps=1, init=folder)
+    with monkeypatch.context() as patch:
+        patch.setattr("vidgen.training.run.Folder.write_config", lambda *_: 1 / 0)
+        with pytest.raises(ZeroDivisionError):
+            train(quick_config, folder, steps=1, init=link, overwrite=True)
+    assert not (folder / "checkpoints").exists()
+    train(quick_config, folder, steps=1, init=link, overwrite=True)
+    assert _weights(folder) == _weights(tmp_path / "elsewhere")
+    assert (folder / checkpoints.PREVIOUS).is_file()
+
+
+@pytest.mark.parametrize("stored", ["$RUN", "/where/it/was"])
+def test_a_moved_run_resumes_with_the_shots_that_it_holds(quick_config, tmp_path, stored):
+    shots = shutil.copytree(run_settings.load_run_config(quick_config, []).data.root, tmp_path / "run" / "shots-0123456789ab")
+    train(quick_config, tmp_path / "run", steps=1, sets=[f"data.root={shots}"])
+    file = (tmp_path / "run").rename(tmp_path / "moved") / "config.yaml"
+    file.write_text(file.read_text().replace("$RUN", stored))
+    assert train(None, file.parent, steps=2, resume=True)["steps"] == 2
+    assert "$RUN" in file.read_text()
 
 
 @pytest.mark.long

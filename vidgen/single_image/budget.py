@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 import time
 from collections.abc import Iterator
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from typing import Any
 
 import torch
@@ -77,14 +77,10 @@ class TrainingPlan:
         """The plan as a table."""
         return [scale.row() for scale in self.scales]
 
-    def with_steps(self, steps: list[int], costs: list[float], num_done: int = 0) -> TrainingPlan:
-        """The plan with new steps for the scales from `num_done` on; `costs` holds the seconds per step."""
-        changed = [
-            replace(scale, steps=count, seconds=count * cost)
-            for scale, count, cost in zip(self.scales[num_done:], steps, costs, strict=True)
-        ]
-        scales = (*self.scales[:num_done], *changed)
-        return TrainingPlan(self.config.model_copy(update={"steps_per_scale": tuple(scale.steps for scale in scales)}), scales)
+    def seconds_per_step(self, stage: Stage) -> float:
+        """The planned cost of a step in a stage of the schedule."""
+        scale = self.scales[stage.num_active_scales - 1]
+        return scale.seconds / scale.steps
 
 
 def plan(config: SingleImageConfig, seconds: float | None, runtime: Runtime) -> TrainingPlan:
@@ -125,13 +121,6 @@ def plan(config: SingleImageConfig, seconds: float | None, runtime: Runtime) -> 
         if min(steps) >= FEWEST_STEPS or change is _SMALLER[-1]:
             return _described(smaller, steps, costs)
     raise AssertionError("unreachable")
-
-
-def replan(before: TrainingPlan, num_done: int, seconds_taken: float, seconds_left: float) -> TrainingPlan:
-    """Update the steps of the remaining scales after the first `num_done` took `seconds_taken`; uses all of `seconds_left`."""
-    slower = seconds_taken / max(1e-9, sum(scale.seconds for scale in before.scales[:num_done]))
-    costs = [slower * scale.seconds / scale.steps for scale in before.scales[num_done:]]
-    return before.with_steps(divide(seconds_left, costs), costs, num_done)
 
 
 def divide(seconds: float, costs: list[float], first_factor: float = 1.0) -> list[int]:

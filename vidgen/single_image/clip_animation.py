@@ -17,6 +17,7 @@ from vidgen.imaging.conditions import resize_image, resize_labels
 from vidgen.media import paths
 from vidgen.media.frames import FrameSource, open_source
 from vidgen.single_image import clips
+from vidgen.single_image.cache import run_folder
 from vidgen.single_image.cinemagraph.contents import PhotoContents
 from vidgen.single_image.cinemagraph.framing import Framing, frame_around, largest_crop
 from vidgen.single_image.cinemagraph.regions import RegionKind
@@ -24,7 +25,7 @@ from vidgen.single_image.cinemagraph.rendering import NUM_FRAMES
 from vidgen.single_image.cinemagraph.steering import Steering, largest_side
 from vidgen.single_image.clip_loop import MAX_LOOP_FRAMES, loop_clip
 from vidgen.single_image.images import InputImage, Size, check_size, size_text
-from vidgen.single_image.options import Shape, SingleImageOptions, Walk, cache_folder
+from vidgen.single_image.options import Shape, SingleImageOptions, Walk
 from vidgen.single_image.results import Animation, Plan
 from vidgen.single_image.still_part import MovingPart, find_moving_part, over_still
 from vidgen.single_image.video_texture import training
@@ -200,13 +201,15 @@ def _footage_of_run(folder: Path) -> Footage:
         raise InputError(f"{paths.display(folder)}: is not the run folder of an animated clip, which holds {CLIP_FILE}")
     if not training.is_complete(folder):
         raise InputError(f"{paths.display(folder)}: its training is not complete", hint="repeat the command that started it")
+    training.warn_if_cut_short(folder)
     return Footage.load(folder)
 
 
 def _trained_texture(footage: Footage, options: SingleImageOptions) -> VideoTexture:
     """Return the model of a clip, trained first if necessary. All seeds share it."""
-    folder = options.model or cache_folder([footage.sha256, options.method, options.budget_seconds])
-    training.train(footage, folder, options)
+    with run_folder(options.model, [footage.sha256, options.method, options.budget_seconds]) as folder:
+        training.train(footage, folder, options)
+    training.warn_if_cut_short(folder)
     return VideoTexture(folder, options.device)
 
 

@@ -21,6 +21,7 @@ from vidgen.media.frames import open_source
 from vidgen.media.masks import read_mask
 from vidgen.networks import patches
 from vidgen.single_image import training
+from vidgen.single_image.cache import run_folder
 from vidgen.single_image.cinemagraph import rendering
 from vidgen.single_image.cinemagraph.contents import PhotoContents
 from vidgen.single_image.cinemagraph.framing import Framing, frame_around, largest_crop
@@ -29,7 +30,7 @@ from vidgen.single_image.cinemagraph.steering import Steering, largest_side, ste
 from vidgen.single_image.clip_animation import animate_clip, animate_like, plan_clip
 from vidgen.single_image.images import MAX_SIDE, InputImage, difference_mask, frozen, read_image, size_text
 from vidgen.single_image.models import Patches, SingleImageModel, Trained
-from vidgen.single_image.options import TRAINED, Purpose, Shape, SingleImageOptions, Walk, cache_folder
+from vidgen.single_image.options import TRAINED, Purpose, Shape, SingleImageOptions, Walk
 from vidgen.single_image.results import Animation, Plan
 from vidgen.single_image.weather import add_weather
 
@@ -282,7 +283,12 @@ def prepare(image: PictureLike, purpose: Purpose, options: SingleImageOptions = 
         if options.budget_seconds is not None:
             log.info("the method patch needs no training; a budget only affects %s", ", ".join(TRAINED))
         return Patches(picture, max_side=options.side(purpose, max(picture.size)))
-    folder = options.model or _cache_folder(picture, purpose, options)
+    settings = [picture.sha256, options.kind, options.profile, purpose, options.budget_seconds, options.max_side, options.seed]
+    with run_folder(options.model, settings) as folder:
+        return _trained(picture, folder, purpose, options)
+
+
+def _trained(picture: InputImage, folder: Path, purpose: Purpose, options: SingleImageOptions) -> Trained:
     if folder.exists() and not folder.is_dir():
         raise ConfigError(f"model {paths.display(folder)}: expected a run folder, found a file")
     if (folder / "run" / "checkpoints").is_dir():  # the layout of version 0.1
@@ -292,6 +298,7 @@ def prepare(image: PictureLike, purpose: Purpose, options: SingleImageOptions = 
     else:
         log.info("%s: training on it in %s", picture.name, folder)
         training.train(_at_work(picture, purpose, options), folder, purpose, options)
+    training.warn_if_cut_short(folder)
     return Trained(folder, picture, max_side=options.shown_side(purpose, max(picture.size)), device=options.device)
 
 
@@ -329,9 +336,3 @@ def _prepare_change(
         raise InputError(f"{other.name}: {sizes[0]}, but {original.name} is {sizes[1]}; expected the same size")
     marked = difference_mask(other.pixels, original.pixels) if mask is None else read_mask(mask, other.pixels)
     return other, marked, prepare(original, "sample", options)
-
-
-def _cache_folder(image: InputImage, purpose: Purpose, options: SingleImageOptions) -> Path:
-    """Cache folder for the model of this image and these settings."""
-    settings = [image.sha256, options.kind, options.profile, purpose, options.budget_seconds, options.max_side, options.seed]
-    return cache_folder(settings)

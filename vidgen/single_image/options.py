@@ -2,11 +2,8 @@
 
 from __future__ import annotations
 
-import hashlib
-import json
 import math
-import os
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Literal, get_args
@@ -33,12 +30,6 @@ _AUTO_SIDES: Mapping[Purpose, int | None] = {"sample": 640, "animation": 1080, "
 _AUTO_TRAINED_SIDE = 250
 DEFAULT_FRAMES = 48
 """Default number of frames for animations of a still image."""
-
-
-def cache_folder(settings: Sequence[object]) -> Path:
-    """Return the folder in the user's cache for the model that some JSON values identify."""
-    root = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "vidgen" / "single"
-    return root / hashlib.sha256(json.dumps(settings).encode()).hexdigest()[:20]
 
 
 @dataclass(frozen=True)

@@ -3,10 +3,8 @@
 from __future__ import annotations
 
 import logging
-import signal
 import time
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
@@ -14,7 +12,7 @@ import torch
 
 from vidgen import durable, translators
 from vidgen.data.settings import ConditionSettings, DataSettings
-from vidgen.errors import ConfigError, Terminated
+from vidgen.errors import ConfigError
 from vidgen.imaging.pixels import to_tensor
 from vidgen.media import images, paths
 from vidgen.runtime import Runtime
@@ -23,10 +21,11 @@ from vidgen.single_image.budget import SHARE, TrainingPlan
 from vidgen.single_image.images import InputImage, Size
 from vidgen.single_image.options import Kind, Profile, Purpose, SingleImageOptions
 from vidgen.training import run
-from vidgen.training.loop import LoopSettings, StepRecord, Trainer
-from vidgen.training.recorder import Recorder, StopRequest
+from vidgen.training.driver import Driver
+from vidgen.training.loop import LoopSettings, Trainer
 from vidgen.training.run import Folder
-from vidgen.training.settings import RunSettings, TrainSettings
+from vidgen.training.settings import RunSettings, TrainSettings, load_run_config
+from vidgen.training.timing import Pace, TimeLimit
 from vidgen.translators.settings.cascade import SingleImageConfig
 from vidgen.types import Batch, Condition
 from vidgen.weights import checkpoints
@@ -93,12 +92,11 @@ def model_config(
     return config
 
 
-def plan_training(image: InputImage, purpose: Purpose, options: SingleImageOptions, seconds: float | None = None) -> TrainingPlan:
+def plan_training(image: InputImage, purpose: Purpose, options: SingleImageOptions) -> TrainingPlan:
     """Preview `train`; measuring takes some seconds.
 
     Args:
         image: at working size.
-        seconds: for the training, if less than the whole budget.
 
     Raises:
         InputError: the image is too small to learn from.
@@ -106,7 +104,7 @@ def plan_training(image: InputImage, purpose: Purpose, options: SingleImageOptio
     config = model_config(options.kind, options.profile, purpose, image_size=image.size, max_size=max(image.size))
     with torch.random.fork_rng(devices=[]):
         torch.manual_seed(0)
-        return budget.plan(config, seconds or options.budget_seconds, Runtime.choose(options.device, options.precision))
+        return budget.plan(config, options.budget_seconds, Runtime.choose(options.device, options.precision))
 
 
 def is_complete(folder: Path) -> bool:
@@ -138,22 +136,23 @@ def train(image: InputImage, folder: Path, purpose: Purpose, options: SingleImag
     if saved is not None and (folder / _COMPLETE).is_file():
         return
     runtime = Runtime.choose(options.device, options.precision)
-    spent = saved.progress.seconds if saved else 0.0
-    clock = _Clock(started - spent, options.budget_seconds)
-    plan, config = None, _saved_config(saved)
+    started -= saved.progress.seconds if saved else 0.0
+    pace, limit, config = Pace(), None, _saved_config(saved)
     if config is None:
-        plan = plan_training(image, purpose, options, clock.left(1.0))
-        config = plan.config
+        plan = plan_training(image, purpose, options)
+        config, pace = plan.config, Pace(plan.seconds_per_step)
+        limit = None if options.budget_seconds is None else TimeLimit(started, options.budget_seconds, SHARE)
         _announce(plan)
+    settings = _run_settings(folder, config, options)
+    if saved is not None:
+        settings = settings.with_train(stretch_from=load_run_config(files.config, []).train.stretch_from)
     torch.manual_seed(options.seed)
-    module = translators.find(config.kind)
-    translator = module.build(config)
+    translator = run.build(settings)
     runtime.prepare(translator)
     limits = LoopSettings(seed=options.seed, ema_decay=None, max_grad_norm=None, max_nonfinite_steps=5, max_steps=None)
-    trainer = Trainer(translator, module.stages(config, 1), limits, {}, runtime)
+    trainer = Trainer(translator, run.stages(settings), limits, {}, runtime)
     target = runtime.place(to_tensor(image.pixels)[None, None])
     batch = Batch(Condition(frames=target[:, :, :0]), target)
-    stop = StopRequest()
     with files.locked():
         if saved is not None:
             trainer.restore(saved)
@@ -162,76 +161,27 @@ def train(image: InputImage, folder: Path, purpose: Purpose, options: SingleImag
             files.clear()
             durable.operations.remove(folder / _COMPLETE)
             images.write_png(folder / IMAGE, image.pixels)
-        settings = _run_settings(folder, config, options)
         files.write_config(settings)
         card = run.model_card(settings, None, image.size)
-        recorder = Recorder(files, settings, None, card, stop=stop, stop_after_seconds=clock.left(_LATEST))
-        with stop.listening(), recorder.recording(trainer):
-            trainer.run(lambda step: [(range(1), batch)], _Pacemaker(recorder, plan, clock, files, settings))
-        if stop.signal is not None:
-            message = f"saved after step {trainer.progress.step} of {trainer.total_steps}; run the same command to resume"
-            raise Terminated(message) if stop.signal == signal.SIGTERM else KeyboardInterrupt(message)
-        durable.write_json(folder / _COMPLETE, {"picture": image.name, "purpose": purpose, "steps": trainer.progress.step})
+        driver = Driver(files, settings, trainer, card, pace, limit, longest_steps=budget.MOST_STEPS * config.pyramid.num_levels)
+        latest = options.budget_seconds and max(1.0, TimeLimit(started, options.budget_seconds, _LATEST).left)
+        driver.train(lambda step: [(range(1), batch)], stop_after_seconds=latest)
+        driver.raise_if_signaled()
+        done = {"picture": Path(image.name).name, "purpose": purpose, "steps": trainer.progress.step}
+        durable.write_json(folder / _COMPLETE, done)
 
 
-@dataclass(frozen=True)
-class _Clock:
-    """The time budget of a training.
-
-    Attributes:
-        started: start time by `time.monotonic`, excluding interruptions.
-        budget_seconds: total time; None for no limit.
-    """
-
-    started: float
-    budget_seconds: float | None
-
-    def left(self, share: float) -> float | None:
-        """Seconds until a share of the budget is used; at least one."""
-        if self.budget_seconds is None:
-            return None
-        return max(1.0, share * self.budget_seconds - (time.monotonic() - self.started))
-
-
-class _Pacemaker:
-    """Observer that records the training and adjusts the steps of the remaining scales after a third and two thirds of the planned
-    time."""
-
-    def __init__(self, recorder: Recorder, plan: TrainingPlan | None, clock: _Clock, files: Folder, settings: RunSettings) -> None:
-        self._recorder, self._plan, self._clock = recorder, plan, clock
-        self._files, self._settings = files, settings
-        self._pauses = _pauses(plan) if plan is not None and clock.budget_seconds is not None else []
-
-    def step_done(self, record: StepRecord, trainer: Trainer) -> bool:
-        if self._recorder.step_done(record, trainer):
-            return True
-        if self._plan is not None and self._pauses and record.step == sum(self._plan.steps[: self._pauses[0]]):
-            self._replan(self._plan, self._pauses.pop(0), trainer)
-        return False
-
-    def _replan(self, plan: TrainingPlan, num_done: int, trainer: Trainer) -> None:
-        left = self._clock.left(SHARE)
-        assert left is not None
-        self._plan = budget.replan(plan, num_done, trainer.progress.seconds, left)
-        log.info("about %.0f s left", sum(scale.seconds for scale in self._plan.scales[num_done:]))
-        config = self._plan.config
-        trainer.stages = tuple(translators.find(config.kind).stages(config, 1))
-        self._recorder.card = replace(self._recorder.card, model=config)
-        self._files.write_config(self._settings.model_copy(update={"model": config}))
-
-
-def _pauses(plan: TrainingPlan) -> list[int]:
-    """Numbers of complete scales after which the plan is adjusted."""
-    pauses: list[int] = []
-    for done in range(1, len(plan.scales)):
-        share = sum(scale.seconds for scale in plan.scales[:done]) / plan.seconds
-        if share > (len(pauses) + 1) / 3 and len(pauses) < 2:
-            pauses.append(done)
-    return pauses
+def warn_if_cut_short(folder: Path) -> None:
+    """Say if a time limit has left the model in a folder too few steps."""
+    files = Folder(folder)
+    if (folder / _COMPLETE).is_file() and (saved := files.newest_checkpoint()):
+        needed = budget.FEWEST_STEPS * load_run_config(files.config, []).model.pyramid.num_levels
+        if saved.progress.step < needed:
+            log.warning("%s: a time limit allowed %d steps, but learning an image takes %d", folder, saved.progress.step, needed)
 
 
 def _saved_config(saved: Checkpoint | None) -> SingleImageConfig | None:
-    """The configuration of an interrupted run, with the latest planned steps."""
+    """The configuration of an interrupted run."""
     model = saved.read(checkpoints.MODEL) if saved is not None else None
     if saved is None or model is None:
         return None
@@ -245,7 +195,7 @@ def _run_settings(folder: Path, config: SingleImageConfig, options: SingleImageO
     steps: Sequence[int] = [config.steps(level) for level in range(config.pyramid.num_levels)]
     return RunSettings(
         model=config,
-        data=DataSettings(root=folder.absolute(), target=IMAGE, flip=False, condition=ConditionSettings()),
+        data=DataSettings(root=folder, target=IMAGE, flip=False, condition=ConditionSettings()),
         train=TrainSettings(
             seed=options.seed,
             precision=options.precision,

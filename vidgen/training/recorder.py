@@ -84,7 +84,7 @@ class Recorder:
         held_out: frames to measure at every checkpoint.
         clock: learns from the steps how long the rest will take.
         limit: the time that the schedule is kept to, however the speed changes.
-        card: description for the weights files; it may be replaced during the run.
+        card: description for the weights files.
         stop_after_seconds: save and end the run after this time; None for no limit.
     """
 

@@ -6,6 +6,7 @@ A run folder has `config.yaml` (resolved), `metrics.jsonl` (one line per step), 
 
 from __future__ import annotations
 
+import math
 import os
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping
@@ -21,12 +22,13 @@ from vidgen.errors import ConfigError, OutputError, printable
 from vidgen.media.labels import LabelTable
 from vidgen.training.history import read_history
 from vidgen.training.loop import rescaled
-from vidgen.training.settings import RunSettings, load_run_config
+from vidgen.training.settings import OWN_FOLDER, SHOTS, RunSettings, load_run_config
 from vidgen.translators.base import Networks, Translator
 from vidgen.translators.settings import DataFacts
 from vidgen.types import Stage
 from vidgen.weights import checkpoints
 from vidgen.weights.checkpoints import Checkpoint
+from vidgen.weights.files import Weights, pack
 from vidgen.weights.model_file import ModelCard
 
 
@@ -82,9 +84,10 @@ def build(settings: RunSettings, networks: Networks | None = None) -> Translator
     return translator
 
 
-def stages(settings: RunSettings, clips: Clips) -> tuple[Stage, ...]:
-    """The run's schedule in steps."""
-    per_epoch = settings.train.steps_per_epoch or -(-len(clips.sequences) // settings.train.batch_size)
+def stages(settings: RunSettings, clips: Clips | None = None) -> tuple[Stage, ...]:
+    """The run's schedule in steps; without `clips`, for one sequence."""
+    num_sequences = 1 if clips is None else len(clips.sequences)
+    per_epoch = settings.train.steps_per_epoch or -(-num_sequences // settings.train.batch_size)
     schedule = translators.find(settings.model.kind).stages(settings.model, per_epoch)
     stretched = [replace(stage, num_steps=max(1, round(stage.num_steps * settings.train.stretch))) for stage in schedule]
     for step, factor in settings.train.stretch_from:
@@ -95,11 +98,17 @@ def stages(settings: RunSettings, clips: Clips) -> tuple[Stage, ...]:
     return tuple(stretched)
 
 
+def ending_in_time(settings: RunSettings, clips: Clips | None) -> RunSettings:
+    """The settings without `train.max_steps` if the schedule is shorter, since it would make it longer again."""
+    planned = settings.with_train(max_steps=None)
+    num_steps = sum(stage.num_steps for stage in stages(planned, clips))
+    return settings if (settings.train.max_steps or math.inf) < num_steps else planned
+
+
 # -- the folder ----------------------------------------------------------------------------------------------------------
 
 
 _SAMPLE = re.compile(r"step-[0-9]{7,18}\.(png|mp4)")
-_SHOTS = re.compile(r"shots-[0-9a-f]{12}")
 _EVENTS = re.compile(r"events\.out\.tfevents\..*")
 LOCK, CONFIG = "run.lock", "config.yaml"
 
@@ -115,6 +124,7 @@ class Folder:
         self.config = path / CONFIG
         self.metrics = path / "metrics.jsonl"
         self.best = path / checkpoints.BEST
+        self.previous = path / checkpoints.PREVIOUS
 
     @property
     def is_run(self) -> bool:
@@ -141,7 +151,7 @@ class Folder:
     def remove_shots(self, keep: Path) -> None:
         """Remove the shots of runs that were overwritten."""
         for entry in os.listdir(self.path):
-            if _SHOTS.fullmatch(entry) and entry != keep.name:
+            if SHOTS.fullmatch(entry) and entry != keep.name:
                 durable.operations.remove(self.path / entry)
 
     def check(self) -> None:
@@ -157,7 +167,8 @@ class Folder:
             entries = sorted(os.listdir(self.path)) if self.path.is_dir() else []
         except OSError as error:
             raise OutputError(f"{name}: cannot be read ({error.strerror})") from error
-        foreign = [entry for entry in entries if entry != LOCK and not entry.startswith(".") and not _SHOTS.fullmatch(entry)]
+        ours = (LOCK, self.previous.name)
+        foreign = [entry for entry in entries if entry not in ours and not entry.startswith(".") and not SHOTS.fullmatch(entry)]
         if foreign and not self.is_run:
             raise OutputError(
                 f"{name}: is not a run folder, but has other files, such as {printable(foreign[0])}; it was not changed",
@@ -180,7 +191,13 @@ class Folder:
     def newest_checkpoint(self, warn: Callable[[str], object] | None = None) -> Checkpoint | None:
         return checkpoints.newest(self.checkpoints, warn)
 
+    def holds(self, path: Path) -> bool:
+        """Whether a path leads into this folder."""
+        return path.resolve().is_relative_to(self.path.resolve())
+
     def write_config(self, settings: RunSettings) -> None:
+        if self.holds(settings.data.root):
+            settings = settings.with_data_root(OWN_FOLDER / settings.data.root.resolve().relative_to(self.path.resolve()))
         durable.write_text(self.config, config.dump(settings))
 
     def check_keeps(self, inputs: Iterable[Path]) -> None:
@@ -196,8 +213,12 @@ class Folder:
                     f"{printable(self.path)}: is also read as an input ({printable(source)})", hint="choose another `out`"
                 )
 
-    def clear(self) -> None:
-        """Remove what an earlier run wrote, and nothing else."""
+    def clear(self, kept: Weights | None = None) -> None:
+        """Remove what an earlier run wrote, and nothing else. Weights of it that are to be `kept` are first saved as `previous`."""
+        if kept is None:
+            durable.operations.remove(self.previous)
+        else:
+            durable.write_bytes(self.previous, pack(kept.tensors, kept.metadata))
         checkpoints.remove_all(self.checkpoints)
         for folder, names in ((self.samples, _SAMPLE), (self.tensorboard, _EVENTS)):
             if folder.is_dir():

@@ -5,9 +5,11 @@ from __future__ import annotations
 import functools
 import logging
 import operator
+import os
+import re
 from collections.abc import Mapping, Sequence
 from pathlib import Path
-from typing import Annotated, Any, ClassVar, Literal, TypeVar
+from typing import Annotated, Any, ClassVar, Literal, Self, TypeVar
 
 from pydantic import BeforeValidator, Field, create_model
 
@@ -20,6 +22,11 @@ from vidgen.types import OptimizerName
 log = logging.getLogger(__name__)
 
 S = TypeVar("S", bound=Settings)
+
+OWN_FOLDER = Path("$RUN")
+"""At the start of `data.root`, the folder of the configuration. A run that holds its data can so be moved."""
+SHOTS = re.compile(r"shots-[0-9a-f]{12}")
+"""The folder of labeled shots in a run."""
 
 
 class FlowSettings(Settings):
@@ -108,6 +115,14 @@ class RunSettings(Settings):
     data: DataSettings
     train: TrainSettings = TrainSettings()
 
+    def with_train(self, **changes: Any) -> Self:
+        """Return a copy with other values in `train`."""
+        return self.model_copy(update={"train": self.train.model_copy(update=changes)})
+
+    def with_data_root(self, root: Path) -> Self:
+        """Return a copy that finds its data elsewhere."""
+        return self.model_copy(update={"data": self.data.model_copy(update={"root": root})})
+
 
 @functools.cache
 def run_schema() -> type[RunSettings]:
@@ -125,7 +140,17 @@ def load_run_config(path: Path, sets: list[str]) -> RunSettings:
         ConfigError: it has errors; the message names the place of each.
     """
     settings: RunSettings = config.load(path, run_schema(), sets, is_stored=(path.parent / "checkpoints").is_dir())
-    return settings
+    return settings.with_data_root(_data_root(settings.data, path.parent))
+
+
+def _data_root(data: DataSettings, folder: Path) -> Path:
+    """Find the data that a run holds, also if its configuration names the place where it was before it was moved."""
+    if data.root.is_relative_to(OWN_FOLDER):
+        return folder / data.root.relative_to(OWN_FOLDER)
+    if SHOTS.fullmatch(data.root.name) and (folder / data.root.name).is_dir():
+        return folder / data.root.name
+    holds_target = (folder / "checkpoints").is_dir() and os.path.isfile(folder / data.target)
+    return folder if holds_target and not os.path.exists(data.root) else data.root
 
 
 def as_started(settings: S, stored: Settings, sets: Sequence[str]) -> S:

@@ -82,9 +82,14 @@ class _Seen:
 
 
 class Pace:
-    """Predicts the duration of future steps from past ones."""
+    """Predicts the duration of future steps from past ones.
 
-    def __init__(self) -> None:
+    Args:
+        work: the relative cost of a stage's step, for kinds of stages that have not run yet.
+    """
+
+    def __init__(self, work: Callable[[Stage], float] = _work) -> None:
+        self._work = work
         self._seen: dict[tuple[Any, ...], _Seen] = {}
 
     def note(self, stage: Stage, seconds: float, price: float) -> None:
@@ -94,9 +99,9 @@ class Pace:
             seconds: elapsed time, including everything since the step before.
             price: CPU seconds, or another cost that does not depend on how busy the machine is.
         """
-        seen = self._seen.setdefault(_kind(stage), _Seen(_work(stage)))
+        seen = self._seen.setdefault(_kind(stage), _Seen(self._work(stage)))
         if not seen.is_warm and seen.prices:  # the first step includes preparations; it only counts until there is another one
-            self._seen[_kind(stage)] = seen = _Seen(_work(stage), is_warm=True)
+            self._seen[_kind(stage)] = seen = _Seen(self._work(stage), is_warm=True)
         fading = math.exp(-seconds / _MEMORY_SECONDS)
         for other in self._seen.values():
             other.seconds *= fading
@@ -128,7 +133,7 @@ class Pace:
         if self.knows(stage):
             return statistics.median(self._seen[_kind(stage)].prices)
         prices = sum(statistics.median(seen.prices) for seen in self._seen.values())
-        return _work(stage) * prices / sum(seen.work for seen in self._seen.values()) if self._seen else 0.0
+        return self._work(stage) * prices / sum(seen.work for seen in self._seen.values()) if self._seen else 0.0
 
 
 class Clock:
@@ -268,15 +273,17 @@ class TimeLimit:
     Attributes:
         started: time of the start, by `time.monotonic`.
         seconds: time from the start to the end.
+        training_share: of that time, for the schedule.
     """
 
     started: float
     seconds: float
+    training_share: float = _TRAINING_SHARE
 
     @property
     def left(self) -> float:
         """Seconds until the schedule should be complete."""
-        return self.started + _TRAINING_SHARE * self.seconds - time.monotonic()
+        return self.started + self.training_share * self.seconds - time.monotonic()
 
     @property
     def deadline(self) -> Deadline:

@@ -5,7 +5,6 @@ from __future__ import annotations
 import logging
 import math
 import os
-import signal
 import time
 from collections.abc import Generator, Iterable, Iterator, Sequence
 from contextlib import contextmanager, nullcontext
@@ -26,7 +25,7 @@ from vidgen.data.legacy.canvases import Canvases
 from vidgen.data.reference_flow import CachedFlow, FlowFiles
 from vidgen.data.sequences import Sequence as ClipSequence
 from vidgen.data.sequences import find_classes, find_sequences, find_table, validation_of
-from vidgen.errors import CheckpointError, ConfigError, InputError, Terminated, Unfinished, VidgenError
+from vidgen.errors import CheckpointError, ConfigError, InputError, Unfinished, VidgenError
 from vidgen.kernels.engines import cache_key, create_engine
 from vidgen.media import paths
 from vidgen.media.labels import LabelTable
@@ -39,15 +38,16 @@ from vidgen.system.threads import in_order
 from vidgen.training import parallel, recipes, run
 from vidgen.training import settings as run_settings
 from vidgen.training.deadline import preparing_within
+from vidgen.training.driver import Driver
 from vidgen.training.estimate import available_megabytes, estimate
 from vidgen.training.held_out import HeldOut
 from vidgen.training.loop import Groups, LoopSettings, Trainer, stage_of
 from vidgen.training.recipes import Recipe
-from vidgen.training.recorder import Recorder, StopRequest, sample_batches
+from vidgen.training.recorder import sample_batches
 from vidgen.training.resuming import check_same_classes, check_same_networks, check_same_run
 from vidgen.training.run import Folder
 from vidgen.training.settings import FlowSettings, RunSettings
-from vidgen.training.timing import Clock, Forecast, Pace, Pacemaker, StepNumbers, TimeLimit, differ_in_cost, measure
+from vidgen.training.timing import Forecast, Pace, TimeLimit, differ_in_cost, measure
 from vidgen.training.torchrun import _ended, run_under_torchrun
 from vidgen.translators.base import Networks, Translator
 from vidgen.translators.settings import sims, vid2vid
@@ -153,7 +153,7 @@ def train(
     if parallel.is_restart():
         overwrite = False  # the run that is there now was started by this very call
     if overwrite and folder.is_run and not dry_run:
-        folder.check_keeps(_inputs_of(settings))
+        folder.check_keeps([settings.data.root])
     is_new = overwrite or not folder.config.is_file() or (time_limit_seconds is not None and not folder.has_checkpoint)
     settings = run_settings.with_given_network(settings)
     settings = run_settings.without_absent_sketches(settings)
@@ -167,7 +167,7 @@ def train(
             settings = settings.model_copy(update={"data": settings.data.model_copy(update={"fit": before.data.fit})})
     limit = None if time_limit_seconds is None else TimeLimit(started, time_limit_seconds)
     if limit is not None and not is_new:
-        settings = _with_train(settings, stretch=before.train.stretch, stretch_from=before.train.stretch_from)
+        settings = settings.with_train(stretch=before.train.stretch, stretch_from=before.train.stretch_from)
         limit = None
     if hosts > 1 and rendezvous is None:
         raise ConfigError(
@@ -214,8 +214,8 @@ def train(
             seconds = limit.for_measuring if limit is not None else _MEASURING_SECONDS
             pace = _measured(settings, translator, stages, networks, runtime, clips, seconds, limit)
         if limit is not None:
-            whole = run.stages(_with_train(settings, max_steps=None), clips)
-            settings = _ending_in_time(_with_train(settings, stretch=settings.train.stretch * limit.stretch(pace, whole)), clips)
+            whole = run.stages(settings.with_train(max_steps=None), clips)
+            settings = run.ending_in_time(settings.with_train(stretch=settings.train.stretch * limit.stretch(pace, whole)), clips)
             stages = run.stages(settings, clips)
         if explains and parallel.rank() == 0:
             _explain_time(Forecast.of(pace, stages))
@@ -226,13 +226,7 @@ def train(
             if time_limit_seconds is not None:
                 left = started + time_limit_seconds - time.monotonic() if limit is None else limit.deadline.seconds_left
                 stop_after_seconds = left if stop_after_seconds is None else min(left, stop_after_seconds)
-            return _run(folder, settings, clips, trainer, card, pace, limit, stop_after_seconds, requeue)
-
-
-def _inputs_of(settings: RunSettings) -> list[Path]:
-    """List the data and the weights that a new run reads."""
-    weights = [] if settings.train.init is None else [checkpoints.find_files(Path(settings.train.init))[0]]
-    return [settings.data.root, *weights]
+            return _run(Driver(folder, settings, trainer, card, pace, limit, clips), clips, stop_after_seconds, requeue)
 
 
 def _training_clips(
@@ -343,7 +337,7 @@ def _street_recipe(recipe: Recipe, material: Path, sets: Sequence[str], init: Pa
     initial = None if start == "null" else read_card(Path(start))[0].model
     if isinstance(initial, vid2vid.Config) and initial.generator.kind == "enhancer":
         return recipe
-    if isinstance(initial, sims.Config) or parts - vid2vid.Config.model_fields.keys():
+    if isinstance(initial, sims.Config) or values.get("model.kind") == "sims" or parts - vid2vid.Config.model_fields.keys():
         return recipe.with_retouching()
     if initial is not None or parts - sims.Config.model_fields.keys():
         return recipes.choose(material, streets=False)
@@ -462,8 +456,10 @@ def _resume_or_start(
             raise CheckpointError(f"{folder.path}: no checkpoint to resume from")
         if folder.is_run and not overwrite:  # stopped before its first checkpoint: start the same run again
             check_same_run(folder, settings, clips, trainer.stages, 0)
+        own_weights = None
         if settings.train.init is not None:
             weights, path = checkpoints.find_weights(Path(settings.train.init))
+            own_weights = weights if folder.holds(path) else None
             anew = start_from(trainer.translator, card, weights, path)
             if writes:
                 log.info("starting from %s%s", path, f"; these parts start from scratch: {paths.few(anew, 8)}" if anew else "")
@@ -476,7 +472,7 @@ def _resume_or_start(
                 part.fill(footage_of(uncropped, card.table, card.size, part.num_frames))
         parallel.wait_for_all()  # other processes may still be reading files of a stopped run
         if writes:
-            folder.clear()
+            folder.clear(own_weights)
             folder.write_config(settings)
         parallel.wait_for_all()
         return
@@ -503,17 +499,6 @@ def _calibration(trainer: Trainer, clips: Clips) -> Iterator[Batch]:
     step = max(1, len(places) // trainer.translator.num_calibration_frames)
     for index, frame in places[::step]:
         yield clips.excerpt(index, frame, 1, 0).map(trainer.runtime.place)
-
-
-def _with_train(settings: RunSettings, **changes: Any) -> RunSettings:
-    return settings.model_copy(update={"train": settings.train.model_copy(update=changes)})
-
-
-def _ending_in_time(settings: RunSettings, clips: Clips) -> RunSettings:
-    """The settings without `train.max_steps` if the schedule is shorter, since it would make it longer again."""
-    planned = _with_train(settings, max_steps=None)
-    num_steps = sum(stage.num_steps for stage in run.stages(planned, clips))
-    return settings if (settings.train.max_steps or math.inf) < num_steps else planned
 
 
 def _measured(
@@ -580,66 +565,29 @@ def _sample_clips(settings: RunSettings, clips: Clips, translator: Translator[An
     return clips
 
 
-def _run(
-    folder: Folder,
-    settings: RunSettings,
-    clips: Clips,
-    trainer: Trainer,
-    card: ModelCard,
-    pace: Pace,
-    limit: TimeLimit | None,
-    stop_after_seconds: float | None,
-    requeue: bool,
-) -> dict[str, Any]:
+def _run(driver: Driver, clips: Clips, stop_after_seconds: float | None, requeue: bool) -> dict[str, Any]:
+    folder, settings, trainer = driver.folder, driver.settings, driver.trainer
+
     def make(step: int) -> Groups:
         number, step_in_stage = stage_of(trainer.stages, step)
         stage = trainer.stages[number]
         return _groups(settings, clips, trainer.translator, stage, step, progress=stage.progress(step_in_stage))
 
-    stop = StopRequest()
     held_out = None
     if settings.data.held_out is not None:
-        held_out = HeldOut(settings.data, clips, networks=trainer.networks, inputs=card.inputs)
-    recorder = Recorder(
-        folder,
-        settings,
-        _sample_clips(settings, clips, trainer.translator),
-        card,
-        stop=stop,
-        stop_after_seconds=stop_after_seconds,
-        held_out=held_out,
-        clock=Clock(pace, trainer.runtime),
-        limit=limit if settings.train.max_steps is None else None,  # a number of steps may end the run sooner
-    )
-    numbers = StepNumbers(trainer)
-    batches = in_order(make, numbers, settings.data.workers)
-
-    def reschedule(step: int, factor: float) -> tuple[Stage, ...]:
-        nonlocal settings
-        settings = _ending_in_time(_with_train(settings, stretch_from=(*settings.train.stretch_from, (step, factor))), clips)
-        if parallel.rank() == 0:
-            folder.write_config(settings)
-        return run.stages(settings, clips)
-
-    observer = recorder if limit is None else Pacemaker(recorder, pace, limit, numbers, reschedule)
-    with stop.listening(), recorder.recording(trainer):
-        trainer.run(lambda step: next(batches), observer)
-    batches.close()
-    again = f"vidgen train -o {quoted(folder.path)} --resume"
+        held_out = HeldOut(settings.data, clips, networks=trainer.networks, inputs=driver.card.inputs)
+    samples = _sample_clips(settings, clips, trainer.translator)
+    driver.train(make, stop_after_seconds=stop_after_seconds, samples=samples, held_out=held_out)
     is_complete = trainer.progress.step >= trainer.total_steps
     if requeue and not is_complete and not parallel.is_started_by_torchrun():
         raise Unfinished(f"saved after step {trainer.progress.step} of {trainer.total_steps}; run the same command to resume")
-    if stop.signal is not None:
-        message = f"saved after step {trainer.progress.step} of {trainer.total_steps}; resume with: {again}"
-        if stop.signal == signal.SIGTERM:
-            raise Terminated(message)
-        raise KeyboardInterrupt(message)
+    driver.raise_if_signaled(f"resume with: vidgen train -o {quoted(folder.path)} --resume")
     return {
         "run": str(folder.path),
         "steps": trainer.progress.step,
         "of_steps": trainer.total_steps,
         "minutes": round(trainer.progress.seconds / 60, 2),
-        "ended": _ending(settings, trainer, limit),
+        "ended": _ending(driver.settings, trainer, driver.limit),
     }
 
 

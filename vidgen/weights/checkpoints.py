@@ -34,6 +34,8 @@ MODEL, EMA, OPTIMIZERS, STATE = "model.safetensors", "ema.safetensors", "optimiz
 MANIFEST = "manifest.json"
 BEST = "best.safetensors"
 """Path in a run folder of the generator with the best result on the held-out frames."""
+PREVIOUS = "previous.safetensors"
+"""In a run that has replaced the one that it started from: the weights of that one."""
 LOOK = "street.safetensors"
 """The only file in the folder of a street model that was made from footage without training."""
 OLD_EMA = "average.safetensors"
@@ -308,6 +310,8 @@ def find_files(model: Path, prefer: Literal["auto", "ema", "last", "best"] = "au
         found: Checkpoint | None = verified(model)
     else:
         found = newest(model / "checkpoints")
+    if found is None and (model / PREVIOUS).is_file():
+        return model / PREVIOUS, None
     if found is None:
         kind = file_types.other_kind(model, "a run folder", "a checkpoint folder", "an empty folder")
         if kind is not None:

@@ -3,12 +3,10 @@
 from __future__ import annotations
 
 import logging
-import signal
 import sys
 import time
 from collections.abc import Generator, Iterable
 from contextlib import nullcontext
-from dataclasses import dataclass
 from pathlib import Path
 
 import cv2
@@ -16,7 +14,7 @@ import torch
 
 from vidgen import progress
 from vidgen.data.settings import ConditionSettings, DataSettings
-from vidgen.errors import ConfigError, Terminated
+from vidgen.errors import ConfigError
 from vidgen.media import paths
 from vidgen.runtime import Runtime
 from vidgen.single_image.budget import ScalePlan
@@ -24,8 +22,8 @@ from vidgen.single_image.options import SingleImageOptions
 from vidgen.single_image.video_texture.footage import CLIP_FILE, Footage
 from vidgen.single_image.video_texture.window import Window
 from vidgen.training import run, timing
-from vidgen.training.loop import Groups, LoopSettings, Observer, StepRecord, Trainer, rescaled
-from vidgen.training.recorder import Recorder, StopRequest
+from vidgen.training.driver import Driver
+from vidgen.training.loop import Groups, LoopSettings, Trainer, rescaled
 from vidgen.training.run import Folder
 from vidgen.training.settings import RunSettings, TrainSettings, load_run_config
 from vidgen.translators.settings import clip_cascade, clip_diffusion, clip_singan
@@ -39,6 +37,7 @@ _SAME_CLIP_LEVELS = 1.0
 """Largest mean difference of equal frames; decoders round differently."""
 _MEASURING_SECONDS, _MIN_SECONDS = 5.0, 1.0
 _MIN_SCHEDULE_SHARE = 0.1
+_WHOLE_SCHEDULE_SHARE = 0.9
 _PROGRESS_PARTS = 1000
 
 
@@ -67,14 +66,16 @@ def is_complete(folder: Path) -> bool:
     """Tell whether the run in a folder has reached the end of its schedule."""
     files = Folder(folder)
     saved = files.newest_checkpoint()
-    return saved is not None and saved.progress.step >= sum(stage.num_steps for stage in _stages(load_run_config(files.config, [])))
+    return saved is not None and saved.progress.step >= sum(
+        stage.num_steps for stage in run.stages(load_run_config(files.config, []))
+    )
 
 
 def train(footage: Footage, folder: Path, options: SingleImageOptions) -> None:
     """Train a model on a clip in a run folder. The same call resumes an interrupted run, and does nothing for a complete one.
 
     A time limit shortens the schedule of a new run, but never lengthens it: the model would learn to replay the clip.
-    A resumed run keeps its schedule.
+    A resumed run keeps its schedule. One that a limit has cut short starts again if there is clearly more time now.
 
     Raises:
         ConfigError: the folder holds a run of another clip or method.
@@ -86,12 +87,13 @@ def train(footage: Footage, folder: Path, options: SingleImageOptions) -> None:
     files.check()
     if files.has_checkpoint:
         _check_same_run(footage, files, options.method)
-        if is_complete(folder):
-            log.info("%s: using the trained model in %s", footage.name, folder)
-            return
+    has_ended = is_complete(folder)
+    if has_ended and not _has_time_for_more(files, options):
+        log.info("%s: using the trained model in %s", footage.name, folder)
+        return
     with files.locked():
-        log.info("%s: training on it in %s", footage.name, folder)
-        saved = files.newest_checkpoint(log.warning)
+        log.info("%s: training on it in %s%s", footage.name, folder, ", again and for longer" * has_ended)
+        saved = None if has_ended else files.newest_checkpoint(log.warning)
         if saved is None:
             training = _Training(_new_settings(footage, folder, options), footage, options)
             files.clear()
@@ -103,6 +105,31 @@ def train(footage: Footage, folder: Path, options: SingleImageOptions) -> None:
             training.trainer.restore(saved)
             files.keep_metrics_until(saved.progress.step, log.warning)
             training.run(files, None)
+
+
+def warn_if_cut_short(folder: Path) -> None:
+    """Say if a time limit has shortened the training of a run."""
+    settings = load_run_config(Folder(folder).config, [])
+    num_steps, full = sum(stage.num_steps for stage in run.stages(settings)), _full_steps(settings)
+    if num_steps < _MIN_SCHEDULE_SHARE * full:
+        log.warning("the time limit of its training allowed %d of %d steps, too few to learn how the clip moves", num_steps, full)
+    elif num_steps < _WHOLE_SCHEDULE_SHARE * full:
+        log.info("the time limit of its training allowed %d of %d steps", num_steps, full)
+
+
+def _full_steps(settings: RunSettings) -> int:
+    return int(settings.model.num_scales * settings.model.steps_per_scale)
+
+
+def _has_time_for_more(files: Folder, options: SingleImageOptions) -> bool:
+    """Whether to replace a run that has ended. Without a limit, only one that has learned nothing is given up."""
+    saved = files.newest_checkpoint()
+    if saved is None or options.model is None:  # the cache has a model for each limit
+        return False
+    share = saved.progress.step / _full_steps(load_run_config(files.config, []))
+    if options.budget_seconds is None:
+        return share < _MIN_SCHEDULE_SHARE
+    return share < _WHOLE_SCHEDULE_SHARE and options.budget_seconds > 2 * (saved.progress.seconds + _MEASURING_SECONDS)
 
 
 def _check_same_run(footage: Footage, files: Folder, method: str) -> None:
@@ -121,7 +148,7 @@ def _check_same_run(footage: Footage, files: Folder, method: str) -> None:
 def _new_settings(footage: Footage, folder: Path, options: SingleImageOptions) -> RunSettings:
     return RunSettings(
         model=model_config(footage, options.method),
-        data=DataSettings(root=folder.absolute(), target=CLIP_FILE, flip=False, condition=ConditionSettings()),
+        data=DataSettings(root=folder, target=CLIP_FILE, flip=False, condition=ConditionSettings()),
         train=TrainSettings(
             precision=options.precision,
             optimizer="muon" if options.method == "fast" else "adam",
@@ -130,13 +157,6 @@ def _new_settings(footage: Footage, folder: Path, options: SingleImageOptions) -
             sample_every_steps=0,
         ),
     )
-
-
-def _stages(settings: RunSettings) -> tuple[Stage, ...]:
-    stages = clip_cascade.stages(settings.model, 1)
-    for step, factor in settings.train.stretch_from:
-        stages = rescaled(stages, step, factor)
-    return stages
 
 
 class _Training:
@@ -150,7 +170,7 @@ class _Training:
         translator = run.build(settings)
         runtime.prepare(translator)
         loop = LoopSettings(train.seed, None, train.max_grad_norm, train.max_nonfinite_steps, None, train.optimizer)
-        self.trainer = Trainer(translator, _stages(settings), loop, {}, runtime)
+        self.trainer = Trainer(translator, run.stages(settings), loop, {}, runtime)
         clip = runtime.place(Window.around(footage.moving, settings.model).reduce_clip(footage.frames)[None])
         self.trainer.calibrate([Batch(Condition(frames=clip[:, :, :0]), clip)])
         # The model cuts its own crops, so any frame does as the batch of a step.
@@ -169,49 +189,20 @@ class _Training:
 
     def run(self, files: Folder, limit: timing.TimeLimit | None) -> None:
         """Train to the end of the schedule, which is kept within the limit."""
-        most_steps = self.settings.model.num_scales * self.settings.model.steps_per_scale
-
-        def reschedule(step: int, factor: float) -> tuple[Stage, ...]:
-            factor = min(factor, max(1, most_steps - step) / (trainer.total_steps - step))
-            train = self.settings.train.model_copy(update={"stretch_from": (*self.settings.train.stretch_from, (step, factor))})
-            self.settings = self.settings.model_copy(update={"train": train})
-            files.write_config(self.settings)
-            return _stages(self.settings)
+        trainer, pace = self.trainer, self.measure_pace()
+        card = run.model_card(self.settings, None, self.settings.model.size)
+        driver = Driver(files, self.settings, trainer, card, pace, limit, longest_steps=_full_steps(self.settings))
+        if limit is not None:
+            trainer.stages = driver.reschedule(0, max(limit.left, _MIN_SECONDS) / pace.seconds(trainer.stages))
+        first_step = trainer.progress.step
 
         def batch(step: int) -> Groups:
-            next(numbers)
+            update(_PROGRESS_PARTS * (step + 1 - first_step) // (trainer.total_steps - first_step))  # a limit changes the total
             return self._groups
 
-        trainer, stop, pace = self.trainer, StopRequest(), self.measure_pace()
-        numbers = timing.StepNumbers(trainer)
-        card = run.model_card(self.settings, None, self.settings.model.size)
-        clock = timing.Clock(pace, trainer.runtime)
-        recorder = Recorder(files, self.settings, None, card, stop=stop, stop_after_seconds=None, clock=clock)
-        observer: Observer = recorder
-        if limit is not None:
-            trainer.stages = reschedule(0, max(limit.left, _MIN_SECONDS) / pace.seconds(trainer.stages))
-            observer = timing.Pacemaker(recorder, pace, limit, numbers, reschedule)
         # On a terminal, the recorder shows a bar of its own.
-        task = nullcontext(lambda done: None) if sys.stderr.isatty() else progress.task("learning the clip", _PROGRESS_PARTS)
-        with stop.listening(), recorder.recording(trainer), task as update:
-            trainer.run(batch, _Reporter(observer, update, trainer.progress.step))
-        if stop.signal is not None:
-            message = f"saved after step {trainer.progress.step} of {trainer.total_steps}; run the same command to resume"
-            raise Terminated(message) if stop.signal == signal.SIGTERM else KeyboardInterrupt(message)
-        if trainer.total_steps < _MIN_SCHEDULE_SHARE * most_steps:
-            log.warning(
-                "the time limit allowed %d of %d steps, too few to learn how the clip moves", trainer.total_steps, most_steps
-            )
-
-
-@dataclass(frozen=True)
-class _Reporter:
-    """Observer that reports the share of the steps since `first_step`; their total changes under a time limit."""
-
-    observer: Observer
-    update: progress.Update
-    first_step: int
-
-    def step_done(self, record: StepRecord, trainer: Trainer) -> bool:
-        self.update(_PROGRESS_PARTS * (record.step - self.first_step) // (record.total_steps - self.first_step))
-        return self.observer.step_done(record, trainer)
+        with (
+            nullcontext(lambda done: None) if sys.stderr.isatty() else progress.task("learning the clip", _PROGRESS_PARTS) as update
+        ):
+            driver.train(batch)
+        driver.raise_if_signaled()

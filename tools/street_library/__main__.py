@@ -5,6 +5,7 @@ from __future__ import annotations
 import argparse
 import functools
 import json
+import zlib
 from collections.abc import Callable
 from pathlib import Path
 
@@ -12,7 +13,7 @@ import bpy
 import numpy as np
 from PIL import Image
 
-from street_library import cutouts, develop, figures, fleet, sky
+from street_library import artwork, cutouts, develop, elevations, figures, fleet, grounds, signs, sky
 from street_library.assets import Assets
 from street_library.attribution import attribution
 from street_library.stage import Stage
@@ -21,6 +22,8 @@ from street_library.supplies import PHOTOS, Supplies
 
 _STILL_SAMPLES, _PANORAMA_SAMPLES = 3, 6
 _CUTOUT_SAMPLES = 8
+_ELEVATION_SAMPLES = 3
+_NUM_POSTERS = 5
 _PANORAMA_WIDTH_PX = 768
 _BEHIND_CAMERA_M = 4
 """How much of a street is built behind the camera, to shade what is in view."""
@@ -69,6 +72,18 @@ class Renderings:
 
         return self._kept("panorama", render)["color"]
 
+    def elevation(self, elevation: elevations.Elevation) -> Arrays:
+        """The passes of an elevation, whose seed follows from its name."""
+
+        def render() -> Arrays:
+            turn_px = 0 if elevation.slant else _PANORAMA_WIDTH_PX // 8  # or windows would mirror the sky above the road
+            stage = Stage(np.roll(self.panorama(), turn_px, axis=1), self._folder)
+            elevations.add_ground(stage)
+            elevation.build(stage, self._supplies, np.random.default_rng(zlib.crc32(elevation.name.encode())))
+            return stage.render(elevation.view, _ELEVATION_SAMPLES, trusts_guides=True)
+
+        return self._kept(elevation.name, render)
+
     def views(self, subject: cutouts.Subject) -> Arrays:
         """See `cutouts.render_views`."""
         return self._kept(
@@ -92,19 +107,39 @@ def write_objects(renderings: Renderings, folder: Path) -> None:
 
 
 def write_stills(renderings: Renderings, count: int, folder: Path) -> None:
-    """Write the stills, and at half their size their images, label maps and material maps."""
+    """Write the stills and their label maps, at half the size of their renderings."""
     stills = [develop.halve(renderings.still(number)) for number in range(count)]
     gains = develop.class_gains(stills, develop.MEDIANS)
     for number, passes in enumerate(stills):
         maps = {
-            "details": develop.still(renderings.still(number), gains, STILL.center_px[1], np.random.default_rng(number)),
             "images": develop.still(passes, gains, STILL.center_px[1] / 2, np.random.default_rng(number)),
             "labels": develop.still_labels(passes),
-            "materials": develop.still_material(passes),
         }
         for kind, pixels in maps.items():
             (folder / kind).mkdir(parents=True, exist_ok=True)
             Image.fromarray(pixels).save(folder / kind / f"street{number:02}.png")
+
+
+def write_surfaces(renderings: Renderings, folder: Path) -> None:
+    """Write the textures that all street models share."""
+    folder.mkdir(parents=True, exist_ok=True)
+
+    def write(name: str, pixels: np.ndarray, quality: int = 85) -> None:
+        Image.fromarray(pixels).save(folder / f"{name}.jpg", quality=quality, optimize=True)
+
+    for name, factors in grounds.grounds():
+        write(name, develop.ground(factors))
+    rng = np.random.default_rng(0)
+    posters = [artwork.poster(renderings.assets, rng, scale=4) for _ in range(_NUM_POSTERS)]
+    for kind, pictures in {"poster": posters, "board": signs.boards(renderings.assets), "beacon": [signs.beacon()]}.items():
+        for number, picture in enumerate(pictures):
+            write(f"{kind}-{number}", develop.artwork(np.asarray(picture)))
+    rendered = {one.name: develop.below_the_sky(renderings.elevation(one)) for one in elevations.elevations()}
+    gains = develop.class_gains(list(rendered.values()), develop.MEDIANS)
+    for name, passes in rendered.items():
+        write(name, develop.elevation(passes, gains))
+        if name.startswith(("house", "office")):
+            write(f"material-{name}", develop.material(passes), quality=70)
 
 
 def main() -> None:
@@ -113,7 +148,9 @@ def main() -> None:
     parser.add_argument("output", type=Path, help="folder of the library")
     parser.add_argument("work", type=Path, help="folder of the assets and renderings")
     parser.add_argument("--stills", type=int, default=24, help="how many streets to render")
-    parser.add_argument("--only", choices=("objects", "stills", "fleet", "figures"), help="leave the other parts as they are")
+    parser.add_argument(
+        "--only", choices=("objects", "stills", "surfaces", "fleet", "figures"), help="leave the other parts as they are"
+    )
     parser.add_argument("--threads", type=int, help="default: one for each CPU")
     options = parser.parse_args()
     if options.stills < 1:
@@ -128,6 +165,8 @@ def main() -> None:
         write_objects(renderings, options.output / "objects")
     if options.only in (None, "stills"):
         write_stills(renderings, options.stills, options.output / "stills")
+    if options.only in (None, "surfaces"):
+        write_surfaces(renderings, options.output / "surfaces")
     if options.only in (None, "fleet"):
         fleet.write(renderings.assets, renderings.panorama(), options.output / "fleet.safetensors")
     if options.only in (None, "figures"):

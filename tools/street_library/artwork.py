@@ -105,16 +105,16 @@ def display(assets: Assets, rng: np.random.Generator) -> Image.Image:
     return picture
 
 
-def poster(assets: Assets, rng: np.random.Generator) -> Image.Image:
+def poster(assets: Assets, rng: np.random.Generator, scale: int = 1) -> Image.Image:
     """A headline, a blurred picture and lines of small print."""
     paper, ink = _SCHEMES[rng.integers(len(_SCHEMES))]
-    picture = Image.new("RGB", (64, 90), paper)
+    picture = Image.new("RGB", (64 * scale, 90 * scale), paper)
     blots = rng.uniform(20, 200, (5, 6, 1)) * rng.uniform(0.7, 1.2, (5, 6, 3))
-    picture.paste(Image.fromarray(blots.astype(np.uint8)).resize((52, 36)), (6, 26))
+    picture.paste(Image.fromarray(blots.astype(np.uint8)).resize((52 * scale, 36 * scale)), (6 * scale, 26 * scale))
     draw = ImageDraw.Draw(picture)
-    draw.text((32, 13), rng.choice(_SMALL_PRINT), ink, assets.font(rng.choice(_FONTS), 16), anchor="mm")
+    draw.text((32 * scale, 13 * scale), rng.choice(_SMALL_PRINT), ink, assets.font(rng.choice(_FONTS), 16 * scale), anchor="mm")
     for y in (68, 75, 82):
-        draw.line((6, y, rng.integers(30, 58), y), ink, 2)
+        draw.line([scale * value for value in (6, y, rng.integers(30, 58), y)], ink, 2 * scale)
     return picture
 
 

@@ -9,6 +9,7 @@ import numpy as np
 
 from street_library import sky
 from street_library.classes import Label
+from street_library.mesh import linear
 
 _EXPOSURE = 0.8
 _CONTRAST = 1.2
@@ -25,6 +26,15 @@ _GRAIN = 1.1
 _HUE_CORRECTION = 0.4
 """The share of a class's error in hue that grading removes."""
 _CUTOUT_GAIN = 1.1
+_LEAF_SCATTERING = 0.52
+_WALL_SCATTERING = 0.2
+"""The share of contrast that light would take if it bounced more than once."""
+_UNDERGROWTH_LIGHT = 0.45
+_STREET_LIGHT = 0.58
+_SHADED_ROWS = 348
+"""Those of the two floors that are never repeated."""
+_DUST = 0.22
+_UPRIGHT_LIGHT = 0.45
 _MIN_ALPHA = 0.1
 _SATURATION = 0.85
 _LUMA = np.array([0.2126, 0.7152, 0.0722], np.float32)
@@ -63,11 +73,39 @@ def still_labels(passes: Mapping[str, np.ndarray]) -> np.ndarray:
     return labels
 
 
-def still_material(passes: Mapping[str, np.ndarray]) -> np.ndarray:
-    """Return the material map of a still's walls; see `vidgen.streets.library.materials`."""
-    _, ahead, up = np.moveaxis(passes["normal"].astype(np.float32), -1, 0)
-    is_wall = np.isin(still_labels(passes), [Label.BUILDING, Label.WALL, Label.FENCE])
-    return cv2.convertScaleAbs(np.dstack([passes["glow"], up, -ahead]).clip(0, 1) * is_wall[..., None], alpha=255)
+def below_the_sky(passes: Mapping[str, np.ndarray]) -> dict[str, np.ndarray]:
+    """Crop the passes of an elevation to the rows that its subject fills."""
+    top = int((passes["color"][..., 3].mean(axis=1) > 0.99).argmax())
+    return {name: values[top:] for name, values in passes.items()}
+
+
+def material(passes: Mapping[str, np.ndarray]) -> np.ndarray:
+    """Return how a house glows at night, and beside that how far it faces up; uint8 [H,2W]."""
+    return cv2.convertScaleAbs(np.hstack([passes["glow"], passes["normal"][..., 2]]).astype(np.float32).clip(0, 1), alpha=255)
+
+
+def elevation(passes: Mapping[str, np.ndarray], gains: np.ndarray) -> np.ndarray:
+    """Return the picture uint8 [H,W,3] of an elevation."""
+    radiance = passes["color"][..., :3].astype(np.float32) * gains[passes["label"]]
+    brightness = radiance @ _LUMA + _FLARE
+    is_foliage = (passes["label"] == Label.TREE).mean() > 0.5
+    if is_foliage:  # crowns shade the bushes below them
+        radiance *= np.interp(np.linspace(1, 0, len(radiance)), (0, 0.3), (_UNDERGROWTH_LIGHT, 1))[:, None, None]
+    radiance *= (np.median(brightness) / brightness[..., None]) ** (_LEAF_SCATTERING if is_foliage else _WALL_SCATTERING)
+    if (passes["label"] == Label.BUILDING).mean() > 0.5:  # the street shades the lower floors, and dust dulls the paint
+        radiance *= np.interp(np.arange(len(radiance))[::-1], (0, _SHADED_ROWS), (_STREET_LIGHT, 1))[:, None, None]
+        radiance += _DUST * ((radiance @ _LUMA)[..., None] - radiance)
+    return _processed(tone_curve(cv2.GaussianBlur(radiance, (0, 0), _LENS_BLUR_PX))).round().clip(0, 255).astype(np.uint8)
+
+
+def artwork(picture: np.ndarray) -> np.ndarray:
+    """Return a printed picture as it looks upright in the street."""
+    return _processed(tone_curve(_UPRIGHT_LIGHT * linear(picture))).round().clip(0, 255).astype(np.uint8)
+
+
+def ground(factors: np.ndarray) -> np.ndarray:
+    """Return factors as uint8, with a mean of 128."""
+    return (128 * factors / factors.mean()).round().clip(0, 255).astype(np.uint8)
 
 
 def still(passes: Mapping[str, np.ndarray], gains: np.ndarray, horizon_px: float, rng: np.random.Generator) -> np.ndarray:

@@ -67,20 +67,40 @@ _SIGNS = (
 )
 
 
+def _face(sign: _Sign, assets: Assets) -> Image.Image:
+    outline, (width, height), border, border_share, field, text, ink, text_share = sign
+    size = np.array([_SIDE_PX * width / height, _SIDE_PX]).astype(int)
+    center = outline.mean(axis=0)
+    face = Image.new("RGB", tuple(size), border)
+    draw = ImageDraw.Draw(face)
+    draw.polygon(((center + (outline - center) * (1 - border_share)) * size).ravel().tolist(), field)
+    font = assets.font("SansCondensed-Bold", round(text_share * _SIDE_PX))
+    left, top, right, bottom = draw.textbbox((0, 0), text, font, spacing=14)
+    draw.text(tuple(center * size - [(left + right) / 2, (top + bottom) / 2]), text, ink, font, spacing=14, align="center")
+    if text == _BAR:
+        draw.rectangle((0.14 * _SIDE_PX, 0.41 * _SIDE_PX, 0.86 * _SIDE_PX, 0.59 * _SIDE_PX), ink)
+    return face
+
+
+def boards(assets: Assets) -> list[Image.Image]:
+    """The faces of the signs that give directions."""
+    return [_face(sign, assets) for sign in _SIGNS if sign.outline is _RECTANGLE and sign.size_m[0] >= 0.9]
+
+
+def beacon() -> Image.Image:
+    """A narrow panel with slanted stripes, which stands on the ground."""
+    y, x = np.indices((_SIDE_PX, _SIDE_PX // 4))
+    stripes = Image.fromarray((x + y) // (_SIDE_PX // 5) % 2 == 0)
+    return Image.composite(*(Image.new("RGB", stripes.size, color) for color in (_RED, _WHITE)), stripes)
+
+
 def signs(assets: Assets, rng: np.random.Generator) -> Iterator[Mesh]:
     """Plates at the height at which they hang, with gray backs."""
-    for outline, (width, height), border, border_share, field, text, ink, text_share in _SIGNS:
-        size = np.array([_SIDE_PX * width / height, _SIDE_PX]).astype(int)
+    for sign in _SIGNS:
+        outline, (width, height) = sign.outline, sign.size_m
         center = outline.mean(axis=0)
-        face = Image.new("RGB", tuple(size), border)
-        draw = ImageDraw.Draw(face)
-        draw.polygon(((center + (outline - center) * (1 - border_share)) * size).ravel().tolist(), field)
-        font = assets.font("SansCondensed-Bold", round(text_share * _SIDE_PX))
-        left, top, right, bottom = draw.textbbox((0, 0), text, font, spacing=14)
-        draw.text(tuple(center * size - [(left + right) / 2, (top + bottom) / 2]), text, ink, font, spacing=14, align="center")
-        if text == _BAR:
-            draw.rectangle((0.14 * _SIDE_PX, 0.41 * _SIDE_PX, 0.86 * _SIDE_PX, 0.59 * _SIDE_PX), ink)
-        front = Material(Label.SIGN, linear(face) * mottle(rng, (size[1], size[0]), 0.06), gloss=0.03)
+        face = _face(sign, assets)
+        front = Material(Label.SIGN, linear(face) * mottle(rng, face.size[::-1], 0.06), gloss=0.03)
         back = Material(Label.SIGN, mottle(rng, (64, 64), 0.15))
 
         following = np.roll(outline, -1, axis=0)

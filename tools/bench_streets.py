@@ -56,8 +56,7 @@ ABLATIONS = {
     "no mask": _without("vidgen.networks.enhancer.occlusion_mask", lambda logit, *_: torch.ones_like(logit)),
     "no instances": _without("vidgen.inference.street.session.StreetSession._instances_of", lambda *_: None),
     "no camera": _without("vidgen.streets.planning.odometry.Odometry.fit", lambda _, match, last: last),
-    "no close-ups": _without("vidgen.streets.drawing.close_ups.MAX_ZOOM", 1.0),
-    "no shading": _without("vidgen.streets.drawing.painter.shade", lambda *_: None),
+    "no shading": _without("vidgen.streets.drawing.painter.cast_shadows", lambda *_: None),
 }
 EARLIER_NAMES = {"no network": "no generator", "no outline filter": "no mask"}
 

@@ -38,13 +38,12 @@ TABLE = labels.LabelTable(
 
 
 def photos(library: Path) -> Iterator[Photo]:
-    """The stills that surfaces are cut from. They are all seen by one camera, and so have one horizon."""
+    """The stills that give the light and the sky. They are all seen by one camera, and so have one horizon."""
     paths = sorted((library / "stills" / "images").iterdir())
     maps = [images.read_labels(library / "stills" / "labels" / path.name).astype(np.uint8) for path in paths]
     horizon = float(np.median([vanishing_point(roles_of(TABLE.names)[one])[1] for one in maps]))
     for path, classes in zip(paths, maps, strict=True):
-        material, detail = (images.read_image(library / "stills" / kind / path.name) for kind in ("materials", "details"))
-        yield Photo(images.read_image(path), classes, horizon=horizon, material=material, detail=detail)
+        yield Photo(images.read_image(path), classes, horizon=horizon)
 
 
 def cutouts(library: Path) -> Iterator[Cutout]:
@@ -58,7 +57,7 @@ def library_content(library: Path) -> bytes:
     """That of a folder of renderings, or of a model."""
     if library.is_file():
         return files.read_weights(library).tensors["library.content"].numpy().tobytes()
-    return pack(photos(library), TABLE.names, cutouts(library), JPEG_QUALITY)
+    return pack(photos(library), TABLE.names, cutouts(library), JPEG_QUALITY, is_rendered=True)
 
 
 def main() -> None:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, fields, replace
+from enum import IntEnum
 from typing import TYPE_CHECKING, Any, Literal, TypeAlias
 
 if TYPE_CHECKING:  # declarations of inputs and stages do not need torch
@@ -33,7 +34,7 @@ def _check(value: Tensor | None, name: str, dims: int, floating: bool) -> None:
 
 
 InputKind = Literal[
-    "labels", "instances", "picture", "lines", "edges", "sketch", "class_id", "style_picture", "styles", "noise", "flow"
+    "labels", "instances", "picture", "lines", "edges", "sketch", "class_id", "style_picture", "styles", "noise", "flow", "surfaces"
 ]
 
 
@@ -71,6 +72,18 @@ class Pretrained:
     when: Literal["training", "both"] = "training"
 
 
+class SurfaceKind(IntEnum):
+    """What a pixel of a street shows. The positive kinds have learned textures."""
+
+    SKY = -1
+    OBJECT = 0
+    ASPHALT = 1
+    PAVING = 2
+    GRASS = 3
+    WALL = 4
+    FOLIAGE = 5
+
+
 class Condition:
     """The inputs of a generator for a clip, as named tensors, without the ground truth.
 
@@ -80,6 +93,7 @@ class Condition:
     - frames: float [B,T,C,H,W], -1..1 (edge maps, pose drawings, images).
     - instances: int64 [B,T,H,W], object ids; only their boundaries are used.
     - camera_flow: float [B,T,2,H,W], pixels, the flow into the previous frame that the camera predicts.
+    - surfaces: float [B,T,3,H,W], the place of each pixel on its surface in meters, and its `SurfaceKind`.
     - reference: float [B,T,3,H,W], -1..1, images of the scene with the desired style.
     - styles: float [B,T,C,H,W], -1..1, a style for every pixel, for generators with a feature encoder.
     - noise: int64 [B], seed of a generator's noise, the same for all frames of a video.
@@ -101,6 +115,7 @@ class Condition:
         "frames": (5, True),
         "instances": (4, False),
         "camera_flow": (5, True),
+        "surfaces": (5, True),
         "reference": (5, True),
         "styles": (5, True),
     }

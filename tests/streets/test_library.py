@@ -10,18 +10,15 @@ import pytest
 from safetensors.numpy import load, save
 
 from tests.street_scenes import (
-    BUILDING,
     CAR,
     CLASSES,
     ROAD,
     SIZE,
     TREE,
     box_cars,
-    geometries,
     gray_photo,
     library,
     library_of,
-    maps,
     plain_street,
 )
 from vidgen.errors import CheckpointError
@@ -29,7 +26,6 @@ from vidgen.streets.canvas import Canvas
 from vidgen.streets.library import Library
 from vidgen.streets.library.library_file import Photo
 from vidgen.streets.library.light import Light, casts_of
-from vidgen.streets.library.retrieval import Retrieval, distortion_of
 
 STORED = Path(__file__).parents[1] / "fixtures" / "streets"
 
@@ -73,11 +69,11 @@ def test_a_stored_library_of_format_2_opens_whole():
     assert [stored.cutout(number).shape for number in (14, 16)] == [(20, 30, 4), (20, 20, 4)]
 
 
-def test_a_stored_library_has_the_material_and_the_detail_of_its_photo():
+def test_a_stored_library_with_materials_is_one_of_the_rendered_town():
     stored = Library((STORED / "library-2-materials.safetensors").read_bytes(), CLASSES, "stored")
-    assert stored.material(0)[20, 20].tolist() == pytest.approx([40, 200, 120], abs=3)
-    assert stored.detail(0)[20, 20].tolist() == pytest.approx([90, 100, 110], abs=3)
-    assert stored.detail(0).shape == (2 * SIZE[0], 2 * SIZE[1], 3)
+    assert stored.photo(0)[0].shape == (*SIZE, 3)
+    assert stored.file.is_rendered
+    assert not library_of([gray_photo()]).file.is_rendered
 
 
 def two_touching_cars():
@@ -127,15 +123,6 @@ def test_a_scrap_of_a_class_gives_neither_its_color_nor_its_texture():
     assert leaves.std() > 8
 
 
-@pytest.mark.parametrize(("is_trusted", "is_own"), [(False, False), (True, True)], ids=["a drive", "a data set"])
-def test_only_a_data_set_keeps_its_own_road(is_trusted, is_own):
-    backed = library_of([gray_photo()]).backed_by(library_of([striped_photo(plain_street())]), is_trusted=is_trusted)
-    offsets = np.array([[0.0, 0.2], [0.1, 0.25]])
-    retrieval = Retrieval(backed, geometries([plain_street()])[0], seed=0)
-    photo, _ = retrieval.surface(ROAD, offsets, np.full(2, ROAD, np.uint8), 0.2, [])
-    assert backed.is_fallback_photo[photo] != is_own
-
-
 def test_a_known_horizon_is_kept():
     assert library_of([replace(gray_photo(), horizon=0.1)]).photos.vanishing_points[:, 1] == pytest.approx([0.1, 0.1])
 
@@ -154,19 +141,3 @@ def test_objects_of_the_fallback_take_the_brightness_hue_and_haze_of_the_footage
 def test_classes_take_their_colors_from_the_photos_in_the_same_light():
     several = library_of([gray_photo(40), gray_photo(44), gray_photo(200)])
     assert Light(several, casts_of(several), 0).color(ROAD) == pytest.approx([41] * 3, abs=1.5)
-
-
-def test_enlarging_shifting_and_shearing_a_photo_all_cost():
-    some = np.array([[[1, 0, 0], [0, 1, 0]], [[np.e, 0, 0], [0, 1, 0]], [[1, 0, 0.5], [0, 1, 0]], [[1, 4, 0], [0, 1, 0]]])
-    assert distortion_of(some) == pytest.approx([0, 1, 1, 1])
-
-
-def test_training_canvases_take_nothing_from_their_own_photo_or_its_neighbors():
-    photos = [Photo(np.full((*SIZE, 3), 100, np.uint8), maps()[0]) for _ in range(6)]
-    for photo in photos[:3]:
-        photo.image[::4] = 255
-    painting = Canvas(library_of(photos), own=0).step(maps()[0])
-    assert np.median(np.abs(np.diff(painting.image.astype(int), axis=0))[maps()[0][1:] == BUILDING]) == 0
-    assert (
-        np.quantile(painting.image[painting.labels == BUILDING], 0.95) < np.median(painting.image[painting.labels == BUILDING]) + 2
-    )

@@ -12,7 +12,7 @@ from vidgen.imaging.weather import KINDS, Weather
 from vidgen.streets.camera import CameraStep, Rotation
 from vidgen.streets.canvas import Canvas
 from vidgen.streets.coordinates import grid
-from vidgen.streets.library import fleet, materials
+from vidgen.streets.library import fleet, town
 from vidgen.streets.library.library_file import Photo
 from vidgen.streets.lighting.daylight import DAYLIGHTS
 from vidgen.streets.lighting.ground import Ground
@@ -20,6 +20,9 @@ from vidgen.streets.lighting.landmarks import Landmarks
 from vidgen.streets.planning.pinhole import Pinhole, Pose
 from vidgen.streets.planning.plan import Vehicle
 from vidgen.streets.planning.planner import Planner
+from vidgen.streets.planning.world.sight import Legend
+from vidgen.streets.planning.world.survey import Survey
+from vidgen.streets.textures import Texture
 
 SIZE, HORIZON_ROW = (128, 256), 48
 PINHOLE = Pinhole(0.5, HORIZON_ROW / 256, height_m=1.5)
@@ -33,19 +36,32 @@ def street(left=BUILDING):
     return np.select([y > disparity, y < -5 * disparity, x < 0], [ROAD, SKY, left], BUILDING).astype(np.uint8)
 
 
+@pytest.fixture(autouse=True)
+def plain_ground(monkeypatch):
+    monkeypatch.setattr(town, "ground", lambda _: Texture(np.full((8, 8), town.NEUTRAL, np.uint8)))
+
+
 @functools.cache
 def gray_library(glow=0):
-    image, material = np.full((*SIZE, 3), 80, np.uint8), np.zeros((*SIZE, 3), np.uint8)
+    """Its walls are plain too, so that only the light shows."""
+    image = np.full((*SIZE, 3), 80, np.uint8)
     image[street() == SKY] = 220
-    material[:, ::2, materials.GLOW] = glow
-    return library_of([Photo(image, street(left), material=material) for left in (BUILDING, TREE)], names=NAMES)
+    plain = library_of([Photo(image, street(left)) for left in (BUILDING, TREE)], names=NAMES)
+    plain.catalog.texture = lambda *_: Texture(np.full((800, 800, 3), 80, np.uint8))
+    plain.catalog.material = lambda *_: Texture(np.full((800, 800, 3), (glow // 2, 0, 0), np.uint8))
+    return plain
 
 
 def plans(count=1, labels=None, yaw=0.0, **changes):
     first = Planner(NAMES, fleet.shapes()).push(street() if labels is None else labels)
+    legend = Legend(NAMES)
+    survey = Survey(legend, first.interval_s)
     for index in range(count):
         camera = CameraStep(np.array([0.5, PINHOLE.horizon]), *((0.3, Rotation(yaw)) if index else ()))
-        yield replace(first, pinhole=PINHOLE, geometry=replace(first.geometry, camera=camera, is_cut=not index), **changes)
+        geometry = replace(first.geometry, camera=camera, is_cut=not index)
+        survey.observe(legend.read(geometry), PINHOLE, 0.0)
+        world = replace(survey.plan(keeps_left=False), markings=[])
+        yield replace(first, pinhole=PINHOLE, geometry=geometry, world=world, **changes)
 
 
 def paint(weather=None, light=None, glow=0, **planning):
@@ -159,18 +175,12 @@ def test_landmarks_stay_in_place_fade_in_and_are_forgotten():
     lamps.step(ground, ahead_m, np.ones(1))
     for frame in range(1, 500):
         ground.advance(later)
+        later = replace(later, world=replace(later.world, view=later.world.view.advance(later.geometry.camera, PINHOLE, 1)))
         lamps.step(ground, ahead_m, np.ones(1))
         if frame == 25:
             assert lamps.local_m[0] == pytest.approx([2, 30 - 25 * 0.45])
             assert lamps.opacities.tolist() == pytest.approx([1, 2 / 15])
     assert len(lamps.local_m) <= 6
-
-
-def test_near_walls_are_cut_from_the_detail_of_a_photo():
-    detail = np.random.default_rng(0).integers(0, 160, (*SIZE, 1), np.uint8).repeat(3, axis=2)
-    photo = Photo(np.full((64, 128, 3), 80, np.uint8), street()[::2, ::2].copy(), detail=detail)
-    sharp, soft = (Canvas(library_of([one])).step(street()).image[20:50, 200:] for one in (photo, replace(photo, detail=None)))
-    assert sharp.std() > 15 > 3 * soft.std()
 
 
 @pytest.mark.long

@@ -1,4 +1,4 @@
-"""Sprites and poles on a canvas: where they stand, and how they are followed."""
+"""Signs and poles on a canvas: where they stand, and how they are followed."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from tests.street_scenes import (
 )
 from vidgen.imaging.masks import Component
 from vidgen.streets.canvas import Canvas
-from vidgen.streets.drawing.solids import solids
+from vidgen.streets.drawing.solids import ROUND, solid
 from vidgen.streets.library.library_file import Cutout
 from vidgen.streets.planning.instances import instances_in
 from vidgen.streets.roles import Role
@@ -71,6 +71,6 @@ def test_a_traffic_light_is_green_until_the_camera_is_seen_to_wait():
 def test_a_pole_is_round_and_has_a_soft_outline():
     mask = np.zeros(SIZE, bool)
     mask[10:60, 50:56] = True
-    (layer,) = solids(CLASSES.index("pole"), mask, np.full(3, 100, np.float32))
-    assert layer.colors[25, 2, 0] > 110 > 90 > layer.colors[25, 7, 0]
-    assert 0 < layer.alpha[25, 1] < 0.5 < layer.alpha[25, 2] < 1
+    _, colors, alpha = solid(Component.of(mask), SIZE, np.full(3, 100, np.float32), ROUND)
+    assert colors[25, 2, 0] > 110 > 90 > colors[25, 7, 0]
+    assert 0 < alpha[25, 1] < 0.5 < alpha[25, 2] < 1

@@ -68,6 +68,10 @@ class PaintedCanvas:
         """The depth along the camera's axis, float32 [H,W]; infinite in the sky."""
         return self.drawing.depth_m
 
+    def surfaces(self) -> np.ndarray:
+        """Return where every second pixel of every second row lies on its surface, and the kind of that; float32 [h,w,3]."""
+        return self.drawing.geometry.surfaces(self.labels)
+
     def finish(self, frame: np.ndarray) -> np.ndarray:
         """Add rain or snow to the generator's frame. They do not follow the flow, so the generator would smear them."""
         return frame if self.falling is None else overlay(frame, self.falling.alpha, self.falling.level)

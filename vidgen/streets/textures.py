@@ -1,8 +1,10 @@
-"""Textures cut from photos: completed beyond their segment, and drawn without aliasing."""
+"""Textures: drawn without aliasing, and completed where a photo does not show them."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+import functools
+import math
+from collections.abc import Iterable
 
 import cv2
 import numpy as np
@@ -10,61 +12,80 @@ import numpy as np
 from vidgen.imaging.areas import box_of
 from vidgen.imaging.interpolation import interpolated
 from vidgen.imaging.masks import blurred, distance_to
-from vidgen.streets.coordinates import scaling, transformed, warped
+from vidgen.streets.coordinates import scaling, warped
 
 OPAQUE = 127
 """Of 255. A pixel with more alpha belongs to the silhouette."""
-_LEVELS_PER_OCTAVE = 3
-"""A texture is reduced anew each time a view has shrunk by this part of a factor of two."""
-_COVERED = 25
-"""Transparency, of 255, at which no further copy is needed."""
+_LEVELS_PER_OCTAVE = 2
+_MAX_CROP = 16
+"""A view whose texels span this many times its own sides reaches the horizon of its plane, and gets one color."""
+_INVERSE_BILINEAR = cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP
 _SAMPLES_PER_CELL = 4
 _FILL_CELL_PX = 8
 """What no copy covers is interpolated on cells of this side."""
 
 
 class Texture:
-    """An image [H,W] or [H,W,C] that is reduced along each axis as far as a view needs it.
+    """An image [H,W] or [H,W,C] without end, which is reduced along each axis as far as a view needs it (a rip map).
 
     Args:
-        is_crisp: whether it is worth bicubic interpolation, which takes three times as long.
-        has_lettering: whether it is repeated at its edges, instead of mirrored.
+        mirrors: whether it is mirrored across and down, instead of repeated.
+        num_levels: how many reductions it keeps.
 
     Attributes:
         size_px: width and height.
     """
 
-    def __init__(self, pixels: np.ndarray, *, is_crisp: bool = False, has_lettering: bool = False) -> None:
-        self._interpolation = cv2.INTER_CUBIC if is_crisp else cv2.INTER_LINEAR
-        self._border = cv2.BORDER_WRAP if has_lettering else cv2.BORDER_REFLECT
+    def __init__(self, pixels: np.ndarray, *, mirrors: tuple[bool, bool] = (False, False), num_levels: int = 6) -> None:
+        self.pixels = pixels
         self.size_px = np.array(pixels.shape[1::-1])
-        self._pixels = pixels
-        self._reduced = pixels
+        self._mirrors = mirrors
+        self._level = functools.lru_cache(num_levels)(functools.partial(_shrink, pixels))
 
-    def view(self, into_texture_px: np.ndarray, size: tuple[int, ...], border: int | None = None) -> np.ndarray:
-        """See `warped`. By default, the image goes on beyond its edges."""
-        return next(self.views(into_texture_px, [np.array([0, 0, size[1], size[0]])], np.divide(size[1::-1], 2), border))
+    @functools.cached_property
+    def mean(self) -> np.ndarray:
+        """That of each channel."""
+        return self.pixels[::4, ::4].mean(axis=(0, 1))
 
-    def views(
-        self, into_texture_px: np.ndarray, boxes_px: Iterable[np.ndarray], middle_px: np.ndarray, border: int | None = None
-    ) -> Iterator[np.ndarray]:
-        """Yield some boxes of one view, at the resolution that a point in its middle needs."""
-        middle, right, below = transformed(into_texture_px, middle_px + np.array([[0, 0], [1, 0], [0, 1]]))
-        texels_per_pixel = np.abs([right[0] - middle[0], below[1] - middle[1]])
-        reduced = self.reduced(texels_per_pixel)
-        into_reduced_px = scaling(reduced.shape[1::-1] / self.size_px) @ into_texture_px
-        border = self._border if border is None else border
-        for left, top, right, bottom in boxes_px:
-            from_box_px = into_reduced_px @ scaling(1, np.array([left, top]))
-            yield warped(reduced, from_box_px, (bottom - top, right - left), self._interpolation, border)
+    def view(self, into_texture_px: np.ndarray, window: tuple[slice, slice]) -> np.ndarray:
+        """Return a window of a frame, at the resolution that its middle needs.
 
-    def reduced(self, texels_per_pixel: np.ndarray) -> np.ndarray:
-        """The image, made smaller by almost these factors on its width and height."""
-        level = np.floor(_LEVELS_PER_OCTAVE * np.log2(texels_per_pixel.clip(min=1)))
-        width, height = np.ceil(self.size_px / 2 ** (level / _LEVELS_PER_OCTAVE)).astype(int).tolist()
-        if self._reduced.shape[:2] != (height, width):
-            self._reduced = _shrink(self._pixels, width, height)
-        return self._reduced
+        Args:
+            into_texture_px: the homography from the frame's pixels, with a positive third coordinate in front of the camera.
+        """
+        top, bottom, left, right = window[0].start, window[0].stop, window[1].start, window[1].stop
+        x, y, size = (left + right) / 2, (top + bottom) / 2, (bottom - top, right - left)
+        seen = into_texture_px @ [[x, x + 1, x, left, left, right, right], [y, y, y + 1, top, bottom, top, bottom], [1] * 7]
+        texels = (seen[:2] / np.maximum(seen[2], 1e-9)).tolist()
+        across, down = (math.hypot(beside - middle, below - middle) for middle, beside, below, *_ in texels)
+        level = self.reduced(across, down)
+        factors = level.shape[1::-1] / self.size_px
+        columns, rows = (
+            range(int(factor * min(axis)) - 3, int(factor * max(axis)) + 3) for factor, axis in zip(factors, texels, strict=True)
+        )
+        if max(rows.stop - rows.start, columns.stop - columns.start) > min(_MAX_CROP * sum(size), 2**15 - 2):
+            return np.full(size + level.shape[2:], self.mean, np.uint8)
+        into_crop = scaling(factors, np.array([-0.5 - columns.start, -0.5 - rows.start])) @ into_texture_px
+        into_crop[:, 2] = into_crop @ (left + 0.5, top + 0.5, 1)
+        return cv2.warpPerspective(self._crop(level, rows, columns), into_crop, size[::-1], flags=_INVERSE_BILINEAR)
+
+    def reduced(self, *texels_per_pixel: float) -> np.ndarray:
+        """Return the image, made smaller by about these factors on its width and height."""
+        octaves = (round(_LEVELS_PER_OCTAVE * math.log2(max(1, factor))) / _LEVELS_PER_OCTAVE for factor in texels_per_pixel)
+        return self._level(*(math.ceil(side / 2**octave) for side, octave in zip(self.size_px.tolist(), octaves, strict=True)))
+
+    def _crop(self, level: np.ndarray, rows: range, columns: range) -> np.ndarray:
+        """Cut out any rows and columns. OpenCV's own borders take ten times as long."""
+        row_indices = _fold(rows, len(level), mirrors=self._mirrors[1])
+        column_indices = _fold(columns, level.shape[1], mirrors=self._mirrors[0])
+        if column_indices[-1] - column_indices[0] == len(columns) - 1:
+            return level[row_indices, column_indices[0] : column_indices[-1] + 1]
+        return level[row_indices].take(column_indices, axis=1)
+
+
+def _fold(indices: range, length: int, *, mirrors: bool) -> np.ndarray:
+    folded = np.arange(indices.start, indices.stop) % (2 * length if mirrors else length)
+    return np.minimum(folded, 2 * length - 1 - folded)
 
 
 def _shrink(pixels: np.ndarray, width: int, height: int) -> np.ndarray:
@@ -84,7 +105,7 @@ def tiled(pixels: np.ndarray, known: np.ndarray, shifts_px: Iterable[np.ndarray]
     layer = cv2.cvtColor(cv2.merge([pixels, alpha]), cv2.COLOR_RGBA2mRGBA)  # premultiplied
     for shift in shifts_px:
         transparency = 255 - cv2.extractChannel(layer, 3)
-        if (gap := box_of(transparency >= _COVERED)) is None:
+        if (gap := box_of(transparency > 0)) is None:
             break
         from_gap_px = shift @ scaling(1, np.array([gap[1].start, gap[0].start]))
         copy = warped(layer, from_gap_px, transparency[gap].shape, cv2.INTER_NEAREST, cv2.BORDER_CONSTANT)
@@ -93,20 +114,14 @@ def tiled(pixels: np.ndarray, known: np.ndarray, shifts_px: Iterable[np.ndarray]
     colors = cv2.cvtColor(layer, cv2.COLOR_RGBA2RGB)
     if not transparency.any():
         return colors
-    beneath = cv2.resize(cv2.convertScaleAbs(_coarse_colors(layer, _FILL_CELL_PX)), known.shape[::-1])
+    beneath = cv2.resize(cv2.convertScaleAbs(_coarse_colors(layer)), known.shape[::-1])
     return cv2.add(colors, cv2.multiply(beneath, cv2.merge([transparency] * 3), scale=1 / 255))
 
 
-def local_mean(pixels: np.ndarray, known: np.ndarray, radius_px: float) -> np.ndarray:
-    """The mean of the known pixels of an image uint8 [H,W,3] within about a radius; float32."""
-    layer = cv2.cvtColor(cv2.merge([pixels, known * np.uint8(255)]), cv2.COLOR_RGBA2mRGBA)
-    return cv2.resize(_coarse_colors(layer, radius_px / 2, blur_cells=1.5), known.shape[::-1])
-
-
-def _coarse_colors(layer: np.ndarray, cell_px: float, blur_cells: float = 0.5) -> np.ndarray:
+def _coarse_colors(layer: np.ndarray) -> np.ndarray:
     """The colors of premultiplied uint8 [H,W,4] in square cells, interpolated where it is mostly transparent; float32 [h,w,3]."""
-    cells = [max(1, round(side / cell_px)) for side in layer.shape[1::-1]]
+    cells = [max(1, round(side / _FILL_CELL_PX)) for side in layer.shape[1::-1]]
     samples = cv2.resize(layer, [_SAMPLES_PER_CELL * count for count in cells])  # a whole factor is averaged much faster
-    coarse = blurred(cv2.resize(samples.astype(np.float32), cells, interpolation=cv2.INTER_AREA), blur_cells)
+    coarse = blurred(cv2.resize(samples.astype(np.float32), cells, interpolation=cv2.INTER_AREA), 0.5)
     opacity = coarse[..., 3] / 255
     return interpolated(coarse[..., :3] / np.maximum(opacity[..., None], 1e-9), np.minimum(2 * opacity, 1))

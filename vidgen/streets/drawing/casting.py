@@ -1,144 +1,105 @@
-"""Chooses the object of a library that is to play an area of a label map, by shape, place, light and resolution.
+"""Chooses the picture of a sign or a traffic light, by its shape and its size in meters.
 
-All costs are relative to 1 for a silhouette that misses the area.
+All costs are relative to 1 for a silhouette that misses the plate.
 """
 
 from __future__ import annotations
 
-import functools
-from collections import deque
+from collections.abc import Sequence
 from dataclasses import dataclass
 
 import cv2
 import numpy as np
 
-from vidgen.imaging.masks import Component
-from vidgen.media.label_names import lineage
 from vidgen.streets.drawing.lamps import LENS_PURITY
-from vidgen.streets.library.index import NO_PHOTO, SILHOUETTE_CELLS, cut_sides
-from vidgen.streets.library.retrieval import Retrieval, are_neighbors
-from vidgen.streets.planning.egomotion import Geometry
-from vidgen.streets.textures import Texture
+from vidgen.streets.library import town
+from vidgen.streets.library.index import NO_PHOTO
+from vidgen.streets.library.retrieval import Retrieval
+from vidgen.streets.planning.world.plates import Plate, moment_box, silhouette_of
+from vidgen.streets.textures import OPAQUE
 
-_EXPECTED_GROWTH, _SMALL_OBJECT = 3.0, 0.04
-"""An object is chosen to stay sharp at this many times its size, and a far one as if it had at least this many frame widths."""
-_BLUR_COST = 0.15
-"""Of too little resolution, by a factor of e."""
-_CUT_COST = 0.2
-"""Of each side on which the photo's edge cuts it."""
+_MAX_SIGN_M = 1.1
+_MAX_BOARD_M = 3.0
+"""A plate with a longer mean side is a board, or else a poster."""
+_MIN_MOUNTING_M = 1.2
+"""A plate whose middle is lower stands on the ground."""
+_MAX_CUTOUTS = 48
 _STRETCH_COST = 0.4
 """Of other proportions, by a factor of e."""
-_BEARING_COST = 0.6
-"""Of having been seen a frame width farther to the side."""
-_AVERTED_COST = 0.1
-"""Of a sign or a traffic light that faces away."""
-_REPEAT_COST = 0.15
-_FALLBACK_COST = 0.1
-_EXCLUDED_COST = 10.0
-_VARIETY = 0.04
-_NUM_RECENT = 6
+_AVERTED_COST = 0.03
+_VARIETY = 0.03
 
 
-@dataclass(frozen=True)
-class ObjectView:
-    """One picture of an object, in the video's light.
+@dataclass(frozen=True, eq=False)
+class Face:
+    """A picture in the video's light.
 
     Attributes:
-        number: in the library.
-        texture: with straight alpha as its fourth channel.
+        kind: sign, board, poster or beacon.
+        pixels: uint8 [h,w,4], multiplied by alpha.
+        box_px, silhouette: see `moment_box` and `silhouette_of`.
+        is_green: of a rendered traffic light with a lit lamp.
     """
 
-    number: int
-    texture: Texture
+    kind: str
+    pixels: np.ndarray
+    box_px: np.ndarray
+    silhouette: np.ndarray
+    cost: float
+    is_green: bool | None
+
+    @classmethod
+    def of(cls, kind: str, colors: np.ndarray, alpha: np.ndarray, cost: float = 0.0, *, is_green: bool | None = None) -> Face:
+        """Measure a picture."""
+        pixels = cv2.cvtColor(cv2.merge([colors, alpha]), cv2.COLOR_RGBA2mRGBA)
+        return cls(kind, pixels, moment_box(alpha > OPAQUE), silhouette_of(alpha > OPAQUE), cost, is_green)
 
 
 class Casting:
-    """The choices for one class in one video.
-
-    Attributes:
-        is_signal: whether the class is that of traffic lights.
-        is_green: what traffic lights are to show.
-    """
+    """The choices for one class in one shot."""
 
     def __init__(self, label: int, retrieval: Retrieval) -> None:
-        self._retrieval = retrieval
-        self._library = retrieval.library
-        self._index = retrieval.library.objects
-        self._candidates = retrieval.library.candidates[label]
-        kinds = lineage(retrieval.library.class_names[label])
-        self.label = label
-        self.is_signal = "traffic light" in kinds
-        self.is_green = True
-        self._recent: deque[int] = deque(maxlen=_NUM_RECENT)
+        library, index = retrieval.library, retrieval.library.objects
+        self.is_signal = bool(library.is_kind_of("traffic light")[label])
+        self._seed = int(retrieval.random.integers(2**32))
+        numbers = library.candidates[label][::2]  # lettering must not be mirrored
+        costs = np.where(index.photos[numbers] == NO_PHOTO, 0, retrieval.photo_costs[index.photos[numbers]])
+        costs += index.cut_sides[numbers].any(axis=1) + _AVERTED_COST * (np.abs(index.headings[numbers]) <= 90)
+        costs += 4 / index.sides_px[numbers]  # the share of it that is a blurred rim
+        self._faces = [self._cutout(int(numbers[best]), costs[best], retrieval) for best in costs.argsort()[:_MAX_CUTOUTS]]
+        for name in () if self.is_signal else town.names("board", "poster", "beacon"):
+            colors = retrieval.light.relit_rendering(town.pixels(name))
+            self._faces.append(Face.of(name.partition("-")[0], colors, np.full(colors.shape[:2], 255, np.uint8)))
 
-    def choose(self, area: Component, frame: Geometry, replaced: int | None = None) -> ObjectView:
-        """Choose an object for an area.
+    def choose(self, plate: Plate, height_m: float, key: Sequence[int], *, is_green: bool) -> Face:
+        """Choose for a plate at some height. With the same key, the choice stays unless another is clearly better."""
+        kinds = ("sign",) if self.is_signal else kinds_for(plate.size_m, height_m)
+        costs = np.random.default_rng([self._seed, *key]).normal(0, _VARIETY, len(self._faces))
+        for number, face in enumerate(self._faces):
+            across, down = (face.box_px[2:] - face.box_px[:2]) / plate.size_m
+            mismatch = np.abs(face.silhouette - plate.silhouette).sum() / (1 + plate.silhouette.sum())
+            is_unfit = face.kind not in kinds or face.is_green is (not is_green)
+            costs[number] += face.cost + mismatch + _STRETCH_COST * abs(np.log(across / down)) + 2 * is_unfit
+        return self._faces[costs.argmin()]
 
-        Args:
-            replaced: an object whose color it should have. That one is kept unless another is clearly better.
-        """
-        costs = self._costs_of_quality(area, frame) + self._costs_of_variety(replaced) + self._costs_of_shape(area, frame)
-        costs += _EXCLUDED_COST * (self._candidates % 2)  # lettering must not be mirrored
-        costs += _AVERTED_COST * (np.abs(self._index.headings[self._candidates]) <= 90)
-        costs += _EXCLUDED_COST * np.array([self.shows_wrong_signal(number) for number in self._candidates.tolist()])
-        self._recent.append(int(self._candidates[costs.argmin()]))
-        return self.view(self._recent[-1])
+    def _cutout(self, number: int, cost: float, retrieval: Retrieval) -> Face:
+        red, green, blue, alpha = cv2.split(retrieval.library.cutout(number))
+        is_rendered = retrieval.library.objects.photos[number] == NO_PHOTO
+        is_lit = self.is_signal and is_rendered and cv2.absdiff(red, green).max() > LENS_PURITY
+        is_green = bool(cv2.subtract(green, red).max() > LENS_PURITY) if is_lit else None
+        return Face.of("sign", retrieval.light.relit_object(cv2.merge([red, green, blue]), number), alpha, cost, is_green=is_green)
 
-    def view(self, number: int) -> ObjectView:
-        """An object of the library."""
-        cutout = self._library.cutout(number)
-        colors = self._retrieval.light.relit_object(cv2.cvtColor(cutout, cv2.COLOR_RGBA2RGB), number)
-        texture = Texture(np.dstack([colors, cutout[..., 3]]))
-        return ObjectView(number, texture)
 
-    def shows_wrong_signal(self, number: int) -> bool:
-        """Whether an object is a traffic light of the wrong color, while the library has one of the right color."""
-        return self.is_signal and self._signals.get(number) is (not self.is_green) and self.is_green in self._signals.values()
+def kinds_for(size_m: np.ndarray, height_m: float) -> tuple[str, ...]:
+    """Tell what a plate can be, by its size and the height of its middle.
 
-    @functools.cached_property
-    def _signals(self) -> dict[int, bool]:
-        """Whether each rendered traffic light with a lit lamp is green."""
-        signals = {}
-        for number in self._candidates[self._index.photos[self._candidates] == NO_PHOTO].tolist():
-            red, green, *_ = cv2.split(self._library.cutout(number).astype(np.int16))
-            if np.abs(green - red).max() > LENS_PURITY:
-                signals[number] = bool((green - red).max() > LENS_PURITY)
-        return signals
-
-    def _costs_of_quality(self, area: Component, frame: Geometry) -> np.ndarray:
-        """For light, resolution and wholeness."""
-        numbers, size = self._candidates, frame.labels.shape
-        photos = self._index.photos[numbers]
-        light = np.where(photos == NO_PHOTO, 0, self._retrieval.photo_costs[photos] / 2)
-        wanted_px = _EXPECTED_GROWTH * (area.num_pixels**0.5 + _SMALL_OBJECT * size[1])
-        blur = np.log(wanted_px / self._index.sides_px[numbers]).clip(min=0)
-        wanted_cuts = cut_sides(area.box, size)
-        cuts = (self._index.cut_sides[numbers] != wanted_cuts).sum(axis=1)
-        return light + _BLUR_COST * blur + _CUT_COST * cuts + _FALLBACK_COST * self._library.is_fallback_object[numbers]
-
-    def _costs_of_variety(self, replaced: int | None) -> np.ndarray:
-        """For having been chosen lately, or for not resembling the object that it replaces."""
-        numbers, index = self._candidates, self._index
-        identities, places = np.unique(index.identities[numbers], return_inverse=True)
-        costs = self._retrieval.random.normal(0, _VARIETY, len(identities))[places]
-        if replaced is not None:
-            costs += np.abs(index.log_colors[numbers] - index.log_colors[replaced]).mean(axis=1)
-            return costs - _REPEAT_COST * (numbers == replaced)
-        recent, photos = list(self._recent), index.photos[numbers, None]
-        is_same = index.identities[numbers, None] == index.identities[recent]
-        may_be_same = (photos != NO_PHOTO) & are_neighbors(photos, index.photos[recent])
-        return costs + _REPEAT_COST * (is_same | may_be_same).any(axis=1)
-
-    def _costs_of_shape(self, area: Component, frame: Geometry) -> np.ndarray:
-        """Return the costs of other proportions, of another bearing, and of a silhouette that misses the area."""
-        numbers, index = self._candidates, self._index
-        left, top, right, bottom = index.boxes[numbers].T
-        stretch = np.log((right - left) / (bottom - top) * len(area.mask) / area.mask.shape[1])
-
-        photos = index.photos[numbers]
-        seen_at = (left + right) / 2 - self._library.photos.vanishing_points[photos, 0]
-        other_bearing = np.abs(seen_at - frame.offset_of(area.box)) * (photos != NO_PHOTO)
-
-        wanted = cv2.resize(area.mask * np.uint8(255), (SILHOUETTE_CELLS, SILHOUETTE_CELLS), interpolation=cv2.INTER_AREA)
-        shared, united = (combine(index.silhouettes[numbers], wanted).sum(axis=(1, 2)) for combine in (np.minimum, np.maximum))
-        return _STRETCH_COST * np.abs(stretch) + _BEARING_COST * other_bearing - shared / united.clip(min=1)
+    Example:
+        >>> kinds_for(np.array([0.6, 0.6]), 2.5), kinds_for(np.array([4.0, 3.0]), 2.5)
+        (('sign',), ('poster',))
+    """
+    side_m = np.sqrt(size_m.prod())
+    if side_m > _MAX_BOARD_M:
+        return ("poster",)
+    if height_m < _MIN_MOUNTING_M:
+        return ("poster", "beacon")
+    return ("board", "poster") if side_m > _MAX_SIGN_M else ("sign",)

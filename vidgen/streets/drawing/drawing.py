@@ -12,16 +12,14 @@ import cv2
 import numpy as np
 
 from vidgen.streets.coordinates import grid
-from vidgen.streets.drawing.layers import ObjectLayer
+from vidgen.streets.drawing.geometry import MAX_DISTANCE_M, SceneryGeometry
+from vidgen.streets.drawing.layers import ObjectLayer, Tier
 from vidgen.streets.library.materials import FRONTAL, GLOW, UP
 from vidgen.streets.planning.egomotion import Geometry
 from vidgen.streets.planning.pinhole import NEAR_M
 from vidgen.streets.planning.plan import Plan
 from vidgen.streets.roles import Role, where_role
 
-MAX_DISTANCE_M = 200.0
-"""Of ground that reaches the horizon."""
-_HOOD_M = 1.5
 _SIDE_CHANGE = 0.05
 """Frame widths around the vanishing point within which walls change from facing right to facing left."""
 _OBJECT_NORMAL = (0.0, -0.2, -0.8)
@@ -57,8 +55,6 @@ class Drawing:
     """A frame in the light of its photos. See `PaintedCanvas` for the image, labels, flow and ids.
 
     Attributes:
-        scenery: the frame without its objects.
-        distances_m: along the ground to each upright class, by column.
         layers: the objects, from back to front.
     """
 
@@ -67,10 +63,14 @@ class Drawing:
     labels: np.ndarray
     flow: np.ndarray
     ids: np.ndarray
-    scenery: Geometry
-    distances_m: dict[int, np.ndarray]
+    geometry: SceneryGeometry
     layers: list[ObjectLayer]
     surfaces: Surfaces | None
+
+    @property
+    def scenery(self) -> Geometry:
+        """The frame without its objects."""
+        return self.geometry.frame
 
     @functools.cached_property
     def depth_m(self) -> np.ndarray:
@@ -83,16 +83,7 @@ class Drawing:
     @functools.cached_property
     def scenery_depth_m(self) -> np.ndarray:
         """The same without objects. A simulator's depth is used wherever its labels show the scenery."""
-        down, ahead = self._rays
-        height_m = np.float32(self.plan.pinhole.height_m)
-        depth_m = np.repeat(height_m / np.maximum(down, height_m / MAX_DISTANCE_M), self.labels.shape[1], axis=1)
-        farthest_m = np.zeros(self.labels.shape[1], np.float32)
-        for label, distances_m in self.distances_m.items():
-            mask = self.scenery.labels == label
-            np.divide(distances_m, ahead, out=depth_m, where=mask)
-            np.maximum(farthest_m, distances_m, out=farthest_m, where=mask.any(axis=0))
-        np.minimum(depth_m, farthest_m / ahead, out=depth_m, where=farthest_m > 0)  # the ground ends where something stands on it
-        depth_m[where_role(self.scenery.roles, Role.HOOD)] = _HOOD_M
+        depth_m = self.geometry.depth_m.copy()
         if self.plan.depth_m is not None:
             is_known = (self.plan.depth_m > 0) & np.isfinite(self.plan.depth_m)
             np.copyto(depth_m, self.plan.depth_m, where=is_known & (self.plan.geometry.roles == self.scenery.roles))
@@ -101,8 +92,8 @@ class Drawing:
 
     @functools.cached_property
     def layer_depths_m(self) -> list[np.ndarray | float]:
-        """The depth of each layer: its own, or else that of its labels."""
-        return [self._depth_of_labels(layer) if layer.depth_m is None else layer.depth_m for layer in self.layers]
+        """The depth of each layer: its own, unless a simulator gives that of a pole or a sign."""
+        return list(map(self._depth_of, self.layers))
 
     @functools.cached_property
     def scenery_alpha(self) -> np.ndarray:
@@ -141,18 +132,10 @@ class Drawing:
                 window += np.moveaxis(layer.glow, -1, 0) * (layer.alpha * (_LAMP_GAIN * lamps**0.5 / 255))
         return np.square(levels, out=levels)
 
-    @functools.cached_property
-    def _rays(self) -> tuple[np.ndarray, np.ndarray]:
-        return self.plan.pinhole.rays_by_row(grid(*self.labels.shape)[:, :1, 1])
-
-    def _depth_of_labels(self, layer: ObjectLayer) -> np.ndarray | float:
-        rows, columns = layer.window
-        is_labeled = (self.plan.geometry.labels[layer.window] == layer.label) & (layer.alpha > 0)
-        if self.plan.depth_m is not None:
+    def _depth_of(self, layer: ObjectLayer) -> np.ndarray | float:
+        if self.plan.depth_m is not None and layer.order[0] >= Tier.POLES:
             given_m = self.plan.depth_m[layer.window]
+            is_labeled = (self.plan.geometry.labels[layer.window] == layer.label) & (layer.alpha > 0)
             if (is_known := is_labeled & (given_m > 0) & np.isfinite(given_m)).any():
                 return np.where(is_known, given_m, np.median(given_m[is_known]))
-        if layer.label not in self.distances_m:
-            return float(self.scenery_depth_m[layer.window].min(initial=MAX_DISTANCE_M))
-        weights = np.square(layer.alpha.sum(axis=0)) + 1e-6  # a mast tells more than its arm
-        return np.average(self.distances_m[layer.label][columns], weights=weights) / self._rays[1][rows]
+        return float(self.scenery_depth_m[layer.window].min(initial=MAX_DISTANCE_M)) if layer.depth_m is None else layer.depth_m

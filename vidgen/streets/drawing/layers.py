@@ -25,10 +25,10 @@ class ObjectLayer:
 
     Attributes:
         colors, alpha: uint8 [h,w,3] and float32 [h,w], within the window.
-        flow: pixels to where it was, float32 [h,w,2]; None if it moves as the camera predicts.
+        flow: pixels to where it was, float32 [h,w,2]; None if it moves as what is behind it.
         order: its tier, and the row of its foot.
         identity: of a vehicle, a person or a two-wheeler; it lasts along its track, and is unique in the video.
-        depth_m: along the camera's axis, float32 [h,w] or one number; None if the disparity of its labels tells it.
+        depth_m: along the camera's axis, float32 [h,w] or one number; None for that of the scenery behind it.
         normals: in level coordinates, float32 [h,w,3]. Like `glow`, they are only drawn for lighting.
         glow: the color that its lamps emit when they are lit, and black elsewhere; uint8 [h,w,3].
     """

@@ -6,7 +6,7 @@ import cv2
 import numpy as np
 
 from vidgen.imaging.areas import rows_of
-from vidgen.imaging.masks import components, distance_to
+from vidgen.imaging.masks import distance_to
 
 _RIM = 0.009
 """Frame widths by which gaps between leaves reach into a crown."""
@@ -14,9 +14,6 @@ _LEAF, _TWIG = 0.004, 0.02
 """Frame widths. Shadows between these sizes become gaps."""
 _USUAL_GAP, _GAP_CONTRAST = 0.25, 0.6
 """The share of the rim that gaps take, and by what share a spot is darker than its surroundings if it takes a whole rim more."""
-_MAX_TRUNK_WIDTH, _MIN_TRUNK_HEIGHT = 0.03, 0.025
-"""Frame widths."""
-_MIN_SLENDERNESS = 1.4
 BARK = np.array([1.15, 0.98, 0.8], np.float32)
 """The color of a trunk, relative to the brightness of its leaves."""
 
@@ -40,8 +37,17 @@ class Crowns:
         self.rim = np.zeros_like(mask)
         self.rim[rows] = mask[rows] & (depth_px <= self._rim_px) & cv2.dilate(thick, np.ones((3, 3), np.uint8)).view(bool)
         self._rows = rows
+        self._open_space = open_space
         self._rim_pixels = np.flatnonzero(self.rim)
         self._depth_px = depth_px.take(self._rim_pixels)
+
+    def see_through(self, labels: np.ndarray) -> np.ndarray:
+        """Return a label map in which the rim has a class that lies beside it."""
+        square = np.ones((3 + 2 * int(self._rim_px),) * 2, np.uint8)
+        beside = cv2.dilate(labels[self._rows] * self._open_space, square)
+        labels = labels.copy()
+        labels.put(self._rim_pixels, beside.take(self._rim_pixels))
+        return labels
 
     def rim_alpha(self, leaves: np.ndarray) -> np.ndarray:
         """Return the opacity of each pixel of the rim. Gaps are the shadows of the leaves' texture, so they travel with it."""
@@ -61,17 +67,3 @@ class Crowns:
         behind, in_front = (pixels.reshape(-1, 3).take(self._rim_pixels, axis=0).astype(float) for pixels in (image, leaves))
         cv2.copyTo(leaves, self.mask.view(np.uint8), image)
         image.reshape(-1, 3)[self._rim_pixels] = np.rint(behind + rim_alpha[:, None] * (in_front - behind))
-
-
-def trunks_in(foliage: np.ndarray, horizon: float) -> np.ndarray:
-    """The tall and narrow parts of a mask that reach down to the ground."""
-    width = foliage.shape[1]
-    across, down = (max(3, round(length * width)) | 1 for length in (_MAX_TRUNK_WIDTH, _MIN_TRUNK_HEIGHT))
-    narrow = cv2.morphologyEx(foliage.view(np.uint8), cv2.MORPH_TOPHAT, np.ones((1, across), np.uint8))
-    tall = cv2.morphologyEx(narrow, cv2.MORPH_OPEN, np.ones((down, 1), np.uint8)).view(bool)
-    trunks = np.zeros_like(foliage)
-    for area in components(tall):
-        rows, columns = area.mask.shape
-        if area.box[3] > horizon * width and rows > _MIN_SLENDERNESS * columns:
-            trunks[area.window] |= area.mask
-    return trunks

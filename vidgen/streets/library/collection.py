@@ -15,16 +15,17 @@ import numpy as np
 
 from vidgen.imaging.masks import blurred, nearest_filled
 from vidgen.media.label_names import nearest_classes, standard_name
-from vidgen.streets.library.facades import resolution_of
+from vidgen.streets.library.catalog import Catalog
 from vidgen.streets.library.index import LAYOUT_CELLS, LAYOUT_EXTENT, NO_PHOTO, ObjectIndex, PhotoIndex
 from vidgen.streets.library.library_file import LibraryFile, Photo
-from vidgen.streets.planning.depth import MIN_DISPARITY
+from vidgen.streets.planning.world.sight import Legend
 from vidgen.streets.roles import NO_CLASS, OBJECTS, Role, is_kind_of, roles_of
 
 _MIN_LABELED_SHARE = 2 / 3
 _MIN_SHOWN_SHARE = 0.01
 _OUTLINE_BLUR_PX = 0.7
-_DECODED_PHOTOS, _DECODED_OBJECTS = 32, 256
+_DECODED_PHOTOS = 8
+_DECODED_OBJECTS = 256
 """How many are kept in memory."""
 
 
@@ -47,13 +48,13 @@ class Library:
 
     Args:
         fallback: a library, of any classes, for what this one lacks or shows badly.
-        is_trusted: always use its own road and objects, since they are sharp and well labeled, as in a data set.
+        is_trusted: always use its own houses and objects, since they are sharp and well labeled, as in a data set.
 
     Attributes:
         photos, objects: their indices, with those of the fallback last.
         is_fallback_photo, is_fallback_object: bool [N] and [M].
         roles: see `roles_of`.
-        is_house: the classes with roofs and shop signs, bool [256].
+        catalog: the pictures for its walls.
         candidates: the objects of each class that has any.
         substitutes: what each class is drawn as, uint8 [256]: a related one, if no photo shows it.
 
@@ -75,8 +76,9 @@ class Library:
         self.where = where
         self.is_trusted = is_trusted
         self.roles = roles_of(class_names)
-        self.is_house = self.is_kind_of("building") & ~self.is_kind_of("wall", "fence")
+        self.legend = Legend(class_names)
         self.file = LibraryFile(content, len(class_names), where)
+        self.catalog = Catalog(self.file, class_names)
         self._shelves = [_Shelf(self.file, np.arange(256, dtype=np.uint8), np.arange(len(self.file.objects)))]
         photos, objects = self.file.photos, self.file.objects
         if fallback is not None:
@@ -109,17 +111,6 @@ class Library:
         photo = self._decoded_photo(number // 2)
         return (cv2.flip(photo.image, 1), cv2.flip(photo.labels, 1)) if number % 2 else (photo.image, photo.labels)
 
-    def detail(self, number: int) -> np.ndarray | None:
-        """Return a photo at its higher resolution, if it has one."""
-        shelf, on_shelf = self._shelf_of(number // 2)
-        return _mirror_if_odd(shelf.file.detail(on_shelf), number)
-
-    def material(self, number: int) -> np.ndarray | None:
-        """Return the material map of a photo, if it has one."""
-        shelf, on_shelf = self._shelf_of(number // 2)
-        material = shelf.file.material(on_shelf, self._decoded_photo(number // 2).labels.shape)
-        return _mirror_if_odd(material, number)
-
     def agreement(self, offsets: np.ndarray, labels: np.ndarray) -> np.ndarray:
         """The share of points at which each photo has the given classes, [...,N].
 
@@ -130,16 +121,6 @@ class Library:
         cells = _layout_cells(offsets)
         agrees = self._layouts_by_cell[cells[..., 1], cells[..., 0]] == labels[:, None]
         return agrees.sum(axis=-2, dtype=np.uint16) / max(1, len(labels))
-
-    def foot_disparities(self, offsets_x: np.ndarray) -> np.ndarray:
-        """The disparity of walls and trees in each photo at horizontal offsets [...] from the vanishing point, [...,N]."""
-        return self._feet_by_column[_layout_cells(offsets_x)]
-
-    @functools.cached_property
-    def _feet_by_column(self) -> np.ndarray:
-        below_horizon = self.roles[self._layouts_by_cell[LAYOUT_CELLS // 2 :]]
-        is_upright = (below_horizon == Role.WALL) | (below_horizon == Role.FOLIAGE)
-        return np.maximum(is_upright.sum(axis=0) * LAYOUT_EXTENT / LAYOUT_CELLS, MIN_DISPARITY)
 
     @functools.cached_property
     def shares(self) -> np.ndarray:
@@ -152,13 +133,6 @@ class Library:
     def own_shares(self) -> np.ndarray:
         """The largest share of each class in one of its own photos, [256]."""
         return self.shares[~self.is_fallback_photo].max(axis=0)
-
-    @functools.cached_property
-    def facade_resolutions_px(self) -> np.ndarray:
-        """The `resolution_of` each of its own photos, and infinity for the fallback's, [N]."""
-        own = map(self.file.photo, range(len(self.file.photos)))
-        widths_px = np.repeat([resolution_of(photo.image, self.roles[photo.labels] == Role.WALL) for photo in own], 2)
-        return np.append(widths_px, np.full(len(self) - len(widths_px), np.inf))
 
     @property
     def shows_well(self) -> np.ndarray:
@@ -232,10 +206,6 @@ class Library:
         inside = cv2.erode(mask.view(np.uint8), np.ones((3, 3), np.uint8)).view(bool)  # its rim has the background's color
         colors = nearest_filled(photo.image[window], inside if inside.any() else mask)
         return np.dstack([colors, cv2.convertScaleAbs(blurred(mask, _OUTLINE_BLUR_PX), alpha=255)])
-
-
-def _mirror_if_odd(pixels: np.ndarray | None, number: int) -> np.ndarray | None:
-    return cv2.flip(pixels, 1) if number % 2 and pixels is not None else pixels
 
 
 def _layout_cells(offsets: np.ndarray) -> np.ndarray:

@@ -9,7 +9,6 @@ import itertools
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, fields
 
-import cv2
 import numpy as np
 from safetensors import SafetensorError
 from safetensors.numpy import load, save
@@ -23,7 +22,7 @@ from vidgen.streets.roles import OBJECTS, classes_in, roles_of
 from vidgen.streets.textures import OPAQUE
 
 FORMAT = 2
-_JPEG_QUALITY, _DETAIL_QUALITY, _MATERIAL_QUALITY = 92, 80, 70
+_JPEG_QUALITY = 92
 _MIN_OBJECT = 0.012
 """Frame widths. An object with less area than a square of this side is not indexed."""
 _PHOTO_COLUMNS = {"vanishing_points": "points", "layouts": "layouts", "colors": "colors", "clutter": "clutter", "blacks": "blacks"}
@@ -37,16 +36,12 @@ class Photo:
 
     Attributes:
         horizon: frame widths below the top, if that is known. One label map does not tell it where a wall closes the street.
-        material: see `materials`.
-        detail: the image at a higher resolution, for what is near and for HD frames.
     """
 
     image: np.ndarray
     labels: np.ndarray
     instances: np.ndarray | None = None
     horizon: float | None = None
-    material: np.ndarray | None = None
-    detail: np.ndarray | None = None
 
 
 @dataclass(frozen=True)
@@ -64,11 +59,16 @@ class Cutout:
 
 
 def pack(
-    photos: Iterable[Photo], class_names: Sequence[str], cutouts: Iterable[Cutout] = (), quality: int = _JPEG_QUALITY
+    photos: Iterable[Photo],
+    class_names: Sequence[str],
+    cutouts: Iterable[Cutout] = (),
+    quality: int = _JPEG_QUALITY,
+    *,
+    is_rendered: bool = False,
 ) -> bytes:
-    """The content of a library."""
+    """The content of a library. One that `is_rendered` shows the town whose textures all street models share."""
     roles = roles_of(class_names)
-    arrays = {"format": np.array([FORMAT])}
+    arrays = {"format": np.array([FORMAT])} | ({"rendered": np.array([True])} if is_rendered else {})
     photo_rows, object_rows = [], []
     for number, cutout in enumerate(cutouts):
         arrays |= _encoded_cutout(number, cutout, quality)
@@ -100,10 +100,6 @@ def _encoded_photo(number: int, photo: Photo, quality: int) -> dict[str, np.ndar
     }
     if photo.instances is not None:
         arrays[f"instances {number}"] = _bytes(images.encode_png(photo.instances))
-    if photo.detail is not None:
-        arrays[f"detail {number}"] = _bytes(images.encode_jpeg(photo.detail, _DETAIL_QUALITY))
-    if photo.material is not None:  # its channels lie one below the other, since JPEG would mix them
-        arrays[f"material {number}"] = _bytes(images.encode_jpeg(np.vstack(cv2.split(photo.material)), _MATERIAL_QUALITY))
     return arrays
 
 
@@ -156,23 +152,17 @@ class LibraryFile:
         except (SafetensorError, ValueError, IndexError, TypeError, OverflowError) as error:
             raise self._damaged(str(error)) from error
 
+    @property
+    def is_rendered(self) -> bool:
+        """See `pack`. In earlier files, only rendered photos had material maps."""
+        return "rendered" in self._arrays or "material 0" in self._arrays
+
     def photo(self, number: int) -> Photo:
         """Decode a photo."""
         image = self._decoded(f"photo {number}", channels=(3,))
         labels = self._decoded(f"labels {number}", like=image)
         has_instances = f"instances {number}" in self._arrays
         return Photo(image, labels, self._decoded(f"instances {number}", like=image) if has_instances else None)
-
-    def detail(self, number: int) -> np.ndarray | None:
-        """Decode a photo at its higher resolution, if it has one."""
-        return self._decoded(f"detail {number}", channels=(3,)) if f"detail {number}" in self._arrays else None
-
-    def material(self, number: int, size: tuple[int, ...]) -> np.ndarray | None:
-        """Decode the material map of a photo of (height, width), if it has one."""
-        if f"material {number}" not in self._arrays:
-            return None
-        planes = self._decoded(f"material {number}", like=np.empty((3 * size[0], size[1]), bool))
-        return cv2.merge(np.split(planes.astype(np.uint8), 3))
 
     def cutout(self, number: int) -> np.ndarray:
         """Decode an object that has no photo: uint8 [h,w,4], whose colors go on beyond its outline."""

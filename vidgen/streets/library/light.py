@@ -48,6 +48,7 @@ class Light:
 
     Attributes:
         distances: how much the cast of each photo differs from it, [N]; 0 for those of the fallback.
+        from_rendering: the affine map [3,4] of colors from the light of the included library into this one.
     """
 
     def __init__(self, library: Library, casts: np.ndarray, photo: int) -> None:
@@ -57,7 +58,7 @@ class Light:
         self.distances = np.pad(own_distances, (0, is_fallback.sum()))
         self._log_gains = (casts[photo] - casts).mean(axis=1)
         self._colors = _mean_colors(index.colors[~is_fallback], (own_distances + _SIMILAR_CAST) ** -4)
-        self._from_fallback = np.eye(3, 4)
+        self.from_rendering = np.eye(3, 4)
         if is_fallback.any():
             their_colors = _mean_colors(index.colors[is_fallback], np.ones(is_fallback.sum()))
             black, their_black = (
@@ -65,7 +66,7 @@ class Light:
             )
             gain = self._gain_between(self._colors - black, their_colors - their_black)
             offset = black - gain * their_black
-            self._from_fallback = np.column_stack([np.diag(gain), offset])
+            self.from_rendering = np.column_stack([np.diag(gain), offset])
             is_theirs = np.isnan(self._colors) | (~library.shows_well[: len(their_colors), None] & np.isfinite(their_colors))
             self._colors = np.where(is_theirs, (gain * their_colors + offset).clip(0, 255), self._colors)
 
@@ -75,16 +76,16 @@ class Light:
 
     def relit_surface(self, pixels: np.ndarray, photo: int) -> np.ndarray:
         """Pixels uint8 [h,w,3] of a photo. Those of the library's own are left to the colors of their classes."""
-        return cv2.transform(pixels, self._from_fallback) if self._library.is_fallback_photo[photo] else pixels
+        return cv2.transform(pixels, self.from_rendering) if self._library.is_fallback_photo[photo] else pixels
 
     def relit_rendering(self, pixels: np.ndarray) -> np.ndarray:
         """Bring pixels uint8 [h,w,3] from the light of the included library into this one."""
-        return cv2.transform(pixels, self._from_fallback)
+        return cv2.transform(pixels, self.from_rendering)
 
     def relit_object(self, pixels: np.ndarray, number: int) -> np.ndarray:
         """Pixels uint8 [h,w,3] of an object."""
         if self._library.is_fallback_object[number]:
-            return cv2.transform(pixels, self._from_fallback)
+            return cv2.transform(pixels, self.from_rendering)
         photo = self._library.objects.photos[number]
         log_gain = self._log_gains.mean(axis=0) if photo == NO_PHOTO else self._log_gains[photo]
         return cv2.transform(pixels, np.diag(np.exp(_OBJECT_GAIN_POWER * log_gain)))

@@ -1,7 +1,7 @@
-"""Material maps: what lighting needs to know about the walls of a photo, beyond their color.
+"""Material maps: what lighting needs to know about the scenery, beyond its color.
 
 A map is uint8 [H,W,3]. Its channels say how brightly a pixel glows at night, how far it faces up, and how far it faces the camera.
-The rest of its normal points across the street, so a map also holds for its mirror image. Rendered stills come with one.
+The rest of its normal points across the street.
 """
 
 from __future__ import annotations
@@ -10,17 +10,15 @@ import cv2
 import numpy as np
 
 GLOW, UP, FRONTAL = range(3)
-ROOF = (0, 225, 80)
 _LEAF_TILT, _LEAF_FRONTAL = 110, 150
 """How far a leaf of the mean brightness faces up, and the camera."""
 
 
-def of_plane(plane: np.ndarray, vanishing_point: np.ndarray) -> np.ndarray:
-    """Return the map [1,1,3] of a flat wall with dark windows, whose disparity is `plane` @ (x, y, 1)."""
-    across, ahead = plane[0], plane @ [*vanishing_point, 1]
-    material = np.zeros((1, 1, 3), np.uint8)
-    material[..., FRONTAL] = 255 * np.cos(np.arctan2(across, abs(ahead)))
-    return material
+def of_wall(glow_and_up: np.ndarray, frontal: float) -> np.ndarray:
+    """Complete the first two channels of a wall's map, given the cosine by which the wall faces the camera."""
+    glow, up, *_ = cv2.split(glow_and_up)
+    by_up = abs(frontal) * np.sqrt(255**2 - np.arange(256) ** 2)
+    return cv2.merge([glow, up, cv2.LUT(up, by_up.astype(np.uint8))])
 
 
 def of_leaves(leaves: np.ndarray, mean_color: np.ndarray) -> np.ndarray:

@@ -8,12 +8,9 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from vidgen.streets.planning.clock import retention
-from vidgen.streets.planning.pinhole import Pose, rotation_by
+from vidgen.streets.planning.pinhole import rotation_by
 from vidgen.streets.planning.plan import Plan
 
-_LEVELING_S = 0.6
-"""In this time the ground loses most of its tilt. It shakes as the road's texture does, but errors do not add up."""
 _IN_VIEW_M = np.array([[-6, 1], [6, 1], [400, 250], [-400, 250]], np.float32)
 _SUBPIXEL_BITS = 4
 _MAX_POSITION = 16.0
@@ -30,19 +27,15 @@ class Ground:
     """
 
     def __init__(self, first: Plan) -> None:
-        self.camera = Pose(np.zeros(3), 0.0)
-        self.velocity_m_s = np.zeros(3)
-        self.interval_s = first.interval_s
-        self.into_frame = _level_view(first)
+        self.advance(first)
 
     def advance(self, plan: Plan) -> None:
-        """Move on by the camera's step."""
-        pinhole, step = plan.pinhole, plan.geometry.camera
-        from_world = np.linalg.inv(self.into_world)
-        before, self.camera = self.camera, pinhole.advance(self.camera, step)
-        self.velocity_m_s = (self.camera.position_m - before.position_m) / self.interval_s
-        as_the_road = np.linalg.solve(step.homography(step.ground), self.into_frame @ from_world @ self.into_world)
-        self.into_frame = as_the_road + (1 - retention(self.interval_s, _LEVELING_S)) * (_level_view(plan) - as_the_road)
+        """Move on to a frame."""
+        view, before = plan.world.view, plan.world.previous_view
+        self.camera = view.pose
+        self.interval_s = plan.interval_s
+        self.velocity_m_s = (view.pose.position_m - before.pose.position_m) / plan.interval_s
+        self.into_frame = view.from_ground @ self.into_world
 
     @property
     def into_world(self) -> np.ndarray:
@@ -72,7 +65,3 @@ class Ground:
         positions = (seen[:, :2] / np.maximum(seen[:, 2:], 1e-2)).clip(-_MAX_POSITION, _MAX_POSITION)
         corners = np.rint((positions * mask.shape[1] - 0.5) * 2**_SUBPIXEL_BITS).astype(np.int32)
         cv2.fillPoly(mask, [corners], (255 * opacity,), cv2.LINE_AA, _SUBPIXEL_BITS)
-
-
-def _level_view(plan: Plan) -> np.ndarray:
-    return plan.pinhole.matrix[:, [0, 2, 1]] * [1, 1, plan.pinhole.height_m]

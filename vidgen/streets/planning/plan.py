@@ -10,6 +10,7 @@ from vidgen.streets.planning.clock import DEFAULT_FPS
 from vidgen.streets.planning.egomotion import Geometry
 from vidgen.streets.planning.figures.kinds import Kind
 from vidgen.streets.planning.pinhole import Pinhole, Pose, rotation_by
+from vidgen.streets.planning.world.survey import World
 
 _UNIT_BOX = np.array([(x, y, z) for x in (-0.5, 0.5) for y in (-1, 0) for z in (-0.5, 0.5)])
 _ROOM_FOR_LIMBS = np.array([0.28, 0.02, 0.45])
@@ -88,6 +89,7 @@ class Plan:
 
     Attributes:
         geometry: its labels without the own hood, their depth, and the camera's step.
+        world: what stands still.
         vehicles, figures: from far to near.
         keeps_left: whether traffic drives on the left.
         drives_on: whether the camera is moving at the end of the look-ahead.
@@ -97,6 +99,7 @@ class Plan:
 
     geometry: Geometry
     pinhole: Pinhole
+    world: World
     vehicles: tuple[Vehicle, ...]
     figures: tuple[Figure, ...]
     keeps_left: bool

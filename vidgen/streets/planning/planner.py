@@ -1,7 +1,7 @@
 """Makes a `Plan` for each label map, from those before it and a bounded number after it.
 
-    label map -> hood, egomotion, road, detection -> calibration -> tracker, figures      as each map arrives
-                                         bodies, trajectory, key frames, gaits -> Plan    once the look-ahead is full
+    label map -> hood, egomotion, road, detection -> calibration -> tracker, figures, sight    as each map arrives
+                                       bodies, trajectory, key frames, gaits, world -> Plan    once the look-ahead is full
 
 Without a look-ahead both happen at once, by the same code. Nothing is carried across a cut.
 """
@@ -30,10 +30,10 @@ from vidgen.streets.planning.plan import Plan, Shape
 from vidgen.streets.planning.road import Road
 from vidgen.streets.planning.track import Viewpoint
 from vidgen.streets.planning.traffic import Traffic
+from vidgen.streets.planning.world.sight import Legend, Sight
+from vidgen.streets.planning.world.survey import SPEED_LEAD_S, Survey
 from vidgen.streets.roles import OBJECTS, Role, is_kind_of, roles_of, where_class
 
-_SPEED_LEAD_S = 0.53
-"""Odometry's filter lags. The mean over this time ahead is centered on the present."""
 _BEND_MEMORY_S = 0.92
 _MAX_BEND = 0.01
 """A sharper turn, in radians a meter, is one around a corner, and says nothing about the road ahead."""
@@ -51,6 +51,7 @@ class _Frame:
     figures: list[Detection]
     found: Detections
     road_x: float
+    sight: Sight
 
 
 class Planner:
@@ -75,6 +76,7 @@ class Planner:
         self._is_bare_ground = (self._roles == Role.GROUND) & ~is_kind_of(class_names, "lane marking")
         self._is_asphalt = self._is_bare_ground & is_kind_of(class_names, "road")
         self._figure_detector = FigureDetector(class_names)
+        self._legend = Legend(class_names)
         self._motion = EgoMotion(self._roles, fps)
         self._identities = itertools.count(1)
         self._shots: deque[_Shot] = deque()
@@ -85,7 +87,7 @@ class Planner:
         hood = hood_in(vehicles)
         geometry = self._motion.step(self._repair(labels, hood), None if depth_m is None else np.where(hood, np.inf, depth_m))
         if geometry.is_cut:
-            self._shots.append(_Shot(self._candidates, self._seed, self._identities, self._interval_s))
+            self._shots.append(_Shot(self._legend, self._candidates, self._seed, self._identities, self._interval_s))
         shot = self._shots[-1]
         if instances is not None:
             instances = instances.astype(np.uint16 if 0 <= instances.min() <= instances.max() < 2**16 else np.int32)
@@ -96,7 +98,7 @@ class Planner:
             where_class(found.labels, self._is_asphalt), where_class(found.labels, self._is_object), geometry.camera.horizon
         )
         figures = self._figure_detector.detect(geometry.labels, geometry.roles, instances)
-        shot.add(_Frame(PackedGeometry(geometry), figures, found, shot.road.vanishing_x))
+        shot.add(_Frame(PackedGeometry(geometry), figures, found, shot.road.vanishing_x, self._legend.read(geometry)))
         return self._next_plan() if self._num_waiting > self._look_ahead else None
 
     def finish(self) -> Iterator[Plan]:
@@ -125,13 +127,16 @@ class Planner:
 class _Shot:
     """The frames between two cuts. Vehicles are tracked only when a plan is due, so that the camera is calibrated first."""
 
-    def __init__(self, candidates: dict[int, Candidates], seed: int, identities: Iterator[int], interval_s: float) -> None:
+    def __init__(
+        self, legend: Legend, candidates: dict[int, Candidates], seed: int, identities: Iterator[int], interval_s: float
+    ) -> None:
         self._interval_s = interval_s
         self.frames: deque[_Frame] = deque()
         self.road = Road(interval_s)
         self._calibration = Calibration(candidates, interval_s)
         self._traffic = Traffic(candidates, seed, identities)
         self._crowd = Crowd(identities)
+        self._survey = Survey(legend, interval_s)
         self._viewpoints: deque[Viewpoint] = deque()
         self._numbers = itertools.count()
         self._camera = Pose(np.zeros(3), 0.0)
@@ -145,6 +150,7 @@ class _Shot:
         for frame in itertools.islice(self.frames, len(self._viewpoints), None):
             self._viewpoints.append(self._next_viewpoint(frame))
             self._traffic.observe(frame.found, self._viewpoints[-1], self.road.suggests_left_hand_traffic)
+            self._survey.observe(frame.sight, self._viewpoints[-1].pinhole, self._viewpoints[-1].road_heading)
             self._crowd.observe(frame.figures, self._viewpoints[-1])
         vehicles = self._traffic.plan(self._viewpoints[0])
         speeds = [frame.geometry.camera.speed for frame in self.frames]
@@ -152,11 +158,12 @@ class _Shot:
         frame, viewpoint = self.frames.popleft(), self._viewpoints.popleft()
         geometry = frame.geometry.unpack()
         if not geometry.is_cut:
-            speed = float(np.mean(speeds[: frames_in(_SPEED_LEAD_S, self._interval_s)]))
+            speed = float(np.mean(speeds[: frames_in(SPEED_LEAD_S, self._interval_s)]))
             geometry = replace(geometry, camera=replace(geometry.camera, speed=speed))
         figures = self._crowd.plan(viewpoint, self._traffic.keeps_left)
+        world = self._survey.plan(keeps_left=self._traffic.keeps_left)
         return Plan(
-            geometry, viewpoint.pinhole, vehicles, figures, self._traffic.keeps_left, drives_on, interval_s=self._interval_s
+            geometry, viewpoint.pinhole, world, vehicles, figures, self._traffic.keeps_left, drives_on, interval_s=self._interval_s
         )
 
     def _next_viewpoint(self, frame: _Frame) -> Viewpoint:

@@ -1,0 +1,44 @@
+"""What the camera never passes: the sky, which only turns with it, and the car's own hood."""
+
+from __future__ import annotations
+
+import cv2
+import numpy as np
+
+from vidgen.imaging.areas import box_of
+from vidgen.imaging.conditions import resize_image, resize_labels
+from vidgen.streets.coordinates import scaling
+from vidgen.streets.library.retrieval import Retrieval
+from vidgen.streets.planning.world.view import View
+from vidgen.streets.roles import Role
+from vidgen.streets.textures import Texture, tiled
+
+_WIDTH_PX = 256
+_WIRE_PX = 7
+"""Anything thinner is removed, and so is a rim of this width: twigs and wires reach far into the sky."""
+
+
+class Backdrop:
+    """One class of one photo, continued over the rest of it."""
+
+    def __init__(self, label: int, retrieval: Retrieval) -> None:
+        library, photo = retrieval.library, retrieval.photo_of(label)
+        image, labels = library.photo(photo)
+        size = max(1, len(labels) * _WIDTH_PX // labels.shape[1]), _WIDTH_PX
+        known = cv2.erode((resize_labels(labels, size) == label).view(np.uint8), np.ones((_WIRE_PX, _WIRE_PX), np.uint8)) > 0
+        pixels = cv2.medianBlur(retrieval.light.relit_surface(resize_image(image, size), photo), _WIRE_PX)
+        self._pixels = tiled(pixels, known, (), _WIRE_PX) if known.any() else np.full_like(pixels, retrieval.light.color(label))
+        self._is_sky = library.roles[label] == Role.SKY
+        self._horizon = float(library.photos.vanishing_points[photo, 1])
+
+    def draw(self, image: np.ndarray, mask: np.ndarray, view: View) -> None:
+        """Draw it within a mask."""
+        if (window := box_of(mask)) is None:
+            return
+        if self._is_sky:
+            offset = view.pose.heading * view.pinhole.focal_length, self._horizon - view.horizon
+        else:
+            offset = 0, len(self._pixels) / _WIDTH_PX - view.pinhole.frame_height
+        into_texture_px = scaling(_WIDTH_PX / mask.shape[1], np.multiply(offset, _WIDTH_PX))
+        pixels = Texture(self._pixels, mirrors=(True, True)).view(into_texture_px, window)
+        cv2.copyTo(pixels, mask[window].view(np.uint8), image[window])

@@ -1,0 +1,114 @@
+"""Where each pixel of the scenery lies: on which surface, how far away, and where it was a frame ago. It needs no texture."""
+
+from __future__ import annotations
+
+import functools
+from collections.abc import Iterator
+from dataclasses import replace
+
+import cv2
+import numpy as np
+
+from vidgen.imaging.areas import box_of
+from vidgen.streets.coordinates import grid
+from vidgen.streets.drawing.layers import Window
+from vidgen.streets.planning.cleaning import specks_on_the_hood
+from vidgen.streets.planning.plan import Plan
+from vidgen.streets.planning.world.sight import Legend
+from vidgen.streets.planning.world.stretches import Stretch
+from vidgen.streets.planning.world.survey import World
+from vidgen.streets.planning.world.view import FAR_M
+from vidgen.streets.roles import Role, where_class, where_role
+
+MAX_DISTANCE_M = 200.0
+_HOOD_M = 1.5
+_FORESHORTENING = 5.0
+"""Learned texels of the ground are this many times as long as wide, or they would alias a few meters ahead."""
+
+
+class SceneryGeometry:
+    """That of one plan.
+
+    Attributes:
+        frame: the plan's, with its surfaces continued behind objects, trunks and paint.
+        ground_rows: from the first that shows the ground; all if none does.
+    """
+
+    def __init__(self, plan: Plan, legend: Legend) -> None:
+        self._world, given = plan.world, plan.geometry.labels
+        self._kinds = legend.kinds
+        hidden = where_class(given, ~legend.is_scenery) | specks_on_the_hood(where_class(given, legend.is_raised))
+        for fixture in plan.world.fixtures:
+            hidden[fixture.area.window] |= fixture.area.mask
+        behind = cv2.resize(plan.world.scenery.decode(), given.shape[::-1], interpolation=cv2.INTER_NEAREST)
+        labels = cv2.copyTo(behind, hidden.view(np.uint8), given.copy())
+        self.frame = replace(plan.geometry, labels=labels, roles=cv2.LUT(labels, legend.roles))
+        self.ground_rows = slice(int(where_role(self.frame.roles, Role.GROUND).any(axis=1).argmax()), len(labels))
+
+    @functools.cached_property
+    def stretches(self) -> list[tuple[Stretch, np.ndarray]]:
+        """Each stretch of the ground with its mask, bool [H,W]."""
+        rest, stretches = where_role(self.frame.roles, Role.GROUND), []
+        for stretch in self._world.stretches[:0:-1]:
+            beyond = rest & (cv2.transform(grid(*rest.shape), stretch.from_frame(self._world.view)[1:2]) > 0)
+            stretches.append((stretch, beyond))
+            rest = rest & ~beyond
+        return [*stretches, (self._world.stretches[0], rest)]
+
+    @functools.cached_property
+    def depth_m(self) -> np.ndarray:
+        """The depth along the camera's axis, float32 [H,W], up to `MAX_DISTANCE_M`."""
+        depth_m = 1 / np.maximum(self._rasterize(self.frame.labels.shape)[..., 2], 1 / MAX_DISTANCE_M)
+        depth_m[where_role(self.frame.roles, Role.HOOD)] = _HOOD_M
+        return depth_m
+
+    @functools.cached_property
+    def coordinates(self) -> np.ndarray:
+        """Meters across and along its surface, and 1, each over the depth: float32 [H/2,W/2,3], and 0 in the sky."""
+        return self._rasterize(self.frame.labels[::2, ::2].shape)
+
+    def surfaces(self, shown: np.ndarray) -> np.ndarray:
+        """Return those of a `Condition` at half the size, float32 [h,w,3], given the classes that the frame shows."""
+        across, along, nearness = cv2.split(self.coordinates)
+        depth_m = 1 / np.maximum(nearness, 1 / FAR_M)
+        along[self.frame.roles[::2, ::2] == Role.GROUND.value] /= _FORESHORTENING
+        return cv2.merge([across * depth_m, along * depth_m, self._kinds.take(shown[::2, ::2]).astype(np.float32)])
+
+    def flow(self) -> np.ndarray:
+        """Return the pixels into the previous frame, float32 [H,W,2]."""
+        height, width = self.frame.labels.shape
+        nearness = np.maximum(cv2.extractChannel(self.coordinates, 2), 0)
+        flow = width * motion_of(grid(*nearness.shape), nearness, self._world)
+        flow[self.frame.roles[::2, ::2] == Role.HOOD.value] = 0
+        return cv2.resize(flow, (width, height))
+
+    def _rasterize(self, size: tuple[int, ...]) -> np.ndarray:
+        coordinates = np.zeros((*size, 3), np.float32)
+        for from_frame, window, mask in self._planes(stride=1 if size == self.frame.labels.shape else 2):
+            cv2.copyTo(cv2.transform(grid(*size)[window], from_frame), mask[window].view(np.uint8), coordinates[window])
+        return coordinates
+
+    def _planes(self, stride: int) -> Iterator[tuple[np.ndarray, Window, np.ndarray]]:
+        view, some = self._world.view, np.s_[::stride, ::stride]
+        for stretch, whole_mask in self.stretches:
+            mask = np.ascontiguousarray(whole_mask[some])
+            if window := box_of(mask):
+                yield stretch.from_frame(view), window, mask
+        for label, panels in self._world.panels.items():
+            mask = self.frame.labels[some] == label
+            for panel in panels:
+                columns = slice(-(-panel.columns.start // stride), -(-panel.columns.stop // stride))
+                if panel.opacity > 0.5 and (window := window_in(mask, columns)):
+                    yield panel.wall.from_frame(view), window, mask
+
+
+def window_in(mask: np.ndarray, columns: slice) -> Window | None:
+    """Return the box of a mask within some columns; None if it has nothing there."""
+    left, top, width, height = cv2.boundingRect(mask[:, columns].view(np.uint8))
+    return np.s_[top : top + height, columns.start + left : columns.start + left + width] if height else None
+
+
+def motion_of(positions: np.ndarray, nearness: np.ndarray, world: World) -> np.ndarray:
+    """Return the frame widths from positions [h,w,2] to where they were, given 1 / depth as float32 [h,w]."""
+    before = cv2.perspectiveTransform(cv2.merge([positions, nearness]), world.view.into(world.previous_view))
+    return (before - positions).clip(-1, 1)

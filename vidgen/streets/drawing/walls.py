@@ -1,0 +1,146 @@
+"""Lays a picture on each wall of the map, at its true scale. A house gets as many floors as its height has room for."""
+
+from __future__ import annotations
+
+import itertools
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+
+import cv2
+import numpy as np
+
+from vidgen.streets.coordinates import scaling
+from vidgen.streets.drawing.geometry import window_in
+from vidgen.streets.drawing.layers import Window
+from vidgen.streets.library import materials, town
+from vidgen.streets.library.catalog import Picture
+from vidgen.streets.library.retrieval import Retrieval
+from vidgen.streets.planning.plan import Plan
+from vidgen.streets.planning.world.fronts import BARRIERS, HOUSES, PLANTS
+from vidgen.streets.planning.world.view import View, direction_of
+from vidgen.streets.planning.world.walls import LOT_M, MEMORY_S, Panel, Wall
+
+_OWN_COLOR = 0.5
+"""How far a house keeps its own mean color; the rest is that of its class in the video."""
+_MAX_FLOORS = 14
+_VISIBILITY_M = 2500.0
+_HAZE_LEVEL = 1.9
+"""The brightness of haze, against the road's."""
+_FRINGE_M = 1.2
+"""How far the twigs of a plant reach over the one behind it."""
+_STRIP_PX = 160
+"""A wall that recedes is looked up in strips of this width, each at its own resolution."""
+
+
+@dataclass
+class _Skin:
+    """How a wall looks.
+
+    Attributes:
+        into_texture_px: from meters on its front.
+        grade: the affine map [3,4] of its colors.
+    """
+
+    picture: Picture
+    num_floors: int | None
+    into_texture_px: np.ndarray
+    grade: np.ndarray
+    unseen_s: float = 0.0
+
+
+class WallPainter:
+    """Draws the houses, fences and trees of one shot."""
+
+    def __init__(self, retrieval: Retrieval) -> None:
+        self._retrieval = retrieval
+        self._library = retrieval.library
+        self._haze = _HAZE_LEVEL * retrieval.light.color(int(self._library.legend.is_road.argmax()))
+        self._skins: dict[int, _Skin] = {}
+
+    def dress(self, plan: Plan) -> None:
+        """Choose the looks of new walls, the nearest first, and forget those that the map has forgotten."""
+        for skin in self._skins.values():
+            skin.unseen_s += plan.interval_s
+        for panel in sorted(itertools.chain(*plan.world.panels.values()), key=lambda panel: panel.depth_m):
+            if panel.wall.identity not in self._skins:
+                self._skins[panel.wall.identity] = self._new_skin(panel.wall)
+            self._skins[panel.wall.identity].unseen_s = 0.0
+        self._skins = {identity: skin for identity, skin in self._skins.items() if skin.unseen_s < MEMORY_S}
+
+    def draw(self, image: np.ndarray, mask: np.ndarray, panels: Sequence[Panel], view: View) -> None:
+        """Draw the panels of a class within its mask."""
+        width = mask.shape[1]
+        for panel in panels:
+            skin = self._skins[panel.wall.identity]
+            texture = self._library.catalog.texture(skin.picture, skin.num_floors)
+            into_texture_px = skin.into_texture_px @ panel.wall.from_frame(view) @ scaling(1 / width)
+            clearness = np.exp(-panel.depth_m / _VISIBILITY_M)
+            grade = clearness * skin.grade + (1 - clearness) * np.outer(self._haze, (0, 0, 0, 1))
+            for window in _strips(mask, panel):
+                _lay(image[window], cv2.transform(texture.view(into_texture_px, window), grade), mask[window], panel.opacity)
+            if self._library.legend.build_of(panel.wall.label) != PLANTS:
+                continue
+            for window, reach in _fringes(mask, panel, view):  # bright leaves are in front, and reach farthest
+                leaves = texture.view(into_texture_px, window)
+                brightness = cv2.blur(cv2.extractChannel(leaves, 1), (5, 5)) / np.float32(1 + texture.mean[1])
+                alpha = (1 + brightness.clip(max=2) * 2 - 5 * reach).clip(0, 1) * np.float32(panel.opacity)
+                _lay(image[window], cv2.transform(leaves, grade), mask[window], alpha)
+
+    def draw_materials(self, material: np.ndarray, mask: np.ndarray, panels: Sequence[Panel], view: View) -> None:
+        """Do the same for lighting."""
+        for panel in panels:
+            skin = self._skins[panel.wall.identity]
+            texture = self._library.catalog.material(skin.picture, skin.num_floors)
+            into_texture_px = skin.into_texture_px @ panel.wall.from_frame(view) @ scaling(1 / mask.shape[1])
+            frontal = float(panel.wall.front.normal @ direction_of(view.pose.heading))
+            for window in _strips(mask, panel):
+                known = np.zeros_like(material[window]) if texture is None else texture.view(into_texture_px, window)
+                _lay(material[window], materials.of_wall(known, frontal), mask[window], panel.opacity)
+
+    def _new_skin(self, wall: Wall) -> _Skin:
+        build, light = self._library.legend.build_of(wall.label), self._retrieval.light
+        picture = self._retrieval.picture(wall, [skin.picture for skin in self._skins.values() if skin.unseen_s < MEMORY_S / 2])
+        num_floors = floors_of(wall) if build == HOUSES else None
+        texture = self._library.catalog.texture(picture, num_floors)
+        width_px, height_px = texture.size_px
+
+        texels_per_m = np.full(2, float(town.WALL_TEXELS_PER_M))
+        if build == BARRIERS or (build == HOUSES and picture.photo is None and not wall.is_cut_off):  # its top meets the skyline
+            texels_per_m[1] = np.clip(height_px / wall.height_m, 0.6 * texels_per_m[0], 1.6 * texels_per_m[0])
+        lot_m = np.mean(wall.extent_m) // LOT_M * LOT_M
+        left_px = -lot_m * texels_per_m[0] if build == HOUSES else self._retrieval.random.uniform(0, 2 * width_px)
+
+        relit = light.from_rendering if picture.photo is None and build != PLANTS else np.eye(3, 4)
+        gains = ((light.color(wall.label) + 1) / ((relit @ [*texture.mean, 1]).clip(min=0) + 1)) ** (
+            1 - _OWN_COLOR * (build != PLANTS)
+        )
+        return _Skin(picture, num_floors, scaling(texels_per_m, np.array([left_px, height_px])), gains[:, None] * relit)
+
+
+def floors_of(wall: Wall) -> int:
+    """Count the upper floors of a house. Its roof takes the place of one, and is out of sight if its top is."""
+    num_floors = round((wall.height_m - town.GROUND_FLOOR_M) / town.FLOOR_M)
+    return int(np.clip(max(num_floors + 1, town.NUM_UPPER_FLOORS) if wall.is_cut_off else num_floors - 1, 0, _MAX_FLOORS))
+
+
+def _strips(mask: np.ndarray, panel: Panel) -> Iterator[Window]:
+    start, stop = panel.columns.start, panel.columns.stop
+    edges = [start, *range(start - start % _STRIP_PX + _STRIP_PX, stop, _STRIP_PX), stop]
+    return filter(None, (window_in(mask, slice(*span)) for span in itertools.pairwise(edges)))
+
+
+def _fringes(mask: np.ndarray, panel: Panel, view: View) -> Iterator[tuple[Window, np.ndarray]]:
+    """Yield the windows on both sides of a panel, and how far each of their columns lies out, from 0 to 1."""
+    fringe_px = 1 + mask.shape[1] * min(_FRINGE_M * view.pinhole.focal_length / panel.depth_m, 0.1)
+    start, stop = panel.columns.start, panel.columns.stop
+    for edge, columns in ((start, slice(max(0, start - int(fringe_px)), start)), (stop, slice(stop, stop + int(fringe_px)))):
+        if window := window_in(mask, columns):
+            yield window, (np.abs(np.arange(window[1].start, window[1].stop) + 0.5 - edge) / fringe_px).astype(np.float32)
+
+
+def _lay(target: np.ndarray, pixels: np.ndarray, mask: np.ndarray, alpha: float | np.ndarray) -> None:
+    if isinstance(alpha, np.ndarray):
+        pixels = cv2.blendLinear(pixels, target, alpha, 1 - alpha)
+    elif alpha < 1:
+        pixels = cv2.addWeighted(pixels, alpha, target, 1 - alpha, 0)
+    cv2.copyTo(pixels, mask.view(np.uint8), target)

@@ -1,0 +1,93 @@
+"""The pictures that a library has for houses, fences and trees: those of the rendered town, and those in its own photos."""
+
+from __future__ import annotations
+
+import functools
+from collections.abc import Sequence
+from typing import NamedTuple
+
+import cv2
+import numpy as np
+
+from vidgen.media.sampling import spread_over
+from vidgen.streets.library import town
+from vidgen.streets.library.library_file import LibraryFile
+from vidgen.streets.library.rectification import Piece, pieces_in, rectify
+from vidgen.streets.planning.world.fronts import HOUSES, PLANTS
+from vidgen.streets.planning.world.sight import Legend
+from vidgen.streets.planning.world.walls import Wall
+from vidgen.streets.roles import is_kind_of
+from vidgen.streets.textures import Texture
+
+_MAX_PHOTOS = 64
+_MAX_TEXTURES = 40
+"""How many are kept in memory."""
+_OFFICE_M = 24.0
+"""A house that is higher is an office block."""
+
+
+class Picture(NamedTuple):
+    """An entry of a catalog. A filmed one has the library's number of its photo."""
+
+    name: str
+    photo: int | None = None
+    pixels_per_m: float = town.WALL_TEXELS_PER_M
+
+
+class Catalog:
+    """That of one library. Photos are searched when the first picture is needed, and rectified when they are drawn."""
+
+    def __init__(self, file: LibraryFile, class_names: Sequence[str]) -> None:
+        self._file = file
+        self._legend = Legend(class_names)
+        self._is_masonry = is_kind_of(class_names, "wall")
+        self.texture = functools.lru_cache(_MAX_TEXTURES)(self._make_texture)
+        self.material = functools.lru_cache(_MAX_TEXTURES)(_make_material)
+
+    def pictures_for(self, wall: Wall) -> list[Picture]:
+        """List those of its class that are seen from its side."""
+        build, side = self._legend.build_of(wall.label), _side_of(wall.slant)
+        if build == HOUSES:
+            kind = f"office-{side}" if wall.height_m + 2 * town.FLOOR_M * wall.is_cut_off > _OFFICE_M else f"house-{side}"
+        else:
+            kind = "foliage" if build == PLANTS else "wall" if self._is_masonry[wall.label] else "fence"
+        filmed = [
+            picture
+            for picture, piece in self._pieces.items()
+            if piece.label == wall.label and (build == PLANTS or _side_of(piece.slant) in (side, "ahead"))
+        ]
+        return [*map(Picture, town.names(kind)), *filmed]
+
+    @functools.cached_property
+    def _pieces(self) -> dict[Picture, Piece]:
+        numbers = () if self._file.is_rendered else spread_over(range(len(self._file.photos)), _MAX_PHOTOS)
+        return {
+            Picture(f"piece-{index}", 2 * number, piece.pixels_per_m): piece
+            for number in numbers
+            for index, piece in enumerate(
+                pieces_in(self._file.photo(number), self._file.photos.vanishing_points[number], self._legend)
+            )
+        }
+
+    def _make_texture(self, picture: Picture, num_floors: int | None) -> Texture:
+        """Only a house has upper floors. Its lettering must not be mirrored, while leaves must not show a seam."""
+        if picture.photo is None:
+            pixels = town.pixels(picture.name)
+        else:
+            pixels = rectify(self._file.photo(picture.photo // 2), self._pieces[picture], is_house=num_floors is not None)
+        if num_floors is None:
+            return Texture(pixels, mirrors=(True, True), num_levels=24)
+        is_tall_enough = picture.photo is not None and num_floors <= town.NUM_UPPER_FLOORS
+        return Texture(pixels if is_tall_enough else town.with_floors(pixels, num_floors), mirrors=(False, True))
+
+
+def _make_material(picture: Picture, num_floors: int | None) -> Texture | None:
+    """Return how a rendered house glows and faces up, as the first two channels."""
+    if picture.photo is not None or num_floors is None:
+        return None
+    glow, up = np.hsplit(town.with_floors(town.pixels(f"material-{picture.name}"), num_floors), 2)
+    return Texture(cv2.merge([glow, up, up]), mirrors=(False, True))
+
+
+def _side_of(slant: float) -> str:
+    return "ahead" if abs(slant) < 1 else "right" if slant > 0 else "left"

@@ -17,10 +17,12 @@ from vidgen.data.sequences import Sequence
 from vidgen.data.settings import CanvasSettings, Size
 from vidgen.errors import ConfigError
 from vidgen.imaging.conditions import resize_image, resize_labels
+from vidgen.imaging.masks import grown
 from vidgen.imaging.motion import fine_flow
+from vidgen.imaging.sharpness import fine_contrast, sharpness_of
 from vidgen.media.labels import IGNORED, LabelTable
 from vidgen.media.sampling import spread_over
-from vidgen.streets.canvas import Canvas, StreetMaps
+from vidgen.streets.canvas import Canvas, PaintedCanvas, StreetMaps
 from vidgen.streets.library import Library
 from vidgen.streets.roles import Role
 from vidgen.weights.checkpoints import shipped
@@ -33,12 +35,18 @@ Layers = dict[str, np.ndarray]
 - labels: the classes that the canvas shows.
 - judged_labels: the same where the footage shows them too, and `IGNORED` elsewhere.
 - camera_flow: the flow that the canvas was painted with.
+- surfaces: see `PaintedCanvas`; at half the size.
+- softness: the share of fine detail that the footage lacks, by `Role`; [256].
 - flow, canvas_flow: the motion of the footage and of the canvases, both by DIS, so that their errors are alike.
 
-The first moment has no flows.
+The first moment has no flows by DIS.
 """
 
 _MAX_SHOT_FRAMES = 13
+_HALO_PX = 4
+"""How far the sky bleeds over the skyline in footage."""
+_SHARP_GROUND = 0.012
+"""The `fine_contrast` of a road that neither motion nor compression has smoothed."""
 
 
 class ShotPainter:
@@ -85,14 +93,13 @@ class ShotPainter:
         before = None
         for real, labels, painting in zip(footage, maps, paintings, strict=True):
             is_judged = (painting.labels == labels) & (self.library.roles[labels] < Role.HOOD)
-            moment = {
+            is_judged &= ~grown(self.library.roles[labels] == Role.SKY, _HALO_PX)
+            moment = layers_of(painting, self.table.num_classes) | {
                 "target": real,
-                "frames": painting.image,
-                "labels": np.where(painting.labels < self.table.num_classes, painting.labels.astype(np.int16), IGNORED),
                 "judged_labels": np.where(is_judged, labels.astype(np.int16), IGNORED),
+                "softness": softness_of(real, self.library.roles[labels]) if before is None else before["softness"],
             }
             if before is not None:
-                moment["camera_flow"] = painting.flow.astype(np.float16)
                 moment["flow"] = fine_flow(moment["target"], before["target"]).astype(np.float16)
                 moment["canvas_flow"] = fine_flow(moment["frames"], before["frames"]).astype(np.float16)
             before = moment
@@ -114,6 +121,23 @@ class ShotPainter:
         is_lit = (self.library.roles[moment["judged_labels"]] < Role.SKY).view(np.uint8)
         real, painted = (np.log1p(cv2.mean(moment[name], is_lit)[:3]) for name in ("target", "frames"))
         return real - painted
+
+
+def layers_of(painting: PaintedCanvas, num_classes: int) -> Layers:
+    """Return what a generator reads of a canvas."""
+    return {
+        "frames": painting.image,
+        "labels": np.where(painting.labels < num_classes, painting.labels.astype(np.int16), IGNORED),
+        "camera_flow": painting.flow.astype(np.float16),
+        "surfaces": painting.surfaces(),
+    }
+
+
+def softness_of(footage: np.ndarray, roles: np.ndarray) -> np.ndarray:
+    """Estimate the share of fine detail that a frame lacks, for each role. A lens blurs all, and compression the ground most."""
+    softness = np.full(256, 1 - sharpness_of(footage, roles != Role.GROUND), np.float32)
+    softness[Role.GROUND] = max(0, 1 - fine_contrast(footage, roles == Role.GROUND) / _SHARP_GROUND)
+    return softness
 
 
 def choose_shots(sequences: Listed[Sequence], num_frames: int) -> list[Sequence]:

@@ -194,7 +194,7 @@ class Clips:
             )
             for index, owner, cut in zip(indices, owners, cuts, strict=True)
         ]
-        batch = clips[0] if len(clips) == 1 else _join(clips)
+        batch = clips[0] if len(clips) == 1 else join(clips)
         if self._unpaired is None:
             return batch
         return _under(batch, self._unpaired.batch(alone, step, indices, primer_frames=primer_frames, batch_size=batch_size))
@@ -475,7 +475,7 @@ class _Cache:
         return value
 
 
-def _join(clips: list[Batch]) -> Batch:
+def join(clips: list[Batch]) -> Batch:
     """Several clips of equal length as one batch."""
 
     def gather(values: list[Tensor | None]) -> Tensor | None:

@@ -204,9 +204,12 @@ class CanvasSettings(Settings):
     library: str | None = None
     """For vid2vid's enhancer: the street model whose library paints the canvases, or `data` for one of the training photos."""
 
+    num_drills: Annotated[int, Field(ge=0, le=100)] = 0
+    """For the enhancer: how many procedural drives are painted from clean and from trembling labels, to teach mask and flow."""
+
     @property
     def has_own_photos(self) -> bool:
-        """Whether the library is made of a labeled data set, whose roads and objects are good enough to use."""
+        """Whether the library is made of a labeled data set, whose houses and objects are good enough to use."""
         return self.library == "data"
 
 

@@ -61,7 +61,19 @@ _LARGEST = 2**31 - 2**26
 """Bytes of weights that fit into one ONNX file, which is a protobuf of at most 2 GiB."""
 
 _DTYPES = {"labels": "int64", "instances": "int64", "class_id": "int64"}
-_READABLE = ("labels", "instances", "picture", "edges", "sketch", "lines", "styles", "class_id", "style_picture", "flow")
+_READABLE = (
+    "labels",
+    "instances",
+    "picture",
+    "edges",
+    "sketch",
+    "lines",
+    "styles",
+    "class_id",
+    "style_picture",
+    "flow",
+    "surfaces",
+)
 
 
 @dataclass(frozen=True)

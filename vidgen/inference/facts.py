@@ -26,6 +26,7 @@ class Facts:
         num_style_channels: length of the vector that describes a style; 0 without an encoder.
         fixed_size: whether the network only accepts frames of `size`.
         keeps_frames: whether it stores real frames of `size`, with which new ones must be aligned.
+        reads_surfaces: whether it draws with textures on the surfaces of a street.
     """
 
     kind: str
@@ -38,6 +39,7 @@ class Facts:
     num_style_channels: int = 0
     fixed_size: bool = False
     keeps_frames: bool = False
+    reads_surfaces: bool = False
 
     def to_dict(self) -> dict[str, Any]:
         """JSON values."""

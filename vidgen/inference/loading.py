@@ -136,6 +136,7 @@ def _of_weights(
         next((item.channels for item in card.inputs if item.kind == "styles"), 0),
         fixed_size=not card.inputs,
         keeps_frames=translator.keeps_frames,
+        reads_surfaces=any(item.kind == "surfaces" for item in card.inputs),
     )
     has_noise = any(item.kind == "noise" for item in card.inputs)
     chosen = Choice("torch", "bf16" if runtime.use_bf16 else "fp32", why)

@@ -165,6 +165,8 @@ class Session:
             padded["styles"] = self._style.features(*regions(padded, self._model.facts))
         if self._model.facts.condition.camera_flow:  # blank, since it depends on earlier frames; `draw` has it
             padded["camera_flow"] = np.zeros((2, *padded["labels"].shape), np.float32)
+        if self._model.facts.reads_surfaces:  # blank too, since they need a canvas
+            padded["surfaces"] = np.zeros((3, *padded["labels"].shape), np.float32)
         if self._class is not None:
             whole["class_id"] = np.array([self._class])
         if self._texturer is not None and self._table is not None and (unedited := frames.get(UNEDITED)):

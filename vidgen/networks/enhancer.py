@@ -1,11 +1,12 @@
 """The street's vid2vid generator: it gives a canvas the look of a camera, and steadies it.
 
-    raw   = canvas + color grade + local light + local gains * (its saturation, its finest detail)
+    raw   = canvas + color grade + local light + local gains * (its saturation, its finest detail, learned textures)
     flow  = the canvas's flow + learned flow
     frame = mask * raw + (1 - mask) * warp(previous frame, flow)
 
 A foreground and a background branch compute light and gains at half the size. They are enlarged smoothly, so no layer can print its
 grid on the frame. Hues change only by the grade, which is the same everywhere: given the chance, a generator stains gray asphalt.
+Whatever else it draws comes from textures on the surfaces, so it stays in place.
 Flow and mask have layers of their own, which keep what they learned from video when the rest is fine-tuned on stills.
 
 Source: Wang et al., "Video-to-Video Synthesis", NeurIPS 2018, equation 9; Richter et al., "Enhancing Photorealism Enhancement",
@@ -27,8 +28,10 @@ from vidgen.networks.flow_head import FlowHead
 from vidgen.networks.guidance import same_class
 from vidgen.networks.layers import beside
 from vidgen.networks.light import SLOPE, convolution
+from vidgen.networks.neural_textures import NUM_CHANNELS, NeuralTextures
 from vidgen.networks.sequential import Composition, FrameInputs, SequentialGenerator
 from vidgen.networks.warps import warp_bicubic, warp_bilinear
+from vidgen.types import SurfaceKind
 
 _WIDTHS = (16, 32, 48, 64, 64, 64)
 """Channels at 1/2, 1/4, ... of the size."""
@@ -37,6 +40,8 @@ _NUM_COEFFICIENTS = 4
 _MAX_SATURATION_GAIN, _MAX_DETAIL_GAIN = 0.3, 2.0
 _MAX_SHIFT = 0.4
 """Light changes by at most a fifth of its range, which is too little to hide an object, or to make day of night."""
+_TEXTURE_CONTRAST = 0.05
+"""The share of its brightness by which one channel of a texture changes a pixel, at a deviation of 1."""
 _DIFFERENCE_GAIN = 8.0
 """Brings differences between frames to the range of colors."""
 _NUM_MASK_CUES, _MASK_CHANNELS = 5, 16
@@ -52,11 +57,12 @@ class Enhancer(SequentialGenerator):
         width: factor on the channels of all levels.
         num_levels: number of halvings; each one doubles how far the network sees.
         use_foreground: draw the foreground classes with a branch of their own.
+        use_textures: draw with `NeuralTextures`.
     """
 
     adam_betas = ADAM_BETAS
 
-    def __init__(self, num_labels: int, *, width: float, num_levels: int, use_foreground: bool) -> None:
+    def __init__(self, num_labels: int, *, width: float, num_levels: int, use_foreground: bool, use_textures: bool = False) -> None:
         super().__init__()
         self.size_multiple = max(2**num_levels, _FLOW_STRIDE)
         widths = [max(8, round(channels * width / 8) * 8) for channels in _WIDTHS[:num_levels]]
@@ -71,6 +77,10 @@ class Enhancer(SequentialGenerator):
             convolution(_NUM_MASK_CUES, _MASK_CHANNELS, stride=2), nn.LeakyReLU(SLOPE), convolution(_MASK_CHANNELS, 1, gain=0.1)
         )
         nn.init.kaiming_normal_(self.stem.weight)
+        self.textures = NeuralTextures() if use_textures else None
+        if use_textures:
+            self.read_textures = convolution(NUM_CHANNELS, widths[0], 1, gain=0.1)
+            self.gates = convolution(widths[0], NUM_CHANNELS, 1, gain=0.1)
 
     @property
     def per_class_parameters(self) -> tuple[str, ...]:
@@ -83,7 +93,8 @@ class Enhancer(SequentialGenerator):
         previous_canvas, canvas = inputs.window.extras.float().unbind(1)
         half = inputs.window.subsampled(2)
         is_foreground = half.foreground_mask()
-        raw = self._draw(canvas, half.labels[:, -1].long(), is_foreground)
+        surfaces = None if inputs.surfaces is None else inputs.surfaces[..., ::2, ::2].float().contiguous()
+        raw = self._draw(canvas, half.labels[:, -1].long(), is_foreground, surfaces)
         if raw_only is not None and not torch.compiler.is_compiling() and not raw_only.is_meta and raw_only.all():
             return Composition(raw, raw, canvas_flow, torch.ones_like(raw[:, :1]), warped=past)
 
@@ -106,28 +117,37 @@ class Enhancer(SequentialGenerator):
         )
         has_past = in_frame(flow) if raw_only is None else in_frame(flow) & ~raw_only
         mask = torch.where(has_past, _enlarge(occlusion_mask(self.mask_head(cues).float(), is_object, new_class), 4), 1.0)
-        return Composition(torch.lerp(warped, raw, mask), raw, flow, mask, warped=warped)
+        # A discriminator would teach the mask to keep the past for its blur, and the textures would wash out.
+        frame = torch.lerp(warped, raw, mask) if self.textures is None else torch.lerp(warped.detach(), raw, mask.detach())
+        return Composition(frame, raw, flow, mask, warped=warped)
 
-    def _draw(self, canvas: Tensor, labels: Tensor, is_foreground: Tensor | None) -> Tensor:
-        """Enhance a canvas [N,3,H,W], given its labels [N,h,w] and its foreground [N,1,h,w] at half the size."""
-        features = self._features(canvas, labels)
+    def _draw(self, canvas: Tensor, labels: Tensor, is_foreground: Tensor | None, surfaces: Tensor | None) -> Tensor:
+        """Enhance a canvas [N,3,H,W], given its labels [N,h,w], foreground [N,1,h,w] and surfaces [N,3,h,w] at half the size."""
+        textures = None if self.textures is None or surfaces is None else beside(self.textures(surfaces))
+        features = self._features(canvas, labels, textures)
         coefficients = self.background(features).float()
         if self.foreground is not None and is_foreground is not None:
             coefficients = torch.lerp(coefficients, self.foreground(features).float(), is_foreground)
+        if textures is not None and surfaces is not None:  # given the sky, it would copy the halo that cameras add to the skyline
+            coefficients = coefficients * (surfaces[:, 2:] != SurfaceKind.SKY.value)
         light, saturation, detail_gains = F.softsign(coefficients).contiguous().split([1, 1, 2], dim=1)
 
         colors = _halve(canvas)
         grade = torch.einsum("oc,nchw->nohw", self.grade, colors + 1).float()  # black stays black
         shift = _MAX_SHIFT * (light + grade) + _MAX_SATURATION_GAIN * saturation * (colors - _brightness(colors))
+        if textures is not None:
+            drawn = (F.softsign(self.gates(features).float()) * textures).sum(1, keepdim=True)
+            shift = torch.addcmul(shift, colors + 1, _TEXTURE_CONTRAST * drawn)
         shift, gain_across, gain_down = _enlarge(torch.cat([shift, detail_gains], dim=1), 2).split([3, 1, 1], dim=1)
         across, down = _finest_detail(_brightness(canvas))
         detail = torch.addcmul(gain_across * across, gain_down, down)
         return (canvas + shift).add_(detail, alpha=_MAX_DETAIL_GAIN).clamp_(-1, 1)
 
-    def _features(self, canvas: Tensor, labels: Tensor) -> Tensor:
+    def _features(self, canvas: Tensor, labels: Tensor, textures: Tensor | None) -> Tensor:
         """Run the U-Net; [N,C,H/2,W/2]."""
         classes = F.embedding(labels % self.classes.shape[1], self.classes.t().contiguous()).movedim(-1, 1)
-        skips = [convolved(self.stem, beside(canvas), plus=classes, slope=SLOPE)]
+        known = classes if textures is None else classes + self.read_textures(textures)
+        skips = [convolved(self.stem, beside(canvas), plus=known, slope=SLOPE)]
         levels = [level for level in self.levels if isinstance(level, _Level)]
         for level in levels:
             skips.append(level.encode(skips[-1]))

@@ -90,6 +90,7 @@ class FrameInputs:
         past: [N,3*K,h,w] in -1..1, the last K frames at the generator's size, oldest first; None for K = 0.
         raw_only: bool [N,1,1,1], True where the past is not to be used.
         camera_flow: [N,2,H,W], pixels at full size; the generator adds the rest of the motion.
+        surfaces: [N,3,H,W]; see `Condition`.
         num_halvings: how often the full size is halved for this generator.
         coarse: the result of the next coarser generator.
         anchor: that of the previous frame's composition.
@@ -107,6 +108,7 @@ class FrameInputs:
     still: Tensor | None = None
     place: Tensor | None = None
     noise_shift: tuple[int, int] | None = (0, 0)
+    surfaces: Tensor | None = None
 
 
 class SequentialGenerator(nn.Module, ABC):

@@ -205,6 +205,7 @@ def _fine_tuning(table: LabelTable | None, library: str) -> dict[str, Any]:
         "model.generator.foreground_labels": [label for label, name in enumerate(table.names) if role_of(name) in OBJECTS],
         "data.condition.canvas.library": library,
         "data.condition.canvas.num_pairs": _STREET_CANVASES,
+        "data.condition.canvas.num_drills": 0,
         "model.schedules.0.frame_only_epochs": _STREET_STILL_EPOCHS,
         "train.init": "street",
         "train.steps_per_epoch": 1,

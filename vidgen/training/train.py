@@ -242,9 +242,11 @@ def _training_clips(
     """Prepare the data; for a dry run, no more than a few steps need."""
     data, canvas, seed = settings.data, settings.data.condition.canvas, settings.train.seed
     if canvas is not None and canvas.library is not None:
-        canvas = canvas.model_copy(update={"num_photos": 1, "num_pairs": 1}) if dry_run else canvas
+        canvas = canvas.model_copy(update={"num_photos": 1, "num_pairs": 1, "num_drills": 0}) if dry_run else canvas
         painter = ShotPainter(canvas, data.root, sequences, table, size)
-        return CanvasClips(data, sequences, painter, canvas.num_pairs, seed=seed, size_multiple=size_multiple)
+        return CanvasClips(
+            data, sequences, painter, canvas.num_pairs, num_drills=canvas.num_drills, seed=seed, size_multiple=size_multiple
+        )
     canvases = None
     if canvas is not None and not dry_run:
         canvases = Canvases(canvas, sequences, table, size)

@@ -12,6 +12,7 @@ from __future__ import annotations
 import math
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import Any, cast
 
 import torch
@@ -199,7 +200,7 @@ class Vid2Vid(Translator[Vid2VidCarry]):
         return Vid2VidCarry(self._fill_past(encoded), tuple(scales), frames.shape[1], None)
 
     def translate(self, condition: Condition, carry: Vid2VidCarry | None = None) -> tuple[Output, Vid2VidCarry]:
-        return self._generate(self._encode_for_generator(condition), _camera_flow(condition), carry, self.num_active_scales)
+        return self._generate(condition, carry, self.num_active_scales)
 
     def explain(self, condition: Condition, output: Output) -> dict[str, Tensor]:
         window = self._window(self._encode_for_generator(condition))
@@ -237,7 +238,7 @@ class Vid2Vid(Translator[Vid2VidCarry]):
         past = [state[f"generated_{scale}"] for scale in range(self.num_active_scales)]
         anchor = Anchor(*(state[f"anchor_{name}"] for name in Anchor._fields)) if self._has_anchor else None
         seen = self._window(self._encode_for_generator(Condition(**window)))
-        inputs = FrameInputs(seen, raw_only=begins, camera_flow=_at(_camera_flow(condition), 0), anchor=anchor)
+        inputs = _frame_inputs(seen, condition, 0, begins, anchor)
         generated, past = self._advance(inputs, past, begins, len(past))
         if generated.anchor is not None:
             after |= {f"anchor_{name}": part for name, part in generated.anchor._asdict().items()}
@@ -245,13 +246,12 @@ class Vid2Vid(Translator[Vid2VidCarry]):
         return generated.frame.unsqueeze(1), {**after, "num_frames": state["num_frames"] + 1}
 
     def rollout(self, batch: Batch, step: Step, carry: Vid2VidCarry | None = None) -> tuple[Output, Vid2VidCarry]:
-        encoded = self._encode_for_generator(batch.window_condition)
         place = batch.condition.tensors.get("place")
         shift = None if carry is None else carry.noise_shift
         if shift is None and self.config.generator.moving_noise:
             shift = draw_noise_shift()
         training = _Training(step.stage, self.config.past, self._draw_fresh(batch), place, shift)
-        output, after = self._generate(encoded, _camera_flow(batch.window_condition), carry, step.stage.num_active_scales, training)
+        output, after = self._generate(batch.window_condition, carry, step.stage.num_active_scales, training)
         if training.fresh is not None:
             output.extras["fresh"] = training.fresh
         frames = output.frames.detach()
@@ -267,13 +267,13 @@ class Vid2Vid(Translator[Vid2VidCarry]):
 
     def _generate(
         self,
-        encoded: Tensor,
-        camera_flow: Tensor | None,
+        condition: Condition,
         carry: Vid2VidCarry | None,
         num_scales: int,
         training: _Training | None = None,
     ) -> tuple[Output, Vid2VidCarry]:
-        """Run the recurrence over the conditions [B,T,C,H,W] of a window."""
+        """Run the recurrence over the conditions of a window."""
+        encoded = self._encode_for_generator(condition)
         carry = carry or self._start(encoded, num_scales)
         past, anchor = list(carry.past), carry.anchor
         conditions = torch.cat([carry.condition, encoded], dim=1)
@@ -293,7 +293,7 @@ class Vid2Vid(Translator[Vid2VidCarry]):
             if past:
                 previous.append(past[-1][:, -1].detach())
             window = self._window(conditions[:, time : time + self.num_past_frames + 1])
-            inputs = FrameInputs(window, raw_only=begins, camera_flow=_at(camera_flow, time), anchor=anchor)
+            inputs = _frame_inputs(window, condition, time, begins, anchor)
             if training is not None:
                 inputs = training.vary(inputs, is_first=carry.num_frames + time == 0)
             generated, past = self._advance(inputs, past, begins, num_scales, training)
@@ -467,6 +467,8 @@ class Vid2Vid(Translator[Vid2VidCarry]):
         return tuple(phases)
 
     def applies(self, phase: Phase, batch: Batch) -> bool:
+        if unpaired.is_drill(batch):
+            return phase.name == "generator"
         if phase.name == "feature_discriminator":
             assert self.features is not None
             return self.features.discriminates(batch.stop - batch.start)
@@ -482,7 +484,7 @@ class Vid2Vid(Translator[Vid2VidCarry]):
             objective = unpaired.EnhancerLosses(self.config.losses, self.config.features, self.class_discriminator, foreground)
         if phase.name == "generator":
             losses = objective.generator(step, batch, output, networks)
-            if self.warp_error_discriminator is not None:
+            if self.warp_error_discriminator is not None and not unpaired.is_drill(batch):
                 weight = self.config.losses.warp_error_gan_weight * step.between(step.stage.adversarial)
                 losses |= warp_errors.generator_losses(self.warp_error_discriminator, batch, output, weight)
             return losses
@@ -520,7 +522,7 @@ def _light_generator(config: Config) -> CompactGenerator | Enhancer | CanvasGene
     if shape.kind == "compact":
         return _compact(config)
     use_foreground = bool(shape.foreground_labels)
-    network = Enhancer if shape.kind == "enhancer" else CanvasGenerator
+    network = partial(Enhancer, use_textures=shape.textures) if shape.kind == "enhancer" else CanvasGenerator
     return network(config.num_labels, width=shape.width, num_levels=shape.num_levels, use_foreground=use_foreground)
 
 
@@ -567,12 +569,12 @@ def _compact(config: Config) -> CompactGenerator:
     )
 
 
-def _camera_flow(condition: Condition) -> Tensor | None:
-    return condition.tensors.get("camera_flow")
-
-
-def _at(values: Tensor | None, time: int) -> Tensor | None:
-    return None if values is None else values[:, time]
+def _frame_inputs(
+    window: ConditionWindow, condition: Condition, time: int, begins: Tensor | None, anchor: Anchor | None
+) -> FrameInputs:
+    tensors = condition.tensors
+    camera_flow, surfaces = (tensors[name][:, time] if name in tensors else None for name in ("camera_flow", "surfaces"))
+    return FrameInputs(window, raw_only=begins, camera_flow=camera_flow, anchor=anchor, surfaces=surfaces)
 
 
 def _stacked(values: Sequence[Tensor | None]) -> Tensor | None:

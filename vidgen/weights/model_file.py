@@ -267,7 +267,8 @@ def start_from(translator: Translator[Any], card: ModelCard, weights: Weights, w
                 for index in _twins(pairs, card.table.names, theirs.names):
                     start[:, index] = 0.5 * start[:, index] + 0.75**0.5 * own[name][:, index]
                 fits[name] = start
-    sizes = {name: value.numel() for name, value in own.items() if name.startswith("generator.")}
+    layers = (name for name in own if name.startswith("generator.") and ".textures." not in name)  # textures outweigh them all
+    sizes = {name: own[name].numel() for name in layers}
     missing = [name for name in sizes if name not in fits]
     if sum(sizes[name] for name in missing) > _LARGEST_MISFIT * sum(sizes.values()):
         raise CheckpointError(

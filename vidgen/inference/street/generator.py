@@ -6,6 +6,7 @@ import functools
 from dataclasses import dataclass, replace
 from typing import Any
 
+import cv2
 import numpy as np
 
 from vidgen.imaging import pixels
@@ -35,6 +36,9 @@ class CanvasNetwork:
         }
         if self.facts.condition.camera_flow:
             condition["camera_flow"] = flow_array(painting.flow, multiple)
+        if self.facts.reads_surfaces:
+            planes = (cv2.resize(one, None, fx=2, fy=2, interpolation=cv2.INTER_NEAREST) for one in cv2.split(painting.surfaces()))
+            condition["surfaces"] = pad_to_multiple(np.stack(list(planes)), multiple)
         frame, state = self.backend.step({name: array[None, None] for name, array in condition.items()}, state, 0)
         return fit(pixels.quantize(frame).transpose(1, 2, 0), size, size), state
 

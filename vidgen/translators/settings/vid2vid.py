@@ -36,6 +36,9 @@ class Generator(Settings):
     """Compact generator: number of times the size is halved; 4 up to 512x256, and one more for each doubling."""
     width: Annotated[float, Field(ge=0.25, le=4)] = 1.0
     """Compact generator: factor for the number of channels at all levels."""
+    textures: bool = False
+    """Enhancer: draw with learned textures that lie on ground, walls and foliage, and leave the sky alone. Its occlusion mask then
+    learns only from `data.condition.canvas.num_drills`."""
     lean: bool = False
     """Compact generator: fewer layers at the fine levels, and none at full size. Frames take about half the time.
     max_generated is then the exact share, not a limit."""
@@ -147,6 +150,8 @@ class LossWeights(Settings):
     """Plain L1 to the real frame; not in the original, useful where no perceptual weights are at hand."""
     foreground_l1_weight: Weight = 0.0
     """For the enhancer: a further L1 to the canvas in the foreground classes, whose details blurred footage would wipe out."""
+    steady_weight: Weight = 100.0
+    """For the enhancer's drills: the squared difference between a frame of trembling labels and the one of clean labels."""
     flow_weight: Weight = 10.0
     """Predicted flow against the reference flow, where that is confident; divided by 2^(scales - 1)."""
     flow_warp_weight: Weight = 10.0
@@ -233,6 +238,8 @@ class Config(ConditionalConfig):
             raise ValueError(f"schedules has {len(self.schedules)} entries for {self.generator.num_scales} scales")
         if self.generator.kind == "compact" and self.generator.num_scales > 1:
             raise ValueError("generator.kind: compact has one scale; set num_levels for larger frames")
+        if self.generator.textures and self.generator.kind != "enhancer":
+            raise ValueError("generator.textures: needs generator.kind: enhancer")
         if self.generator.reads_canvas:
             self._check_canvas_generator()
         return self
@@ -272,7 +279,9 @@ class Config(ConditionalConfig):
 
 def inputs(config: Config) -> tuple[Input, ...]:
     """The inputs of each frame."""
-    return (*config.frame_inputs(), *[Input("camera_flow", "flow", 2)] * config.use_camera_flow)
+    flow = [Input("camera_flow", "flow", 2)] * config.use_camera_flow
+    surfaces = [Input("surfaces", "surfaces", 3)] * config.generator.textures
+    return (*config.frame_inputs(), *flow, *surfaces)
 
 
 def pretrained(config: Config) -> tuple[Pretrained, ...]:

@@ -51,10 +51,12 @@ class EnhancerLosses:
 
     def generator(self, step: Step, batch: Batch, output: Output, networks: Networks) -> Losses:
         """Compute the losses of look, content and motion."""
+        if is_drill(batch):
+            return self._drill_losses(batch, output)
         backbone, canvases = networks[self.of_images.network], batch.window_condition.tensors["frames"]
         judged = self._judged(batch, output, backbone)
         with torch.no_grad():
-            of_canvas = self.of_images.features(judged.variation(canvases[:, -1]), backbone)
+            of_canvas = self.of_images.features(judged.variation(_as_filmed(canvases[:, -1], batch)), backbone)
         losses = {
             "content": self.feature_weights.likeness_weight
             * feature_loss(judged.features[_CONTENT_MAPS], of_canvas[_CONTENT_MAPS]),
@@ -71,13 +73,14 @@ class EnhancerLosses:
         return losses
 
     def discriminator(self, phase: Phase, step: Step, batch: Batch, output: Output, networks: Networks) -> Losses:
-        """Compute the image discriminator's losses, on the same places of the generated and the real frames."""
+        """Compute the image discriminator's losses, on like patches of the generated and the real frames."""
         backbone = networks[self.of_images.network]
         with torch.no_grad():
             judged = self._judged(batch, output, backbone)
             of_footage = self.of_images.features(judged.variation(batch.window_target[:, -1]), backbone)
         fake = self.of_images([values.detach() for values in judged.features], judged.labels)
-        real = self.of_images(of_footage, judged.labels)
+        condition = batch.window_condition.tensors
+        real = self.of_images(of_footage, _varied(condition.get("real_labels", condition["judged_labels"]), judged.variation))
         output.accuracies[PHASE] = accuracy(fake, real)
         return {f"{PHASE}_real": logistic_loss(real, real=True), f"{PHASE}_fake": logistic_loss(fake, real=False)}
 
@@ -85,13 +88,26 @@ class EnhancerLosses:
         """Compute it once for both sides. The last frame has been through the recurrence, as users' frames have."""
         if "judged" not in output.extras:
             variation = Variation.draw(len(output.frames), torch.default_generator, max_shift=self.feature_weights.max_shift)
-            labels = batch.window_condition.tensors["judged_labels"][:, -1:].float()
+            labels = batch.window_condition.tensors["judged_labels"]
             # Only the drawing learns from it. The mask would learn to drop the past, since any one canvas is sharper alone.
             assert output.raw is not None
             frame = output.raw[:, -1] + (output.frames[:, -1] - output.raw[:, -1]).detach()
-            features = self.of_images.features(variation(frame), backbone)
-            output.extras["judged"] = _Judged(features, shift(labels, variation.down, variation.right)[:, 0], variation)
+            features = self.of_images.features(variation(_as_filmed(frame, batch)), backbone)
+            output.extras["judged"] = _Judged(features, _varied(labels, variation), variation)
         return output.extras["judged"]
+
+    def _drill_losses(self, batch: Batch, output: Output) -> Losses:
+        """Teach the mask to come near the steady frame, and the flow head to follow it. The drawing learns nothing here."""
+        assert output.raw is not None and output.warped is not None and output.mask is not None and output.flow is not None  # noqa: PT018
+        condition, raw = batch.window_condition.tensors, output.raw.detach()
+        steady = condition["steady_frames"]
+        frames = torch.lerp(output.warped.detach(), raw, output.mask)
+        before, now = _pairs(steady)
+        inside = in_frame(fold_time(condition["camera_flow"][:, 1:])).float()
+        return {
+            "steady": self.weights.steady_weight * F.mse_loss(frames, steady + raw - condition["frames"]),
+            "flow_warp": self.weights.flow_warp_weight * masked_l1(warp(before, fold_time(output.flow[:, 1:])), now, inside),
+        }
 
     def _motion_losses(self, batch: Batch, output: Output) -> Losses:
         """Teach the flow head how the canvases really move, and make what the generator adds travel with its surface."""
@@ -109,6 +125,24 @@ class EnhancerLosses:
             "flow_warp": self.weights.flow_warp_weight * masked_l1(warp(before, flow), now, inside),
             "warp": self.weights.warp_weight * masked_l1(added, warp(added_before, given_flow), same_surface),
         }
+
+
+def is_drill(batch: Batch) -> bool:
+    """Tell whether a batch comes from `data.canvas_drills`, and so has an answer and no footage."""
+    return "steady_frames" in batch.condition.tensors
+
+
+def _as_filmed(frame: Tensor, batch: Batch) -> Tensor:
+    """Take from the last frames [B,3,H,W] the fine detail that their footage lacks, so that only its sharp scales count."""
+    if (softness := batch.window_condition.tensors.get("softness")) is None:
+        return frame
+    soft = F.avg_pool2d(F.avg_pool2d(F.pad(frame, (2, 2, 2, 2), mode="replicate"), 3, 1), 3, 1)
+    return torch.lerp(frame, soft, softness[:, -1:])
+
+
+def _varied(labels: Tensor, variation: Variation) -> Tensor:
+    """Shift the last of some label maps [B,T,H,W] as its frame is."""
+    return shift(labels[:, -1:].float(), variation.down, variation.right)[:, 0]
 
 
 def _pairs(frames: Tensor) -> tuple[Tensor, Tensor]:

@@ -10,6 +10,7 @@ import pytest
 
 from tests.media_clips import smooth_frames, write_clip
 from vidgen import cli
+from vidgen.evaluation.pairing import pair_names
 from vidgen.evaluation.report import read_reports
 from vidgen.evaluation.standings import compare_models
 
@@ -35,6 +36,8 @@ def test_an_unfinished_video_is_named_and_the_others_are_ranked(num_bytes: int, 
     Path("ranking.json").write_text(printed)
     assert set(read_reports(Path("ranking.json"))) == {"a", "=1+1"}
     assert {row["video"] for row in csv.DictReader(Path("scores.csv").read_text().splitlines())} == {"a", "'=1+1"}
+    assert cli.main(["report", "ranking.json", "-o", "page.html"]) == 0
+    assert "out/last.mp4" in Path("page.html").read_text(encoding="utf-8")
 
     assert cli.main(["evaluate", "out/a.mp4", "out/last.mp4"]) == 2
     assert "--allow-truncated" not in capsys.readouterr().err
@@ -46,3 +49,29 @@ def test_the_videos_of_two_models_are_paired_by_their_subfolders() -> None:
     comparison = compare_models("one", "other", fast=True, cache=None)
     assert (list(comparison.clips), comparison.unpaired) == (["scene/cat/0"], ["one/color/cat/0"])
     assert "Left out: other/scene/dog/1.mp4: the file is empty (0 bytes)." in comparison.lines()
+
+
+@pytest.mark.parametrize(
+    ("first", "second"),
+    [
+        ("t2v-1.3B_1_{}_20250301_10150{}", "t2v-14B_1_{}_20250302_18400{}"),
+        ("base_{}", "fast_{}"),
+        ("2025-03-01-10:15:0{1}_{0}", "{}-model b-174082410{}"),
+    ],
+)
+def test_names_are_paired_without_times_and_models(first: str, second: str) -> None:
+    prompts = ["a_fast_car", "dog_bites_man", "man_bites_dog", "rain_1", "rain_2"]
+    ours, theirs = ([name.format(prompt, index) for index, prompt in enumerate(prompts)] for name in (first, second))
+    assert pair_names(ours, theirs[:0:-1] + theirs[:1]) == dict(zip(ours, theirs, strict=True))
+
+
+def test_other_prompts_and_ambiguous_takes_are_not_paired() -> None:
+    assert not pair_names(["a_cat", "a_dog"], ["b_cow", "b_hen"])
+    assert not pair_names(["cat_20250301_101500", "cat_20250301_101600"], ["cat_20250302_101500"])
+
+
+def test_the_page_of_two_models_names_a_video_without_a_partner(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("webbrowser.open", lambda _: True)
+    write_videos("one/old_cat.mp4 one/old_dog.mp4 other/new_cat.mp4")
+    assert cli.main(["evaluate", "one", "other", "--fast", "--no-cache", "--open"]) == 0
+    assert "one/old_dog (no video" in Path("report.html").read_text(encoding="utf-8")

@@ -213,12 +213,12 @@ class Evaluate(ClipTask):
             return self._evaluate()
 
     def _evaluate(self) -> Any:
-        from vidgen.evaluation.standings import options_for
+        from vidgen.evaluation.standings import left_out_of, options_for
 
         others, options = self._others(), options_for(self.rank_by, self._options())
         if self.out is None and self._ranks():
             standings = self._rank(others, options)
-            self._present(standings.reports, standings.reports)
+            self._present(standings.reports, standings.reports, left_out_of(standings.to_dict()))
             return standings
         report = self._measure(others, options)
         self._present({self.clip: report, **report.compared}, {Path(self.clip).stem: report, **report.compared})
@@ -307,22 +307,23 @@ class Evaluate(ClipTask):
             "fail_on_findings": self.fail_on_findings,
         }
 
-    def _present(self, rows: Mapping[str, Report], cards: Mapping[str, Report]) -> None:
+    def _present(self, rows: Mapping[str, Report], cards: Mapping[str, Report], left_out: Sequence[str] = ()) -> None:
         """Write the table of scores and open the page, if they are wanted."""
         from vidgen.evaluation.report import scores_csv
 
         if self.csv is not None:
             durable.write_text(self.csv, scores_csv(rows))
         if self.open_:
-            self._show(cards)
+            self._show(cards, left_out)
 
-    def _show(self, reports: Mapping[str, Report]) -> None:
+    def _show(self, reports: Mapping[str, Report], left_out: Sequence[str]) -> None:
         from vidgen.media.places import free
         from vidgen.pages.report import DEFAULT_RANK_KEY, ScoredVideo, write_report
 
         rank_by = DEFAULT_RANK_KEY if self.rank_by == "steadiness" else self.rank_by
         page = free(Path("report.html"))
-        write_report([ScoredVideo(printable(name), None, each) for name, each in reports.items()], [], page, rank_by=rank_by)
+        scored = [ScoredVideo(printable(name), None, each) for name, each in reports.items()]
+        write_report(scored, [], page, rank_by=rank_by, left_out=left_out)
         log.info("the findings are shown in %s", page)
         webbrowser.open(page.resolve().as_uri())
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 from collections.abc import Sequence
 from pathlib import Path
@@ -45,9 +46,11 @@ class Report(Task):
             InputError: an input is not a video, scores or a run.
         """
         from vidgen.commands.inputs import named_input
+        from vidgen.evaluation.standings import left_out_of
         from vidgen.pages.report import distinct, write_report
 
         runs: list[Path] = []
+        left_out: list[str] = []
         scored: list[ScoredVideo] = []
         for text in self.inputs:
             name, path = named_input(text)
@@ -60,6 +63,7 @@ class Report(Task):
                 runs.append(path)
             else:
                 scored += _read(path, name)
+                left_out += left_out_of(json.loads(path.read_bytes()))
         scored = distinct(scored)
         notes = write_report(
             scored,
@@ -71,6 +75,7 @@ class Report(Task):
             rank_by=self.rank_by,
             allow_paths=self.allow_path,
             overwrite=self.overwrite,
+            left_out=left_out,
         )
         return {
             "page": str(self.out),

@@ -12,6 +12,7 @@ import numpy as np
 
 from vidgen import progress
 from vidgen.errors import ConfigError, DamagedVideoError, InputError, PartialFailure, QualityGateError, printable
+from vidgen.evaluation.pairing import pair_names
 from vidgen.evaluation.rates import common_rate, rates_differ
 from vidgen.evaluation.report import CONSISTENCY, INSPECTED_SCORES, STEADINESS, Report, aligned
 from vidgen.file_types import kind_of
@@ -167,8 +168,7 @@ class ModelComparison:
         ]
         unscored = {name: report for name, report in self.reports.items() if report.get(self.rank_by) is None}
         left_out = [f"{name} ({_remark(report, self.rank_by)})" for name, report in unscored.items()]
-        left_out += [f"{name} (no video of that name in the other folder)" for name in self.unpaired]
-        left_out += self.unreadable
+        left_out += left_out_videos(self.unreadable, self.unpaired)
         table = aligned([("clip", *(f"{printable(name)} {key}" for key in keys for name in self.names)), *rows])
         return [*table, *(f"Left out: {printable(text)}." for text in left_out), self.conclusion()]
 
@@ -195,6 +195,17 @@ class ModelComparison:
         return np.array([pair for pair in pairs if None not in pair], float).reshape(-1, 2)
 
 
+def left_out_videos(unreadable: Sequence[str], unpaired: Sequence[str]) -> list[str]:
+    """Name each video that was not measured, with the reason."""
+    return [*(f"{name} (no video of that name in the other folder)" for name in unpaired), *unreadable]
+
+
+def left_out_of(ranking: Mapping[str, Any]) -> list[str]:
+    """`left_out_videos` of the JSON values of a ranking or a comparison; none for other scores."""
+    lists = (ranking.get(key) for key in ("unreadable", "unpaired"))
+    return left_out_videos(*(list(map(str, names)) if isinstance(names, list) else [] for names in lists))
+
+
 def rank_videos(places: Sequence[str | Path], *, rank_by: str = STEADINESS, **options: Any) -> Standings:
     """Measure videos, folders of videos or patterns, and rank them; `options` are those of `evaluate`.
 
@@ -216,7 +227,7 @@ def _clips_at(place: str | Path) -> list[Path]:
 
 
 def compare_models(first: str | Path, second: str | Path, *, rank_by: str = STEADINESS, **options: Any) -> ModelComparison:
-    """Measure the videos of two folders that have the same names, apart from suffixes; `options` are those of `evaluate`.
+    """Measure the videos of two folders that `pair_names` pairs, apart from suffixes; `options` are those of `evaluate`.
 
     Args:
         rank_by: "steadiness", or "consistency", which downloads DINOv2 once.
@@ -226,7 +237,9 @@ def compare_models(first: str | Path, second: str | Path, *, rank_by: str = STEA
     """
     name, other_name = short_names([Path(first), Path(second)])
     ours, theirs = _clips_by_name(first, second)
-    shared = [clip for clip in ours if clip in theirs]
+    shared = pair_names(ours, theirs)
+    renamed = {partner: clip for clip, partner in shared.items()}
+    theirs = {renamed.get(clip, clip): path for clip, path in theirs.items()}
     if not shared:
         hint = "give the videos of a clip the same name in both; to rank all of them instead, name each video"
         raise InputError(f"{printable(first)} and {printable(second)}: no video has the same name in both", hint=hint)

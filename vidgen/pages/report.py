@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Any
 
 import vidgen
 from vidgen import durable
-from vidgen.errors import ConfigError, InputError
+from vidgen.errors import ConfigError, InputError, printable
 from vidgen.evaluation.compare import compare_reports, distance_from_best, is_contest
 from vidgen.evaluation.report import INSPECTED_SCORES, MOTION, STEADINESS, Difference, MetricValue, Provenance, Report
 from vidgen.evaluation.sentences import answer, remedy
@@ -70,6 +70,7 @@ def write_report(
     rank_by: str = DEFAULT_RANK_KEY,
     allow_paths: Sequence[Path] = (),
     overwrite: bool = False,
+    left_out: Sequence[str] = (),
 ) -> list[str]:
     """Write a page about runs and scores.
 
@@ -83,6 +84,7 @@ def write_report(
         rank_by: the score that ranks several outputs.
         allow_paths: folders and files, besides the folder of each file of scores, whose videos may be shown. Scores may come from
             other people, and so may the readers of the page, so other videos named by the scores are not embedded.
+        left_out: the videos that a ranking could not include, each with the reason.
 
     Returns:
         descriptions of anything that could not be shown.
@@ -100,7 +102,7 @@ def write_report(
         raise ConfigError(f"`rank_by` {rank_by}: not found in the scores")
     with durable.claim([out], inputs=[item.file for item in scored if item.file], overwrite=overwrite):
         budget = max_megabytes * 1e6 * _SHARE_OF_VIDEOS * 3 / 4 / (len(runs) + bool(scored))
-        notes: list[str] = []
+        notes = [f"left out: {printable(text)}" for text in left_out]
         measured = _Measured.of(distinct(scored), notes, rank_by, allow_paths) if scored else None
         visuals = measured.visuals(budget, max_height, fps) if measured is not None else {}
         trainings = [_training(f"run{index}", run, budget, max_height) for index, run in enumerate(runs)]

@@ -45,6 +45,7 @@ class Job:
         places: what a clip writes; its output comes first.
         reads: the files that a clip is made from, which no output may replace.
         former: takes the starts in a ledger, and returns this job's earlier name for a clip there, if it has one.
+        for_videos: options that its videos get because an earlier release began it; the ledger remembers them.
     """
 
     command: str
@@ -55,6 +56,7 @@ class Job:
     places: Callable[[Clip], Sequence[durable.Output]]
     reads: Callable[[Clip], Sequence[Path]]
     former: Callable[[Sequence[Mapping[str, Any]]], Callable[[Clip], str] | None] = lambda starts: None
+    for_videos: Mapping[str, Any] = field(default_factory=dict)
 
     @functools.cached_property
     def digest(self) -> str:
@@ -156,6 +158,7 @@ def run(
                 "shard": None if shard[1] == 1 else f"{shard[0]}/{shard[1]}",
                 "working_folder": os.getcwd(),
                 "task": job.task,
+                **({"for_videos": job.for_videos} if job.for_videos else {}),
             }
         )
         if former is not None:

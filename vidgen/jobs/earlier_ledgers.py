@@ -45,6 +45,19 @@ def continued(task: ClipTask, folder: Path) -> ClipTask:
     return then
 
 
+def for_videos(task: ClipTask, folder: Path) -> dict[str, Any]:
+    """The options that the videos of a begun batch need to come out as its first ones did: 0.2 made their loops of patches."""
+    options = task.stored()
+    if task.overwrite or command_of(type(task)) != "animate" or "loop" not in options or "method" in options:
+        return {}
+    job = ledger.job_name("animate", task.decisive())
+    latest = next((start for start in reversed(ledger.read(folder).jobs) if start["job"] == job), {})
+    if not (latest.get("for_videos") or str(latest.get("vidgen")).startswith("0.2.")):
+        return {}
+    log.info("continuing the batch as it began, with method patch for clips")
+    return {"method": "patch"}
+
+
 def names_for(task: ClipTask, starts: Sequence[Mapping[str, Any]]) -> Callable[[Clip], str] | None:
     """The name of this very job for each clip in the ledger; None if it had no other name.
 

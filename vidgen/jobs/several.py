@@ -61,7 +61,8 @@ def run_each(task: ClipTask) -> dict[str, Any]:
     faults = [clip.fault for clip in clips if clip.fault is not None]
     if faults and len(faults) == len(clips):
         raise InputError(faults[0] + (f" (and {len(faults) - 1} more inputs)" if len(faults) > 1 else ""))
-    shared = Each(task)
+    for_videos = earlier_ledgers.for_videos(task, folder)
+    shared = Each(task, for_videos)
     job = batch.Job(
         command_of(type(task)),
         Work("vidgen.jobs.several:open_each", shared.as_told()),
@@ -71,6 +72,7 @@ def run_each(task: ClipTask) -> dict[str, Any]:
         lambda clip: shared.task_for(clip).places(),
         shared.reads,
         functools.partial(earlier_ledgers.names_for, task),
+        for_videos,
     )
 
     def all_inputs() -> Iterator[Path]:
@@ -111,17 +113,19 @@ def engine_for(task: Workers) -> Engine:
 class Each:
     """Runs a task for one clip after the other."""
 
-    def __init__(self, task: ClipTask) -> None:
-        self._task = task
+    def __init__(self, task: ClipTask, for_videos: Mapping[str, Any]) -> None:
+        self._task, self._for_videos = task, for_videos
 
     def as_told(self) -> dict[str, Any]:
         """JSON values for `open_each`."""
         kind = type(self._task)
-        return {"class": f"{kind.__module__}:{kind.__qualname__}", "task": self._task.stored()}
+        return {"class": f"{kind.__module__}:{kind.__qualname__}", "task": self._task.stored(), "for_videos": self._for_videos}
 
     def task_for(self, clip: Clip) -> ClipTask:
         """The task of one clip."""
         own = {"clips": (clip.values["input"],), "out": clip.output, "overwrite": clip.values.get("overwrite", False)}
+        if self._for_videos and not is_still_image(clip.values["input"]):
+            own |= self._for_videos
         task = self._task.model_copy(update=own)
         return task.changed(**clip.values["options"]) if "options" in clip.values else task
 
@@ -133,9 +137,9 @@ class Each:
 class Worker(Each):
     """Runs the tasks in a worker, which has loaded what all clips need."""
 
-    def __init__(self, task: ClipTask) -> None:
+    def __init__(self, task: ClipTask, for_videos: Mapping[str, Any]) -> None:
         """Load it."""
-        super().__init__(task)
+        super().__init__(task, for_videos)
         self._work = task.begin()
 
     def __call__(self, clip: Clip) -> dict[str, Any]:
@@ -149,7 +153,7 @@ class Worker(Each):
 def open_each(options: Mapping[str, Any]) -> Worker:
     """A worker for the values from `Each.as_told`, ready to work."""
     module, _, name = options["class"].partition(":")
-    return Worker(getattr(importlib.import_module(module), name)(**options["task"]))
+    return Worker(getattr(importlib.import_module(module), name)(**options["task"]), options["for_videos"])
 
 
 # --- which clips ----------------------------------------------------------------------------------------------------------

@@ -14,6 +14,7 @@ import numpy as np
 
 import vidgen
 from vidgen import durable, progress
+from vidgen.data.sequences import check_numbers
 from vidgen.editing.instance_ids import ShortIds, holds_instances
 from vidgen.editing.overlaps import Overlaps
 from vidgen.errors import ConfigError, InputError
@@ -243,6 +244,7 @@ def _open(clip: Place | None, labels: Place, instances: Place | None, frame_rate
         found, wanted = (f"{source.count()} frames of {source.size[1]}x{source.size[0]}" for source in (other, maps))
         if found != wanted:
             raise InputError(f"{other.name}: has {found}, but {maps.name} has {wanted}; expected the clip that was labeled")
+        check_numbers([maps, other])
     return Sources(frames, maps, ids, [file for where in (clip, labels, instances) if where for file in files_read(where)])
 
 

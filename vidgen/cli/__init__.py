@@ -20,10 +20,20 @@ import click
 import vidgen
 from flow.errors import FlowError
 from vidgen.cli.help import option_headings, suggest_line
+from vidgen.cli.libraries import opencv_fault
 from vidgen.cli.screen import Log, Screen, global_options
-from vidgen.cli.table import HEADINGS, Row, Table
+from vidgen.cli.table import ACTIVITIES, HEADINGS, Row, Table
 from vidgen.commands.answers import summarize
-from vidgen.errors import ConfigError, DamagedVideoError, OutputExistsError, Terminated, Unfinished, VidgenError, is_out_of_memory
+from vidgen.errors import (
+    ConfigError,
+    DamagedVideoError,
+    OutputExistsError,
+    PartialFailure,
+    Terminated,
+    Unfinished,
+    VidgenError,
+    is_out_of_memory,
+)
 from vidgen.system.platforms import is_closed_pipe
 from vidgen.system.tuning import tune_process
 
@@ -73,7 +83,7 @@ def _load(words: tuple[str, ...], row: Row | Table) -> click.Command:
 
     module, _, kind = row.task.partition(":")
     task: type[Task] = getattr(importlib.import_module(f"vidgen.commands.{module}"), kind)
-    command = command_for(name, task, run)
+    command = command_for(name, task, run, ACTIVITIES.get(" ".join(words)))
     command.params += old_options(" ".join(words), command.params)
     if headings := option_headings(" ".join(words)):
         command.group_options(headings)
@@ -205,6 +215,10 @@ def _run(arguments: list[str], screen: Screen) -> int:
         if is_out_of_memory(error):
             screen.show_error("out of memory", hint=_MEMORY_HINT)
             return 1
+        may_be_bug = isinstance(error, PartialFailure) or not isinstance(error, VidgenError | FlowError)
+        if may_be_bug and (fault := opencv_fault(error)):
+            screen.show_error(str(fault), hint=fault.hint)
+            return getattr(error, "exit_code", 1)
         if isinstance(error, VidgenError | FlowError):
             hint = _hint_for(error)
             screen.show_error(str(error), hint=hint, word="stopped" if isinstance(error, Terminated | Unfinished) else "error")

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import functools
+import logging
 import math
 import os
 import re
@@ -23,6 +25,8 @@ from vidgen.errors import VidgenError
 from vidgen.media.paths import expanded
 from vidgen.progress import shown_on
 from vidgen.tasks import Argument, Duration, Task
+
+log = logging.getLogger(__name__)
 
 _NUM_SHORT_EXAMPLES = 3
 
@@ -237,8 +241,8 @@ def _set_each(args: Sequence[str]) -> list[str]:
     return each
 
 
-def command_for(name: str, kind: type[Task], run: Callable[[Task], Any]) -> Command:
-    """Create a command that builds and runs a task."""
+def command_for(name: str, kind: type[Task], run: Callable[[Task], Any], activity: str | None = None) -> Command:
+    """Create a command that builds and runs a task. It announces its `activity` unless it can start at once."""
     fields = kind.options()
 
     def fill_in(**values: Any) -> None:
@@ -248,6 +252,9 @@ def command_for(name: str, kind: type[Task], run: Callable[[Task], Any]) -> Comm
             task = kind(**given)
             if not screen.json and sys.stdout.isatty():
                 task = task.for_terminal()
+            screen.spell = functools.partial(as_typed, kind)
+            if activity and "torch" not in sys.modules and "RANK" not in os.environ:
+                log.info("%s ...", activity)
             result = run(task)
             screen.opens = getattr(task, "open_", False)
             value = task.to_json(result)

@@ -28,6 +28,8 @@ class Screen:
     verbosity: int = 0
 
     has_result: bool = False
+    spell: Callable[[str], str] = str
+    """Turns the parameters in a message into the options of the running command."""
     interruptions: Interruptions = field(default_factory=Interruptions)
 
     def show(self, result: Any, text: str | None = None) -> None:
@@ -52,7 +54,7 @@ class Screen:
     def start_log(self) -> None:
         """Send the log to stderr with the chosen verbosity."""
         logging.captureWarnings(True)
-        logging.basicConfig(handlers=[Log()], level=logging.WARNING, format="%(message)s", force=True)
+        logging.basicConfig(handlers=[Log(self)], level=logging.WARNING, format="%(message)s", force=True)
         for chatty in ("py.warnings", "onnxscript"):
             logging.getLogger(chatty).setLevel(logging.WARNING if self.verbosity > 0 else logging.CRITICAL)
         level = {-1: logging.ERROR, 0: logging.INFO, 1: logging.DEBUG}[self.verbosity]
@@ -63,8 +65,9 @@ class Screen:
 class Log(logging.Handler):
     """Log lines on stderr, above any progress bars."""
 
-    def __init__(self) -> None:
+    def __init__(self, screen: Screen | None = None) -> None:
         super().__init__()
+        self._screen = screen or Screen()
         self._warnings: deque[str] = deque(maxlen=1000)
 
     def emit(self, record: logging.LogRecord) -> None:
@@ -74,7 +77,7 @@ class Log(logging.Handler):
                 return
             self._warnings.append(record.getMessage())
         prefix = "" if record.levelno <= logging.INFO else f"{record.levelname.lower()}: "
-        click.echo(prefix + printable_lines(self.format(record)), err=True)
+        click.echo(prefix + printable_lines(self._screen.spell(self.format(record))), err=True)
 
 
 # --- options accepted before and after every command -----------------------------------------------------------------------

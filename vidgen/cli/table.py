@@ -138,3 +138,19 @@ HEADINGS: Mapping[str, Mapping[str, Row | Table]] = {
         "completion": Row("", "Print the shell completion script."),
     },
 }
+
+ACTIVITIES: Mapping[str, str] = {
+    "demo": "preparing the demo",
+    "translate": "loading the model",
+    "animate": "preparing the animation",
+    "evaluate": "preparing the measurements",
+    "studio": "starting the studio",
+    "label": "preparing to label",
+    "edit": "preparing the edit",
+    "deflicker": "preparing to deflicker",
+    "condition": "preparing to draw",
+    **dict.fromkeys(("train", "keyframes", "flow train"), "preparing the training"),
+    **dict.fromkeys(("sample", "super-resolve", "edit-image", "harmonize", "paint"), "preparing the model of the image"),
+    **dict.fromkeys(("export", "styles", "bench"), "loading the model"),
+}
+"""What a job says at once, since loading its libraries takes seconds."""

@@ -36,11 +36,12 @@ class Texture:
         size_px: width and height.
     """
 
-    def __init__(self, pixels: np.ndarray, *, mirrors: tuple[bool, bool] = (False, False), num_levels: int = 6) -> None:
+    def __init__(self, pixels: np.ndarray, *, mirrors: tuple[bool, bool] = (False, False), num_levels: int = 12) -> None:
         self.pixels = pixels
         self.size_px = np.array(pixels.shape[1::-1])
         self._mirrors = mirrors
-        self._level = functools.lru_cache(num_levels)(functools.partial(_shrink, pixels))
+        self._num_levels = num_levels
+        self._levels: dict[tuple[int, int], np.ndarray] = {}
 
     @functools.cached_property
     def mean(self) -> np.ndarray:
@@ -71,8 +72,18 @@ class Texture:
 
     def reduced(self, *texels_per_pixel: float) -> np.ndarray:
         """Return the image, made smaller by about these factors on its width and height."""
-        octaves = (round(_LEVELS_PER_OCTAVE * math.log2(max(1, factor))) / _LEVELS_PER_OCTAVE for factor in texels_per_pixel)
-        return self._level(*(math.ceil(side / 2**octave) for side, octave in zip(self.size_px.tolist(), octaves, strict=True)))
+        return self._level(*(round(_LEVELS_PER_OCTAVE * math.log2(max(1, factor))) for factor in texels_per_pixel))
+
+    def _level(self, across: int, down: int) -> np.ndarray:
+        """Reduce it by some levels along each axis, from the octave above. Halving is much faster than `cv2.INTER_AREA`."""
+        if not across and not down:
+            return self.pixels
+        if (level := self._levels.get((across, down))) is None:
+            size = np.ceil(self.size_px / 2 ** (np.array([across, down]) / _LEVELS_PER_OCTAVE)).astype(int).tolist()
+            above = (max(across, down) - 1) // _LEVELS_PER_OCTAVE * _LEVELS_PER_OCTAVE
+            level = cv2.resize(self._level(min(across, above), min(down, above)), size)
+            self._levels = dict([*self._levels.items(), ((across, down), level)][-self._num_levels :])  # threads may share it
+        return level
 
     def _crop(self, level: np.ndarray, rows: range, columns: range) -> np.ndarray:
         """Cut out any rows and columns. OpenCV's own borders take ten times as long."""
@@ -88,12 +99,6 @@ def _fold(indices: range, length: int, *, mirrors: bool) -> np.ndarray:
     return np.minimum(folded, 2 * length - 1 - folded)
 
 
-def _shrink(pixels: np.ndarray, width: int, height: int) -> np.ndarray:
-    """Average an image down by halving it, which is several times as fast as `cv2.INTER_AREA` with an odd factor."""
-    halvings = np.ceil(np.log2(np.divide(pixels.shape[1::-1], (width, height)))).astype(int)
-    for done in range(1, halvings.max() + 1):
-        pixels = cv2.resize(pixels, (np.array([width, height]) * 2 ** (halvings - done).clip(min=0)).tolist())
-    return pixels
 
 
 def tiled(pixels: np.ndarray, known: np.ndarray, shifts_px: Iterable[np.ndarray], feather_px: int) -> np.ndarray:

@@ -49,8 +49,10 @@ class SceneryGeometry:
     def stretches(self) -> list[tuple[Stretch, np.ndarray]]:
         """Each stretch of the ground with its mask, bool [H,W]."""
         rest, stretches = where_role(self.frame.roles, Role.GROUND), []
+        positions = grid(*rest.shape)
         for stretch in self._world.stretches[:0:-1]:
-            beyond = rest & (cv2.transform(grid(*rest.shape), stretch.from_frame(self._world.view)[1:2]) > 0)
+            by_x, by_y, offset = stretch.from_frame(self._world.view)[1].tolist()
+            beyond = rest & (by_x * positions[0, :, 0] > -offset - by_y * positions[:, :1, 1])
             stretches.append((stretch, beyond))
             rest = rest & ~beyond
         return [*stretches, (self._world.stretches[0], rest)]

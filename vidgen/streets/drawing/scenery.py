@@ -12,7 +12,8 @@ from vidgen.streets.drawing.backdrops import Backdrop
 from vidgen.streets.drawing.drawing import Surfaces
 from vidgen.streets.drawing.geometry import SceneryGeometry
 from vidgen.streets.drawing.ground import GroundPainter
-from vidgen.streets.drawing.walls import WallPainter
+from vidgen.streets.drawing.walls import WallPainter, draw_eaves
+from vidgen.streets.planning.world.fronts import HOUSES
 from vidgen.streets.library import materials
 from vidgen.streets.library.retrieval import Retrieval
 from vidgen.streets.planning.plan import Plan
@@ -40,6 +41,7 @@ class Scenery:
         crowns = trees.Crowns(where_role(frame.roles, Role.FOLIAGE), behind=where_role(frame.roles, Role.SKY, Role.WALL))
         behind_crowns = crowns.see_through(frame.labels)
         image, leaves, material = (np.zeros((*frame.labels.shape, 3), np.uint8) for _ in range(3))
+        sky = where_role(frame.roles, Role.SKY)
         self._walls.dress(plan)
         for label in classes_in(frame.labels):
             role, panels = self._library.roles[label], plan.world.panels.get(label, [])
@@ -47,6 +49,8 @@ class Scenery:
                 self._walls.draw(leaves, frame.labels == label, panels, view)
             elif role == Role.WALL:
                 self._walls.draw(image, behind_crowns == label, panels, view)
+                if self._library.legend.build_of(label) == HOUSES:
+                    draw_eaves(image, frame.labels == label, sky, panels, view)
                 if self._for_lighting:
                     self._walls.draw_materials(material, behind_crowns == label, panels, view)
             elif role in (Role.SKY, Role.HOOD):
@@ -56,7 +60,6 @@ class Scenery:
         shown = frame.labels.copy()
         self._ground.draw(image, shown, plan, geometry)
 
-        sky = where_role(frame.roles, Role.SKY)
         rim_alpha = crowns.rim_alpha(leaves)
         surfaces = None
         if self._for_lighting:

@@ -26,6 +26,7 @@ _MAX_FLOORS = 14
 _VISIBILITY_M = 2500.0
 _HAZE_LEVEL = 1.9
 """The brightness of haze, against the road's."""
+_EAVES_M = 0.45
 _FRINGE_M = 1.2
 """How far the twigs of a plant reach over the one behind it."""
 _STRIP_PX = 160
@@ -115,6 +116,18 @@ class WallPainter:
             1 - _OWN_COLOR * (build != PLANTS)
         )
         return _Skin(picture, num_floors, scaling(texels_per_m, np.array([left_px, height_px])), gains[:, None] * relit)
+
+
+def draw_eaves(image: np.ndarray, houses: np.ndarray, sky: np.ndarray, panels: Sequence[Panel], view: View) -> None:
+    """End houses in a dark edge of roof wherever the labels put the sky right above them, also below their own roofs."""
+    is_skyline = sky[:-1] & houses[1:]
+    for panel in panels:
+        if panel.opacity == 1 and (window := window_in(is_skyline, panel.columns)):
+            eaves_px = 1 + round(min(_EAVES_M * view.pinhole.focal_length / panel.depth_m, 0.02) * sky.shape[1])
+            window = slice(window[0].start, window[0].stop + eaves_px), window[1]
+            below_sky = cv2.dilate(sky[window].view(np.uint8), np.ones((eaves_px, 1), np.uint8), anchor=(0, eaves_px - 1))
+            slate = np.full_like(image[window], np.multiply(cv2.mean(image[window], houses[window].view(np.uint8))[:3], 0.6))
+            _lay(image[window], slate, houses[window], 0.85 * cv2.blur(below_sky.astype(np.float32), (3, 3)))
 
 
 def floors_of(wall: Wall) -> int:

@@ -10,6 +10,7 @@ from vidgen.streets.planning.world.curbs import Curb
 from vidgen.streets.planning.world.view import View, direction_of, heading_of
 
 LENGTH_M = 64
+_KNOWN_WAY_M = 15
 _BENDS = np.linspace(-0.03, 0.03, 41)
 """Radians a meter."""
 _USUAL_BEND = 0.008
@@ -24,16 +25,18 @@ def course_of(views: Sequence[View], curbs: Sequence[Curb], road_heading: float)
     for view in views[1:]:
         if (view.place_m - way_m[-1]) @ direction_of(view.pose.heading) > 1:
             way_m.append(view.place_m)
-    headings = _arc(views[-1], curbs, road_heading)
+    starts = views[-1].pose.heading + np.linspace(-_HEADING_NOISE, _HEADING_NOISE, 21)
+    if len(way_m) > _KNOWN_WAY_M:  # the arc must not leave it with a kink
+        starts = heading_of(way_m[-1] - way_m[-2])[None]
+    headings = _arc(views[-1], curbs, starts[:, None], road_heading)
     places_m = np.vstack([way_m, way_m[-1] + direction_of(headings).cumsum(axis=0)])
     along_m = np.append(0, np.linalg.norm(np.diff(places_m, axis=0), axis=1).cumsum())
     return np.column_stack([np.interp(np.arange(LENGTH_M), along_m, axis) for axis in places_m.T])
 
 
-def _arc(view: View, curbs: Sequence[Curb], road_heading: float) -> np.ndarray:
+def _arc(view: View, curbs: Sequence[Curb], starts: np.ndarray, road_heading: float) -> np.ndarray:
     """Let the points of curbs vote for the arc that runs parallel to them; returns its heading at each meter."""
-    starts = view.pose.heading + np.linspace(-_HEADING_NOISE, _HEADING_NOISE, 21)[:, None]
-    votes = _STRAIGHT_VOTES * _bell((starts - road_heading) / _HEADING_NOISE) * _bell(_BENDS / _USUAL_BEND)
+    votes = _STRAIGHT_VOTES * _bell(np.sin(starts - road_heading) / _HEADING_NOISE) * _bell(_BENDS / _USUAL_BEND)
     for curb in curbs:
         ahead_m = (curb.line_m[1:] - view.place_m) @ direction_of(view.pose.heading)
         errors = heading_of(np.diff(curb.line_m, axis=0)) - starts[..., None] - _BENDS[:, None] * ahead_m

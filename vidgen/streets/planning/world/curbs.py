@@ -84,17 +84,20 @@ class Curbs:
 
 def _smooth(positions: np.ndarray, view: View, width_px: int) -> np.ndarray:
     """Smooth a line of neighboring pixels, and thin it out. An end at the edge of the frame goes on beyond it."""
-    margin = int(3 * _SMOOTHING[1] * width_px) + 1
-    padded = np.pad(positions, ((margin, margin), (0, 0)), mode="reflect", reflect_type="odd")
+    points_per_width = width_px / _STRIDE_PX
+    thinned = positions[np.linspace(0, len(positions) - 1, 1 + len(positions) // _STRIDE_PX).astype(int)]
+    margin = int(3 * _SMOOTHING[1] * points_per_width) + 1
+    padded = np.pad(thinned, ((margin, margin), (0, 0)), mode="reflect", reflect_type="odd")
 
     def smoothed(length: float) -> np.ndarray:
-        once = cv2.GaussianBlur(padded, (1, 0), 1, sigmaY=length * width_px)
-        return 2 * once - cv2.GaussianBlur(once, (1, 0), 1, sigmaY=length * width_px)  # Tukey's twicing keeps bends in place
+        once = cv2.GaussianBlur(padded.T, (0, 1), length * points_per_width)
+        return (2 * once - cv2.GaussianBlur(once, (0, 1), length * points_per_width)).T  # Tukey's twicing keeps bends in place
 
     lightly, strongly = map(smoothed, _SMOOTHING)
     share = np.interp(_SMOOTHING_M * view.pinhole.focal_length / view.ground_depths_m(padded), _SMOOTHING, (0, 1))
-    share /= 1 + np.square(cv2.blur(np.linalg.norm(strongly - lightly, axis=1)[:, None], (1, margin))[:, 0] / _SMOOTHING[0])
+    cut_corners = cv2.blur(np.linalg.norm(strongly - lightly, axis=1)[None], (margin, 1))[0]
+    share /= 1 + np.square(cut_corners / _SMOOTHING[0])
     ends = positions[[0, -1]]
     is_at_edge = np.minimum(ends, (1, view.pinhole.frame_height) - ends).min(axis=1) < 2 / width_px
     start, stop = np.where(is_at_edge, margin // 2, margin)
-    return (lightly + share[:, None] * (strongly - lightly))[start : len(padded) - stop : _STRIDE_PX]
+    return (lightly + share[:, None] * (strongly - lightly))[start : len(padded) - stop]

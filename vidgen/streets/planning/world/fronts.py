@@ -17,6 +17,8 @@ from vidgen.streets.planning.world.view import FAR_M, View, direction_of, right_
 
 _SLOPE_NOISE = 0.2
 """Of a skyline, from one column to the next."""
+_MIN_CLEARANCE_M = 2.5
+"""A plane that passes the camera this closely costs 1 for each column, since it would stand on the road."""
 _UNSEEN_COST = 1e3
 
 
@@ -75,10 +77,15 @@ def fit_fronts(
     """Cover a span of columns; yields each front with the columns [2] at which it begins and ends.
 
     Args:
-        neighbors: fronts that may go on into the span without a corner.
+        neighbors: fronts that may go on into the span without a corner, the likelier first.
     """
     view, profile = sights[0]
     num_columns = (span[1] - span[0]) * NUM_COLUMNS
+    for neighbor in neighbors if num_columns < 1 else ():  # a sliver never pays for a corner
+        is_clear = (neighbor.origin_m - view.place_m) @ neighbor.normal > _MIN_CLEARANCE_M
+        if is_clear and (neighbor.intersect(view, np.array(span))[0] <= FAR_M).all():
+            yield neighbor, np.array(span)
+            return
     edges = np.linspace(*span, 1 + int(np.ceil(num_columns)))
     x = (edges[:-1] + edges[1:]) / 2
     facings, facing_costs = np.repeat(build.facings, len(DEPTHS_M), axis=0).T
@@ -88,11 +95,12 @@ def fit_fronts(
     depths_m, _ = fronts.intersect(view, edges)
     costs = costs_at(depth_costs(x, sights, build.usual_height_m), (depths_m[:, :-1] + depths_m[:, 1:]) / 2)
     costs += _skyline_costs(x, -np.diff(np.log(depths_m)) / np.diff(edges), view, profile)
+    clearances_m = ((fronts.origin_m - view.place_m) * fronts.normal).sum(axis=1, keepdims=True)
+    costs += np.square(_MIN_CLEARANCE_M / clearances_m.clip(min=0.1))
     costs[len(neighbors) :] += facing_costs[:, None]
     costs[len(neighbors) :, 0] += build.corner_cost
     is_in_range = (depths_m > DEPTHS_M[0] / 2) & (depths_m <= FAR_M)
     costs += _UNSEEN_COST * ~(is_in_range[:, :-1] & is_in_range[:, 1:])
-    costs += 1e-3 * robust(np.log(depths_m[:, 1:] / np.median(DEPTHS_M)))  # decides where nothing else does
 
     for chosen, start, stop in runs_of(cheapest_path(costs.T, build.corner_cost)):
         if chosen < len(neighbors):

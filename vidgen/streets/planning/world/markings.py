@@ -88,7 +88,7 @@ class Markings:
         for start in range(station, LENGTH_M - 2 * _SECTION_M, _SECTION_M):
             line_m = course_m[start : start + _SECTION_M + 1] + np.linspace(offset_m, offset_m / 2, _SECTION_M + 1)
             offset_m = offset_m / 2
-            here_m, next_m = (_room_at(first + _SECTION_M // 2, course_m, roads) for first in (start, start + _SECTION_M))
+            here_m, next_m = (_room_at(first, course_m, roads) for first in (start, start + _SECTION_M))
             self._lay(line_m, here_m, next_m, time_s, keeps_left=keeps_left)
 
     def remove(self, time_s: float, first: int = 0) -> None:
@@ -98,12 +98,13 @@ class Markings:
             self._fading.append(section)
         del self._sections[first:]
 
-    def _lay(self, line_m: np.ndarray, room_m: np.ndarray, next_room_m: np.ndarray, time_s: float, *, keeps_left: bool) -> None:
+    def _lay(self, line_m: np.ndarray, here_m: np.ndarray, next_m: np.ndarray, time_s: float, *, keeps_left: bool) -> None:
+        room_m = np.median(here_m, axis=0)
         usual_m = self._sections[-1].room_m if self._sections else room_m
         normals = normals_of(line_m)
         shapes_m: list[np.ndarray] = []
-        if not _is_junction(room_m, usual_m) and normals[0] @ normals[-1] > np.cos(_CORNER):
-            shapes_m += _approach(room_m, keeps_left=keeps_left) if _is_junction(next_room_m, room_m) else _lines(room_m)
+        if not _is_junction(here_m, usual_m) and normals[0] @ normals[-1] > np.cos(_CORNER):
+            shapes_m += _approach(room_m, keeps_left=keeps_left) if _is_junction(next_m, room_m) else _lines(room_m)
         outlines_m = [_bend_along(shape_m, line_m, normals) for shape_m in shapes_m]
         self._sections.append(_Section(line_m[-1], np.minimum(room_m, usual_m + _LANE_M / 2), outlines_m, time_s))
 
@@ -114,15 +115,15 @@ def _locate(place_m: np.ndarray, course_m: np.ndarray) -> tuple[int, np.ndarray]
     return station, place_m - course_m[station]
 
 
-def _room_at(station: int, course_m: np.ndarray, roads: Roads) -> np.ndarray:
-    """Measure how far the road reaches to the left and to the right, in the nearest frame that shows enough of it."""
-    station = max(station, _OVERVIEW_M)
-    place_m = course_m[station]
+def _room_at(start: int, course_m: np.ndarray, roads: Roads) -> np.ndarray:
+    """Measure how far the road reaches to the left and right along a section, [N,2], in the nearest frame that shows enough of it."""
+    stations = np.maximum(start + np.arange(1, _SECTION_M, 2), _OVERVIEW_M)
+    place_m = course_m[stations[0]]
     view, road = next((one for one in roads[::-1] if one[0].project(above(place_m))[1] > _OVERVIEW_M), roads[0])
-    probes_m = place_m + np.outer((-1, 1), _PROBES_M)[..., None] * normals_of(course_m)[station]
+    probes_m = course_m[stations, None] + np.append(-_PROBES_M, _PROBES_M)[:, None] * normals_of(course_m)[stations, None]
     is_road = sample(road, view.project(above(probes_m))[0].clip(-1, 2), cv2.INTER_NEAREST) > 0
-    is_road[:, -1] = False
-    return _PROBES_M[is_road.argmin(axis=1)]
+    is_road = is_road.reshape(len(stations), 2, -1) & (_PROBES_M[-1] > _PROBES_M)
+    return _PROBES_M[is_road.argmin(axis=-1)]
 
 
 def _is_junction(room_m: np.ndarray, usual_m: np.ndarray) -> bool:

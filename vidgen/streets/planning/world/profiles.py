@@ -70,13 +70,17 @@ Sights = Sequence[tuple[View, Profile]]
 
 
 def depth_costs(x: np.ndarray, sights: Sights, usual_height_m: float) -> np.ndarray:
-    """Return the cost [N,D] of each of `DEPTHS_M` in some columns of the present frame."""
+    """Return the cost [N,D] of each of `DEPTHS_M` in some columns of the present frame, or in the nearest that show the class."""
     view, profile = sights[0]
+    shown_x = (np.flatnonzero(profile.is_shown) + 0.5) / NUM_COLUMNS
+    if not len(shown_x):
+        return np.tile(np.log(FAR_M / DEPTHS_M), (len(x), 1))
+    x = shown_x[np.abs(x[:, None] - shown_x).argmin(axis=1)]
     now = profile.at(x[:, None])
     places_m = view.place_m + view.rays_by_column(x)[:, None] * DEPTHS_M[:, None]
     heights_m = heights_at(x[:, None], DEPTHS_M, view, profile)
     too_high = np.log(heights_m / usual_height_m) / _HEIGHT_SPREAD
-    of_height = now.is_shown * np.square(np.where(now.is_skyline, too_high, too_high.clip(min=0))) / 2
+    of_height = np.square(np.where(now.is_skyline, too_high, too_high.clip(min=0))) / 2
 
     total, count = np.zeros_like(of_height), np.zeros_like(of_height)
     for later_view, later_profile in sights:
@@ -87,7 +91,7 @@ def depth_costs(x: np.ndarray, sights: Sights, usual_height_m: float) -> np.ndar
         top_errors = (tops[..., 1] - later.top) / (_OUTLINE_NOISE + _UNEVENNESS * np.abs(later.top - view.horizon))
         total += later.is_shown * (of_foot + now.is_skyline * later.is_skyline * robust(top_errors))
         count += later.is_shown
-    return now.is_shown * total / count.clip(min=1) + of_height
+    return total / count.clip(min=1) + of_height
 
 
 def heights_at(x: np.ndarray, depths_m: np.ndarray, view: View, profile: Profile) -> np.ndarray:
@@ -102,7 +106,8 @@ def robust(deviations: np.ndarray) -> np.ndarray:
 
 
 def _foot_costs(rows: np.ndarray, disparities: np.ndarray, seen: Profile) -> np.ndarray:
-    outside = rows - rows.clip(seen.bottom, seen.ground)
+    is_beyond_ground = seen.bottom - rows + disparities < MIN_DISPARITY + _OUTLINE_NOISE  # label maps show no ground that far
+    outside = rows - rows.clip(np.where(is_beyond_ground, -np.inf, seen.bottom), seen.ground)
     nearest, farthest = ((row - rows + disparities).clip(min=_OUTLINE_NOISE) for row in (seen.ground, seen.cover))
     setback = np.log(np.sqrt(nearest * np.maximum(farthest, nearest.clip(max=2 * MIN_DISPARITY))) / disparities)
     return robust(outside / (_OUTLINE_NOISE + _UNEVENNESS * disparities)) + robust(setback / _SETBACK_SPREAD)

@@ -63,13 +63,13 @@ class Legend:
         }
         self.kinds = np.select(list(kinds.values()), list(kinds), SurfaceKind.OBJECT).astype(np.int8)
         self._is_fixture = np.isin(self.roles, OBJECTS) & ~is_kind_of(class_names, "car", "person")
-        self._is_barrier = is_kind_of(class_names, "wall", "fence")
+        is_barrier = is_kind_of(class_names, "wall", "fence")
+        self._builds = {int(label): BARRIERS if is_barrier[label] else HOUSES for label in np.flatnonzero(self.roles == Role.WALL)}
+        self._builds |= dict.fromkeys(np.flatnonzero(self.roles == Role.FOLIAGE).tolist(), PLANTS)
 
     def build_of(self, label: int) -> Build | None:
         """Return how a class stands; None if it is neither wall nor foliage."""
-        if self.roles[label] == Role.WALL:
-            return BARRIERS if self._is_barrier[label] else HOUSES
-        return PLANTS if self.roles[label] == Role.FOLIAGE else None
+        return self._builds.get(label)
 
     def profile(self, labels: np.ndarray, label: int) -> Profile:
         """Measure a class of a label map."""

@@ -13,7 +13,7 @@ import numpy as np
 
 from vidgen.streets.planning.pinhole import NEAR_M
 from vidgen.streets.planning.world.fronts import HOUSES, Build, Front, costs_at, fit_fronts, runs_of
-from vidgen.streets.planning.world.profiles import NUM_COLUMNS, Sights, depth_costs, heights_at
+from vidgen.streets.planning.world.profiles import DEPTHS_M, NUM_COLUMNS, Sights, depth_costs, heights_at, robust
 from vidgen.streets.planning.world.view import FAR_M, View
 
 LOT_M = 12.0
@@ -25,6 +25,10 @@ REVIEW_S = 0.3
 MEMORY_S = 3.0
 _MAX_REGRET = 1.0
 """By how much a wall's cost for a column may rise, against that of the best depth."""
+_PLAIN_VIEW_M = 45.0
+"""A house that is farther is replaced more readily, while that hardly shows, and a nearer one less."""
+_OUTGROWN = 0.25
+"""The logarithm of how much higher than a house its labels may reach."""
 _NONE = -1
 
 
@@ -97,13 +101,13 @@ class Walls:
         self._standing = [entry for entry in self._standing if time_s - entry.seen_s < MEMORY_S]
         self._fading = [entry for entry in self._fading if time_s - entry.seen_s < FADE_S]
         if time_s - self._reviewed_s >= REVIEW_S and self._standing:
-            self._review(sights, x)
+            self._review(sights, x, is_needed)
 
         hits, depths_m = _cast(self._standing, view, x)
         for is_open, start, stop in runs_of(is_needed & (hits == _NONE)):
-            if is_open:  # what comes into view between two walls is the farther one
+            if is_open:  # what comes into view between two walls is rather the farther one
                 beside = [column for column in (start - 1, stop) if 0 <= column < len(x) and hits[column] != _NONE]
-                neighbors = [self._standing[hits[column]].wall.front for column in sorted(beside, key=depths_m.item)[-1:]]
+                neighbors = [self._standing[hits[column]].wall.front for column in sorted(beside, key=depths_m.item)[::-1]]
                 for front, ends in fit_fronts((start / len(x), stop / len(x)), sights, self._build, road_heading, neighbors):
                     self._build_on(front, ends, sights)
 
@@ -135,27 +139,35 @@ class Walls:
         positions, depths_m = view.project(np.insert(places_m, 1, view.eye_m[1], axis=1))
         seen = profile.at(positions[:, 0])
         heights_m = heights_at(positions[:, 0], depths_m, view, profile)[seen.is_shown]
-        height_m = float(np.quantile(heights_m, 0.8)) if len(heights_m) else self._build.usual_height_m
+        is_measured = len(heights_m) and np.ptp(positions[:, 0]) > 1 / NUM_COLUMNS
+        height_m = float(np.quantile(heights_m, 0.8)) if is_measured else self._build.usual_height_m
         to_camera_m = view.place_m - places_m.mean(axis=0)
         slant = float(to_camera_m @ front.direction / max(-to_camera_m @ front.normal, NEAR_M))
         return Wall(next(self._identities), self._label, front, extent_m, height_m, bool(seen.is_skyline.mean() < 0.5), slant)
 
-    def _review(self, sights: Sights, all_x: np.ndarray) -> None:
+    def _review(self, sights: Sights, all_x: np.ndarray, is_needed: np.ndarray) -> None:
         """Let the walls fade out whose place has become much less likely than it was."""
         view, profile = sights[0]
         self._reviewed_s = self._time_s
-        x = (np.flatnonzero(profile.is_shown) + 0.5) / NUM_COLUMNS
+        x = all_x[:: 1 + len(all_x) // (2 * NUM_COLUMNS)]
         hits, depths_m = _cast(self._standing, view, x)
         costs = depth_costs(x, sights, self._build.usual_height_m)
         regrets = costs_at(costs, depths_m) - costs.min(axis=1)
+        too_near = np.log2(DEPTHS_M[costs.argmin(axis=1)] / depths_m).clip(min=0)  # the camera would drive into it
+        regrets += np.square(too_near) * regrets.clip(max=1)
+        heights_m = np.where(profile.at(x).is_shown, heights_at(x, depths_m, view, profile), NEAR_M)
         for hit in np.unique(hits[hits != _NONE]):
-            entry, regret = self._standing[hit], float(regrets[hits == hit].mean())
-            entry.first_regret = min(regret, _MAX_REGRET) if entry.first_regret is None else entry.first_regret
-            entry.doubt = (entry.doubt + regret - entry.first_regret) / 2
-        for entry, panel in _panels_of(self._standing, view, all_x, np.ones(len(all_x), bool)):
+            entry, is_own = self._standing[hit], hits == hit
+            regret, readiness = float(regrets[is_own].mean()), 1.0
+            if self._build == HOUSES:
+                regret += robust(np.log(heights_m[is_own] / entry.wall.height_m).clip(min=0) / _OUTGROWN).mean()
+                readiness = np.clip(depths_m[is_own].mean() / _PLAIN_VIEW_M, 0.5, 2)
+            entry.first_regret = min(regret, 2 * _MAX_REGRET) if entry.first_regret is None else entry.first_regret
+            entry.doubt = (entry.doubt + readiness * (regret - entry.first_regret)) / 2
+        for entry, panel in _panels_of(self._standing, view, all_x, is_needed):
             if entry.doubt > _MAX_REGRET:
                 _, shown_m = entry.wall.front.intersect(view, np.array([panel.columns.start, panel.columns.stop]) / len(all_x))
-                self._fading.append(_Entry(replace(entry.wall, extent_m=tuple(shown_m)), entry.seen_s))
+                self._fading.append(_Entry(replace(entry.wall, extent_m=tuple(shown_m.clip(*entry.wall.extent_m))), entry.seen_s))
         self._standing = [entry for entry in self._standing if entry.doubt <= _MAX_REGRET]
 
 

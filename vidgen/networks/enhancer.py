@@ -4,7 +4,7 @@
     flow  = the canvas's flow + learned flow
     frame = mask * raw + (1 - mask) * warp(previous frame, flow)
 
-A foreground and a background branch compute light and gains at half the size. They are enlarged smoothly, so no layer can print its
+A foreground and a background branch compute light and gains at a reduced size. They are enlarged smoothly, so no layer prints its
 grid on the frame. Hues change only by the grade, which is the same everywhere: given the chance, a generator stains gray asphalt.
 Whatever else it draws comes from textures on the surfaces, so it stays in place.
 Flow and mask have layers of their own, which keep what they learned from video when the rest is fine-tuned on stills.
@@ -64,11 +64,12 @@ class Enhancer(SequentialGenerator):
 
     def __init__(self, num_labels: int, *, width: float, num_levels: int, use_foreground: bool, use_textures: bool = False) -> None:
         super().__init__()
-        self.size_multiple = max(2**num_levels, _FLOW_STRIDE)
+        self.size_multiple = max(2 ** (num_levels + use_textures), _FLOW_STRIDE)
         widths = [max(8, round(channels * width / 8) * 8) for channels in _WIDTHS[:num_levels]]
         self.stem = nn.Conv2d(3, widths[0], 4, 2, 1, padding_mode="reflect")
         self.classes = nn.Parameter(torch.zeros(widths[0], num_labels + 1))  # the last is for pixels without a class
-        self.levels = nn.ModuleList(_Level(fine, coarse) for fine, coarse in itertools.pairwise(widths))
+        levels = [_Level(fine, coarse) for fine, coarse in itertools.pairwise(widths)]
+        self.levels = nn.ModuleList(levels)
         self.background = _branch(widths[0])
         self.foreground = _branch(widths[0]) if use_foreground else None
         self.grade = nn.Parameter(torch.zeros(3, 3))
@@ -79,6 +80,7 @@ class Enhancer(SequentialGenerator):
         nn.init.kaiming_normal_(self.stem.weight)
         self.textures = NeuralTextures() if use_textures else None
         if use_textures:
+            levels[-1].coarse.padding_mode = "replicate"  # a small frame is one cell here, which cannot be reflected
             self.read_textures = convolution(NUM_CHANNELS, widths[0], 1, gain=0.1)
             self.gates = convolution(widths[0], NUM_CHANNELS, 1, gain=0.1)
 
@@ -123,27 +125,42 @@ class Enhancer(SequentialGenerator):
 
     def _draw(self, canvas: Tensor, labels: Tensor, is_foreground: Tensor | None, surfaces: Tensor | None) -> Tensor:
         """Enhance a canvas [N,3,H,W], given its labels [N,h,w], foreground [N,1,h,w] and surfaces [N,3,h,w] at half the size."""
-        textures = None if self.textures is None or surfaces is None else beside(self.textures(surfaces))
-        features = self._features(canvas, labels, textures)
-        coefficients = self.background(features).float()
-        if self.foreground is not None and is_foreground is not None:
-            coefficients = torch.lerp(coefficients, self.foreground(features).float(), is_foreground)
-        if textures is not None and surfaces is not None:  # given the sky, it would copy the halo that cameras add to the skyline
-            coefficients = coefficients * (surfaces[:, 2:] != SurfaceKind.SKY.value)
+        colors = _halve(canvas)
+        if self.textures is None:
+            coefficients, drawn = self._coefficients(self._features(canvas, labels), is_foreground), None
+        else:
+            coefficients, drawn = self._with_textures(colors, labels, is_foreground, surfaces)
         light, saturation, detail_gains = F.softsign(coefficients).contiguous().split([1, 1, 2], dim=1)
 
-        colors = _halve(canvas)
         grade = torch.einsum("oc,nchw->nohw", self.grade, colors + 1).float()  # black stays black
         shift = _MAX_SHIFT * (light + grade) + _MAX_SATURATION_GAIN * saturation * (colors - _brightness(colors))
-        if textures is not None:
-            drawn = (F.softsign(self.gates(features).float()) * textures).sum(1, keepdim=True)
+        if drawn is not None:
             shift = torch.addcmul(shift, colors + 1, _TEXTURE_CONTRAST * drawn)
         shift, gain_across, gain_down = _enlarge(torch.cat([shift, detail_gains], dim=1), 2).split([3, 1, 1], dim=1)
         across, down = _finest_detail(_brightness(canvas))
         detail = torch.addcmul(gain_across * across, gain_down, down)
         return (canvas + shift).add_(detail, alpha=_MAX_DETAIL_GAIN).clamp_(-1, 1)
 
-    def _features(self, canvas: Tensor, labels: Tensor, textures: Tensor | None) -> Tensor:
+    def _with_textures(
+        self, colors: Tensor, labels: Tensor, is_foreground: Tensor | None, surfaces: Tensor | None
+    ) -> tuple[Tensor, Tensor]:
+        """Return the coefficients, and the sum of the gated textures. Those bring the detail, so the U-Net gets half the size."""
+        assert self.textures is not None
+        surfaces = torch.zeros_like(colors) if surfaces is None else surfaces
+        textures = self.textures(surfaces)
+        features = self._features(colors, labels[:, ::2, ::2], beside(_halve(textures)))
+        coefficients = _enlarge(self._coefficients(features, None if is_foreground is None else _halve(is_foreground)), 2)
+        gates = _enlarge(F.softsign(self.gates(features).float()), 2)
+        is_below_sky = surfaces[:, 2:] != SurfaceKind.SKY.value  # or it would copy the halo that cameras add to the skyline
+        return coefficients * is_below_sky, (gates * textures).sum(1, keepdim=True)
+
+    def _coefficients(self, features: Tensor, is_foreground: Tensor | None) -> Tensor:
+        background = self.background(features).float()
+        if self.foreground is None or is_foreground is None:
+            return background
+        return torch.lerp(background, self.foreground(features).float(), is_foreground)
+
+    def _features(self, canvas: Tensor, labels: Tensor, textures: Tensor | None = None) -> Tensor:
         """Run the U-Net; [N,C,H/2,W/2]."""
         classes = F.embedding(labels % self.classes.shape[1], self.classes.t().contiguous()).movedim(-1, 1)
         known = classes if textures is None else classes + self.read_textures(textures)

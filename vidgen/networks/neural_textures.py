@@ -17,7 +17,7 @@ from vidgen.types import SurfaceKind
 TEXELS_M = (0.02, 0.055, 0.15, 0.4)
 _CHANNELS_PER_SCALE = 2
 NUM_CHANNELS = len(TEXELS_M) * _CHANNELS_PER_SCALE
-_NUM_KINDS = max(SurfaceKind)
+_NUM_KINDS = max(SurfaceKind).value
 _SIDE = 96
 _GAIN = 20.0
 """Texels are stored this much smaller, and so learn this much faster than layers. A step shows few of them."""
@@ -28,7 +28,7 @@ class NeuralTextures(nn.Module):
 
     def __init__(self) -> None:
         super().__init__()
-        self.texels = nn.Parameter(torch.randn(len(TEXELS_M), _CHANNELS_PER_SCALE, _NUM_KINDS, _SIDE, _SIDE) / _GAIN)
+        self.texels = nn.Parameter(torch.randn(len(TEXELS_M), _CHANNELS_PER_SCALE, _NUM_KINDS * _SIDE, _SIDE) / _GAIN)
 
     def forward(self, surfaces: Tensor) -> Tensor:
         """Look up `Condition`'s surfaces [N,3,H,W]; returns [N,NUM_CHANNELS,H,W], which is 0 on objects and in the sky."""
@@ -36,7 +36,7 @@ class NeuralTextures(nn.Module):
         texels_m = surfaces.new_tensor(TEXELS_M).view(-1, 1, 1, 1)
 
         # The kinds lie one below the other, each with a copy of its first row and column at its end.
-        atlas = torch.cat([self.texels, self.texels[..., :1]], dim=-1)
+        atlas = torch.cat([self.texels, self.texels[..., :1]], dim=-1).unflatten(2, (_NUM_KINDS, _SIDE))
         atlas = _GAIN * torch.cat([atlas, atlas[..., :1, :]], dim=-2).flatten(2, 3)
         periods = places_m / (_SIDE * texels_m[..., None])
         across, down = (periods - periods.floor()).unbind(2)

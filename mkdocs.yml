@@ -61,6 +61,7 @@ nav:
       - Streets from label maps: recipes/streets.md
       - A drive from nothing: recipes/drives.md
       - Weather and ground truth: recipes/weather.md
+      - Your own drive in any weather: recipes/own-drive.md
       - Train on your footage: recipes/street-training.md
       - Label a drive: recipes/label-drives.md
   - Photos and loops:

@@ -12,7 +12,7 @@ import argparse
 import itertools
 import tempfile
 import time
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import redirect_stdout
 from pathlib import Path
 from typing import Any
@@ -66,6 +66,12 @@ def open_stuttgart(model: Model, data: Path) -> Inputs:
     return model.open(data / "stuttgart/labels", instances=data / "stuttgart/instances")
 
 
+def steadiness_of(video: np.ndarray) -> int | None:
+    """Score frames of Cityscapes' rate."""
+    score = vidgen.evaluate(video, fps=STUTTGART_FPS, metrics="frame_diff", eval_height=32, findings=True).steadiness
+    return None if score is None else round(score)
+
+
 def measure_weathers(model: Model, data: Path, out: Path) -> None:
     """Print steadiness and time of each weather, and draw a frame and a slice through time of each."""
     inputs = open_stuttgart(model, data)
@@ -76,8 +82,7 @@ def measure_weathers(model: Model, data: Path, out: Path) -> None:
         started = time.process_time()
         video = np.stack(list(model.translate(inputs, **keywords)))
         seconds[name] = (time.process_time() - started) / len(video)
-        score = vidgen.evaluate(video, fps=STUTTGART_FPS, metrics="frame_diff", eval_height=32, findings=True).steadiness
-        print(f"| {name} | {score and round(score)} | {seconds[name]:.2f} | {seconds[name] / seconds['plain']:.2f} |", flush=True)
+        print(f"| {name} | {steadiness_of(video)} | {seconds[name]:.2f} | {seconds[name] / seconds['plain']:.2f} |", flush=True)
         stills[name] = video[len(video) // 2].copy()
         slices[name] = video[:, int(SLICE_ROW * video.shape[1])].repeat(SLICE_ROWS_PER_FRAME, axis=0)
     write_panels(out / "stuttgart.png", stills, len(LIGHTS))
@@ -154,9 +159,14 @@ def measure_use(model: Model, data: Path, out: Path) -> None:
 
 def read_example(image: Path, classes: Path) -> Example:
     """Read an image and its label map."""
+    return example_of(images.read_image(image), images.read_labels(classes))
+
+
+def example_of(image: np.ndarray, ids: np.ndarray) -> Example:
+    """Compute the features of an image."""
     with torch.no_grad():
-        features = hub.load(hub.DINOV2)(to_tensor(resize_image(images.read_image(image), PROBE_SIZE))[None])[0]
-    return features, images.read_labels(classes)
+        features = hub.load(hub.DINOV2)(to_tensor(resize_image(image, PROBE_SIZE))[None])[0]
+    return features, ids
 
 
 def generate_example(model: Model, maps: Path, seed: int, weather: str | None) -> Example:
@@ -211,18 +221,18 @@ PARTS = {
 }
 
 
-def main() -> None:
+def main(parts: Mapping[str, Callable[[Model, Path, Path], None]], description: str | None) -> None:
     """Run the parts that are asked for."""
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = argparse.ArgumentParser(description=description, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("data", type=Path)
     parser.add_argument("-o", "--out", type=Path, required=True, help="the folder for the pictures")
-    parser.add_argument("--only", nargs="+", choices=PARTS, default=list(PARTS))
+    parser.add_argument("--only", nargs="+", choices=parts, default=list(parts))
     options = parser.parse_args()
     model = Model.load("street", threads=1)
     for name in options.only:
-        PARTS[name](model, options.data, options.out)
+        parts[name](model, options.data, options.out)
         print(flush=True)
 
 
 if __name__ == "__main__":
-    main()
+    main(PARTS, __doc__)

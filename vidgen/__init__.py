@@ -46,6 +46,7 @@ _HOMES = {
     "harmonize": "vidgen.single_image.library",
     "label": "vidgen.labeling.clips",
     "load": "vidgen.inference.model",
+    "open_drive": "vidgen.drives",
     "paint": "vidgen.single_image.library",
     "sample": "vidgen.single_image.library",
     "street_like": "vidgen.looks",
@@ -80,6 +81,7 @@ __all__ = [
     "harmonize",
     "label",
     "load",
+    "open_drive",
     "paint",
     "sample",
     "street_like",
@@ -89,6 +91,7 @@ __all__ = [
 
 if TYPE_CHECKING:
     from vidgen.commands.edit_clip import edit
+    from vidgen.drives import open_drive
     from vidgen.evaluation import evaluate
     from vidgen.evaluation.report import Report
     from vidgen.inference.model import Inputs, Model, Options, Translation, load

@@ -6,7 +6,7 @@ import hashlib
 import itertools
 import json
 import logging
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -47,7 +47,7 @@ _MIN_CONFIDENCE = 0.5
 _FIXED_MARGIN = 0.04
 """Share of the height. The rim of a hood, with its reflections, would be repeated all along the road."""
 _MAX_CACHED = 20
-"""Looks of about 3 MB each."""
+"""Looks, of about 3 MB each, and as many labeled drives."""
 
 
 def street_like(footage: Footage, *, model: Model | None = None) -> StreetModel:
@@ -67,15 +67,22 @@ def street_like(footage: Footage, *, model: Model | None = None) -> StreetModel:
         ConfigError: the model is no street model.
         CheckpointError: DINOv2 is not on this machine, and cannot be downloaded.
     """
-    model = model or Model.load(shipped()[STREET])
-    if not isinstance(model, StreetModel) or model.table is None:
-        raise ConfigError(f"`like`: is for street models, and {model.path} is none", hint="use the included model: street")
+    model = street_model(model, "like")
+    assert model.table is not None
     given = [footage] if isinstance(footage, str | Path) else footage
     clips = [clip for where in given for clip in list_sources(where)]
     if not clips:
         raise InputError("`like`: needs a drive or photos of streets, but got none")
     name = ", ".join(map(paths.display, given))
     return model.with_library(_cached_library(clips, model.table, name))
+
+
+def street_model(model: Model | None, option: str) -> StreetModel:
+    """Return the street model that an option needs; by default the included one."""
+    model = model or Model.load(shipped()[STREET])
+    if not isinstance(model, StreetModel):
+        raise ConfigError(f"`{option}`: is for street models, and {model.path} is none", hint="use the included model: street")
+    return model
 
 
 def save_model(model: StreetModel, path: Path) -> None:
@@ -96,7 +103,7 @@ def save_model(model: StreetModel, path: Path) -> None:
 
 
 def _cached_library(clips: list[Path], table: LabelTable, name: str) -> Library:
-    place = cache_folder() / "looks" / f"{_key(clips, table)}.safetensors"
+    place = cache_folder() / "looks" / f"{footage_key(clips, [library_file.FORMAT, table.names])}.safetensors"
     try:
         return Library(place.read_bytes(), table.names, name)
     except (OSError, CheckpointError):  # it is missing or damaged
@@ -106,24 +113,28 @@ def _cached_library(clips: list[Path], table: LabelTable, name: str) -> Library:
     return Library(content, table.names, name)
 
 
-def _key(clips: list[Path], table: LabelTable) -> str:
-    """Changes with the footage, the labeler and the classes. Hashing an hour of video would take longer than labeling it."""
+def footage_key(clips: list[Path], settings: Sequence[object]) -> str:
+    """Changes with the footage, the labeler and some settings. Hashing an hour of video would take longer than labeling it."""
     labeler = Path(vidgen.__file__).parent / "labeling" / "street" / "head.safetensors"
     files = [labeler, *(file for clip in clips for file in files_read(clip))]
     states = [(str(file.resolve()), file.stat().st_size, file.stat().st_mtime_ns) for file in files]
     cuts = [clip.name for clip in clips]
-    description = json.dumps([vidgen.__version__, library_file.FORMAT, table.names, cuts, states])
+    description = json.dumps([vidgen.__version__, *settings, cuts, states])
     return hashlib.sha256(description.encode()).hexdigest()[:32]
+
+
+def drop_oldest(entries: Iterable[Path]) -> None:
+    """Keep a folder of the cache within its limit."""
+    newest_first = sorted(entries, key=lambda entry: -entry.stat().st_mtime_ns)
+    for entry in newest_first[_MAX_CACHED:]:
+        durable.operations.remove(entry)
 
 
 def _keep(place: Path, content: bytes) -> None:
     try:
         place.parent.mkdir(parents=True, exist_ok=True)
         durable.write_bytes(place, content)
-        complete = place.parent.glob("[!.]*.safetensors")
-        newest_first = sorted(complete, key=lambda file: -file.stat().st_mtime_ns)
-        for file in newest_first[_MAX_CACHED:]:
-            durable.operations.remove(file)
+        drop_oldest(place.parent.glob("[!.]*.safetensors"))
     except (OutputError, OSError) as error:
         log.warning("this look is not kept for the next time: %s", error)
 

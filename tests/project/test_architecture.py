@@ -47,6 +47,7 @@ FLOORS = {
     "jobs": 7,
     "editing": 7,
     "looks": 7,
+    "drives": 7,
     "model": 7,
     "pages": 8,
     "studio": 8,
@@ -58,6 +59,7 @@ BESIDE = {
     ("durable", "errors"),
     ("progress", "errors"),
     ("tasks", "config"),  # a task is one of its settings
+    ("drives", "looks"),  # whose cache it shares
     ("data", "scene"),
     ("data", "streets"),
     ("scene", "streets"),  # whose camera carries footage beyond its clip

@@ -319,6 +319,11 @@ def test_the_commands_of_a_drive_make_its_segmentation_video_and_its_street(
     _, maps, street = finish(client, name, "street", {"like": "clip", "num_frames": 1})["reels"]
     assert_command_makes(maps, folder / name, "labels")
     assert "--like" in assert_command_makes(street, folder / name)
+    settings = {"keeps_frames": True, "weather": "rain", "annotations": True, "annotation_format": "yolo", "num_frames": 1}
+    rain = finish(client, name, "street", settings)["reels"][-1]
+    assert {"--frames", "yolo"} <= set(assert_command_makes(rain, folder / name))
+    with zipfile.ZipFile(folder / name / "films" / rain["companions"][0]) as archive:
+        assert "yolo/data.yaml" in archive.namelist()
     lake = dropped(client, {"lake.mkv": write_clip(Path("lake.mkv"), flickering(0))})["id"]
     assert client.send("POST", f"/{lake}/drive", {}).json == {"is_drive": False}
 

@@ -161,6 +161,10 @@ def test_a_drive_is_recognized_and_becomes_its_segmentation_video(user: User, tm
     user.click("#to-street")
     user.sees("!save.disabled", "street")
     assert len(user.save("dash-002.mp4", WITH_FILE)) == 2
+    user.click("#keeps-frames")
+    user.sees("command.textContent.includes('--frames')", "street")
+    assert user.text("#wiper") == "BeforeAfter"
+    user.looks("drive-kept")
     user.click("nav [data-mode=result]")
     user.click("#videos button:last-child")
     user.sees("command.textContent.includes('--street')", "result")

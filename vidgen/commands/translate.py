@@ -67,7 +67,7 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
     """Make a street of label maps, or run a model of your own.
 
     MODEL is a run folder, a weights file, or the name of an included model: 'street' makes a drive from any segmentation video of
-    a street. 'vidgen models list' lists the others.
+    a street, or gives a filmed drive another weather. 'vidgen models list' lists the others.
     """
 
     examples = (
@@ -99,6 +99,8 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
     like: Annotated[tuple[Source, ...], Option("DRIVE", several="all")] = ()
     """For street models: take the town, weather and light of this drive, or folder of photos; repeatable. Its labeler is for
     non-commercial research only."""
+    frames: Annotated[Source | None, Option("DRIVE", several="each")] = None
+    """For street models: keep this filmed or rendered drive, which the label maps show, and change only its weather and light."""
     light: DaylightName | None = None
     """For street models: the time of day.  [default: that of the photos]"""
     weather: Annotated[tuple[str, ...], pydantic.BeforeValidator(_split_commas), Option("KIND[:STRENGTH]")] = ()
@@ -177,6 +179,10 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
             raise ConfigError("`explain`: shows the input already", hint="leave out `side_by_side`")
         if self.explain and self.annotations is not None:
             raise ConfigError("`explain`: cannot be used with `annotations`")
+        if self.frames is not None and self.like:
+            raise ConfigError("`like`: cannot be used with `frames`, which keep their own look")
+        if self.frames is not None and not (self.weather or self.light or self.annotations):
+            raise ConfigError("`frames`: would stay as they are", hint="choose a `weather` or a `light`")
         self._weathers()
         AnnotationOptions.parse(self.annotation_format, self.min_box_size, has_folder=self.annotations is not None)
         if self.sheet is not None:
@@ -337,9 +343,19 @@ class Translator:
 
     def __call__(self, task: Translate, claim: durable.Claim) -> dict[str, Any]:
         """Translate and save a clip with its JSON file."""
+        from vidgen.media.label_recognition import footage_hint
+
+        try:
+            return self._save(task, self._open(task), claim)
+        except InputError as error:
+            is_footage = error.hint == footage_hint(self.model.table)
+            if not (is_footage and (task.weather or task.light)) or task.frames or task.instances or task.label_encoding:
+                raise
+        return self._save(task, self._open_drive(task), claim)
+
+    def _save(self, task: Translate, opened: Inputs, claim: durable.Claim) -> dict[str, Any]:
         from vidgen.inference.model import Options
 
-        opened = self._open(task)
         if opened.main.name != self._last_main:
             self._last_main = opened.main.name
             _check_drawing(self.model, opened.main)
@@ -392,24 +408,36 @@ class Translator:
 
     def _open(self, task: Translate) -> Inputs:
         """Open the inputs of a clip once for all its weathers and seeds, which then share their plans, and a pipe."""
-        from vidgen.media.frames import folder_rate
-
-        options = {name: value for name, value in task.stored().items() if name not in _VARYING}
-        if self._opened is None or self._opened[0] != options:
+        if self._opened is None or self._opened[0] != _options_of_inputs(task):
             inputs = self.model.open(
                 task.clip,
                 further=self._further(task),
                 first_frames=self._first_frames(task),
-                start=task.start,
-                end=task.end,
-                frame_rate=folder_rate(task.fps),
                 inverted=task.invert and not self._reads_sketches,
                 unedited=None if task.unedited is None else _of_clip(task, "unedited", task.unedited),
-                depth=None if task.depth is None else _of_clip(task, "depth", task.depth),
-                keep_plans=self._has_variants,
+                frames=None if task.frames is None else _of_clip(task, "frames", task.frames),
+                **self._opening(task),
             )
-            self._opened = options, inputs
+            self._opened = _options_of_inputs(task), inputs
         return self._opened[1]
+
+    def _open_drive(self, task: Translate) -> Inputs:
+        """Do the same for footage, which is labeled first."""
+        from vidgen.drives import open_drive
+
+        self._opened = _options_of_inputs(task), open_drive(task.clip, model=self.model, **self._opening(task))
+        return self._opened[1]
+
+    def _opening(self, task: Translate) -> dict[str, Any]:
+        from vidgen.media.frames import folder_rate
+
+        return {
+            "start": task.start,
+            "end": task.end,
+            "frame_rate": folder_rate(task.fps),
+            "depth": None if task.depth is None else _of_clip(task, "depth", task.depth),
+            "keep_plans": self._has_variants,
+        }
 
     def _further(self, task: Translate) -> dict[str, str]:
         """Further inputs by the model's names."""
@@ -440,6 +468,10 @@ class Translator:
         from vidgen.inference.style_choice import choose_style
 
         return choose_style(self.model, styles=task.styles, chosen=classes, reference=task.reference, seed=task.seed)
+
+
+def _options_of_inputs(task: Translate) -> dict[str, Any]:
+    return {name: value for name, value in task.stored().items() if name not in _VARYING}
 
 
 def _is_model(path: Path) -> bool:

@@ -12,6 +12,7 @@ from vidgen.imaging.conditions import resize_image
 from vidgen.imaging.panels import add_caption, grid
 from vidgen.imaging.pixels import to_pixels
 from vidgen.inference.backends.pytorch import TorchBackend
+from vidgen.inference.inputs import FRAMES
 from vidgen.inference.model import Inputs, Model, Options, Translated, Translation
 from vidgen.inference.streaming import LayOut
 from vidgen.types import Condition
@@ -33,6 +34,8 @@ class Explanation(Translation):
             raise ConfigError(f"`explain`: is for vid2vid models, but {model.path} is {model.kind}")
         if inputs.first_frames:
             raise ConfigError("`explain`: cannot be used with `first_frame`, since a given frame has no parts")
+        if FRAMES in inputs.further:
+            raise ConfigError("`explain`: cannot be used with `frames`, since no network draws them")
         super().__init__(model, inputs, options)
 
     def _prepare(self, *, side_by_side: bool) -> tuple[Model, LayOut]:

@@ -26,6 +26,8 @@ log = logging.getLogger(__name__)
 
 Video = str | Path | np.ndarray | Sequence[np.ndarray]
 """A video, folder, pattern or image, or frames in memory."""
+FRAMES = "frames"
+"""The further input of a street that keeps a drive's own frames."""
 _SMALLEST_STYLE = 8
 
 
@@ -51,6 +53,11 @@ class Inputs:
     def files(self) -> list[Path]:
         """Files that are read, which no output may replace."""
         return [file for source in self.sources for file in source.paths]
+
+    @property
+    def template(self) -> FrameSource:
+        """The input whose frame times, names and sound the result gets."""
+        return self.further.get(FRAMES, self.main)
 
     @property
     def sources(self) -> list[FrameSource]:

@@ -94,7 +94,7 @@ class Options:
     depth_encoding: str | None = None
 
 
-_STREET_KEYWORDS = ("depth", "depth_encoding", "light", "weather", "look_ahead", "fps", "annotations")
+_STREET_KEYWORDS = ("frames", "depth", "depth_encoding", "light", "weather", "look_ahead", "fps", "annotations")
 _OPTION_KEYWORDS = {
     **{field.name: field.name for field in fields(Options) if field.name != "inverted"},  # that one is a keyword of `Model.open`
     "look_ahead": "look_ahead_seconds",
@@ -288,7 +288,7 @@ class Model:
                 raise InputError(f"{main.name}: is read as {first.description}, which cannot be inverted")
             main = NegativeSource(main)
         opened = {
-            item.name: open_input(named[item.name], item, start=start, end=end)
+            item.name: open_input(named[item.name], item, start=start, end=end, frame_rate=main.frame_rate)
             for item in others
             if item.per_frame and item.name in named
         }
@@ -580,7 +580,7 @@ class Translation:
         Raises:
             OutputError: the output exists or cannot be written.
         """
-        main = self.inputs.main
+        main = self.inputs.template
         formats = AnnotationOptions.parse(annotation_format, min_box_size, has_folder=annotations is not None)
         place = output_place(path, single=main.single)
         folder = None if annotations is None else durable.Output(Path(expanded(annotations)), "folder")
@@ -610,7 +610,7 @@ class Translation:
             "frames": num_frames,
             "size": list(main.size),
             "working_size": list(model.working_size(main.size, self.options.work_size)),
-            "fps": float(main.frame_rate),
+            "fps": float(self.inputs.template.frame_rate),
             "first_frames_given": len(self.inputs.first_frames),
             **{name: frame.name for name, frame in self.inputs.whole_video.items()},
             "smoothing": self.options.smoothing,

@@ -2,7 +2,7 @@
 
     label maps -> plan -> draw -> light -> canvas
 
-Videos, sessions and training differ only in their look-ahead.
+Videos, sessions and training differ only in their look-ahead. A drive's own frames may take the place of drawing.
 """
 
 from __future__ import annotations
@@ -19,6 +19,8 @@ from vidgen.imaging.precipitation import overlay
 from vidgen.imaging.weather import Weather
 from vidgen.streets.drawing.drawing import Drawing
 from vidgen.streets.drawing.painter import Painter
+from vidgen.streets.filmed.drawing import FilmedDrawing
+from vidgen.streets.filmed.footage import Filmed, Footage
 from vidgen.streets.library import Library, fleet
 from vidgen.streets.library.retrieval import Retrieval
 from vidgen.streets.lighting.daylight import Daylight
@@ -60,8 +62,13 @@ class PaintedCanvas:
     flow: np.ndarray
     is_cut: bool
     ids: np.ndarray
-    drawing: Drawing
+    drawing: Drawing | FilmedDrawing
     falling: Falling | None = None
+
+    @property
+    def is_filmed(self) -> bool:
+        """Whether it is a drive's own frame, whose image then has that frame's size."""
+        return isinstance(self.drawing, FilmedDrawing)
 
     @property
     def depth_m(self) -> np.ndarray:
@@ -70,6 +77,7 @@ class PaintedCanvas:
 
     def surfaces(self) -> np.ndarray:
         """Return where every second pixel of every second row lies on its surface, and the kind of that; float32 [h,w,3]."""
+        assert isinstance(self.drawing, Drawing)
         return self.drawing.geometry.surfaces(self.labels)
 
     def finish(self, frame: np.ndarray) -> np.ndarray:
@@ -143,17 +151,26 @@ class Canvas:
             _, plan = planned
             yield self.draw(plan)
 
-    def step(self, labels: np.ndarray, instances: np.ndarray | None = None, depth_m: np.ndarray | None = None) -> PaintedCanvas:
+    def step(
+        self,
+        labels: np.ndarray,
+        instances: np.ndarray | None = None,
+        depth_m: np.ndarray | None = None,
+        frame: np.ndarray | None = None,
+    ) -> PaintedCanvas:
         """Paint the next frame without waiting for later ones."""
-        return next(self.stream([(labels, instances, depth_m)]))
+        planned = self.planning.next_plan(enumerate([StreetMaps(labels, instances, depth_m)]))
+        assert planned is not None
+        return self.draw(planned[1], None if frame is None else Filmed(frame, labels))
 
-    def draw(self, plan: Plan) -> PaintedCanvas:
-        """Paint the next planned frame."""
+    def draw(self, plan: Plan, filmed: Filmed | None = None) -> PaintedCanvas:
+        """Paint the next planned frame, or light the drive's own."""
         is_cut = plan.geometry.is_cut
         if is_cut:
             self._start_shot(plan)
-        drawing = self._painter.draw(plan)
-        image, falling = (drawing.image, None) if self._lighting is None else self._lighting.step(drawing)
+        drawing = self._painter.draw(plan) if filmed is None else self._footage.draw(plan, filmed)
+        unlit = drawing.image if filmed is None else filmed.frame
+        image, falling = (unlit, None) if self._lighting is None else self._lighting.step(drawing)
         return PaintedCanvas(image, drawing.labels, drawing.flow, is_cut, drawing.ids, drawing, falling)
 
     def _start_shot(self, first: Plan) -> None:
@@ -161,3 +178,5 @@ class Canvas:
         is_lit = self._daylight is not None or self._weather is not None
         self._painter = Painter(self._retrieval, self._seed, for_lighting=is_lit)
         self._lighting = Lighting(first, self._daylight, self._weather, self._seed) if is_lit else None
+        is_dark = self._daylight is not None and self._daylight.darkness > 0
+        self._footage = Footage(self.library.class_names, self._seed, has_lit_windows=is_dark)

@@ -10,8 +10,9 @@ from pydantic import Field, field_validator
 
 from vidgen import durable, progress
 from vidgen.errors import ConfigError
-from vidgen.imaging.weather import Weather
+from vidgen.imaging.weather import NO_WEATHER, Weather
 from vidgen.inference.model import Model
+from vidgen.inference.street.annotation_options import AnnotationFormat
 from vidgen.inference.street.model import STREET
 from vidgen.looks import street_like
 from vidgen.media import labels
@@ -36,6 +37,9 @@ class StreetSettings(Document):
     light: DaylightName | None = None
     weather: str | None = Field(default=None, max_length=40)
     annotations: bool = False
+    annotation_format: AnnotationFormat | None = None
+    keeps_frames: bool = False
+    """Whether a drive keeps its own frames."""
     like: str | None = Field(default=None, max_length=200)
     """The id of a file of the project, or `OWN_LOOK` for its drive."""
     num_frames: int | None = Field(default=None, ge=1)
@@ -71,6 +75,8 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
         """Start a street; the `draft` of its job has the frames that are made."""
         project = studio.projects.get(name)
         clip = studio.clip_of(project)
+        if body.keeps_frames and (project.details().has_maps or body.like is not None):
+            raise ConfigError(f"{project.id}: only a filmed drive can keep its frames, and then it takes no other look")
         look = None if body.like is None else clip.path if body.like == OWN_LOOK else project.file(body.like)
         num_frames = min(body.num_frames or clip.num_frames, clip.num_frames)
 
@@ -116,15 +122,20 @@ def _translate(
     num_frames: int,
 ) -> None:
     """Do what the command does, but in this process, so that each frame can be shown at once."""
-    cut = _cut(num_frames, studio.clip(maps, "maps").num_frames)
+    frames = studio.clip_of(project).path if settings.keeps_frames else None
+    cut = _cut(num_frames, (studio.clip_of(project) if frames else studio.clip(maps, "maps")).num_frames)
+    reel = "clip" if frames else reel
+    annotation_format = settings.annotation_format if settings.annotations else None
     given_instances = instances if instances.is_file() else None
     options = {
         "instances": given_instances,
         "label-encoding": settings.label_encoding,
+        "frames": frames,
         "like": look,
         "light": settings.light,
-        "weather": settings.weather,
+        "weather": settings.weather or (NO_WEATHER if frames else None),
         "annotations": _ANNOTATIONS if settings.annotations else None,
+        "annotation-format": annotation_format,
         "seed": settings.seed or None,
         "backend": "torch",
     }
@@ -133,7 +144,7 @@ def _translate(
     model = Model.load(STREET, threads=studio.threads)
     if look is not None:
         model = street_like(look, model=model)
-    inputs = model.open(maps, instances=given_instances, end=f"{num_frames}f" if cut else None)
+    inputs = model.open(maps, instances=given_instances, frames=frames, end=f"{num_frames}f" if cut else None)
     table = None if settings.label_encoding is None else labels.named(settings.label_encoding)
     translation = model.translate(inputs, seed=settings.seed, table=table, light=settings.light, weather=settings.weather)
     draft = Draft(inputs.main.size, float(inputs.main.frame_rate), num_frames)
@@ -153,7 +164,11 @@ def _translate(
         record(["translate", STREET, maps, *words, *cut, "-o"])
         annotations = scratch / _ANNOTATIONS if settings.annotations else None
         translation.save(
-            scratch / path.name, report=report, annotations=annotations, on_frame=lambda frame: draft.add(frame.pixels)
+            scratch / path.name,
+            report=report,
+            annotations=annotations,
+            annotation_format=annotation_format or (),
+            on_frame=lambda frame: draft.add(frame.pixels),
         )
         if annotations is not None:
             _write_archive(annotations, path.with_suffix(".annotations.zip"))

@@ -35,7 +35,7 @@ def folder(tmp_path_factory):
         painting = SimpleNamespace(
             labels=labels, ids=ids, flow=flow, depth_m=np.where(labels == SKY, np.inf, 12.5), is_cut=index != 1
         )
-        writer.write(SimpleNamespace(pixels=pixels, painting=painting))
+        writer.write(SimpleNamespace(pixels=pixels, painting=painting, given_maps=None))
     writer.publish(durable.Output(root / "truth", "folder"))
     return root / "truth"
 

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass
+from typing import Literal, get_args
 
 from vidgen.errors import ConfigError
 
-FORMATS = ("yolo", "mot", "cityscapes", "coco")
+AnnotationFormat = Literal["yolo", "mot", "cityscapes", "coco"]
+FORMATS = get_args(AnnotationFormat)
 _MIN_BOX_SIZE = 10
 
 

@@ -74,9 +74,14 @@ class AnnotationWriter:
     def write(self, frame: StreetFrame) -> None:
         """Annotate the next frame."""
         painting, index, size = frame.painting, self.state.num_frames, self._source.size
-        classes = cv2.LUT(resize_labels(painting.labels, size), self._to_cityscapes)
-        tracks = np.where(classes >= THINGS.start, resize_labels(painting.ids, size), 0)
-        segments = (256 * tracks + classes).astype(np.int32)
+        given = frame.given_maps and frame.given_maps()
+        classes = cv2.LUT(given.labels if given else resize_labels(painting.labels, size), self._to_cityscapes)
+        if given and given.instances is not None:
+            is_of_cityscapes = given.instances.max() >= _INSTANCES_PER_CLASS  # where a crowd has the id of its class
+            tracks = np.where(is_of_cityscapes & (given.instances == classes), 0, given.instances)
+        else:
+            tracks = resize_labels(painting.ids, size)
+        segments = np.where(classes >= THINGS.start, 256 * tracks.astype(np.int64), 0) + classes
         instances, objects = self._list_objects(segments)
         self._write_png("images", index, frame.pixels)
         self._write_png("labels", index, classes)
@@ -118,16 +123,13 @@ class AnnotationWriter:
         """Return the instance map and the COCO annotations of a frame. What has no track is a crowd, and keeps its class's id."""
         instances = (segments % 256).astype(np.uint16)
         objects: list[dict[str, Any]] = []
-        for segment in values_of(segments).tolist():
+        for segment, instance in _instance_values(values_of(segments).tolist()).items():
             track, label = divmod(segment, 256)
-            if label not in THINGS:
-                continue
             mask = segments == segment
-            number = sum(other["category_id"] == label and not other["iscrowd"] for other in objects)
-            track = track if number < _INSTANCES_PER_CLASS else 0  # a further number would be one of the next class
-            instances[mask] = instance = _INSTANCES_PER_CLASS * label + number if track else label
+            instances[mask] = instance
             ids = {"id": self.state.num_objects + len(objects) + 1, "image_id": self.state.num_frames + 1, "category_id": label}
-            objects.append({**ids, "track_id": track, "instance_value": instance, "iscrowd": int(not track), **describe_mask(mask)})
+            is_crowd = int(instance == label)
+            objects.append({**ids, "track_id": track, "instance_value": instance, "iscrowd": is_crowd, **describe_mask(mask)})
         return instances, objects
 
     def _coco_head(self) -> dict[str, Any]:
@@ -155,6 +157,18 @@ class AnnotationWriter:
         durable.operations.sync(path)
 
 
+def _instance_values(segments: Sequence[int]) -> dict[int, int]:
+    """Number the objects of each class. A track that is an id of Cityscapes keeps it; when the ids run out, the rest is a crowd."""
+    values = {}
+    for label in THINGS:
+        tracks = [segment // 256 for segment in segments if segment % 256 == label]
+        ids = range(_INSTANCES_PER_CLASS * label, _INSTANCES_PER_CLASS * (label + 1))
+        free = iter(sorted(set(ids) - set(tracks)))
+        for track in tracks:
+            values[256 * track + label] = (track if track in ids else next(free, label)) if track else label
+    return dict(sorted(values.items()))
+
+
 def _outlined(annotation: dict[str, Any], mask: np.ndarray, painting: PaintedCanvas) -> dict[str, Any]:
     polygons = [polygon.ravel().tolist() for polygon in polygons_around(mask)]
     return {**annotation, "segmentation": polygons, "visibility": round(visible_share(mask, painting), 3)}
@@ -174,4 +188,4 @@ def encode_flow(flow: np.ndarray, is_valid: np.ndarray) -> np.ndarray:
 
 
 def _stays_on_segment(flow: np.ndarray, here: np.ndarray, there: np.ndarray) -> np.ndarray:
-    return stays_inside(flow, slack=0) & (warp(there, flow, cv2.INTER_NEAREST) == here)
+    return stays_inside(flow, slack=0) & (warp(there.astype(np.float64), flow, cv2.INTER_NEAREST) == here)

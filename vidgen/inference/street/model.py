@@ -10,6 +10,7 @@ import math
 from collections.abc import Generator, Mapping
 from contextlib import closing
 from dataclasses import replace
+from fractions import Fraction
 from functools import cached_property, partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -19,7 +20,7 @@ from vidgen.data.sequences import check_partners
 from vidgen.data.settings import FileInput, Size
 from vidgen.errors import ConfigError, InputError
 from vidgen.imaging.weather import NO_WEATHER, Weather
-from vidgen.inference.inputs import Inputs, Video
+from vidgen.inference.inputs import FRAMES, Inputs, Video, open_input
 from vidgen.inference.model import Model, Options
 from vidgen.inference.streaming import Destination
 from vidgen.inference.street.generator import CanvasNetwork, StreetGenerator
@@ -28,7 +29,7 @@ from vidgen.inference.street.resuming import Checkpoints, write_street
 from vidgen.inference.street.session import DEPTH, INSTANCES, StreetSession
 from vidgen.inference.street.stream import StreetFrame, StreetStream
 from vidgen.media.depth import open_depth
-from vidgen.media.frames import FOLDER_FRAME_RATE
+from vidgen.media.frames import FOLDER_FRAME_RATE, FrameSource
 from vidgen.streets.canvas import Canvas
 from vidgen.streets.library import Library
 from vidgen.streets.lighting.daylight import DAYLIGHTS
@@ -45,6 +46,7 @@ LOOK_AHEAD_SECONDS = 2.0
 MAX_LOOK_AHEAD_SECONDS = 10.0
 MAX_LOOK_AHEAD_FRAMES = 150
 """It bounds the memory at any frame rate."""
+_FOOTAGE = FileInput(FRAMES, "picture", None)
 
 
 class StreetModel(Model):
@@ -82,28 +84,40 @@ class StreetModel(Model):
         self,
         where: Video,
         *,
-        depth: Video | None = None,
+        frames: Video | FrameSource | None = None,
+        depth: Video | FrameSource | None = None,
         keep_plans: bool = False,
         first_frames: str | Path | Model | None = None,
         start: str | None = None,
         end: str | None = None,
+        frame_rate: Fraction | None = None,
         **opening: Any,
     ) -> Inputs:
         """Open the label maps of a drive. Keywords are those of `Model.open`; `instances` tell touching objects apart.
 
         Args:
+            frames: the filmed or rendered drive that the maps show. It is kept, and only its weather and light change.
             depth: a simulator's depth maps, which replace the estimate.
             keep_plans: plan the drive only once, however often these inputs are translated.
         """
         if first_frames is not None:
             log.warning("the first frame is not used, since a street cannot continue a picture")
-        inputs = super().open(where, start=start, end=end, **opening)
-        main, further = inputs.main, dict(inputs.further)
-        if depth is not None:
-            further[DEPTH] = maps = open_depth(depth, start=start, end=end, frame_rate=main.frame_rate)
-            if maps.count() != main.count():
-                raise InputError(f"{maps.name}: has {maps.count()} depth maps, but {main.name} has {main.count()} frames")
-            check_partners([main, maps])
+        if frames is not None and not isinstance(frames, FrameSource):
+            frames = open_input(frames, _FOOTAGE, start=start, end=end, frame_rate=frame_rate or FOLDER_FRAME_RATE)
+        inputs = super().open(
+            where, start=start, end=end, frame_rate=frame_rate if frames is None else frames.frame_rate, **opening
+        )
+        main = inputs.main
+        if depth is not None and not isinstance(depth, FrameSource):
+            depth = open_depth(depth, start=start, end=end, frame_rate=main.frame_rate)
+        further = dict(inputs.further)
+        for name, noun, source in ((FRAMES, "frames", frames), (DEPTH, "depth maps", depth)):
+            if source is None:
+                continue
+            check_partners([main, source])
+            if source.count() != main.count():
+                raise InputError(f"{source.name}: has {source.count()} {noun}, but {main.name} has {main.count()} frames")
+            further[name] = source
         return replace(inputs, further=further, plans=PlanCache() if keep_plans else None)
 
     def session(
@@ -117,6 +131,8 @@ class StreetModel(Model):
         **options: Any,
     ) -> StreetSession:
         """Start a drive without a look-ahead. Keywords are those of `Model.session`.
+
+        Its `step` also takes `instances`, `depth` and `frames`; see `open`.
 
         Args:
             light: see `Options`.
@@ -136,13 +152,17 @@ class StreetModel(Model):
 
     def _stream(self, inputs: Inputs, options: Options) -> StreetStream:
         self._check_smoothing(options)
-        fps = float(inputs.main.frame_rate)
+        fps = float(inputs.template.frame_rate)
         look_ahead = min(round(_look_ahead_seconds(options) * fps), MAX_LOOK_AHEAD_FRAMES)
         session = self._start(inputs.main.size, options, fps, look_ahead, inputs)
         if DEPTH in inputs.further:
             session.inspect_depth(inputs)
         elif options.depth_encoding is not None:
             raise ConfigError(f"`depth_encoding` {options.depth_encoding}: there is no `depth`")
+        if FRAMES in inputs.further:
+            session.inspect_frames(inputs)
+            if self.library.where != str(shipped()[STREET]):
+                log.warning("%s: its look is not used, since the drive keeps its own frames", self.library.where)
         table = None if options.table is None else json.dumps(options.table.to_dict())
         plan_key = self._whole_library, session.work_size, look_ahead, table, options.depth_encoding
         return StreetStream(session, inputs, self.preview, plan_key, options.smoothing)
@@ -212,6 +232,7 @@ class StreetModel(Model):
             "light": options.light,
             "weather": options.weather,
             "depth": inputs.further[DEPTH].name if DEPTH in inputs.further else None,
+            "frames_of": inputs.further[FRAMES].name if FRAMES in inputs.further else None,
             "seed": int(options.seed),
             "look_ahead_seconds": _look_ahead_seconds(options),
         }

@@ -117,7 +117,7 @@ class Checkpoints:
 
 def write_street(stream: StreetStream, checkpoints: Checkpoints, destination: Destination) -> None:
     """Write a street and its annotations, from the last checkpoint on. Both appear together."""
-    main, annotations = stream.inputs.main, destination.annotations
+    main, annotations = stream.inputs.template, destination.annotations
     written_size = main.size
 
     def lay_out(frame: Translated) -> np.ndarray:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
@@ -11,8 +11,9 @@ import numpy as np
 
 from vidgen.errors import ConfigError, InputError
 from vidgen.imaging.conditions import resize_image, resize_labels
-from vidgen.inference.inputs import Inputs
+from vidgen.inference.inputs import FRAMES, Inputs
 from vidgen.inference.session import Arrays, Session, fit
+from vidgen.inference.street.footage_checks import warn_of_unsuited
 from vidgen.inference.street.generator import StreetGenerator
 from vidgen.inference.street.metric_depth import DepthReader
 from vidgen.media.depth import read_map
@@ -23,7 +24,7 @@ from vidgen.streets.canvas import Canvas, PaintedCanvas, StreetMaps
 
 INSTANCES, DEPTH = "instances", "depth"
 """Further inputs that any street model may be given."""
-_NUM_DEPTH_SAMPLES = 3
+_NUM_SAMPLES = 3
 _MAX_SIDE_PX = 8192
 
 
@@ -54,7 +55,7 @@ class StreetSession(Session):
 
     @property
     def optional_inputs(self) -> tuple[str, ...]:
-        return (*super().optional_inputs, INSTANCES, DEPTH)
+        return (*super().optional_inputs, INSTANCES, DEPTH, FRAMES)
 
     @property
     def state(self) -> Any:
@@ -72,31 +73,41 @@ class StreetSession(Session):
 
     def inspect_depth(self, inputs: Inputs) -> None:
         """Find the unit of the depth by frames from all over the video, instead of by the first."""
-        samples = []
-        for index in np.linspace(0, inputs.main.count() - 1, _NUM_DEPTH_SAMPLES).astype(int).tolist():
-            (labels,), (depth,) = (source.read(index, index + 1) for source in (inputs.main, inputs.further[DEPTH]))
-            samples.append((depth, self._roles_of(self.build({self.main_input: labels}))))
-        self._depth_reader.inspect(samples)
+        self._depth_reader.inspect(self._samples(inputs, DEPTH))
+
+    def inspect_frames(self, inputs: Inputs) -> None:
+        """Warn if a drive's own frames do not suit their labels, or another weather."""
+        warn_of_unsuited(
+            inputs.further[FRAMES], [(checked_picture(frame), roles) for frame, roles in self._samples(inputs, FRAMES)]
+        )
+
+    def _samples(self, inputs: Inputs, name: str) -> Iterator[tuple[Frame, np.ndarray]]:
+        for index in np.unique(np.linspace(0, inputs.main.count() - 1, _NUM_SAMPLES, dtype=int)).tolist():
+            (labels,), (other,) = (source.read(index, index + 1) for source in (inputs.main, inputs.further[name]))
+            yield other, self._roles_of(self.build({self.main_input: labels}))
 
     def build(self, frames: Mapping[str, Frame]) -> Arrays:
         arrays = dict(super().build(frames))
         labels = frames[self.main_input]
-        for other in filter(None, map(frames.get, (INSTANCES, DEPTH))):
+        for other in filter(None, map(frames.get, (INSTANCES, DEPTH, FRAMES))):
             if other.pixels.shape[:2] != labels.pixels.shape[:2]:
                 raise InputError(f"{other.name}: differs in size from {labels.name}; matching frames must have equal sizes")
-        if INSTANCES in frames or split_panoptic(labels.pixels) is not None:
-            instances = frames.get(INSTANCES, labels)
-            arrays[INSTANCES] = instance_ids(resize_labels(instances.pixels, self.work_size), instances.name)[None, None]
+        if (instances := _read_instances(labels, frames.get(INSTANCES), self.work_size)) is not None:
+            arrays[INSTANCES] = instances[None, None]
+        if FRAMES in frames:
+            arrays[FRAMES] = checked_picture(frames[FRAMES])[None, None]
         if DEPTH in frames:
             depth = replace(frames[DEPTH], pixels=read_map(frames[DEPTH].pixels))
             arrays[DEPTH] = self._depth_reader.read(depth, self._roles_of(arrays))[None, None]
         return arrays
 
     def draw(self, arrays: Arrays) -> np.ndarray:
-        return self.generate(self.canvas.step(*self.maps_of(arrays)))
+        return self.generate(self.canvas.step(*self.maps_of(arrays), frame=arrays[FRAMES][0, 0] if FRAMES in arrays else None))
 
     def generate(self, painting: PaintedCanvas) -> np.ndarray:
         """Make the next frame of its canvas, uint8 [H,W,3] at the size of the inputs."""
+        if painting.is_filmed:
+            return painting.finish(painting.image)
         return fit(painting.finish(self._generated(painting)), self.work_size, self.size)
 
     def prime(self, main: np.ndarray | Frame | Arrays, known: Sequence[np.ndarray], /, **further: np.ndarray | Frame) -> np.ndarray:
@@ -106,6 +117,11 @@ class StreetSession(Session):
     def maps_of(self, arrays: Arrays) -> StreetMaps:
         """Take the maps from the result of `build`."""
         return StreetMaps(self.labels_of(arrays), self._instances_of(arrays), arrays[DEPTH][0, 0] if DEPTH in arrays else None)
+
+    def given_maps(self, labels: Frame, instances: Frame | None = None) -> StreetMaps:
+        """Read the classes and instances of a frame at its own size."""
+        assert self._table is not None
+        return StreetMaps(self._table.read(labels).astype(np.uint8), _read_instances(labels, instances, self.size))
 
     def labels_of(self, arrays: Arrays) -> np.ndarray:
         """Take the classes from the result of `build`, uint8 [H,W]."""
@@ -121,3 +137,17 @@ class StreetSession(Session):
     def _generated(self, painting: PaintedCanvas) -> np.ndarray:
         frame, self._state = self._generator.step(painting, self._state)
         return frame
+
+
+def checked_picture(frame: Frame) -> np.ndarray:
+    """Return the pixels of one of a drive's own frames, which may come from a program."""
+    if frame.pixels.dtype != np.uint8 or frame.pixels.shape[2:] != (3,):
+        raise InputError(f"{frame.name}: is {frame.pixels.dtype} {list(frame.pixels.shape)}; expected RGB as uint8 [H,W,3]")
+    return frame.pixels
+
+
+def _read_instances(labels: Frame, instances: Frame | None, size: tuple[int, int]) -> np.ndarray | None:
+    if instances is None and split_panoptic(labels.pixels) is None:
+        return None
+    source = instances or labels
+    return instance_ids(resize_labels(source.pixels, size), source.name)

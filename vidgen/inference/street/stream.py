@@ -7,10 +7,9 @@ The video is made in parts. At the end of each, all stages have come to the same
 
 from __future__ import annotations
 
-import itertools
 from collections.abc import Callable, Generator, Hashable, Iterator
 from contextlib import closing
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any, NamedTuple
 
@@ -18,13 +17,14 @@ import numpy as np
 
 from vidgen.data.settings import Size
 from vidgen.imaging.run_lengths import RunLengths
-from vidgen.inference.inputs import Inputs, together
+from vidgen.inference.inputs import FRAMES, Inputs, together
 from vidgen.inference.session import Arrays, as_frame
 from vidgen.inference.streaming import Translated, conditions_of, new_smoother
-from vidgen.inference.street.session import StreetSession
+from vidgen.inference.street.session import INSTANCES, StreetSession, checked_picture
 from vidgen.media.frames import Frame
 from vidgen.media.labels import IGNORED
 from vidgen.streets.canvas import PaintedCanvas, StreetMaps
+from vidgen.streets.filmed.footage import Filmed
 from vidgen.streets.planning.plan import Plan
 from vidgen.streets.roles import NO_CLASS
 from vidgen.system.heap import release_freed_memory
@@ -42,9 +42,14 @@ _FRAMES_BETWEEN_RELEASES = 32
 
 @dataclass(frozen=True, kw_only=True)
 class StreetFrame(Translated):
-    """A frame of a street, with the canvas that it was made of."""
+    """A frame of a street, with the canvas that it was made of.
+
+    Attributes:
+        given_maps: for a drive's own frame, reads its maps at their size.
+    """
 
     painting: PaintedCanvas
+    given_maps: Callable[[], StreetMaps] | None = None
 
 
 class _Waiting(NamedTuple):
@@ -111,12 +116,13 @@ class StreetStream:
         """Generate the frames of the next part."""
         with (
             closing(prefetch(partial(self._plan, self.num_done, length), _PLANS_AHEAD)) as plans,
-            closing(prefetch(lambda: itertools.starmap(self._paint, plans), _FRAMES_AHEAD)) as paintings,
+            closing(prefetch(partial(self._paint, self.num_done, plans), _FRAMES_AHEAD)) as paintings,
         ):
-            yield from itertools.starmap(self._generate, paintings)
+            yield from map(self._generate, paintings)
 
     def _read(self, start: int) -> Iterator[tuple[_Waiting, StreetMaps]]:
-        for frame, arrays in conditions_of(self.session, self.inputs, together(self.inputs.sources, start)):
+        inputs = replace(self.inputs, further={name: source for name, source in self.inputs.further.items() if name != FRAMES})
+        for frame, arrays in conditions_of(self.session, inputs, together(inputs.sources, start)):
             maps = self.session.maps_of(arrays)
             yield _Waiting(frame.pts, frame.duration, RunLengths(maps.labels)), maps
 
@@ -140,17 +146,28 @@ class StreetStream:
         if cache is not None:
             cache[part] = num_plans, canvas.planning
 
-    def _paint(self, waiting: _Waiting, plan: Plan) -> tuple[_Waiting, PaintedCanvas]:
-        return waiting, self.session.canvas.draw(plan)
+    def _paint(self, start: int, plans: Iterator[tuple[_Waiting, Plan]]) -> Iterator[StreetFrame]:
+        """Yield frames whose pixels are still the canvas's. A drive's own are read only now, so they need not wait in memory."""
+        canvas, further = self.session.canvas, self.inputs.further
+        if FRAMES not in further:
+            yield from (self._frame(waiting, canvas.draw(plan)) for waiting, plan in plans)
+            return
+        sources = [further[FRAMES], self.inputs.main, *([further[INSTANCES]] if INSTANCES in further else [])]
+        for (waiting, plan), (own, *maps) in zip(plans, together(sources, start), strict=False):
+            frame = self._frame(waiting, canvas.draw(plan, Filmed(checked_picture(own), waiting.classes.decode())))
+            yield replace(frame, pts=own.pts, duration=own.duration, given_maps=partial(self.session.given_maps, *maps))
 
-    def _generate(self, frame: _Waiting, painting: PaintedCanvas) -> StreetFrame:
-        pixels = self.session.generate(painting)
+    def _frame(self, waiting: _Waiting, painting: PaintedCanvas) -> StreetFrame:
+        return StreetFrame(painting.image, partial(self._preview, waiting), waiting.pts, waiting.duration, painting=painting)
+
+    def _generate(self, frame: StreetFrame) -> StreetFrame:
+        pixels = self.session.generate(frame.painting)
         if self._smoother is not None:
-            pixels = self._smoother(pixels, self._preview(frame))
+            pixels = self._smoother(pixels, frame.preview())
         self.num_done += 1
         if self.num_done % _FRAMES_BETWEEN_RELEASES == 0:
             release_freed_memory()
-        return StreetFrame(pixels, partial(self._preview, frame), frame.pts, frame.duration, painting=painting)
+        return replace(frame, pixels=pixels)
 
     def _preview(self, frame: _Waiting) -> np.ndarray:
         stored = frame.classes.decode()

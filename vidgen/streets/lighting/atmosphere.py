@@ -36,7 +36,7 @@ def transmission(scene: Scene, weather: Weather) -> np.ndarray | None:
     density = 3 * weather.strength**2 / _VISIBILITY_M[weather.kind]
     if not density:
         return None
-    shares = cv2.GaussianBlur(np.exp(-density * scene.drawing.depth_m), (3, 3), 0.6)
+    shares = cv2.GaussianBlur(np.exp(-density * scene.pixel_depth_m), (3, 3), 0.6)
     return shares * (1 - scene.surfaces.sky_alpha * scene.drawing.scenery_alpha)
 
 

@@ -78,7 +78,7 @@ class Lamps:
             if depth_m > _BULB_HEIGHT_M and top < bottom and left < right:
                 rows, columns = np.ogrid[top:bottom, left:right]
                 spot = np.exp(-((rows + 0.5 - y) ** 2 + (columns + 0.5 - x) ** 2 / 3) / radius_px**2)
-                is_hidden = scene.drawing.depth_m[top:bottom, left:right] < depth_m / 2
+                is_hidden = scene.pixel_depth_m[top:bottom, left:right] < depth_m / 2
                 glow[:, top:bottom, left:right] += _BULB * (strength * opacity * spot * ~is_hidden)
 
     def _poses(self, scene: Scene) -> dict[_Lamp, list[tuple[Pose, float]]]:

@@ -11,6 +11,7 @@ from vidgen.imaging.conditions import resize_labels
 from vidgen.imaging.masks import blurred
 from vidgen.streets.coordinates import grid, scaling, transformed
 from vidgen.streets.drawing.drawing import MAX_DISTANCE_M, Drawing
+from vidgen.streets.filmed.drawing import FilmedDrawing
 from vidgen.streets.lighting.ground import Ground
 from vidgen.streets.planning.pinhole import rotation_by
 from vidgen.streets.roles import Role, where_role
@@ -26,26 +27,35 @@ class Scene:
         size, cells: (height, width) in pixels and in cells.
     """
 
-    def __init__(self, drawing: Drawing, ground: Ground, seed: int) -> None:
+    def __init__(self, drawing: Drawing | FilmedDrawing, ground: Ground, seed: int) -> None:
         assert drawing.surfaces is not None
         self.drawing = drawing
         self.surfaces = drawing.surfaces
         self.pinhole = drawing.plan.pinhole
         self.ground = ground
         self._seed = seed
-        height, width = drawing.labels.shape
+        height, width = drawing.image.shape[:2]
         self.size = height, width
         self.cells = -(-height // 2), -(-width // 2)
 
     @functools.cached_property
     def ground_alpha(self) -> np.ndarray:
         """The share of each pixel that shows the ground, float32 [H,W]."""
+        if isinstance(self.drawing, FilmedDrawing):
+            return self.drawing.ground_alpha
         return where_role(self.drawing.scenery.roles, Role.GROUND) * self.drawing.scenery_alpha
+
+    @functools.cached_property
+    def pixel_depth_m(self) -> np.ndarray:
+        """The depth of each pixel, [H,W]; infinite in the sky."""
+        if isinstance(self.drawing, FilmedDrawing):
+            return np.where(self.surfaces.sky_alpha < 1, self.drawing.soft_depth_m, np.inf)
+        return self.drawing.depth_m
 
     @functools.cached_property
     def depth_m(self) -> np.ndarray:
         """The depth of each cell, [h,w]. The sky is as far as the farthest ground."""
-        return np.minimum(resize_labels(self.drawing.depth_m, self.cells), MAX_DISTANCE_M)
+        return np.minimum(resize_labels(self.pixel_depth_m, self.cells), MAX_DISTANCE_M)
 
     @functools.cached_property
     def points_m(self) -> tuple[np.ndarray, np.ndarray, np.ndarray]:

@@ -16,6 +16,7 @@ import numpy as np
 from vidgen.imaging.precipitation import Observer, Precipitation
 from vidgen.imaging.weather import FALLING, Weather
 from vidgen.streets.drawing.drawing import Drawing
+from vidgen.streets.filmed.drawing import FilmedDrawing
 from vidgen.streets.lighting import atmosphere
 from vidgen.streets.lighting.daylight import Daylight, daylight_in, radiance_of
 from vidgen.streets.lighting.ground import Ground
@@ -68,7 +69,7 @@ class Lighting:
         self._lamps = Lamps() if self._daylight.darkness else None
         self._precipitation = Precipitation(weather, seed, _FALL_PERIOD_S) if weather.kind in FALLING else None
 
-    def step(self, drawing: Drawing) -> tuple[np.ndarray, Falling | None]:
+    def step(self, drawing: Drawing | FilmedDrawing) -> tuple[np.ndarray, Falling | None]:
         """Return the image of the next frame, uint8 [H,W,3], and what falls in front of it."""
         self._time_s += drawing.plan.interval_s
         self._ground.advance(drawing.plan)
@@ -128,7 +129,7 @@ class Lighting:
             return None
         camera = self._ground.camera
         observer = Observer(scene.pinhole.matrix @ rotation_by(-camera.heading), camera.position_m, self._ground.velocity_m_s)
-        alpha = self._precipitation.alpha(self._time_s, observer, scene.drawing.depth_m)
+        alpha = self._precipitation.alpha(self._time_s, observer, scene.pixel_depth_m)
         return Falling(alpha, float(np.interp(self._daylight.darkness, (0, 1), _FALLING_LEVELS)))
 
 

@@ -78,7 +78,7 @@ class Sun:
 
 def _tops_of(scene: Scene, role: Role) -> tuple[np.ndarray, np.ndarray]:
     """Return the local places [N,2] and the heights [N] of some columns of the scenery."""
-    width = scene.size[1]
+    width = scene.drawing.scenery.roles.shape[1]
     stride = max(1, width // _NUM_COLUMNS)
     mask = where_role(scene.drawing.scenery.roles[:, ::stride], role)
     shown = np.flatnonzero(mask.sum(axis=0) > _MIN_CASTER * width)

@@ -31,6 +31,10 @@ function showSettings() {
   markChoice($("street-weather"), weather);
   Object.assign($("weather-strength"), { disabled: !weather, value: strength ?? $("weather-strength").defaultValue });
   $("annotations").checked = Boolean(settings.annotations);
+  Object.assign($("annotation-format"), { disabled: !settings.annotations, value: settings.annotation_format ?? "" });
+  $("keeps-frames").checked = Boolean(settings.keeps_frames);
+  $("keeps-frames").parentElement.hidden = project.has_maps;
+  $("looks").hidden = $("look").hidden = Boolean(settings.keeps_frames);
   $("extent").hidden = !isLong();
   $("extent").children[0].textContent = `First ${trialSeconds()} s`;
   $("extent").children[1].textContent = `All ${project.frames.toLocaleString("en")} frames`;
@@ -77,7 +81,7 @@ async function showDraft({ kind, draft }) {
   await refresh(); // a drive now has its label maps
   if (state.mode !== street) return;
   state.time = 0;
-  await watch(draft, reelOf(draft.before), ["Labels", "Street"]);
+  await watch(draft, reelOf(draft.before), draft.settings.keeps_frames ? ["Before", "After"] : ["Labels", "Street"]);
 }
 
 export const street = {
@@ -110,6 +114,8 @@ onChoice($("light"), (light) => change({ light: light || null }));
 onChoice($("street-weather"), changeWeather);
 $("weather-strength").onchange = guarded(() => changeWeather(settings.weather.split(":")[0]));
 $("annotations").onchange = guarded(() => change({ annotations: $("annotations").checked }));
+$("annotation-format").onchange = guarded(() => change({ annotation_format: $("annotation-format").value || null }));
+$("keeps-frames").onchange = guarded(() => change({ keeps_frames: $("keeps-frames").checked, like: null }));
 onChoice($("looks"), (like) => change({ like: like || null }));
 onChoice($("extent"), (extent) => change({ num_frames: extent === "all" ? null : trialFrames() }));
 $("tables").onchange = guarded(() => change({ label_encoding: $("tables").value || null }));

@@ -1,0 +1,73 @@
+"""Weather and light follow what a filmed frame shows."""
+
+from __future__ import annotations
+
+import numpy as np
+import pytest
+
+from tests.street_scenes import BUILDING, CAR, ROAD, SKY, TREE
+from tests.streets.test_lighting import car, gray_library, plans, street
+from vidgen.imaging.weather import KINDS, Weather
+from vidgen.streets.canvas import Canvas
+from vidgen.streets.filmed.emitters import Windows, find_lamps
+from vidgen.streets.filmed.sky import separate_sky
+from vidgen.streets.lighting.daylight import DAYLIGHTS
+from vidgen.streets.roles import NO_CLASS
+
+
+def photo_of(labels):
+    return np.dstack([np.select([labels == SKY, labels == ROAD], [230, 80], 45).astype(np.uint8)] * 3)
+
+
+def relit(labels, frame, weather):
+    return Canvas(gray_library(), weather=Weather(weather)).step(labels, frame=frame).image
+
+
+def test_the_sky_has_the_gaps_and_twigs_that_its_label_lacks():
+    labels = np.full((100, 400), TREE)
+    labels[:50] = SKY
+    frame = photo_of(labels)
+    frame[70:73, 100:103], frame[48:50, 200] = 230, 45
+    sky = separate_sky(frame, frame, np.float32(labels == SKY), np.float32(labels == TREE))
+    assert sky.alpha[[10, 71, 49, 71], [10, 101, 200, 200]] == pytest.approx([1, 1, 0, 0], abs=0.05)
+    assert sky.foreground.max() < 60
+
+
+@pytest.mark.parametrize("label", [CAR, NO_CLASS])
+def test_no_snow_lies_on_the_hood(label):
+    labels = street()
+    labels[-12:, 30:-30] = label
+    image = relit(labels, photo_of(labels), "snow")
+    assert image[-6:, 50:-50].max() < 70 < 120 < image[-30:-16, 50:-50].mean()
+
+
+def test_fog_thickens_with_distance():
+    image = relit(street(), photo_of(street()), "fog")[..., 1]
+    road = image[street()[:, 128] == ROAD, 128].astype(int)
+    assert road[2] > road[15] + 10 > road[-1] + 20
+
+
+def test_tail_lights_shine_where_the_picture_has_them_but_red_paint_does_not():
+    (plan,) = plans(vehicles=car(0, 10))
+    image, ids = photo_of(street()), np.zeros(street().shape, np.int32)
+    ids[60:90, 100:150], image[70:73, 104:110] = 1, (150, 30, 30)
+    assert np.array_equal(find_lamps(image, plan, ids, ids < 0)[..., 0] > 0.5, image[..., 0] == 150)
+    image[ids == 1] = 150, 30, 30
+    assert not find_lamps(image, plan, ids, ids < 0).any()
+
+
+def test_some_windows_are_lit_and_stay_so_as_they_pass():
+    wall = np.tile(np.pad(np.full((6, 4), 30, np.uint8), 4, constant_values=150), (4, 30))
+    windows, houses, flow = Windows(0), wall > 0, np.full((*wall.shape, 2), (-2, 0), np.float32)
+    first, second = (windows.step(np.roll(wall, shift, axis=1), houses, houses / 4, flow) for shift in (0, 2))
+    assert 0.2 < (first[wall == 30] > 0).mean() < 0.6
+    assert not first[wall == 150].any()
+    assert np.array_equal(second, np.roll(first, 2, axis=1))
+
+
+@pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.parametrize(("only", "size"), [(SKY, (17, 33)), (CAR, (64, 16)), (BUILDING, (32, 32)), (ROAD, (16, 700))])
+def test_a_black_frame_of_one_class_can_be_lit(kind, only, size):
+    canvas, black = Canvas(gray_library(), daylight=DAYLIGHTS["dusk"], weather=Weather(kind)), np.zeros((*size, 3), np.uint8)
+    with np.errstate(invalid="raise"):
+        assert [canvas.step(np.full(size, only, np.uint8), frame=black).image.shape for _ in range(2)] == [black.shape] * 2

@@ -29,21 +29,33 @@ from unittest.mock import patch
 import cv2
 import numpy as np
 import torch
-from street_scores import Measured, grading_curves, look_distance, look_tokens, motion_scores, objects_found, similarity
+from street_scores import (
+    ABOVE_THE_HOOD,
+    Measured,
+    grading_curves,
+    look_distance,
+    look_tokens,
+    motion_scores,
+    objects_found,
+    road_scores,
+    similarity,
+)
 
 import vidgen
+from vidgen.imaging.masks import overlap
 from vidgen.media import images, labels
 from vidgen.media.frames import open_source
 from vidgen.media.label_recognition import LabelReader
 from vidgen.media.sampling import spread_over
+from vidgen.streets.roles import is_kind_of
 
 MAX_FRAMES = 60
-SCORES = ("motion", "look", "similarity", "objects")
+SCORES = ("motion", "road", "look", "similarity", "objects", "consistency")
 LOOK_STRIDE, NUM_GRADING_FRAMES = 5, 16
 TABLE = labels.named("cityscapes_lanes")
 
-Result = tuple[np.ndarray, float]
-"""Frames, and the CPU seconds of one."""
+Result = tuple[np.ndarray, float, np.ndarray]
+"""Frames, the CPU seconds of one, and where signs and lights were drawn."""
 
 
 def _without(part: str, replacement: object) -> Callable[[], AbstractContextManager[object]]:
@@ -94,32 +106,45 @@ def _frames(folder: Path, count: int, **opening: str) -> np.ndarray | None:
     return np.stack([frame.pixels for frame in open_source(folder, **opening).read(0, count)]) if folder.is_dir() else None
 
 
-def translated(model: vidgen.Model, classes: np.ndarray, instances: np.ndarray | None, seed: int) -> Result:
+def translated(model: vidgen.Model, classes: np.ndarray, instances: np.ndarray | None, seed: int, **options: str) -> Result:
     """Translate a drive. The source of this function also runs in the other checkout."""
+    from vidgen.streets.canvas import Canvas
+
+    def draw(canvas: Canvas, plan: object, original: Callable | None = vars(Canvas).get("draw")) -> object:  # noqa: B008
+        painting = original(canvas, plan)
+        signs.append(model.library.is_kind_of("sign")[painting.labels])
+        return painting
+
     table = vidgen.media.labels.named("cityscapes_lanes" if classes.max() > 34 else "cityscapes")
     further = {} if instances is None else {"instances": instances}
-    started = time.process_time()
-    frames = list(model.translate(classes, options=vidgen.inference.model.Options(seed=seed, table=table), **further))
-    return np.stack(frames), (time.process_time() - started) / len(frames)
+    signs, started = [], time.process_time()
+    with patch.object(Canvas, "draw", draw, create=True):
+        frames = list(
+            model.translate(classes, options=vidgen.inference.model.Options(seed=seed, table=table, **options), **further)
+        )
+    return np.stack(frames), (time.process_time() - started) / len(frames), np.array(signs)
 
 
-def translate_all(model: vidgen.Model, maps: list[tuple[np.ndarray, np.ndarray | None]], seed: int) -> list[Result]:
+def translate_all(model: vidgen.Model, maps: list[tuple[np.ndarray, np.ndarray | None]], seed: int, **options: str) -> list[Result]:
     """Translate labels and instances of several drives, each with another seed. This also runs in the other checkout."""
     translated(model, maps[0][0][:2], None, seed)  # kernels are compiled on first use
     takes_instances = (model.library is not None and model.kind == "vid2vid") or any(
         item.name == "instances" for item in model.inputs
     )
-    return [translated(model, ids, objects if takes_instances else None, seed + index) for index, (ids, objects) in enumerate(maps)]
+    return [
+        translated(model, ids, objects if takes_instances else None, seed + index, **options)
+        for index, (ids, objects) in enumerate(maps)
+    ]
 
 
-def translated_by(checkout: Path, model: str, drives: list[Drive], seed: int) -> list[Result]:
+def translated_by(checkout: Path, model: str, drives: list[Drive], seed: int, **options: str) -> list[Result]:
     """`translate_all` by another version of vidgen."""
     program = (
-        "from __future__ import annotations\nimport sys, time, vidgen, numpy as np\n"
+        "from __future__ import annotations\nimport sys, time, vidgen, numpy as np\nfrom unittest.mock import patch\n"
         f"{inspect.getsource(translated)}\n{inspect.getsource(translate_all)}\n"
         f"files = [np.load(f'{{index}}.npz') for index in range({len(drives)})]\n"
         "maps = [(file['classes'], file.get('instances')) for file in files]\n"
-        f"for index, result in enumerate(translate_all(vidgen.Model.load(sys.argv[1], threads=1), maps, {seed})):\n"
+        f"for index, result in enumerate(translate_all(vidgen.Model.load(sys.argv[1], threads=1), maps, {seed}, **{options!r})):\n"
         "    np.savez(f'{index}.npz', *result)"
     )
     with tempfile.TemporaryDirectory() as folder:
@@ -132,20 +157,21 @@ def translated_by(checkout: Path, model: str, drives: list[Drive], seed: int) ->
             env=os.environ | {"PYTHONPATH": str(checkout.resolve())},
             check=True,
         )
-        return [(result["arr_0"], float(result["arr_1"])) for result in map(np.load, files)]
+        return [(result["arr_0"], float(result["arr_1"]), result["arr_2"]) for result in map(np.load, files)]
 
 
 def grade(results: list[Result], photos: Path) -> list[Result]:
     """Give all results together the color histograms of some photos: the plain baseline of a look."""
     files = sorted(file for file in photos.rglob("*") if file.suffix in (".png", ".jpg"))
-    curves = grading_curves((frames[-1] for frames, _ in results), map(images.read_image, spread_over(files, NUM_GRADING_FRAMES)))
-    return [(np.stack([cv2.LUT(frame, curves) for frame in frames]), seconds) for frames, seconds in results]
+    curves = grading_curves((frames[-1] for frames, *_ in results), map(images.read_image, spread_over(files, NUM_GRADING_FRAMES)))
+    return [(np.stack([cv2.LUT(frame, curves) for frame in frames]), *rest) for frames, *rest in results]
 
 
 def without_fine_tuning(model: vidgen.Model) -> vidgen.Model:
     """Return a street model with the included generator in place of its own."""
     other = copy.copy(model)
-    other._street = replace(model._street, generator=vidgen.load("street")._street.generator, retoucher=None)
+    generator = replace(vidgen.load("street")._generator(), class_names=model.library.class_names)
+    other._generator = lambda: generator
     return other
 
 
@@ -154,8 +180,9 @@ def variants(options: argparse.Namespace) -> dict[str, Callable[[list[Drive]], l
 
     def run(model: vidgen.Model, ablation: Callable[[], AbstractContextManager[object]], drives: list[Drive]) -> list[Result]:
         with ablation():
-            return translate_all(model, [(drive.classes, drive.instances) for drive in drives], options.seed)
+            return translate_all(model, [(drive.classes, drive.instances) for drive in drives], options.seed, **weather)
 
+    weather = {"weather": options.weather} if options.weather else {}
     models = {name: vidgen.Model.load(name, threads=1) for name in options.model}
     first = next(iter(models.values()))
     rows = {Path(name).stem: partial(run, model, nullcontext) for name, model in models.items()}
@@ -169,7 +196,7 @@ def variants(options: argparse.Namespace) -> dict[str, Callable[[list[Drive]], l
         rows[f"like {footage.stem}"] = partial(run, vidgen.street_like(footage, model=first), nullcontext)
     if options.before:
         checkout, model, *_ = *options.before, "street"
-        rows["before"] = partial(translated_by, Path(checkout), model, seed=options.seed)
+        rows["before"] = partial(translated_by, Path(checkout), model, seed=options.seed, **weather)
     return rows
 
 
@@ -179,11 +206,27 @@ def scores_of(frames: np.ndarray, drive: Drive, wanted: list[str]) -> dict[str, 
         return {}
     result = Measured(frames)
     scores = motion_scores(result, drive.real, drive.classes, TABLE.names) if "motion" in wanted else {}
+    if "road" in wanted:
+        scores |= road_scores(result, drive.real, drive.classes == TABLE.names.index("road"))
+    if "consistency" in wanted:
+        scores |= {
+            f"{name} less real": (getattr(result.report, name) or np.nan) - getattr(drive.real.report, name)
+            for name in ("steadiness", "consistency")
+        }
+        print(*result.report.findings, sep="\n")
     if "similarity" in wanted:
         scores["similarity"] = similarity(result, drive.real)
     if "objects" in wanted:
         scores["objects"] = objects_found(result, drive.real)
     return scores
+
+
+def sign_score(signs: np.ndarray, drive: Drive) -> dict[str, float]:
+    """Compare drawn signs and lights with the given ones, above the hood."""
+    if signs.shape != drive.classes.shape:
+        return {}
+    rows = slice(int(ABOVE_THE_HOOD * signs.shape[1]))
+    return {"sign IoU": overlap(signs[:, rows], is_kind_of(TABLE.names, "sign")[drive.classes[:, rows]])}
 
 
 def sheet(frames: np.ndarray) -> np.ndarray:
@@ -205,6 +248,13 @@ def look_of(videos: Iterable[np.ndarray]) -> torch.Tensor:
     return look_tokens(frame for video in videos for frame in video[::-LOOK_STRIDE])
 
 
+def graded_look_of(results: list[Result], drives: list[Drive]) -> torch.Tensor:
+    """Return the same after a plain grade, which gives all results together the color histograms of the real frames."""
+    ours = [frame for frames, *_ in results for frame in frames[::-LOOK_STRIDE]]
+    curves = grading_curves(ours, (frame for drive in drives for frame in drive.real.frames[::-LOOK_STRIDE]))
+    return look_tokens(cv2.LUT(frame, curves) for frame in ours)
+
+
 def main() -> None:
     """Print the table."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
@@ -217,10 +267,13 @@ def main() -> None:
     parser.add_argument("--untuned", action="store_true", help="a row for the last model's library with the included generator")
     parser.add_argument("--ablate", nargs="*", choices=[*ABLATIONS, *EARLIER_NAMES], help="a row without each of these parts")
     parser.add_argument("--scores", nargs="*", choices=SCORES, default=SCORES)
+    parser.add_argument("--no-instances", action="store_true", help="leave out the instance maps in all rows")
+    parser.add_argument("--weather")
     parser.add_argument("--seed", type=int, default=0)
     parser.add_argument("--sheets", type=Path)
     options = parser.parse_args()
     drives = [drive for root in options.drive for drive in drives_in(root)]
+    drives = [replace(drive, instances=None) for drive in drives] if options.no_instances else drives
     stills = None if options.stills is None else read_drive("stills", *options.stills)
     has_look = "look" in options.scores
     real_look = (
@@ -229,8 +282,8 @@ def main() -> None:
     real_look_of_stills = look_tokens(stills.real.frames) if has_look and stills else None
     for variant, run in variants(options).items():
         rows, results = [], run(drives) if drives else []
-        for drive, (frames, seconds) in zip(drives, results, strict=True):
-            rows.append(scores_of(frames, drive, options.scores) | {"CPU s a frame": seconds})
+        for drive, (frames, seconds, signs) in zip(drives, results, strict=True):
+            rows.append(scores_of(frames, drive, options.scores) | sign_score(signs, drive) | {"CPU s a frame": seconds})
             show(variant, drive.name, rows[-1])
             if options.sheets:
                 images.write_png(options.sheets / f"{drive.name} {variant}.png", sheet(frames))
@@ -238,10 +291,11 @@ def main() -> None:
             names = max(rows, key=len)  # a drive without real frames has no scores
             show(variant, "mean", {name: float(np.nanmean([row.get(name, np.nan) for row in rows])) for name in names})
         if real_look is not None:
-            show(variant, "all", {"look distance": look_distance(look_of(frames for frames, _ in results), real_look)})
+            looks = {"look distance": look_of(frames for frames, *_ in results), "graded": graded_look_of(results, drives)}
+            show(variant, "all", {name: look_distance(tokens, real_look) for name, tokens in looks.items()})
         if stills is not None:
             alone = run([Drive("still", classes[None], None, None) for classes in stills.classes])
-            frames = np.concatenate([frame for frame, _ in alone])
+            frames = np.concatenate([frame for frame, *_ in alone])
             scores = scores_of(frames, stills, [name for name in options.scores if name == "similarity"])
             if real_look_of_stills is not None:
                 scores["look distance"] = look_distance(look_tokens(frames), real_look_of_stills)

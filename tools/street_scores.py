@@ -16,12 +16,14 @@ import vidgen
 from vidgen.imaging.association import box_overlaps
 from vidgen.imaging.conditions import resize_image, resize_labels
 from vidgen.imaging.pixels import to_tensor
+from vidgen.imaging.sharpness import fine_contrast
 from vidgen.media.label_names import nearest_classes
 from vidgen.metrics.distribution import GaussianStatistics, frechet_distance
 from vidgen.weights import hub
 
 FOLLOWING = ("road", "sidewalk", "building")
 MOTION_ROWS = 352
+ABOVE_THE_HOOD = 0.8
 SIMILARITY_SIZE = (252, 336)
 SIMILARITY_STRIDE, DETECTION_STRIDE = 3, 5
 """These networks see only every so many frames."""
@@ -85,6 +87,11 @@ class Measured:
         )
 
     @functools.cached_property
+    def report(self) -> Any:
+        """What `vidgen evaluate --consistency` finds."""
+        return vidgen.evaluate(self.frames, metrics="frame_diff", eval_height=32, findings=True, consistency=True)
+
+    @functools.cached_property
     def detections(self) -> list[Detections]:
         """DETR's objects."""
         return [detect(frame) for frame in self.frames[DETECTION_STRIDE - 1 :: DETECTION_STRIDE]]
@@ -104,6 +111,18 @@ def motion_scores(result: Measured, real: Measured, classes: np.ndarray, class_n
         "warping": result.warping_error / real.warping_error,
         "sharpness": result.gradient_energy / real.gradient_energy,
     }
+
+
+def road_scores(result: Measured, real: Measured, road: np.ndarray) -> dict[str, float]:
+    """Compare the road's fine contrast from frame 10 on with the real one's, and that of frame 20 with that of frame 0."""
+    if len(road) <= 20:
+        return {}
+    rows = slice(int(ABOVE_THE_HOOD * road.shape[1]))
+    ours, true = (
+        np.array([fine_contrast(video.frames[number, rows], road[number, rows]) for number in range(0, len(road), 5)])
+        for video in (result, real)
+    )
+    return {"fine contrast": ours[2:].mean() / true[2:].mean(), "contrast kept": ours[4] / ours[0]}
 
 
 def similarity(result: Measured, real: Measured) -> float:

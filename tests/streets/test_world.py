@@ -112,12 +112,12 @@ def test_a_house_keeps_its_place_and_is_the_same_at_any_frame_rate():
 
 
 def test_a_house_in_the_wrong_place_fades_into_one_in_the_right_place():
-    plans = plans_of([street(end_m=18)] + [street(end_m=70)] * 20, look_ahead=0)
+    plans = plans_of([street(end_m=18)] + [street(end_m=50)] * 20, look_ahead=0)
     wrong = wall_at(plans[0], 160).identity
     opacities = [sum(panel.opacity for panel in plan.world.panels[BUILDING] if panel.wall.identity == wrong) for plan in plans]
     assert (opacities[0], opacities[-1]) == (1, 0)
     assert np.abs(np.diff(opacities)).max() < 0.25
-    assert wall_at(plans[-1], 160).ends_m[:, 1] == pytest.approx([70, 70], rel=0.2)
+    assert wall_at(plans[-1], 160).ends_m[:, 1] == pytest.approx([50, 50], rel=0.2)
 
 
 @pytest.mark.mostly_long

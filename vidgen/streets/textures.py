@@ -99,8 +99,6 @@ def _fold(indices: range, length: int, *, mirrors: bool) -> np.ndarray:
     return np.minimum(folded, 2 * length - 1 - folded)
 
 
-
-
 def tiled(pixels: np.ndarray, known: np.ndarray, shifts_px: Iterable[np.ndarray], feather_px: int) -> np.ndarray:
     """An image uint8 [H,W,3] whose unknown pixels are covered by shifted copies, one homography after the other."""
     if known.all():

@@ -13,10 +13,10 @@ from vidgen.streets.drawing.drawing import Surfaces
 from vidgen.streets.drawing.geometry import SceneryGeometry
 from vidgen.streets.drawing.ground import GroundPainter
 from vidgen.streets.drawing.walls import WallPainter, draw_eaves
-from vidgen.streets.planning.world.fronts import HOUSES
 from vidgen.streets.library import materials
 from vidgen.streets.library.retrieval import Retrieval
 from vidgen.streets.planning.plan import Plan
+from vidgen.streets.planning.world.fronts import HOUSES
 from vidgen.streets.roles import Role, classes_in, where_class, where_role
 
 _CLOUD_PX = 4

@@ -108,6 +108,8 @@ class WallPainter:
         texels_per_m = np.full(2, float(town.WALL_TEXELS_PER_M))
         if build == BARRIERS or (build == HOUSES and picture.photo is None and not wall.is_cut_off):  # its top meets the skyline
             texels_per_m[1] = np.clip(height_px / wall.height_m, 0.6 * texels_per_m[0], 1.6 * texels_per_m[0])
+        elif build == PLANTS:  # larger leaves show less than a crown that is mirrored upside down
+            texels_per_m = texels_per_m.clip(max=height_px / wall.height_m)
         lot_m = np.mean(wall.extent_m) // LOT_M * LOT_M
         left_px = -lot_m * texels_per_m[0] if build == HOUSES else self._retrieval.random.uniform(0, 2 * width_px)
 

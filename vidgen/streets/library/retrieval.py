@@ -15,15 +15,16 @@ from vidgen.streets.library.collection import Library
 from vidgen.streets.library.light import Light, casts_of, unusualness
 from vidgen.streets.planning.egomotion import Geometry
 from vidgen.streets.planning.world.fronts import HOUSES
-from vidgen.streets.planning.world.walls import Wall
+from vidgen.streets.planning.world.walls import LOT_M, Wall
 
 EXCLUDED_COST = 100.0
 _LIGHT_COST = 0.3
 """Of a photo whose colors differ from the video's by a factor of e."""
-_FOOTAGE_GAIN = 1.0
-_DATA_SET_GAIN = 10.0
-"""For a filmed picture. One that has too little resolution by a factor of e costs 1."""
-_VIEWING_DISTANCE_M = 30.0
+_FOOTAGE_GAIN = 1.2
+_DATA_SET_GAIN = 4.0
+"""For a filmed picture. One that is too blurred or too small by a factor of e costs 1."""
+_VIEWING_DISTANCES_M = (10.0, 30.0)
+"""A wall leaves the frame at about twice the distance at which the camera passes it, but within these."""
 _VARIETY = 0.05
 """Deviation of the seeded noise on all costs."""
 _NEIGHBORS = 2
@@ -44,7 +45,7 @@ class Retrieval:
     def __init__(self, library: Library, first: Geometry, seed: int, own: int | None = None) -> None:
         self.library = library
         self.random = np.random.default_rng(seed % 2**64)
-        self._wanted_pixels_per_m = first.labels.shape[1] / _VIEWING_DISTANCE_M
+        self._width_px = first.labels.shape[1]
         self._gain = _FOOTAGE_GAIN if library.is_fallback_photo.any() and not library.is_trusted else _DATA_SET_GAIN
         casts = casts_of(library)
         self.light = Light(library, casts, self._photo_like(first, casts) if own is None else own)
@@ -56,10 +57,12 @@ class Retrieval:
         """Choose the picture of a wall. Leaves and fences may be repeated, but houses should not."""
         pictures = self.library.catalog.pictures_for(wall)
         costs = self._noise(len(pictures))
+        wanted_pixels_per_m = self._width_px / np.clip(2 * wall.clearance_m, *_VIEWING_DISTANCES_M)
         for index, picture in enumerate(pictures):
             if picture.photo is not None:
-                blur = max(0, np.log(self._wanted_pixels_per_m / picture.pixels_per_m))
-                costs[index] += self.photo_costs[picture.photo] + blur - self._gain
+                blur = max(0, np.log(wanted_pixels_per_m / picture.pixels_per_m))
+                repetition = np.log(np.divide((LOT_M, wall.height_m), picture.size_m)).clip(min=0).mean()
+                costs[index] += self.photo_costs[picture.photo] + blur + repetition - self._gain
             if self.library.legend.build_of(wall.label) == HOUSES:
                 costs[index] += sum(_may_be_same(picture, other) for other in in_view if other in pictures)
         return pictures[costs.argmin()]

@@ -116,7 +116,7 @@ def _locate(place_m: np.ndarray, course_m: np.ndarray) -> tuple[int, np.ndarray]
 
 
 def _room_at(start: int, course_m: np.ndarray, roads: Roads) -> np.ndarray:
-    """Measure how far the road reaches to the left and right along a section, [N,2], in the nearest frame that shows enough of it."""
+    """Measure how far the road reaches to the left and right along a section, [N,2], in the nearest frame with an overview."""
     stations = np.maximum(start + np.arange(1, _SECTION_M, 2), _OVERVIEW_M)
     place_m = course_m[stations[0]]
     view, road = next((one for one in roads[::-1] if one[0].project(above(place_m))[1] > _OVERVIEW_M), roads[0])

@@ -39,7 +39,7 @@ class Wall:
     Attributes:
         extent_m: where it begins and ends along the front.
         height_m: as far as it is known; one that `is_cut_off` by the frame or by trees may be higher.
-        slant: how far to its right the camera stood when it was built, for each meter before it.
+        clearance_m, slant: how far before its front the camera stood when it was built, and how many times that to its right.
     """
 
     identity: int
@@ -48,6 +48,7 @@ class Wall:
     extent_m: tuple[float, float]
     height_m: float
     is_cut_off: bool
+    clearance_m: float
     slant: float
 
     @property
@@ -79,6 +80,7 @@ class _Entry:
     seen_s: float
     first_regret: float | None = None
     doubt: float = 0.0
+    last_depth_m: float = FAR_M
 
 
 class Walls:
@@ -116,7 +118,9 @@ class Walls:
             entry.seen_s = time_s
             panels.append(panel)
         for entry, panel in _panels_of(self._fading, view, x, is_needed):
-            panels.append(replace(panel, opacity=0.99 * (1 - (time_s - entry.seen_s) / FADE_S)))
+            progress = max((time_s - entry.seen_s) / FADE_S, np.log2(entry.last_depth_m / panel.depth_m))  # before it looms
+            if progress < 1:
+                panels.append(replace(panel, opacity=float(1 - progress)))
         return panels
 
     def _build_on(self, front: Front, ends: np.ndarray, sights: Sights) -> None:
@@ -142,8 +146,10 @@ class Walls:
         is_measured = len(heights_m) and np.ptp(positions[:, 0]) > 1 / NUM_COLUMNS
         height_m = float(np.quantile(heights_m, 0.8)) if is_measured else self._build.usual_height_m
         to_camera_m = view.place_m - places_m.mean(axis=0)
-        slant = float(to_camera_m @ front.direction / max(-to_camera_m @ front.normal, NEAR_M))
-        return Wall(next(self._identities), self._label, front, extent_m, height_m, bool(seen.is_skyline.mean() < 0.5), slant)
+        clearance_m = max(float(-to_camera_m @ front.normal), NEAR_M)
+        slant = float(to_camera_m @ front.direction) / clearance_m
+        is_cut_off = bool(seen.is_skyline.mean() < 0.5)
+        return Wall(next(self._identities), self._label, front, extent_m, height_m, is_cut_off, clearance_m, slant)
 
     def _review(self, sights: Sights, all_x: np.ndarray, is_needed: np.ndarray) -> None:
         """Let the walls fade out whose place has become much less likely than it was."""
@@ -167,7 +173,8 @@ class Walls:
         for entry, panel in _panels_of(self._standing, view, all_x, is_needed):
             if entry.doubt > _MAX_REGRET:
                 _, shown_m = entry.wall.front.intersect(view, np.array([panel.columns.start, panel.columns.stop]) / len(all_x))
-                self._fading.append(_Entry(replace(entry.wall, extent_m=tuple(shown_m.clip(*entry.wall.extent_m))), entry.seen_s))
+                shown = replace(entry.wall, extent_m=tuple(shown_m.clip(*entry.wall.extent_m)))
+                self._fading.append(_Entry(shown, entry.seen_s, last_depth_m=panel.depth_m))
         self._standing = [entry for entry in self._standing if entry.doubt <= _MAX_REGRET]
 
 

@@ -2,6 +2,7 @@
 
 from types import SimpleNamespace
 
+import cv2
 import numpy as np
 import pytest
 
@@ -9,21 +10,23 @@ from flow.warp import warp
 from tests.street_scenes import SIZE
 from vidgen import config
 from vidgen.data.canvas_clips import CanvasClips, add_weather
-from vidgen.data.canvas_shots import ShotPainter, choose_shots
+from vidgen.data.canvas_shots import ShotPainter, choose_shots, softness_of
+from vidgen.data.patch_matching import nearest_patch
 from vidgen.data.sequences import Sequence, find_sequences, find_table
 from vidgen.data.settings import DataSettings
 from vidgen.data.street import Street, write_clip
 from vidgen.errors import ConfigError
+from vidgen.streets.roles import Role
 from vidgen.types import Stage
 
 
-def clips_of(root, library):
+def clips_of(root, library, num_drills=0):
     write_clip(root, Street(5, *SIZE, fps=20), 6)
     condition = {"labels": {"table": "street"}, "camera_flow": True, "canvas": {"library": library, "num_photos": 2}}
     settings = config.from_data({"root": str(root), "condition": condition}, DataSettings, "test")
     sequences = find_sequences(settings)
     painter = ShotPainter(settings.condition.canvas, root, sequences, find_table(settings, sequences), SIZE)
-    return CanvasClips(settings, sequences, painter, 6, seed=0, size_multiple=16)
+    return CanvasClips(settings, sequences, painter, 6, seed=0, size_multiple=16, num_drills=num_drills)
 
 
 @pytest.mark.long
@@ -48,6 +51,32 @@ def test_canvases_and_footage_follow_their_flows_also_when_mirrored(tmp_path):
 def test_a_library_that_does_not_fit_is_refused(tmp_path, library, message):
     with pytest.raises(ConfigError, match=message):
         clips_of(tmp_path, library)
+
+
+@pytest.mark.long
+def test_every_tenth_step_is_a_drill_that_differs_from_its_answer_only_at_outlines(tmp_path):
+    clips, stage = clips_of(tmp_path, "data", num_drills=1), Stage("test", 1, 1, 1, clip_frames=3, window_frames=3)
+    footage, drill = (clips.batch(stage, step, range(1), primer_frames=0, batch_size=1).condition.tensors for step in (8, 9))
+    assert "steady_frames" not in footage
+    assert drill["frames"].shape[1] == 12
+    assert 0.005 < ((drill["frames"] - drill["steady_frames"]).abs() > 0.1).float().mean() < 0.1
+
+
+def test_a_plain_road_is_not_judged_against_one_with_a_marking():
+    canvas, labels = np.full((32, 200, 3), 80, np.uint8), np.zeros((32, 200), int)
+    footage = canvas.copy()
+    footage[:, 5:20], labels[:, 120:] = 220, 1
+    moment = {"frames": canvas, "target": footage, "labels": labels, "judged_labels": labels}
+    _, left = nearest_patch(moment, (0, 0), (32, 32), np.random.default_rng(0))
+    assert 20 <= left < 96
+
+
+def test_footage_is_soft_where_it_lacks_fine_detail():
+    footage, roles = np.random.default_rng(0).integers(80, 100, (96, 96, 3), np.uint8), np.full((96, 96), Role.WALL)
+    roles[48:] = Role.GROUND
+    assert not softness_of(footage, roles).any()
+    footage[48:] = cv2.blur(footage[48:], (7, 7))
+    assert softness_of(footage, roles)[Role.GROUND] > 0.7 > 0.1 > softness_of(footage, roles)[Role.WALL]
 
 
 def test_shots_come_from_all_over_a_long_drive():

@@ -27,21 +27,47 @@ def unrelated_crops():
     return Batch(condition, texture() * (0.5 + labels[:, :, None]))
 
 
-@pytest.mark.long
-def test_each_class_takes_the_look_of_the_footage_and_keeps_its_content():
+def training(stage, **generator):
     config = vid2vid.Config(
         num_labels=2,
         condition_channels=3,
         num_input_frames=2,
         first_frame="zeros",
-        generator={"kind": "enhancer", "width": 0.5, "num_levels": 3, "foreground_labels": (1,)},
+        generator={"kind": "enhancer", "width": 0.5, "num_levels": 3, "foreground_labels": (1,), **generator},
         discriminators={"patch": False, "num_temporal_scales": 0},
         features={"gan_weight": 1, "likeness_weight": 1, "max_shift": 0},
         losses={"perceptual_weight": 0, "l1_weight": 1},
     )
     model, networks = vid2vid.build(config), pretrained.load(vid2vid.pretrained(config), {}).networks
     settings = LoopSettings(seed=0, ema_decay=None, max_grad_norm=None, max_nonfinite_steps=0, max_steps=None)
-    trainer = Trainer(model, [Stage("stills", 150, 3e-3, 1e-3)], settings, networks, Runtime.choose("cpu", "fp32", 1))
+    trainer = Trainer(model, [stage], settings, networks, Runtime.choose("cpu", "fp32", 1))
+    return model, trainer
+
+
+def drill():
+    """A texture that moves by half a pixel, which warping blurs, below a skyline that trembles."""
+    grain = 0.3 * torch.randn(2, 1, SIDE, 2 * SIDE + 4)
+    walls = torch.stack([F.avg_pool2d(grain[..., time : time + 2 * SIDE], (1, 2)) for time in range(3)], dim=1) - 0.3
+    rows = torch.arange(SIDE)[:, None]
+    is_sky = rows < torch.randint(4, 9, (2, 3, 1, 1, SIDE))
+    frames, steady = (torch.where(sky, 0.9, walls).expand(-1, -1, 3, -1, -1) for sky in (is_sky, rows < 6))
+    flow = torch.tensor([0.5, 0]).view(2, 1, 1).expand(2, 3, 2, SIDE, SIDE)
+    return Batch(Condition(labels=-is_sky[:, :, 0].long(), frames=frames, steady_frames=steady, camera_flow=flow), steady)
+
+
+@pytest.mark.long
+def test_drills_teach_the_mask_to_keep_the_past_only_where_labels_tremble():
+    model, trainer = training(Stage("drills", 80, 1e-2, 3e-3, clip_frames=3, window_frames=3), textures=True)
+    stem = model.generator[0].stem.weight.clone()
+    trainer.run(lambda _: [(range(2), drill())], SimpleNamespace(step_done=lambda *_: False))
+    mask = model.translate(drill().condition)[0].mask[:, -1, 0, :, :-1]
+    assert mask[:, 5:7].mean() < 0.7 < 0.9 < mask[:, 16:].mean()
+    assert torch.equal(model.generator[0].stem.weight, stem)
+
+
+@pytest.mark.long
+def test_each_class_takes_the_look_of_the_footage_and_keeps_its_content():
+    model, trainer = training(Stage("stills", 150, 3e-3, 1e-3))
     mask_head = model.generator[0].mask_head[0].weight.clone()
     trainer.calibrate([unrelated_crops()])
     trainer.run(lambda _: [(range(4), unrelated_crops())], SimpleNamespace(step_done=lambda *_: False))

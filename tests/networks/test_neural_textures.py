@@ -1,0 +1,49 @@
+"""Learned textures, and the enhancer that draws with them."""
+
+import pytest
+import torch
+
+from vidgen.networks.enhancer import Enhancer
+from vidgen.networks.neural_textures import NeuralTextures
+from vidgen.networks.sequential import ConditionWindow, FrameInputs
+from vidgen.types import SurfaceKind
+
+
+def surfaces(pixel_m=0.01, left_m=0.0, kind=SurfaceKind.WALL, side=32):
+    down, across = torch.meshgrid(*[pixel_m * torch.arange(side)] * 2, indexing="ij")
+    return torch.stack([across + left_m, down, torch.full_like(down, kind)])[None]
+
+
+def test_a_texture_stays_on_its_surface_and_each_kind_has_its_own():
+    textures = NeuralTextures()
+    before, moved, other = map(textures, (surfaces(), surfaces(left_m=0.05), surfaces(kind=SurfaceKind.GRASS)))
+    torch.testing.assert_close(moved[..., :-5], before[..., 5:], atol=1e-3, rtol=0)
+    assert (other - before).std() > 0.5
+
+
+def test_a_texture_has_no_seam_where_it_repeats():
+    assert NeuralTextures()(surfaces(pixel_m=2e-4, left_m=-0.003)).diff().abs().max() < 0.1
+
+
+def test_a_scale_fades_out_where_it_would_alias():
+    strengths = NeuralTextures()(surfaces(pixel_m=0.08)).std((0, 2, 3))
+    assert (strengths[:4] == 0).all()
+    assert (strengths[4:] > 0.3).all()
+
+
+@pytest.mark.parametrize("kind", [SurfaceKind.SKY, SurfaceKind.OBJECT])
+def test_sky_and_objects_have_none(kind):
+    assert not NeuralTextures()(surfaces(kind=kind)).any()
+
+
+@pytest.mark.parametrize("side", [16, 32])
+def test_the_enhancer_draws_on_a_wall_and_leaves_the_sky_above_it_alone(side):
+    enhancer, given = Enhancer(2, width=1, num_levels=3, use_foreground=False, use_textures=True), surfaces(side=side)
+    torch.nn.init.constant_(enhancer.gates.bias, 3)
+    torch.nn.init.constant_(enhancer.background.bias, 0.3)
+    given[:, 2, :8] = SurfaceKind.SKY
+    gray = torch.zeros(1, 2, 4, side, side)
+    inputs = FrameInputs(ConditionWindow(gray, 2, True), gray[:, 0, :3], camera_flow=gray[:, 0, :2], surfaces=given)
+    drawn = enhancer.compose(inputs).raw
+    assert not drawn[..., :7, :].any()
+    assert drawn[..., 10:, :].std() > 0.01

@@ -48,6 +48,11 @@ def test_two_signs_that_come_to_touch_stay_two():
     assert first.image[20, [65, 89]].argmax(axis=1).tolist() == last.image[20, [65, 83]].argmax(axis=1).tolist() in ([0, 2], [2, 0])
 
 
+def test_a_sign_whose_labels_come_apart_stays_one():
+    first, *_, last = paint_signs([with_signs((60, 10, 80, 30))] * 4 + [with_signs((60, 10, 69, 30), (70, 10, 80, 30))] * 4)
+    assert last.image[20, [63, 67, 72, 77]] == pytest.approx(first.image[20, [63, 67, 72, 77]], abs=10)
+
+
 def test_a_sign_that_comes_out_from_behind_something_fills_its_label():
     *_, last = paint_signs([with_signs((60, 10, right, 30)) for right in (*range(64, 80, 2), *[80] * 6)])
     assert Component.of(last.labels == SIGN).box == pytest.approx([60, 10, 80, 30], abs=3)

@@ -65,6 +65,7 @@ class FixturePainter:
         if self._retrieval.library.roles[fixture.label] == Role.FOLIAGE:
             color, profile = BARK * color.mean(), FURROWED
         window, colors, alpha = solid(fixture.area, plan.geometry.labels.shape, color, profile)
+        alpha *= fixture.opacity
         order = Tier.POLES, fixture.area.box[3]
         return ObjectLayer(fixture.label, window, colors, alpha, _flow_of(fixture, window, plan), order, depth_m=fixture.depth_m)
 
@@ -77,7 +78,7 @@ class FixturePainter:
         if look.fading and (share := (look.age_s + plan.interval_s) / _FADE_S) < 1:
             pixels = cv2.addWeighted(pixels, share, _render(look.fading, box_px, mask.shape), 1 - share, 0)
         colors, alpha = split_alpha(pixels)
-        alpha *= (overhang_px - distance_to(mask, rough=True)).clip(0, 1)
+        alpha *= fixture.opacity * (overhang_px - distance_to(mask, rough=True)).clip(0, 1)
         glow = lens_glow(colors) if self._for_lighting and self._castings[fixture.label].is_signal else None
         flow, order = _flow_of(fixture, window, plan), (Tier.SIGNS, window[0].stop)
         return ObjectLayer(fixture.label, window, colors, alpha, flow, order, depth_m=fixture.depth_m, glow=glow)

@@ -13,9 +13,9 @@ from vidgen.streets.camera import CameraStep
 from vidgen.streets.planning.cleaning import specks_on_the_hood
 from vidgen.streets.planning.egomotion import Geometry
 from vidgen.streets.planning.instances import sparse_components
-from vidgen.streets.planning.world.fixtures import Sighting
 from vidgen.streets.planning.world.fronts import BARRIERS, HOUSES, PLANTS, Build
 from vidgen.streets.planning.world.profiles import NUM_COLUMNS, Profile
+from vidgen.streets.planning.world.sightings import Sighting
 from vidgen.streets.roles import OBJECTS, Role, classes_in, is_kind_of, roles_of, where_class, where_role
 from vidgen.types import SurfaceKind
 

@@ -21,7 +21,7 @@ def main() -> None:
     """Write the data set."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("roads", type=Path)
-    parser.add_argument("camvid", type=Path, nargs="?", help="has no effect: the included labeler has learned from CamVid")
+    parser.add_argument("camvid", type=Path, nargs="?", help="has no effect")
     parser.add_argument("-o", "--out", type=Path, required=True)
     parser.add_argument("--shots", type=int, default=3, help="of each clip")
     parser.add_argument("--frames", type=int, default=5, help="of each shot")

@@ -1,12 +1,11 @@
 """Train the head of `vidgen label --street`.
 
-    python tools/street_head.py DATA --cache data/street-head -o vidgen/labeling/street/head.safetensors
+    python tools/street_renders.py -o data/renders
+    python tools/street_head.py DATA --renders data/renders --no-streets PHOTOS... --cache data/street-head -o head.safetensors
 
-DATA has camvid_stills/, cityscapes_stills/, roads/, rivers/, everyday/ and single/; `street_lessons.py` says what each teaches.
-DETR needs `pip install timm`. What the pretrained networks compute is kept in the cache, so a second run only trains.
-
-With --renders, the result of `street_renders.py`, it learns only from those, roads/ and flowers/, which all allow commercial use.
-Add free photos of water and rooms with --no-streets, or the head takes those for roads.
+It learns from the renders, and from roads/ and flowers/ in DATA, which all allow commercial use; camvid_stills/ only measures it.
+PHOTOS show water and rooms, which it would otherwise take for roads; the head's card, head.md, lists them.
+What the pretrained networks compute is kept in the cache, so a second run only trains.
 """
 
 from __future__ import annotations
@@ -20,17 +19,17 @@ from pathlib import Path
 import numpy as np
 import torch
 from safetensors.torch import save_file
-from street_lessons import ANYTHING, Lesson, all_lessons, cached, camvid_lessons, open_lessons
+from street_lessons import ANYTHING, Lesson, cached, camvid_lessons, open_lessons
 from torch import Tensor
 from torch.nn import functional as F
 
 from vidgen.imaging.areas import box_of
 from vidgen.labeling.street.classes import KNOWN, LANE_MARKING, TABLE
 from vidgen.labeling.street.network import CELL_PIXELS, Backbones, Features, StreetHead
+from vidgen.system import heap
 
 CROP_PATCHES = (16, 22)
-BATCH = ("camvid", "camvid", "camvid", "roads", "roads", "roads", "cityscapes")
-OPEN_BATCH = ("renders", "renders", "renders", "renders", "roads", "roads", "roads")
+BATCH = ("renders", "renders", "renders", "renders", "roads", "roads", "roads")
 """The source of each crop of a step."""
 OTHER_EVERY = 2
 """Steps between crops of images without a street."""
@@ -38,7 +37,7 @@ LEARNING_RATE, WEIGHT_DECAY = 5e-3, 0.05
 RARITY_POWER, MAX_RARITY = 0.3, 4.0
 """A pixel weighs (share of the commonest class / share of its class) ** power, up to a limit, so that thin things are learned."""
 BOX_WEIGHT = 0.5
-HELD_OUT_STEP = 6
+HELD_OUT_STEP = 5
 
 
 @dataclass(frozen=True)
@@ -136,10 +135,8 @@ def train(examples: dict[str, list[Example]], num_steps: int, seed: int) -> Stre
     """A head from the examples of each source."""
     torch.manual_seed(seed)
     random, head = np.random.default_rng(seed), StreetHead()
-    batch = OPEN_BATCH if "renders" in examples else BATCH
-    weights = class_weights(examples.get("renders") or [*examples["camvid"], *examples["cityscapes"]])
-    if "renders" in examples:  # roads in rain and snow may be paint anywhere, which makes it seem common
-        weights[KNOWN.index(LANE_MARKING)] = MAX_RARITY
+    weights = class_weights(examples["renders"])
+    weights[KNOWN.index(LANE_MARKING)] = MAX_RARITY  # roads in rain and snow may be paint anywhere, which makes it seem common
     optimizer = torch.optim.AdamW(head.parameters(), weight_decay=WEIGHT_DECAY, fused=True)
     schedule = torch.optim.lr_scheduler.OneCycleLR(optimizer, LEARNING_RATE, num_steps, pct_start=0.1)
 
@@ -147,7 +144,7 @@ def train(examples: dict[str, list[Example]], num_steps: int, seed: int) -> Stre
         return torch.cat(list(maps)).contiguous(memory_format=torch.channels_last)
 
     for step in range(num_steps):
-        sources = (*batch, batch[0] if step % OTHER_EVERY else "other")
+        sources = (*BATCH, "roads" if step % OTHER_EVERY else "other")
         crops = [examples[source][random.integers(len(examples[source]))].crop(random) for source in sources]
         features = Features(
             *(joined(getattr(crop.features, name) for crop in crops) for name in ("patches", "eighths", "quarters"))
@@ -170,17 +167,15 @@ def train(examples: dict[str, list[Example]], num_steps: int, seed: int) -> Stre
 @torch.no_grad()
 def report(head: StreetHead, examples: list[Example]) -> None:
     """Print the IoU of each class on held-out images; a cell counts as right if its class is allowed there."""
-    right, wrong, box_losses = torch.zeros(len(KNOWN)), torch.zeros(len(KNOWN)), []
+    right, wrong = torch.zeros(len(KNOWN)), torch.zeros(len(KNOWN))
     for example in examples:
-        logits, reach = head(example.features)
+        logits, _ = head(example.features)
         bits = example.allowed[CELL_PIXELS // 2 :: CELL_PIXELS, CELL_PIXELS // 2 :: CELL_PIXELS]
         found = logits[0].permute(1, 2, 0)[bits != ANYTHING]
         guess, truth = found.argmax(1), found.masked_fill(~as_channels(bits[bits != ANYTHING]), -torch.inf).argmax(1)
         right += guess[guess == truth].bincount(minlength=len(KNOWN))
         wrong += torch.cat([guess[guess != truth], truth[guess != truth]]).bincount(minlength=len(KNOWN))
-        box_losses.append(box_loss(reach, example.reach[None]).item())
     print(", ".join(f"{TABLE.names[label]} {iou:.2f}" for label, iou in zip(KNOWN, right / (right + wrong), strict=True)))
-    print(f"boxes {np.mean(box_losses):.3f}")
 
 
 def main() -> None:
@@ -189,21 +184,21 @@ def main() -> None:
     parser.add_argument("data", type=Path)
     parser.add_argument("--cache", type=Path, required=True)
     parser.add_argument("-o", "--out", type=Path, required=True)
-    parser.add_argument("--renders", type=Path)
+    parser.add_argument("--renders", type=Path, required=True)
     parser.add_argument("--no-streets", type=Path, nargs="+", default=[], metavar="PHOTO")
-    parser.add_argument("--steps", type=int, default=2000)
+    parser.add_argument("--steps", type=int, default=1000)
     parser.add_argument("--seed", type=int, default=0)
     options = parser.parse_args()
+    heap.keep_freed_memory()
     backbones, examples = Backbones(), {}
-    data, cache = options.data, options.cache
-    lessons = open_lessons(data, options.renders, options.no_streets, cache) if options.renders else all_lessons(data, cache)
+    lessons = open_lessons(options.data, options.renders, options.no_streets, options.cache)
     for number, lesson in enumerate(lessons, 1):
         examples.setdefault(lesson.source, []).append(Example.of(lesson, backbones, options.cache))
         print(f"\rlesson {number}, {time.process_time():.0f} CPU s", end="", flush=True)
     print()
     head = train(examples, options.steps, options.seed)
     save_file({name: value.contiguous() for name, value in head.state_dict().items()}, options.out)
-    held_out = camvid_lessons(options.data / "camvid_stills", "test", HELD_OUT_STEP, options.cache)
+    held_out = camvid_lessons(options.data / "camvid_stills", HELD_OUT_STEP)
     report(head, [Example.of(lesson, backbones, options.cache) for lesson in held_out])
 
 

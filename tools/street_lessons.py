@@ -1,7 +1,7 @@
 """The images that teach the head of `vidgen label --street`, and what is known about their pixels; see `street_head.py`.
 
-No source has all classes, so a lesson says for each pixel which classes it may have, as bits: CamVid's "tree" is vegetation or
-terrain, and an unlabeled pixel of a dash camera is anything but the hood. DETR finds the objects, and SAM 2.1 outlines them.
+Renders have exact labels. Footage is labeled only in part, so a lesson says for each pixel which classes it may have, as bits: an
+unlabeled pixel of a dash camera is anything but the hood. DETR finds the objects, and SAM 2.1 outlines them.
 """
 
 from __future__ import annotations
@@ -72,8 +72,6 @@ REGIONS = {
     "road": ROAD,
     "asphalt": ASPHALT,
     "sign": any_of("traffic sign"),
-    "building": any_of("building", "pole"),
-    "vegetation": any_of("vegetation", "pole"),
 }
 """The regions of `street_head.txt` that are not simply the class of their name."""
 DETECTOR, DETECTOR_REVISION = "facebook/detr-resnet-50", "1d5f47bd3bdd2c4bbfa585418ffe6da5028b4c0b"
@@ -86,16 +84,9 @@ HOOD_DOUBT_PIXELS, SKY_DOUBT_PIXELS, LARGE_VEHICLE_DOUBT_PIXELS = 5, 6, 30
 SAME_SKY_LEVELS, SKY_EDGE_LEVELS = 12, 6
 LOWEST_SKY = 0.62
 """Share of the height."""
-CAMVID_STEP = 3
-FEWER_PATCHES = 24 * 32
-"""For CamVid, which has no more pixels, and for images without a street."""
-CITYSCAPES_STILLS = ("aachen_000001_000019", "aachen_000003_000019", "aachen_000005_000019")
-"""The other stills, and `cityscapes_clip`, are frames of the drives on which the head is measured."""
-CITYSCAPES_VIEWS = (np.s_[:, :], np.s_[:, ::-1], np.s_[:760, :1350], np.s_[:760, :-1351:-1])
-NO_STREETS = ("rivers/*.mp4", "everyday/*.*g", "single/*.png")
-FLOWER_STEP = 110
-NO_STREET_STEP = 2
-"""The files in between are left for tests."""
+FEWER_PATCHES = 20 * 28
+"""For images without a street."""
+FLOWER_STEP = 220
 
 
 @dataclass
@@ -188,7 +179,7 @@ def add_objects(lesson: Lesson, found: list[Detection], masks: Iterable[np.ndarr
     before = lesson.allowed.copy()
     for number, (one, mask) in enumerate(zip(found, masks, strict=True), 1):
         classes = DETECTED[one.name]
-        if one.name == "person" and lesson.source != "camvid":
+        if one.name == "person":
             rides = any(other.name in ("bicycle", "motorcycle") and (other.area(mask.shape) & mask).any() for other in found)
             classes = classes if rides else any_of("person")
         fits = mask & (before & classes > 0)
@@ -239,21 +230,13 @@ def cover(lesson: Lesson, random: np.random.Generator) -> None:
     lesson.objects[covered > 0] = 0
 
 
-def camvid_lessons(folder: Path, split: str, step: int, cache: Path) -> Iterator[Lesson]:
-    """CamVid's stills; every other one is mirrored, since its cars drive on the left, and every third is partly covered."""
-    for number, path in enumerate(sorted((folder / split).iterdir())[::step]):
-        view = np.s_[:, :: -1 if number % 2 else 1]
-        image = images.read_image(path)[view].copy()
-        size = work_size(image.shape, FEWER_PATCHES)
-        classes = resize_labels(images.read_labels(folder / f"{split}annot" / f"{path.stem}.png")[view].copy(), size)
-        lesson = Lesson("camvid", resize_image(image, size), np.array(CAMVID, np.int32)[classes], np.zeros(size, np.int32))
-        found = [one for one in detect(lesson.image, cache) if one.score > SURE_SCORE]
-        labeled = lesson.allowed != ANYTHING
-        add_objects(lesson, found, [one.area(size, 2) & labeled for one in found])
-        add_markings(lesson)
-        if number % 3 == 0 and split == "train":
-            cover(lesson, np.random.default_rng(number))
-        yield lesson
+def camvid_lessons(folder: Path, step: int) -> Iterator[Lesson]:
+    """CamVid's test stills. Their terms allow only measuring."""
+    for path in sorted((folder / "test").iterdir())[::step]:
+        image = images.read_image(path)
+        size = work_size(image.shape)
+        classes = resize_labels(images.read_labels(folder / "testannot" / f"{path.stem}.png"), size)
+        yield Lesson("camvid", resize_image(image, size), np.array(CAMVID, np.int32)[classes], np.zeros(size, np.int32))
 
 
 def cityscapes_bits() -> np.ndarray:
@@ -280,22 +263,6 @@ def rendered_lessons(folder: Path) -> Iterator[Lesson]:
         if number % 4 == 0:
             cover(lesson, np.random.default_rng(number))
         yield lesson
-
-
-def cityscapes_lessons(folder: Path) -> Iterator[Lesson]:
-    """Three stills of Cityscapes, in several views."""
-    bits = cityscapes_bits()
-    for name in CITYSCAPES_STILLS:
-        image = images.read_image(folder / "images" / f"{name}_leftImg8bit.png")
-        classes = images.read_labels(folder / "labels" / f"{name}_gtFine_labelIds.png")
-        objects = images.read_labels(folder / "instances" / f"{name}_gtFine_instanceIds.png").astype(np.int32)
-        objects[objects < FIRST_OBJECT] = 0
-        for view in CITYSCAPES_VIEWS:
-            size = work_size(image[view].shape)
-            allowed, numbers = (resize_labels(values[view].copy(), size) for values in (bits[classes], objects))
-            lesson = Lesson("cityscapes", resize_image(image[view].copy(), size), allowed, numbers)
-            add_markings(lesson)
-            yield lesson
 
 
 Region = tuple[str, np.ndarray]
@@ -385,14 +352,6 @@ def other_lessons(files: Iterable[Path]) -> Iterator[Lesson]:
         size = work_size(image.shape, FEWER_PATCHES)
         allowed = np.full(size, ANYTHING & ~(ROAD | EGO | any_of("sidewalk")), np.int32)
         yield Lesson("other", resize_image(image, size), allowed, np.zeros(size, np.int32))
-
-
-def all_lessons(data: Path, cache: Path) -> Iterator[Lesson]:
-    """Everything that teaches the head."""
-    yield from road_lessons(data / "roads", cache)
-    yield from camvid_lessons(data / "camvid_stills", "train", CAMVID_STEP, cache)
-    yield from cityscapes_lessons(data / "cityscapes_stills")
-    yield from other_lessons(path for pattern in NO_STREETS for path in sorted(data.glob(pattern))[::NO_STREET_STEP])
 
 
 def open_lessons(data: Path, renders: Path, no_streets: Iterable[Path], cache: Path) -> Iterator[Lesson]:

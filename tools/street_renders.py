@@ -1,9 +1,6 @@
-"""Render annotated stills of streets in all weathers, for `street_head.py --renders`.
+"""Render annotated stills of procedural streets in all weathers, for `street_head.py`.
 
-    python tools/label_roads.py ROADS -o data/roads
-    python tools/street_renders.py data/roads/train -o data/renders
-
-The layouts are those of the labeled shots, and of procedural streets, whose outlines are exact.
+python tools/street_renders.py -o data/renders
 """
 
 from __future__ import annotations
@@ -13,36 +10,59 @@ import itertools
 import json
 from pathlib import Path
 
+import numpy as np
+
 from vidgen import cli
-from vidgen.data.street import Street, write_clip
-from vidgen.labeling.street.shots import TABLE_FILE
-from vidgen.media.sampling import spread_over
+from vidgen.data.drives import Drive, DriveFrame
+from vidgen.labeling.street.classes import PEOPLE
+from vidgen.media import images
 
 SIZE = (432, 768)
 WEATHERS = ("none", "sun", "rain", "none", "sun", "fog:0.5", "snow")
 LIGHTS = ("day", "overcast", "dusk", "day", "overcast", "night")
 """The two lengths have no common divisor, so all combinations occur."""
+ROADS = ("town", "junctions", "town", "bends", "junctions")
+CANDIDATE_FRAMES = range(0, 400, 50)
+
+
+def layout(seed: int) -> DriveFrame:
+    """Choose the frame of a random drive that shows the most of people, who are rare."""
+    random = np.random.default_rng(seed)
+    drive = Drive(
+        seed,
+        road=ROADS[seed % len(ROADS)],
+        traffic=random.choice(["light", "normal"]),
+        side=random.choice(["left", "right"]),
+        size=SIZE,
+        height_m=random.uniform(1.2, 1.7),
+        pitch=random.uniform(-0.05, 0.05),
+        focal_length=random.uniform(0.7, 1.2),
+    )
+    frames = (next(drive.frames(1, start)) for start in CANDIDATE_FRAMES)
+    return max(frames, key=lambda frame: np.isin(frame.labels, PEOPLE).sum())
 
 
 def main() -> int:
     """Write OUT/annotations, with a folder for each still."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("shots", type=Path)
     parser.add_argument("-o", "--out", type=Path, required=True)
-    parser.add_argument("--num-shots", type=int, default=28)
-    parser.add_argument("--num-procedural", type=int, default=14)
+    parser.add_argument("--num-stills", type=int, default=len(WEATHERS) * len(LIGHTS))
     options = parser.parse_args()
-    shots, out = options.shots.resolve(), options.out.resolve()
-
-    layouts = [(shot, str(shots / TABLE_FILE)) for shot in spread_over(sorted(shots.glob("labels/*/")), options.num_shots)]
-    for seed in range(options.num_procedural):
-        write_clip(out / "procedural", Street(seed, *SIZE), 1, sequence=str(seed))
-        layouts.append((out / "procedural" / "labels" / str(seed), "street"))
+    out = options.out.resolve()
 
     jobs = []
-    for seed, ((labels, table), weather, light) in enumerate(zip(layouts, itertools.cycle(WEATHERS), itertools.cycle(LIGHTS))):
-        chosen = {"label_encoding": table, "weather": weather, "light": light, "seed": seed, "end": "1f"}
-        jobs.append({"input": str(labels), "output": f"{seed:03}.mp4", "options": chosen})
+    for seed, weather, light in zip(range(options.num_stills), itertools.cycle(WEATHERS), itertools.cycle(LIGHTS)):
+        frame = layout(seed)
+        labels, instances = (out / kind / f"{seed:03}" for kind in ("labels", "instances"))
+        images.write_png(labels / "0.png", frame.labels)
+        images.write_png(instances / "0.png", frame.instances)
+        chosen = {
+            "label_encoding": "cityscapes_lanes",
+            "weather": weather,
+            "light": light,
+            "seed": seed,
+        }
+        jobs.append({"input": str(labels), "instances": str(instances), "output": f"{seed:03}.mp4", "options": chosen})
     (out / "list.json").write_text(json.dumps(jobs), encoding="utf-8")
     return cli.main(["translate", "street", f"--inputs={out}/list.json", f"--out={out}/videos", f"--annotations={out}/annotations"])
 

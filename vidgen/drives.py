@@ -32,8 +32,6 @@ def open_drive(
 ) -> Inputs:
     """Label a filmed drive, and open it so that a street model keeps its frames. Keywords are those of `StreetModel.open`.
 
-    The labeler is for non-commercial research only.
-
     Example:
         >>> vidgen.load("street").translate(vidgen.open_drive("drive.mp4"), weather="rain").save("rain.mp4")  # doctest: +SKIP
 
@@ -53,7 +51,7 @@ def open_drive(
             if all(path.is_file() for path in (labels, instances, sidecar_path(labels))):
                 log.info("%s: using its label maps in %s", frames.name, paths.display(folder))
             else:
-                log.warning("%s: is footage, so it is labeled first; the labeler is for non-commercial research only", frames.name)
+                log.warning("%s: is footage, so it is labeled first", frames.name)
                 _label(frames, labels, instances)
                 drop_oldest(folder.parent.glob("[!.]*"))
     except OSError as error:

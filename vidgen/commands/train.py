@@ -38,7 +38,7 @@ class Train(Compute):
     """Run folder.  [default: runs/NAME]"""
     street: bool = False
     """Keep the look of a drive, or of a folder of photos, as a street model. It needs no label maps, and takes a minute. With
-    --time-limit or --steps, its generator is also fine-tuned on that footage. Its labeler is for non-commercial research only."""
+    --time-limit or --steps, its generator is also fine-tuned on that footage."""
     set: Sets = ()
     resume: bool = False
     """Continue from the latest checkpoint in the run folder."""

@@ -97,8 +97,7 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
     [default: next to the input; for a run folder, in its results/]"""
     open_: Open = False
     like: Annotated[tuple[Source, ...], Option("DRIVE", several="all")] = ()
-    """For street models: take the town, weather and light of this drive, or folder of photos; repeatable. Its labeler is for
-    non-commercial research only."""
+    """For street models: take the town, weather and light of this drive, or folder of photos; repeatable."""
     frames: Annotated[Source | None, Option("DRIVE", several="each")] = None
     """For street models: keep this filmed or rendered drive, which the label maps show, and change only its weather and light."""
     light: DaylightName | None = None

@@ -51,7 +51,7 @@ class StreetLabeler:
         network: a `StreetNetwork`; by default with the head that comes with vidgen.
 
     Raises:
-        CheckpointError: DINOv2 is not on this machine, and cannot be downloaded.
+        CheckpointError: DINOv2 or ResNet-18 is not on this machine, and cannot be downloaded.
     """
 
     def __init__(self, network: Callable[[np.ndarray], tuple[np.ndarray, np.ndarray]] | None = None) -> None:

@@ -1,6 +1,6 @@
 """The network that labels one image: a small head on two frozen networks.
 
-DINOv2 says what each patch of 16 pixels is, and the first layers of EfficientNet-Lite0 say where its edges are. For each cell of
+DINOv2 says what each patch of 16 pixels is, and the first layers of ResNet-18 say where its edges are. For each cell of
 4 pixels the head gives the classes, and the box of the object that the cell belongs to.
 
 Source: boxes as distances to four sides are those of Tian et al., "FCOS", ICCV 2019. `head.md` describes the training.
@@ -20,7 +20,6 @@ from torch.nn import functional as F
 
 from vidgen.imaging.conditions import resize_image
 from vidgen.imaging.pixels import to_tensor
-from vidgen.labeling.head import FrameFeatures
 from vidgen.labeling.street.classes import KNOWN
 from vidgen.weights import hub
 
@@ -30,7 +29,9 @@ CELL_PIXELS = 4
 NUM_PATCHES = 27 * 48
 """Patches of an image, whatever its size and shape; time grows a little faster than this number."""
 
-_PATCH_CHANNELS, _EIGHTH_CHANNELS, _QUARTER_CHANNELS = 384, 40, 24
+_PATCH_CHANNELS = 384
+_EIGHTH_CHANNELS = 128
+_QUARTER_CHANNELS = 64
 _COARSE_WIDTH, _MIDDLE_WIDTH, _FINE_WIDTH = 128, 48, 32
 _DILATIONS = (1, 2, 4)
 _DROPOUT = 0.15
@@ -46,7 +47,7 @@ def work_size(size: tuple[int, ...], num_patches: int = NUM_PATCHES) -> tuple[in
 
 @dataclass(frozen=True)
 class Features:
-    """Of images at the work size: DINOv2's [N,384,H/16,W/16], and EfficientNet's [N,40,H/8,W/8] and [N,24,H/4,W/4]."""
+    """Of images at the work size: DINOv2's [N,384,H/16,W/16], and ResNet's [N,128,H/8,W/8] and [N,64,H/4,W/4]."""
 
     patches: Tensor
     eighths: Tensor
@@ -57,12 +58,12 @@ class Backbones:
     """The frozen networks.
 
     Raises:
-        CheckpointError: DINOv2 is not on this machine, and cannot be downloaded.
+        CheckpointError: DINOv2 or ResNet-18 is not on this machine, and cannot be downloaded.
     """
 
     def __init__(self) -> None:
         self._dinov2 = hub.load(hub.DINOV2)
-        self._efficientnet = FrameFeatures.load().network
+        self._resnet = hub.load(hub.RESNET18)
 
     @torch.no_grad()
     def patches(self, image: np.ndarray) -> Tensor:
@@ -74,7 +75,7 @@ class Backbones:
     @torch.no_grad()
     def with_edges(self, patches: Tensor, image: np.ndarray) -> Features:
         """All features of an image, given those of its patches."""
-        *_, quarters, eighths = self._efficientnet(to_tensor(image)[None], num_taps=4)
+        _, quarters, eighths = self._resnet(to_tensor(image)[None], num_taps=3)
         return Features(patches, eighths, quarters)
 
 
@@ -148,7 +149,7 @@ class StreetNetwork:
     """The backbones with a head; by default the one that comes with vidgen.
 
     Raises:
-        CheckpointError: DINOv2 is not on this machine, and cannot be downloaded.
+        CheckpointError: DINOv2 or ResNet-18 is not on this machine, and cannot be downloaded.
     """
 
     def __init__(self, head: StreetHead | None = None) -> None:

@@ -7,6 +7,7 @@ import gc
 import json
 import logging
 import os
+import shutil
 import signal
 import subprocess
 import sys
@@ -27,12 +28,13 @@ import cv2
 import pytest
 import torch
 
+from tests.lite0 import LITE0_FILE
 from tests.real_data import data_root as data_root
 from vidgen import cli
 from vidgen.data.street.world import World
 from vidgen.system import cpus
 from vidgen.training import deadline
-from vidgen.weights import hub
+from vidgen.weights import hub, lite0
 
 REPOSITORY = Path(__file__).resolve().parents[1]
 LONGEST = (
@@ -68,9 +70,17 @@ def pretrained_folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
     if done.returncode:
         (pytest.fail if os.environ.get("CI") else pytest.skip)(done.stderr)
     folder = tmp_path_factory.mktemp("pretrained")
+    shutil.copytree(LITE0_FILE.parent, folder / lite0.SOURCE.name)
     for name in hub.NETWORKS:
         (folder / name).symlink_to(json.loads(done.stdout)[name])
     return folder
+
+
+@pytest.fixture(autouse=True, scope="session")
+def _lite0_is_on_this_machine(tmp_path_factory: pytest.TempPathFactory) -> None:
+    folder = tmp_path_factory.mktemp("offline")
+    shutil.copytree(LITE0_FILE.parent, folder / lite0.SOURCE.name)
+    os.environ[hub.FOLDER_VARIABLE] = str(folder)
 
 
 @pytest.fixture

@@ -129,7 +129,8 @@ def test_the_configuration_of_any_run_of_the_first_release_is_read(path: Path) -
 
 
 @pytest.mark.parametrize("name", ["labeled", "with-colors"])
-def test_a_stored_head_gives_the_labels_that_it_gave(kept: Path, name: str) -> None:
+def test_a_stored_head_gives_the_labels_that_it_gave(kept: Path, name: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.delenv("VIDGEN_FEATURE_NETWORK")  # the head names its network
     stored.run(f"label data/images/other --apply {name}.head.safetensors -o found")
     changed = [np.mean(read_image(path) != read_image(Path("found", path.name))) for path in Path("expected", name).glob("*.png")]
     assert len(changed) == 4

@@ -9,6 +9,7 @@ import pytest
 
 from tests.compatibility.stored_jobs import generator_changes
 from tests.stored import run
+from vidgen.training.settings import as_started, load_run_config, with_given_network
 
 STORED = Path(__file__).parents[1] / "fixtures" / "stored"
 
@@ -18,6 +19,7 @@ def in_a_copy(tmp_path, monkeypatch):
     shutil.copytree(STORED / "enhancer", tmp_path, dirs_exist_ok=True)
     shutil.copytree(STORED / "0.2-jobs/canvas/data", tmp_path / "data")
     monkeypatch.chdir(tmp_path)
+    monkeypatch.delenv("VIDGEN_FEATURE_NETWORK")  # the run keeps its network, whatever the default is
 
 
 def test_its_generator_makes_the_same_changes():
@@ -31,3 +33,12 @@ def test_it_resumes_with_both_discriminators():
     last = json.loads(Path("run/metrics.jsonl").read_text().splitlines()[-1])
     assert last["step"] == 5
     assert set(last["accuracies"]) == {"image_discriminator", "warp_error_discriminator"}
+
+
+def test_its_configuration_means_resnet18_for_a_new_run_only():
+    stored = load_run_config(Path("run/config.yaml"), [])
+    new = load_run_config(Path(shutil.copy("run/config.yaml", "mine.yaml")), [])
+    assert new.model.features.network == "resnet18"
+    assert as_started(new.model, stored.model, []).features.network == "efficientnet_lite0"
+    given = load_run_config(Path("mine.yaml"), ["train.pretrained={efficientnet_lite0: lite0.pth}"])
+    assert with_given_network(given).model.features.network == "efficientnet_lite0"

@@ -26,6 +26,7 @@ from flow.engines import create_engine
 from flow.errors import FlowError
 from flow.files import read_flow, write_flow
 from tests import media_clips, tiny
+from tests.lite0 import LITE0_FILE
 from vidgen import config, durable
 from vidgen.commands import data as data_command
 from vidgen.commands import models
@@ -310,7 +311,7 @@ def _use_styles(path: Path) -> None:
 
 @functools.cache
 def _features() -> FrameFeatures:
-    return FrameFeatures.load()
+    return FrameFeatures.load(LITE0_FILE)
 
 
 def _heads() -> list[bytes]:

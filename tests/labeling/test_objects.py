@@ -110,6 +110,7 @@ def test_a_head_is_saved_untrained_and_a_damaged_one_is_refused(tmp_path, monkey
     write_png(tmp_path / "000.png", disks(20).astype(np.uint8))
     monkeypatch.setattr(Outliner, "load", lambda: Outliner(ColorSam()))
     monkeypatch.delattr(head, "train_head")
+    monkeypatch.delenv("VIDGEN_FEATURE_NETWORK")  # ResNet-18 is not on this machine, and SAM needs none
     labeling = vidgen.label(tmp_path / "clip", [tmp_path / "000.png"])
     report = labeling.save(tmp_path / "out.mkv")
     assert "out.mkv.head.safetensors holds some frames of the clip" in answers.labels(report)

@@ -2,12 +2,18 @@
 
 from __future__ import annotations
 
+from pathlib import Path
+
 import pytest
 import torch
 
+import vidgen
+from tests.labeling.test_painted_frames import scene, write_scene
 from vidgen.networks.feature_maps import FEATURE_MAPS, RESNET18
 from vidgen.networks.frozen import normalized
+from vidgen.training.train import train
 from vidgen.weights import hub
+from vidgen.weights.model_file import read_card
 
 
 @pytest.mark.long
@@ -31,3 +37,15 @@ def test_features_and_their_gradient_are_those_of_timm(size: tuple[int, int]) ->
     assert [values.shape[2] for values in found] == [-(-size[0] // stride) for stride in shapes.strides]
     gradients = [torch.autograd.grad(side[-1].sum(), images)[0].flatten() for side in (found, expected)]
     assert torch.cosine_similarity(*gradients, dim=0) > 0.999
+
+
+@pytest.mark.long
+@pytest.mark.usefixtures("real_weights")
+def test_labeling_and_training_use_it_by_default(tmp_path: Path) -> None:
+    clip = write_scene(tmp_path) / "images"
+    report = vidgen.label(clip, [tmp_path / "labels" / "f000.png"], method="head").save(tmp_path / "out.mkv")
+    assert report["backbone"] == RESNET18
+    assert (next(iter(vidgen.label(clip, head=report["head"]))).classes == scene(0)[1]).mean() > 0.95
+
+    train(clip, tmp_path / "run", steps=1, sets=["train.sample_every_steps=0", "model.schedules.0.adversarial_from_epoch=0"])
+    assert read_card(tmp_path / "run")[0].pretrained == {RESNET18: hub.RESNET18.checksums[hub.WEIGHTS]}

@@ -8,6 +8,7 @@ import pytest
 import torch
 from torch import Tensor
 
+from tests.lite0 import LITE0_FILE
 from vidgen.runtime import Runtime
 from vidgen.training.loop import LoopSettings, Trainer
 from vidgen.translators import (
@@ -264,7 +265,10 @@ def _no_flow(current: Tensor, previous: Tensor) -> Tensor:
     return torch.zeros(len(current), 2, *current.shape[-2:])
 
 
-NETWORKS = {"flow": _no_flow, **pretrained.load([Pretrained("efficientnet_lite0", "the test")], {}).networks}
+NETWORKS = {
+    "flow": _no_flow,
+    **pretrained.load([Pretrained("efficientnet_lite0", "the test")], {"efficientnet_lite0": LITE0_FILE}).networks,
+}
 
 
 @torch.no_grad()

@@ -217,7 +217,7 @@ def test_tensors_that_are_no_weights_are_refused(tmp_path: Path, fault: str) -> 
         read_state_dict(path)
 
 
-def test_each_user_of_a_packaged_network_gets_its_own_copy():
+def test_each_user_of_a_published_network_gets_its_own_copy():
     def stem():
         return pretrained.load([Pretrained("efficientnet_lite0", "the test")], {}).networks["efficientnet_lite0"].stem.weight
 

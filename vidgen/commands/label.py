@@ -86,10 +86,9 @@ class Label(Cut, ClipTask):
     box: Annotated[tuple[str, ...], Option("NAME:L,T,R,B@TIME", several="never")] = ()
     """A box around an object: left, top, right, bottom; repeatable."""
     street: bool = False
-    """Label a drive without a prompt: Cityscapes' classes, lane markings and the hood. --instances numbers vehicles and people.
-    Its network is for non-commercial research only."""
+    """Label a drive without a prompt: Cityscapes' classes, lane markings and the hood. --instances numbers vehicles and people."""
     method: Method = "auto"
-    """sam tracks objects, dinov2 learns scenes, head needs no download."""
+    """sam tracks objects, dinov2 learns scenes, head needs only ResNet-18."""
     names: Annotated[str | None, Option("NAME=COLOR,...")] = None
     """Names of the classes by their color or id, or all in order: wall,wood,bird. Later calls for the same output keep them."""
     at: Annotated[tuple[str, ...], Option("TIME")] = ()
@@ -110,7 +109,7 @@ class Label(Cut, ClipTask):
     count: Annotated[str | None, Option("CLASSES")] = None
     """Classes with separate objects in the instance maps. [default: all]"""
     weights: Path | None = None
-    """File of EfficientNet-Lite0.  [default: the included one]"""
+    """File of EfficientNet-Lite0, for a head on its features in place of those of ResNet-18."""
     teacher: Annotated[Path | None, Option("DINOV2")] = None
     """Folder or file of DINOv2, in place of the downloaded one; chooses that method for painted frames."""
     fps: ImageRate = None

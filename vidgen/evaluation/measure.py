@@ -46,14 +46,16 @@ from vidgen.metrics.motion import Engine, MotionCache
 from vidgen.metrics.programs import load_program
 from vidgen.metrics.score import METRICS, RENAMED, Need, Score, base_of
 from vidgen.metrics.segmentation import InputRange, SegmentationMeter, Segmenter, accuracy
+from vidgen.networks.feature_maps import LITE0
 from vidgen.weights.devices import current_device
+from vidgen.weights.lite0 import MissingLite0Error
 
 log = logging.getLogger(__name__)
 
 SLOW_METRICS = {"tof_farneback"}
 DOWNLOADING_METRICS = {"dino_consistency"}
 """Without a weights file, they are measured only if they are named, with a network of the hub."""
-VERDICT_NETWORKS = {"efficientnet_lite0"}
+VERDICT_NETWORKS = {LITE0}
 SMALL_WEIGHTS = {"lpips-heads", "dists-weights"}
 IGNORED_ID = 255
 FRAMES_AHEAD = 4
@@ -267,6 +269,19 @@ def _network_names(chosen: frozenset[str], available: frozenset[Need], files: Ma
     return names | (VERDICT_NETWORKS & at_hand(files) if has_verdict else set())
 
 
+def _without_feature_metrics(chosen: frozenset[str], error: MissingLite0Error, *, are_named: bool) -> frozenset[str]:
+    """Leave out the metrics that need EfficientNet-Lite0, and say so.
+
+    Raises:
+        MissingLite0Error: they were asked for by name, or there are no others.
+    """
+    needy = {name for name in chosen if METRICS[name].weights == LITE0}
+    if needy == chosen or (needy and are_named):
+        raise error
+    log.warning("left out %s: %s; to get it, %s", ", ".join(sorted(needy)) or "the check of textures", error, error.hint)
+    return chosen - needy
+
+
 def _choose_reference(flow_from: str, available: frozenset[Need]) -> str | None:
     if flow_from == "auto":
         return "target" if "target" in available else "source" if "source" in available else None
@@ -375,7 +390,12 @@ class _Evaluator:
             if any("segmenter" in METRICS[name].needs for name in chosen):
                 segmenting = _Segmenting.create(options.segmenter, options)
                 places["labels"] = labels
-        networks, weights_used = load_networks(sorted(_network_names(chosen, available, files)), files)
+        names = _network_names(chosen, available, files)
+        try:
+            networks, weights_used = load_networks(sorted(names), files)
+        except MissingLite0Error as error:
+            chosen = _without_feature_metrics(chosen, error, are_named=metrics not in ("default", "all"))
+            networks, weights_used = load_networks(sorted(names - {LITE0}), files)
         return _Evaluator(
             options=options,
             places=places,

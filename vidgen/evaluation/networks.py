@@ -31,8 +31,9 @@ from vidgen.metrics.identity import class_token
 from vidgen.metrics.learned import MetricNetworks
 from vidgen.metrics.programs import is_torchscript, load_torchscript
 from vidgen.networks.efficientnet import EfficientNetFeatures
+from vidgen.networks.feature_maps import LITE0
 from vidgen.types import Pretrained
-from vidgen.weights import hub
+from vidgen.weights import hub, lite0
 from vidgen.weights.devices import current_device, offload
 from vidgen.weights.pretrained import load as load_pretrained
 from vidgen.weights.state_dicts import read_state_dict
@@ -79,7 +80,6 @@ WEIGHTS = {
     "dino": PublishedWeights("DINO's ViT-B/16", ("dino_vitbase16_pretrain.pth",)),
     "efficientnet_lite0": PublishedWeights("EfficientNet-Lite0", ("efficientnet-lite0-57934424.pth",)),
 }
-_PACKAGED = "efficientnet_lite0"
 _IN_TORCHMETRICS = {
     "lpips-heads": "functional/image/lpips_models/{}.pth",
     "dists-weights": "functional/image/dists_models/weights.pt",
@@ -119,8 +119,8 @@ class WeightsFile:
 
 
 def at_hand(files: Mapping[str, WeightsFile]) -> set[str]:
-    """The networks that can be loaded: those of `files`, and the one that is included."""
-    return {*files, _PACKAGED}
+    """The networks that can be loaded: those of `files`, and the one that is downloaded."""
+    return {*files, LITE0}
 
 
 def missing_weights(metric: str, weights: str) -> ConfigError:
@@ -143,7 +143,7 @@ def load_networks(names: Iterable[str], files: Mapping[str, WeightsFile]) -> tup
     for name in names:
         if name in ("lpips", "dists"):
             loader.load_paired(name)
-        elif name == _PACKAGED:
+        elif name == LITE0:
             loader.load_features()
         elif name == "dino" and name not in files:
             loader.load_dinov2()
@@ -190,14 +190,17 @@ class _Loader:
             raise _named(name, path, error) from error
 
     def load_features(self) -> None:
-        """EfficientNet-Lite0, from its package unless `files` has another one."""
-        files = {_PACKAGED: self._checked(_PACKAGED)} if _PACKAGED in self._files else {}
-        loaded = load_pretrained([Pretrained(_PACKAGED, "`metrics`")], files)
-        features = loaded.networks[_PACKAGED]
+        """EfficientNet-Lite0, the published one unless `files` has another one."""
+        files = {LITE0: self._checked(LITE0)} if LITE0 in self._files else {}
+        loaded = load_pretrained([Pretrained(LITE0, "`metrics`")], files)
+        features = loaded.networks[LITE0]
         assert isinstance(features, EfficientNetFeatures)
         self.networks.features = partial(offload(features), fused=False)  # kernels round differently on each CPU
-        if not files:
-            self.used[_PACKAGED] = WeightsUsed(path=f"package {_PACKAGED}", sha256=loaded.sha256[_PACKAGED], published=True)
+        if files and loaded.sha256[LITE0] == lite0.IDENTITY:  # whichever file holds those values
+            self.networks.unpublished.discard(LITE0)
+            self.used[LITE0] = WeightsUsed(path=self.used[LITE0].path, sha256=lite0.IDENTITY, published=True)
+        elif not files:
+            self.used[LITE0] = WeightsUsed(path=f"package {LITE0}", sha256=loaded.sha256[LITE0], published=True)
 
     def load_dinov2(self) -> None:
         """Let DINOv2 stand in for DINO; it is downloaded if need be."""

@@ -227,20 +227,20 @@ def label(
         head: file of a head that learned from painted frames, of this clip or another one. Painted frames given with it follow
             the motion, but do not change the head.
         table: meaning of their values; None for one class for every id or color that occurs.
-        weights: file of EfficientNet-Lite0; None for the one of its package.
+        weights: file of EfficientNet-Lite0, for a head on its features in place of those of ResNet-18.
         start, end: as for `vidgen.media.frames.open_source`.
         at: the time of each painted frame, such as 12.4s; by default taken from its name.
         teacher: folder or file of DINOv2, in place of the downloaded one; chooses the method `dinov2` for painted frames.
         clicks, outside: points on an object and beside it, such as `car:410,220@0f`.
         boxes: around an object, such as `car:300,100,620,290@1.5s`.
-        method: `sam` tracks objects, `dinov2` teaches a head, and `head` needs no download. `auto` takes the first for objects,
-            the second for scenes, and the third offline.
+        method: `sam` tracks objects, `dinov2` teaches a head, and `head` needs only ResNet-18. `auto` takes the first for
+            objects, the second for scenes, and the third if their download fails.
         find: objects by their English names: `dog` is the most prominent one, `dogs` and `all red cars` are every one.
         device: of the pretrained networks, such as `cuda`.
 
     Raises:
         InputError: the clip or a painted frame cannot be used, or a named object is not in the clip.
-        ConfigError: EfficientNet-Lite0 is not installed.
+        ConfigError: the options contradict each other.
         CheckpointError: the file of the head or of the teacher is something else, or a download failed.
 
     Example:
@@ -261,7 +261,7 @@ def label(
             )
         if typed or queries:
             raise ConfigError("a saved head takes no clicks or boxes, and finds nothing by name")
-        features = FrameFeatures.load(weights)
+        features = FrameFeatures.of_head(Path(head), weights)
         loaded = TrainedHead.load(Path(head), features)
         found, known = read_painted(painted, source, table or loaded.table, at=at) if painted else ([], table or loaded.table)
         return learn(source, found, known, features=features, head=loaded)

@@ -1,6 +1,6 @@
 """A small segmentation network on frozen features, which learns from a few painted frames in seconds.
 
-Source: the features are those of EfficientNet-Lite0 (`vidgen.networks.efficientnet`); dropping whole feature maps in training
+Source: the features are those of a network of `vidgen.networks.feature_maps`; dropping whole feature maps in training
 follows Tompson et al., "Efficient Object Localization Using Convolutional Networks", CVPR 2015 (spatial dropout), here all
 maps of one scale at once; filtering each channel before mixing them follows Chollet, "Xception", CVPR 2017.
 """
@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import functools
 import json
+import logging
 import math
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
@@ -25,25 +26,26 @@ from vidgen.imaging.conditions import resize_image, resize_labels
 from vidgen.imaging.pixels import normalize
 from vidgen.labeling.colors import by_colors
 from vidgen.media.labels import LabelTable
-from vidgen.networks.efficientnet import EfficientNetFeatures
+from vidgen.networks.feature_maps import FEATURE_MAPS, LITE0, RESNET18, FeatureNetwork, default_network
 from vidgen.networks.optimizers import uncompiled
 from vidgen.types import Pretrained
 from vidgen.weights import pretrained
-from vidgen.weights.devices import offload
+from vidgen.weights.devices import current_device, offload, on_device
 from vidgen.weights.files import load_into, pack, read_weights
 from vidgen.weights.images import packed
+
+log = logging.getLogger(__name__)
 
 FORMAT = 2
 DEFERRED_FORMAT = 3
 """Holds frames to learn from, in place of weights."""
-BACKBONE = "efficientnet_lite0"
 WORK_SIDE = 384
 """The shorter side of frames when features are computed; small frames are enlarged at most twice."""
 
 _SIZE_MULTIPLE = 32
 _MAX_ASPECT = 3
 _MOST_ENLARGED = 2
-_FIRST_TAP, _NUM_TAPS = 2, 6
+_FINEST_STRIDE = 4
 _HIDDEN_CHANNELS = 96
 _SCALES = (0.5, 0.7, 1.0, 1.0, 1.4, 1.8, 2.5)
 _NUM_VIEWS = 24
@@ -75,33 +77,57 @@ def work_size(size: tuple[int, int]) -> tuple[int, int]:
 
 
 class FrameFeatures:
-    """Features of frames at four scales, always in float32.
+    """Features of frames at four scales, always in float32. The network is loaded at first use, onto the device of this call.
 
     Args:
-        network: the backbone.
+        file: of its weights, in place of the published ones.
     """
 
-    def __init__(self, network: EfficientNetFeatures) -> None:
-        self.network = network
-        self.channels = tuple(network.tap_channels[_FIRST_TAP:_NUM_TAPS])
+    def __init__(self, name: FeatureNetwork, file: Path | None = None) -> None:
+        self.name = name
+        self.backbone_file = file
+        self._device = str(current_device())
+        self._maps = FEATURE_MAPS[name].between(_FINEST_STRIDE, _SIZE_MULTIPLE)
+        self.channels = FEATURE_MAPS[name].channels[self._maps]
 
-    @classmethod
-    def load(cls, file: Path | None = None) -> FrameFeatures:
-        """Load from the installed package of EfficientNet-Lite0, or from `file`.
+    @staticmethod
+    def load(file: Path | None = None) -> FrameFeatures:
+        """Choose the features for a new head: the default ones, or those of a file of EfficientNet-Lite0."""
+        return FrameFeatures(default_network() if file is None else LITE0, file)
+
+    @staticmethod
+    def of_head(head: Path, file: Path | None = None) -> FrameFeatures:
+        """Choose the features that a saved head names.
 
         Raises:
-            ConfigError: it is not installed.
-            CheckpointError: the file is something else.
+            CheckpointError: its file is missing or damaged.
         """
-        declared = [Pretrained(BACKBONE, "labels from painted frames")]
-        network = pretrained.load(declared, {BACKBONE: file} if file is not None else {}).networks[BACKBONE]
-        assert isinstance(network, EfficientNetFeatures)
-        return cls(offload(network))
+        return FrameFeatures(RESNET18 if read_weights(head).metadata.get("backbone") == RESNET18 else LITE0, file)
+
+    @property
+    def sha256(self) -> str:
+        """The identity of the network's weights."""
+        return self._loaded.sha256[self.name]
+
+    @functools.cached_property
+    def network(self) -> nn.Module:
+        """The backbone.
+
+        Raises:
+            CheckpointError: it cannot be downloaded, or the file is something else.
+        """
+        with on_device(self._device), torch.inference_mode(False):
+            return offload(self._loaded.networks[self.name])
+
+    @functools.cached_property
+    def _loaded(self) -> pretrained.Loaded:
+        files: dict[str, Path] = {} if self.backbone_file is None else {self.name: self.backbone_file}
+        return pretrained.load([Pretrained(self.name, "labels from painted frames")], files)
 
     @torch.inference_mode()
     def __call__(self, images: Tensor) -> list[Tensor]:
         """float [1,3,H,W] in -1..1 at the work size -> features at 1/4, 1/8, 1/16 and 1/32."""
-        return self.network(images)[_FIRST_TAP:]
+        return self.network(images)[self._maps]
 
 
 def to_work_size(pixels: np.ndarray) -> Tensor:
@@ -183,6 +209,7 @@ class TrainedHead:
         table: meaning of the classes.
         at_one_size: whether it knows things at all the sizes that they have in the clip, so that smaller frames would only blur.
         checks_colors: whether the colors of a frame correct its answers. Heads saved without this keep giving the same labels.
+        backbone, backbone_sha256: the network whose features it reads, and the identity of its weights if that is known.
     """
 
     network: Head
@@ -190,6 +217,8 @@ class TrainedHead:
     table: LabelTable
     at_one_size: bool = False
     checks_colors: bool = False
+    backbone: FeatureNetwork = LITE0
+    backbone_sha256: str | None = None
 
     @torch.inference_mode()
     def probabilities(self, image: Tensor, features: FrameFeatures) -> Tensor:
@@ -228,7 +257,8 @@ class TrainedHead:
         return {
             "kind": "labeling head",
             "format": str(FORMAT),
-            "backbone": BACKBONE,
+            "backbone": self.backbone,
+            **({"backbone_sha256": self.backbone_sha256} if self.backbone_sha256 else {}),
             "classes": json.dumps(self.classes),
             "labels": json.dumps(self.table.to_dict()),
             **({"sizes": "one"} if self.at_one_size else {}),
@@ -246,8 +276,8 @@ class TrainedHead:
         text = weights.metadata
         if text.get("kind") != "labeling head":
             raise CheckpointError(f"{path}: is not a head trained on painted frames", hint="it is written beside the label maps")
-        if text.get("format") not in (str(FORMAT), str(DEFERRED_FORMAT)) or text.get("backbone") != BACKBONE:
-            known = f"{FORMAT} and {DEFERRED_FORMAT} for {BACKBONE}"
+        if text.get("format") not in (str(FORMAT), str(DEFERRED_FORMAT)) or text.get("backbone") not in FEATURE_MAPS:
+            known = f"{FORMAT} and {DEFERRED_FORMAT} for {' and '.join(FEATURE_MAPS)}"
             raise CheckpointError(
                 f"{path}: has format {text.get('format')} for {text.get('backbone')}; this version reads {known}",
                 hint="label the clip again from its painted frames, which takes seconds",
@@ -263,11 +293,24 @@ class TrainedHead:
         if text["format"] == str(DEFERRED_FORMAT):
             lessons = _stored_lessons(weights.tensors, len(classes), path)
             deferred = DeferredHead(lambda: lessons, classes, table, features, seed)
-            return TrainedHead(deferred.network, classes, table, checks_colors=True)
+            return TrainedHead(
+                deferred.network, classes, table, checks_colors=True, backbone=features.name, backbone_sha256=features.sha256
+            )
+        _check_backbone(text, features, path)
         network = Head(len(classes), features.channels)
         load_into(network, weights.tensors, str(path))
         network.eval().requires_grad_(False)
-        return TrainedHead(network, classes, table, text.get("sizes") == "one", text.get("colors") == "checked")
+        at_one_size, checks_colors = text.get("sizes") == "one", text.get("colors") == "checked"
+        return TrainedHead(network, classes, table, at_one_size, checks_colors, features.name, features.sha256)
+
+
+def _check_backbone(metadata: Mapping[str, str], features: FrameFeatures, path: Path) -> None:
+    """Refuse other features than those that a head learned from. A head that does not record its weights can only warn."""
+    name, recorded = metadata["backbone"], metadata.get("backbone_sha256")
+    if name != features.name or recorded not in (None, features.sha256):
+        raise CheckpointError(f"{path}: was trained with other weights of {name}", hint="use the same `weights` as then, or none")
+    if recorded is None and features.sha256 != pretrained.CATALOG[name].sha256:
+        log.warning("%s: these are not the published weights of %s; labels are wrong unless it was trained with them", path, name)
 
 
 class DeferredHead(TrainedHead):
@@ -287,7 +330,7 @@ class DeferredHead(TrainedHead):
         features: FrameFeatures,
         seed: int,
     ) -> None:
-        vars(self).update(classes=classes, table=table, checks_colors=True)  # these fields are frozen
+        vars(self).update(classes=classes, table=table, checks_colors=True, backbone=features.name)  # these fields are frozen
         self._lessons = lessons
         self._features = features
         self._seed = seed
@@ -400,7 +443,10 @@ def train_head(
         optimizer.zero_grad()
         loss.backward()
         optimizer.step()
-    return TrainedHead(network.eval().requires_grad_(False), classes, table, bool(taught), checks_colors=True)
+    network.eval().requires_grad_(False)
+    return TrainedHead(
+        network, classes, table, bool(taught), checks_colors=True, backbone=features.name, backbone_sha256=features.sha256
+    )
 
 
 def _views(

@@ -31,11 +31,11 @@ def train_segmenter(
         frames: real frames: a video or folder.
         label_maps: a label map for each of them.
         table: meaning of their values.
-        weights: file of EfficientNet-Lite0; None for the one in its package.
+        weights: file of EfficientNet-Lite0, to use in place of ResNet-18.
 
     Raises:
         InputError: they differ in size, or no pixel has a class.
-        ConfigError: EfficientNet-Lite0 is not installed.
+        CheckpointError: the network cannot be downloaded.
     """
     real, maps = open_source(frames), open_source(label_maps, kind="labels")
     count = min(real.count(), maps.count())

@@ -70,7 +70,7 @@ class StreamLabeler:
         head: its file.
         table: label table of the model that reads the labels; classes are matched by name.
         size: maps (height, width) of the frames to that of the label maps.
-        weights: of the backbone; by default, those in the installed package.
+        weights: of the backbone; by default, the published ones.
 
     Raises:
         ConfigError: the model does not know a class of the head.
@@ -78,7 +78,7 @@ class StreamLabeler:
     """
 
     def __init__(self, head: Path, table: LabelTable, size: Callable[[Size], Size], weights: Path | None = None) -> None:
-        self._features = FrameFeatures.load(weights)
+        self._features = FrameFeatures.of_head(head, weights)
         self._head = TrainedHead.load(head, self._features)
         self._values = _values_of(self._head, table, head)
         self._size = size

@@ -44,7 +44,7 @@ class Teacher(FrameFeatures):
     """
 
     def __init__(self, usual: FrameFeatures, path: Path | None = None) -> None:
-        super().__init__(usual.network)
+        super().__init__(usual.name, usual.backbone_file)
         place = path or hub.fetch(hub.DINOV2)
         self.file = place / hub.WEIGHTS if place.is_dir() else place
         self._deep = hub.load(hub.DINOV2) if path is None else hub.load_dinov2(path)
@@ -54,7 +54,8 @@ class Teacher(FrameFeatures):
     def __call__(self, images: Tensor) -> list[Tensor]:
         """float [1,3,H,W] in -1..1 at the work size -> features at 1/4, 1/8 and 1/16."""
         height, width = (side // _STRIDE * self._deep.patch for side in images.shape[-2:])
-        return [*super().__call__(images)[:_NUM_FINE_TAPS], self._deep(resized(images, (height, width)))]
+        fine = self.network(images, self._maps.start + _NUM_FINE_TAPS)[self._maps]
+        return [*fine, self._deep(resized(images, (height, width)))]
 
     def lessons(
         self, painted: Mapping[int, Lesson], source: FrameSource, frames: range, table: LabelTable, seed: int

@@ -16,7 +16,7 @@ import numpy as np
 import vidgen
 from vidgen import durable, progress
 from vidgen.errors import InputError
-from vidgen.labeling.head import BACKBONE, DeferredHead, TrainedHead
+from vidgen.labeling.head import DeferredHead, TrainedHead
 from vidgen.labeling.instances import InstanceTracker
 from vidgen.media import images
 from vidgen.media.frames import FrameSource, open_source, sidecar_path, sink_like
@@ -166,7 +166,7 @@ def save(
         "clip_fingerprint": clip_fingerprint(source),
         **labeling.summary(),
         "table": str(table_path(out)),
-        **({"head": str(head_path(out)), "backbone": BACKBONE} if has_head else {}),
+        **({"head": str(head_path(out)), "backbone": labeling.head.backbone} if has_head else {}),
         **({"head_holds_frames": True} if has_head and isinstance(labeling.head, DeferredHead) else {}),
         **({} if labeling.picture is None else {"picture": str(finds_path(out))}),
         "seconds": round(seconds, 3),

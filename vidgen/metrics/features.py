@@ -1,4 +1,4 @@
-"""Images and their changes compared in the features of EfficientNet-Lite0, a network for photos that is installed with vidgen.
+"""Images and their changes compared in the features of EfficientNet-Lite0, a network for photos.
 
 Features are unit vectors at every position, so that neither contrast nor the scale of a channel matters. Nothing here is fitted to
 human judgments: these numbers order results of one domain, and are not comparable with LPIPS, FID or tLP.

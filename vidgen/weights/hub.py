@@ -56,22 +56,28 @@ class OfflineError(CheckpointError):
 
 
 @dataclass(frozen=True)
-class Network(Generic[Built]):
-    """One revision of a repository on the hub.
+class Source:
+    """One revision of a repository on the hub."""
+
+    repository: str
+    revision: str
+
+    @property
+    def name(self) -> str:
+        return self.repository.rpartition("/")[2]
+
+
+@dataclass(frozen=True)
+class Network(Source, Generic[Built]):
+    """A network whose files are known.
 
     Attributes:
         checksums: the SHA-256 of each file that is needed, by name.
         build: makes the frozen network from the folder of these files. It imports torch, so that declarations need not.
     """
 
-    repository: str
-    revision: str
     checksums: Mapping[str, str] = field(hash=False)
     build: Callable[[Path], Built]
-
-    @property
-    def name(self) -> str:
-        return self.repository.rpartition("/")[2]
 
 
 def load_dinov2(path: Path) -> Dinov2Features:
@@ -194,16 +200,40 @@ def fetch(network: Network[Any]) -> Path:
         OfflineError: files are missing, and the hub does not deliver them.
         CheckpointError: a download failed, or a checksum is wrong.
     """
-    if own := os.environ.get(FOLDER_VARIABLE):
-        if not Path(own).is_dir():
-            raise CheckpointError(f"{FOLDER_VARIABLE}={own}: no such folder")
-        if (folder := Path(own, network.name)).is_dir():
-            for name in network.checksums:
-                if not _is_intact(network, folder / name):
-                    raise CheckpointError(f"{folder / name}: missing, or its SHA-256 is not that of {network.repository}")
-            return folder
+    if folder := own_folder(network):
+        for name in network.checksums:
+            if not _is_intact(network, folder / name):
+                raise CheckpointError(f"{folder / name}: missing, or its SHA-256 is not that of {network.repository}")
+        return folder
     files = [_cached(network, name) for name in network.checksums]
     return files[0].parent
+
+
+def fetch_unchecked(source: Source, name: str) -> Path:
+    """A file in the hub's cache, downloaded if it is missing, for a caller that checks its content.
+
+    Raises:
+        OfflineError, CheckpointError: as for `fetch`.
+    """
+    from huggingface_hub import try_to_load_from_cache
+
+    found = try_to_load_from_cache(source.repository, name, revision=source.revision)
+    return Path(found) if isinstance(found, str) else _download(source, name, again=False)
+
+
+def own_folder(source: Source) -> Path | None:
+    """The user's folder for a network, if there is one.
+
+    Raises:
+        CheckpointError: VIDGEN_PRETRAINED names no folder.
+    """
+    own = os.environ.get(FOLDER_VARIABLE)
+    if not own:
+        return None
+    if not Path(own).is_dir():
+        raise CheckpointError(f"{FOLDER_VARIABLE}={own}: no such folder")
+    folder = Path(own, source.name)
+    return folder if folder.is_dir() else None
 
 
 def is_downloaded(network: Network[Any]) -> bool:
@@ -279,7 +309,7 @@ def _cached(network: Network[Any], name: str) -> Path:
     return file
 
 
-def _download(network: Network[Any], name: str, *, again: bool) -> Path:
+def _download(network: Source, name: str, *, again: bool) -> Path:
     """Download a file into the cache. The library waits for a slow hub, and asks a busy one again."""
     from huggingface_hub import hf_hub_download
 
@@ -320,7 +350,7 @@ def _bar_class(report: Callable[[int], None]) -> type:
     return Bar
 
 
-def _probe(network: Network[Any], name: str) -> int | None:
+def _probe(network: Source, name: str) -> int | None:
     """The bytes of a file; None if the hub is there, but does not tell at once.
 
     Without a connection, the library would keep trying for half a minute.
@@ -350,7 +380,7 @@ def _probe(network: Network[Any], name: str) -> int | None:
         raise _offline(network, f"{_host()} cannot be reached ({str(error) or 'timed out'})") from error
 
 
-def _failure(network: Network[Any], name: str, error: Exception) -> CheckpointError:
+def _failure(network: Source, name: str, error: Exception) -> CheckpointError:
     """Our error for one of the library, which wraps the true cause in general advice."""
     from huggingface_hub.errors import LocalEntryNotFoundError
 
@@ -377,5 +407,5 @@ def _host() -> str:
     return urlsplit(constants.ENDPOINT).hostname or "HF_ENDPOINT"
 
 
-def _offline(network: Network[Any], reason: str, hint: str | None = None) -> OfflineError:
+def _offline(network: Source, reason: str, hint: str | None = None) -> OfflineError:
     return OfflineError(f"{network.repository} is not on this machine, and {reason}", hint=hint)

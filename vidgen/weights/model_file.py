@@ -22,7 +22,7 @@ from vidgen.media.labels import LabelTable
 from vidgen.translators.base import Networks, Translator
 from vidgen.translators.settings import ModelConfig
 from vidgen.types import Input, Pretrained
-from vidgen.weights import pretrained
+from vidgen.weights import lite0, pretrained
 from vidgen.weights.checkpoints import find_weights
 from vidgen.weights.files import Weights, load_into
 from vidgen.weights.images import packed
@@ -112,7 +112,7 @@ class ModelCard:
             size = (height, width)
             names = {item["name"] for item in written}
             condition = dict(condition)
-            pretrained = dict(pretrained)
+            pretrained = {name: lite0.IDENTITY if value == lite0.REPACKED else value for name, value in dict(pretrained).items()}
         except (KeyError, TypeError, ValueError, AttributeError, IndexError, RecursionError, VidgenError) as error:
             raise CheckpointError(f"{where}: its model card is damaged ({error})") from error
         settings = config.with_earlier_defaults(config.from_data(model, translators.find(kind, where).Config, where))

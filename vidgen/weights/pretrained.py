@@ -17,11 +17,12 @@ from torch import nn
 from vidgen import durable
 from vidgen.errors import CheckpointError, ConfigError
 from vidgen.networks.efficientnet import EfficientNetFeatures
+from vidgen.networks.feature_maps import LITE0, RESNET18
 from vidgen.networks.features import Vgg19Features, Vgg19FirstDense
 from vidgen.networks.hed import HolisticallyNestedEdges
 from vidgen.networks.resnet import ResNetFeatures
 from vidgen.types import Pretrained
-from vidgen.weights import hub
+from vidgen.weights import hub, lite0
 from vidgen.weights.devices import on_device
 from vidgen.weights.files import load_into
 from vidgen.weights.state_dicts import read_state_dict
@@ -78,13 +79,13 @@ def load_vgg19_fc1(path: Path, sha256: str | None = None, *, width_divisor: int 
 
 
 def load_efficientnet_lite0(path: Path, sha256: str | None = None) -> EfficientNetFeatures:
-    """EfficientNet-Lite0 features from its published state dict.
+    """EfficientNet-Lite0 features from a state dict, also timm's.
 
     Raises:
         CheckpointError: the file is missing or is not EfficientNet-Lite0.
     """
     try:
-        return EfficientNetFeatures(read_state_dict(path, sha256)).eval()
+        return EfficientNetFeatures(lite0.read(path, sha256)).eval()
     except (KeyError, ValueError) as error:
         raise CheckpointError(f"{path}: not EfficientNet-Lite0 ({error})") from error
 
@@ -106,10 +107,14 @@ def _published_resnet18() -> nn.Module:
         return hub.load(hub.RESNET18)
 
 
-@functools.cache
 def _published_lite0() -> nn.Module:
-    file = Path(__file__).with_name("efficientnet") / "lite0.safetensors"
-    return load_efficientnet_lite0(file, "1f0cf57923b993a5d27e6b7754fc2500c2b705534d8833308daf46c45a8bd91e")
+    return _lite0_of(hub.own_folder(lite0.SOURCE))
+
+
+@functools.cache
+def _lite0_of(_folder: Path | None) -> nn.Module:
+    """Labeling, training and measuring share one read."""
+    return EfficientNetFeatures(lite0.find()).eval()
 
 
 def load_hed(path: Path, sha256: str | None = None, *, width_divisor: int = 1) -> HolisticallyNestedEdges:
@@ -125,13 +130,13 @@ def load_hed(path: Path, sha256: str | None = None, *, width_divisor: int = 1) -
 
 
 CATALOG: dict[str, Entry] = {
-    "efficientnet_lite0": Entry(
+    LITE0: Entry(
         load_efficientnet_lite0,
         "the state dict of EfficientNet-Lite0",
         published=_published_lite0,
-        sha256="579344248a93e23026e6b78f1f6faf0bc1d282386f6c881cdbaacd49cabf77db",
+        sha256=lite0.IDENTITY,
     ),
-    "resnet18": Entry(
+    RESNET18: Entry(
         load_resnet18, "the state dict of ResNet-18", published=_published_resnet18, sha256=hub.RESNET18.checksums[hub.WEIGHTS]
     ),
     "vgg19": Entry(load_vgg19, "the state dict of torchvision.models.vgg19 (vgg19-dcbb9e9d.pth)"),
@@ -166,8 +171,14 @@ def load(declared: Iterable[Pretrained], files: Mapping[str, Path]) -> Loaded:
         if not path.is_file():
             raise CheckpointError(f"train.pretrained.{item.name}: {path}: no such file; expected {entry.about}")
         networks[item.name] = entry.load(path, None)
-        hashes[item.name] = durable.fingerprint(path).sha256
+        hashes[item.name] = _identity(item.name, path)
     unknown = files.keys() - CATALOG.keys()
     if unknown:
         raise ConfigError(f"train.pretrained: {sorted(unknown)[0]!r} is not a pretrained network; known are {', '.join(CATALOG)}")
     return Loaded(networks, hashes)
+
+
+def _identity(name: str, file: Path) -> str:
+    if name == LITE0 and lite0.are_published(lite0.read(file)):
+        return lite0.IDENTITY
+    return durable.fingerprint(file).sha256

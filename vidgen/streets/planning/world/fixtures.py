@@ -88,7 +88,7 @@ class _Followed:
             costs = robust(behind_foot)
         else:
             widths_m = DEPTHS_M * size_of(last.box).min() / view.pinhole.focal_length
-            costs = robust(np.log(widths_m / _USUAL_SIGN_M) / _SIZE_SPREAD) + robust(np.maximum(behind_foot, -behind_foot / 2))
+            costs = robust(np.log(widths_m / _USUAL_SIGN_M) / _SIZE_SPREAD) + robust(np.maximum(behind_foot, -behind_foot / 3))
         for number in numbers[: -1 : 1 + len(numbers) // 4]:
             costs += robust((views[number].project(points_m)[0][:, 0] - middle_of(self.sightings[number].box)[0]) / (_SLACK / 2))
         weights = np.exp(4 * (costs.min() - costs))

@@ -27,6 +27,7 @@ _MAX_CUTOUTS = 48
 _STRETCH_COST = 0.4
 """Of other proportions, by a factor of e."""
 _AVERTED_COST = 0.03
+_REPEAT_COST = 0.15
 _VARIETY = 0.03
 
 
@@ -71,7 +72,7 @@ class Casting:
             colors = retrieval.light.relit_rendering(town.pixels(name))
             self._faces.append(Face.of(name.partition("-")[0], colors, np.full(colors.shape[:2], 255, np.uint8)))
 
-    def choose(self, plate: Plate, height_m: float, key: Sequence[int], *, is_green: bool) -> Face:
+    def choose(self, plate: Plate, height_m: float, key: Sequence[int], in_view: Sequence[Face], *, is_green: bool) -> Face:
         """Choose for a plate at some height. With the same key, the choice stays unless another is clearly better."""
         kinds = ("sign",) if self.is_signal else kinds_for(plate.size_m, height_m)
         costs = np.random.default_rng([self._seed, *key]).normal(0, _VARIETY, len(self._faces))
@@ -80,6 +81,7 @@ class Casting:
             mismatch = np.abs(face.silhouette - plate.silhouette).sum() / (1 + plate.silhouette.sum())
             is_unfit = face.kind not in kinds or face.is_green is (not is_green)
             costs[number] += face.cost + mismatch + _STRETCH_COST * abs(np.log(across / down)) + 2 * is_unfit
+            costs[number] += _REPEAT_COST * (face in in_view and not self.is_signal)
         return self._faces[costs.argmin()]
 
     def _cutout(self, number: int, cost: float, retrieval: Retrieval) -> Face:

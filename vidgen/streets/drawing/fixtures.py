@@ -91,8 +91,9 @@ class FixturePainter:
         is_green = casting.is_signal and bool(plan.drives_on)
         wanted = float(fixture.plates[0].size_m.sum()), is_green
         if look is None or look.chosen_for != wanted:
+            in_view = [face for other in self._looks.values() if other is not look for _, face in other.faces]
             faces = [
-                (plate.box, casting.choose(plate, -fixture.point_m[1], (fixture.identity, number), is_green=is_green))
+                (plate.box, casting.choose(plate, -fixture.point_m[1], (fixture.identity, number), in_view, is_green=is_green))
                 for number, plate in enumerate(fixture.plates)
             ]
             look = self._looks[fixture.identity] = _Look(wanted, faces, look.faces if look else [])

@@ -43,7 +43,8 @@ def test_a_sign_keeps_its_look_and_leaves_the_frame_without_being_squeezed():
     assert last.image[20, 152:158] == pytest.approx(first.image[20, 134:140], abs=10)
 
 
-def test_two_signs_that_come_to_touch_stay_two():
+def test_two_signs_that_come_to_touch_stay_two(monkeypatch):
+    monkeypatch.setattr("vidgen.streets.drawing.casting.kinds_for", lambda *_: ("sign",))  # no distance explains their motion
     first, *_, last = paint_signs([with_signs((60, 10, 80, 30), (left, 10, left + 20, 30)) for left in range(84, 76, -1)])
     assert first.image[20, [65, 89]].argmax(axis=1).tolist() == last.image[20, [65, 83]].argmax(axis=1).tolist() in ([0, 2], [2, 0])
 

@@ -2,8 +2,9 @@
 
     python tools/bench_features.py CAMVID -o out/features
 
-CAMVID has images/0016E5 and labels/0016E5, with 80 consecutive frames. Pictures are judged by DINOv2, which neither training has seen: the
-distance is 1 minus the mean cosine of patches at the same place. Trainings are shortened; OUT gets their last frames.
+CAMVID has images/0016E5 and labels/0016E5, with 80 consecutive frames. Pictures are judged by DINOv2, which neither
+training has seen: the distance is 1 minus the mean cosine of patches at the same place.
+Trainings are shortened; OUT gets their last frames.
 """
 
 from __future__ import annotations

@@ -14,18 +14,18 @@ import numpy as np
 
 from vidgen.imaging.conditions import resize_image, resize_labels
 from vidgen.imaging.guided_filter import GuidedFilter
-from vidgen.imaging.interpolation import interpolated
 from vidgen.imaging.masks import blurred, components
 from vidgen.imaging.motion import fine_flow, resized_flow, stays_inside, warp
 from vidgen.streets.coordinates import grid
 from vidgen.streets.drawing.drawing import Surfaces
-from vidgen.streets.drawing.geometry import MAX_DISTANCE_M, SceneryGeometry
+from vidgen.streets.drawing.geometry import SceneryGeometry
 from vidgen.streets.filmed import objects
 from vidgen.streets.filmed.drawing import FilmedDrawing
 from vidgen.streets.filmed.emitters import Windows, find_lamps
 from vidgen.streets.filmed.sky import separate_sky
 from vidgen.streets.library.materials import UP
 from vidgen.streets.lighting.scene import ramp
+from vidgen.streets.lighting.steadying import DEPTH_MEMORY_S, smooth_log_depth
 from vidgen.streets.planning.clock import retention
 from vidgen.streets.planning.pinhole import NEAR_M
 from vidgen.streets.planning.plan import Plan
@@ -34,13 +34,10 @@ from vidgen.streets.roles import Role, is_kind_of, where_class, where_role
 
 _MAP_WIDTH_PX = 512
 _MASK_MEMORY_S = 0.12
-_DEPTH_MEMORY_S = 0.4
 _EXPOSURE_MEMORY_S = 2.0
 _OCCLUSION_LEVELS = (6, 20)
 """A pixel that differs so much from where the flow says that it was forgets its past."""
 _OUTLINE_RADIUS_PX = 2
-_WALL_BLUR = 0.12
-"""Frame widths."""
 _HOOD_M = 1.5
 _MIN_HOOD_WIDTH = 0.25
 """Frame widths."""
@@ -66,7 +63,7 @@ class _History:
     """Running means of named maps, which move along with the footage."""
 
     def __init__(self) -> None:
-        self._means: dict[str, np.ndarray] = {}
+        self.means: dict[str, np.ndarray] = {}
         self._gray: np.ndarray | None = None
 
     def advance(self, gray: np.ndarray, interval_s: float) -> None:
@@ -78,10 +75,10 @@ class _History:
 
     def mean(self, name: str, values: np.ndarray, memory_s: float = _MASK_MEMORY_S) -> np.ndarray:
         mean = values.astype(np.float32)
-        if name in self._means:
+        if name in self.means:
             kept = self._was_seen * retention(self._interval_s, memory_s)
-            mean = cv2.blendLinear(warp(self._means[name], self.flow), mean, kept, 1 - kept)
-        self._means[name] = mean
+            mean = cv2.blendLinear(warp(self.means[name], self.flow), mean, kept, 1 - kept)
+        self.means[name] = mean
         return mean
 
 
@@ -131,9 +128,7 @@ class Footage:
             scenery.frame,
             scenery.depth_m,
             depth_m,
-            soft_depth_m=self._soft_depth(
-                outlines, small_depth_m, where_role(roles, Role.WALL, Role.FOLIAGE) & (plan.depth_m is None)
-            ),
+            soft_depth_m=np.exp(outlines.enlarge(self._steady_log_depth(plan, small_depth_m, roles))),
             scenery_alpha=np.maximum(1 - things, np.maximum(ground, sky.alpha)),
             ground_alpha=ground,
             surfaces=Surfaces(_material(sky.foreground, foliage, ground), sky.alpha, sky.clouds, asphalt, is_road),
@@ -163,14 +158,13 @@ class Footage:
         depth_m[where_role(roles, Role.SKY)] = np.inf
         return depth_m.clip(min=NEAR_M), ids
 
-    def _soft_depth(self, outlines: GuidedFilter, depth_m: np.ndarray, is_guessed: np.ndarray) -> np.ndarray:
-        """The map's walls end where the real ones do not, so their depth is blurred."""
-        logarithm, weights = np.log(np.minimum(depth_m, MAX_DISTANCE_M)), is_guessed.astype(np.float32)
-        window = 1 | int(_WALL_BLUR * depth_m.shape[1]), 1 | int(_WALL_BLUR * depth_m.shape[1] / 2)
-        np.divide(cv2.blur(weights * logarithm, window), cv2.blur(weights, window), out=logarithm, where=is_guessed)
-        logarithm = interpolated(logarithm, np.isfinite(depth_m))
-        steady = self._history.mean("depth", logarithm, _DEPTH_MEMORY_S)
-        return np.exp(outlines.enlarge(steady))
+    def _steady_log_depth(self, plan: Plan, depth_m: np.ndarray, roles: np.ndarray) -> np.ndarray:
+        """Average over time what is guessed. The ground's depth is not, and would only lag."""
+        if plan.depth_m is not None:
+            return smooth_log_depth(depth_m, np.zeros(depth_m.shape, bool))
+        now = smooth_log_depth(depth_m, where_role(roles, Role.WALL, Role.FOLIAGE))
+        mean = self._history.mean("depth", now, DEPTH_MEMORY_S)
+        return mean + self._history.means["ground"] * (now - mean)
 
     def _follow_exposure(self, image: np.ndarray, road: np.ndarray, roles: np.ndarray, interval_s: float) -> np.ndarray:
         """Return the color that asphalt has in this footage. The road and the brighter houses are taken to be gray."""

@@ -12,8 +12,10 @@ import numpy as np
 from vidgen.imaging.masks import blurred
 from vidgen.imaging.weather import Weather
 from vidgen.streets.coordinates import grid
+from vidgen.streets.drawing.drawing import Drawing
 from vidgen.streets.lighting.daylight import Daylight, radiance_of
 from vidgen.streets.lighting.scene import Scene, resize_planes
+from vidgen.streets.lighting.steadying import SteadyDepth
 
 _SKY_HEIGHT = 0.25
 """Frame widths above the horizon at which the sky has the color of its zenith."""
@@ -31,12 +33,13 @@ def sky(scene: Scene, daylight: Daylight) -> np.ndarray:
     return (low + np.sqrt(elevation) * (high - low)) * np.square(brightness)
 
 
-def transmission(scene: Scene, weather: Weather) -> np.ndarray | None:
+def transmission(scene: Scene, weather: Weather, steady_depth: SteadyDepth) -> np.ndarray | None:
     """Return the share of each pixel's light that reaches the camera, [H,W]; None in clear air."""
     density = 3 * weather.strength**2 / _VISIBILITY_M[weather.kind]
     if not density:
         return None
-    shares = cv2.GaussianBlur(np.exp(-density * scene.pixel_depth_m), (3, 3), 0.6)
+    depth_m = steady_depth.step(scene.drawing) if isinstance(scene.drawing, Drawing) else scene.pixel_depth_m
+    shares = cv2.GaussianBlur(np.exp(-density * depth_m), (3, 3), 0.6)
     return shares * (1 - scene.surfaces.sky_alpha * scene.drawing.scenery_alpha)
 
 

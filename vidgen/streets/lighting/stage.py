@@ -23,6 +23,7 @@ from vidgen.streets.lighting.ground import Ground
 from vidgen.streets.lighting.lamps import Lamps
 from vidgen.streets.lighting.scene import Scene
 from vidgen.streets.lighting.snow import Snow
+from vidgen.streets.lighting.steadying import SteadyDepth
 from vidgen.streets.lighting.sun import Sun
 from vidgen.streets.lighting.wetness import wet
 from vidgen.streets.planning.pinhole import rotation_by
@@ -64,6 +65,7 @@ class Lighting:
         self._seed = seed
         self._time_s = 0.0
         self._ground = Ground(first)
+        self._steady_depth = SteadyDepth()
         self._sun = Sun(self._daylight.elevation) if weather.strength_of("sun") else None
         self._snow = Snow(weather.strength) if weather.strength_of("snow") else None
         self._lamps = Lamps() if self._daylight.darkness else None
@@ -115,7 +117,7 @@ class Lighting:
         return light
 
     def _add_air(self, radiance: np.ndarray, scene: Scene, halo: np.ndarray | None) -> None:
-        transmission = atmosphere.transmission(scene, self._weather)
+        transmission = atmosphere.transmission(scene, self._weather, self._steady_depth)
         if transmission is not None:
             airlight = radiance_of(self._daylight.horizon)
             radiance -= airlight

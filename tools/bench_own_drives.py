@@ -23,10 +23,10 @@ from vidgen.inference.model import Inputs, Model
 from vidgen.media import images, labels
 
 WEATHERS = ("rain", "fog", "snow")
-CITYSCAPES_FPS = Fraction(17)
+EXCERPT: dict[str, Any] = {"frame_rate": Fraction(17), "end": "15f"}
 COSMOS = {"rain": "rain", "fog": "fog", "snow": "snow", "plain, night": "night"}
 DUSK_DRIVE = "0001TP"
-NUM_DAY_STILLS = 20
+NUM_DAY_STILLS = 12
 SEEDS = (0, 1)
 DARKENING = 0.5
 
@@ -42,11 +42,11 @@ def measure_drives(model: Model, data: Path, out: Path) -> None:
     """Print, for each drive and weather, the objects that DETR finds again, the steadiness, and the time."""
     print("| drive | weather | objects found | steadiness | the drive's | CPU s a frame | drawn in rain |\n" + "|---" * 7 + "|")
     for maps in sorted((data / "cityscapes_drives/labels").iterdir()):
-        inputs = model.open(maps, frames=data / "cityscapes_drives/images" / maps.name, frame_rate=CITYSCAPES_FPS)
+        inputs = model.open(maps, frames=data / "cityscapes_drives/images" / maps.name, **EXCERPT)
         real = Measured(np.stack([frame.pixels for frame in inputs.template]))
         of_drive = steadiness_of(real.frames)
         list(model.translate(maps, end="2f", weather="rain"))  # kernels are compiled on first use
-        _, drawn_seconds = timed(model, model.open(maps, frame_rate=CITYSCAPES_FPS), weather="rain")
+        _, drawn_seconds = timed(model, model.open(maps, **EXCERPT), weather="rain")
         last_frames = {"filmed": real.frames[-1]}
         for weather in WEATHERS:
             video, seconds = timed(model, inputs, weather=weather)
@@ -88,7 +88,7 @@ def measure_use(model: Model, data: Path, out: Path) -> None:
 
     files = sorted((data / "camvid_stills/train").iterdir())
     by_day = [file for file in files if not file.name.startswith(DUSK_DRIVE)]
-    held_out = [example_of(*read(file)) for file in files[::2] if file not in by_day]
+    held_out = [example_of(*read(file)) for file in files[::3] if file not in by_day]
     print("| seed | day stills | with darkened ones | with dusk versions |\n|---|---|---|---|")
     for seed in SEEDS:
         stills = [read(by_day[index]) for index in np.random.default_rng(seed).permutation(len(by_day))[:NUM_DAY_STILLS]]

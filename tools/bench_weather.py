@@ -68,7 +68,9 @@ def open_stuttgart(model: Model, data: Path) -> Inputs:
 
 def steadiness_of(video: np.ndarray) -> int | None:
     """Score frames of Cityscapes' rate."""
-    score = vidgen.evaluate(video, fps=STUTTGART_FPS, metrics="frame_diff", eval_height=32, findings=True).steadiness
+    score = vidgen.evaluate(
+        video, fps=STUTTGART_FPS, metrics="frame_diff", eval_height=32, findings=True, consistency=False
+    ).steadiness
     return None if score is None else round(score)
 
 

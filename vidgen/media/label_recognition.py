@@ -228,6 +228,14 @@ class LabelReader:
                 self._choice = None  # it tells nothing about the frames that follow
         return classes if self._classes is None else self._classes[classes]
 
+    def read_as(self, frame: Frame, names: Sequence[str]) -> np.ndarray:
+        """The nearest of other classes for each pixel, or else the first; uint8 [H,W]. Those that the model merges stay apart."""
+        classes, table = self.read(frame), self._own
+        if self._choice is not None and self._classes is not None:
+            classes, table = self._choice.read(frame), self._choice.table
+        pairs = nearest_classes(table.names, names)
+        return np.array([pairs.get(index, 0) for index in range(table.num_classes + 1)], np.uint8)[classes]
+
     def _tells_more(self, beside: LabelTable) -> bool:
         """Whether a table beside the maps says more than which ids occur, and the model has names to match it with."""
         return not any(all(map(_NUMBERED.fullmatch, table.names)) for table in (beside, self._own) if table.values is not None)

@@ -54,7 +54,7 @@ def test_it_resumes(street_model, drive_file, filmed):
 
 def test_annotations_are_the_given_maps(street_model, drive_file, filmed):
     labels = frames_of(drive_file, kind="labels")[0].copy()
-    labels[-4:], labels[5, 5] = 1, 4
+    labels[-4:], labels[5, 5:8] = 1, (4, 9, 15)  # the model has no parking and no bridge
     instances = np.where(labels == 26, 26007, labels.astype(np.uint16))
     street_model.translate(labels, instances=instances, frames=filmed[0], weather="fog").save("a.mp4", annotations="truth")
     assert np.array_equal(images.read_labels(Path("truth/labels/00000.png")), labels)

@@ -75,7 +75,7 @@ class AnnotationWriter:
         """Annotate the next frame."""
         painting, index, size = frame.painting, self.state.num_frames, self._source.size
         given = frame.given_maps and frame.given_maps()
-        classes = cv2.LUT(given.labels if given else resize_labels(painting.labels, size), self._to_cityscapes)
+        classes = given.labels if given else cv2.LUT(resize_labels(painting.labels, size), self._to_cityscapes)
         if given and given.instances is not None:
             is_of_cityscapes = given.instances.max() >= _INSTANCES_PER_CLASS  # where a crowd has the id of its class
             tracks = np.where(is_of_cityscapes & (given.instances == classes), 0, given.instances)

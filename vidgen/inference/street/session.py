@@ -13,11 +13,13 @@ from vidgen.errors import ConfigError, InputError
 from vidgen.imaging.conditions import resize_image, resize_labels
 from vidgen.inference.inputs import FRAMES, Inputs
 from vidgen.inference.session import Arrays, Session, fit
+from vidgen.inference.street.annotation_formats import CLASS_NAMES
 from vidgen.inference.street.footage_checks import warn_of_unsuited
 from vidgen.inference.street.generator import StreetGenerator
 from vidgen.inference.street.metric_depth import DepthReader
 from vidgen.media.depth import read_map
 from vidgen.media.frames import Frame
+from vidgen.media.label_recognition import LabelReader
 from vidgen.media.labels import instance_ids
 from vidgen.media.panoptic import split_panoptic
 from vidgen.streets.canvas import Canvas, PaintedCanvas, StreetMaps
@@ -119,9 +121,9 @@ class StreetSession(Session):
         return StreetMaps(self.labels_of(arrays), self._instances_of(arrays), arrays[DEPTH][0, 0] if DEPTH in arrays else None)
 
     def given_maps(self, labels: Frame, instances: Frame | None = None) -> StreetMaps:
-        """Read the classes and instances of a frame at its own size."""
-        assert self._table is not None
-        return StreetMaps(self._table.read(labels).astype(np.uint8), _read_instances(labels, instances, self.size))
+        """Read the maps of a frame at their own size, with the classes of Cityscapes."""
+        assert isinstance(self._table, LabelReader)
+        return StreetMaps(self._table.read_as(labels, CLASS_NAMES), _read_instances(labels, instances, self.size))
 
     def labels_of(self, arrays: Arrays) -> np.ndarray:
         """Take the classes from the result of `build`, uint8 [H,W]."""

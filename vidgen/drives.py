@@ -60,8 +60,8 @@ def open_drive(
 
 
 def _label(source: FrameSource, labels: Path, instances: Path) -> None:
+    from vidgen.labeling.places import output_places
     from vidgen.labeling.street import StreetLabeler, drives
-    from vidgen.labeling.writing import output_places
 
     try:
         drive = drives.Drive(source, StreetLabeler())

@@ -10,7 +10,8 @@ import numpy as np
 from vidgen.imaging.conditions import resize_labels
 from vidgen.imaging.masks import blurred
 from vidgen.streets.coordinates import grid, scaling, transformed
-from vidgen.streets.drawing.drawing import MAX_DISTANCE_M, Drawing
+from vidgen.streets.drawing.drawing import Drawing
+from vidgen.streets.drawing.geometry import MAX_DISTANCE_M
 from vidgen.streets.filmed.drawing import FilmedDrawing
 from vidgen.streets.lighting.ground import Ground
 from vidgen.streets.planning.pinhole import rotation_by

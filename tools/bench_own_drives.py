@@ -61,7 +61,7 @@ def shown_drives(model: Model, data: Path) -> Iterator[tuple[str, Inputs]]:
     city, carla = data / "cityscapes_drives", data / "carla/drive"
     yield "cityscapes", model.open(city / "labels/aachen4", frames=city / "images/aachen4", end="2f", keep_plans=True)
     yield "carla", model.open(carla / "labels", frames=carla / "rgb", depth=carla / "depth", end="2f", keep_plans=True)
-    yield "town", vidgen.open_drive(next(data.glob("roads/town/*0064*")), model=model, end="2f", keep_plans=True)
+    yield "town", vidgen.open_drive(data / "roads/town/0065.mp4", model=model, end="2f", keep_plans=True)
     yield "cosmos", vidgen.open_drive(data / "cosmos_drive/drive.mp4", model=model, start="29f", end="31f", keep_plans=True)
 
 

@@ -17,8 +17,7 @@ log = logging.getLogger(__name__)
 
 _NIGHT_LEVEL = 60
 """The brightest tenth of a street by day is far above it."""
-_NEARBY = 0.015
-"""Frame widths."""
+_NEARBY_PX = 15
 _MIN_ALIGNMENT = 1.2
 
 
@@ -40,5 +39,5 @@ def alignment(gray: np.ndarray, roles: np.ndarray) -> float:
     smooth = blurred(gray, 1)
     edges = cv2.morphologyEx(smooth, cv2.MORPH_GRADIENT, np.ones((3, 3), np.uint8))
     outlines = cv2.morphologyEx(roles, cv2.MORPH_GRADIENT, np.ones((2, 2), np.uint8)) > 0
-    nearby = blurred(edges, _NEARBY * gray.shape[1])[outlines].sum()
+    nearby = blurred(edges, _NEARBY_PX)[outlines].sum()
     return float(edges[outlines].sum() / nearby) if nearby else np.inf

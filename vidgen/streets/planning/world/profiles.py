@@ -22,6 +22,9 @@ _OUTLINE_NOISE = 0.005
 """Frame widths, of an outline against the horizon."""
 _UNEVENNESS = 0.12
 """The relative error of a depth that a foot gives, since the ground is not quite flat."""
+_MIN_HEIGHT = 0.25
+"""Camera heights. What is lower is a stray label on the ground."""
+_UNLIKELY_NEAR_M = 5.0
 _SETBACK_SPREAD = 0.7
 """Of the logarithm of the disparity of a hidden foot, around the middle of what hides it."""
 _HEIGHT_SPREAD = 0.5
@@ -51,12 +54,15 @@ class Profile:
         columns = labels.T[((np.arange(NUM_COLUMNS) + 0.5) * width / NUM_COLUMNS).astype(int)]
         mask, roles = columns == label, roles_by_label.take(columns)
         top = mask.argmax(axis=1)
-        bottom = height - mask[:, ::-1].argmax(axis=1)
-        is_below = np.arange(height) >= bottom[:, None]
+        counts = mask.cumsum(axis=1, dtype=np.int16)
+        is_below = 2 * counts >= counts[:, -1:]  # its middle, so that a stray speck on the ground is no foot
         found = (is_below & where_role(roles, *wanted) for wanted in ([Role.GROUND], [Role.GROUND, Role.TRAFFIC]))
         ground, cover = (np.where(rows.any(axis=1), rows.argmax(axis=1), height) for rows in found)
+        bottom = height - (mask & (np.arange(height) < ground[:, None]))[:, ::-1].argmax(axis=1)
         is_skyline = (top > 0) & (is_in_front | (roles[np.arange(NUM_COLUMNS), top - 1] == Role.SKY))
-        return cls(mask.any(axis=1), top / width, bottom / width, ground / width, cover / width, is_skyline)
+        far_ground = (roles == Role.GROUND.value).any(axis=0).argmax()
+        is_shown = counts[:, -1] > _MIN_HEIGHT * (bottom - far_ground).clip(min=0)
+        return cls(is_shown, top / width, bottom / width, ground / width, cover.clip(bottom) / width, is_skyline)
 
     def at(self, x: np.ndarray) -> Profile:
         """Return its values in other columns, of any shape. Beyond the frame it is not shown."""
@@ -91,7 +97,7 @@ def depth_costs(x: np.ndarray, sights: Sights, usual_height_m: float) -> np.ndar
         top_errors = (tops[..., 1] - later.top) / (_OUTLINE_NOISE + _UNEVENNESS * np.abs(later.top - view.horizon))
         total += later.is_shown * (of_foot + now.is_skyline * later.is_skyline * robust(top_errors))
         count += later.is_shown
-    return total / count.clip(min=1) + of_height
+    return total / count.clip(min=1) + of_height + (_UNLIKELY_NEAR_M / DEPTHS_M) ** 4
 
 
 def heights_at(x: np.ndarray, depths_m: np.ndarray, view: View, profile: Profile) -> np.ndarray:

@@ -18,17 +18,17 @@ def test_a_texture_stays_on_its_surface_and_each_kind_has_its_own():
     textures = NeuralTextures()
     before, moved, other = map(textures, (surfaces(), surfaces(left_m=0.05), surfaces(kind=SurfaceKind.GRASS)))
     torch.testing.assert_close(moved[..., :-5], before[..., 5:], atol=1e-3, rtol=0)
-    assert (other - before).std() > 0.5
+    assert (other - before).std() > 0.1
 
 
 def test_a_texture_has_no_seam_where_it_repeats():
-    assert NeuralTextures()(surfaces(pixel_m=2e-4, left_m=-0.003)).diff().abs().max() < 0.1
+    assert NeuralTextures()(surfaces(pixel_m=2e-4, left_m=-0.003)).diff().abs().max() < 0.02
 
 
 def test_a_scale_fades_out_where_it_would_alias():
     strengths = NeuralTextures()(surfaces(pixel_m=0.08)).std((0, 2, 3))
     assert (strengths[:4] == 0).all()
-    assert (strengths[4:] > 0.3).all()
+    assert (strengths[4:] > 0.06).all()
 
 
 @pytest.mark.parametrize("kind", [SurfaceKind.SKY, SurfaceKind.OBJECT])
@@ -46,4 +46,4 @@ def test_the_enhancer_draws_on_a_wall_and_leaves_the_sky_above_it_alone(side):
     inputs = FrameInputs(ConditionWindow(gray, 2, True), gray[:, 0, :3], camera_flow=gray[:, 0, :2], surfaces=given)
     drawn = enhancer.compose(inputs).raw
     assert not drawn[..., :7, :].any()
-    assert drawn[..., 10:, :].std() > 0.01
+    assert drawn[..., 10:, :].std() > 0.003

@@ -91,7 +91,10 @@ class CanvasClips(Clips):
             top, left = nearest_patch(moments[-1], (cut.top, cut.left), cut.crop_size, random)
             real_cut = replace(cut, top=top, left=left)
         both = np.stack([_crop(moments, "frames", cut), _crop(moments, "target", real_cut)])
-        canvases, footage = _as_frames(both if cut.sample is None else add_weather(both, random))
+        if cut.sample is not None:
+            both[1] = np.rint(both[1] * ((both[0].mean() + 1) / (both[1].mean() + 1))).clip(max=255)  # no patch wins by its shade
+            both = add_weather(both, random)
+        canvases, footage = _as_frames(both)
         softness = moments[0]["softness"][self._painter.library.roles]
         condition = _condition(moments, cut, random).with_tensors(
             frames=canvases,

@@ -30,7 +30,7 @@ from vidgen.networks.layers import beside
 from vidgen.networks.light import SLOPE, convolution
 from vidgen.networks.neural_textures import NUM_CHANNELS, NeuralTextures
 from vidgen.networks.sequential import Composition, FrameInputs, SequentialGenerator
-from vidgen.networks.warps import warp_bicubic, warp_bilinear
+from vidgen.networks.warps import warp_bicubic, warp_bilinear, warp_nearest
 from vidgen.types import SurfaceKind
 
 _WIDTHS = (16, 32, 48, 64, 64, 64)
@@ -40,7 +40,11 @@ _NUM_COEFFICIENTS = 4
 _MAX_SATURATION_GAIN, _MAX_DETAIL_GAIN = 0.3, 2.0
 _MAX_SHIFT = 0.4
 """Light changes by at most a fifth of its range, which is too little to hide an object, or to make day of night."""
-_TEXTURE_CONTRAST = 0.05
+_LIGHT_WITH_TEXTURES = 0.2
+"""The share of that which is left to local light. With more, it evens out the shading of the canvas instead of drawing."""
+_MIN_GATE = 0.25
+"""Behind a closed gate, a texture would never learn to be worth showing."""
+_TEXTURE_CONTRAST = 0.03
 """The share of its brightness by which one channel of a texture changes a pixel, at a deviation of 1."""
 _DIFFERENCE_GAIN = 8.0
 """Brings differences between frames to the range of colors."""
@@ -117,8 +121,13 @@ class Enhancer(SequentialGenerator):
             is_object,
             half_flow.abs().sum(1, keepdim=True).log1p(),
         )
+        cells = occlusion_mask(self.mask_head(cues).float(), is_object, new_class)
+        if self.textures is not None:
+            was_object = half.foreground_mask(time=0)
+            passing = is_object if was_object is None else torch.maximum(is_object, warp_nearest(was_object, half_flow))
+            cells = torch.maximum(cells, _uncovered(passing, new_class))
         has_past = in_frame(flow) if raw_only is None else in_frame(flow) & ~raw_only
-        mask = torch.where(has_past, _enlarge(occlusion_mask(self.mask_head(cues).float(), is_object, new_class), 4), 1.0)
+        mask = torch.where(has_past, _enlarge(cells, 4), 1.0)
         # A discriminator would teach the mask to keep the past for its blur, and the textures would wash out.
         frame = torch.lerp(warped, raw, mask) if self.textures is None else torch.lerp(warped.detach(), raw, mask.detach())
         return Composition(frame, raw, flow, mask, warped=warped)
@@ -133,6 +142,7 @@ class Enhancer(SequentialGenerator):
         light, saturation, detail_gains = F.softsign(coefficients).contiguous().split([1, 1, 2], dim=1)
 
         grade = torch.einsum("oc,nchw->nohw", self.grade, colors + 1).float()  # black stays black
+        light = light if drawn is None else _LIGHT_WITH_TEXTURES * light
         shift = _MAX_SHIFT * (light + grade) + _MAX_SATURATION_GAIN * saturation * (colors - _brightness(colors))
         if drawn is not None:
             shift = torch.addcmul(shift, colors + 1, _TEXTURE_CONTRAST * drawn)
@@ -150,7 +160,7 @@ class Enhancer(SequentialGenerator):
         textures = self.textures(surfaces)
         features = self._features(colors, labels[:, ::2, ::2], beside(_halve(textures)))
         coefficients = _enlarge(self._coefficients(features, None if is_foreground is None else _halve(is_foreground)), 2)
-        gates = _enlarge(F.softsign(self.gates(features).float()), 2)
+        gates = _enlarge(_MIN_GATE + torch.sigmoid(self.gates(features).float()), 2)
         is_below_sky = surfaces[:, 2:] != SurfaceKind.SKY.value  # or it would copy the halo that cameras add to the skyline
         return coefficients * is_below_sky, (gates * textures).sum(1, keepdim=True)
 
@@ -202,6 +212,12 @@ def occlusion_mask(logit: Tensor, is_object: Tensor, new_class: Tensor) -> Tenso
     must_draw = torch.maximum(_halve(is_object).ceil(), _halve(new_class))
     min_mask = _MIN_MASK + (_MIN_OBJECT_MASK - _MIN_MASK) * must_draw
     return min_mask + (1 - min_mask) * torch.sigmoid(logit)
+
+
+def _uncovered(passing: Tensor, new_class: Tensor) -> Tensor:
+    """Find the cells in which any past would be a ghost: around objects, and where more than an outline has changed its class."""
+    is_wide = F.avg_pool2d(_halve(new_class), 3, 1, 1) > 0.5
+    return F.max_pool2d(torch.maximum(_halve(passing).ceil(), is_wide.float()), 3, 1, 1)
 
 
 def _branch(channels: int) -> nn.Module:

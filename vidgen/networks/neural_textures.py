@@ -19,6 +19,7 @@ _CHANNELS_PER_SCALE = 2
 NUM_CHANNELS = len(TEXELS_M) * _CHANNELS_PER_SCALE
 _NUM_KINDS = max(SurfaceKind).value
 _SIDE = 96
+_FIRST_DEVIATION = 0.2
 _GAIN = 20.0
 """Texels are stored this much smaller, and so learn this much faster than layers. A step shows few of them."""
 
@@ -28,7 +29,8 @@ class NeuralTextures(nn.Module):
 
     def __init__(self) -> None:
         super().__init__()
-        self.texels = nn.Parameter(torch.randn(len(TEXELS_M), _CHANNELS_PER_SCALE, _NUM_KINDS * _SIDE, _SIDE) / _GAIN)
+        self.texels = nn.Parameter(torch.empty(len(TEXELS_M), _CHANNELS_PER_SCALE, _NUM_KINDS * _SIDE, _SIDE))
+        nn.init.normal_(self.texels, std=_FIRST_DEVIATION / _GAIN)
 
     def forward(self, surfaces: Tensor) -> Tensor:
         """Look up `Condition`'s surfaces [N,3,H,W]; returns [N,NUM_CHANNELS,H,W], which is 0 on objects and in the sky."""

@@ -27,6 +27,8 @@ from vidgen.types import Batch, Losses, Output, Phase, Step
 PHASE = "image_discriminator"
 _CONTENT_MAPS = slice(-2, None)
 """The deep features, which tell what is shown; the shallow ones are free to take the look."""
+_FAINT = 0.3
+"""Errors below this count by their size, and not by their square: washed-out grain is faint, but everywhere."""
 _SAME_SURFACE = 0.1
 """Largest difference of two canvases along the flow, of -1..1, at which they show the same surface."""
 
@@ -102,10 +104,11 @@ class EnhancerLosses:
         condition, raw = batch.window_condition.tensors, output.raw.detach()
         steady = condition["steady_frames"]
         frames = torch.lerp(output.warped.detach(), raw, output.mask)
+        errors = frames - (steady + raw - condition["frames"])
         before, now = _pairs(steady)
         inside = in_frame(fold_time(condition["camera_flow"][:, 1:])).float()
         return {
-            "steady": self.weights.steady_weight * F.mse_loss(frames, steady + raw - condition["frames"]),
+            "steady": self.weights.steady_weight * (errors.square() + _FAINT * errors.abs()).mean(),
             "flow_warp": self.weights.flow_warp_weight * masked_l1(warp(before, fold_time(output.flow[:, 1:])), now, inside),
         }
 

@@ -103,6 +103,10 @@ def test_houses_line_the_street_and_one_across_its_end_faces_the_camera():
     assert left.slant < -1 < end.slant < 1 < right.slant
 
 
+def test_a_wall_that_ends_below_the_horizon_stands_at_its_foot():
+    assert wall_at(drive(1, end_m=40, eaves_m=1.0)[0], 160).ends_m[:, 1] == pytest.approx([40, 40], rel=0.15)
+
+
 def test_a_house_keeps_its_place_and_is_the_same_at_any_frame_rate():
     slow, fast = drive(end_m=50), drive(28, 1 / 3, 30, end_m=50)
     assert wall_at(slow[-1], 160).front is wall_at(slow[0], 160).front

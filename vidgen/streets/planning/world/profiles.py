@@ -22,11 +22,10 @@ _OUTLINE_NOISE = 0.005
 """Frame widths, of an outline against the horizon."""
 _UNEVENNESS = 0.12
 """The relative error of a depth that a foot gives, since the ground is not quite flat."""
-_MIN_HEIGHT = 0.25
-"""Camera heights. What is lower is a stray label on the ground."""
-_UNLIKELY_NEAR_M = 5.0
 _SETBACK_SPREAD = 0.7
 """Of the logarithm of the disparity of a hidden foot, around the middle of what hides it."""
+_MAX_LOWNESS = 0.8
+"""What is lower than usual by more than this logarithm is a hedge or a shed, whose height says nothing."""
 _HEIGHT_SPREAD = 0.5
 """Of the logarithm of a class's heights."""
 
@@ -60,9 +59,7 @@ class Profile:
         ground, cover = (np.where(rows.any(axis=1), rows.argmax(axis=1), height) for rows in found)
         bottom = height - (mask & (np.arange(height) < ground[:, None]))[:, ::-1].argmax(axis=1)
         is_skyline = (top > 0) & (is_in_front | (roles[np.arange(NUM_COLUMNS), top - 1] == Role.SKY))
-        far_ground = (roles == Role.GROUND.value).any(axis=0).argmax()
-        is_shown = counts[:, -1] > _MIN_HEIGHT * (bottom - far_ground).clip(min=0)
-        return cls(is_shown, top / width, bottom / width, ground / width, cover.clip(bottom) / width, is_skyline)
+        return cls(mask.any(axis=1), top / width, bottom / width, ground / width, cover.clip(bottom) / width, is_skyline)
 
     def at(self, x: np.ndarray) -> Profile:
         """Return its values in other columns, of any shape. Beyond the frame it is not shown."""
@@ -85,7 +82,7 @@ def depth_costs(x: np.ndarray, sights: Sights, usual_height_m: float) -> np.ndar
     now = profile.at(x[:, None])
     places_m = view.place_m + view.rays_by_column(x)[:, None] * DEPTHS_M[:, None]
     heights_m = heights_at(x[:, None], DEPTHS_M, view, profile)
-    too_high = np.log(heights_m / usual_height_m) / _HEIGHT_SPREAD
+    too_high = np.log(heights_m / usual_height_m).clip(min=-_MAX_LOWNESS) / _HEIGHT_SPREAD
     of_height = np.square(np.where(now.is_skyline, too_high, too_high.clip(min=0))) / 2
 
     total, count = np.zeros_like(of_height), np.zeros_like(of_height)
@@ -97,7 +94,7 @@ def depth_costs(x: np.ndarray, sights: Sights, usual_height_m: float) -> np.ndar
         top_errors = (tops[..., 1] - later.top) / (_OUTLINE_NOISE + _UNEVENNESS * np.abs(later.top - view.horizon))
         total += later.is_shown * (of_foot + now.is_skyline * later.is_skyline * robust(top_errors))
         count += later.is_shown
-    return total / count.clip(min=1) + of_height + (_UNLIKELY_NEAR_M / DEPTHS_M) ** 4
+    return total / count.clip(min=1) + of_height
 
 
 def heights_at(x: np.ndarray, depths_m: np.ndarray, view: View, profile: Profile) -> np.ndarray:

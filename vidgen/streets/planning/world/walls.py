@@ -168,7 +168,7 @@ class Walls:
             if self._build == HOUSES:
                 regret += robust(np.log(heights_m[is_own] / entry.wall.height_m).clip(min=0) / _OUTGROWN).mean()
                 readiness = np.clip(depths_m[is_own].mean() / _PLAIN_VIEW_M, 0.5, 2)
-            entry.first_regret = min(regret, 2 * _MAX_REGRET) if entry.first_regret is None else entry.first_regret
+            entry.first_regret = min(regret, _MAX_REGRET) if entry.first_regret is None else entry.first_regret
             entry.doubt = (entry.doubt + readiness * (regret - entry.first_regret)) / 2
         for entry, panel in _panels_of(self._standing, view, all_x, is_needed):
             if entry.doubt > _MAX_REGRET:

@@ -96,7 +96,7 @@ def animated(photo: np.ndarray, method: str, step: int) -> Loop:
         frames = np.stack([resize_mask(frame, photo.shape[:2]) for frame in itertools.islice(animation.frames, 0, None, step)])
         return Loop(frames, step, photo, np.zeros(photo.shape[:2], bool), "all moves", time.process_time() - started)
     frames = np.stack(list(render_loop(photo, motion, step=step)))
-    sways = motion.regions == RegionKind.FOLIAGE
+    sways = np.isin(motion.regions, (RegionKind.FOLIAGE, RegionKind.PLANT))
     return Loop(frames, step, motion_map(photo, motion), sways, motion.description, time.process_time() - started)
 
 

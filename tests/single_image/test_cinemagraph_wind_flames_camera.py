@@ -18,9 +18,11 @@ from vidgen.errors import ConfigError, InputError
 from vidgen.imaging.masks import distance_to
 from vidgen.media import images
 from vidgen.single_image.cinemagraph import head
+from vidgen.single_image.cinemagraph.bodies import away_from_pole
 from vidgen.single_image.cinemagraph.contents import PhotoContents
 from vidgen.single_image.cinemagraph.cutouts import plate_behind
 from vidgen.single_image.cinemagraph.depth import Card, DepthLayers, estimate_layers, layers_of_map, read_disparity
+from vidgen.single_image.cinemagraph.foliage import Foliage
 from vidgen.single_image.cinemagraph.framing import frame_around
 from vidgen.single_image.cinemagraph.lights import is_like_a_candle
 from vidgen.single_image.cinemagraph.motion import Arrow, PhotoMotion, eddies, estimate_motion, jet
@@ -30,8 +32,7 @@ from vidgen.single_image.cinemagraph.parallax import CameraMove
 from vidgen.single_image.cinemagraph.regions import RegionKind, read_regions, to_colors
 from vidgen.single_image.cinemagraph.rendering import motion_map, render_loop
 from vidgen.single_image.cinemagraph.steering import Steering
-from vidgen.single_image.cinemagraph.swaying import away_from_pole
-from vidgen.single_image.cinemagraph.wind import Foliage, Wind
+from vidgen.single_image.cinemagraph.wind import Wind
 from vidgen.single_image.clips import loop_gap
 from vidgen.single_image.options import Shape, SingleImageOptions, Walk
 
@@ -65,12 +66,16 @@ def unlikeness(first, second, window):
     return np.abs(cv2.warpAffine(second[..., 0], fit, part.shape[::-1], flags=cv2.INTER_CUBIC | cv2.WARP_INVERSE_MAP) - part).mean()
 
 
-def recognizing(monkeypatch, **boxes):
+def recognizing(monkeypatch, bloom=np.s_[:0], **boxes):
     """Stands in for the head: each class is certain in its box of patches, and the rest is still."""
     classes = np.zeros((16, 24), int)
     for name, patches in boxes.items():
         classes[patches] = head.CLASSES.index(name)
-    monkeypatch.setattr(head, "recognize", lambda photo: np.eye(len(head.CLASSES), dtype=np.float32)[classes])
+    probabilities = np.eye(len(head.CLASSES), dtype=np.float32)[classes]
+    blooms = np.zeros(classes.shape, np.float32)
+    blooms[bloom] = 1
+    recognition = head.Recognition(probabilities, blooms, blooms, features=probabilities, salience=np.ones_like(blooms))
+    monkeypatch.setattr(head, "recognize", lambda photo: recognition)
 
 
 def flag_on_pole(side):
@@ -93,14 +98,14 @@ def test_foliage_sways_more_toward_its_tips_and_what_holds_it_stands():
     assert (frames[:, 120:] == PHOTO[120:]).all()
     assert loop_gap(list(frames)) < 1.3
     random = np.random.default_rng(0)
-    foliage = Foliage(regions, Wind(1, 1, 72, random), random)
+    foliage = Foliage(PHOTO, regions, np.ones(SIZE, np.float32), [], Wind(1, 72, random), 1)
     swing = np.std([foliage.displacement(index / 24)[..., 0] for index in range(24)], 0).mean(1)
     assert swing[10] > 2 * swing[112] > 0
 
 
 @pytest.mark.parametrize("direction", [-1, 1])
 def test_a_gust_crosses_the_photo_with_the_wind(direction):
-    gusts = Wind(direction, 1, 72, np.random.default_rng(0)).gusts(np.array([0, 0.35]))
+    gusts = Wind(direction, 72, np.random.default_rng(0)).gusts(np.array([0, 0.35]))
     left, right = np.transpose([gusts.at(index / 72) for index in range(72)])
     assert right == pytest.approx(np.roll(left, direction * 10), abs=1e-4)
 
@@ -325,6 +330,11 @@ def test_a_candle_is_told_from_a_round_lamp_and_from_a_slice_of_one():
     slender = box((60, 100), (100, 112))
     lamp = box((60, 100), (90, 130))
     assert [is_candle(slender, slender), is_candle(lamp, lamp), is_candle(lamp, slender)] == [True, False, False]
+
+
+def test_a_candle_is_found_in_a_photo_that_was_toned_down():
+    flame = box((60, 100), (100, 112))
+    assert is_like_a_candle(np.where(flame[..., None], 200, PHOTO // 4), flame)
 
 
 def test_a_subject_whose_outline_would_cut_a_person_is_not_cut_out(monkeypatch):

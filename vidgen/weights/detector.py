@@ -80,6 +80,11 @@ class Detector:
             found += [Detection(name, float(scores[i]), tuple(boxes[i].tolist())) for i in _local_best(boxes, scores, min_score)]
         return sorted(found, key=lambda detection: -detection.score)
 
+    @torch.inference_mode()
+    def scores(self, candidates: Candidates, names: Sequence[str]) -> np.ndarray:
+        """How well each of N candidates fits each of T names, [N,T] in 0..1."""
+        return candidates.scores(torch.cat([self._embedding(name) for name in names])).numpy()
+
     def _embedding(self, name: str) -> Tensor:
         if name not in self._texts:
             caption = self._tokenizer.encode(_CAPTION.format(name)).ids

@@ -1,7 +1,7 @@
 """What is in a photo: what can move, what must never bend, and what stands before the rest.
 
-Whatever is not recognized as fluid, flame, foliage or cloth is rigid. People and animals overrule all four; lettering
-overrules all but a flag, which it is printed on.
+Whatever is not recognized as fluid, flame, plant or cloth, and does not hang, is rigid. People and animals overrule all of these;
+lettering overrules all but a flag or a hanging thing, which it is printed on.
 """
 
 from __future__ import annotations
@@ -13,23 +13,21 @@ import cv2
 import numpy as np
 
 from vidgen.imaging.areas import connected_to
-from vidgen.imaging.masks import components, distance_to, grown, union, without_small
-from vidgen.networks.owl_vit import Candidates
+from vidgen.imaging.masks import blurred, components, distance_to, grown, union, without_small
 from vidgen.single_image.cinemagraph import head
 from vidgen.single_image.cinemagraph.detection import refined
-from vidgen.single_image.cinemagraph.grids import extent
+from vidgen.single_image.cinemagraph.grids import extent, sampled
+from vidgen.single_image.cinemagraph.head import CERTAIN, LIKELY, SUSPECTED
 from vidgen.single_image.cinemagraph.lights import blaze_in, bolts_in, is_like_a_candle, small_flame_in
+from vidgen.single_image.cinemagraph.loose_things import LooseThings
+from vidgen.single_image.cinemagraph.naming import Finder
 from vidgen.single_image.cinemagraph.outlining import Outliner
-from vidgen.single_image.cinemagraph.regions import EYE_CATCHING, RegionKind
+from vidgen.single_image.cinemagraph.regions import EYE_CATCHING, RegionKind, bodies_under
 from vidgen.single_image.cinemagraph.rigid import contrast, straight_edges
 from vidgen.single_image.images import resize_mask
-from vidgen.weights import hub
-
-_LIKELY, _CERTAIN = 0.5, 0.8
-_SUSPECTED = 0.25
-"""Probabilities. A suspicion is enough to protect something."""
 
 _SOLIDS = ("still", "ground", "being", "thing", "lettering", "cloth", "plant")
+_RIGID = ("being", "lettering", "thing")
 _FOLIAGE_SHARE = 0.65
 """Of the probability of all solids, from which a solid is foliage."""
 _MIN_FOLIAGE_AREA = 0.004
@@ -74,36 +72,36 @@ class PhotoContents:
         self._area = self._extent**2
         self._patch_pixels = head.PATCH_EXTENTS * self._extent
         self.outliner = Outliner(photo)
-        self._probabilities: np.ndarray | None = None
+        self._recognition: head.Recognition | None = None
 
     @property
-    def _recognized(self) -> np.ndarray:
-        if self._probabilities is None:
-            self._probabilities = head.recognize(self.photo)
-        return self._probabilities
+    def _recognized(self) -> head.Recognition:
+        if self._recognition is None:
+            self._recognition = head.recognize(self.photo)
+        return self._recognition
 
     def probability(self, *names: str) -> np.ndarray:
         """That a pixel shows any of these classes of the head, float32 [H,W]."""
-        return resize_mask(head.probability_of(self._recognized, *names), self.size)
+        return resize_mask(head.probability_of(self._recognized.probabilities, *names), self.size)
 
     def _found(self, *names: str) -> np.ndarray:
         """The areas that likely show these classes, and certainly do somewhere."""
         probability = self.probability(*names)
-        return connected_to(probability > _CERTAIN, probability > _LIKELY)
+        return connected_to(probability > CERTAIN, probability > LIKELY)
 
     @cached_property
     def protected(self) -> np.ndarray:
         """Lettering, people and animals; the larger ones with all that SAM counts to them, such as a gown that looks like smoke."""
-        is_being = self.probability("being") > _LIKELY
+        is_being = self.probability("being") > LIKELY
         outlines = self._outlines(["being"], _MIN_SUBJECT_AREA)
-        return is_being | (self.probability("lettering") > _SUSPECTED) | union(outlines, self.size)
+        return is_being | (self.probability("lettering") > SUSPECTED) | union(outlines, self.size)
 
     @cached_property
     def regions(self) -> np.ndarray:
         """The `RegionKind` of each pixel, uint8 [H,W]."""
         if (self.photo == self.photo[0, 0]).all():  # the head would take it for sky
             return np.zeros(self.size, np.uint8)
-        regions = refined(self._recognized, self.photo)
+        regions = refined(self._recognized.probabilities, self.photo)
         if (bolts := self._bolts()).any():
             regions[np.isin(regions, (RegionKind.SKY, RegionKind.SMOKE))] = RegionKind.STILL  # bolts do not drift
             regions[bolts] = RegionKind.LIGHT
@@ -111,14 +109,15 @@ class PhotoContents:
         regions[self._flames()] = RegionKind.FIRE
         if regions.any():
             regions[self.protected] = RegionKind.STILL
+        self.loose_things.draw(self.loose_things.plants() + self.loose_things.hanging(), regions)
         for cloth in self._cloths():
-            regions[cloth] = RegionKind.CLOTH
+            regions[cloth | bodies_under(regions, cloth)] = RegionKind.CLOTH
         return regions
 
     @cached_property
     def is_level(self) -> np.ndarray:
         """Ground and water, without the rows that a pole crosses: it would be kinked where the ground begins."""
-        is_level = self.probability("ground", "lake", "sea", "river") > _SUSPECTED
+        is_level = self.probability("ground", "lake", "sea", "river") > SUSPECTED
         on_subjects = grown(union(self.subjects, self.size), self._patch_pixels)
         last_pixel = np.subtract(self.size[::-1], 1)
         for edge in straight_edges(self.photo, _POLE_EXTENTS * self._extent):
@@ -134,7 +133,7 @@ class PhotoContents:
         together = components(union(outlines, self.size), round(_MIN_SUBJECT_AREA * self._area))
         subjects = [part.in_frame(self.size) for part in together]
         subjects = [subject for subject in subjects if not self._cuts_protected(subject)]
-        is_being = self.probability("being") > _LIKELY
+        is_being = self.probability("being") > LIKELY
         num_cut_out = (union(subjects, self.size) & is_being).sum()
         misses_the_people = self.is_portrait and num_cut_out < is_being.sum() / 2
         return [] if misses_the_people else subjects
@@ -142,79 +141,101 @@ class PhotoContents:
     @property
     def is_portrait(self) -> bool:
         """Whether people or animals are large in the photo; false if it has not been looked at."""
-        return self._probabilities is not None and head.probability_of(self._probabilities, "being").mean() > _PORTRAIT_AREA
+        return self._recognition is not None and bool(self.probability("being").mean() > _PORTRAIT_AREA)
 
     def interest(self, regions: np.ndarray) -> np.ndarray:
         """What a crop should keep, [H,W]: people, things, and what moves in front of the sky. It starts no network."""
         interest = _MOTION_INTEREST * (regions > RegionKind.SKY) + _ACCENT_INTEREST * np.isin(regions, EYE_CATCHING)
-        if self._probabilities is not None:
+        if self._recognition is not None:
             interest += self.probability("being") + _THING_INTEREST * self.probability("thing")
         return interest
 
     @cached_property
-    def candidates(self) -> Candidates:
-        """The boxes among which OWL-ViT looks for a word."""
-        return hub.load(hub.OWL_VIT).propose(self.photo)
+    def finder(self) -> Finder:
+        """Looks for things by name."""
+        return Finder(self.photo, lambda: self._recognized)
+
+    @cached_property
+    def loose_things(self) -> LooseThings:
+        """Looks for what would swing."""
+        return LooseThings(self.photo, self._recognized, self.outliner, self.finder)
 
     def _outlines(self, names: Sequence[str], min_area: float) -> list[np.ndarray]:
         """The exact outlines of the largest areas of these classes, as far as SAM is there and agrees with the head."""
         parts = components(self._found(*names), round(min_area * self._area))
         parts = [part for part in parts if part.num_pixels < _MAX_SUBJECT_AREA * self._area]
         parts.sort(key=lambda part: -part.num_pixels)
-        if not parts or not self._has_sam:
+        if not parts or not self.outliner.is_available:
             return []
-        suspected = self.probability(*names) > _SUSPECTED
+        suspected = self.probability(*names) > SUSPECTED
         roughs = (part.in_frame(self.size) for part in parts[:_MAX_OUTLINES])
         outlines = (self.outliner.around(rough, connected_to(rough, suspected)) for rough in roughs)
         return [outline for outline in outlines if outline is not None]
-
-    @cached_property
-    def _has_sam(self) -> bool:
-        return hub.find(hub.SAM, otherwise="flags stay still, and subjects move with their background") is not None
 
     def _cuts_protected(self, subject: np.ndarray) -> bool:
         """Whether a part of a person or a word would stay behind."""
         distance = distance_to(subject) / self._patch_pixels
         ring = (distance > _RING_PATCHES[0]) & (distance < _RING_PATCHES[1])
-        is_left = self.probability("being", "lettering")[ring] > _LIKELY
+        is_left = self.probability("being", "lettering")[ring] > LIKELY
         return not ring.any() or bool(is_left.mean() > _MAX_CUT_SHARE)
 
     def _cloths(self) -> list[np.ndarray]:
         """Flags. One that a person wears or stands before stays still."""
-        near_people = grown(self.probability("being") > _LIKELY, self._patch_pixels)
+        near_people = grown(self.probability("being") > LIKELY, self._patch_pixels)
         return [cloth for cloth in self._outlines(["cloth"], _MIN_CLOTH_AREA) if not (cloth & near_people).any()]
 
     def _foliage(self, is_solid: np.ndarray) -> np.ndarray:
         """Leaves and grass among the solids, with the blur around them; without poles, and at a distance from people."""
         plant = self.probability("plant")
-        foliage = is_solid & (plant > _FOLIAGE_SHARE * self.probability(*_SOLIDS))
+        near = self._around(self._recognized.near)
+        is_near = (near > LIKELY) & (plant > SUSPECTED)
+        foliage = is_solid & (is_near | (plant > _FOLIAGE_SHARE * self.probability(*_SOLIDS)))
+        is_sure = plant > np.where(near > CERTAIN, LIKELY, CERTAIN)
         is_plain = contrast(self.photo) < _BLUR_LEVELS
-        foliage = without_small(connected_to((plant > _CERTAIN) & ~is_plain, foliage), _MIN_FOLIAGE_AREA * self._area)
+        foliage = without_small(connected_to(is_sure & ~is_plain, foliage), _MIN_FOLIAGE_AREA * self._area)
         if not foliage.any():
             return foliage
         is_blur = grown(is_plain, -self._patch_pixels / 3)
         is_blur &= is_solid & grown(foliage, _BLUR_REACH_EXTENTS * self._extent)
-        rigid = (self.probability("being", "lettering", "thing") > _SUSPECTED).view(np.uint8)
+        foliage = connected_to(foliage, foliage | is_blur)
+        is_gap = is_solid & ~without_small(is_solid & ~foliage, _MIN_FOLIAGE_AREA * self._area)
+        plant_around, rigid_around = (
+            self._around(head.probability_of(self._recognized.probabilities, *names)) for names in (["plant"], _RIGID)
+        )
+        foliage |= is_gap & (plant_around > SUSPECTED)  # a speck would pin the leaves around it
+        is_petal = (near > LIKELY) & (plant_around > rigid_around)
+        is_rigid = ((self.probability(*_RIGID) > SUSPECTED) & ~is_petal) | self._poles(near)
+        return foliage & ~grown(is_rigid, self._patch_pixels / 3)
+
+    def _around(self, patches: np.ndarray) -> np.ndarray:
+        """The mean of a map over the patches around each pixel."""
+        return resize_mask(blurred(patches, 1), self.size)
+
+    def _poles(self, near: np.ndarray) -> np.ndarray:
+        """Long straight edges, as thin lines; but not those of near plants, which are stems."""
+        lines = np.zeros(self.size, np.uint8)
         for start, end in straight_edges(self.photo, _POLE_EXTENTS * self._extent):
+            if sampled(near, np.linspace(start, end, dtype=np.float32)[None]).mean() > LIKELY:
+                continue
             beyond = _POLE_OVERSHOOT * (end - start)
-            cv2.line(rigid, np.rint(start - beyond).astype(int).tolist(), np.rint(end + beyond).astype(int).tolist(), 1)
-        return connected_to(foliage, foliage | is_blur) & ~grown(rigid.view(bool), self._patch_pixels / 3)
+            cv2.line(lines, np.rint(start - beyond).astype(int).tolist(), np.rint(end + beyond).astype(int).tolist(), 1)
+        return lines.view(bool)
 
     def _flames(self) -> np.ndarray:
         """All flames. That of a candle is smaller than a patch, so the head only suspects it, and its shape must confirm it."""
         probability = self.probability("fire")
         flames = np.zeros(self.size, bool)
-        for part in components(probability > _SUSPECTED):
+        for part in components(probability > SUSPECTED):
             rough = part.in_frame(self.size)
-            if probability[rough].max() > _CERTAIN and part.num_pixels > _BLAZE_AREA * self._area:
-                flames |= blaze_in(self.photo, rough & (probability > _LIKELY))
+            if probability[rough].max() > CERTAIN and part.num_pixels > _BLAZE_AREA * self._area:
+                flames |= blaze_in(self.photo, rough & (probability > LIKELY))
             elif (flame := small_flame_in(self.photo, rough)).any():
-                flames |= flame & (probability[rough].max() > _CERTAIN or is_like_a_candle(self.photo, flame))
+                flames |= flame & (probability[rough].max() > CERTAIN or is_like_a_candle(self.photo, flame))
         return flames
 
     def _bolts(self) -> np.ndarray:
         """Where the head sees lightning, the lines that are brighter than both their sides."""
-        found = self.probability("lightning") > _LIKELY
+        found = self.probability("lightning") > LIKELY
         if found.mean() < _MIN_LIGHTNING_AREA:
             return np.zeros(self.size, bool)
         return bolts_in(self.photo, found)

@@ -2,17 +2,27 @@
 
 from __future__ import annotations
 
+import math
+from collections.abc import Sequence
+from typing import NamedTuple
+
 import cv2
 import numpy as np
 
 from vidgen.imaging.interpolation import interpolated
-from vidgen.imaging.masks import grown
+from vidgen.imaging.masks import Component, closed, distance_to, grown, nearest_filled
 from vidgen.scene.compositing import over
 from vidgen.scene.matting import cut_out
-from vidgen.single_image.cinemagraph.grids import coordinates, extent, gradient, sampled, smoothed
+from vidgen.single_image.cinemagraph.grids import coordinates, doubled, extent, gradient, sampled, smoothed
+from vidgen.single_image.cinemagraph.regions import seam_pixels
 
 _RIM_EXTENTS = 0.008
 """Outside an outline, where colors may still belong to the thing."""
+_FITTED_RIM_EXTENTS = 0.005
+_MIN_RIM_PIXELS = 2.3
+"""The same for an outline that was fitted to the photo's colors."""
+_OPAQUE_LEVELS = 60
+"""The difference from the plate at which a pixel of that rim belongs wholly to the thing."""
 _STRIP_EXTENTS = 0.015
 """So much of the background beside a thing is mirrored; farther away, it may be something else."""
 _GRAIN_EXTENTS = 0.01
@@ -20,14 +30,74 @@ _GRAIN_EXTENTS = 0.01
 _NOISE_LEVELS = 0.3
 
 
-def plate_behind(photo: np.ndarray, mask: np.ndarray) -> np.ndarray:
+class CutOut(NamedTuple):
+    """A thing with room to move around it, uint8 [h,w,4] with premultiplied alpha, and its rows and columns in the photo."""
+
+    rgba: np.ndarray
+    window: tuple[slice, slice]
+
+    def doubled(self) -> np.ndarray:
+        """Its `doubled` image. At the outline it is bilinear, since colors that overshoot their alpha would draw a bright line."""
+        soft = cv2.resize(self.rgba, None, fx=2, fy=2)
+        is_opaque = cv2.erode(cv2.extractChannel(soft, 3), np.ones((5, 5), np.uint8)) == 255
+        return cv2.copyTo(doubled(self.rgba), is_opaque.view(np.uint8), soft)
+
+
+class Layers:
+    """A photo taken apart into things, from back to front, and a plate. Laid over each other, they give the photo again.
+
+    Attributes:
+        plate: the photo without the things, uint8 [H,W,3].
+        is_filled: where it is made up, bool [H,W].
+    """
+
+    def __init__(self, photo: np.ndarray, things: Sequence[Component]) -> None:
+        numbers = np.zeros(photo.shape[:2], np.uint8)
+        for number, thing in enumerate(things, 1):
+            numbers[thing.window][thing.mask] = number
+        self._things = things
+        self._rim_pixels = max(_MIN_RIM_PIXELS, _FITTED_RIM_EXTENTS * extent(photo.shape))
+        inside = (numbers > 0) | closed(numbers > 0, seam_pixels(photo.shape))
+        self.is_filled = grown(inside, self._rim_pixels)
+        self.plate = plate_behind(photo, self.is_filled, rim_extents=0)
+        self._rgba = _lifted(photo, self.plate, inside, self._rim_pixels)
+        self._owners = nearest_filled(numbers, numbers > 0)
+        self._depth = distance_to(~inside)
+
+    def cut_out(self, index: int, reach_pixels: float) -> CutOut:
+        """One of the things. It goes on for that far behind those in front of it, so that no crack opens between them."""
+        left, top, right, bottom = self._things[index].box.tolist()
+        margin = math.ceil(2 * reach_pixels + self._rim_pixels) + 1
+        window = np.s_[max(0, top - margin) : bottom + margin, max(0, left - margin) : right + margin]
+        owners, depth = self._owners[window], self._depth[window]
+        is_own = owners == index + 1
+        is_solid = is_own & (depth > 0)
+        is_hidden = (owners > index + 1) & (distance_to(is_solid) < np.minimum(depth, reach_pixels))
+        rgba = nearest_filled(self._rgba[window], grown(is_solid, -self._rim_pixels), is_hidden)
+        rgba *= (is_own | is_hidden)[..., None]
+        return CutOut(rgba, window)
+
+
+def _lifted(photo: np.ndarray, plate: np.ndarray, inside: np.ndarray, rim_pixels: float) -> np.ndarray:
+    """The layer, uint8 [H,W,4], that gives the photo over the plate. In the rim, it is as opaque as the two differ."""
+    rgba = cv2.cvtColor(photo, cv2.COLOR_RGB2RGBA) * inside[..., None]
+    rim = grown(inside, rim_pixels) & ~inside
+    behind = plate[rim].astype(np.float32)
+    difference = photo[rim] - behind
+    room = np.where(difference > 0, 255 - behind, behind).clip(1, _OPAQUE_LEVELS)
+    alpha = np.ceil(255 * (abs(difference) / room).max(1, keepdims=True)).clip(max=255)
+    rgba[rim] = np.hstack([photo[rim] - np.rint(behind * (1 - alpha / 255)), alpha]).clip(0, 255)
+    return rgba
+
+
+def plate_behind(photo: np.ndarray, mask: np.ndarray, rim_extents: float = _RIM_EXTENTS) -> np.ndarray:
     """The photo without the things of a mask, uint8 [H,W,3]. Only a strip inside their outline is ever uncovered.
 
     The background is mirrored into it along rows or columns. That continues colors and texture without a seam, which copied patches
     do not, and keeps rails and planks straight: of the two ways, it takes that with the least distance * mean square slope.
     Where the reflection is hidden too, the fill is smooth.
     """
-    hole = grown(mask, _RIM_EXTENTS * extent(mask.shape))
+    hole = grown(mask, rim_extents * extent(mask.shape))
     if hole.all():
         return photo
     smooth = np.rint(interpolated(photo, ~hole)).astype(np.uint8)
@@ -61,3 +131,9 @@ def lay_over(frame: np.ndarray, rgba: np.ndarray) -> None:
     """Composite uint8 [H,W,4] over a frame of that size, in place."""
     alpha = cv2.extractChannel(rgba, 3).astype(np.float32) / 255
     frame[:] = over(frame, cv2.cvtColor(rgba, cv2.COLOR_RGBA2RGB), alpha)
+
+
+def add_over(frame: np.ndarray, premultiplied: np.ndarray) -> None:
+    """`lay_over` for colors that are already multiplied by their alpha."""
+    clear = cv2.cvtColor(~cv2.extractChannel(premultiplied, 3), cv2.COLOR_GRAY2RGB)
+    frame[:] = cv2.add(cv2.multiply(frame, clear, scale=1 / 255), cv2.cvtColor(premultiplied, cv2.COLOR_RGBA2RGB))

@@ -102,14 +102,14 @@ def _made_still(probabilities: np.ndarray, name: str, share: np.ndarray) -> np.n
     return result
 
 
-def snapped(coarse: np.ndarray, photo: np.ndarray) -> np.ndarray:
+def snapped(coarse: np.ndarray, photo: np.ndarray, cells: tuple[int, int] | None = None) -> np.ndarray:
     """Probabilities [h,w,K] at the size of a photo, where each pixel agrees with the pixels of its color around it.
 
-    Each step is belief = sqrt(coarse) * votes^2, and the result is not normalized.
+    Each step is belief = sqrt(coarse) * votes^2, and the result is not normalized. Votes are counted in `cells`, or else in [h,w].
 
     Source: mean-field steps of a dense CRF (Krähenbühl and Koltun, NeurIPS 2011).
     """
-    grid = _BilateralGrid(photo, coarse.shape)
+    grid = _BilateralGrid(photo, cells or coarse.shape)
     prior = np.sqrt(resize_mask(coarse, (photo.shape[0], photo.shape[1])) + 1e-4)
     belief = prior**4
     summing = np.ones((coarse.shape[2], coarse.shape[2]))

@@ -72,7 +72,7 @@ def fluid_layers(photo: np.ndarray, motion: PhotoMotion, num_frames: int, random
             layer_type = _Current if RegionKind.RIVER in kinds else _Spray if RegionKind.FOUNTAIN in kinds else _Advection
             layers.append(layer_type(photo, mask, motion.velocity, num_frames, random))
     if (mask := motion.regions == RegionKind.LAKE).any():
-        layers.append(_Ripples(photo, mask, motion.strength, num_frames, random))
+        layers.append(_Ripples(photo, mask, motion.strength_of(RegionKind.LAKE), num_frames, random))
     return layers
 
 

@@ -1,9 +1,10 @@
-"""What a photo shows, patch by patch: a linear head on the features of DINOv2. `head.md` says what it learned from."""
+"""What a photo shows, patch by patch: linear heads on the features of DINOv2. `head.md` says what they learned from."""
 
 from __future__ import annotations
 
 import math
 from pathlib import Path
+from typing import NamedTuple
 
 import numpy as np
 import safetensors.numpy
@@ -19,6 +20,12 @@ CLASSES = (
     *("ground", "being", "thing", "lettering"),
 )
 """Outputs of the head. "still" is walls, rock and trunks; a "being" is a person or an animal; a "thing" could be carried off."""
+PLANT_PARTS = ("other", "bloom", "leaf")
+"""Outputs of a second head. A "leaf" is any green that is seen from near by; trees and lawns are "other"."""
+CERTAIN = 0.8
+LIKELY = 0.5
+SUSPECTED = 0.25
+"""Probabilities. A suspicion is enough to protect something."""
 _NUM_PATCHES = 32
 """Along the extent of the photo."""
 PATCH_EXTENTS = 1 / _NUM_PATCHES
@@ -26,14 +33,38 @@ _MAX_ASPECT, _MAX_TILES = 3.5, 8
 """DINOv2 recognizes little in wider images; each tile takes about a second."""
 
 
-def recognize(photo: np.ndarray) -> np.ndarray:
-    """The probabilities of `CLASSES` on a coarse grid over a photo, uint8 [H,W,3] -> float32 [h,w,K].
+class Recognition(NamedTuple):
+    """What the patches of a photo show; all float32.
+
+    Attributes:
+        probabilities: of `CLASSES`, [h,w,K].
+        near, bloom: the probabilities [h,w] of any part of a plant that is seen from near by, and of a bloom.
+        features: DINOv2's, [h,w,384].
+        salience: [h,w], their cosine with the class token. It is highest on what the photo is about.
+    """
+
+    probabilities: np.ndarray
+    near: np.ndarray
+    bloom: np.ndarray
+    features: np.ndarray
+    salience: np.ndarray
+
+
+def recognize(photo: np.ndarray) -> Recognition:
+    """Look at a photo, uint8 [H,W,3].
 
     Raises:
         OfflineError: DINOv2 is not in the cache and cannot be downloaded.
     """
-    head = safetensors.numpy.load(Path(__file__).with_name("head.safetensors").read_bytes())
-    return torch.from_numpy(features(photo) @ head["weight"].T + head["bias"]).softmax(2).numpy()
+    patches, salience = encode(photo)
+    _, bloom, leaf = classify(patches, "blooms").transpose(2, 0, 1)
+    return Recognition(classify(patches, "head"), bloom + leaf, bloom, patches, salience)
+
+
+def classify(patches: np.ndarray, name: str) -> np.ndarray:
+    """The probabilities that one of the heads in this folder gives to features, [h,w,384] -> [h,w,K]."""
+    layer = safetensors.numpy.load(Path(__file__).with_name(f"{name}.safetensors").read_bytes())
+    return torch.from_numpy(patches @ layer["weight"].T + layer["bias"]).softmax(2).numpy()
 
 
 def probability_of(probabilities: np.ndarray, *names: str) -> np.ndarray:
@@ -42,11 +73,17 @@ def probability_of(probabilities: np.ndarray, *names: str) -> np.ndarray:
 
 
 def features(photo: np.ndarray, num_patches: int = _NUM_PATCHES) -> np.ndarray:
-    """DINOv2's features of a photo, float32 [h,w,384], with about `num_patches` squared for it, or for each tile of a panorama."""
+    """DINOv2's features of a photo, float32 [h,w,384]."""
+    return encode(photo, num_patches)[0]
+
+
+def encode(photo: np.ndarray, num_patches: int = _NUM_PATCHES) -> tuple[np.ndarray, np.ndarray]:
+    """The features and the salience of a photo, with about `num_patches` squared for it, or for each tile of a panorama."""
     network = hub.load(hub.DINOV2)
     num_tiles = min(_MAX_TILES, math.ceil(photo.shape[1] / photo.shape[0] / _MAX_ASPECT))
     tiles = np.array_split(photo, num_tiles, axis=1)
     height, width = (network.patch * max(2, round(side * num_patches / extent(tiles[0].shape))) for side in tiles[0].shape[:2])
     with torch.inference_mode():
-        found = [network(to_tensor(resize_image(tile, (height, width)))[None])[0] for tile in tiles]
-    return torch.cat(found, 2).permute(1, 2, 0).numpy()
+        found = [network.encode(to_tensor(resize_image(tile, (height, width)))[None]) for tile in tiles]
+    salience = torch.cat([torch.cosine_similarity(token[..., None, None], patches)[0] for token, patches in found], 1)
+    return torch.cat([patches[0] for _, patches in found], 2).permute(1, 2, 0).numpy(), salience.numpy()

@@ -14,7 +14,9 @@ _REACH_EXTENTS = 0.03
 _BLAZE_SHARE, _SMALL_FLAME_SHARE = 0.35, 0.85
 """Of the way from the brightness around a fire to its peak, from which a pixel is flame. The wax below a flame is bright too."""
 _DARK_PERCENTILE, _PEAK_PERCENTILE = 10, 98
-_MIN_PEAK_LEVELS, _CANDLE_LEVELS = 150, 225
+_MIN_PEAK_LEVELS = 150
+_CANDLE_WHITENESS = 0.88
+"""Of the photo's highest level, which is below 255 if it was toned down."""
 _MIN_WARMTH = 0.95
 """Red over blue; the core of a flame is white."""
 _CANDLE_ASPECT = 1.5
@@ -42,7 +44,7 @@ def is_like_a_candle(photo: np.ndarray, flame: np.ndarray) -> bool:
         return False
     inside = np.median(photo[flame][:, :2])
     beside = np.percentile(photo[grown(flame, width) & ~flame][:, :2].mean(1), _SURROUNDINGS_PERCENTILE)
-    return bool(inside > _CANDLE_LEVELS and beside < _CANDLE_SURROUNDINGS * inside)
+    return bool(inside > _CANDLE_WHITENESS * photo[..., 1].max() and beside < _CANDLE_SURROUNDINGS * inside)
 
 
 def bolts_in(photo: np.ndarray, rough: np.ndarray) -> np.ndarray:

@@ -14,10 +14,10 @@ from vidgen.errors import ConfigError, InputError
 from vidgen.imaging.areas import connected_to
 from vidgen.imaging.conditions import resize_image
 from vidgen.imaging.masks import components, distance_to, nearest_filled
+from vidgen.single_image.cinemagraph.bodies import away_from_pole
 from vidgen.single_image.cinemagraph.grids import coordinates, extent, gradient, grid_size, smoothed
 from vidgen.single_image.cinemagraph.parallax import CameraMove
 from vidgen.single_image.cinemagraph.regions import RegionKind, resize_regions
-from vidgen.single_image.cinemagraph.swaying import away_from_pole
 from vidgen.single_image.images import resize_mask, size_text
 
 LAYERS = (
@@ -57,8 +57,10 @@ _PHRASES_IN_PLACE = {
     RegionKind.FIRE: "flames flicker",
     RegionKind.LIGHT: "light flickers",
     RegionKind.FOLIAGE: "plants sway",
-    RegionKind.PLANT: "a plant sways",
+    RegionKind.PLANT: "plants sway",
     RegionKind.CLOTH: "cloth waves",
+    RegionKind.DRAPE: "cloth waves",
+    RegionKind.PENDANT: "hanging things swing",
 }
 _MIN_CROSSING = 16
 """Frames that crossing the photo takes at least; faster motion only flickers."""
@@ -117,6 +119,7 @@ class PhotoMotion:
         wind: 1 if it blows to the right, -1 to the left.
         camera: None if it stands.
         frozen: what keeps the pixels of the photo whatever passes over it, bool [H,W]; or None.
+        factors: on the strength, for each kind.
     """
 
     regions: np.ndarray
@@ -125,6 +128,11 @@ class PhotoMotion:
     wind: int = 1
     camera: CameraMove | None = None
     frozen: np.ndarray | None = None
+    factors: tuple[float, ...] = (1.0,) * len(RegionKind)
+
+    def strength_of(self, kind: RegionKind) -> float:
+        """The strength with which one kind moves."""
+        return self.strength * self.factors[kind]
 
     @property
     def description(self) -> str:
@@ -135,7 +143,7 @@ class PhotoMotion:
                 dx, dy = cv2.mean(self.velocity, mask.view(np.uint8))[:2]
                 way = ("right", "down", "left", "up")[round(2 * math.atan2(dy, dx) / math.pi)]
                 parts.append(phrase if (kind, way) == (RegionKind.FALL, "down") else f"{phrase} {way}")
-        parts += [phrase for kind, phrase in _PHRASES_IN_PLACE.items() if (self.regions == kind).any()]
+        parts += dict.fromkeys(phrase for kind, phrase in _PHRASES_IN_PLACE.items() if (self.regions == kind).any())
         if self.camera is not None:
             return ", ".join([*parts, self.camera.description])
         if not self.regions.any():

@@ -12,11 +12,13 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
+from vidgen.imaging.areas import connected_to
 from vidgen.imaging.conditions import resize_image
-from vidgen.imaging.masks import Component, blurred, depth_inside, grown, without_small
+from vidgen.imaging.masks import Component, blurred, depth_inside, grown, nearest_filled, overlap, without_small
 from vidgen.single_image.cinemagraph.detection import snapped
 from vidgen.single_image.cinemagraph.grids import extent, grid_size, smoothed
 from vidgen.single_image.cinemagraph.head import PATCH_EXTENTS
+from vidgen.single_image.cinemagraph.regions import resize_regions
 from vidgen.single_image.images import resize_mask
 from vidgen.weights import hub, sam
 
@@ -28,6 +30,14 @@ _SPECK_SHARE = 0.1
 _LOGIT_BLUR_CELLS = 0.6
 """Removes the checkerboard that SAM leaves where it is unsure."""
 _FITTING_CELLS, _PRIOR_CELLS = 480, 64
+_ROUGH_CELLS = 320
+_EXACT_CELLS = 720
+_ROUGH_ERROR_EXTENTS = 0.008
+"""About a cell of SAM's masks."""
+_SURELY_INSIDE = 0.8
+"""Of a softened rough mask, from which colors have no say."""
+_MIN_STABILITY = 0.7
+"""The IoU of a mask with itself when its threshold moves by one logit either way."""
 _MIN_SCORE = 0.85
 """The overlap that SAM must expect with the true outline."""
 _MIN_COVERED = 0.85
@@ -44,11 +54,21 @@ class Outline(NamedTuple):
 
 
 class Outliner:
-    """SAM on one photo, uint8 [H,W,3], which it embeds at first use. Its methods raise `OfflineError` if SAM is missing."""
+    """SAM on one photo, uint8 [H,W,3], which it embeds at first use. Its methods raise `OfflineError` if SAM is missing.
+
+    Attributes:
+        grid: the (height, width) of rough masks, of which dozens take little memory.
+    """
 
     def __init__(self, photo: np.ndarray) -> None:
         self._photo = photo
         self._patch_pixels = PATCH_EXTENTS * extent(photo.shape)
+        self.grid = grid_size(photo.shape, _ROUGH_CELLS)
+
+    @cached_property
+    def is_available(self) -> bool:
+        """Whether SAM is there or can be downloaded; warns once if not."""
+        return hub.find(hub.SAM, otherwise="nothing is cut out, so blooms and subjects move with their background") is not None
 
     @cached_property
     def _embedding(self) -> sam.Features:
@@ -60,13 +80,27 @@ class Outliner:
         prompts = [(x + 0.5, y + 0.5, sam.INSIDE) for x, y in points]
         if box is not None:
             prompts = [(box[0], box[1], sam.TOP_LEFT), (box[2], box[3], sam.BOTTOM_RIGHT), *prompts]
-        proposals = hub.load(hub.SAM).outline(self._embedding, [(x / width, y / height, kind) for x, y, kind in prompts])
+        proposals = self._proposals([(x / width, y / height, kind) for x, y, kind in prompts])
         best = max(proposals, key=lambda proposal: proposal.score)
-        mask = cv2.resize(blurred(best.logits, _LOGIT_BLUR_CELLS), (width, height), interpolation=cv2.INTER_CUBIC) > 0
-        speck_pixels = min(_SPECK_SHARE * mask.sum(), self._patch_pixels**2)
-        mask = without_small(mask, speck_pixels)
-        holes = without_small(~mask, speck_pixels)
-        return Outline(~holes, best.score)
+        return Outline(_mask_of(best, (height, width)), best.score)
+
+    def readings(self, cell: tuple[float, float], min_score: float) -> list[np.ndarray]:
+        """The rough masks of what a cell (x, y) may be on, such as a petal and its bloom, as far as their outlines are clear."""
+        proposals = self._proposals([((cell[0] + 0.5) / self.grid[1], (cell[1] + 0.5) / self.grid[0], sam.INSIDE)])
+        return [
+            _mask_of(proposal, self.grid)
+            for proposal in proposals
+            if proposal.score >= min_score and overlap(proposal.logits > 1, proposal.logits > -1) >= _MIN_STABILITY
+        ]
+
+    def in_box(self, box: np.ndarray) -> Outline:
+        """The rough outline of the thing in a box (left, top, right, bottom), in shares of the photo."""
+        left, top, right, bottom = box.tolist()
+        (proposal,) = self._proposals([(left, top, sam.TOP_LEFT), (right, bottom, sam.BOTTOM_RIGHT)])
+        return Outline(_mask_of(proposal, self.grid), proposal.score)
+
+    def _proposals(self, prompts: Sequence[tuple[float, float, int]]) -> list[sam.Proposal]:
+        return hub.load(hub.SAM).outline(self._embedding, prompts)
 
     def around(self, likely: np.ndarray, suspected: np.ndarray) -> np.ndarray | None:
         """The mask of a thing from two rough ones, of which the second contains the first; None if SAM and they disagree.
@@ -99,3 +133,26 @@ class Outliner:
         while len(chosen) < _NUM_POINTS:
             chosen.append(places[np.min([np.square(places - point).sum(1) for point in chosen], 0).argmax()])
         return [point.tolist() for point in chosen]
+
+
+def _mask_of(proposal: sam.Proposal, size: tuple[int, int]) -> np.ndarray:
+    """At (height, width), without specks and pinholes."""
+    mask = cv2.resize(blurred(proposal.logits, _LOGIT_BLUR_CELLS), size[::-1], interpolation=cv2.INTER_CUBIC) > 0
+    speck_pixels = min(_SPECK_SHARE * mask.sum(), (PATCH_EXTENTS * extent(size)) ** 2)
+    return ~without_small(~without_small(mask, speck_pixels), speck_pixels)
+
+
+def numbered(photo: np.ndarray, masks: Sequence[np.ndarray]) -> np.ndarray:
+    """Rough masks as one map, uint8 [H,W], that counts them from 1 and is fitted to the photo's colors. Later ones are in front."""
+    size = photo.shape[0], photo.shape[1]
+    numbers = np.zeros(masks[0].shape, np.uint8)
+    for number, mask in enumerate(masks, 1):
+        numbers[without_small(mask, _SPECK_SHARE * mask.sum())] = number
+    inside = smoothed(numbers > 0, _ROUGH_ERROR_EXTENTS)
+    small = resize_image(photo, grid_size(size, _EXACT_CELLS))
+    belief = snapped(np.dstack([1 - inside, inside]).clip(0), small, grid_size(size, _PRIOR_CELLS))
+    is_inside = resize_mask(belief[..., 1] - belief[..., 0], size) > 0
+    is_inside |= resize_mask(blurred(numbers > 0, 1), size) > _SURELY_INSIDE
+    speck_pixels = (2 * _ROUGH_ERROR_EXTENTS * extent(size)) ** 2
+    is_inside = ~without_small(~connected_to(resize_regions(numbers, size) > 0, is_inside), speck_pixels)
+    return resize_regions(nearest_filled(numbers, numbers > 0), size) * is_inside

@@ -9,10 +9,10 @@ from typing import Literal, NamedTuple, get_args
 import numpy as np
 
 from vidgen.errors import ConfigError, InputError
+from vidgen.imaging.areas import connected_to
 from vidgen.single_image.cinemagraph.contents import PhotoContents
-from vidgen.single_image.cinemagraph.regions import RegionKind
+from vidgen.single_image.cinemagraph.regions import BODIES, RegionKind, bodies_under
 from vidgen.single_image.images import size_text
-from vidgen.weights import hub
 
 log = logging.getLogger(__name__)
 
@@ -36,9 +36,8 @@ _KINDS["auto"] = {**_KINDS["sway"], **_KINDS["flow"], **_KINDS["flicker"], "lake
 _OTHERWISE = {"sway": RegionKind.CLOTH, "flow": RegionKind.PAINTED, "flicker": RegionKind.LIGHT}
 _MIN_PROBABILITY = 0.15
 """Over an outline. It is low, since the user has already said that this moves."""
-_PEER_SCORE = 0.5
-"""Of the best match of a word, from which others count too."""
-_MAX_MATCHES = 12
+_MAX_PENDANT_AREA = 0.1
+"""Share of the photo. An unknown thing that is told to sway keeps its shape, unless it is larger, as a curtain is."""
 
 
 class Pointer(NamedTuple):
@@ -81,15 +80,39 @@ def pointed(regions: np.ndarray, contents: PhotoContents, pointers: Sequence[Poi
     """
     regions = regions.copy()
     for pointer in pointers:
-        for outline in _outlines(pointer, contents, scale):
-            regions[outline] = _kind(pointer, contents, outline)
+        may_hang = pointer.movement in ("auto", "sway")
+        if isinstance(pointer.at, str) and may_hang and (things := contents.loose_things.named(pointer.at)):
+            log.info("found %d of %r", len(things), pointer.at)
+            named = np.zeros_like(regions)
+            contents.loose_things.draw(things, named)
+            _replace_bodies(regions, named)
+        elif (body := _clicked_body(pointer, regions, scale)).any():
+            if not may_hang:
+                regions[body] = _kind(pointer, contents, body)
+        else:
+            for outline in _outlines(pointer, contents, scale):
+                regions[outline | bodies_under(regions, outline)] = _kind(pointer, contents, outline)
     return regions
+
+
+def _replace_bodies(regions: np.ndarray, new: np.ndarray) -> None:
+    """Draw new bodies in place of the outlines that the same things already have."""
+    regions[bodies_under(regions, new > 0)] = RegionKind.STILL
+    np.copyto(regions, new, where=new > 0)
+
+
+def _clicked_body(pointer: Pointer, regions: np.ndarray, scale: np.ndarray) -> np.ndarray:
+    """The mask of a body that was already found; SAM might answer with one petal of it."""
+    clicked = np.zeros(regions.shape, bool)
+    if not isinstance(pointer.at, str):
+        x, y = np.multiply(pointer.at, scale).astype(int)
+        clicked[y : y + 1, x : x + 1] = True
+    return connected_to(clicked, np.isin(regions, BODIES))
 
 
 def _outlines(pointer: Pointer, contents: PhotoContents, scale: np.ndarray) -> list[np.ndarray]:
     if isinstance(pointer.at, str):
-        matches = hub.load(hub.OWL_VIT).select(contents.candidates, contents.size, [pointer.at])[:_MAX_MATCHES]
-        outlines = [contents.outliner.at(box=match.box).mask for match in matches if match.score >= _PEER_SCORE * matches[0].score]
+        outlines = [contents.outliner.at(box=box).mask for box in contents.finder.best_named(pointer.at)]
         log.info("found %d of %r", len(outlines), pointer.at)
     else:
         outlines = [contents.outliner.at([np.multiply(pointer.at, scale).tolist()]).mask]
@@ -109,4 +132,6 @@ def _kind(pointer: Pointer, contents: PhotoContents, outline: np.ndarray) -> Reg
         return kinds[likeliest]
     if pointer.movement == "auto":
         raise InputError(f"{pointer}: this seems to be rigid", hint="say how it moves: put sway:, flow: or flicker: before it")
+    if pointer.movement == "sway" and outline.mean() < _MAX_PENDANT_AREA:
+        return RegionKind.PENDANT
     return _OTHERWISE[pointer.movement]

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import math
+from collections.abc import Sequence
 from enum import IntEnum
 from pathlib import Path
 
@@ -9,7 +11,7 @@ import cv2
 import numpy as np
 
 from vidgen.imaging.areas import connected_to
-from vidgen.imaging.masks import distance_to, nearest_filled
+from vidgen.imaging.masks import distance_to, nearest_filled, share_by_component
 from vidgen.media import images
 from vidgen.media.masks import read_mask
 from vidgen.single_image.cinemagraph.grids import extent
@@ -18,8 +20,9 @@ from vidgen.single_image.cinemagraph.grids import extent
 class RegionKind(IntEnum):
     """What a pixel shows.
 
-    SMOKE includes steam. PAINTED is whatever a user marks that was not recognized. FOLIAGE sways in its place; CLOTH and a PLANT
-    are cut out, and sway before what is behind them. A LIGHT, such as lightning, flickers and keeps its shape.
+    SMOKE includes steam. PAINTED is whatever a user marks that was not recognized. FOLIAGE sways in its place. A PLANT, the CLOTH
+    of a flag, a DRAPE such as laundry, and a PENDANT such as a lantern are bodies: each connected area is cut out, and swings
+    before what is behind it. A LIGHT, such as lightning, flickers and keeps its shape.
     """
 
     STILL = 0
@@ -36,6 +39,8 @@ class RegionKind(IntEnum):
     CLOTH = 11
     PLANT = 12
     LIGHT = 13
+    DRAPE = 14
+    PENDANT = 15
 
 
 SUBSTANCES = {
@@ -44,15 +49,19 @@ SUBSTANCES = {
     "smoke": [RegionKind.SMOKE, RegionKind.FIRE],
     "fire": [RegionKind.FIRE],
     "plants": [RegionKind.FOLIAGE, RegionKind.PLANT],
-    "cloth": [RegionKind.CLOTH],
+    "cloth": [RegionKind.CLOTH, RegionKind.DRAPE, RegionKind.PENDANT],
     "lightning": [RegionKind.LIGHT],
 }
 """The kinds that a user means by each word."""
-EYE_CATCHING = [RegionKind[name] for name in ("SMOKE", "FIRE", "LIGHT", "FOUNTAIN", "FALL", "CLOTH", "PLANT")]
+BODIES = [RegionKind.PLANT, RegionKind.CLOTH, RegionKind.DRAPE, RegionKind.PENDANT]
+EYE_CATCHING = [RegionKind.SMOKE, RegionKind.FIRE, RegionKind.LIGHT, RegionKind.FOUNTAIN, RegionKind.FALL, *BODIES]
 """Kinds whose motion shows however small they are."""
-_PALETTE = "000000 87ceeb 20b2aa 4169e1 32cd32 da70d6 ff8c00 ffffff dc143c 9370db 9acd32 ff69b4 2e8b57 f0e68c"
+_PALETTE = "000000 87ceeb 20b2aa 4169e1 32cd32 da70d6 ff8c00 ffffff dc143c 9370db 9acd32 ff69b4 2e8b57 f0e68c ffb6c1 cd853f"
 _COLORS = np.frombuffer(bytes.fromhex(_PALETTE), np.uint8).reshape(-1, 3)
 """Of each kind in saved masks. None is a primary color, with which people paint masks that mean no kind."""
+_CUT_SHARE = 0.15
+"""Of a plant. Taking away less only corrects its outline."""
+_SEAM_EXTENTS = 0.002
 _TOUCH_UP_EXTENTS = 0.08
 """Paint that stays this close to a found region corrects its outline; other paint is a new region."""
 
@@ -63,7 +72,34 @@ def within(found: np.ndarray, mask: np.ndarray) -> np.ndarray:
     if not known.any():
         return mask * np.uint8(RegionKind.PAINTED)
     is_new = connected_to(distance_to(known) > _TOUCH_UP_EXTENTS * extent(mask.shape), mask & ~known)
-    return np.where(is_new, np.uint8(RegionKind.PAINTED), nearest_filled(found, known) * mask)
+    kinds = nearest_filled(restricted(found, mask), known) * mask
+    kinds[np.isin(kinds, BODIES) & (kinds != RegionKind.CLOTH) & ~known] = RegionKind.FOLIAGE  # a wall must not swing along
+    return np.where(is_new, np.uint8(RegionKind.PAINTED), kinds)
+
+
+def restricted(regions: np.ndarray, mask: np.ndarray) -> np.ndarray:
+    """The regions inside a mask. A plant that it cuts through would tear there, so that bends as foliage."""
+    is_cut = share_by_component(regions == RegionKind.PLANT, ~mask) > _CUT_SHARE
+    return np.where(is_cut, np.uint8(RegionKind.FOLIAGE), regions) * mask
+
+
+def bodies_under(regions: np.ndarray, mask: np.ndarray) -> np.ndarray:
+    """The whole of those bodies that lie mostly in a mask."""
+    return share_by_component(np.isin(regions, BODIES), mask) > 0.5
+
+
+def add_bodies(regions: np.ndarray, numbers: np.ndarray, kinds: Sequence[RegionKind]) -> None:
+    """Draw things into the regions, from a map that numbers them from 1, uint8 [H,W]. A still seam parts bodies that touch."""
+    drawn = np.array([RegionKind.STILL, *kinds], np.uint8)[numbers]
+    side = 2 * seam_pixels(regions.shape) + 1
+    is_seam = cv2.dilate(numbers, np.ones((side, side), np.uint8)) > numbers
+    drawn[is_seam & np.isin(drawn, BODIES)] = RegionKind.STILL
+    np.copyto(regions, drawn, where=numbers > 0)
+
+
+def seam_pixels(size: tuple[int, ...]) -> int:
+    """The width of the line between two bodies in a photo of (height, width)."""
+    return math.ceil(_SEAM_EXTENTS * extent(size))
 
 
 def resize_regions(regions: np.ndarray, size: tuple[int, ...]) -> np.ndarray:

@@ -1,27 +1,30 @@
-"""Draw a seamless loop from a photo and its motion, in this order: fluids, wind, flames, light, and the camera."""
+"""Draw a seamless loop from a photo and its motion, in this order: fluids, foliage, bodies, flames, light, and the camera."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 from typing import Protocol
 
 import cv2
 import numpy as np
 
-from vidgen.imaging.masks import components
+from vidgen.imaging.masks import nearest_filled
+from vidgen.single_image.cinemagraph.bodies import find_bodies
+from vidgen.single_image.cinemagraph.cutouts import Layers
 from vidgen.single_image.cinemagraph.flames import Flames, Flicker
 from vidgen.single_image.cinemagraph.fluids import fluid_layers
+from vidgen.single_image.cinemagraph.foliage import Foliage
 from vidgen.single_image.cinemagraph.grids import extent
 from vidgen.single_image.cinemagraph.motion import PhotoMotion
 from vidgen.single_image.cinemagraph.parallax import Parallax
 from vidgen.single_image.cinemagraph.regions import RegionKind, to_colors
-from vidgen.single_image.cinemagraph.swaying import Swaying
-from vidgen.single_image.cinemagraph.wind import Foliage, Wind
+from vidgen.single_image.cinemagraph.rigid import focus
+from vidgen.single_image.cinemagraph.swaying import Swinging, Waving, is_cloth, reach_pixels
+from vidgen.single_image.cinemagraph.wind import Wind
 
 FRAME_RATE, NUM_FRAMES = 24, 72
 
-_MIN_CUT_OUT_EXTENTS = 0.01
-"""Smaller pieces of cloth or plants are specks of an outline."""
 _OUTLINE_EXTENTS = 0.003
 
 
@@ -34,18 +37,42 @@ def render_loop(
     photo: np.ndarray, motion: PhotoMotion, num_frames: int = NUM_FRAMES, *, step: int = 1, seed: int = 0
 ) -> Iterator[np.ndarray]:
     """Every `step`-th frame of the loop, uint8 [H,W,3] like the photo. Each is drawn when it is asked for."""
-    layers = list(_layers(photo, motion, num_frames, np.random.default_rng(seed)))
-    camera = None if motion.camera is None else Parallax(photo, motion.camera, motion.strength, motion.frozen)
+    renderer = LoopRenderer(photo, motion, num_frames, seed)
     for index in range(0, num_frames, step):
-        time = index / num_frames
-        frame = photo.copy()
-        for layer in layers:
+        yield renderer.frame(index / num_frames)
+
+
+class LoopRenderer:
+    """The layers of a loop.
+
+    Attributes:
+        bodies: those that swing, from back to front.
+    """
+
+    def __init__(self, photo: np.ndarray, motion: PhotoMotion, num_frames: int, seed: int = 0) -> None:
+        random = np.random.default_rng(seed)
+        wind = Wind(motion.wind, num_frames, random.spawn(1)[0])
+        self._photo = photo
+        self._frozen = motion.frozen
+        self._plate, behind, self.bodies = _taken_apart(photo, motion, wind)
+        self._layers: list[_Layer] = [
+            *fluid_layers(self._plate, behind, num_frames, random),
+            *_foliage(photo, self._plate, behind, self.bodies, wind),
+            *self.bodies,
+            *_lights(photo, motion, num_frames, random),
+        ]
+        self._camera = None if motion.camera is None else Parallax(photo, motion.camera, motion.strength, motion.frozen)
+
+    def frame(self, time: float) -> np.ndarray:
+        """The frame at a share of the loop."""
+        frame = self._plate.copy()
+        for layer in self._layers:
             layer.draw(frame, time)
-        if camera is not None:
-            frame = camera.view(frame, time)
-        if motion.frozen is not None:
-            cv2.copyTo(photo, motion.frozen.view(np.uint8), frame)
-        yield frame
+        if self._camera is not None:
+            frame = self._camera.view(frame, time)
+        if self._frozen is not None:
+            cv2.copyTo(self._photo, self._frozen.view(np.uint8), frame)
+        return frame
 
 
 def motion_map(photo: np.ndarray, motion: PhotoMotion) -> np.ndarray:
@@ -57,17 +84,33 @@ def motion_map(photo: np.ndarray, motion: PhotoMotion) -> np.ndarray:
     return image
 
 
-def _layers(photo: np.ndarray, motion: PhotoMotion, num_frames: int, random: np.random.Generator) -> Iterator[_Layer]:
-    regions = motion.regions
-    yield from fluid_layers(photo, motion, num_frames, random)
-    wind = Wind(motion.wind, motion.strength, num_frames, random)
-    if (regions == RegionKind.FOLIAGE).any():
-        yield Foliage(regions, wind, random)
-    for kind in (RegionKind.PLANT, RegionKind.CLOTH):
-        for piece in components(regions == kind, round((_MIN_CUT_OUT_EXTENTS * extent(regions.shape)) ** 2)):
-            yield Swaying(photo, piece.in_frame(regions.shape), wind, random, is_plant=kind == RegionKind.PLANT)
-    if (fire := regions == RegionKind.FIRE).any():
-        yield Flames(photo, fire, motion.strength, num_frames, random)
-        yield Flicker(photo, fire, motion.strength, num_frames, random, flashes=False)
-    if (light := regions == RegionKind.LIGHT).any():
-        yield Flicker(photo, light, motion.strength, num_frames, random, flashes=True)
+def _taken_apart(photo: np.ndarray, motion: PhotoMotion, wind: Wind) -> tuple[np.ndarray, PhotoMotion, list[Swinging | Waving]]:
+    """The photo and its motion as they go on behind the bodies, and those."""
+    bodies = find_bodies(motion.regions)
+    if not bodies:
+        return photo, motion, []
+    layers = Layers(photo, [body.area for body in bodies])
+    moving: list[Swinging | Waving] = []
+    for index, body in enumerate(bodies):
+        strength = motion.strength_of(body.kind)
+        cut_out = layers.cut_out(index, strength * reach_pixels(body, photo.shape))
+        moving.append((Waving if is_cloth(body) else Swinging)(photo, body, cut_out, wind, strength))
+    regions, velocity = (nearest_filled(values, ~layers.is_filled) for values in (motion.regions, motion.velocity))
+    return layers.plate, replace(motion, regions=regions, velocity=velocity), moving
+
+
+def _foliage(
+    photo: np.ndarray, plate: np.ndarray, behind: PhotoMotion, bodies: list[Swinging | Waving], wind: Wind
+) -> Iterator[_Layer]:
+    if (behind.regions == RegionKind.FOLIAGE).any():
+        plants = [one for one in bodies if isinstance(one, Swinging) and one.body.kind == RegionKind.PLANT]
+        yield Foliage(plate, behind.regions, focus(photo, plate=plate), plants, wind, behind.strength_of(RegionKind.FOLIAGE))
+
+
+def _lights(photo: np.ndarray, motion: PhotoMotion, num_frames: int, random: np.random.Generator) -> Iterator[_Layer]:
+    if (fire := motion.regions == RegionKind.FIRE).any():
+        strength = motion.strength_of(RegionKind.FIRE)
+        yield Flames(photo, fire, strength, num_frames, random)
+        yield Flicker(photo, fire, strength, num_frames, random, flashes=False)
+    if (light := motion.regions == RegionKind.LIGHT).any():
+        yield Flicker(photo, light, motion.strength_of(RegionKind.LIGHT), num_frames, random, flashes=True)

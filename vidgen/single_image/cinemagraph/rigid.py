@@ -7,11 +7,18 @@ import numpy as np
 
 from vidgen.imaging.conditions import resize_image
 from vidgen.imaging.line_segments import line_segments
-from vidgen.single_image.cinemagraph.grids import extent, grid_size
+from vidgen.imaging.masks import blurred
+from vidgen.single_image.cinemagraph.grids import extent, grid_size, smoothed, touched_cells
 from vidgen.single_image.images import resize_mask
 
 _LINE_CELLS = 640
 _CONTRAST_CELLS = 240
+_FOCUS_CELLS = 384
+_FOCUS_REACH_EXTENTS = 0.012
+_NOISE_LEVELS = 2
+_SHARPEST_PERCENTILE = 97
+_FOCUS_RANGE = (0.3, 0.7)
+"""Shares of the sharpest place's sharpness, between which things come into focus."""
 
 
 def straight_edges(photo: np.ndarray, min_pixels: float) -> np.ndarray:
@@ -26,3 +33,21 @@ def contrast(photo: np.ndarray) -> np.ndarray:
     small = resize_mask(photo, grid_size(photo.shape, _CONTRAST_CELLS))
     ranges = cv2.morphologyEx(small, cv2.MORPH_GRADIENT, np.ones((3, 3), np.uint8))
     return resize_mask(np.maximum.reduce(cv2.split(ranges)), (photo.shape[0], photo.shape[1]))
+
+
+def _sharpness(photo: np.ndarray) -> np.ndarray:
+    """The finest detail around each place over coarser detail, which hardly depends on contrast; float32 on a coarse grid."""
+    small = resize_mask(photo, grid_size(photo.shape, _FOCUS_CELLS))
+    soft = blurred(small, 1)
+    fine, coarse = (
+        np.sqrt(smoothed(np.square(detail).mean(2), _FOCUS_REACH_EXTENTS)) for detail in (small - soft, soft - blurred(small, 3))
+    )
+    return np.minimum(fine, coarse) / (coarse + _NOISE_LEVELS)  # fine detail alone is grain
+
+
+def focus(photo: np.ndarray, among: np.ndarray | None = None, plate: np.ndarray | None = None) -> np.ndarray:
+    """0 where a photo, or else its plate, is blurred or plain, and 1 where it is about as sharp as the photo gets (in a mask)."""
+    values = _sharpness(photo)
+    sharpest = np.percentile(values if among is None else values[touched_cells(among, values.shape)], _SHARPEST_PERCENTILE)
+    values = values if plate is None else _sharpness(plate)
+    return np.interp(values / (sharpest + 1e-6), _FOCUS_RANGE, (0, 1)).astype(np.float32)

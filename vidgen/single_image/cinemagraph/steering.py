@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import logging
 import math
-from collections.abc import Sequence
-from dataclasses import dataclass, replace
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Literal, get_args
 
@@ -22,7 +22,15 @@ from vidgen.single_image.cinemagraph.grids import extent
 from vidgen.single_image.cinemagraph.motion import FLUIDS, Arrow, PhotoMotion, check_arrows, check_speed, estimate_motion
 from vidgen.single_image.cinemagraph.parallax import CameraMove, CameraPath
 from vidgen.single_image.cinemagraph.pointing import Pointer, check_pointers, pointed
-from vidgen.single_image.cinemagraph.regions import EYE_CATCHING, SUBSTANCES, RegionKind, read_regions, resize_regions, within
+from vidgen.single_image.cinemagraph.regions import (
+    EYE_CATCHING,
+    SUBSTANCES,
+    RegionKind,
+    read_regions,
+    resize_regions,
+    restricted,
+    within,
+)
 from vidgen.single_image.cinemagraph.rigid import contrast
 from vidgen.single_image.images import InputImage, Size, resize_mask, size_text
 from vidgen.weights.hub import OfflineError
@@ -39,6 +47,7 @@ _OUTLINE_EXTENTS = 0.012
 """So near to its outline, the contrast in a region is that of what stands beside it."""
 _MIN_VISIBLE_AREA, _MIN_AREA_IN_PORTRAIT = 0.05, 0.3
 """Shares of the photo. In a portrait, the viewer looks at the face."""
+_MAX_FACTOR = 10
 _PAINT_HINT = "paint what moves, and pass it as `mask`"
 
 CameraChoice = Literal["auto", "push", "pan", "orbit", "none"]
@@ -62,6 +71,7 @@ class Steering:
             movement is "sway", "flow", "flicker", "still", or "auto" for what suits it.
         camera: "push", "pan", "orbit" or "none". With "auto", it moves if nothing else visibly does, or if there is a depth map.
         depth: a depth map of the photo's shape, instead of the layers that are found.
+        strengths: a factor from 0 to 10 on the motion of some of the things that `only` names, such as {"sky": 0.5}.
 
     Raises:
         ConfigError: an unknown name, a velocity with arrows or with what sways or flickers, or a depth map without a camera.
@@ -75,10 +85,15 @@ class Steering:
     pointers: Sequence[tuple[tuple[float, float] | str, str]] = ()
     camera: CameraChoice = "auto"
     depth: Path | str | np.ndarray | None = None
+    strengths: Mapping[str, float] = field(default_factory=dict, hash=False)
 
     def __post_init__(self) -> None:
         if not set(self.only) <= set(SUBSTANCES):
             raise ConfigError(f"`only` {self.only!r}: expected a list of {', '.join(SUBSTANCES)}")
+        for name, factor in self.strengths.items():
+            if name not in SUBSTANCES or not 0 <= factor <= _MAX_FACTOR:
+                expected = f"one of {', '.join(SUBSTANCES)}, with a factor from 0 to {_MAX_FACTOR}"
+                raise ConfigError(f"a strength of {factor:g} for {name!r}: expected {expected}")
         if self.arrows and self.velocity is not None:
             raise ConfigError("arrows and a velocity: give one of them")
         if self.velocity is not None and any(movement in ("sway", "flicker") for _, movement in self.pointers):
@@ -91,7 +106,8 @@ class Steering:
     @property
     def needs_flow(self) -> bool:
         """Whether no other method can follow it."""
-        return bool(self.arrows) or self.velocity is not None or self.depth is not None or self.camera not in ("auto", "none")
+        moves_camera = self.depth is not None or self.camera not in ("auto", "none")
+        return bool(self.arrows or self.strengths) or self.velocity is not None or moves_camera
 
     @property
     def chooses_regions(self) -> bool:
@@ -134,7 +150,7 @@ def steered_motion(
     is_directed = bool(steering.arrows) or steering.velocity is not None
     is_recognized = True
     try:
-        regions = steered_regions(original, photo, steering, contents)
+        regions = steered_regions(original, photo, steering, contents, may_stand=may_stand)
     except NothingFoundError as error:
         if is_directed or steering.chooses_regions or (steering.camera == "none" and not may_stand):
             raise
@@ -142,7 +158,7 @@ def steered_motion(
         regions = np.zeros(photo.size, np.uint8)
         is_recognized = False
     if frozen is not None:
-        regions = regions * ~frozen
+        regions = restricted(regions, ~frozen)
 
     if steering.velocity is not None:
         motion = _with_velocity(regions, steering.velocity, original.size, scale, speed)
@@ -164,10 +180,19 @@ def steered_motion(
     if stands and not may_stand:
         hint = "move the `camera`, or `click` on what should move" if frozen is None else None
         raise NothingFoundError(f"{photo.name}: nothing moves: all of it is rigid or frozen", hint=hint)
-    return replace(motion, camera=camera, frozen=frozen)
+    return replace(_with_strengths(motion, steering.strengths), camera=camera, frozen=frozen)
 
 
-def steered_regions(original: InputImage, photo: InputImage, steering: Steering, contents: PhotoContents) -> np.ndarray:
+def _with_strengths(motion: PhotoMotion, strengths: Mapping[str, float]) -> PhotoMotion:
+    factors = np.ones(len(RegionKind), np.float32)
+    for name, kinds in SUBSTANCES.items():  # "fire" comes after "smoke", which includes it
+        factors[kinds] = strengths.get(name, 1)
+    return replace(motion, velocity=motion.velocity * factors[motion.regions, None], factors=tuple(factors.tolist()))
+
+
+def steered_regions(
+    original: InputImage, photo: InputImage, steering: Steering, contents: PhotoContents, *, may_stand: bool = False
+) -> np.ndarray:
     """The `RegionKind` of each pixel of the photo, before anything is frozen.
 
     Raises:
@@ -177,7 +202,7 @@ def steered_regions(original: InputImage, photo: InputImage, steering: Steering,
     _checked_pointers(steering, original)  # before any network runs
     if steering.mask is not None:
         moves_camera = steering.camera not in ("auto", "none")
-        regions = resize_regions(read_regions(steering.mask, original.pixels, allow_empty=moves_camera), photo.size)
+        regions = resize_regions(read_regions(steering.mask, original.pixels, allow_empty=moves_camera or may_stand), photo.size)
         needs_kinds = steering.only or (not steering.arrows and steering.velocity is None)
         if needs_kinds and np.isin(regions, (RegionKind.STILL, RegionKind.PAINTED)).all():
             try:
@@ -236,7 +261,8 @@ def _wants_camera(steering: Steering, contents: PhotoContents, regions: np.ndarr
         return False
     only_stills = not steering.only and steering.mask is None and all(movement == "still" for _, movement in steering.pointers)
     min_area = _MIN_AREA_IN_PORTRAIT if contents.is_portrait else _MIN_VISIBLE_AREA
-    return only_stills and not steering.needs_flow and not shows_motion(contents.photo, regions, min_area)
+    is_directed = bool(steering.arrows) or steering.velocity is not None
+    return only_stills and not is_directed and not shows_motion(contents.photo, regions, min_area)
 
 
 def _sky_and_ground(contents: PhotoContents) -> list[np.ndarray]:
@@ -289,7 +315,7 @@ def _velocity(given: tuple[float, float] | Path | str, size: Size) -> np.ndarray
     """Pixels per frame, float32 [H,W,2] or [1,1,2]; 0 where a file has none."""
     if not isinstance(given, Path | str):
         return np.array([[given]], np.float32)
-    field, known = read_flow(given)
-    if field.shape[1:] != size:
-        raise InputError(f"{paths.display(given)}: {size_text(field.shape[1:])}, but its image is {size_text(size)}")
-    return np.ascontiguousarray(field.where(known, 0).permute(1, 2, 0).numpy())
+    flow, known = read_flow(given)
+    if flow.shape[1:] != size:
+        raise InputError(f"{paths.display(given)}: {size_text(flow.shape[1:])}, but its image is {size_text(size)}")
+    return np.ascontiguousarray(flow.where(known, 0).permute(1, 2, 0).numpy())

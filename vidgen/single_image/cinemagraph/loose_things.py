@@ -1,0 +1,115 @@
+"""What would swing in a breeze: blooms, leaves and things that hang, if the photo is about them and nobody holds or wears them."""
+
+from __future__ import annotations
+
+from functools import cached_property
+from typing import NamedTuple
+
+import numpy as np
+
+from vidgen.imaging.areas import connected_to
+from vidgen.imaging.masks import blurred, grown, union, without_small
+from vidgen.single_image.cinemagraph import head
+from vidgen.single_image.cinemagraph.grids import extent
+from vidgen.single_image.cinemagraph.head import CERTAIN, LIKELY, SUSPECTED
+from vidgen.single_image.cinemagraph.naming import Finder, Match
+from vidgen.single_image.cinemagraph.outlining import Outliner, numbered
+from vidgen.single_image.cinemagraph.plants import PlantMaps, find_plants
+from vidgen.single_image.cinemagraph.regions import RegionKind, add_bodies
+from vidgen.single_image.cinemagraph.rigid import focus
+from vidgen.single_image.images import resize_mask
+from vidgen.weights import hub
+
+_SALIENCE_BLUR_PATCHES = 0.7
+_SALIENT_PERCENTILE = 97
+_SALIENCE_RANGE = 0.5
+"""How much lower a backdrop's cosine is than that of the subject."""
+_MIN_SALIENCE = 0.6
+_MIN_PLANT_AREA = 0.008
+"""Share of the photo, from which SAM is asked."""
+_MIN_THING_SHARE = 0.1
+"""Of what is salient, which must be man-made for OWL-ViT to be asked."""
+_MIN_BOX_SHARE = 0.3
+"""Of its box, which a hanging thing fills."""
+_MIN_PERSON_AREA = 0.006
+"""Share of the photo. A bee is smaller, and rides on its bloom."""
+
+
+class Thing(NamedTuple):
+    """A rough mask, on the outliner's grid, and its kind."""
+
+    mask: np.ndarray
+    kind: RegionKind
+
+
+class LooseThings:
+    """Finds them in a photo, uint8 [H,W,3]. All maps are on the outliner's grid."""
+
+    def __init__(self, photo: np.ndarray, recognition: head.Recognition, outliner: Outliner, finder: Finder) -> None:
+        self._photo = photo
+        self._recognition = recognition
+        self._outliner = outliner
+        self._finder = finder
+        self._grid = outliner.grid
+        self._patch_cells = head.PATCH_EXTENTS * extent(self._grid)
+
+    def plants(self) -> list[Thing]:
+        """Blooms, leaves and fruit that are in focus; none without SAM."""
+        plant = self._probability("plant")
+        near, bloom = (resize_mask(values, self._grid) for values in (self._recognition.near, self._recognition.bloom))
+        is_near_plant = (plant > LIKELY) & (near > CERTAIN)
+        if is_near_plant.mean() < _MIN_PLANT_AREA or not self._outliner.is_available:
+            return []
+        in_focus = resize_mask(focus(self._photo, is_near_plant), self._grid)
+        masks = find_plants(self._outliner, PlantMaps(plant, bloom, near, self._salience, in_focus))
+        return self._stilled_by_people([Thing(mask, RegionKind.PLANT) for mask in masks])
+
+    def hanging(self) -> list[Thing]:
+        """Laundry, lanterns and the like; none without SAM or OWL-ViT."""
+        share = np.average(self._probability("thing", "cloth"), weights=self._salience**2)
+        if share < _MIN_THING_SHARE or not self._outliner.is_available:
+            return []
+        if hub.find(hub.OWL_VIT, otherwise="what hangs stays still") is None:
+            return []
+        things = self._outlined(self._finder.hanging())
+        return self._stilled_by_people([thing for thing in things if self._salience[thing.mask].mean() > _MIN_SALIENCE])
+
+    def named(self, name: str) -> list[Thing]:
+        """All things of an English name, if they hang. Raises `OfflineError` if a network is missing."""
+        return self._outlined(self._finder.hanging_named(name))
+
+    def draw(self, things: list[Thing], regions: np.ndarray) -> None:
+        """Add things to the regions of the photo, with exact outlines."""
+        if things:
+            masks, kinds = zip(*things, strict=True)
+            add_bodies(regions, numbered(self._photo, masks), kinds)
+
+    def _probability(self, *names: str) -> np.ndarray:
+        return resize_mask(head.probability_of(self._recognition.probabilities, *names), self._grid)
+
+    @cached_property
+    def _salience(self) -> np.ndarray:
+        """1 on what the photo is about, and 0 on its backdrop."""
+        cosines = resize_mask(blurred(self._recognition.salience, _SALIENCE_BLUR_PATCHES), self._grid)
+        return (1 - (np.percentile(cosines, _SALIENT_PERCENTILE) - cosines) / _SALIENCE_RANGE).clip(0, 1)
+
+    def _outlined(self, matches: list[Match]) -> list[Thing]:
+        """Those of which SAM is sure enough. One with lettering keeps its shape, and lettering alone is no thing."""
+        lettering = self._probability("lettering")
+        things = []
+        for box, kind in matches:
+            mask, score = self._outliner.in_box(box)
+            fills_its_box = mask.mean() > _MIN_BOX_SHARE * np.prod(box[2:] - box[:2])
+            if score > LIKELY and fills_its_box and lettering[mask].mean() < LIKELY:
+                things.append(Thing(mask, RegionKind.PENDANT if lettering[mask].max() > SUSPECTED else kind))
+        return things
+
+    def _stilled_by_people(self, things: list[Thing]) -> list[Thing]:
+        """The things, of which those are STILL that touch a person or an animal, or a thing that does.
+
+        The head takes an empty glove or a fleshy petal for a person, so only what it sees beside the things counts.
+        """
+        together = grown(union((thing.mask for thing in things), self._grid), self._patch_cells)
+        people = without_small((self._probability("being") > LIKELY) & ~together, _MIN_PERSON_AREA * together.size)
+        is_held = connected_to(grown(people, self._patch_cells), together)
+        return [Thing(mask, RegionKind.STILL if is_held[mask].any() else kind) for mask, kind in things]

@@ -58,10 +58,18 @@ def _click(text: str) -> tuple[tuple[float, float], str]:
     return _pair(place, "X,Y or HOW:X,Y, such as sway:320,200"), movement
 
 
+def _factor(text: str) -> tuple[str, float]:
+    name, _, factor = text.partition(":")
+    try:
+        return name, float(factor)
+    except ValueError:
+        raise ValueError("expected WHAT:FACTOR, such as sky:0.5") from None
+
+
 class Animate(Shaped, OneImage, ClipTask):
     """Animate a still image, loop a clip, or learn one (SinGAN).
 
-    In a photo, sky and water flow, plants and flags sway and flames flicker in a loop; if none would show, the camera moves.
+    In a photo, sky and water flow, plants and laundry sway and flames flicker in a loop; if none would show, the camera moves.
     A clip becomes a loop of its own frames, or new video of any length.
     """
 
@@ -124,6 +132,10 @@ class Animate(Shaped, OneImage, ClipTask):
     """Smoothness of the motion (SinGAN's beta)."""
     motion: Annotated[float, Field(ge=0, le=10)] = 1.0
     """Speed; 2 moves a still image about twice as fast."""
+    motion_of: Annotated[
+        tuple[Annotated[str, AfterValidator(lambda text: _factor(text) and text)], ...], Option("WHAT:FACTOR")
+    ] = ()
+    """Speed of one thing that --only names, such as sky:0.5; can be repeated."""
     score: bool = False
     """Measure motion, sharpness and border artifacts."""
     quality: VideoQuality = "good"
@@ -148,6 +160,7 @@ class Animate(Shaped, OneImage, ClipTask):
                 "save_mask": self.save_mask,
                 "camera": moves_camera,
                 "depth": self.depth,
+                "motion_of": self.motion_of,
             }.items():
                 if value:
                     raise ConfigError(f"`{name}`: the method {self.method} moves the whole image", hint="leave out `method`")
@@ -170,7 +183,8 @@ class Animate(Shaped, OneImage, ClipTask):
         velocity = _pair(self.direction) if self.direction else self.flow
         arrows = [_arrow(text) for text in self.arrow]
         pointers: list[tuple[tuple[float, float] | str, str]] = [*map(_word, self.find), *map(_click, self.click)]
-        return Steering(self.only, self.mask, self.freeze, arrows, velocity, pointers, self.camera, self.depth)
+        strengths = dict(map(_factor, self.motion_of))
+        return Steering(self.only, self.mask, self.freeze, arrows, velocity, pointers, self.camera, self.depth, strengths)
 
     def placed(self) -> Animate:
         """Set the default output, next to the input."""

@@ -3,33 +3,41 @@
 from __future__ import annotations
 
 import functools
+import re
 import tempfile
 import threading
 from collections.abc import Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass
 from fractions import Fraction
 from pathlib import Path
-from typing import Any
+from typing import Annotated, Any
 
 import numpy as np
-from fastapi import FastAPI
+from fastapi import FastAPI, Query
 from fastapi.responses import Response
 
 from vidgen import progress
+from vidgen.errors import ConfigError, InputError
+from vidgen.imaging.weather import FALLING, Weather
 from vidgen.media import images
 from vidgen.media.frames import open_sink
 from vidgen.single_image.cinemagraph.contents import PhotoContents
-from vidgen.single_image.cinemagraph.framing import frame_around, largest_crop
+from vidgen.single_image.cinemagraph.framing import Framing, frame_around, largest_crop
 from vidgen.single_image.cinemagraph.motion import PhotoMotion
-from vidgen.single_image.cinemagraph.regions import resize_regions, to_colors, within
-from vidgen.single_image.cinemagraph.rendering import FRAME_RATE, NUM_FRAMES, motion_map, render_loop
+from vidgen.single_image.cinemagraph.regions import BODIES, RegionKind, resize_regions, to_colors, within
+from vidgen.single_image.cinemagraph.rendering import FRAME_RATE, NUM_FRAMES, LoopRenderer, motion_map
 from vidgen.single_image.cinemagraph.steering import NothingFoundError, Steering, largest_side, steered_motion, steered_regions
 from vidgen.single_image.images import InputImage
+from vidgen.single_image.results import Animation
+from vidgen.single_image.weather import add_weather
+from vidgen.studio import loop_gifs
 from vidgen.studio.drafts import Draft
 from vidgen.studio.edits import Arrows
 from vidgen.studio.jobs import Job
-from vidgen.studio.loops import GROUPS, Loop
+from vidgen.studio.loops import BRUSHES, GROUPS, Loop
 from vidgen.studio.projects import UNKNOWN, Clip, Project, read_map
+from vidgen.studio.pulling import Pulling
 from vidgen.studio.results import Word, decimal, new_result, option
 from vidgen.studio.state import Studio
 
@@ -41,23 +49,29 @@ _ARROW_FRAMES = 4 * FRAME_RATE
 
 def add_routes(app: FastAPI, studio: Studio) -> None:
     """Add them."""
+    latest: dict[str, Pulling] = {}  # of the project whose draft was made last
 
-    def planned(name: str) -> _Plan:
+    def planned(name: str, side: int = _PREVIEW_SIDE) -> _Plan:
         project = studio.projects.get(name)
-        return _Plan(project, _photo(studio.clip_of(project), _PREVIEW_SIDE), Loop.read(project.loop))
+        return _Plan(project, _photo(studio.clip_of(project), side), Loop.read(project.loop))
 
     @app.post("/api/projects/{name}/loop/draft")
     def draft(name: str) -> dict[str, Any]:
         """The loop as a small reel, and a reel of one frame that shows what moves.
 
-        `window` is what the loop's shape keeps: left, top, right and bottom, in shares of the photo. `groups` can be switched off.
+        `window` is what the loop's shape keeps: left, top, right and bottom, in shares of the photo. `groups` can be switched off,
+        `things` can be pulled, and `gifs` can be saved.
         """
         with studio.waiting():
             plan = planned(name)
             motion, photo = plan.motion(), plan.photo.small
             loop = Draft(photo.size, FRAME_RATE / _PREVIEW_STEP, len(range(0, plan.loop.num_frames, _PREVIEW_STEP)))
-            for frame in plan.preview(motion):
+            renderer, framing = plan.renderer(motion), plan.framing(motion)
+            for frame in plan.frames(renderer, _PREVIEW_STEP):
                 loop.add(frame)
+            pair = [framing.of(frame) for frame in plan.frames(renderer, stop=2)]
+            latest.clear()
+            latest[name] = pulling = Pulling(renderer, photo.size)
             still = Draft(photo.size, FRAME_RATE, 1)
             still.add(motion_map(photo.pixels, motion))
             return {
@@ -65,9 +79,29 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
                 "map": studio.drafts.keep(still).describe(),
                 "description": motion.description,
                 "groups": _groups(motion.regions, plan.loop),
-                "window": plan.window(motion),
+                "window": plan.window(framing),
+                "things": pulling.describe(),
+                "gifs": loop_gifs.offers(pair, max(photo.size), max(plan.photo.original.size), plan.loop.num_frames),
                 "note": plan.note(),
             }
+
+    @app.get("/api/projects/{name}/loop/things/{index}")
+    def poses(name: str, index: int, time: Annotated[float, Query(ge=0, le=1)] = 0) -> list[str]:
+        """Frames in which one of the draft's things is pulled from side to side."""
+        if (pulling := latest.get(name)) is None:
+            plan = planned(name)
+            pulling = Pulling(plan.renderer(plan.motion()), plan.photo.small.size)
+        return pulling.poses(index, time)
+
+    @app.get("/api/projects/{name}/loop/gif")
+    def gif(name: str, side: Annotated[int, Query(ge=1, le=max(loop_gifs.SIDES))]) -> Response:
+        """The loop at one of the sizes that its draft offers."""
+        with studio.waiting():
+            plan = planned(name, max(side, _PREVIEW_SIDE))
+            motion = plan.motion()
+            framing = plan.framing(motion)
+            framing = Framing(framing.window, loop_gifs.scaled(framing.size, side / max(plan.photo.small.size)))
+            return Response(loop_gifs.encode_gif(map(framing.of, plan.frames(plan.renderer(motion)))), media_type="image/gif")
 
     @app.post("/api/projects/{name}/loop/preview")
     def preview(name: str) -> Response:
@@ -80,7 +114,7 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
             except NothingFoundError:
                 return Response(headers={"X-Motion": "nothing moves yet; brush over what should"})
             with open_sink(path := Path(folder, "loop.mp4"), time_base=1 / rate, frame_rate=rate) as sink:
-                for index, frame in enumerate(plan.preview(motion)):
+                for index, frame in enumerate(plan.frames(plan.renderer(motion), _PREVIEW_STEP)):
                     sink.write(frame, index, 1)
             return Response(path.read_bytes(), media_type="video/mp4", headers={"X-Motion": motion.description})
 
@@ -91,13 +125,28 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
         loop = Loop.read(project.loop)
 
         def work(job: Job) -> None:
-            with new_result(project, job, "loop", before="clip" if loop.aspect is None else None) as (out, record):
+            with (
+                _in_plain_words(),
+                new_result(project, job, "loop", before="clip" if loop.aspect is None else None) as (out, record),
+            ):
                 plan = _Plan(project, _photo(clip, largest_side(clip.size)), loop)
                 command = ["animate", clip.path, "--loop", *plan.options(out.with_suffix(".mask.png")), "-o"]
                 record(command)
                 job.call([*command, out])
 
         return studio.jobs.start(project.id, "film", work)
+
+
+@contextmanager
+def _in_plain_words() -> Iterator[None]:
+    """Errors name parameters in backticks, which the page does not have."""
+    try:
+        yield
+    except (InputError, ConfigError) as error:
+        message = re.sub(r"^`(\w+)`", r"\1", str(error).removeprefix("`find` "))
+        hint = "click on what should move, or brush over it" if "`" in (error.hint or "") else error.hint
+        error.args, error.hint = (message,), hint
+        raise
 
 
 @dataclass(frozen=True)
@@ -130,26 +179,41 @@ class _Plan:
 
     def motion(self) -> PhotoMotion:
         """Raises `NothingFoundError` if nothing moves."""
-        with self.photo.lock:
+        loop, photo = self.loop, self.photo
+        with photo.lock, _in_plain_words():
             mask = self._mask()
-            steering = Steering(
-                mask=mask, arrows=self._arrows(), pointers=self.loop.pointers if mask is None else (), camera=self.loop.camera
+            pointers = loop.pointers if mask is None else ()
+            steering = Steering(mask=mask, arrows=self._arrows(), pointers=pointers, camera=loop.camera, strengths=loop.factors)
+            return steered_motion(
+                photo.original, photo.small, steering, loop.strength, photo.contents, may_stand=bool(loop.weather)
             )
-            return steered_motion(self.photo.original, self.photo.small, steering, self.loop.strength, self.photo.contents)
 
-    def preview(self, motion: PhotoMotion) -> Iterator[np.ndarray]:
-        frames = render_loop(self.photo.small.pixels, motion, self.loop.num_frames, step=_PREVIEW_STEP)
-        return progress.follow(frames, "rendering the preview", self.loop.num_frames // _PREVIEW_STEP)
+    def renderer(self, motion: PhotoMotion) -> LoopRenderer:
+        return LoopRenderer(self.photo.small.pixels, motion, self.loop.num_frames)
 
-    def window(self, motion: PhotoMotion) -> list[float] | None:
-        if self.loop.aspect is None:
-            return None
+    def frames(self, renderer: LoopRenderer, step: int = 1, stop: int | None = None) -> Iterator[np.ndarray]:
+        """Every `step`-th frame of the loop with its weather, or only the first `stop` of those."""
+        times = np.arange(0, self.loop.num_frames, step) / self.loop.num_frames
+        drawn = times[:stop].tolist()
+        animation = Animation(map(renderer.frame, drawn), Fraction(FRAME_RATE, step), [self.photo.small.pixels], len(times))
+        if self.loop.weather:
+            animation = add_weather(animation, Weather.parse(self.loop.weather, FALLING), seed=0)
+        return progress.follow(animation.frames, "rendering the loop", len(drawn))
+
+    def framing(self, motion: PhotoMotion) -> Framing:
         small = self.photo.small
+        if self.loop.aspect is None:
+            return Framing(np.s_[:, :], small.size)
         runs_networks = not self._needs_mask or motion.camera is not None  # as the command will
         contents = self.photo.contents if runs_networks else PhotoContents(small.pixels)
         across, down = map(int, self.loop.aspect.split(":"))
-        rows, columns = frame_around(contents.interest(motion.regions), largest_crop(small.size, across / down)).window
-        height, width = small.size
+        return frame_around(contents.interest(motion.regions), largest_crop(small.size, across / down))
+
+    def window(self, framing: Framing) -> list[float] | None:
+        if self.loop.aspect is None:
+            return None
+        rows, columns = framing.window
+        height, width = self.photo.small.size
         return [columns.start / width, rows.start / height, columns.stop / width, rows.stop / height]
 
     def note(self) -> str | None:
@@ -176,10 +240,11 @@ class _Plan:
         changed: dict[str, object] = {}
         if loop.like is None:
             options += [("arrow", "{},{}:{},{}".format(*map(decimal, arrow))) for arrow in self._arrows()]
+            options += [("motion-of", f"{name}:{decimal(factor)}") for name, factor in loop.factors.items()]
             changed = {"camera": loop.camera != "auto" and loop.camera, "strength": loop.strength != 1 and decimal(loop.strength)}
         else:
             options.append(("like", self.project.file(loop.like)))
-        changed |= {"num-frames": loop.num_frames != NUM_FRAMES and loop.num_frames, "aspect": loop.aspect}
+        changed |= {"num-frames": loop.num_frames != NUM_FRAMES and loop.num_frames, "aspect": loop.aspect, "weather": loop.weather}
         options += [(name, value) for name, value in changed.items() if value]
         return [word for name, value in options for word in option(name, value)]
 
@@ -203,8 +268,10 @@ class _Plan:
         regions = regions * ~np.isin(regions, [kind for group in self.loop.off for kind in GROUPS[group]])
         if (strokes := self.project.painted_path(0, "motion")).is_file():
             painted = read_map(strokes, (regions.shape[0], regions.shape[1]))
-            regions = within(regions, np.where(painted == UNKNOWN, regions, painted) > 0)
-        if not regions.any() and self.loop.camera in ("auto", "none"):
+            sways = (painted == BRUSHES.index("sways")) & ~np.isin(regions, BODIES)
+            regions = within(regions, (np.where(painted == UNKNOWN, regions, painted) > 0) & ~sways)
+            regions[sways] = RegionKind.FOLIAGE
+        if not regions.any() and self.loop.camera in ("auto", "none") and not self.loop.weather:
             raise NothingFoundError("nothing moves; switch something on, brush over what should move, or move the camera")
         return to_colors(resize_regions(regions, original.size))
 

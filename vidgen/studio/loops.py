@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Literal
+from typing import Annotated, Literal
 
 from pydantic import Field
 
@@ -12,16 +12,20 @@ from vidgen.single_image.cinemagraph.steering import CameraChoice
 from vidgen.studio.edits import Document
 
 Group = Literal["sky", "water", "wind", "flames", "smoke", "light"]
-GROUPS: dict[Group, list[RegionKind]] = {
-    "sky": SUBSTANCES["sky"],
-    "water": SUBSTANCES["water"],
-    "wind": SUBSTANCES["plants"] + SUBSTANCES["cloth"],
-    "flames": SUBSTANCES["fire"],
-    "smoke": [RegionKind.SMOKE],
-    "light": SUBSTANCES["lightning"],
+_SUBSTANCES: dict[Group, list[str]] = {
+    "sky": ["sky"],
+    "water": ["water"],
+    "wind": ["plants", "cloth"],
+    "flames": ["fire"],
+    "smoke": ["smoke"],
+    "light": ["lightning"],
 }
+GROUPS = {group: [kind for name in names for kind in SUBSTANCES[name]] for group, names in _SUBSTANCES.items()}
+GROUPS["smoke"] = [RegionKind.SMOKE]
 """What one switch of the page stills."""
 Movement = Literal["sway", "flow", "flicker", "still"]
+BRUSHES = ("still", "moves", "sways")
+"""What the ids of a photo's strokes mean."""
 _MAX_POINTERS = 50
 
 
@@ -45,6 +49,8 @@ class Loop(Document):
 
     camera: CameraChoice = "auto"
     strength: float = Field(default=1, gt=0, le=10)
+    strengths: dict[Group, Annotated[float, Field(gt=0, le=10)]] = Field(default_factory=dict)
+    weather: Literal["rain", "snow"] | None = None
     num_frames: int = Field(default=NUM_FRAMES, ge=2, le=600)
     aspect: str | None = Field(default=None, pattern=r"^[1-9]\d?:[1-9]\d?$")
     off: list[Group] = Field(default_factory=list, max_length=len(GROUPS))
@@ -52,6 +58,11 @@ class Loop(Document):
     clicks: list[Click] = Field(default_factory=list, max_length=_MAX_POINTERS)
     like: str | None = Field(default=None, max_length=200)
     """The id of a clip among the project's files, whose motion the photo gets."""
+
+    @property
+    def factors(self) -> dict[str, float]:
+        """The `strengths` as `Steering` takes them."""
+        return {name: factor for group, factor in self.strengths.items() if factor != 1 for name in _SUBSTANCES[group]}
 
     @property
     def pointers(self) -> list[tuple[tuple[float, float] | str, str]]:

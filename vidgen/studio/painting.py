@@ -17,6 +17,7 @@ from vidgen.imaging import conditions
 from vidgen.labeling.outlines import Outliner
 from vidgen.labeling.prompts import Prompt
 from vidgen.studio.edits import Document
+from vidgen.studio.loops import BRUSHES
 from vidgen.studio.projects import UNKNOWN, MapKind, canvas_size, is_saved, read_map, reduced, save_painted
 from vidgen.studio.reels import frame_response
 from vidgen.studio.state import Studio
@@ -104,6 +105,8 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
                 raise InputError(f"the map has {count} pixels; expected {width}x{height}")
             ids = np.fromfile(uploaded, np.uint8)
         known = len(project.details().classes)
+        if kind == "motion":
+            known = max(known, len(BRUSHES))
         if ((ids >= known) & (ids != UNKNOWN)).any():
             raise InputError(f"the map has a class that is not in the palette; reload the page ({known} classes)")
         painting = (project, index, ids.reshape(height, width), clip.size, stored)

@@ -1,19 +1,20 @@
-// The Animate mode: switches, clicks, words, arrows and two brushes steer the motion of a photo, whose loop plays on the canvas.
+// The Animate mode: switches, clicks, words, arrows and brushes steer the motion of a photo, whose loop plays on the canvas.
 
 import { choose, send, takeDrops } from "./files.js";
 import { Snapshots } from "./grid.js";
 import { begin } from "./jobs.js";
 import { setClasses } from "./palette.js";
+import { Pull, thingAt } from "./pull.js";
 import { Refusal, post } from "./server.js";
 import { unmount } from "./timeline.js";
-import { $, busy, capitalized, coalesced, make, markChoice, onChoice, say, swatch } from "./ui.js";
+import { $, busy, capitalized, coalesced, guarded, make, markChoice, onChoice, say, swatch } from "./ui.js";
 import { dot, outlined, spotlight } from "./view.js";
-import { watch } from "./watch.js";
+import { downloadAnimation, watch } from "./watch.js";
 import { offerWipe, setWipe } from "./wipe.js";
 import { chooseTool, isWorking, readMap, route, saver, state, view } from "./workspace.js";
 
-const BRUSHES = [{ name: "Stays still", color: [229, 72, 77] }, { name: "Moves", color: [47, 191, 113] }];
-const GROUPS = { sky: "Sky", water: "Water", wind: "Wind in plants and cloth", flames: "Flames", smoke: "Smoke and steam", light: "Light" };
+const BRUSHES = [{ name: "Stays still", color: [229, 72, 77] }, { name: "Moves", color: [47, 191, 113] }, { name: "Sways", color: [240, 180, 41] }];
+const GROUPS = { sky: "Sky", water: "Water", wind: "Wind", flames: "Flames", smoke: "Smoke and steam", light: "Light" };
 const HEAD = 12; // of an arrow, in pixels of the screen
 let draft = null; // the latest answer of the server
 let photo = null;
@@ -61,7 +62,13 @@ function showSettings() {
   $("missing").textContent = capitalized(draft?.note ?? "");
   const toggle = ({ name, color }) => {
     const onchange = ({ target }) => change({ off: [...loop.off.filter((other) => other !== name), ...(target.checked ? [] : [name])] });
-    return make("label", {}, swatch(color), GROUPS[name], make("input", { type: "checkbox", name, checked: !loop.off.includes(name), onchange }));
+    const checked = !loop.off.includes(name);
+    const strength = make("input", {
+      type: "range", min: 0.25, max: 3, step: 0.25, value: loop.strengths[name] ?? 1,
+      ariaLabel: `Strength: ${GROUPS[name]}`, disabled: !checked, hidden: Boolean(loop.like),
+      onchange: ({ target }) => change({ strengths: { ...loop.strengths, [name]: Number(target.value) } }),
+    });
+    return make("div", {}, make("label", {}, swatch(color), GROUPS[name], make("input", { type: "checkbox", name, checked, onchange })), strength);
   };
   const switchedOff = loop.off.map((name) => ({ name, color: [90, 90, 90] }));
   $("groups").replaceChildren(...(draft?.groups ?? switchedOff).map(toggle));
@@ -75,7 +82,16 @@ function showSettings() {
   markChoice($("path"), loop.camera);
   markChoice($("length"), loop.num_frames);
   markChoice($("aspect"), loop.aspect);
+  markChoice($("falling"), loop.weather);
+  $("gifs").replaceChildren(...(draft?.gifs ?? []).map(gifButton));
+  $("gifs").parentElement.hidden = !draft?.gifs;
   view.draw();
+}
+
+function gifButton({ side, width, height, weight }) {
+  const download = () => downloadAnimation(`loop/gif?side=${side}`, `${state.project.id}-${side}.gif`);
+  const onclick = guarded(() => busy("Saving the GIF", saver.flush().then(download)));
+  return make("button", { onclick }, `${width} × ${height}`, make("small", {}, `about ${weight}`));
 }
 
 function saveLoop(loop, saved) {
@@ -116,14 +132,20 @@ function touches(place, [a, b]) {
   return view.isNear(place, { x: a.x + along * dx, y: a.y + along * dy });
 }
 
+// A drag pulls the thing that it starts on, and draws an arrow anywhere else.
 const gesture = {
   down(place) {
-    this.ends = [place, place];
+    const index = thingAt(draft?.things ?? [], place);
+    if (index >= 0) this.pull = new Pull(draft.things, index, place);
+    else this.ends = [place, place];
   },
   drag(place) {
+    this.pull?.drag(place);
     if (this.ends) this.ends[1] = place;
   },
   up() {
+    this.pull?.release();
+    this.pull = null;
     if (!this.ends) return;
     const [[a, b], { arrows, pixel }] = [this.ends, state.project];
     this.ends = null;
@@ -149,7 +171,7 @@ export const animate = {
     markChoice($("movement"), movement);
     setWipe(30);
     showStill();
-    if (!state.project.loop.like) say("Drag arrows to steer sky and water. The preview is a draft: the saved video is sharper and smoother.");
+    if (!state.project.loop.like) say("Drag a thing to swing it, or sky and water to steer them. The preview is a draft: the saved video is sharper and smoother.");
   },
   show() {
     photo = view.photo;
@@ -184,5 +206,6 @@ $("like").onclick = () => choose($("like-file"), takeClip);
 takeDrops($("like"), takeClip);
 $("strength").onchange = () => change({ strength: Number($("strength").value) });
 onChoice($("path"), (camera) => change({ camera }));
+onChoice($("falling"), (weather) => change({ weather: weather || null }));
 onChoice($("length"), (frames) => change({ num_frames: Number(frames) }));
 onChoice($("aspect"), (aspect) => change({ aspect: aspect || null }));

@@ -82,15 +82,16 @@ export function offer(reel) {
   $("steady").hidden = !canBeChecked(reel);
   const companion = (file) => link(file, { download: `${state.project.id}-${file}` }, COMPANIONS[file.slice(file.indexOf(".") + 1)]);
   const withSound = reel.has_sound && reel.file.endsWith(".mp4") ? [link(reel.file, { target: "_blank" }, "Play with sound")] : [];
-  const converter = ([kind, text]) => make("button", { value: kind, onclick: guarded(() => busy("Converting", downloadAs(reel, kind))) }, text);
+  const convert = (kind) => downloadAnimation(`reels/${reel.id}/${kind}`, reel.download.replace(/\w+$/, kind));
+  const converter = ([kind, text]) => make("button", { value: kind, onclick: guarded(() => busy("Converting", convert(kind))) }, text);
   const converters = reel.has_maps ? [] : Object.entries(ANIMATED_IMAGES).map(converter);
   $("files").replaceChildren(...withSound, ...reel.companions.map(companion), ...converters);
 }
 
-async function downloadAs(reel, kind) {
-  const answer = await ask(route(`reels/${reel.id}/${kind}`));
+export async function downloadAnimation(path, name) {
+  const answer = await ask(route(path));
   const href = URL.createObjectURL(await answer.blob());
-  make("a", { href, download: reel.download.replace(/\w+$/, kind) }).click();
+  make("a", { href, download: name }).click();
   setTimeout(() => URL.revokeObjectURL(href), 60_000);
   say("Saved. The animation is in your downloads.");
 }

@@ -76,13 +76,6 @@ def pretrained_folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return folder
 
 
-@pytest.fixture(autouse=True, scope="session")
-def _lite0_is_on_this_machine(tmp_path_factory: pytest.TempPathFactory) -> None:
-    folder = tmp_path_factory.mktemp("offline")
-    shutil.copytree(LITE0_FILE.parent, folder / lite0.SOURCE.name)
-    os.environ[hub.FOLDER_VARIABLE] = str(folder)
-
-
 @pytest.fixture
 def real_weights(pretrained_folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Give the real pretrained networks to a `long` test, and to the programs that it starts."""
@@ -183,6 +176,14 @@ def _reset_log() -> None:
     logging.captureWarnings(False)
     if logging.root.manager.disable:
         logging.disable(logging.NOTSET)
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    """Provide EfficientNet-Lite0 before the tests are imported, since some copy the environment then."""
+    folder = tempfile.TemporaryDirectory()
+    config.add_cleanup(folder.cleanup)
+    shutil.copytree(LITE0_FILE.parent, Path(folder.name, lite0.SOURCE.name))
+    os.environ[hub.FOLDER_VARIABLE] = folder.name
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:

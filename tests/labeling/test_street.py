@@ -98,7 +98,7 @@ def test_the_table_is_that_of_cityscapes_with_lane_markings() -> None:
 
 def test_the_included_head_loads_without_drawing_random_numbers() -> None:
     state = torch.get_rng_state()
-    logits, reach = StreetHead.load()(Features(torch.zeros(1, 384, 2, 3), torch.zeros(1, 40, 4, 6), torch.zeros(1, 24, 8, 12)))
+    logits, reach = StreetHead.load()(Features(torch.zeros(1, 384, 2, 3), torch.zeros(1, 128, 4, 6), torch.zeros(1, 64, 8, 12)))
     assert (logits.shape, reach.shape) == ((1, len(KNOWN), 8, 12), (1, 4, 8, 12))
     assert logits.isfinite().all()
     assert (reach > 0).all()

@@ -10,7 +10,6 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
-from tests.lite0 import LITE0_FILE
 from vidgen.networks.losses import adversarial, diversity, dragan_penalty, focal_cross_entropy
 from vidgen.networks.masked_residual import (
     ClassNorm,
@@ -271,7 +270,7 @@ def test_a_step_on_diversity_pushes_results_apart_until_its_cap() -> None:
 
 # -- which loss trains which network ---------------------------------------------------------------------------------------
 
-NETWORKS = pretrained.load([Pretrained("efficientnet_lite0", "the test")], {"efficientnet_lite0": LITE0_FILE}).networks
+NETWORKS = pretrained.load([Pretrained("efficientnet_lite0", "the test")], {}).networks
 _OFF = {
     f"{name}_weight": 0.0
     for name in ("gan", "gradient_penalty", "class", "generated_class", "l1", "perceptual", "diversity", "texture", "feature_gan")

@@ -133,7 +133,10 @@ def type_line(line: str, capsys: pytest.CaptureFixture[str]) -> str:
 @pytest.fixture(scope="session")
 def workshop(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """A folder with all that the examples name: a street with two trained models, images, published weights, known flow."""
-    folder = tmp_path_factory.mktemp("workshop")
+    return build_workshop(tmp_path_factory.mktemp("workshop"))
+
+
+def build_workshop(folder: Path) -> Path:
     with chdir(folder):
         _write_street()
         _write_images()

@@ -8,6 +8,7 @@ names have a trailing underscore, which is hidden elsewhere: `class_` is `--clas
 from __future__ import annotations
 
 import inspect
+import logging
 import os
 import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -18,10 +19,14 @@ from typing import Annotated, Any, ClassVar, Literal, Self, get_args
 import pydantic
 from pydantic.fields import FieldInfo
 
-from vidgen import durable
+from vidgen import durable, file_types
 from vidgen.config import Settings, parse_duration
 from vidgen.errors import ConfigError
 
+log = logging.getLogger(__name__)
+
+Unused = Iterable[tuple[str, Sequence[str]]]
+"""Conditions that end the sentence "X has no effect", each with its options."""
 Result = Any
 """JSON values, or an object that `Task.to_json` converts."""
 
@@ -59,6 +64,7 @@ class Argument(Option):
 
 
 _PLAIN = Option()
+_CUT = re.compile(r"\[[^\[\]]*\]$")
 _FILE_PLACEHOLDER = re.compile(r"\b(FILES?|INPUT|IMAGE|PICTURE|NET)\b")
 
 
@@ -131,10 +137,20 @@ class Task(Settings):
     def _default(cls, name: str) -> Any:
         return cls.model_fields[name].get_default(call_default_factory=True)
 
+    def warn_of_unused(self) -> None:
+        """Name each option that was set, but is `unused`."""
+        for name, condition in {name: condition for condition, names in self.unused() for name in names}.items():
+            if getattr(self, name) != self._default(name):
+                log.warning("`%s` has no effect %s", name.removesuffix("_"), condition)
+
     # Methods to override.
 
     def check(self) -> None:
         """Check the options before any work."""
+
+    def unused(self) -> Unused:
+        """The options that do nothing for this input or method. They are no error, since a batch may need them for other inputs."""
+        return ()
 
     def for_terminal(self) -> Self:
         """The task to run if only its text is shown, on a terminal; it may leave out what that text does not need."""
@@ -166,6 +182,12 @@ class Task(Settings):
 
     def enforce(self, result: Result) -> None:
         """Fail if the result, which was already shown, is not good enough."""
+
+
+def unused_rate(*sources: str) -> Unused:
+    """The option `fps` of folders of frames, if all sources are videos."""
+    if all(Path(_CUT.sub("", source)).suffix.lower() in file_types.VIDEOS for source in sources):
+        yield "on a video, which has its own frame rate", ("fps",)
 
 
 def _holds_path(annotation: Any) -> bool:

@@ -15,7 +15,7 @@ from vidgen.commands.functions import call
 from vidgen.commands.one_image import OneImage, Shaped, stated
 from vidgen.errors import ConfigError
 from vidgen.imaging.weather import FALLING, Weather
-from vidgen.tasks import AllowTruncated, Argument, Clips, ClipTask, Open, Option, Share, Source, VideoQuality
+from vidgen.tasks import AllowTruncated, Argument, Clips, ClipTask, Open, Option, Share, Source, Unused, VideoQuality
 
 if TYPE_CHECKING:
     from vidgen.single_image.cinemagraph.steering import Steering
@@ -23,6 +23,7 @@ if TYPE_CHECKING:
     from vidgen.single_image.results import Plan
 
 _MOVEMENTS = ("sway", "flow", "flicker", "still")
+_OF_WALKS = ("start_scale", "alpha", "beta")
 _MAX_FRAMES = 2000
 """Without a trained model; the patch method holds all frames in memory."""
 
@@ -140,6 +141,30 @@ class Animate(Shaped, OneImage, ClipTask):
     """Measure motion, sharpness and border artifacts."""
     quality: VideoQuality = "good"
     allow_truncated: AllowTruncated = False
+
+    def unused(self) -> Unused:
+        """What the method for this source does not take."""
+        from vidgen.single_image import library
+        from vidgen.single_image.clip_animation import is_plain_loop
+
+        yield from super().unused()
+        walk, settings = self._walk(), self.settings()
+        if library.is_clip(self.clip):
+            yield "on a clip", ("strength", "motion", *_OF_WALKS)
+            replaces_plain_loop = self.loop and self.method == "auto"
+            if self.vary == "texture" and self.method != "fast" and not replaces_plain_loop:
+                yield "as texture, except with `method` fast", ("vary",)
+            if not is_plain_loop(walk, settings):
+                yield "on a variation, which keeps the rate of its clip", ("fps",)
+            elif self.weather is None:
+                yield "on a loop of the clip's own frames", ("seed",)
+        elif self.like:
+            if file_types.is_model(self.like):
+                yield "if `like` is trained already", ("method", "time_limit", "run_")
+        elif not library.is_walk(walk, settings, self._steering()):
+            yield "where only chosen parts of a photo, or the camera, move", ("method", "time_limit", "run_", *_OF_WALKS)
+        if Path(self.out or "").suffix.lower() in ("", ".gif", ".apng", ".png"):
+            yield "on this format", ("quality",)
 
     def check(self) -> None:
         """Check that the options fit one method."""

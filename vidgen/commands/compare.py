@@ -14,7 +14,7 @@ from vidgen.commands.inputs import named_input
 from vidgen.errors import ConfigError
 from vidgen.media.frames import files_read, output_place
 from vidgen.pages.comparison import View, align, notes_on_rates, open_named, write_page, write_video
-from vidgen.tasks import AllowTrim, Argument, FolderRate, Open, Option, Overwrite, Source, Task, VideoQuality
+from vidgen.tasks import AllowTrim, Argument, FolderRate, Open, Option, Overwrite, Source, Task, Unused, VideoQuality, unused_rate
 
 
 class Compare(Task):
@@ -36,6 +36,11 @@ class Compare(Task):
     quality: VideoQuality = "good"
     overwrite: Overwrite = False
     open_: Open = False
+
+    def unused(self) -> Unused:
+        """What belongs to folders, or to the other kind of output."""
+        yield from unused_rate(*self.inputs)
+        yield ("on a page", ("quality",)) if self.is_page else ("on a video", ("max_megabytes",))
 
     @property
     def is_page(self) -> bool:

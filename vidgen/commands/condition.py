@@ -14,7 +14,7 @@ import vidgen
 from vidgen import durable, progress
 from vidgen.commands.functions import call
 from vidgen.errors import ConfigError
-from vidgen.tasks import Argument, Clips, ClipTask, Cut, ImageRate, Option, Seed, Share, Source, VideoQuality
+from vidgen.tasks import Argument, Clips, ClipTask, Cut, ImageRate, Option, Seed, Share, Source, Unused, VideoQuality, unused_rate
 
 if TYPE_CHECKING:
     from vidgen.labeling.conditions import ConditionSettings
@@ -22,6 +22,15 @@ if TYPE_CHECKING:
     from vidgen.media.video import FrameKind
 
 _OF_POINTS = ("pose", "body", "hands", "face")
+_OF_LIMBS = ("pose", "body", "hands")
+_ONLY_FOR: dict[str, Sequence[str]] = {
+    **dict.fromkeys(("low", "high", "blur"), ("edges", "distance")),
+    "line_width": ("lines",),
+    "steady": _OF_POINTS,
+    "drop": _OF_LIMBS,
+    "seed": _OF_LIMBS,
+    "remove_face": (*_OF_LIMBS, "densepose"),
+}
 Threshold = Annotated[float, Field(ge=0, le=1000)]
 
 
@@ -72,6 +81,17 @@ class Condition(Cut, ClipTask):
     fps: ImageRate = None
     quality: VideoQuality = "good"
     seed: Seed = 0
+
+    def unused(self) -> Unused:
+        """What belongs to other drawings."""
+        yield from unused_rate(self.clip)
+        yield f"with `to` {self.to}", [name for name, kinds in _ONLY_FOR.items() if self.to not in kinds]
+        if self.weights is None:
+            yield "without `weights`", ("people",)
+        if self.to in _OF_POINTS:
+            yield "on points", ("edge_network",)
+        if self.to in _OF_LIMBS and not self.drop:
+            yield "without `drop`", ("seed", "remove_face")
 
     def check(self) -> None:
         """Check that the additional outputs are possible."""

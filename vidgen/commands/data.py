@@ -21,7 +21,7 @@ from vidgen.data.sequences import location, paths_of, survey
 from vidgen.data.settings import DataSettings, FileInput, source_settings
 from vidgen.errors import InputError, OutputError, PartialFailure
 from vidgen.media import labels, paths
-from vidgen.tasks import Argument, Count, Option, Overwrite, Sets, Task
+from vidgen.tasks import Argument, Count, Option, Overwrite, Sets, Task, Unused
 
 _MAX_LISTED = 20
 
@@ -34,6 +34,11 @@ class Checked(Task):
     root: Annotated[Path, Argument("ROOT")]
     config: Path | None = None
     set: Sets = ()
+
+    def unused(self) -> Unused:
+        """Changes to a configuration that is not given."""
+        if self.config is None:
+            yield "without `config`", ("set",)
 
 
 class CheckData(Checked):

@@ -8,7 +8,7 @@ from fractions import Fraction
 from typing import TYPE_CHECKING, Any
 
 from vidgen import durable
-from vidgen.tasks import ClipTask, Cut, ImageRate, Open, Share, Threads, VideoQuality
+from vidgen.tasks import ClipTask, Cut, ImageRate, Open, Share, Threads, Unused, VideoQuality, unused_rate
 
 if TYPE_CHECKING:
     from vidgen.evaluation.report import Finding
@@ -30,6 +30,10 @@ class Deflicker(Cut, ClipTask):
     quality: VideoQuality = "good"
     fps: ImageRate = None
     threads: Threads = None
+
+    def unused(self) -> Unused:
+        """The rate of folders."""
+        return unused_rate(self.clip)
 
     def placed(self) -> Deflicker:
         """Set the default output, next to the clip."""

@@ -33,7 +33,9 @@ from vidgen.tasks import (
     Source,
     Styles,
     Task,
+    Unused,
     VideoQuality,
+    unused_rate,
 )
 from vidgen.weights.devices import on_device
 
@@ -113,6 +115,16 @@ class Edit(EditOptions, EffectOptions, Compute, _Former):
     fps: ImageRate = None
     seed: Seed = 0
     overwrite: Overwrite = False
+
+    def unused(self) -> Unused:
+        """What belongs to other edits of a clip."""
+        may_be_former_command = self.labels is not None and (_is_image(self.clip) or self._names_model())
+        if not may_be_former_command:
+            yield from unused_rate(self.clip)
+            if self.model is None:
+                yield "without a `model`", ("seed", "precision")
+            if not (self.background or self._layers or any(getattr(self, name) for name in EditOptions.model_fields)):
+                yield "on `blur` and `pixelate`", ("feather", "no_shadows")
 
     def to_text(self, result: dict[str, Any]) -> str | None:
         """The videos that were written, and what to check."""

@@ -31,6 +31,7 @@ from vidgen.tasks import (
     Source,
     Task,
     Threads,
+    Unused,
 )
 from vidgen.weights.devices import on_device
 
@@ -152,6 +153,11 @@ class Evaluate(ClipTask):
     """List all metrics and exit."""
     schema_: Annotated[bool, Option(several="never")] = False
     """Print the JSON schema of --json and exit."""
+
+    def unused(self) -> Unused:
+        """What belongs to an absent segmenter."""
+        if self.segmenter is None and self.label_maps is None:
+            yield "without a `segmenter`", ("segmenter_range", "segmenter_classes", "label_encoding")
 
     @pydantic.model_validator(mode="before")
     @classmethod

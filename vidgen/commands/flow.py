@@ -13,7 +13,7 @@ from pydantic import BeforeValidator, Field
 from vidgen import durable, progress
 from vidgen.commands.functions import call
 from vidgen.errors import ConfigError, InputError, printable
-from vidgen.tasks import Argument, Backend, Count, Option, Overwrite, Source, Task
+from vidgen.tasks import Argument, Backend, Count, Option, Overwrite, Source, Task, Unused
 
 if TYPE_CHECKING:
     from torch import Tensor
@@ -44,6 +44,11 @@ class EngineTask(Task):
     sha256: Annotated[str | None, Option("HEX")] = None
     """Expected checksum of the weights file."""
 
+    def unused(self) -> Unused:
+        """A checksum without a file."""
+        if self.engine_weights is None and "learned" not in self.engine:
+            yield "without `engine_weights`", ("sha256",)
+
 
 class Estimate(EngineTask):
     """Estimate the optical flow between two images or along a video."""
@@ -64,6 +69,12 @@ class Estimate(EngineTask):
     """Flow magnitude in pixels with full saturation."""
     backend: Backend = "torch"
     overwrite: Overwrite = False
+
+    def unused(self) -> Unused:
+        """Also the scale of colors, if none are written."""
+        yield from super().unused()
+        if self.written_kind != "picture":
+            yield "unless flow is written as colors", ("max_flow",)
 
     def check(self) -> None:
         """Check that there is an output and that the engine supports it."""

@@ -28,7 +28,9 @@ from vidgen.tasks import (
     Option,
     Seed,
     Source,
+    Unused,
     VideoQuality,
+    unused_rate,
 )
 
 
@@ -53,6 +55,10 @@ class Keyframes(Cut, Compute, ClipTask):
     quality: VideoQuality = "good"
     fps: ImageRate = None
     seed: Seed = 0
+
+    def unused(self) -> Unused:
+        """The rate of folders."""
+        return unused_rate(self.clip)
 
     def check(self) -> None:
         """Check that there is a look to learn."""

@@ -25,7 +25,22 @@ from vidgen.media.label_reports import LabelReport
 from vidgen.media.labels import LabelTable
 from vidgen.media.places import guesses_beside, labels_beside, table_path
 from vidgen.system.platforms import quoted
-from vidgen.tasks import ENCODINGS, Argument, Clips, ClipTask, Cut, Device, ImageRate, Open, Option, Seed, Source, Threads
+from vidgen.tasks import (
+    ENCODINGS,
+    Argument,
+    Clips,
+    ClipTask,
+    Cut,
+    Device,
+    ImageRate,
+    Open,
+    Option,
+    Seed,
+    Source,
+    Threads,
+    Unused,
+    unused_rate,
+)
 from vidgen.weights.devices import on_device
 
 _NOT_FOR_STREETS = (
@@ -116,6 +131,16 @@ class Label(Cut, ClipTask):
     device: Device = "auto"
     threads: Threads = None
     seed: Seed = 0
+
+    def unused(self) -> Unused:
+        """What a preview, or the method, does not take."""
+        yield from unused_rate(self.clip)
+        if self.preview:
+            yield "on a `preview`", ("suggest", "overlay", "confidence", "instances", "weights", "teacher", "seed")
+        elif self.method not in ("auto", "dinov2"):
+            yield f"with `method` {self.method}", ("teacher",)
+        if self.preview and self._only_offers:
+            yield "without painted frames", ("names", "at", "label_encoding")
 
     def several(self, name: str) -> str:
         """Painted frames belong to one clip, unless they only define the classes of a head."""

@@ -12,7 +12,7 @@ import pydantic
 
 from vidgen import durable
 from vidgen.errors import ConfigError, InputError
-from vidgen.tasks import Device, Duration, Option, Overwrite, Seed, Task, Threads
+from vidgen.tasks import Device, Duration, Option, Overwrite, Seed, Task, Threads, Unused
 from vidgen.weights.devices import on_device
 
 if TYPE_CHECKING:
@@ -97,6 +97,11 @@ class OneImage(Task):
     threads: Threads = None
     seed: Seed = 0
     overwrite: Overwrite = False
+
+    def unused(self) -> Unused:
+        """What only a training takes."""
+        if not self.settings().trains:
+            yield "without a `method` that trains", ("time_limit",)
 
     def settings(self) -> SingleImageOptions:
         """The options as `SingleImageOptions`."""

@@ -11,7 +11,7 @@ from pydantic import Field
 from vidgen import durable
 from vidgen.errors import ConfigError, OutputError, printable
 from vidgen.system.platforms import quoted
-from vidgen.tasks import Argument, Compute, Count, Duration, Option, Overwrite, Sets
+from vidgen.tasks import Argument, Compute, Count, Duration, Option, Overwrite, Sets, Unused
 
 if TYPE_CHECKING:
     from vidgen.training.train import train
@@ -63,6 +63,13 @@ class Train(Compute):
     init: Annotated[Path | None, Option("MODEL")] = None
     """Start from the weights of this model."""
     overwrite: Overwrite = False
+
+    def unused(self) -> Unused:
+        """What belongs to several processes."""
+        if self.hosts == 1:
+            yield "without `hosts`", ("rendezvous",)
+        if self.hosts == self.devices == 1:
+            yield "without `devices` or `hosts`", ("restarts",)
 
     def check(self) -> None:
         """Check the input before torch is loaded."""

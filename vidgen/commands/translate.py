@@ -37,8 +37,10 @@ from vidgen.tasks import (
     Share,
     Source,
     Styles,
+    Unused,
     VideoQuality,
     WorkSize,
+    unused_rate,
 )
 from vidgen.types import DaylightName
 
@@ -149,6 +151,12 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
     quality: VideoQuality = "good"
     fps: ImageRate = None
     seed: Seed = 0
+
+    def unused(self) -> Unused:
+        """What belongs to folders of frames, and to run folders."""
+        yield from unused_rate(self.clip)
+        if not self.model.is_dir():
+            yield "unless the model is a run folder", ("checkpoint",)
 
     @pydantic.model_validator(mode="before")
     @classmethod

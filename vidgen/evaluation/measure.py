@@ -396,6 +396,8 @@ class _Evaluator:
         except MissingLite0Error as error:
             chosen = _without_feature_metrics(chosen, error, are_named=metrics not in ("default", "all"))
             networks, weights_used = load_networks(sorted(names - {LITE0}), files)
+        for name in sorted(files.keys() - weights_used.keys()):
+            log.warning("`pretrained` %s has no effect, since none of the chosen metrics takes it for these inputs", name)
         return _Evaluator(
             options=options,
             places=places,

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Sequence
 from pathlib import Path
 
@@ -11,7 +12,9 @@ from vidgen.jobs.clips import mark_further_output, marked, names_file, parse_sha
 from vidgen.jobs.inputs import declared_inputs, files_of, list_clips
 from vidgen.media import paths
 from vidgen.media.frames import list_sources
-from vidgen.tasks import ClipTask, Result, Task
+from vidgen.tasks import ClipTask, Result, Task, Workers
+
+log = logging.getLogger(__name__)
 
 
 def run(task: Task) -> Result:
@@ -30,6 +33,7 @@ def run(task: Task) -> Result:
 
 def _run(task: Task) -> Result:
     if not isinstance(task, ClipTask):
+        task.warn_of_unused()
         with durable.claim(task.places(), inputs=task.reads(), overwrite=getattr(task, "overwrite", False)) as claim:
             return task.begin()(task, claim)
     if (task.out is None or names_file(task.out)) and len(clips := _clips_in_folder(task)) == 1:
@@ -44,6 +48,9 @@ def _run(task: Task) -> Result:
 
         return run_each(task)
     variants = [task.changed(**_outputs_of_variant(task, mark), **own) if own else task for mark, own in task.variants()]
+    task.warn_of_unused()
+    for name in sorted(task.stored().keys() & {*Workers.model_fields, "shard"}):
+        log.warning("`%s` has no effect on a single input", name)
     result = _do(task, variants)
     task.finish(variants)
     return result

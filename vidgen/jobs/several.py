@@ -145,6 +145,7 @@ class Worker(Each):
     def __call__(self, clip: Clip) -> dict[str, Any]:
         """Do a clip."""
         task = self.task_for(clip)
+        task.warn_of_unused()
         with durable.claim(task.places(), inputs=[*files_of(task), *task.reads()], overwrite=task.overwrite) as claim:
             result: dict[str, Any] = self._work(task, claim)
         return result

@@ -30,7 +30,7 @@ from vidgen.single_image.cinemagraph.steering import Steering, largest_side, ste
 from vidgen.single_image.clip_animation import animate_clip, animate_like, plan_clip
 from vidgen.single_image.images import MAX_SIDE, InputImage, difference_mask, frozen, read_image, size_text
 from vidgen.single_image.models import Patches, SingleImageModel, Trained
-from vidgen.single_image.options import TRAINED, Purpose, Shape, SingleImageOptions, Walk
+from vidgen.single_image.options import Purpose, Shape, SingleImageOptions, Walk
 from vidgen.single_image.results import Animation, Plan
 from vidgen.single_image.weather import add_weather
 
@@ -280,8 +280,6 @@ def prepare(image: PictureLike, purpose: Purpose, options: SingleImageOptions = 
     """
     picture = read_image(image)
     if not options.trains:
-        if options.budget_seconds is not None:
-            log.info("the method patch needs no training; a budget only affects %s", ", ".join(TRAINED))
         return Patches(picture, max_side=options.side(purpose, max(picture.size)))
     settings = [picture.sha256, options.kind, options.profile, purpose, options.budget_seconds, options.max_side, options.seed]
     with run_folder(options.model, settings) as folder:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import logging
 import math
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
@@ -26,6 +27,8 @@ from vidgen.weights import lite0, pretrained
 from vidgen.weights.checkpoints import find_weights
 from vidgen.weights.files import Weights, load_into
 from vidgen.weights.images import packed
+
+log = logging.getLogger(__name__)
 
 _MORE_ELEMENTS, _SPARE_ELEMENTS = 4, 1 << 22
 """Limit on allocations while building a network, relative to the elements of its weights; initialization needs some extra."""
@@ -140,6 +143,8 @@ class ModelCard:
             ConfigError, CheckpointError: a file is missing or differs from the one used in training.
         """
         declared = [item for item in self.declared_networks if item.when == "both"]
+        for name in sorted(files.keys() - {item.name for item in declared}):
+            log.warning("`pretrained` %s has no effect, since %s does not use it", name, printable(where))
         if not declared:
             return {}
         known = {**_files_of_run(where), **files}

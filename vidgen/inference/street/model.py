@@ -101,7 +101,7 @@ class StreetModel(Model):
             keep_plans: plan the drive only once, however often these inputs are translated.
         """
         if first_frames is not None:
-            log.warning("the first frame is not used, since a street cannot continue a picture")
+            log.warning("`first_frame`: the first frame is not used, since a street cannot continue a picture")
         if frames is not None and not isinstance(frames, FrameSource):
             frames = open_input(frames, _FOOTAGE, start=start, end=end, frame_rate=frame_rate or FOLDER_FRAME_RATE)
         inputs = super().open(

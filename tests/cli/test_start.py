@@ -22,7 +22,7 @@ def test_a_job_says_what_it_does_before_it_loads_torch(line):
 @pytest.mark.parametrize(
     ("module", "error", "code", "said"),
     [
-        ({"__version__": "4.12.0"}, AttributeError("x"), 1, "needs OpenCV 5, but the installed one is version 4.12.0"),
+        ({"__version__": "4.12.0"}, AttributeError("x"), 1, "OpenCV 5 is needed, but the installed one is version 4.12.0"),
         ({"__version__": "4.12.0"}, PartialFailure("2 inputs failed"), 3, "is version 4.12.0 (2 inputs failed)"),
         ({}, AttributeError("x"), 1, "is incomplete"),
         ({}, ModuleNotFoundError("x", name="cv2"), 1, "cannot be loaded"),

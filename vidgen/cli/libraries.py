@@ -25,6 +25,6 @@ def opencv_fault(error: BaseException) -> VidgenError | None:
     else:
         return None
     return VidgenError(
-        f"vidgen needs OpenCV {_MIN_OPENCV}, but the installed one {found} ({error})",
+        f"OpenCV {_MIN_OPENCV} is needed, but the installed one {found} ({error})",
         hint=f'pip install --force-reinstall --no-deps "opencv-python-headless>={_MIN_OPENCV}"',
     )

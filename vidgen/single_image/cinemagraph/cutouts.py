@@ -135,5 +135,5 @@ def lay_over(frame: np.ndarray, rgba: np.ndarray) -> None:
 
 def add_over(frame: np.ndarray, premultiplied: np.ndarray) -> None:
     """`lay_over` for colors that are already multiplied by their alpha."""
-    clear = cv2.cvtColor(~cv2.extractChannel(premultiplied, 3), cv2.COLOR_GRAY2RGB)
+    clear = cv2.cvtColor(255 - cv2.extractChannel(premultiplied, 3), cv2.COLOR_GRAY2RGB)
     frame[:] = cv2.add(cv2.multiply(frame, clear, scale=1 / 255), cv2.cvtColor(premultiplied, cv2.COLOR_RGBA2RGB))

@@ -16,10 +16,13 @@ from vidgen.streets.canvas import Canvas
 from vidgen.streets.drawing.outfits import outfit_of
 from vidgen.streets.library import figures, fleet
 from vidgen.streets.planning.figures import kinds
-from vidgen.streets.planning.figures.detector import MAX_FIGURES
+from vidgen.streets.planning.figures.crowd import Crowd
+from vidgen.streets.planning.figures.detector import MAX_FIGURES, FigureDetector
 from vidgen.streets.planning.pinhole import Pose
 from vidgen.streets.planning.plan import Figure
 from vidgen.streets.planning.planner import Planner
+from vidgen.streets.planning.track import Viewpoint
+from vidgen.streets.roles import roles_of
 
 NAMES = (*CLASSES, "rider", "bicycle")
 RIDER, BICYCLE, POLE = map(NAMES.index, ("rider", "bicycle", "pole"))
@@ -132,6 +135,15 @@ def test_a_cyclist_is_one_figure_that_points_along_its_way(body, degrees):
     track = [one for (one,) in planned(passage(degrees, 0.2, body))]
     assert {(one.kind, len(one.identities)) for one in track} == {(kinds.CYCLIST, len(set(body.values())))}
     assert max(error_degrees(one, degrees) for one in track) < 30
+
+
+def test_a_cyclist_who_is_overtaken_shows_their_back_although_odometry_is_slow():
+    crowd = Crowd(itertools.count(1))
+    viewpoints = [Viewpoint(time, CAMERA, Pose(np.array([0, 0, 0.25 * time]), 0.0), road_heading=0) for time in range(15)]
+    for time, viewpoint in enumerate(viewpoints):
+        labels = scene((2, 14 - 0.4 * time), body=CYCLIST)
+        crowd.observe(FigureDetector(NAMES).detect(labels, roles_of(NAMES)[labels], None), viewpoint)
+    assert max(error_degrees(crowd.plan(viewpoint, keeps_left=False)[0], 0) for viewpoint in viewpoints) < 30
 
 
 def test_rider_and_bicycle_are_drawn_on_their_own_labels_over_a_shadow():

@@ -20,7 +20,7 @@ from vidgen.streets.drawing.rasterizer import FAR_M, Triangles, corner_table
 from vidgen.streets.library import fleet
 from vidgen.streets.planning.bodies import candidates_by_label
 from vidgen.streets.planning.detection import detect, silhouette_of
-from vidgen.streets.planning.hood import hood_in
+from vidgen.streets.planning.hood import Hood, hood_in
 from vidgen.streets.planning.occlusion import near_to_far
 from vidgen.streets.planning.pinhole import Pinhole, Pose
 from vidgen.streets.planning.plan import Vehicle
@@ -50,8 +50,8 @@ def street(*cars, camera=CAMERA, edges=(-6, 4)):
     return labels, ids
 
 
-def plans(video, look_ahead=30, has_instances=False):
-    planner = Planner(CLASSES, fleet.shapes(), look_ahead=look_ahead)
+def plans(video, look_ahead=30, has_instances=False, fps=15):
+    planner = Planner(CLASSES, fleet.shapes(), look_ahead=look_ahead, fps=fps)
     early = [planner.push(labels, ids if has_instances else None) for labels, ids in video]
     assert [plan is None for plan in early] == [time < look_ahead for time in range(len(video))]
     return [*filter(None, early), *planner.finish()]
@@ -181,6 +181,39 @@ def test_the_own_hood_is_no_car_even_where_the_car_ahead_touches_it():
     (plan,) = plans([(labels, ids)])
     assert len(plan.vehicles) == 1
     assert (plan.geometry.labels[hood & (ids == 0)] == ROAD).mean() > 0.99
+
+
+def test_a_hood_off_center_is_no_car_unless_it_moves():
+    labels, ids = street((-3, 14))
+    cv2.ellipse(labels, (250, 180), (85, 70), 0, 0, 360, CAR, cv2.FILLED)
+    assert [len(plan.vehicles) for plan in plans([(labels, ids)] * 2)] == [1, 1]
+    hood = Hood()
+    assert [hood.step(np.roll(labels == CAR, -shift)).any() for shift in (0, 6, 0)] == [True, False, False]
+
+
+@pytest.mark.parametrize("pole_px", [0, 8])
+def test_a_sedan_from_the_side_is_one_car_even_behind_a_pole(pole_px):
+    x = (0, 0, 22, 34, 72, 88, 100, 100, 88, 85, 73, 70, 28, 25, 13, 10)
+    y = (28, 16, 12, 0, 0, 12, 14, 28, 28, 33, 33, 28, 28, 33, 33, 28)
+    labels, ids = street()
+    cv2.fillPoly(labels, [np.column_stack([x, y])], CAR, offset=(55, 81))
+    labels[40:140, 100 : 100 + pole_px] = CLASSES.index("pole")
+    (vehicle,) = plans([(labels, ids)])[0].vehicles
+    assert abs(np.sin(vehicle.pose.heading)) > 0.9
+
+
+@pytest.mark.long
+def test_two_cars_that_cross_keep_their_identities_without_instances():
+    first, *_, last = plans([street((-x, 22, -90), (x, 18, 90)) for x in np.arange(-6, 6, 0.4)])
+    assert len(first.vehicles) == 2
+    assert [one.identity for one in last.vehicles] == [one.identity for one in first.vehicles]
+
+
+def test_a_bus_that_is_labeled_as_a_car_gets_the_class_of_its_body():
+    names, (labels, _) = (*CLASSES, "truck", "bus"), street()
+    cv2.fillConvexPoly(labels, CAMERA.polygon_px(pose(0, 20, 90).place(SHAPES["city bus"].hull_m), WIDTH), CAR)
+    (vehicle,) = Planner(names, fleet.shapes()).push(labels).vehicles
+    assert names[vehicle.label] == vehicle.shape.kind != "car"
 
 
 def test_values_are_interpolated_in_perspective_and_backs_are_not_drawn():

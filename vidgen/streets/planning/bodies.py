@@ -18,11 +18,12 @@ Candidates = dict[Shape, float]
 
 _MISLABELED_COST = 5.0
 """Of a truck or a bus that is labeled as a car; many tables have only that class."""
-_NUM_VIEWS, _MAX_INDEPENDENT = 3, 2.5
-_CAR_SPREAD, _OTHER_SPREAD = np.array([0.05, 0.05, 0.07]), np.array([0.08, 0.12, 0.2])
+_NUM_VIEWS = 3
+_CAR_SPREAD = np.array([0.05, 0.05, 0.07])
+_OTHER_SPREAD = np.array([0.08, 0.12, 0.2])
 """By which the width, height and length of real vehicles differ from those of their shape."""
 _MAX_DEVIATIONS = 2.5
-_SHORTLIST, _NUM_STEPS = 2, 3
+_NUM_STEPS = 3
 _VARIETY = 0.7
 
 
@@ -46,27 +47,19 @@ def choose_body(
     ranked = sorted(observations, key=lambda one: -one.tangents.quality)
     views = ranked[:: max(1, len(ranked) // (2 * _NUM_VIEWS))][:_NUM_VIEWS]
     priors = {shape: cost - (_VARIETY * random.gumbel() if random else 0) for shape, cost in candidates.items()}
-    bodies = []
-    for shape in _shortlist(priors, views):
-        spread = _CAR_SPREAD if shape.kind == "car" else _OTHER_SPREAD
-        scale = _fit_scale(shape.hull_m, spread, views, *_place(shape.hull_m, views)[1:])
-        cost = priors[shape] + _place(shape.hull_m * scale, views)[0] + np.square((scale - 1) / spread).sum() / 2
-        bodies.append((cost, shape, scale))
-    return min(bodies, key=lambda body: body[0])[1:]
+    shape = _best_shape(priors, views[0], len(views))
+    spread = _CAR_SPREAD if shape.kind == "car" else _OTHER_SPREAD
+    return shape, _fit_scale(shape.hull_m, spread, views, *_place(shape.hull_m, views)[1:])
 
 
-def _shortlist(priors: Candidates, views: Sequence[Observation]) -> list[Shape]:
-    """Rank shapes by their fit to the best view, the most probable first, until no further one can make the list."""
+def _best_shape(priors: Candidates, view: Observation, weight: float) -> Shape:
+    """Fit shapes to a view, the most probable first, until no further one is likely to win."""
     costs: Candidates = {}
     for shape in sorted(priors, key=priors.__getitem__):
-        if sum(cost < priors[shape] for cost in costs.values()) >= _SHORTLIST:
+        if any(cost < priors[shape] + weight for cost in costs.values()):
             break
-        costs[shape] = priors[shape] + _weight_of(views) * len(views) * _place(shape.hull_m, views[:1])[0]
-    return sorted(costs, key=costs.__getitem__)[:_SHORTLIST]
-
-
-def _weight_of(views: Sequence[Observation]) -> float:
-    return min(1, _MAX_INDEPENDENT / len(views))
+        costs[shape] = priors[shape] + weight * _place(shape.hull_m, [view])[0]
+    return min(costs, key=costs.__getitem__)
 
 
 def _place(hull_m: np.ndarray, views: Sequence[Observation]) -> tuple[float, np.ndarray, np.ndarray]:
@@ -77,7 +70,7 @@ def _place(hull_m: np.ndarray, views: Sequence[Observation]) -> tuple[float, np.
         tried = np.r_[axes, axes + np.pi]
         fit = fitting.fit_positions(hull_m, view.tangents, view.viewpoint.pinhole, tried)
         costs = fit.costs + fitting.road_costs(tried - view.viewpoint.road_heading)
-        total += _weight_of(views) * costs.min()
+        total += costs.min()
         headings.append(tried[costs.argmin()])
         positions_m.append(fit.positions_m[costs.argmin()])
     return total, np.array(headings), np.array(positions_m)
@@ -101,7 +94,7 @@ def _fit_scale(
             jacobian[:, :3] = own_normals * hull_m[(own_normals @ (hull_m * unknowns[:3]).T).argmax(axis=1)]
             jacobian[:, 3 + 3 * number : 6 + 3 * number] = view.planes
             noise_m = fitting.noise_of(hull_m, view.tangents, view.viewpoint.pinhole, positions_m[number])
-            weights = _weight_of(views) * fitting.weights_of(jacobian @ unknowns, view.tangents.sides, noise_m)
+            weights = fitting.weights_of(jacobian @ unknowns, view.tangents.sides, noise_m)
             belief += Belief.from_residuals(unknowns, jacobian @ unknowns, jacobian, weights)
         unknowns = belief.solve()
     return unknowns[:3].clip(1 - _MAX_DEVIATIONS * spread, 1 + _MAX_DEVIATIONS * spread)

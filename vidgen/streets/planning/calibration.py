@@ -23,22 +23,26 @@ _FOCAL_LENGTHS = (0.5, 0.63, 0.8, 1.0)
 """Frame widths: from a simulator's 90 degrees to a dash camera's 53."""
 _HEIGHTS_M = np.geomspace(0.8, 25, 80)[:, None]
 _HORIZON_SHIFTS = np.linspace(-0.1, 0.1, 101)
-_FOCAL_SPREAD, _HEIGHT_SPREAD, _HORIZON_SPREAD = 0.3, 0.2, 0.012
+_FOCAL_SPREAD = 0.3
+_HEIGHT_SPREAD = 0.2
+_HORIZON_SPREAD = 0.012
 """Usual errors of a guess: of two logarithms, and in frame widths."""
-_SIZE_SPREAD, _SLOPE = 0.1, 0.004
+_SIZE_SPREAD = 0.1
+_SLOPE = 0.004
 _OUTLIER_COST = 9.0
 """No sample costs more; it may be a van, or a row of cars."""
 _MAX_INDEPENDENT = 6
 """More samples mostly show the same cars again."""
 _SAMPLE_INTERVAL_S = 0.4
-_SAMPLES_PER_FRAME, _NUM_SAMPLES = 5, 40
+_SAMPLES_PER_FRAME = 5
+_NUM_SAMPLES = 40
 _MIN_QUALITY = 0.008
 _MAX_DRIFT = {"horizon": 0.015, "focal_length": 0.06, "height_m": 0.3}
 """By which the camera follows a new estimate in a second; a jump would look like motion of all vehicles."""
 
 
 @dataclass(frozen=True)
-class Sample:
+class CarSample:
     """The silhouette of what may be one car, and the x at which the road vanishes in its frame."""
 
     tangents: Tangents
@@ -53,7 +57,7 @@ class Calibration:
         self._max_steps = {name: drift * interval_s for name, drift in _MAX_DRIFT.items()}
         usual_shapes = {label: next(iter(shapes)) for label, shapes in candidates.items()}
         self._cars = {label: shape for label, shape in usual_shapes.items() if shape.kind == "car"}
-        self._samples: deque[Sample] = deque(maxlen=_NUM_SAMPLES)
+        self._samples: deque[CarSample] = deque(maxlen=_NUM_SAMPLES)
         self._num_frames = self._num_new = 0
         self._guess = self._estimate = Pinhole(1, 0.5)
         self._pinhole: Pinhole | None = None
@@ -64,7 +68,7 @@ class Calibration:
         if self._num_frames % self._frames_per_sample == 0:
             areas = sorted(found.instances or found.areas_in(found.undivided), key=lambda area: -area.num_pixels)
             cars = [tangents_of(area, found.feet_px) for area in areas[:_NUM_SAMPLES] if found.label_of(area) in self._cars]
-            clear = [Sample(car, road_x) for car in cars if car.quality > _MIN_QUALITY][:_SAMPLES_PER_FRAME]
+            clear = [CarSample(car, road_x) for car in cars if car.quality > _MIN_QUALITY][:_SAMPLES_PER_FRAME]
             self._samples += clear
             self._num_new += len(clear)
         self._num_frames += 1
@@ -84,14 +88,14 @@ class Calibration:
         return self._pinhole
 
 
-def calibrate(samples: Sequence[Sample], hull_m: np.ndarray, guess: Pinhole) -> Pinhole:
+def calibrate(samples: Sequence[CarSample], hull_m: np.ndarray, guess: Pinhole) -> Pinhole:
     """Return the camera that best explains some silhouettes as those of a usual car on the ground."""
     rough, _ = _fit_ground(samples, hull_m, guess, guess)
     fits = [_fit_ground(samples, hull_m, replace(rough, focal_length=length), guess) for length in _FOCAL_LENGTHS]
     return min(fits, key=lambda fit: fit[1])[0]
 
 
-def _fit_ground(samples: Sequence[Sample], hull_m: np.ndarray, pinhole: Pinhole, guess: Pinhole) -> tuple[Pinhole, float]:
+def _fit_ground(samples: Sequence[CarSample], hull_m: np.ndarray, pinhole: Pinhole, guess: Pinhole) -> tuple[Pinhole, float]:
     """Search heights and horizons at one focal length; returns the best camera and its cost."""
     horizons = guess.horizon + _HORIZON_SHIFTS
     tilts = np.arctan2(pinhole.frame_height / 2 - horizons, pinhole.focal_length) - pinhole.pitch

@@ -2,47 +2,83 @@
 
 from __future__ import annotations
 
+import functools
 import math
 from dataclasses import dataclass
 
 import cv2
 import numpy as np
 
-from vidgen.imaging.masks import Component, components
-from vidgen.streets.planning.instances import Instance, instances_in
+from vidgen.imaging.masks import Component
+from vidgen.streets.planning.instances import Instance, instances_in, shift, sparse_components
 from vidgen.streets.planning.tangents import IN_FRONT, UNDIVIDED, foot_rows
 from vidgen.streets.roles import OBJECTS, classes_in, where_class, where_role
 
 MIN_PIXELS = 12
 _MAX_WIDTH_PX = 512
+_MAX_OCCLUDER = 0.06
+"""Frame widths of poles and people behind which an area goes on."""
 _BORDER = 0.01
 """Frame widths at each side that may be unlabeled, as in Cityscapes. A vehicle that ends there goes on beyond the frame."""
 
 
 @dataclass(frozen=True)
 class Detections:
-    """The vehicles of a frame.
+    """The vehicles of a frame. What only key frames need is worked out on demand.
 
     Attributes:
-        labels: uint8 [h,w].
-        vehicles, undivided: where vehicles are, and where they have no instance, bool [h,w].
-        feet_px: the `foot_rows` of everything, int16 [h,w].
+        labels, ids: [h,w].
+        vehicles, hood: bool [h,w].
     """
 
     labels: np.ndarray
-    instances: list[Instance]
+    ids: np.ndarray | None
     vehicles: np.ndarray
-    undivided: np.ndarray
-    feet_px: np.ndarray
+    hood: np.ndarray
+    roles_by_label: np.ndarray
+
+    @functools.cached_property
+    def instances(self) -> list[Instance]:
+        """The vehicles that the ids tell apart."""
+        found = [] if self.ids is None else instances_in(self.vehicles, self.ids, cv2.LUT(self.labels, self.roles_by_label))
+        return [area for area in found if area.num_pixels >= MIN_PIXELS]
+
+    @functools.cached_property
+    def undivided(self) -> np.ndarray:
+        """Where vehicles have no instance, bool [h,w]."""
+        return self.feet_px == UNDIVIDED
+
+    @functools.cached_property
+    def feet_px(self) -> np.ndarray:
+        """The `foot_rows` of everything, int16 [h,w]."""
+        roles = cv2.LUT(self.labels, self.roles_by_label)
+        feet_px = foot_rows(roles)
+        feet_px[where_role(roles, *OBJECTS) | _with_holes_filled(self.vehicles) | self.hood] = IN_FRONT
+        border_px = math.ceil(_BORDER * roles.shape[1])
+        feet_px[:, :border_px] = feet_px[:, -border_px:] = IN_FRONT
+        feet_px[self.vehicles] = UNDIVIDED
+        for area in self.instances:  # of two that are abreast, either may hide the other
+            feet_px[area.window][area.mask] = area.box[3] + len(area.mask) // 6
+        return feet_px
 
     def label_of(self, area: Component) -> int:
         """Return the most common class of an area."""
         return int(np.bincount(self.labels[area.window][area.mask]).argmax())
 
     def areas_in(self, mask: np.ndarray) -> list[Component]:
-        """Return the connected areas of each class within a mask."""
-        labels = classes_in(self.labels[mask]) if mask.any() else []
-        return [area for label in labels for area in components(mask & (self.labels == label), MIN_PIXELS)]
+        """Return the connected areas of each class within a mask. They go on behind poles and people."""
+        whole = Component.of(mask)
+        if not whole.mask.size:
+            return []
+        labels, is_occluder = self.labels[whole.window], self.feet_px[whole.window] == IN_FRONT
+        across = np.ones((1, 1 | int(_MAX_OCCLUDER * mask.shape[1])), np.uint8)
+        areas = []
+        for label in classes_in(labels[whole.mask]):
+            own = whole.mask & (labels == label)
+            is_between = cv2.morphologyEx(own.view(np.uint8), cv2.MORPH_CLOSE, across).view(bool)
+            for group in sparse_components(own | (is_between & is_occluder), MIN_PIXELS):
+                areas += shift([Component.of(group.mask & own[group.window])], group.box + whole.box)
+        return [area for area in areas if area.num_pixels >= MIN_PIXELS]
 
     def exposed_share(self, silhouette: Component, *, on_vehicles: bool = True) -> float:
         """Measure how much of a silhouette lies where the labels show what would be behind it, with or without vehicles."""
@@ -66,21 +102,8 @@ def detect(
     def reduce(values: np.ndarray) -> np.ndarray:
         return cv2.resize(values, size, interpolation=cv2.INTER_NEAREST_EXACT)
 
-    labels = reduce(labels)
-    roles = cv2.LUT(labels, roles_by_label)
-    objects, vehicles = where_role(roles, *OBJECTS), where_class(labels, is_vehicle)
-    feet_px = foot_rows(roles)
-    feet_px[objects | _with_holes_filled(vehicles) | reduce(hood.view(np.uint8)).view(bool)] = IN_FRONT
-    border_px = math.ceil(_BORDER * size[0])
-    feet_px[:, :border_px] = feet_px[:, -border_px:] = IN_FRONT
-    feet_px[vehicles] = UNDIVIDED
-    found = [] if ids is None else instances_in(vehicles, reduce(ids), roles)
-    instances = [area for area in found if area.num_pixels >= MIN_PIXELS]
-    undivided = vehicles.copy()
-    for area in instances:
-        undivided[area.window] &= ~area.mask
-        feet_px[area.window][area.mask] = area.box[3] + len(area.mask) // 6  # of two that are abreast, either may hide the other
-    return Detections(labels, instances, vehicles, undivided, feet_px)
+    labels, hood = reduce(labels), reduce(hood.view(np.uint8)).view(bool)
+    return Detections(labels, None if ids is None else reduce(ids), where_class(labels, is_vehicle), hood, roles_by_label)
 
 
 def _with_holes_filled(vehicles: np.ndarray) -> np.ndarray:

@@ -21,15 +21,19 @@ from vidgen.streets.planning.tangents import ENDS, TOUCHES, Tangents
 HEADINGS = np.radians(np.arange(0, 360, 5))
 DIRECTIONS = np.stack([np.sin(HEADINGS), np.cos(HEADINGS)])
 """The x and z of each heading."""
-_SHAPE_NOISE, _OUTLINE_NOISE_PX = 0.025, 0.6
+_SHAPE_NOISE = 0.025
+_OUTLINE_NOISE_PX = 0.6
 """By which a silhouette differs from the shape: in heights of the vehicle, and in pixels."""
 _INDEPENDENCE = 0.4
 """Neighboring tangents err alike, so each counts as this much of a measurement."""
 _CAUCHY_WIDTH = 2.0
-_UNEVENNESS, _SLOPE = 0.08, 0.005
+_UNEVENNESS = 0.08
+_SLOPE = 0.005
 """By which the ground under a vehicle differs from the plane: in heights of the camera, and per meter of distance."""
-_ROAD_SPREAD, _CROSSING_COST = np.radians(12), 2.5
-_NUM_STEPS, _DAMPING = 4, 0.1
+_ROAD_SPREAD = np.radians(12)
+_CROSSING_COST = 2.5
+_NUM_STEPS = 3
+_DAMPING = 0.1
 """Weights keep this share from step to step, so that a line that has just been met does not let go."""
 
 
@@ -125,16 +129,22 @@ def fit_positions(
     outer_products = (planes[:, :, None] * planes[:, None]).reshape(-1, 9)
     supports_m = supports_of(hull_m, planes, headings)
     noise_m = noise_of(hull_m, tangents, pinhole, start_m)
-    weights = weights_of(np.zeros(len(planes)), tangents.sides, noise_m)
-    for step in range(_NUM_STEPS):
-        information = (weights @ outer_products).reshape(-1, 3, 3) + prior.information
-        evidence = prior.evidence - (weights * supports_m) @ planes
-        positions_m = (
-            np.linalg.solve(information, evidence[..., None])[..., 0] if step else evidence @ np.linalg.inv(information[0])
+    if expected is None or not tangents.is_guessed:
+        weights = weights_of(np.zeros(len(planes)), tangents.sides, noise_m)
+        positions_m = (prior.evidence - (weights * supports_m) @ planes) @ np.linalg.inv(
+            planes.T * weights @ planes + prior.information
         )
         residuals_m = positions_m @ planes.T + supports_m
-        if step < _NUM_STEPS - 1:
-            weights = _DAMPING * weights + (1 - _DAMPING) * weights_of(residuals_m, tangents.sides, noise_m)
+    else:  # a line that the prediction cannot reach is an outlier from the start: it belongs to a neighbor
+        reach_m = np.sqrt(noise_m**2 + (planes @ expected[1] * planes).sum(axis=1))
+        residuals_m = (planes @ start_m + supports_m) * noise_m / reach_m
+        weights = np.zeros(len(planes))
+    for _ in range(_NUM_STEPS):
+        weights = _DAMPING * weights + (1 - _DAMPING) * weights_of(residuals_m, tangents.sides, noise_m)
+        information = (weights @ outer_products).reshape(-1, 3, 3) + prior.information
+        evidence = prior.evidence - (weights * supports_m) @ planes
+        positions_m = np.linalg.solve(information, evidence[..., None])[..., 0]
+        residuals_m = positions_m @ planes.T + supports_m
     surprise_m = positions_m - start_m
     of_prior = (surprise_m @ precision * surprise_m).sum(axis=1) + np.square(positions_m - pinhole.height_m) @ on_ground
     return Fit(positions_m, costs_of(residuals_m, tangents.sides, noise_m) + of_prior / 2, information)

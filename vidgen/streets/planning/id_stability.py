@@ -7,7 +7,8 @@ from dataclasses import dataclass
 
 import numpy as np
 
-_MIN_KEPT, _KEPT_PER_CHANGED = 3, 30
+_MIN_KEPT = 3
+_KEPT_PER_CHANGED = 30
 
 
 @dataclass

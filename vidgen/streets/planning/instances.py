@@ -11,7 +11,8 @@ from vidgen.imaging.masks import Component, components, distance_to, nearest_fil
 from vidgen.streets.roles import OBJECTS, where_role
 
 _SQUARE = np.ones((3, 3), np.uint8)
-_MAX_RIM, _MIN_RIM_PX = 0.008, 2
+_MAX_RIM = 0.008
+_MIN_RIM_PX = 2
 """Frame widths, and further pixels, by which a class may reach beyond its instance."""
 _PROBE_STRIDE_PX = 8
 _MAX_INSTANCES = 200
@@ -22,9 +23,9 @@ _MIN_PART = 0.15
 
 @dataclass(frozen=True, eq=False)
 class Instance(Component):
-    """An area with its id in the instance map, if it comes from one."""
+    """An area with its id in the instance map."""
 
-    number: int | None
+    number: int
 
 
 def instances_in(mask: np.ndarray, ids: np.ndarray, roles: np.ndarray) -> list[Instance]:

@@ -9,7 +9,7 @@ import numpy as np
 from vidgen.streets.planning.pinhole import Pose
 from vidgen.streets.planning.plan import Vehicle
 
-MAX_INTERVAL_S = 0.14
+MAX_INTERVAL_S = 0.2
 MIN_IOU = 0.7
 """Of the vehicles' mask with that of the last key frame. With less, a frame is a key frame before the interval is over."""
 

@@ -22,8 +22,8 @@ from vidgen.streets.planning.clock import DEFAULT_FPS, frames_in, retention
 from vidgen.streets.planning.detection import Detections, detect
 from vidgen.streets.planning.egomotion import EgoMotion, PackedGeometry
 from vidgen.streets.planning.figures.crowd import Crowd
-from vidgen.streets.planning.figures.detector import Detection, FigureDetector
-from vidgen.streets.planning.hood import hood_in
+from vidgen.streets.planning.figures.detector import FigureDetection, FigureDetector
+from vidgen.streets.planning.hood import Hood
 from vidgen.streets.planning.measured_depth import fit_pinhole
 from vidgen.streets.planning.pinhole import Pose
 from vidgen.streets.planning.plan import Plan, Shape
@@ -48,7 +48,7 @@ class _Frame:
     """A label map that waits for its plan."""
 
     geometry: PackedGeometry
-    figures: list[Detection]
+    figures: list[FigureDetection]
     found: Detections
     road_x: float
     sight: Sight
@@ -78,13 +78,14 @@ class Planner:
         self._figure_detector = FigureDetector(class_names)
         self._legend = Legend(class_names)
         self._motion = EgoMotion(self._roles, fps)
+        self._hood = Hood()
         self._identities = itertools.count(1)
         self._shots: deque[_Shot] = deque()
 
     def push(self, labels: np.ndarray, instances: np.ndarray | None = None, depth_m: np.ndarray | None = None) -> Plan | None:
         """Take the next label map, uint8 [H,W]; returns the plan of the one `look_ahead` before it, once there is one."""
         vehicles = where_class(labels, self._is_vehicle)
-        hood = hood_in(vehicles)
+        hood = self._hood.step(vehicles)
         geometry = self._motion.step(self._repair(labels, hood), None if depth_m is None else np.where(hood, np.inf, depth_m))
         if geometry.is_cut:
             self._shots.append(_Shot(self._legend, self._candidates, self._seed, self._identities, self._interval_s))

@@ -16,12 +16,15 @@ from vidgen.streets.planning.depth import next_row_of
 from vidgen.streets.roles import Role, where_role
 
 NUM_TANGENTS = 24
-REACHES, TOUCHES, ENDS = -1, 0, 1
-IN_FRONT, UNDIVIDED = 32_000, 32_001
+REACHES = -1
+TOUCHES = 0
+ENDS = 1
+IN_FRONT = 32_000
+UNDIVIDED = 32_001
 """Foot rows of what hides any vehicle, and of vehicles between which the labels show no border."""
 _ABREAST = 0.08
 """Share of a vehicle's height by which the foot of an occluder must lie below its own."""
-_UNDIVIDED_SLACK = 0.2
+_UNDIVIDED_SLACK = 0.5
 """Share of its height by which a guessed border may be wrong."""
 _BOX_NORMALS = np.array([[-1, 0], [0, -1], [1, 0], [0, 1]])
 _TO_PIXEL_EDGE = 0.3
@@ -29,6 +32,7 @@ _TO_PIXEL_EDGE = 0.3
 _DEEPEST_DENT = 0.12
 """Share of its height, as between the wheels. A deeper dent lies between two vehicles, and a line follows it."""
 _TOUCH_PX = 1.0
+_CLEAR_SHARE = 0.6
 _NEIGHBORS = np.ones((5, 5), np.uint8)
 
 
@@ -43,6 +47,7 @@ class Tangents:
         box: (left, top, right, bottom) as positions.
         pixel: the side of a pixel, in frame widths.
         area: the silhouette.
+        is_guessed: whether it was cut out of a larger area of vehicles.
     """
 
     lines: np.ndarray
@@ -51,11 +56,17 @@ class Tangents:
     box: np.ndarray
     pixel: float
     area: Component
+    is_guessed: bool
 
     @property
     def height(self) -> float:
         """Frame widths."""
         return float(self.box[3] - self.box[1])
+
+    @property
+    def is_clear(self) -> bool:
+        """Whether most of the vehicle's outline is in view."""
+        return self.free_share > _CLEAR_SHARE
 
     @property
     def quality(self) -> float:
@@ -90,19 +101,20 @@ def tangents_of(area: Component, feet_px: np.ndarray) -> Tangents:
     touches = reach_px > offsets_px[:, None] - _TOUCH_PX
 
     # A line is free if it follows a free part of the contour, or bridges a dent between two such parts.
-    gaps_px = np.hypot(samples_px[:, :1] - points_px[:, 0], samples_px[:, 1:] - points_px[:, 1])
+    nearest = (np.square(points_px).sum(axis=1) - 2 * samples_px @ points_px.T).argmin(axis=1)
+    gaps_px = np.hypot(*(samples_px - points_px[nearest]).T)
     hidden_share = (touches & is_hidden).sum(axis=1) / touches.sum(axis=1)
-    follows_contour = (gaps_px.min(axis=1) < 2 * _TOUCH_PX) & (hidden_share < 0.5)
-    is_free = ~is_hidden[gaps_px.argmin(axis=1)] & (follows_contour | (hidden_share == 0))
+    follows_contour = (gaps_px < 2 * _TOUCH_PX) & (hidden_share < 0.5)
+    is_free = ~is_hidden[nearest] & (follows_contour | (hidden_share == 0))
 
-    is_guessed = ~is_free & (neighbors[gaps_px.argmin(axis=1)] == UNDIVIDED)
+    is_guessed = ~is_free & (neighbors[nearest] == UNDIVIDED)
     offsets_px += normals @ area.box[:2] + _TO_PIXEL_EDGE - is_guessed * _UNDIVIDED_SLACK * len(area.mask)
-    offsets_px -= is_free * (gaps_px.min(axis=1) - _DEEPEST_DENT * len(area.mask) - _TOUCH_PX).clip(min=0)
+    offsets_px -= is_free * (gaps_px - _DEEPEST_DENT * len(area.mask) - _TOUCH_PX).clip(min=0)
     pixel = 1 / feet_px.shape[1]
     limits_px, is_limited = _ends_of_cover(area, feet_px)
     lines = np.column_stack([np.vstack([normals, _BOX_NORMALS]), -pixel * np.append(offsets_px, limits_px)])
     sides = np.append(np.where(is_free, TOUCHES, REACHES), np.where(is_limited, ENDS, REACHES))
-    return Tangents(lines, sides, float(is_free.mean()), area.box * pixel, pixel, area)
+    return Tangents(lines, sides, float(is_free.mean()), area.box * pixel, pixel, area, bool(is_guessed.any()))
 
 
 def _ends_of_cover(area: Component, feet_px: np.ndarray) -> tuple[np.ndarray, np.ndarray]:

@@ -6,7 +6,7 @@ that are seconds apart.
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 import numpy as np
 
@@ -19,21 +19,31 @@ from vidgen.streets.planning.tangents import Tangents
 
 AXES = HEADINGS[: len(HEADINGS) // 2]
 """Headings without front and rear, which a silhouette hardly tells apart."""
-_TURN_PER_KEY_FRAME = np.radians(3.2)
+_TURN_PER_KEY_FRAME = np.radians(4)
 _SUDDEN_TURN = 2e-4
 TURNS = np.exp(-np.square(np.sin(AXES - AXES[:, None]) / _TURN_PER_KEY_FRAME) / 2) + _SUDDEN_TURN
 """The relative probability of each axis, given each one a key frame earlier."""
 _FRAME_INDEPENDENCE = 0.6
 """Consecutive silhouettes err alike, so each counts as this much of a measurement."""
-_FIRST_SPEED_M = np.array([0.35, 0.0, 0.7])
-"""The deviation of a new vehicle's way in a frame, in its own axes."""
-_ACCELERATION_M = np.array([0.02, 0.0, 0.02])
-_JITTER_M, _SHAKE = 0.06, 0.004
-"""By which a position seems to jump from frame to frame: in meters, and per meter of distance."""
-_RESTART_COST = 4.0
-"""A filter that makes a clear silhouette fit this much worse has gone astray while the vehicle was hidden."""
-_WARM_UP_FRAMES = 3
-"""After these, the filter knows a velocity."""
+_FIRST_SPEEDS = np.array([5.0, 0.0, 10.0])
+"""The deviation of a new vehicle's velocity in its own axes, in meters a second."""
+_SPEED_CHANGES = np.array([0.5, 0.0, 1.0])
+"""The deviation by which that changes in a second."""
+_JITTER_M = 0.12
+_SHAKE = 0.012
+"""By which a position seems to wander in a second: in meters, and in radians across the line of sight."""
+_SKID_SPEED = 1.5
+"""Meters a second at which a vehicle may seem to move sideways."""
+_ROW_WEIGHT = 2.0
+"""Where borders are guessed, the road's direction counts so many times: two cars in a row look like one that stands askew."""
+_SIMILAR_SIZE = 0.15
+"""Share by which a body may grow or shrink and still keep its path."""
+ODOMETRY_ERROR = 0.3
+"""Share of the camera's own way and turn by which something that stands may seem to move."""
+GOOD_COST = 4.0
+"""Of a body that fits its silhouette. Fits that differ by less are about as good."""
+MIN_OBSERVATIONS = 3
+"""After these, a track knows its velocity. One that ends with fewer was a flicker of the labels."""
 _ROAD_SIGHT_M = 15.0
 """The direction of the road is measured at about this distance."""
 
@@ -79,7 +89,7 @@ class Observation:
         costs: of each of `HEADINGS` in the world.
         belief: the probability of each of `AXES`, given this and all earlier silhouettes.
         pose: the best one by that belief.
-        state, covariance: of a Kalman filter of its position and its way in a frame, in the world; [6] and [6,6].
+        state, covariance: of a Kalman filter of its position and its velocity, in the world; [6] and [6,6].
     """
 
     viewpoint: Viewpoint
@@ -101,14 +111,13 @@ def likelihoods_of(costs: np.ndarray) -> np.ndarray:
 
 
 @dataclass(eq=False)
-class Track:
+class VehicleTrack:
     """One vehicle.
 
     Attributes:
         scale: see `Vehicle`.
-        num_misses: for how many frames it has been missing where it should have been in view.
+        num_misses: for how many key frames it has been missing where it should have been in view.
         instance: the one that it last had.
-        is_settled: whether it has been drawn, and so must keep its body.
     """
 
     shape: Shape
@@ -116,7 +125,6 @@ class Track:
     observations: list[Observation] = field(default_factory=list)
     num_misses: int = 0
     instance: Instance | None = None
-    is_settled: bool = False
 
     @property
     def hull_m(self) -> np.ndarray:
@@ -131,67 +139,88 @@ class Track:
     def predict(self, viewpoint: Viewpoint) -> Pose:
         """Continue its motion up to a frame."""
         last = self.last
-        world_m = last.state[:3] + (viewpoint.number - last.viewpoint.number) * last.state[3:]
+        world_m = last.state[:3] + (viewpoint.time_s - last.viewpoint.time_s) * last.state[3:]
         return Pose(viewpoint.from_world(world_m), last.pose.heading + last.viewpoint.pose.heading - viewpoint.pose.heading)
 
     def observe(self, viewpoint: Viewpoint, tangents: Tangents, label: int) -> None:
         """Fit it to its silhouette in the next frame."""
         hull_m, pinhole, headings = self.hull_m, viewpoint.pinhole, HEADINGS - viewpoint.pose.heading
         into_world = rotation_by(viewpoint.pose.heading)
-        prior = _advance(self.last, viewpoint.number) if self.observations else None
+        prior = _advance(self.last, viewpoint.time_s) if self.observations else None
         expected = prior and (viewpoint.from_world(prior[0][:3]), into_world.T @ prior[1][:3, :3] @ into_world)
         fit = fit_positions(hull_m, tangents, pinhole, headings, expected)
         belief = TURNS @ self.last.belief if prior else 1
-        if prior and tangents.free_share > 0.5 and fit.costs.min() > _RESTART_COST:
+        if prior and not tangents.is_guessed and tangents.is_clear and fit.costs.min() > GOOD_COST:  # it may be astray
             unbiased = fit_positions(hull_m, tangents, pinhole, headings)
-            if unbiased.costs.min() < fit.costs.min() - _RESTART_COST:
+            if unbiased.costs.min() < fit.costs.min() - GOOD_COST:
                 fit, prior, belief = unbiased, None, 1
 
         _, road_heading = viewpoint.road_at(fit.positions_m[0, 2])
-        is_crossing = prior is not None and abs(np.sin(self.last.pose.heading - road_heading)) > 0.7
-        road_weight = tangents.free_share**2 if is_crossing else 1  # or else it would turn as it goes out of sight
+        road_weight = _ROW_WEIGHT if tangents.is_guessed else 1
+        velocity = self.last.state[3:] if self.observations else np.zeros(3)
+        if abs(velocity @ into_world[:, 0]) > 2 * _SKID_SPEED:  # it crosses the road
+            road_weight = tangents.free_share**2  # or else it would turn as it goes out of sight
         costs = fit.costs + road_weight * road_costs(headings - road_heading)
-        belief = likelihoods_of(costs) * belief
+        skidding = _skidding_costs(self.last) if self.observations else 0
+        belief = likelihoods_of(costs + skidding) * belief
         best = min(belief.argmax(), belief.argmax() + len(AXES), key=costs.__getitem__)
         pose = Pose(fit.positions_m[best].copy(), headings[best])
 
         world_m, scatter = viewpoint.pose.place(pose.position_m), into_world @ np.linalg.inv(fit.information[best]) @ into_world.T
-        filtered = _correct(*prior, world_m, scatter) if prior else _begin(world_m, scatter, HEADINGS[best])
+        filtered = _correct(*prior, world_m, scatter) if prior else _begin(world_m, velocity, scatter, HEADINGS[best])
         planes, noise_m = planes_of(tangents, pinhole), noise_of(hull_m, tangents, pinhole, pose.position_m)
         self.observations.append(
             Observation(viewpoint, tangents, label, planes, noise_m, costs, belief / belief.sum(), pose, *filtered)
         )
-        self.num_misses = 0
+
+    def adopt(self, other: VehicleTrack) -> None:
+        """Replace its body and its last observation by those of a new track of the same vehicle. It keeps its velocity."""
+        state = np.append(other.last.state[:3], self.observations[-2].state[3:])
+        self.shape, self.scale, self.observations[-1] = other.shape, other.scale, replace(other.last, state=state)
 
     def reshape(self, shape: Shape, scale: np.ndarray) -> None:
-        """Fit another body to all its silhouettes: from the clearest one back to the first, and then on to the last."""
-        seen, num_misses = self.observations, self.num_misses
+        """Take another body. If its size differs, fit it from the clearest silhouette back to the first, and on to the last."""
+        growth = np.ptp(shape.hull_m * scale, axis=0) / np.ptp(self.hull_m, axis=0)
+        self.shape, self.scale = shape, scale
+        if len(self.observations) > 1 and np.abs(growth - 1).max() < _SIMILAR_SIZE:
+            return
+        seen = self.observations
         clearest = int(np.argmax([one.tangents.quality for one in seen]))
-        self.shape, self.scale, self.observations = shape, scale, []
+        self.observations = []
         for one in seen[clearest::-1]:
             self.observe(one.viewpoint, one.tangents, one.label)
         self.observations.reverse()
-        resumed = max(1, clearest - _WARM_UP_FRAMES)
+        resumed = max(1, clearest - MIN_OBSERVATIONS)
         del self.observations[resumed:]
         for one in seen[resumed:]:
             self.observe(one.viewpoint, one.tangents, one.label)
-        self.num_misses = num_misses
 
 
-def _begin(world_m: np.ndarray, scatter: np.ndarray, heading: float) -> tuple[np.ndarray, np.ndarray]:
-    """Return the state and the covariance of a vehicle that stands, or else drives along its axis."""
-    speeds_m = rotation_by(heading) * _FIRST_SPEED_M
+def _skidding_costs(last: Observation) -> np.ndarray:
+    """Return the cost of each of `HEADINGS` for the velocity across it."""
+    across = np.stack([np.cos(HEADINGS), -np.sin(HEADINGS)])
+    variances = (across * (last.covariance[3::2, 3::2] @ across)).sum(axis=0) + _SKID_SPEED**2
+    return 2 * np.log1p(np.square(last.state[3::2] @ across) / variances / 2)
+
+
+def _begin(world_m: np.ndarray, velocity: np.ndarray, scatter: np.ndarray, heading: float) -> tuple[np.ndarray, np.ndarray]:
+    """Return the state and the covariance of a vehicle whose velocity is a guess, and least sure along its axis."""
+    speeds_m = rotation_by(heading) * _FIRST_SPEEDS
     covariance = np.zeros((6, 6))
     covariance[:3, :3], covariance[3:, 3:] = scatter, speeds_m @ speeds_m.T
-    return np.append(world_m, np.zeros(3)), covariance
+    return np.append(world_m, velocity), covariance
 
 
-def _advance(last: Observation, number: int) -> tuple[np.ndarray, np.ndarray]:
+def _advance(last: Observation, time_s: float) -> tuple[np.ndarray, np.ndarray]:
     """Predict the state and the covariance in another frame, at constant velocity."""
-    num_frames = number - last.viewpoint.number
-    motion = np.eye(6) + num_frames * np.eye(6, k=3)
-    noise_m = np.append(np.full(3, _JITTER_M + _SHAKE * abs(last.pose.position_m[2])), _ACCELERATION_M)
-    return motion @ last.state, motion @ (last.covariance + abs(num_frames) * np.diag(noise_m**2)) @ motion.T
+    elapsed_s = time_s - last.viewpoint.time_s
+    motion = np.eye(6) + elapsed_s * np.eye(6, k=3)
+    sight_m = last.state[:3] - last.viewpoint.pose.position_m
+    changes = rotation_by(last.pose.heading + last.viewpoint.pose.heading) * _SPEED_CHANGES
+    noise = np.zeros((6, 6))
+    noise[:3, :3] = _JITTER_M**2 * np.eye(3) + _SHAKE**2 * (sight_m @ sight_m * np.eye(3) - np.outer(sight_m, sight_m))
+    noise[3:, 3:] = changes @ changes.T
+    return motion @ last.state, motion @ (last.covariance + abs(elapsed_s) * noise) @ motion.T
 
 
 def _correct(state: np.ndarray, covariance: np.ndarray, world_m: np.ndarray, scatter: np.ndarray) -> tuple[np.ndarray, np.ndarray]:

@@ -1,15 +1,16 @@
-"""Follows vehicles from frame to frame, by giving each track its pixels.
+"""Follows vehicles from key frame to key frame, by giving each track its pixels.
 
-The tracks are predicted and projected, the nearer hiding the farther. An instance continues the track that it overlaps most, and a
-pixel without an instance goes to the nearest silhouette. What is left over begins new tracks, nearest first, so that a row of
-parked cars is taken apart one car at a time.
+1. The tracks are predicted and projected. An instance continues the track that it overlaps most.
+2. Pixels without an instance go to all silhouettes that cover them, or else to the nearest. A track that explains nothing on its
+   own is hidden, and coasts.
+3. What is left over completes a young track, continues a lost one, or begins a new one. The nearest comes first, so that a row of
+   parked cars is taken apart one car at a time.
 """
 
 from __future__ import annotations
 
 import itertools
 from collections.abc import Collection
-from dataclasses import replace
 
 import cv2
 import numpy as np
@@ -19,45 +20,48 @@ from vidgen.imaging.masks import Component, components, distance_to
 from vidgen.streets.planning.bodies import Candidates, choose_body
 from vidgen.streets.planning.detection import MIN_PIXELS, Detections, silhouette_of
 from vidgen.streets.planning.id_stability import IdStability
-from vidgen.streets.planning.instances import Instance, shift, without_strays
+from vidgen.streets.planning.instances import shift, without_strays
 from vidgen.streets.planning.occlusion import near_to_far
 from vidgen.streets.planning.pinhole import Pose, rotation_by
 from vidgen.streets.planning.tangents import Tangents, tangents_of
-from vidgen.streets.planning.track import Track, Viewpoint
+from vidgen.streets.planning.track import GOOD_COST, MIN_OBSERVATIONS, VehicleTrack, Viewpoint
 
-MAX_HIDDEN_FRAMES, _MAX_MISSES = 40, 4
-_MAX_TRACKS, _MAX_BIRTHS = 80, 24
-"""At a time, and tried in one frame. They bound the time that noise can take."""
-_MIN_IOU, _SURE_IOU = 0.15, 0.7
-_ID_BONUS = 0.4
-_MIN_GAP_M = 2.0
-"""By which the near end of a vehicle lies behind that of one which hides it."""
-_REACH, _TOLERANCE = 0.3, 0.1
-"""Heights of a silhouette within which it takes pixels when it is predicted, and explains them once it is fitted."""
-_RIM = 0.06
-"""Share of its height around a silhouette that those behind it cannot take."""
+_MAX_HIDDEN_S = 2.7
+_MAX_TRACKS = 80
+_MAX_BIRTHS = 24
+"""Tried in one frame. Both bound the time that noise can take."""
+_MIN_IOU = 0.15
+"""Of a silhouette with the track that it continues."""
+_SURE_IOU = 0.7
+"""Such pairs tell whether ids last. If they do, the same id counts as much."""
+_TOLERANCE = 0.11
+"""Heights of a silhouette within which pixels are its own."""
+_FIRST_REACH = 0.3
+"""The same while its velocity is not known."""
 _MAX_SPILL = 0.2
 """Share of a silhouette that may lie on the background. With more, it spans several vehicles, and they are taken apart anew."""
-_MIN_VISIBLE = 0.1
-"""Share of its silhouette that a track needs to be seen."""
-_CORE, _CLEARANCE_M = (0.92, 0.8, 0.95), 0.22
-_COST_OF_SPILL = 80.0
-_CLEAR_HEIGHT_PX, _CLEAR_SHARE = 14, 0.6
-_REVIEW_AGES = (4, 10)
-_GOOD_COST = 3.0
-"""An area that one usual vehicle fits at this cost is one."""
-_USUAL_ASPECT, _MAX_ASPECT = 1.4, 3.5
-_NUM_DENTS = 2
-"""The deepest ones on each side of an area's foot are tried as the borders of its nearest vehicle."""
-_COST_OF_COVERAGE = 5.0
+_GOOD_SPILL = 0.05
+"""So much of it costs as much as a good fit."""
+_MIN_SHARE = 0.1
+"""Less of a silhouette or of an area than this is a rim, not a sign of a vehicle."""
+_CORE = (0.92, 0.8, 0.95)
+_CLEARANCE_M = 0.22
+"""Shrunk by those factors and lifted by this, a hull lies within its vehicle."""
+_MIN_HEIGHT_M = 0.4
+"""Of an area that begins a track."""
+_USUAL_ASPECT = 1.4
+"""The width of a car in a row over its height."""
+_BAD_COST = 6.0
+"""Of a fit for which other bodies are tried, and even a lone area is taken apart."""
+_COST_OF_COVERAGE = 2.5
 """Of explaining less of an area, by a factor of e."""
-_MAX_SURPRISE, _MAX_ASIDE_M, _MAX_DISTANCE_RATIO = 6.0, 3.5, 2.5
-"""Of a lost track that is found again: in cost, across the line of sight, and along it."""
+_SIDE_VIEW = np.radians(60)
+"""The least angle to the line of sight at which a vehicle shows its side."""
 _COLLISION = 0.55
-"""Two vehicles cannot be nearer than this share of their mean width and length."""
+"""Two vehicles cannot be nearer than this share of their width and length."""
 
 
-class Tracker:
+class VehicleTracker:
     """The vehicles of one shot.
 
     Attributes:
@@ -68,120 +72,111 @@ class Tracker:
         self._candidates = candidates
         self._ids = IdStability()
         self._previous_number = -1
-        self.tracks: list[Track] = []
+        self.tracks: list[VehicleTrack] = []
 
     def step(self, found: Detections, viewpoint: Viewpoint) -> None:
-        """Add an observation to each track that the next frame shows."""
+        """Add an observation to each track that the next key frame shows."""
         self._found, self._viewpoint = found, viewpoint
-        self._found = found = self._with_lone_vehicles(found)
         poses = [track.predict(viewpoint) for track in self.tracks]
         order = near_to_far([track.hull_m for track in self.tracks], poses)
-        expected = {self.tracks[index]: self._silhouette(self.tracks[index], poses[index]) for index in order}
+        self._expected = {self.tracks[index]: self._silhouette(self.tracks[index].hull_m, poses[index]) for index in order}
 
-        self._follow_instances(expected)
+        self._follow_instances()
         if found.undivided.any():
-            self._follow_undivided(expected)
+            self._follow_undivided()
             self._explain_the_rest()
 
-        for track, silhouette in expected.items():
+        for track, silhouette in self._expected.items():
             if self._is_seen(track):
-                self._reconsider_body(track)
+                track.num_misses = 0
+                if len(track.observations) == MIN_OBSERVATIONS:
+                    self._reconsider_body(track)
             elif found.exposed_share(silhouette) > 0.5:
                 track.num_misses += 1
         self._previous_number = viewpoint.number
         self.tracks = [
             track
             for track in self.tracks
-            if track.num_misses <= _MAX_MISSES and viewpoint.number - track.last.viewpoint.number <= MAX_HIDDEN_FRAMES
+            if track.num_misses <= MIN_OBSERVATIONS and viewpoint.time_s - track.last.viewpoint.time_s <= _MAX_HIDDEN_S
         ]
 
-    def _with_lone_vehicles(self, found: Detections) -> Detections:
-        """Make an instance of each undivided area that is clearly one whole vehicle."""
-        instances, undivided = list(found.instances), found.undivided.copy()
-        for area in found.areas_in(undivided)[:_MAX_BIRTHS]:
-            if len(area.mask) >= _CLEAR_HEIGHT_PX:
-                track = self._new_track(area, is_usual=True)
-                if track.last.tangents.free_share > _CLEAR_SHARE and self._misfit(track) < 2 * _GOOD_COST:
-                    instances.append(Instance(area.box, area.mask, None))
-                    undivided[area.window] &= ~area.mask
-        return replace(found, instances=instances, undivided=undivided)
-
-    def _misfit(self, track: Track) -> float:
-        return float(track.last.costs.min()) + _COST_OF_SPILL * self._spill(track)
-
-    def _reconsider_body(self, track: Track) -> None:
-        """Choose another body for a track that fits badly, at ever longer intervals, until it is drawn."""
-        if not track.is_settled and len(track.observations) in _REVIEW_AGES and track.last.costs.min() > 2 * _GOOD_COST:
-            track.reshape(*choose_body(track.observations, self._candidates[track.last.label]))
-
-    def _follow_instances(self, expected: dict[Track, Component]) -> None:
+    def _follow_instances(self) -> None:
         """Let each instance continue or begin a track, the nearest first."""
-        partners = dict(zip(self._found.instances, self._match_instances(expected), strict=True))
+        partners = dict(zip(self._found.instances, self._match_instances(), strict=True))
         for instance in sorted(partners, key=lambda area: -area.box[3])[:_MAX_TRACKS]:
             if track := partners[instance]:
                 self._observe(track, instance)
             else:
-                is_distinct = self._ids.is_stable and instance.number is not None
-                track = self._admit(self._new_track(instance), is_distinct=is_distinct, taken=partners.values())
+                new = self._reconsider_body(self._new_track(instance))
+                track = self._admit(new, is_distinct=self._ids.is_stable, taken=partners.values())
             if track:
                 track.instance = instance
 
-    def _match_instances(self, expected: dict[Track, Component]) -> list[Track | None]:
+    def _match_instances(self) -> list[VehicleTrack | None]:
         """Find the track that each instance continues."""
-        instances, tracks = self._found.instances, list(expected)
+        instances, tracks = self._found.instances, list(self._expected)
         if not instances or not tracks:
             return [None] * len(instances)
         is_taken = np.zeros_like(self._found.undivided)
         visible, before = [], []
-        for track, silhouette in expected.items():
+        for track, silhouette in self._expected.items():
             was_seen = track.last.viewpoint.number == self._previous_number
             visible.append(Component(silhouette.box, silhouette.mask & ~is_taken[silhouette.window]))
-            before.append(track.instance if was_seen and track.instance else silhouette)
+            before.append(self._moved_on(track.instance, track) if was_seen and track.instance else silhouette)
             is_taken[silhouette.window] |= silhouette.mask & was_seen
         ious = (mask_overlaps(visible, instances) + mask_overlaps(before, instances)) / 2
 
         last_ids = [track.instance.number if track.instance else None for track in tracks]
-        ious += _ID_BONUS * self._ids.agreement(last_ids, [one.number for one in instances], is_sure=ious > _SURE_IOU)
+        ious += _SURE_IOU * self._ids.agreement(last_ids, [one.number for one in instances], is_sure=ious > _SURE_IOU)
         return [None if partner is None else tracks[partner] for partner in associate(ious, _MIN_IOU).previous]
 
-    def _follow_undivided(self, expected: dict[Track, Component]) -> None:
-        """Give each pixel without an instance to the first silhouette that covers it, or else to the nearest."""
-        undivided = self._found.undivided
-        owners, least_px = np.full(undivided.shape, -1, np.int8), np.full(undivided.shape, np.inf, np.float32)
-        reaches = {track: _surroundings(one, _REACH, undivided.shape) for track, one in expected.items() if one.num_pixels}
-        for number, (reach, distances_px) in enumerate(reaches.values()):
-            distances_px = (distances_px - _RIM * len(reach.mask)).clip(min=0)
-            is_nearest = reach.mask & (distances_px < least_px[reach.window])
-            owners[reach.window][is_nearest] = number
-            least_px[reach.window][is_nearest] = distances_px[is_nearest]
-        for number, (track, (reach, _)) in enumerate(reaches.items()):
-            if self._is_seen(track):
-                continue
-            (area,) = shift([without_strays(undivided[reach.window] & (owners[reach.window] == number))], reach.box)
-            if area.num_pixels >= max(MIN_PIXELS, _MIN_VISIBLE * expected[track].num_pixels):
-                tangents = self._tangents_of(area)
-                if tangents.free_share:
-                    track.observe(self._viewpoint, tangents, self._found.label_of(area))
-                    self._end_if_impossible(track)
+    def _moved_on(self, area: Component, track: VehicleTrack) -> Component:
+        """Shift an area of the previous key frame sideways, as far as its track is expected to move."""
+        motion_px = self._expected[track].box - self._silhouette(track.hull_m, track.last.pose).box
+        return shift([area], np.array([round(motion_px[::2].mean()), 0]))[0]
 
-    def _end_if_impossible(self, track: Track) -> None:
-        """End a track that has lost its vehicle, or the younger of two that have come to follow the same."""
-        rival = self._rival_of(track)
-        if rival is not None:
-            younger = max(track, rival, key=self.tracks.index)
-            self.tracks.remove(younger)
-        elif track.instance is None and self._spill(track) > _MAX_SPILL:
-            self.tracks.remove(track)
+    def _follow_undivided(self) -> None:
+        """Fit each track to the pixels of its class that its silhouette covers, or is the nearest to."""
+        least_px = np.full(self._found.labels.shape, np.inf, np.float32)
+        reaches = {}
+        for track in self._unhidden_tracks():
+            share = _FIRST_REACH if len(track.observations) < MIN_OBSERVATIONS else _TOLERANCE
+            reach, distances_px = _surroundings(self._expected[track], share, least_px.shape)
+            is_open = self._open_to(track, reach)
+            np.minimum(least_px[reach.window], distances_px, out=least_px[reach.window], where=is_open)
+            if not self._is_seen(track):
+                reaches[track] = reach, is_open, distances_px
+        for track, (reach, is_open, distances_px) in reaches.items():
+            (area,) = shift([without_strays(is_open & (distances_px <= least_px[reach.window]))], reach.box)
+            if area.num_pixels >= MIN_PIXELS and (tangents := self._tangents_of(area)).free_share:
+                track.observe(self._viewpoint, tangents, track.last.label)
+                if self._spill(track) > _MAX_SPILL:
+                    track.observations.pop()
+                elif rival := self._rival_of(track):
+                    self.tracks.remove(max(track, rival, key=self.tracks.index))  # the younger
 
-    def _spill(self, track: Track) -> float:
-        """Measure how much of a fitted silhouette lies on the background, but for its rim and the gap under the vehicle."""
-        core_m = track.hull_m * _CORE - (0, _CLEARANCE_M, 0)
-        size = self._found.labels.shape
-        core = silhouette_of(self._viewpoint.pinhole.polygon_px(track.last.pose.place(core_m), size[1]), size)
-        return self._found.exposed_share(core) if core.num_pixels else 0.0
+    def _open_to(self, track: VehicleTrack, area: Component) -> np.ndarray:
+        """Return the pixels of an area that have a track's class and no instance."""
+        return area.mask & self._found.undivided[area.window] & (self._found.labels[area.window] == track.last.label)
+
+    def _unhidden_tracks(self) -> list[VehicleTrack]:
+        """Leave out the tracks that cover hardly a pixel alone: first those that were seen longest ago, and then the farthest."""
+        covered = {track: self._open_to(track, one) for track, one in self._expected.items()}
+        counts = np.zeros(self._found.labels.shape, np.uint8)
+        for track, one in self._expected.items():
+            counts[one.window] += covered[track]
+        far_to_near = reversed(self._expected)
+        unhidden = []
+        for track in sorted(far_to_near, key=lambda track: track.last.viewpoint.number):
+            one = self._expected[track]
+            if np.count_nonzero(covered[track] & (counts[one.window] == 1)) > _MIN_SHARE * one.num_pixels:
+                unhidden.append(track)
+            else:
+                counts[one.window] -= covered[track]
+        return unhidden[::-1]
 
     def _explain_the_rest(self) -> None:
-        """Begin tracks for the undivided pixels that lie clear of all fitted silhouettes."""
+        """Find tracks for the undivided pixels that lie clear of all fitted silhouettes."""
         rest = self._found.undivided.copy()
         for track in filter(self._is_seen, self.tracks):
             self._erase(rest, track)
@@ -193,88 +188,92 @@ class Tracker:
                 break
             area = max(areas, key=lambda area: area.box[3])
             areas.remove(area)
-            track = self._nearest_vehicle_in(area)
-            if not self._hides_a_nearer_one(track) and self._admit(track):
+            if not self._complete_a_neighbor(area) and self._admit(track := self._nearest_vehicle_in(area)):
                 self._erase(rest, track)
                 left_over = components(area.mask & rest[area.window], MIN_PIXELS)
                 areas += shift([part for part in left_over if part.num_pixels < area.num_pixels], area.box)
 
-    def _hides_a_nearer_one(self, new: Track) -> bool:
-        """Whether a scrap above another vehicle, such as the roof of a far truck, was fitted as standing in front of it."""
-        nearer = [one for one in self.tracks if self._is_seen(one) and one.last.tangents.box[3] > new.last.tangents.box[3]]
-        behind = [
-            self._silhouette(one, one.last.pose) for one in nearer if one.last.pose.position_m[2] > new.last.pose.position_m[2]
-        ]
-        (covered,) = shared_pixels([self._silhouette(new, new.last.pose)], behind)
-        return any(count > _MAX_SPILL * one.num_pixels for count, one in zip(covered, behind, strict=True))
-
     def _is_tall_enough(self, area: Component) -> bool:
-        """Whether an area has half a meter of height if it stands on the ground."""
         pinhole = self._viewpoint.pinhole
         meter_px = (area.box[3] - pinhole.horizon * self._found.labels.shape[1]) / pinhole.height_m
-        return bool(len(area.mask) > abs(meter_px) / 2)
+        return bool(len(area.mask) > _MIN_HEIGHT_M * abs(meter_px))
 
-    def _nearest_vehicle_in(self, area: Component) -> Track:
-        """Fit a new track to all of an area, or to the columns around its lowest point if that is much better."""
+    def _complete_a_neighbor(self, area: Component) -> bool:
+        """Add an area to the young track that touches it most, if they are one vehicle, such as one that enters from the side."""
+        label, size = self._found.label_of(area), self._found.labels.shape
+        young = [one for one in self.tracks if 1 < len(one.observations) <= 2 * MIN_OBSERVATIONS]
+        young = [one for one in young if self._is_seen(one) and one.last.label == label]
+        (contacts,) = shared_pixels([_surroundings(area, _TOLERANCE, size)[0]], [one.last.tangents.area for one in young])
+        if not contacts.any():
+            return False
+        neighbor = young[contacts.argmax()]
+        both = self._new_track(Component.of(area.in_frame(size) | neighbor.last.tangents.area.in_frame(size)))
+        if is_one := self._is_one_vehicle(both):
+            neighbor.adopt(both)
+        return is_one
+
+    def _nearest_vehicle_in(self, area: Component) -> VehicleTrack:
+        """Fit a new track to all of an area, or to the columns around its lowest point if that is better."""
         whole = self._new_track(area)
-        if self._misfit(whole) < _GOOD_COST:
+        if self._is_one_vehicle(whole) or self._is_one_vehicle(self._reconsider_body(whole)):
             return whole
-        height, width = area.mask.shape
-        foot = np.nonzero(area.mask[-1 - height // 16 :])[1].mean()
-        dents = _dents_in(area.mask)
-        lefts, rights = [0, *dents[dents < foot][:_NUM_DENTS] + 1], [width, *dents[dents > foot][:_NUM_DENTS] - 1]
-        spans = {
-            (left, right) for left in lefts for right in rights if height / 3 < right - left < min(width, _MAX_ASPECT * height)
-        }
-        if (usual := round(_USUAL_ASPECT * height)) < width:
-            starts = np.clip(foot - usual * np.array([0.15, 0.5, 0.85]), 0, width - usual).astype(int)
-            spans |= {(start, start + usual) for start in starts}
-        parts = [
-            shift([Component.of(area.mask[:, left:right].copy())], np.add(area.box[:2], (left, 0)))[0]
-            for left, right in sorted(spans)
-        ]
+        tracks = [whole, *map(self._new_track, _parts_around_the_foot(area))]
+        return min(tracks, key=lambda track: self._misfit(track) - _COST_OF_COVERAGE * np.log1p(self._covered_px(area, track)))
 
-        def cost_of(track: Track) -> float:
-            covered = shared_pixels([self._silhouette(track, track.last.pose)], [area])[0, 0]
-            rarity = self._candidates[track.last.label][track.shape]
-            return self._misfit(track) + rarity - _COST_OF_COVERAGE * np.log1p(covered)
+    def _is_one_vehicle(self, new: VehicleTrack) -> bool:
+        """Whether a track explains all of its area. Bodies differ most from the side, so a clear side view need not fit well."""
+        tangents, pose = new.last.tangents, new.last.pose
+        if self._covered_px(tangents.area, new) < (1 - _MIN_SHARE) * tangents.area.num_pixels:
+            return False
+        if tangents.is_guessed or not tangents.is_clear:
+            return self._misfit(new) < GOOD_COST
+        is_side_view = abs(np.cos(pose.heading - np.arctan2(*pose.position_m[::2]))) < np.cos(_SIDE_VIEW)
+        return self._spill(new) < _MIN_SHARE if is_side_view else self._misfit(new) < _BAD_COST
 
-        return min([whole, *(self._new_track(part, is_usual=True) for part in parts)], key=cost_of)
+    def _covered_px(self, area: Component, track: VehicleTrack) -> int:
+        return int(shared_pixels([self._silhouette(track.hull_m, track.last.pose)], [area])[0, 0])
 
-    def _new_track(self, area: Component, *, is_usual: bool = False) -> Track:
-        """Fit the most common shape of its class to an area, or another if that fits badly."""
-        candidates = self._candidates[self._found.label_of(area)]
-        track = Track(next(iter(candidates)))
+    def _misfit(self, new: VehicleTrack) -> float:
+        candidates = self._candidates[new.last.label]
+        rarity = candidates[new.shape] - min(candidates.values())
+        return float(new.last.costs.min() + rarity + GOOD_COST * self._spill(new) / _GOOD_SPILL)
+
+    def _spill(self, track: VehicleTrack) -> float:
+        """Measure how much of a fitted silhouette lies on the background, but for its rim and the gap under the vehicle."""
+        core = self._silhouette(track.hull_m * _CORE - (0, _CLEARANCE_M, 0), track.last.pose)
+        return self._found.exposed_share(core) if core.num_pixels else 0.0
+
+    def _new_track(self, area: Component) -> VehicleTrack:
+        """Fit the most common shape of its class to an area."""
+        track = VehicleTrack(next(iter(self._candidates[self._found.label_of(area)])))
         self._observe(track, area)
-        if not is_usual and track.last.costs.min() > 2 * _GOOD_COST:
-            track.reshape(*choose_body(track.observations, candidates))
         return track
 
-    def _admit(self, new: Track, *, is_distinct: bool = False, taken: Collection[Track | None] = ()) -> Track | None:
-        """Let a new track begin, or continue one that was lost there. Returns None if there can be no such vehicle."""
+    def _reconsider_body(self, track: VehicleTrack) -> VehicleTrack:
+        """Choose another body for a track that fits badly."""
+        if track.last.costs.min() > _BAD_COST:
+            track.reshape(*choose_body(track.observations, self._candidates[track.last.label]))
+        return track
+
+    def _admit(
+        self, new: VehicleTrack, *, is_distinct: bool = False, taken: Collection[VehicleTrack | None] = ()
+    ) -> VehicleTrack | None:
+        """Let a new track begin, or continue one that is expected there. Returns None if there can be no such vehicle."""
         if (not is_distinct and self._rival_of(new)) or self._spill(new) > _MAX_SPILL:
             return None
-        unseen = [] if is_distinct else [track for track in self.tracks if track not in taken and not self._is_seen(track)]
-        lost = {track: self._surprise(track, new) for track in unseen}
-        if lost and min(lost.values()) < _MAX_SURPRISE:
-            found = min(lost, key=lost.__getitem__)
+        lost = [] if is_distinct else [track for track in self.tracks if track not in taken and not self._is_seen(track)]
+        (ious,) = mask_overlaps([self._silhouette(new.hull_m, new.last.pose)], [self._expected[track] for track in lost])
+        if ious.max(initial=0) > _MIN_IOU:
+            found = lost[ious.argmax()]
             found.observe(self._viewpoint, new.last.tangents, new.last.label)
+            if found.last.costs.min() > new.last.costs.min() + GOOD_COST:
+                found.adopt(new)
             return found
         if len(self.tracks) < _MAX_TRACKS:
             self.tracks.append(new)
         return new
 
-    def _surprise(self, lost: Track, new: Track) -> float:
-        """Measure how much worse a lost track explains a silhouette than a new one does."""
-        x, _, z = new.last.pose.position_m
-        aside_m, _, along_m = lost.predict(self._viewpoint).position_m @ rotation_by(np.arctan2(x, z))
-        if abs(aside_m) > _MAX_ASIDE_M or not 1 / _MAX_DISTANCE_RATIO < along_m / np.hypot(x, z) < _MAX_DISTANCE_RATIO:
-            return np.inf
-        trial = replace(lost, observations=[lost.last])
-        trial.observe(self._viewpoint, new.last.tangents, new.last.label)
-        return float(trial.last.costs.min() - new.last.costs.min() + aside_m**2 / 2)
-
-    def _rival_of(self, track: Track) -> Track | None:
+    def _rival_of(self, track: VehicleTrack) -> VehicleTrack | None:
         """Find another track that is seen on the same piece of ground."""
         others = [other for other in self.tracks if other is not track and self._is_seen(other)]
         pose = track.last.pose
@@ -282,32 +281,47 @@ class Tracker:
         shares = np.abs(offsets_m @ rotation_by(pose.heading)) / np.ptp(track.hull_m, axis=0)
         return next(itertools.compress(others, shares[:, ::2].max(axis=1) < _COLLISION), None)
 
-    def _observe(self, track: Track, area: Component) -> None:
+    def _observe(self, track: VehicleTrack, area: Component) -> None:
         track.observe(self._viewpoint, self._tangents_of(area), self._found.label_of(area))
 
     def _tangents_of(self, area: Component) -> Tangents:
-        """Lay lines around an area. If a fitted vehicle hides its foot, it stands behind that one."""
-        tangents, pinhole = tangents_of(area, self._found.feet_px), self._viewpoint.pinhole
-        if tangents.free_share > _CLEAR_SHARE:
+        """Lay lines around an area. If a fitted vehicle hides its foot, it stands behind the middle of that one."""
+        tangents = tangents_of(area, self._found.feet_px)
+        if tangents.is_clear:
             return tangents
         nearer = [one for one in self.tracks if self._is_seen(one) and one.last.tangents.area.box[3] > area.box[3]]
         (contacts,) = shared_pixels(shift([area], np.array([0, 2])), [one.last.tangents.area for one in nearer])
         if not contacts.any():
             return tangents
-        cover = nearer[contacts.argmax()]
-        ahead_m = cover.last.pose.place(cover.hull_m)[:, 2].min() + _MIN_GAP_M
-        return tangents.ending_above(pinhole.project(np.array([[0, cover.last.pose.position_m[1], ahead_m]]))[0, 1])
+        cover_m = nearer[contacts.argmax()].last.pose.position_m
+        return tangents.ending_above(self._viewpoint.pinhole.project(cover_m[None])[0, 1])
 
-    def _is_seen(self, track: Track) -> bool:
+    def _is_seen(self, track: VehicleTrack) -> bool:
         return track.last.viewpoint is self._viewpoint
 
-    def _silhouette(self, track: Track, pose: Pose) -> Component:
+    def _silhouette(self, hull_m: np.ndarray, pose: Pose) -> Component:
         size = self._found.labels.shape
-        return silhouette_of(self._viewpoint.pinhole.polygon_px(pose.place(track.hull_m), size[1]), size)
+        return silhouette_of(self._viewpoint.pinhole.polygon_px(pose.place(hull_m), size[1]), size)
 
-    def _erase(self, mask: np.ndarray, track: Track) -> None:
-        explained, _ = _surroundings(self._silhouette(track, track.last.pose), _TOLERANCE, mask.shape)
-        mask[explained.window] &= ~(explained.mask & (self._found.labels[explained.window] == track.last.label))
+    def _erase(self, mask: np.ndarray, track: VehicleTrack) -> None:
+        explained, _ = _surroundings(self._silhouette(track.hull_m, track.last.pose), _TOLERANCE, mask.shape)
+        mask[explained.window] &= ~self._open_to(track, explained)
+
+
+def _parts_around_the_foot(area: Component) -> list[Component]:
+    """Cut out the columns around the lowest point of an area: between its deepest dents, or as wide as a usual car."""
+    height, width = area.mask.shape
+    foot = np.nonzero(area.mask[-1 - height // 16 :])[1].mean()
+    dents = _dents_in(area.mask)
+    usual = min(width, round(_USUAL_ASPECT * height))
+    starts = np.clip(foot - usual * np.array([0.15, 0.5, 0.85]), 0, width - usual).astype(int)
+    spans = {(start, start + usual) for start in starts}
+    spans.update(itertools.product([0, *dents[dents < foot][:1] + 1], [width, *dents[dents > foot][:1] - 1]))
+    return [
+        shift([Component.of(area.mask[:, left:right].copy())], np.add(area.box[:2], (left, 0)))[0]
+        for left, right in sorted(spans)
+        if height / 3 < right - left < width and area.mask[:, left:right].any()
+    ]
 
 
 def _dents_in(mask: np.ndarray) -> np.ndarray:

@@ -19,27 +19,30 @@ from vidgen.streets.planning.key_frames import MAX_INTERVAL_S, MIN_IOU, KeyFrame
 from vidgen.streets.planning.occlusion import near_to_far
 from vidgen.streets.planning.pinhole import Pose
 from vidgen.streets.planning.plan import Vehicle
-from vidgen.streets.planning.track import Observation, Track, Viewpoint
-from vidgen.streets.planning.tracker import Tracker
+from vidgen.streets.planning.track import MIN_OBSERVATIONS, Observation, VehicleTrack, Viewpoint
+from vidgen.streets.planning.tracker import VehicleTracker
 from vidgen.streets.planning.trajectory import Axes, smooth_axes, smooth_position
 
-_PAST_OBSERVATIONS = 20
-_MIN_OBSERVATIONS = 3
-"""A track that ends with fewer was a flicker of the labels."""
-_LEAD_FRAMES, _SHORT_GAP_FRAMES = 4, 4
-"""For how long a vehicle is drawn before and after it is seen, where it is hidden; and through a gap, even in plain view."""
-_MAX_EXPOSED, _MAX_SPILL = 0.2, 0.55
+_PAST_OBSERVATIONS = 14
+_LEAD_S = 1.2
+"""For how long a vehicle is drawn before it is first told apart, where the labels have room for it."""
+_GAP_S = 0.45
+"""For how long it is drawn after it is seen, where it is hidden; and through a gap, even in plain view."""
+_MAX_EXPOSED = 0.2
+_MAX_SPILL = 0.55
 """Share of a silhouette that may lie on the background: of a hidden vehicle, and of one that is seen."""
 _ONCOMING_ODDS = ((1.0, 2.6), (-2.2, 1.8))
 """The log odds that a vehicle faces the camera, by meters toward the oncoming side."""
 _CLEAR_MOTION = 3.0
-_LANES_M, _PASSING_M = (-2.0, 4.8), 4.0
+_LANES_M = (-2.0, 4.8)
+_PASSING_M = 4.0
 """The extent of two lanes toward the oncoming side, and the camera's way from which it tells a parked vehicle."""
 _LOYALTY = ((0.015, 0.06), (0.6, 2.5))
 """The log odds that it takes to correct the front of a vehicle in view, by its height in frame widths."""
-_MAX_TURN = np.radians(8)
+_MAX_TURN = np.radians(12)
 """From one key frame to the next."""
-_MAX_VOTES, _FULL_VOTE_HEIGHT = 8, 0.04
+_MAX_VOTES = 8
+_FULL_VOTE_HEIGHT = 0.04
 """The last so many oncoming vehicles vote on the side of the traffic; in full from this height in frame widths on."""
 _VOTE_OF_ROAD = {False: -0.5, True: 0.9}
 
@@ -63,10 +66,11 @@ class Traffic:
 
     def __init__(self, candidates: dict[int, Candidates], seed: int, identities: Iterator[int]) -> None:
         self._candidates = candidates
+        self._kinds = {label: next(iter(shapes)).kind for label, shapes in candidates.items()}
         self._seed = seed
         self._identities = identities
-        self._tracker = Tracker(candidates)
-        self._tracks: dict[Track, _Shown | None] = {}
+        self._tracker = VehicleTracker(candidates)
+        self._tracks: dict[VehicleTrack, _Shown | None] = {}
         self._keys: deque[tuple[Detections, Viewpoint]] = deque()  # observed, but not yet planned
         self._last_key: tuple[Detections, Viewpoint] | None = None
         self._before = self._after = KeyFrame(-1, (), {})
@@ -114,7 +118,7 @@ class Traffic:
 
     def _plan_key(self, found: Detections, viewpoint: Viewpoint) -> KeyFrame:
         """Return the vehicles of a key frame. While the labels stand still, so do they."""
-        self._forget_before(viewpoint.number)
+        self._forget_before(viewpoint.time_s)
         if self._last_plan is None or not np.array_equal(self._last_plan[0], found.labels):
             key_frame = self._vehicles_in(found, viewpoint)
             is_unconfirmed = viewpoint.number == self._latest and any(map(self._is_tentative, self._tracks))
@@ -125,7 +129,7 @@ class Traffic:
         return replace(self._last_plan[1], number=viewpoint.number)
 
     def _vehicles_in(self, found: Detections, viewpoint: Viewpoint) -> KeyFrame:
-        shown = {track: one or self._settle(track) for track, one in self._tracks.items() if self._is_due(track, viewpoint.number)}
+        shown = {track: one or self._settle(track) for track, one in self._tracks.items() if self._is_due(track, viewpoint.time_s)}
         self._tracks.update(shown)
         axes = {track: smooth_axes(track.observations) for track in shown}
         for track, one in shown.items():
@@ -139,33 +143,36 @@ class Traffic:
         poses = {one.identity: one.pose for one in vehicles.values()}
         return KeyFrame(viewpoint.number, _far_to_near(vehicles, found, viewpoint), poses)
 
-    def _forget_before(self, number: int) -> None:
+    def _forget_before(self, time_s: float) -> None:
         for track in list(self._tracks):
-            num_past = sum(one.viewpoint.number < number for one in track.observations)
-            if track.last.viewpoint.number < number - _LEAD_FRAMES and track not in self._tracker.tracks:
+            num_past = sum(one.viewpoint.time_s < time_s for one in track.observations)
+            if track.last.viewpoint.time_s < time_s - _GAP_S and track not in self._tracker.tracks:
                 del self._tracks[track]
             del track.observations[: max(0, num_past - _PAST_OBSERVATIONS)]
 
-    def _is_tentative(self, track: Track) -> bool:
+    def _is_tentative(self, track: VehicleTrack) -> bool:
         """Whether it has only just been seen, and may be a scrap of another vehicle's outline."""
         return self._lacks_instances and track.observations[0].viewpoint.number == self._latest > 0
 
-    def _is_due(self, track: Track, number: int) -> bool:
+    def _is_due(self, track: VehicleTrack, time_s: float) -> bool:
         if self._is_tentative(track):
             return False
-        is_flicker = len(track.observations) < _MIN_OBSERVATIONS and track.last.viewpoint.number < self._latest
+        is_flicker = len(track.observations) < MIN_OBSERVATIONS and track.last.viewpoint.number < self._latest
         is_flicker &= track.observations[0].viewpoint.number > 0
-        return not is_flicker and any(abs(one.viewpoint.number - number) <= _LEAD_FRAMES for one in track.observations)
+        lead_s = _GAP_S if track.instance else _LEAD_S
+        return not is_flicker and any(-_GAP_S <= one.viewpoint.time_s - time_s <= lead_s for one in track.observations)
 
-    def _settle(self, track: Track) -> _Shown:
+    def _settle(self, track: VehicleTrack) -> _Shown:
         identity = next(self._identities)
         label = statistics.mode(one.label for one in track.observations)
         random = np.random.default_rng([self._seed % 2**64, identity])
-        track.reshape(*choose_body(track.observations, self._candidates[label], random))
-        track.is_settled = True
-        return _Shown(Vehicle(identity, label, track.shape, track.scale, track.last.pose))
+        shape, scale = choose_body(track.observations, self._candidates[label], random)
+        track.reshape(shape, scale)
+        if shape.kind != self._kinds[label]:  # many tables call all vehicles cars
+            label = next((other for other, kind in self._kinds.items() if kind == shape.kind), label)
+        return _Shown(Vehicle(identity, label, shape, scale, track.last.pose))
 
-    def _seems_parked(self, track: Track, axes: Axes) -> bool:
+    def _seems_parked(self, track: VehicleTrack, axes: Axes) -> bool:
         """Whether the camera drives past a vehicle that is clear of its own lane and of the oncoming one."""
         aside_m, _ = _on_the_road(track, axes)
         first, last = track.observations[0].viewpoint, track.last.viewpoint
@@ -173,7 +180,7 @@ class Traffic:
         is_in_lane = _LANES_M[0] < (aside_m if self.keeps_left else -aside_m) < _LANES_M[1]
         return bool(is_passed and not is_in_lane and abs(axes.by_motion) < _CLEAR_MOTION / 3)
 
-    def _vote(self, identity: int, track: Track, axes: Axes) -> None:
+    def _vote(self, identity: int, track: VehicleTrack, axes: Axes) -> None:
         """Count the side on which an oncoming vehicle passes. Its vote is revised for as long as it is in view."""
         aside_m, alignment = _on_the_road(track, axes)
         self._votes_for_left.pop(identity, None)
@@ -182,7 +189,7 @@ class Traffic:
             self._votes_for_left[identity] = float(np.copysign(min(1, clarity), aside_m))
             self._votes_for_left = dict(list(self._votes_for_left.items())[-_MAX_VOTES:])
 
-    def _pose(self, track: Track, shown: _Shown, axes: Axes, viewpoint: Viewpoint) -> Pose:
+    def _pose(self, track: VehicleTrack, shown: _Shown, axes: Axes, viewpoint: Viewpoint) -> Pose:
         numbers = [one.viewpoint.number for one in track.observations]
         axis = float(np.interp(viewpoint.number, numbers, axes.headings))
         odds = axes.by_motion
@@ -196,11 +203,13 @@ class Traffic:
             is_backward = odds * np.cos(shown.heading + turn - axis) < -np.interp(height, *_LOYALTY)
             heading = shown.heading + np.clip(turn, -_MAX_TURN, _MAX_TURN) + np.pi * is_backward
         shown.heading = heading
-        position_m = smooth_position(track.observations, axes.headings + heading - axis, track.hull_m, viewpoint)
+        position_m = smooth_position(
+            track.observations, axes.headings + heading - axis, shown.vehicle.shape.hull_m * shown.vehicle.scale, viewpoint
+        )
         return Pose(position_m, heading - viewpoint.pose.heading)
 
 
-def _on_the_road(track: Track, axes: Axes) -> tuple[float, float]:
+def _on_the_road(track: VehicleTrack, axes: Axes) -> tuple[float, float]:
     """Return how far a vehicle is to the right of the camera where it is nearest, and the cosine of its axis to the road."""
     step = int(np.argmin([one.pose.position_m[2] for one in track.observations]))
     nearest: Observation = track.observations[step]
@@ -209,38 +218,39 @@ def _on_the_road(track: Track, axes: Axes) -> tuple[float, float]:
     return float(x_m - lane_m), float(np.cos(axes.headings[step] - nearest.viewpoint.pose.heading - road_heading))
 
 
-def _is_in_view(track: Track, number: int, spill: float) -> bool:
+def _is_in_view(track: VehicleTrack, time_s: float, spill: float) -> bool:
     """Whether it was seen where it is planned, or is reliable and was seen shortly before and after."""
-    times = np.array([one.viewpoint.number - number for one in track.observations], float)
+    times = np.array([one.viewpoint.time_s - time_s for one in track.observations])
     if not _is_reliable(track):
         return 0 in times and spill < _MAX_SPILL
-    return bool(times[times >= 0].min(initial=np.inf) - times[times <= 0].max(initial=-np.inf) <= _SHORT_GAP_FRAMES)
+    return bool(times[times >= 0].min(initial=np.inf) - times[times <= 0].max(initial=-np.inf) <= _GAP_S)
 
 
-def _is_reliable(track: Track) -> bool:
+def _is_reliable(track: VehicleTrack) -> bool:
     """Whether it has often been in plain view, so that a frame without it is the labels' fault."""
-    return sum(one.tangents.free_share > 0.6 for one in track.observations) >= _MIN_OBSERVATIONS
+    return sum(one.tangents.is_clear for one in track.observations) >= MIN_OBSERVATIONS
 
 
-def _has_instances(track: Track) -> bool:
+def _has_instances(track: VehicleTrack) -> bool:
     """Whether an instance map mostly tells its borders. Guessed ones do not show which vehicle is in front."""
     areas = [one.tangents.area for one in track.observations]
-    return 2 * sum(isinstance(area, Instance) and area.number is not None for area in areas) > len(areas)
+    return 2 * sum(isinstance(area, Instance) for area in areas) > len(areas)
 
 
-def _far_to_near(vehicles: dict[Track, Vehicle], found: Detections, viewpoint: Viewpoint) -> tuple[Vehicle, ...]:
-    """Order the vehicles to draw: first those that are hidden, and then those in view, as the labels show them."""
+def _far_to_near(vehicles: dict[VehicleTrack, Vehicle], found: Detections, viewpoint: Viewpoint) -> tuple[Vehicle, ...]:
+    """Order the vehicles to draw: first those that instances hide, and then those in view, as the labels show them."""
     size = found.labels.shape
     hidden, seen, silhouettes, areas, is_outlined = [], [], [], [], []
     for track, vehicle in vehicles.items():
         silhouette = silhouette_of(viewpoint.pinhole.polygon_px(vehicle.hull_m, size[1]), size)
         spill = found.exposed_share(silhouette, on_vehicles=False)  # other instances there may be scraps of its own
-        if _is_in_view(track, viewpoint.number, spill):
+        is_hidden = found.exposed_share(silhouette) < _MAX_EXPOSED
+        if _is_in_view(track, viewpoint.time_s, spill) or (is_hidden and not _has_instances(track)):
             seen.append(vehicle)
             is_outlined.append(_has_instances(track))
             silhouettes.append(silhouette)
             areas.append(min(track.observations, key=lambda one: abs(one.viewpoint.number - viewpoint.number)).tangents.area)
-        elif found.exposed_share(silhouette) < _MAX_EXPOSED:
+        elif is_hidden:
             hidden.append(vehicle)
     shown_px = shared_pixels(areas, silhouettes) * np.outer(is_outlined, is_outlined)
     order = near_to_far([one.shape.hull_m * one.scale for one in seen], [one.pose for one in seen], shown_px)

@@ -14,22 +14,23 @@ import numpy as np
 
 from vidgen.streets.planning import fitting
 from vidgen.streets.planning.fitting import DIRECTIONS, HEADINGS
-from vidgen.streets.planning.track import AXES, TURNS, Observation, Viewpoint, likelihoods_of
+from vidgen.streets.planning.track import AXES, ODOMETRY_ERROR, TURNS, Observation, Viewpoint, likelihoods_of
 
-_AXIS_SPAN, _FRONT_SPAN = 8, 12
-"""Frames to each side over which motion is measured."""
-_SPEED_ERROR, _TURN_ERROR = 0.3, 0.3
-"""Shares of the camera's own way and turn by which a standing vehicle may seem to move."""
-_DISTANCE_ERROR, _BEARING_ERROR, _POSITION_ERROR_M = 0.02, 0.008, 0.3
+_MOTION_SPAN_S = 0.7
+"""The time to each side over which motion is measured."""
+_DISTANCE_ERROR = 0.02
+_BEARING_ERROR = 0.008
+_POSITION_ERROR_M = 0.3
 _OVERCONFIDENCE = 2.5
 """Factor on the filter's covariance, which takes the errors of consecutive frames as independent."""
 _MAX_MOTION_COST = 8.0
 _MAX_SHAPE_EVIDENCE = 1.2
-_AXIS_BLUR_FRAMES = 3.5
-_PATH_SPAN = 6
+_AXIS_BLUR_S = 0.23
+_PATH_SPAN = 4
 """Observations to each side that a position is fitted to."""
-_ACCELERATION_M, _SHAKE = 0.025, 0.0008
-"""Per frame squared: of a vehicle relative to the camera, and of the camera's direction in radians."""
+_SPEED_CHANGE = 1.45
+_SHAKE = 0.046
+"""By which velocities change in a second: a vehicle's relative to the camera in m/s, and the camera's turn in radians/s."""
 
 
 @dataclass(frozen=True)
@@ -49,8 +50,8 @@ class Axes:
 def smooth_axes(observations: Sequence[Observation]) -> Axes:
     """Estimate the axes by the forward-backward algorithm, and weigh the evidence for each end."""
     costs = np.array([one.costs for one in observations])
-    near_motion, far_motion = motion_costs(observations, (_AXIS_SPAN, _FRONT_SPAN))
-    likelihoods = likelihoods_of(costs + near_motion)
+    of_motion = motion_costs(observations)
+    likelihoods = likelihoods_of(costs + of_motion)
     forward, backward = likelihoods.copy(), np.ones_like(likelihoods)
     forward[0] *= observations[0].belief + 1e-3
     for step in range(1, len(costs)):
@@ -62,20 +63,19 @@ def smooth_axes(observations: Sequence[Observation]) -> Axes:
     headings = np.unwrap(np.angle(sharpened @ np.exp(2j * AXES))) / 2
 
     steps = np.arange(len(costs))
-    numbers = np.array([one.viewpoint.number for one in observations])
-    kernel = np.exp(-np.square((numbers - numbers[:, None]) / _AXIS_BLUR_FRAMES) / 2)
+    times_s = np.array([one.viewpoint.time_s for one in observations])
+    kernel = np.exp(-np.square((times_s - times_s[:, None]) / _AXIS_BLUR_S) / 2)
     headings = kernel @ headings / kernel.sum(axis=1)
     ahead = np.rint(headings / HEADINGS[1]).astype(int) % len(HEADINGS)
     qualities = np.array([one.tangents.quality for one in observations]) + 1e-9
     by_motion, by_shape = (
-        float((table[steps, ahead - len(AXES)] - table[steps, ahead]) @ qualities / qualities.sum())
-        for table in (far_motion, costs)
+        float((table[steps, ahead - len(AXES)] - table[steps, ahead]) @ qualities / qualities.sum()) for table in (of_motion, costs)
     )
     return Axes(headings, by_motion, float(np.clip(by_shape, -_MAX_SHAPE_EVIDENCE, _MAX_SHAPE_EVIDENCE)))
 
 
-def motion_costs(observations: Sequence[Observation], spans: Sequence[int]) -> np.ndarray:
-    """Return the cost of each heading, given the vehicle's way over some spans around each observation: [spans,T,HEADINGS].
+def motion_costs(observations: Sequence[Observation]) -> np.ndarray:
+    """Return the cost of each heading, given the vehicle's way around each observation: [T,HEADINGS].
 
     It is half the squared Mahalanobis distance of that way from the nearest one that goes forward.
     """
@@ -83,14 +83,14 @@ def motion_costs(observations: Sequence[Observation], spans: Sequence[int]) -> n
     cameras_m = np.array([one.viewpoint.pose.position_m[::2] for one in observations])
     turns = np.array([one.viewpoint.pose.heading for one in observations])
     scatters = np.array([one.covariance[:3:2, :3:2] for one in observations])
-    numbers, reach = np.array([one.viewpoint.number for one in observations]), np.array(spans)[:, None]
-    first = (numbers.searchsorted(numbers - reach, "right") - 1).clip(min=0)
-    last = numbers.searchsorted(numbers + reach).clip(max=len(numbers) - 1)
+    times_s = np.array([one.viewpoint.time_s for one in observations])
+    first = (times_s.searchsorted(times_s - _MOTION_SPAN_S, "right") - 1).clip(min=0)
+    last = times_s.searchsorted(times_s + _MOTION_SPAN_S).clip(max=len(times_s) - 1)
 
     sights_m = places_m - cameras_m
     along_sight_m = sights_m * _DISTANCE_ERROR
-    across_sight_m = sights_m[:, ::-1] * (1, -1) * (_BEARING_ERROR + _TURN_ERROR * np.abs(turns[last] - turns[first]))[..., None]
-    by_speed_m = _SPEED_ERROR * (cameras_m[last] - cameras_m[first])
+    across_sight_m = sights_m[:, ::-1] * (1, -1) * (_BEARING_ERROR + ODOMETRY_ERROR * np.abs(turns[last] - turns[first]))[..., None]
+    by_speed_m = ODOMETRY_ERROR * (cameras_m[last] - cameras_m[first])
     errors_m = np.stack([along_sight_m[first], along_sight_m[last], across_sight_m, by_speed_m], axis=-1)
     of_tracking = _OVERCONFIDENCE * (scatters[first] + scatters[last]) + _POSITION_ERROR_M**2 * np.eye(2)
     precisions = np.linalg.inv(errors_m @ errors_m.swapaxes(-1, -2) + of_tracking)
@@ -107,7 +107,7 @@ def smooth_position(observations: Sequence[Observation], headings: np.ndarray, h
     middle = int(np.searchsorted([one.viewpoint.number for one in observations], now.number))
     span = slice(max(0, middle - _PATH_SPAN), middle + _PATH_SPAN + 1)
     near = observations[span]
-    times = np.array([one.viewpoint.number - now.number for one in near], float)
+    times = np.array([one.viewpoint.time_s - now.time_s for one in near])
     planes, sides = np.array([one.planes for one in near]), np.array([one.tangents.sides for one in near])
     noise_m = np.array([[one.noise_m] for one in near])
     supports_m = fitting.supports_of(hull_m, planes, headings[span] - [one.viewpoint.pose.heading for one in near])
@@ -135,11 +135,11 @@ def _acceleration_penalty(times: np.ndarray, position_m: np.ndarray) -> np.ndarr
     velocities = np.diff(np.eye(len(times)), axis=0) / np.diff(times)[:, None]
     accelerations = np.diff(velocities, axis=0) / np.sqrt((times[2:] - times[:-2]) / 2)[:, None]
     across_sight = position_m @ position_m * np.eye(3) - np.outer(position_m, position_m)
-    return np.kron(accelerations.T @ accelerations, np.linalg.inv(_ACCELERATION_M**2 * np.eye(3) + _SHAKE**2 * across_sight))
+    return np.kron(accelerations.T @ accelerations, np.linalg.inv(_SPEED_CHANGE**2 * np.eye(3) + _SHAKE**2 * across_sight))
 
 
 def _at_time_zero(times: np.ndarray, positions_m: np.ndarray) -> np.ndarray:
     """Interpolate a path, or continue it at its mean velocity."""
     nearest_m = np.array([np.interp(0, times, values) for values in positions_m.T])
-    velocity_m = (positions_m[-1] - positions_m[0]) / max(1, times[-1] - times[0])
+    velocity_m = (positions_m[-1] - positions_m[0]) / (times[-1] - times[0] or 1)
     return nearest_m - np.clip(0, times[0], times[-1]) * velocity_m

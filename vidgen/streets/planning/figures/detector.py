@@ -17,11 +17,13 @@ from vidgen.streets.roles import Role, classes_in, where_class, where_role
 
 MAX_FIGURES = 60
 """In a frame, the tallest first. It bounds the time that noise can take."""
-_MIN_SIDE, _MIN_HEIGHT_PX = 0.005, 5
+_MIN_SIDE = 0.005
+_MIN_HEIGHT_PX = 5
 """A speck has less area than a square of this many frame widths, or fewer rows."""
 _MAX_POLE = 0.015
 """Frame widths. The parts on both sides of a thinner pole are one area."""
-_MAX_PERSON_AREA, _MAX_WHEELED_AREA = 0.38, 2.2
+_MAX_PERSON_AREA = 0.38
+_MAX_WHEELED_AREA = 2.2
 """Of one figure, in squares of its height."""
 _MIN_SHOWN = 0.3
 """Share of its height that a figure is taken to show at least."""
@@ -32,7 +34,7 @@ _MOUNT_REACH = np.array([-1.1, 0.3, 1.1, 2.3])
 
 
 @dataclass(frozen=True)
-class Detection:
+class FigureDetection:
     """A figure in one frame.
 
     Attributes:
@@ -57,7 +59,7 @@ class Detection:
 
 @dataclass(frozen=True)
 class _Segment:
-    """The pixels of a `Detection`."""
+    """The pixels of a `FigureDetection`."""
 
     kind: Kind
     labels: tuple[int, ...]
@@ -73,7 +75,7 @@ class FigureDetector:
         self._kinds = {label: found[0] for label, found in enumerate(kinds) if found}
         self._is_figure = np.isin(np.arange(256), list(self._kinds))
 
-    def detect(self, labels: np.ndarray, roles: np.ndarray, instances: np.ndarray | None) -> list[Detection]:
+    def detect(self, labels: np.ndarray, roles: np.ndarray, instances: np.ndarray | None) -> list[FigureDetection]:
         """Find the figures in maps [H,W]."""
         figures = Component.of(where_class(labels, self._is_figure))
         shown = classes_in(labels[figures.window][figures.mask]) if figures.mask.size else []
@@ -118,7 +120,7 @@ class FigureDetector:
         unused[label] &= ~whole
         return replace(rider, kind=RIDDEN[self._kinds[label]], labels=(*rider.labels, label), area=Component.of(whole))
 
-    def _measure(self, segment: _Segment, labels: np.ndarray, roles: np.ndarray) -> Detection:
+    def _measure(self, segment: _Segment, labels: np.ndarray, roles: np.ndarray) -> FigureDetection:
         area, frame_width = segment.area, labels.shape[1]
         left, top, right, bottom = area.box.tolist()
         height_px, is_whole = _whole_height(area, segment.kind, roles)
@@ -132,7 +134,7 @@ class FigureDetector:
         is_sliver = abs(missing_px) > (right - left) / 2
 
         feet = np.flatnonzero(area.mask[3 * len(area.mask) // 4 :].any(axis=0))
-        return Detection(
+        return FigureDetection(
             segment.kind,
             segment.labels,
             x=(x_px + missing_px / 2) / frame_width,

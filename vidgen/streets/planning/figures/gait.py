@@ -11,103 +11,113 @@ from dataclasses import dataclass
 
 import numpy as np
 
+from vidgen.streets.planning.clock import frames_in, retention
 from vidgen.streets.planning.figures.kinds import PEDESTRIAN, Kind
-from vidgen.streets.planning.figures.path import Path, fit_line, kernel
-from vidgen.streets.planning.fitting import DIRECTIONS, HEADINGS, road_costs
-from vidgen.streets.planning.track import Viewpoint
+from vidgen.streets.planning.figures.path import FigurePath, fit_line, kernel
+from vidgen.streets.planning.fitting import DIRECTIONS, HEADINGS
+from vidgen.streets.planning.track import ODOMETRY_ERROR, Viewpoint
 
-_MOTION_FRAMES = 30.0
-_DISTANCE_ERROR, _BEARING_ERROR, _SWAY_M = 0.012, 0.002, 0.04
-_ODOMETRY_ERROR, _MIN_SPEED_ERROR_M = 0.3, 0.008
+_MOTION_SPAN_S = 2.0
+_MIN_SPEED_ERROR = 0.15
+"""Meters a second."""
+_DISTANCE_ERROR = 0.012
+_BEARING_ERROR = 0.003
+"""Per meter of distance."""
 _ASPECT_ERROR = 0.15
 """Share of a two-wheeler's length."""
-_STANCES = (0.2, 0.4)
-"""The width of a walker's feet in units of height: at most from the front, and in full stride from the side."""
-_ROAD_WEIGHT = 0.4
-"""Figures keep to the direction of the road less than vehicles do."""
-_STRIDE_COST, _WRONG_WAY_COST, _TURNING_COST, _STANDING_COST = 2.0, 0.5, 2.0, 0.7
-_TURN_GAIN, _MAX_TURN, _MAX_SWING_CHANGE = 0.3, np.radians(12), 0.12
-"""In a frame."""
-_MAX_CADENCE = 0.15
-"""Cycles a frame."""
-_LOCK_GAIN = 0.4
+_WRONG_WAY_COST = 6.0
+"""Of a rider against the traffic. More likely, the camera overtakes one and underrates its own speed."""
+_UNUSUAL_COST = 0.7
+"""Of standing, of turning around, and of walking against the usual heading."""
+_AGILITY_S = 0.2
+"""A figure takes about this long to decide, and to turn, start or stop."""
 
 
 @dataclass(frozen=True)
 class Gait:
-    """A heading in the world, and the `phase` and `swing` of a `Figure`."""
+    """A heading in the world, the `phase` and `swing` of a `Figure`, and the heading and the cycles a second that it aims at."""
 
     heading: float
     phase: float
     swing: float
+    goal: float
+    cadence: float
 
 
-def next_gait(last: Gait | None, path: Path, kind: Kind, now: Viewpoint, usual_heading: float) -> Gait:
+def next_gait(last: Gait | None, path: FigurePath, kind: Kind, now: Viewpoint, usual_heading: float) -> Gait:
     """Turn a figure toward its best heading, and move its legs on by a frame."""
-    times = path.times_from(now.number)
-    weights = kernel(times, _MOTION_FRAMES) * [one.height_weight for one in path.detections]
-    sight_m = path.places_m[np.abs(times).argmin()] - now.pose.position_m[::2]
-    costs, speeds_m = _motion_costs(kind, *_velocity_of(path, times, weights, sight_m))
-    if len(times) > 1 and path.detections[0] == path.detections[-1]:  # however far it is, a frozen outline does not walk
-        speeds_m[:] = 0
-    costs += _outline_costs(path, kind, weights, HEADINGS - np.arctan2(*sight_m))
-    costs += _ROAD_WEIGHT * road_costs(HEADINGS - usual_heading) - _WRONG_WAY_COST / 2 * np.cos(HEADINGS - usual_heading)
+    times = path.times_from(now.time_s)
+    if last is None or now.number % frames_in(_AGILITY_S, now.interval_s) == 0:
+        costs, speeds = _heading_costs(path, kind, now, usual_heading)
+        if last is not None:
+            costs -= _UNUSUAL_COST / 2 * np.cos(HEADINGS - last.heading)
+        goal, cadence = HEADINGS[costs.argmin()], speeds[costs.argmin()] / kind.cycle_m
+    else:
+        goal, cadence = last.goal, last.cadence
     if last is None:
-        best = costs.argmin()
-        stride = _stride_of(path, times, speeds_m[best] / kind.cycle_m)
-        return Gait(HEADINGS[best], phase=np.angle(stride) / (4 * np.pi), swing=float(speeds_m[best] > 0))
+        return Gait(goal, np.angle(_stride_of(path, times, cadence)) / (4 * np.pi), float(cadence > 0), goal, cadence)
 
-    best = np.argmin(costs - _TURNING_COST / 2 * np.cos(HEADINGS - last.heading))
-    turn = (HEADINGS[best] - last.heading + np.pi) % (2 * np.pi) - np.pi
-    cadence = min(speeds_m[best] / kind.cycle_m, _MAX_CADENCE)
-    phase = last.phase + cadence
+    gain = 1 - retention(now.interval_s, _AGILITY_S)
+    turn = (goal - last.heading + np.pi) % (2 * np.pi) - np.pi
+    phase = last.phase + cadence * now.interval_s
     if kind == PEDESTRIAN and cadence:  # fall in step with the legs of the labels
-        phase += _LOCK_GAIN * (_stride_of(path, times, cadence) * np.exp(-4j * np.pi * phase)).imag
-    swing = min(1, last.swing + _MAX_SWING_CHANGE) if cadence else max(0, last.swing - _MAX_SWING_CHANGE)
-    return Gait(last.heading + np.clip(_TURN_GAIN * turn, -_MAX_TURN, _MAX_TURN), phase, swing)
+        phase += gain * (_stride_of(path, times, cadence) * np.exp(-4j * np.pi * phase)).imag
+    return Gait(last.heading + gain * turn, phase, last.swing + gain * (float(cadence > 0) - last.swing), goal, cadence)
 
 
-def _velocity_of(path: Path, times: np.ndarray, weights: np.ndarray, sight_m: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
-    """Return the way (x, z) over the ground in a frame, and the inverse of its covariance."""
+def _heading_costs(path: FigurePath, kind: Kind, now: Viewpoint, usual_heading: float) -> tuple[np.ndarray, np.ndarray]:
+    """Return the cost of each of `HEADINGS`, and the speed that goes with it."""
+    times = path.times_from(now.time_s)
+    weights = kernel(times, _MOTION_SPAN_S) * [one.height_weight for one in path.detections]
+    sight_m = path.places_m[np.abs(times).argmin()] - now.pose.position_m[::2]
+    costs, speeds = _motion_costs(kind, *_velocity_of(path, times, weights, sight_m))
+    if len(times) > 1 and path.detections[0] == path.detections[-1]:  # however far it is, a frozen outline does not walk
+        speeds[:] = 0
+    alignments = np.cos(HEADINGS - usual_heading)
+    if kind != PEDESTRIAN:
+        costs += _outline_costs(path, kind, weights, HEADINGS - np.arctan2(*sight_m)) - _WRONG_WAY_COST * alignments.clip(max=0)
+    return costs - _UNUSUAL_COST / 2 * alignments, speeds
+
+
+def _velocity_of(path: FigurePath, times: np.ndarray, weights: np.ndarray, sight_m: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+    """Return the velocity (x, z) over the ground, and the inverse of its covariance."""
     cameras = [(*one.pose.position_m[::2].tolist(), one.pose.heading) for one in path.viewpoints]
     _, slopes = fit_line(times, np.hstack([path.places_m, cameras]), weights)
-    velocity_m, own_velocity_m, own_turn = slopes[:2], slopes[2:4], slopes[4]
-    spread = np.sqrt(weights @ np.square(times - weights @ times / weights.sum()) / weights.sum()) + 0.01
+    velocity, own_velocity, own_turn = slopes[:2], slopes[2:4], slopes[4]
+    spread = np.sqrt(weights @ np.square(times - weights @ times / weights.sum()) / weights.sum()) + 0.001
     errors_m = np.array(
         [
             sight_m * _DISTANCE_ERROR / spread / np.sqrt(weights.max()),
-            sight_m[::-1] * (1, -1) * (_BEARING_ERROR / spread + _ODOMETRY_ERROR * abs(own_turn)),
-            _ODOMETRY_ERROR * own_velocity_m,
+            sight_m[::-1] * (1, -1) * (_BEARING_ERROR / spread + ODOMETRY_ERROR * abs(own_turn)),
+            ODOMETRY_ERROR * own_velocity,
         ]
     )
-    return velocity_m, np.linalg.inv(errors_m.T @ errors_m + (_MIN_SPEED_ERROR_M + _SWAY_M / spread) ** 2 * np.eye(2))
+    return velocity, np.linalg.inv(errors_m.T @ errors_m + _MIN_SPEED_ERROR**2 * np.eye(2))
 
 
-def _motion_costs(kind: Kind, velocity_m: np.ndarray, precision: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+def _motion_costs(kind: Kind, velocity: np.ndarray, precision: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
     """Return the cost and the most likely speed at each heading; that is 0 where standing explains the velocity better."""
-    if not kind.speed_m:
+    if not kind.speed:
         return np.zeros(len(HEADINGS)), np.zeros(len(HEADINGS))
-    weighted, of_speed = precision @ DIRECTIONS, kind.speed_spread_m**-2
-    speeds_m = (velocity_m @ weighted + of_speed * kind.speed_m) / ((DIRECTIONS * weighted).sum(axis=0) + of_speed)
-    speeds_m = np.maximum(speeds_m, kind.speed_m / 3)
-    errors_m = speeds_m * DIRECTIONS - velocity_m[:, None]
-    moving = ((errors_m * (precision @ errors_m)).sum(axis=0) + of_speed * np.square(speeds_m - kind.speed_m)) / 2
-    standing = velocity_m @ precision @ velocity_m / 2 + _STANDING_COST
-    return np.minimum(moving, standing), speeds_m * (moving < standing)
+    weighted, of_speed = precision @ DIRECTIONS, kind.speed_spread**-2
+    speeds = (velocity @ weighted + of_speed * kind.speed) / ((DIRECTIONS * weighted).sum(axis=0) + of_speed)
+    speeds = np.maximum(speeds, kind.speed / 3)
+    errors_m = speeds * DIRECTIONS - velocity[:, None]
+    moving = ((errors_m * (precision @ errors_m)).sum(axis=0) + of_speed * np.square(speeds - kind.speed)) / 2
+    standing = velocity @ precision @ velocity / 2 + _UNUSUAL_COST
+    return np.minimum(moving, standing), speeds * (moving < standing)
 
 
-def _outline_costs(path: Path, kind: Kind, weights: np.ndarray, angles: np.ndarray) -> np.ndarray:
-    """Return the cost of each angle to the line of sight. From the side, wheels and striding feet are far apart."""
-    aspect, stance = weights @ [(one.aspect, one.stance) for one in path.detections] / weights.sum()
-    if kind == PEDESTRIAN:
-        return weights.max() * np.interp(stance, _STANCES, (0, _STRIDE_COST)) * np.cos(angles) ** 2
+def _outline_costs(path: FigurePath, kind: Kind, weights: np.ndarray, angles: np.ndarray) -> np.ndarray:
+    """Return the cost of each angle to the line of sight. From the side, wheels are far apart."""
+    aspect = np.average([one.aspect for one in path.detections], weights=weights)
     expected = np.hypot(kind.width * np.cos(angles), kind.length * np.sin(angles))
     return weights.max() * np.square((expected - aspect) / (_ASPECT_ERROR * kind.length)) / 2
 
 
-def _stride_of(path: Path, times: np.ndarray, cadence: float) -> complex:
+def _stride_of(path: FigurePath, times: np.ndarray, cadence: float) -> complex:
     """Return the Fourier coefficient of the feet's width at two steps a cycle. Its angle is 0 in full stride."""
     weights = kernel(times * cadence, 1)
     stances = np.array([one.stance for one in path.detections])
-    usual = np.average(stances, weights=weights) if len(times) > 1 else np.mean(_STANCES)
+    usual = np.average(stances, weights=weights)
     return complex(np.average((stances - usual) * np.exp(-4j * np.pi * cadence * times), weights=weights))

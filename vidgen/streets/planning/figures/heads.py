@@ -16,7 +16,8 @@ from vidgen.streets.planning.instances import shift
 
 _MAX_HEAD_SPACING = 0.5
 """Heights of a person. A wider dip in the upper outline of a group is no gap between two heads."""
-_MIN_DIP, _MIN_DIP_PX = 0.04, 2
+_MIN_DIP = 0.04
+_MIN_DIP_PX = 2
 """Heights, and pixels, by which shoulders lie below the heads beside them."""
 _MIN_WIDTH = 0.17
 """Heights. A narrower part is a raised arm."""

@@ -11,15 +11,17 @@ from typing import NamedTuple
 
 import numpy as np
 
-from vidgen.streets.planning.figures.detector import Detection
+from vidgen.streets.planning.figures.detector import FigureDetection
 from vidgen.streets.planning.pinhole import Pinhole
 from vidgen.streets.planning.track import Viewpoint
 
-_PLACE_FRAMES, _HEIGHT_FRAMES = 5.0, 12.0
+_PLACE_SPAN_S = 0.3
+_HEIGHT_SPAN_S = 0.75
 """At this time from the wanted frame, a detection has an eighth of its weight."""
-_SLOPE_DAMPING = 0.1
-"""Frames squared. Detections that span less time tell no velocity."""
-_HEIGHT_NOISE, _MAX_GROWTH = 0.08, 1.5
+_SLOPE_DAMPING = 0.02**2
+"""Seconds squared. Detections that span less time tell no velocity."""
+_HEIGHT_NOISE = 0.08
+_MAX_GROWTH = 1.5
 _MIN_FORWARD = 0.05
 
 
@@ -39,14 +41,19 @@ class Extent(NamedTuple):
 
 
 @dataclass(eq=False)
-class Path:
+class FigurePath:
     """A figure's detections, the camera of each, and the place (x, z) in the world that each suggests."""
 
-    detections: list[Detection] = field(default_factory=list)
+    detections: list[FigureDetection] = field(default_factory=list)
     viewpoints: list[Viewpoint] = field(default_factory=list)
     places_m: list[np.ndarray] = field(default_factory=list)
 
-    def add(self, found: Detection, viewpoint: Viewpoint) -> None:
+    @property
+    def duration_s(self) -> float:
+        """From its first detection to its last."""
+        return self.viewpoints[-1].time_s - self.viewpoints[0].time_s
+
+    def add(self, found: FigureDetection, viewpoint: Viewpoint) -> None:
         """Continue it."""
         position_m = Extent(found.x, found.top, found.height).locate(viewpoint.pinhole, found.kind.height_m)
         self.detections.append(found)
@@ -57,21 +64,21 @@ class Path:
         """Drop its first detections."""
         del self.detections[:count], self.viewpoints[:count], self.places_m[:count]
 
-    def times_from(self, number: int) -> np.ndarray:
-        """Count the frames from a frame to each detection."""
-        return np.array([one.number for one in self.viewpoints], float) - number
+    def times_from(self, time_s: float) -> np.ndarray:
+        """Return the seconds from some time to each detection."""
+        return np.array([one.time_s for one in self.viewpoints]) - time_s
 
-    def extent_at(self, number: int) -> Extent:
-        """Estimate where it is in a frame."""
-        times = self.times_from(number)
+    def extent_at(self, time_s: float) -> Extent:
+        """Estimate where it is at some time."""
+        times = self.times_from(time_s)
         table = np.array([(one.x, one.top, 1 / one.height, one.x_weight, one.height_weight) for one in self.detections])
         x, top, distances, x_weights, height_weights = table.T
-        weights = height_weights * kernel(times, _HEIGHT_FRAMES) / distances**2
+        weights = height_weights * kernel(times, _HEIGHT_SPAN_S) / distances**2
         distance, slope = fit_line(times, distances, weights)
         agreement = 1 / (1 + np.square(((distance + slope * times) / distances - 1) / _HEIGHT_NOISE))
         distance, slope = fit_line(times, distances, weights * agreement)
         smooth = np.maximum(distance + slope * np.append(times, 0), distances.min() / _MAX_GROWTH)
-        weights = x_weights * kernel(times, _PLACE_FRAMES)
+        weights = x_weights * kernel(times, _PLACE_SPAN_S)
         aside, _ = fit_line(times, x * smooth[:-1], weights)
         down, _ = fit_line(times, top * smooth[:-1], weights * agreement)
         return Extent(*np.array([aside, down, 1]) / smooth[-1])

@@ -17,18 +17,36 @@ from pathlib import Path
 
 import cv2
 import numpy as np
-from street_drives import CLASSES, DRIVES, Truth, frames_of
 
 import vidgen
+from vidgen.data.drives import TABLE, Drive, DriveFrame
 from vidgen.imaging.conditions import resize_labels
 from vidgen.media import images
+from vidgen.media.label_names import nearest_classes
 from vidgen.media.label_recognition import LabelReader
 from vidgen.streets.canvas import Canvas, PaintedCanvas
 from vidgen.streets.library import fleet
 from vidgen.streets.planning.plan import Plan
 from vidgen.streets.planning.planner import Planner
+from vidgen.streets.roles import NO_CLASS
 
-NUM_FRAMES, LOOK_AHEAD = 60, 30
+TOWN = Drive(size=(288, 512), fps=15)
+DRIVES = {
+    "town": TOWN,
+    "bends, left-hand": replace(TOWN, road="bends", side="left", height_m=1.2),
+    "country": replace(TOWN, road="country"),
+    "junction": replace(TOWN, road="junctions"),
+    "high camera": replace(TOWN, road="junctions", speed=0, height_m=7, pitch=0.3, focal_length=0.6),
+    "wide lens": replace(TOWN, focal_length=0.5, height_m=1.9, pitch=0),
+    "noisy": replace(TOWN, tremble_px=1.0, focal_length=1.1),
+    "reversing": replace(TOWN, speed=-2.5),
+    "jam": replace(TOWN, traffic="jam", height_m=2.0),
+}
+VEHICLES = ("car", "truck", "bus")
+FIRST_FRAME = 135
+"""Here, cross traffic enters the junctions."""
+NUM_FRAMES = 60
+LOOK_AHEAD = 30
 MIN_SIDE = 0.025
 """Frame widths. A vehicle counts where it shows as many pixels as a square of this side."""
 MAX_ERROR = np.radians(45)
@@ -37,28 +55,30 @@ MIN_LOOK_FRAMES = 3
 CROP_PX, NUM_CROPS = (150, 100), 10
 INSTANCES = {
     "lasting ids": lambda ids, _: ids,
-    "changing ids": lambda ids, random: random.permutation(256)[ids],
+    "changing ids": lambda ids, random: random.permutation(2**16)[ids],
     "no instances": lambda *_: None,
 }
-ROWS = (*((LOOK_AHEAD, instances) for instances in INSTANCES), (0, "lasting ids"))
 
 Drawn = tuple[np.ndarray, Mapping[int, tuple[float, Hashable]]]
 """A map of ids, and the heading and the look of each."""
 
 
-def count_errors(truths: Iterable[Truth], drawings: Iterable[Drawn]) -> Counter[str]:
+def count_errors(truths: Iterable[DriveFrame], drawings: Iterable[Drawn]) -> Counter[str]:
     """Compare each true vehicle with the drawn one that covers most of it."""
     counts: Counter[str] = Counter()
     looks: dict[int, Counter[Hashable]] = defaultdict(Counter)
     for truth, (ids, vehicles) in zip(truths, drawings, strict=True):
-        areas = np.bincount(truth.ids.ravel())[1:]
+        areas = np.bincount(truth.instances.ravel())[1:]
         for number in 1 + np.flatnonzero(areas >= (MIN_SIDE * ids.shape[1]) ** 2):
-            mask = truth.ids == number
+            if number not in truth.objects or truth.objects[number].body.name not in VEHICLES:
+                continue
+            mask = truth.instances == number
             partner = int(np.bincount(ids[mask]).argmax())
             counts.update(views=1, missed=int(not partner))
             if partner:
                 heading, look = vehicles[partner]
-                counts["wrong"] += int(np.cos(heading - truth.headings[number]) < np.cos(MAX_ERROR))
+                error = heading + truth.camera.heading - truth.objects[number].pose.heading
+                counts["wrong"] += int(np.cos(error) < np.cos(MAX_ERROR))
                 counts["iou"] += np.count_nonzero(mask & (ids == partner)) / np.count_nonzero(mask | (ids == partner))
                 looks[number][look] += 1
     changed = sum(sum(frames >= MIN_LOOK_FRAMES for frames in one.values()) > 1 for one in looks.values())
@@ -76,11 +96,11 @@ def shares_of(counts: Counter[str]) -> dict[str, float]:
     }
 
 
-def plans_of(truths: Iterable[Truth], look_ahead: int, instances: str) -> Iterator[Plan]:
+def plans_of(truths: Iterable[DriveFrame], look_ahead: int, instances: str) -> Iterator[Plan]:
     """Plan a procedural drive with one of `INSTANCES`."""
-    planner = Planner(CLASSES, fleet.shapes(), look_ahead=look_ahead)
+    planner = Planner(TABLE.names, fleet.shapes(), look_ahead=look_ahead, fps=TOWN.fps)
     random = np.random.default_rng(0)
-    yield from filter(None, (planner.push(truth.labels, INSTANCES[instances](truth.ids, random)) for truth in truths))
+    yield from filter(None, (planner.push(truth.labels, INSTANCES[instances](truth.instances, random)) for truth in truths))
     yield from planner.finish()
 
 
@@ -92,15 +112,15 @@ def hulls_of(plan: Plan) -> Drawn:
     return ids, {one.identity: (one.pose.heading, one.identity) for one in plan.vehicles}
 
 
-def track_scores(seed: int = 100) -> dict[str, dict[str, float]]:
-    """Return the table over all procedural drives, with and without a look ahead and instances; the jam has rows of its own."""
+def track_scores(seed: int, look_ahead: int, kinds: Iterable[str]) -> dict[str, dict[str, float]]:
+    """Return the table over all procedural drives, for some kinds of `INSTANCES`; the jam has rows of its own."""
     totals: dict[str, Counter[str]] = defaultdict(Counter)
     for number, drive in enumerate(DRIVES.values()):
-        truths = list(frames_of(drive, seed + number, NUM_FRAMES))
-        for look_ahead, instances in ROWS:
+        truths = list(replace(drive, seed=seed + number).frames(NUM_FRAMES, FIRST_FRAME))
+        for instances in kinds:
             row = f"{look_ahead} frames ahead, {instances}"
             counts = count_errors(truths, map(hulls_of, plans_of(truths, look_ahead, instances)))
-            totals[f"{row}, {'jam' if drive.is_jam else 'other drives'}"] += counts
+            totals[f"{row}, {'jam' if drive.traffic == 'jam' else 'other drives'}"] += counts
     return {row: shares_of(counts) for row, counts in totals.items()}
 
 
@@ -133,13 +153,13 @@ def paint(model: vidgen.Model, labels: Path, instances: Path | None = None) -> t
 
 
 def peak_megabytes(model: vidgen.Model, num_frames: int) -> list[int]:
-    """Drive back and forth without a cut, and return the peak memory of the process after each fifth of the way (Linux)."""
+    """Drive without a cut, and return the peak memory of the process after each fifth of the way (Linux)."""
     import resource
 
-    forth = [(truth.labels, truth.ids) for truth in frames_of(replace(DRIVES["straight"], size=(144, 256)), 0, 150)]
-    paintings = Canvas(model.library, look_ahead=LOOK_AHEAD).stream(
-        itertools.islice(itertools.cycle(forth + forth[::-1]), num_frames)
-    )
+    classes = nearest_classes(TABLE.names, model.library.class_names)
+    into_library = np.array([classes.get(label, NO_CLASS) for label in range(TABLE.num_classes)], np.uint8)
+    maps = ((into_library[one.labels], one.instances) for one in replace(TOWN, size=(144, 256)).frames(num_frames))
+    paintings = Canvas(model.library, look_ahead=LOOK_AHEAD).stream(maps)
     peaks = [resource.getrusage(resource.RUSAGE_SELF).ru_maxrss // 1024 for _ in paintings]
     return [int(part[-1]) for part in np.array_split(peaks, 5)]
 
@@ -147,7 +167,9 @@ def peak_megabytes(model: vidgen.Model, num_frames: int) -> list[int]:
 def main() -> None:
     """Print one of the measurements."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--seed", type=int, default=200, help="of the first drive; the planner was tuned on 0 and 100")
+    parser.add_argument("--seed", type=int, default=200, help="of the first drive; the planner was tuned on lower ones")
+    parser.add_argument("--look-ahead", type=int, default=LOOK_AHEAD, metavar="FRAMES")
+    parser.add_argument("--instances", nargs="+", choices=INSTANCES, default=["lasting ids", "no instances"])
     parser.add_argument("--strips", type=Path, nargs="+", metavar=("LABELS", "INSTANCES"))
     parser.add_argument("--memory", type=int, metavar="FRAMES")
     parser.add_argument("-o", "--out", type=Path, default=Path("strips.png"))
@@ -160,7 +182,7 @@ def main() -> None:
     elif options.memory:
         print("peak MB", *peak_megabytes(vidgen.load("street"), options.memory))
     else:
-        for row, scores in track_scores(options.seed).items():
+        for row, scores in track_scores(options.seed, options.look_ahead, options.instances).items():
             print(row, *(f"{name} {value:.3f}" for name, value in scores.items()), sep=" | ")
 
 

@@ -33,7 +33,7 @@ _BEND_LENGTHS_M = (55.0, 130.0)
 
 
 @dataclass(frozen=True)
-class Layout:
+class RoadLayout:
     """A kind of road.
 
     Attributes:
@@ -58,10 +58,10 @@ class Layout:
 
 
 LAYOUTS = {
-    "town": Layout(speed=8.5, swerve=0.07, built_share=0.85, max_house_m=17),
-    "country": Layout(speed=17, swerve=0.13, built_share=0.05, max_house_m=7, is_urban=False),
-    "bends": Layout(speed=8.5, swerve=0.36, built_share=0.55, max_house_m=11),
-    "junctions": Layout(speed=8.5, swerve=0.05, built_share=0.9, max_house_m=22, has_cross_traffic=True),
+    "town": RoadLayout(speed=8.5, swerve=0.07, built_share=0.85, max_house_m=17),
+    "country": RoadLayout(speed=17, swerve=0.13, built_share=0.05, max_house_m=7, is_urban=False),
+    "bends": RoadLayout(speed=8.5, swerve=0.36, built_share=0.55, max_house_m=11),
+    "junctions": RoadLayout(speed=8.5, swerve=0.05, built_share=0.9, max_house_m=22, has_cross_traffic=True),
 }
 
 
@@ -72,7 +72,7 @@ class Route:
         side: 1 for right-hand traffic, -1 for left-hand.
     """
 
-    def __init__(self, layout: Layout, side: int, seed: int) -> None:
+    def __init__(self, layout: RoadLayout, side: int, seed: int) -> None:
         self.layout = layout
         self._side = side
         self._seed = seed

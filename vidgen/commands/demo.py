@@ -48,7 +48,10 @@ _OF_EDITS = {
     for ending in (".mp4", ".mp4.json", ".labels.mkv", ".labels.mkv.json", ".labels.mkv.table.json")
 }
 _OTHERS = {CLIP, PAINTED, "LICENSE", "drive.paint", "again.mp4", "again.mp4.json", "index.html", "preview.png", "run"}
-_OF_TOUR = {"instances.mkv", "segmentation.mkv", "segmentation.mkv.table.json", "translated.mp4", "translated.mp4.json", "lake.mp4"}
+_OF_TOUR = {
+    *("instances.mkv", "segmentation.mkv", "segmentation.mkv.table.json"),
+    *("translated.mp4", "translated.mp4.json", "rain.mp4", "flash.mp4", "lake.mp4"),
+}
 WRITTEN = _OTHERS | _OF_TOUR | _OF_LABELS | _OF_EDITS
 """The files in the folder of a demo."""
 

@@ -1,63 +1,111 @@
-"""The quick demo: a street from label maps and a photo that moves, both measured. It trains and downloads nothing."""
+"""The quick demo: a street in two weathers, a photo that moves, and a fault that is found. It trains and downloads nothing."""
 
 from __future__ import annotations
 
 import logging
+from collections.abc import Iterable, Iterator
 from fractions import Fraction
-from functools import partial
 from pathlib import Path
 
+import cv2
+import numpy as np
+
 import vidgen
-from vidgen import durable
-from vidgen.commands.translate import translate
-from vidgen.data.street import Street
+from vidgen import durable, progress
+from vidgen.commands.drive import drive
 from vidgen.evaluation import answer, evaluate
-from vidgen.media import labels
+from vidgen.inference.model import Options
+from vidgen.inference.street.model import STREET, StreetModel
+from vidgen.inference.street.stream import StreetFrame
 from vidgen.media.frames import open_sink, open_source
-from vidgen.media.places import table_path
 from vidgen.pages import players, templates
 from vidgen.single_image.cinemagraph.steering import Steering
 
 log = logging.getLogger(__name__)
 
-DRIVE, NUM_FRAMES = Street(6, 360, 640, fps=24), 72
+HEIGHT = 384
+FPS = 15
+NUM_FRAMES = 30
+_FIRST_DRIVE = 13
+_FLASH_GAIN = 1.3
+_BOX_COLOR = (255, 214, 10)
+_MIN_BOX_PX = 14
 _EXAMPLES = Path(vidgen.__file__).parent / "data" / "examples"
+_COMMANDS = """\
+vidgen studio
+vidgen data drive -o drive.mkv --road junctions
+vidgen translate street drive.mkv --instances drive.instances.mkv --weather snow --annotations truth -o snow.mp4
+vidgen animate photo.jpg --loop
+vidgen evaluate snow.mp4 --source drive.mkv"""
 
 
 def tour(out: Path, seed: int, max_video_bytes: float) -> None:
     """Write the videos and `index.html` into a folder, replacing those of an earlier demo."""
-    maps, street, lake = out / "segmentation.mkv", out / "translated.mp4", out / "lake.mp4"
-    instances = out / "instances.mkv"
-    log.info("1 of 3: translating the label maps of a drive")
-    _write_maps(maps, instances)
-    translate(Path("street"), [str(maps)], str(street), instances=str(instances), backend="torch", seed=seed, overwrite=True)
+    maps, instances = out / "segmentation.mkv", out / "instances.mkv"
+    sun, rain, lake, flash = (out / f"{name}.mp4" for name in ("translated", "rain", "lake", "flash"))
+    log.info("1 of 3: making a drive, and translating it in two weathers")
+    size = f"{2 * HEIGHT}x{HEIGHT}"
+    drive(maps, instances=instances, seconds=NUM_FRAMES / FPS, fps=FPS, size=size, seed=_FIRST_DRIVE + seed, overwrite=True)
+    model = vidgen.load(STREET, backend="torch")
+    assert isinstance(model, StreetModel)
+    inputs = model.open(maps, instances=instances, keep_plans=True)
+    with progress.task(f"writing {sun.name}", NUM_FRAMES) as report:
+        model.translate(inputs, seed=seed, weather="sun").save(sun, overwrite=True, report=report)
+    _write(rain, map(_with_boxes, model.stream(inputs, Options(seed=seed, weather="rain", light="night"))))
+
     log.info("2 of 3: animating a photo")
     vidgen.animate(_EXAMPLES / "lake.jpg", steering=Steering(mask=_EXAMPLES / "lake-mask.png")).save(lake, overwrite=True)
-    log.info("3 of 3: measuring both")
-    videos = {"the street": street, "the photo": lake}
-    answers = {name: answer(evaluate(path)) for name, path in videos.items()}
-    sources = {name: open_source(path) for name, path in {"label maps": maps, **videos}.items()}
-    clips = players.embed(sources, lead="the street", max_bytes=max_video_bytes, max_height=DRIVE.height)
+
+    log.info("3 of 3: measuring both, and a copy with a fault")
+    _write(flash, _with_a_flash(sun))
+    answers = {
+        "the street": answer(evaluate(sun, source=maps)),
+        f"a copy with a flash in frame {NUM_FRAMES // 2}": answer(evaluate(flash)),
+        "the photo": answer(evaluate(lake)),
+    }
+    street = {"in the sun": sun, "on a rainy night, with its boxes": rain, "label maps": maps, "a copy with a flash": flash}
+    _write_page(out / "index.html", {"main": street, "photo": {"the photo": lake}}, answers, max_video_bytes)
+
+
+def _write(path: Path, frames: Iterable[np.ndarray]) -> None:
+    with open_sink(path, time_base=Fraction(1, FPS), frame_rate=Fraction(FPS), overwrite=True) as sink:
+        for number, pixels in enumerate(progress.follow(frames, f"writing {path.name}", NUM_FRAMES)):
+            sink.write(pixels, number)
+
+
+def _with_boxes(frame: StreetFrame) -> np.ndarray:
+    pixels = frame.pixels.copy()
+    ids = cv2.resize(frame.painting.ids, pixels.shape[1::-1], interpolation=cv2.INTER_NEAREST_EXACT)
+    for identity in np.unique(ids[ids > 0]):
+        box = cv2.boundingRect((ids == identity).view(np.uint8))
+        if max(box[2:]) >= _MIN_BOX_PX:
+            cv2.rectangle(pixels, box, _BOX_COLOR)
+    return pixels
+
+
+def _with_a_flash(video: Path) -> Iterator[np.ndarray]:
+    for number, frame in enumerate(open_source(video)):
+        yield cv2.convertScaleAbs(frame.pixels, alpha=_FLASH_GAIN) if number == NUM_FRAMES // 2 else frame.pixels
+
+
+def _write_page(path: Path, groups: dict[str, dict[str, Path]], answers: dict[str, list[str]], max_video_bytes: float) -> None:
+    """Give each group of captioned videos a player."""
+    videos, timing = {}, {}
+    for key, group in groups.items():
+        sources = {caption: open_source(video) for caption, video in group.items()}
+        clips = players.embed(sources, lead=next(iter(group)), max_bytes=max_video_bytes / len(groups), max_height=HEIGHT)
+        videos[key] = [{"name": caption, "color": None, "uri": clips.uri(caption)} for caption in group]
+        timing[key] = {"times": clips.times, "cuts": []}
     page = templates.render(
         "demo.html.j2",
         version=vidgen.__version__,
         title="A street from label maps, and a photo that moves",
-        intro="The included model never saw this drive.",
+        intro="All of this was just made on your machine. To try it with the mouse, run 'vidgen studio'.",
         answers=answers,
-        videos=[{"name": name, "color": None, "uri": clips.uri(name)} for name in clips.videos],
-        payload={"players": {"main": {"times": clips.times, "cuts": []}}},
+        videos=videos["main"],
+        photo=videos["photo"],
+        payload={"players": timing},
         scores=[],
-        commands="vidgen translate street LABELS -o drive.mp4\nvidgen animate photo.jpg --loop\nvidgen evaluate drive.mp4",
+        commands=_COMMANDS,
     )
-    durable.write_text(out / "index.html", page)
-
-
-def _write_maps(maps: Path, instances: Path) -> None:
-    """The segmentation video of the drive, and that of its objects."""
-    table, rate = labels.named("street"), Fraction(DRIVE.fps)
-    durable.write_json(table_path(maps), table.by_color.to_dict())
-    opened = partial(open_sink, time_base=1 / rate, frame_rate=rate, kind="labels", overwrite=True)
-    with opened(maps) as classes, opened(instances) as objects:
-        for index, frame in enumerate(DRIVE.frames(NUM_FRAMES)):
-            classes.write(table.colorize(frame.labels), index)
-            objects.write(frame.instances, index)
+    durable.write_text(path, page)

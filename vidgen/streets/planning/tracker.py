@@ -180,7 +180,8 @@ class VehicleTracker:
         rest = self._found.undivided.copy()
         for track in filter(self._is_seen, self.tracks):
             self._erase(rest, track)
-        rest = cv2.morphologyEx(rest.view(np.uint8), cv2.MORPH_OPEN, np.ones((3, 3), np.uint8)).view(bool)
+        square = np.ones((3, 3), np.uint8)
+        rest &= cv2.dilate(cv2.erode(rest.view(np.uint8), square), square, iterations=3).view(bool)  # slivers go, corners stay
         areas = self._found.areas_in(rest)
         for _ in range(_MAX_BIRTHS):
             areas = [area for area in areas if self._is_tall_enough(area)]

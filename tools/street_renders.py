@@ -15,7 +15,9 @@ import numpy as np
 from vidgen import cli
 from vidgen.data.drives import Drive, DriveFrame
 from vidgen.labeling.street.classes import PEOPLE
+from vidgen.labeling.street.shots import TABLE_FILE
 from vidgen.media import images
+from vidgen.media.sampling import spread_over
 
 SIZE = (432, 768)
 WEATHERS = ("none", "sun", "rain", "none", "sun", "fog:0.5", "snow")
@@ -46,23 +48,28 @@ def main() -> int:
     """Write OUT/annotations, with a folder for each still."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("-o", "--out", type=Path, required=True)
-    parser.add_argument("--num-stills", type=int, default=len(WEATHERS) * len(LIGHTS))
+    parser.add_argument("shots", type=Path, nargs="?", help="a split of label_roads.py, for further layouts")
+    parser.add_argument("--num-shots", type=int, default=28)
+    parser.add_argument("--num-procedural", type=int, default=len(WEATHERS) * len(LIGHTS))
     options = parser.parse_args()
     out = options.out.resolve()
 
-    jobs = []
-    for seed, weather, light in zip(range(options.num_stills), itertools.cycle(WEATHERS), itertools.cycle(LIGHTS)):
+    layouts = []
+    for seed in range(options.num_procedural):
         frame = layout(seed)
         labels, instances = (out / kind / f"{seed:03}" for kind in ("labels", "instances"))
         images.write_png(labels / "0.png", frame.labels)
         images.write_png(instances / "0.png", frame.instances)
-        chosen = {
-            "label_encoding": "cityscapes_lanes",
-            "weather": weather,
-            "light": light,
-            "seed": seed,
-        }
-        jobs.append({"input": str(labels), "instances": str(instances), "output": f"{seed:03}.mp4", "options": chosen})
+        layouts.append(({"input": str(labels), "instances": str(instances)}, "cityscapes_lanes"))
+    if options.shots:
+        shots = options.shots.resolve()
+        for shot in spread_over(sorted(shots.glob("labels/*/")), options.num_shots):
+            layouts.append(({"input": str(shot)}, str(shots / TABLE_FILE)))
+
+    jobs = []
+    for seed, ((inputs, table), weather, light) in enumerate(zip(layouts, itertools.cycle(WEATHERS), itertools.cycle(LIGHTS))):
+        chosen = {"label_encoding": table, "weather": weather, "light": light, "seed": seed, "end": "1f"}
+        jobs.append({**inputs, "output": f"{seed:03}.mp4", "options": chosen})
     (out / "list.json").write_text(json.dumps(jobs), encoding="utf-8")
     return cli.main(["translate", "street", f"--inputs={out}/list.json", f"--out={out}/videos", f"--annotations={out}/annotations"])
 

@@ -27,7 +27,7 @@ from vidgen.imaging.pixels import to_tensor
 from vidgen.media import images, labels
 from vidgen.media.frames import open_source
 from vidgen.networks.feature_maps import FEATURE_MAPS, NETWORK_VARIABLE
-from vidgen.stylization.look import NUM_STEPS, learned_look
+from vidgen.stylization.look import learned_look
 from vidgen.system import heap
 from vidgen.training.train import train
 from vidgen.weights import hub
@@ -38,7 +38,8 @@ LABELED = range(25, 56)
 PAINTED = 40
 TRAINED = range(60)
 HELD_OUT = range(70, 76)
-SHARE_OF_TRAINING = 0.15
+SHARE_OF_TRAINING = 0.03
+KEYFRAME_STEPS = 120
 JUDGED_SIZE = (252, 336)
 
 
@@ -89,7 +90,7 @@ def keyframes(data: Path, out: Path) -> tuple[str, float]:
     source, frames = open_source(data / IMAGES), read(data / IMAGES, HELD_OUT)
     keys = {PAINTED: painted(source.read(PAINTED, PAINTED + 1)[0].pixels)}
     began = time.process_time()
-    with learned_look(source, keys, steps=round(SHARE_OF_TRAINING * NUM_STEPS), seed=0, threads=1) as look:
+    with learned_look(source, keys, steps=KEYFRAME_STEPS, seed=0, threads=1) as look:
         seconds = time.process_time() - began
         results = translated(look, data / IMAGES)
     return judged(results, [painted(frame) for frame in frames], out), seconds

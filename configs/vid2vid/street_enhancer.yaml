@@ -8,11 +8,12 @@ model:
   generator:
     kind: enhancer
     num_levels: 3
+    textures: true
     foreground_labels: [2, 6, 8, 9, 10, 13, 14, 15, 16, 17, 18]  # poles, signs, traffic lights, people and vehicles
   discriminators: {patch: false, num_temporal_scales: 0}  # the published ones
   features: {gan_weight: 1, likeness_weight: 1, learning_rate_scale: 2, max_shift: 2}
   losses:
-    warp_error_gan_weight: 3
+    warp_error_gan_weight: 0.5
     perceptual_weight: 0
     l1_weight: 4
     foreground_l1_weight: 16
@@ -34,7 +35,7 @@ data:
   root: data/roads/train
   condition:
     labels: {table: labels.table.json}
-    canvas: {library: street, num_pairs: 1000}
+    canvas: {library: street, num_pairs: 1000, num_drills: 3}
     camera_flow: true
   width: 768
   height: 432
@@ -43,10 +44,10 @@ data:
   crop_to_edges: true
 train:
   optimizer: muon
-  steps_per_epoch: 10
+  steps_per_epoch: 1
   batch_size: 4
   micro_batch_size: 4
-  ema_decay: 0.995
+  ema_decay: 0.99
   max_grad_norm: 50
   sample_every_steps: 1000
   sample_frames: 4

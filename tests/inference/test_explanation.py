@@ -28,7 +28,11 @@ def test_a_sheet_ends_with_the_frame_and_shows_when_the_past_is_used(model):
     assert np.array_equal(sheets[:, -HEIGHT:, 3 * WIDTH :], plain)
     masks = sheets[:, -HEIGHT:, :WIDTH]
     assert masks[0].min() == 255
-    assert masks[-1].mean() < 220
+    if model == "street":  # which keeps its past only along outlines
+        assert masks[-1].min() < 220 < np.median(masks[-1])
+        assert sheets.shape[1] > 3 * HEIGHT
+    else:
+        assert masks[-1].mean() < 220
 
 
 def test_a_sheet_is_not_put_beside_its_input(capsys):

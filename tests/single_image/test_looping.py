@@ -103,6 +103,13 @@ def test_only_whole_swings_are_a_loop_already_and_a_repeated_end_is_dropped(leng
     assert own_seam(pendulum(length, period=24)) == (period and Seam(0, period, 0))
 
 
+@pytest.mark.parametrize(("length", "frames_per_round"), [(16, 8), (19, 8), (20, 8), (22, 8), (24, 24), (48, 20)])
+def test_a_fast_ball_loops_only_after_whole_rounds(length, frames_per_round):
+    places = 64 + 48j + 30 * np.exp(2j * np.pi * np.arange(length) / frames_per_round)
+    frames = [cv2.circle(texture(96, 128), (round(place.real), round(place.imag)), 10, (255, 0, 0), -1) for place in places]
+    assert (own_seam(frames) is not None) == (length % frames_per_round == 0)
+
+
 @pytest.mark.parametrize("name", ["in.mkv", "in.webp", "in.apng", "%03d.png"])
 def test_a_loop_in_any_format_repeats_as_it_is(tmp_path, name):
     frames = pendulum(12, period=12)

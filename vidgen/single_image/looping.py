@@ -41,6 +41,8 @@ _REPEAT_STEPS = 0.25
 """A frame that differs from another by less than this share of the usual step repeats it."""
 _MIN_OWN_PERIOD = 6
 """Fewer frames do not tell what change is usual."""
+_MAX_JOLTS = (1.1, 1.25)
+"""The peak and the mean of a change at the clip's own seam, relative to a large one elsewhere."""
 _JOLT_BLURS_PIXELS = (1, 8)
 """In a thumbnail: for detail, and for what moves far."""
 
@@ -86,7 +88,7 @@ def for_analysis(frame: np.ndarray) -> np.ndarray:
 def own_seam(small: Sequence[np.ndarray], num_frames: int | None = None) -> Seam | None:
     """Return the seam of a clip whose end already leads into its start, if that loop fills `num_frames`.
 
-    A jump or a bounce shows in the second difference over time. After a wide blur, that is the acceleration even of fast things.
+    A jump shows in the first difference over time, and a bounce in the second. After a wide blur, they do so even for fast things.
     """
     usual_step = np.median([_difference(*pair) for pair in itertools.pairwise(small)])
     repeats_first = _difference(small[-1], small[0]) < _REPEAT_STEPS * usual_step
@@ -94,10 +96,11 @@ def own_seam(small: Sequence[np.ndarray], num_frames: int | None = None) -> Seam
     if period < _MIN_OWN_PERIOD or not _fills(period, num_frames, _MAX_SPEED_CHANGE):
         return None
     thumbnails = np.stack([reduced(frame, _THUMBNAIL_ROWS) for frame in small[:period]]).astype(np.float32)
-    second_differences = np.roll(thumbnails, 1, axis=0) - 2 * thumbnails + np.roll(thumbnails, -1, axis=0)
-    for pixels in _JOLT_BLURS_PIXELS:
-        jolts = np.array([np.abs(blurred(difference, pixels)).max() for difference in second_differences])
-        if jolts[[0, -1]].max() > _MAX_CUT_STEPS * np.quantile(jolts[1:-1], 0.9) + _MIN_STEP_LEVELS:
+    steps = np.roll(thumbnails, -1, axis=0) - thumbnails
+    for differences, pixels in itertools.product((steps, steps - np.roll(steps, 1, axis=0)), _JOLT_BLURS_PIXELS):
+        changes = (np.abs(blurred(difference, pixels)) for difference in differences)
+        jolts = np.array([(change.max(), change.mean()) for change in changes])  # the peak finds small things, the mean far leaps
+        if (jolts[[0, -1]] > np.quantile(jolts[1:-1], 0.9, axis=0) * _MAX_JOLTS + _MIN_STEP_LEVELS).any():
             return None
     return Seam(0, period, 0)
 

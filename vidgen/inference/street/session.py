@@ -26,6 +26,8 @@ from vidgen.streets.canvas import Canvas, PaintedCanvas, StreetMaps
 
 INSTANCES, DEPTH = "instances", "depth"
 """Further inputs that any street model may be given."""
+_OWN_FRAME = "own_frame"
+"""Its key in a condition, whose `frames` are the canvas."""
 _NUM_SAMPLES = 3
 _MAX_SIDE_PX = 8192
 
@@ -97,14 +99,16 @@ class StreetSession(Session):
         if (instances := _read_instances(labels, frames.get(INSTANCES), self.work_size)) is not None:
             arrays[INSTANCES] = instances[None, None]
         if FRAMES in frames:
-            arrays[FRAMES] = checked_picture(frames[FRAMES])[None, None]
+            arrays[_OWN_FRAME] = checked_picture(frames[FRAMES])[None, None]
         if DEPTH in frames:
             depth = replace(frames[DEPTH], pixels=read_map(frames[DEPTH].pixels))
             arrays[DEPTH] = self._depth_reader.read(depth, self._roles_of(arrays))[None, None]
         return arrays
 
     def draw(self, arrays: Arrays) -> np.ndarray:
-        return self.generate(self.canvas.step(*self.maps_of(arrays), frame=arrays[FRAMES][0, 0] if FRAMES in arrays else None))
+        return self.generate(
+            self.canvas.step(*self.maps_of(arrays), frame=arrays[_OWN_FRAME][0, 0] if _OWN_FRAME in arrays else None)
+        )
 
     def generate(self, painting: PaintedCanvas) -> np.ndarray:
         """Make the next frame of its canvas, uint8 [H,W,3] at the size of the inputs."""

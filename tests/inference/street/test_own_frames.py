@@ -44,6 +44,10 @@ def test_a_session_gives_the_same_frames_also_at_another_work_size(street_model,
     assert np.array_equal(stepped, list(street_model.translate(maps, frames=filmed[:2], look_ahead=0, **options)))
 
 
+def test_frames_without_a_rate_take_that_of_their_maps(street_model, drive_file, filmed):
+    assert street_model.open(drive_file, frames=filmed).template.frame_rate == 10
+
+
 def test_it_resumes(street_model, drive_file, filmed):
     translation = street_model.translate(drive_file, frames=filmed, weather="snow", light="night", **SMALL)
     translation.save("whole/a.mp4", annotations="whole/truth", annotation_format="mot")

@@ -102,16 +102,22 @@ class StreetModel(Model):
         """
         if first_frames is not None:
             log.warning("`first_frame`: the first frame is not used, since a street cannot continue a picture")
-        if frames is not None and not isinstance(frames, FrameSource):
-            frames = open_input(frames, _FOOTAGE, start=start, end=end, frame_rate=frame_rate or FOLDER_FRAME_RATE)
-        inputs = super().open(
-            where, start=start, end=end, frame_rate=frame_rate if frames is None else frames.frame_rate, **opening
-        )
+
+        def open_frames(rate: Fraction) -> FrameSource | None:
+            if frames is None or isinstance(frames, FrameSource):
+                return frames
+            return open_input(frames, _FOOTAGE, start=start, end=end, frame_rate=rate)
+
+        # A folder takes the frame rate of the video that it belongs to.
+        own = open_frames(frame_rate or FOLDER_FRAME_RATE)
+        inputs = super().open(where, start=start, end=end, frame_rate=frame_rate if own is None else own.frame_rate, **opening)
         main = inputs.main
+        if own is not None and main.has_clock and not own.has_clock:
+            own = open_frames(main.frame_rate)
         if depth is not None and not isinstance(depth, FrameSource):
             depth = open_depth(depth, start=start, end=end, frame_rate=main.frame_rate)
         further = dict(inputs.further)
-        for name, noun, source in ((FRAMES, "frames", frames), (DEPTH, "depth maps", depth)):
+        for name, noun, source in ((FRAMES, "frames", own), (DEPTH, "depth maps", depth)):
             if source is None:
                 continue
             check_partners([main, source])

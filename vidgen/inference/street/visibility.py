@@ -25,4 +25,5 @@ def visible_share(mask: np.ndarray, painting: PaintedCanvas) -> float:
     in_frame = cv2.fillConvexPoly(np.zeros(size, np.uint8), outline_px, (1,)).view(bool)
     is_upright = ~where_role(plan.geometry.roles, Role.GROUND) | (painting.ids > 0)
     is_hidden = is_upright & ~mask & (painting.depth_m < np.median(painting.depth_m[mask]))
-    return float(np.count_nonzero(in_frame & ~is_hidden) / max(cv2.contourArea(outline_px), np.count_nonzero(in_frame), 1))
+    whole_area = max(cv2.contourArea(outline_px), float(in_frame.sum()), 1.0)
+    return float(np.count_nonzero(in_frame & ~is_hidden) / whole_area)

@@ -54,7 +54,8 @@ log = logging.getLogger(__name__)
 
 STYLE = "style"
 """Name of the style image input of a model."""
-_MAX_SAMPLES = 10_000
+_MAX_RESULTS = 1_000_000
+"""Of one clip. All are listed before the first begins, and more would not fit into memory."""
 _VARYING = ("out", "annotations", "overwrite", "weather", "seed")
 """Options by which the results of one clip differ, but not their inputs."""
 
@@ -128,7 +129,7 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
     """Show the input next to the result."""
     explain: bool = False
     """For vid2vid models: show the parts of each frame: canvas, flow, warped past, occlusion mask, foreground and background."""
-    num_samples: Annotated[Count, pydantic.Field(le=_MAX_SAMPLES), Option(several="all")] = 1
+    num_samples: Annotated[Count, Option(several="all")] = 1
     """Results per input, with consecutive seeds, for streets and models with noise."""
     class_: Annotated[str | None, Option("NAME")] = None
     """Class of the inputs, for models with classes."""
@@ -259,6 +260,10 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
         styles: list[Path | None] = [*images] or [None]
         results = []
         weathers = self._weathers()
+        if (count := len(styles) * len(weathers) * self.num_samples) > _MAX_RESULTS:
+            raise ConfigError(
+                f"`num_samples` {self.num_samples}: asks for {count} results of each clip; the limit is {_MAX_RESULTS}"
+            )
         for style, weather, index in itertools.product(styles, weathers, range(self.num_samples)):
             own: dict[str, Any] = {} if style is None else {"style": [*classes, str(style)]}
             own |= {"seed": (self.seed + index) % 2**64, "num_samples": 1} if self.num_samples > 1 else {}

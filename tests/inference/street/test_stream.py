@@ -87,7 +87,7 @@ def test_weathers_in_a_folder_are_a_batch_that_continues(drive_file, capsys):
     [
         ("--weather rain,hail", "expected sun, rain, fog or snow"),
         ("--weather fog:2", "from 0 to 1"),
-        ("--num-samples 123456789", "10000"),
+        ("--num-samples 123456789", "the limit is 1000000"),
         ("--annotations a.png --sheet a.png", "also the name of a result"),
         ("--annotations truth --annotation-format yolo,voc", "voc: expected yolo"),
         ("--annotation-format yolo", "needs a folder"),

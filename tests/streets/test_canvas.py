@@ -82,8 +82,15 @@ def test_a_car_that_stands_shows_a_still_image():
     assert np.abs(np.diff(canvases(video).astype(int), axis=0)).mean() < 0.05
 
 
+@pytest.fixture
+def cobbles(monkeypatch):
+    """Asphalt is too fine to show any motion in frames of this size."""
+    stones = np.random.default_rng(0).integers(60, 196, (16, 32), np.uint8)
+    monkeypatch.setattr(town, "ground", lambda _: Texture(cv2.resize(stones, (512, 512))))
+
+
 @pytest.mark.parametrize("label", [ROAD, BUILDING])
-def test_texture_moves_with_its_surface(label):
+def test_texture_moves_with_its_surface(label, cobbles):
     before, now = canvases(maps())[-2:].astype(np.float32)
     frame = drive()[-1]
     inside = cv2.erode(((frame.labels == label) & ~frame.occluded).view(np.uint8), np.ones((5, 5))) > 0
@@ -92,9 +99,7 @@ def test_texture_moves_with_its_surface(label):
 
 
 @pytest.mark.long
-def test_the_flow_of_a_painting_leads_into_the_one_before(monkeypatch):
-    cobbles = np.random.default_rng(0).integers(60, 196, (16, 32), np.uint8)  # real asphalt shows no motion at this size
-    monkeypatch.setattr(town, "ground", lambda _: Texture(cv2.resize(cobbles, (512, 512))))
+def test_the_flow_of_a_painting_leads_into_the_one_before(cobbles):
     *_, before, now = map(Canvas(library()).step, maps())
     moved, still = (np.abs(image.astype(int) - now.image).mean() for image in (warp(before.image, now.flow), before.image))
     assert moved < 0.5 * still

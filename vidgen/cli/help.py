@@ -8,7 +8,7 @@ USUAL_HEADING = "Usual options"
 
 _GROUPS: Mapping[str, Mapping[str, str]] = {
     "translate": {
-        USUAL_HEADING: "out like frames light weather instances label_encoding side_by_side start end seed open overwrite",
+        USUAL_HEADING: "out like frames light weather instances label_encoding start end seed open overwrite",
         "Further inputs of a model": "depth depth_encoding first_frame input class unedited invert styles style reference",
     },
     "animate": {

@@ -177,6 +177,11 @@ class Head(nn.Module):
             part.copy_(values.mean(-1))
             self.deviation.split(self._channels)[index].copy_(values.std(-1) + 1e-5)
 
+    def balance(self) -> None:
+        """Give all scales the same total variance. ResNet's wide, coarse maps would otherwise learn where an object was."""
+        for deviation in self.deviation.split(self._channels):
+            deviation.mul_(math.sqrt(len(deviation) / self._channels[0]))
+
     def forward(self, taps: Sequence[Tensor], kept: Sequence[bool] | None = None) -> Tensor:
         """Map features [1,C,h,w], the largest first, to scores [1,num_classes,h,w].
 
@@ -426,6 +431,8 @@ def train_head(
         torch.manual_seed(seed)
         network = Head(len(classes), features.channels)
     network.standardize([view.taps for view in views])
+    if features.channels[-1] == FEATURE_MAPS[RESNET18].channels[-1]:
+        network.balance()
     weights = _class_weights(views, len(classes))
     num_steps = round(effort * min(_MOST_STEPS, _LEAST_STEPS + _FRAME_STEPS * (len(frames) - 1))) + _LESSON_STEPS * len(taught)
     frame_cells = (side // _SIZE_MULTIPLE for side in work_size(frames[0][0].shape[:2]))

@@ -104,6 +104,7 @@ VALUES = {
     "end": "2f",
     "click": "flow:5,5",
     "arrow": "45,15:0,1",
+    "motion_of": "water:0.5",
     "direction": "0,1",
     "save_mask": "saved.png",
     "input": "depth=absent",

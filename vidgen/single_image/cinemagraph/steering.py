@@ -187,6 +187,8 @@ def _with_strengths(motion: PhotoMotion, strengths: Mapping[str, float]) -> Phot
     factors = np.ones(len(RegionKind), np.float32)
     for name, kinds in SUBSTANCES.items():  # "fire" comes after "smoke", which includes it
         factors[kinds] = strengths.get(name, 1)
+        if name in strengths and not np.isin(motion.regions, kinds).any():
+            log.warning("`motion_of` %s: has no effect, since the photo has none that moves", name)
     return replace(motion, velocity=motion.velocity * factors[motion.regions, None], factors=tuple(factors.tolist()))
 
 

@@ -51,8 +51,8 @@ def for_videos(task: ClipTask, folder: Path) -> dict[str, Any]:
     if task.overwrite or command_of(type(task)) != "animate" or "loop" not in options or "method" in options:
         return {}
     job = ledger.job_name("animate", task.decisive())
-    latest = next((start for start in reversed(ledger.read(folder).jobs) if start["job"] == job), {})
-    if not (latest.get("for_videos") or str(latest.get("vidgen")).startswith("0.2.")):
+    latest = next((start for start in reversed(ledger.read(folder).jobs) if start["job"] == job), None)
+    if latest is None or not (latest.get("for_videos") or str(latest.get("vidgen")).startswith("0.2.")):
         return {}
     log.info("continuing the batch as it began, with method patch for clips")
     return {"method": "patch"}

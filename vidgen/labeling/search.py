@@ -77,7 +77,7 @@ class Search:
         shots = self._split_between_photos(parts)
         regular = self._track(f"looking for {query.name}", shots, self._regular_keyframes, functools.partial(self._detect, query))
         further = self._track_across_jumps(query, regular)
-        tracks = []
+        tracks: list[BoxTrack] = []
         for shot in shots:
             found = [*regular[shot], *further.get(shot, ())]
             tracks += found if query.is_plural else self._choose_tracks(query, found)

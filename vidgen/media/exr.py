@@ -24,10 +24,10 @@ def read_depth(path: Path) -> np.ndarray:
     of_depth = [name for name in channels if any(word in name.lower() for word in _DEPTH_LAYERS)]
     lone_z = [name for name in channels if name.endswith(".Z") and f"{name[:-1]}X" not in channels]  # normals have X, Y and Z
     maps = [channels[name] for name in of_depth or lone_z or channels]
-    first, *others = [pixels for pixels in maps if (pixels != pixels.flat[0]).any()] or maps[:1] or [None]
-    if first is None or not all(np.array_equal(first, other, equal_nan=True) for other in others):
+    varied = [pixels for pixels in maps if (pixels != pixels.flat[0]).any()] or maps[:1]
+    if not varied or not all(np.array_equal(varied[0], other, equal_nan=True) for other in varied[1:]):
         raise InputError(f"{paths.display(path)}: has the channels {paths.few(list(channels))}; expected depth in Z, or in gray")
-    return first
+    return varied[0]
 
 
 def _read_channels(path: Path) -> dict[str, np.ndarray]:

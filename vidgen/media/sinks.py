@@ -168,7 +168,7 @@ class _AnimationSink(FrameSink):
         self._delays.add(pixels, pts * self._time_base, 1 / self._frame_rate if duration is None else duration * self._time_base)
 
     def _warn_if_huge(self, height: int, width: int) -> None:
-        num_shown = round((self._num_expected or 0) * min(1, MAX_FRAME_RATE / self._frame_rate))
+        num_shown = round((self._num_expected or 0) * min(1.0, float(MAX_FRAME_RATE / self._frame_rate)))
         megabytes = num_shown * height * width * _BYTES_PER_PIXEL[_suffix(self.name)] / 1e6
         if megabytes >= _HUGE_MEGABYTES:
             frames = f"{num_shown} frames of {width}x{height}"

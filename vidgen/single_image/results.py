@@ -39,7 +39,7 @@ class Timing:
     def sample(self, count: int) -> list[int]:
         """List the frames that are shown at so many evenly spaced moments."""
         ends = list(itertools.accumulate(self.durations))
-        first = min(Fraction(ends[-1], count), ends[0]) / Fraction(2)  # away from where rounded frame times begin
+        first = min(Fraction(ends[-1], count), Fraction(ends[0])) / 2  # away from where rounded frame times begin
         return [bisect.bisect_right(ends, first + Fraction(index * ends[-1], count)) for index in range(count)]
 
 

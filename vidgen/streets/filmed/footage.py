@@ -74,7 +74,7 @@ class _History:
         self._interval_s = interval_s
 
     def mean(self, name: str, values: np.ndarray, memory_s: float = _MASK_MEMORY_S) -> np.ndarray:
-        mean = values.astype(np.float32)
+        mean: np.ndarray = values.astype(np.float32)
         if name in self.means:
             kept = self._was_seen * retention(self._interval_s, memory_s)
             mean = cv2.blendLinear(warp(self.means[name], self.flow), mean, kept, 1 - kept)

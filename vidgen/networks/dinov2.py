@@ -61,12 +61,12 @@ class Dinov2Features(nn.Module):
         return token if class_token else patches
 
     def encode(self, images: Tensor, num_blocks: int | None = None) -> tuple[Tensor, Tensor]:
-        """Both the class token, [1,channels], and the features of the patches."""
-        cells = self._patches(normalized((images + 1) / 2, IMAGENET_MEAN, IMAGENET_DEVIATION))
+        """Both the class token, [1,channels], and the features of the patches, on the device of the images."""
+        cells = self._patches(normalized((images.to(self._token.device) + 1) / 2, IMAGENET_MEAN, IMAGENET_DEVIATION))
         side, size = math.isqrt(self._positions.shape[1] - 1), cells.shape[-2:]
         cells = cells + F.interpolate(self._positions[:, 1:].mT.unflatten(2, (side, side)), size, mode="bicubic")
         tokens = torch.cat([self._token + self._positions[:, :1], cells.flatten(2).mT], dim=1)
-        features: Tensor = self._norm(self._blocks[:num_blocks](tokens))
+        features: Tensor = self._norm(self._blocks[:num_blocks](tokens)).to(images.device)
         return features[:, 0], features[:, 1:].mT.unflatten(2, size)
 
 

@@ -17,9 +17,10 @@ from pathlib import Path
 
 import cv2
 import numpy as np
+from street_drives import DRIVES, TOWN
 
 import vidgen
-from vidgen.data.drives import TABLE, Drive, DriveFrame
+from vidgen.data.drives import TABLE, DriveFrame
 from vidgen.imaging.conditions import resize_labels
 from vidgen.media import images
 from vidgen.media.label_names import nearest_classes
@@ -30,18 +31,6 @@ from vidgen.streets.planning.plan import Plan
 from vidgen.streets.planning.planner import Planner
 from vidgen.streets.roles import NO_CLASS
 
-TOWN = Drive(size=(288, 512), fps=15)
-DRIVES = {
-    "town": TOWN,
-    "bends, left-hand": replace(TOWN, road="bends", side="left", height_m=1.2),
-    "country": replace(TOWN, road="country"),
-    "junction": replace(TOWN, road="junctions"),
-    "high camera": replace(TOWN, road="junctions", speed=0, height_m=7, pitch=0.3, focal_length=0.6),
-    "wide lens": replace(TOWN, focal_length=0.5, height_m=1.9, pitch=0),
-    "noisy": replace(TOWN, tremble_px=1.0, focal_length=1.1),
-    "reversing": replace(TOWN, speed=-2.5),
-    "jam": replace(TOWN, traffic="jam", height_m=2.0),
-}
 VEHICLES = ("car", "truck", "bus")
 FIRST_FRAME = 135
 """Here, cross traffic enters the junctions."""

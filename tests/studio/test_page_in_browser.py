@@ -379,7 +379,7 @@ def test_a_training_enables_the_brushes(chromium: Browser, tmp_path: Path, monke
         reach(chromium, "edit")
         before = shown(chromium, 0.7, 0.3)
         assert chromium.ask("paints.disabled")
-        chromium.ask("minutes.value = 0.1, learn.onclick(), null")
+        chromium.ask("minutes.value = 0.6, learn.onclick(), null")
         chromium.wait("!paints.disabled || document.querySelector('#status.bad') !== null")
         reach(chromium, "edit")
         assert project.has_current_run

@@ -70,14 +70,21 @@ class Recipe:
 
     def as_started(self, stored: RunSettings, file: Path) -> Recipe:
         """The choice for resuming a run with the configuration `file`: its own, if it reads the same data set in another way."""
-        now = self.settings()
+        now, own = self.settings(), Recipe(self.name, str(file), {"train.max_steps": None, "data.root": str(stored.data.root)})
+        generator = stored.model.model_dump().get("generator", {}) if self.configuration == OF_STREETS else {}
+        if (
+            generator.get("kind") == "enhancer"
+            and not generator["textures"]
+            and now.data.root.resolve() == stored.data.root.resolve()
+        ):
+            return own  # it cannot gain textures halfway
         ways = {
             (one.model.kind, one.data.target, one.data.condition.labels, not one.data.condition.canvas) for one in (now, stored)
         }
         if len(ways) == 1 or not self.notes or now.data.root.resolve() != stored.data.root.resolve():
             return self
         log.warning("%s: this run keeps its settings, and learns from %s", paths.display(file), paths.display(stored.data.target))
-        return Recipe(self.name, str(file), {"train.max_steps": None})
+        return own
 
     def with_full_generator(self) -> Recipe:
         """The choice for a run whose generator is not lean."""

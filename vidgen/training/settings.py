@@ -162,7 +162,8 @@ def as_started(settings: S, stored: Settings, sets: Sequence[str]) -> S:
         return settings
     changes = {}
     for name, value in stored:
-        if name not in stored.model_fields_set and not any(name in assignment for assignment in sets):
+        is_left_open = name not in stored.model_fields_set or (name == "network" and name not in settings.model_fields_set)
+        if is_left_open and not any(name in assignment for assignment in sets):
             changes[name] = value
         elif isinstance(value, Settings):
             changes[name] = as_started(getattr(settings, name), value, sets)

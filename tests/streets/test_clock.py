@@ -18,7 +18,7 @@ pytestmark = pytest.mark.long
 
 def planned_drive(fps, seconds=1):
     planner = Planner(TABLE.names, fleet.shapes(), look_ahead=2 * fps, fps=fps)
-    frames = Drive(traffic="light", speed=5, size=(160, 320), fps=fps).frames(1 + seconds * fps)
+    frames = Drive(traffic="light", size=(160, 320), fps=fps).frames(1 + seconds * fps)
     return list(filter(None, [*(planner.push(one.labels, one.instances) for one in frames), *planner.finish()]))
 
 

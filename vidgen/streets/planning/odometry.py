@@ -7,6 +7,7 @@ cells move at one speed but for errors of their depth. `vidgen.streets.planning.
 from __future__ import annotations
 
 from dataclasses import replace
+from typing import NamedTuple
 
 import cv2
 import numpy as np
@@ -28,10 +29,20 @@ _CREEPING_SPEED = 0.75
 """Camera heights a second. Cells may differ as if the car went at least this fast, or a standing car could never start."""
 _UNKNOWN_YAW = 0.01
 """Certainty of the yaw before any has been measured, relative to that of pitch and roll."""
-_NUM_FIRST_STEPS, _NUM_LATER_STEPS = 12, 4
+_FIRST_SPEEDS = (0.0, 1.0)
+"""From which the first fit starts. After a long step, the nearest outline is often that of another pole."""
+_NUM_FIRST_STEPS = 12
+_NUM_LATER_STEPS = 4
 _DEPTH_FACTORS = (0.1, 2.0)
 """Least and greatest correction of a disparity."""
 _STANDSTILL = 1e-6
+
+
+class _Fit(NamedTuple):
+    camera: CameraStep
+    cell_speeds: np.ndarray
+    belief: Belief
+    mismatch: float
 
 
 class Odometry:
@@ -50,19 +61,26 @@ class Odometry:
             return replace(last, rotation=Rotation())
         remembered = self._known_speeds.faded(retention(self._interval_s, _SPEED_MEMORY_S)).padded(after=len(last.rotation))
         steady = steady_rotation(None if is_first else last.rotation.yaw, match.pixel)
-        camera, cell_speeds = last, self._cell_speeds
-        for _ in range(_NUM_FIRST_STEPS if is_first else _NUM_LATER_STEPS):
+        if is_first:
+            starts = [(replace(last, speed=speed), np.full(NUM_CELLS, speed)) for speed in _FIRST_SPEEDS]
+            fits = [self._refine(match, *start, remembered + steady, _NUM_FIRST_STEPS) for start in starts]
+            best = min(fits, key=lambda fit: fit.mismatch)
+        else:
+            best = self._refine(match, last, self._cell_speeds, remembered + steady, _NUM_LATER_STEPS)
+        self._known_speeds = best.belief.marginal(NUM_CELLS)
+        self._cell_speeds = best.cell_speeds
+        return best.camera
+
+    def _refine(self, match: OutlineMatch, camera: CameraStep, cell_speeds: np.ndarray, prior: Belief, num_steps: int) -> _Fit:
+        for _ in range(num_steps):
             residuals, jacobian = match.linearized(camera, cell_speeds)
             weights = cauchy_weights(residuals, _MIN_NOISE_PX * match.pixel) / _OUTLINE_CORRELATION_PX
-            seen = Belief.from_residuals(np.r_[cell_speeds, camera.rotation], residuals, jacobian, weights)
-            measured = seen + remembered + steady
+            measured = prior + Belief.from_residuals(np.r_[cell_speeds, camera.rotation], residuals, jacobian, weights)
             precisions = cell_precisions(camera.speed, self._interval_s)
             cell_speeds, rotation = np.split((measured + cells_agree(precisions)).solve(), [NUM_CELLS])
             speed = float(np.average(cell_speeds, weights=precisions))
-            camera = CameraStep(last.vanishing_point, speed, Rotation(*rotation))
-        self._known_speeds = measured.marginal(NUM_CELLS)
-        self._cell_speeds = cell_speeds
-        return camera
+            camera = CameraStep(camera.vanishing_point, speed, Rotation(*rotation))
+        return _Fit(camera, cell_speeds, measured, float(np.log1p(np.square(residuals / match.pixel)).mean()))
 
     def depth_correction(self, role: int, speed: float, width: int) -> np.ndarray:
         """The factor on the disparity of a role in each column: what seems to move faster than the camera is nearer."""

@@ -16,6 +16,7 @@ from vidgen.streets.planning.bodies import Candidates
 from vidgen.streets.planning.clock import frames_in
 from vidgen.streets.planning.detection import Detections
 from vidgen.streets.planning.fitting import HEADINGS, fit_positions, road_costs
+from vidgen.streets.planning.instances import Instance
 from vidgen.streets.planning.pinhole import Pinhole
 from vidgen.streets.planning.tangents import Tangents, tangents_of
 
@@ -31,6 +32,8 @@ _SIZE_SPREAD = 0.1
 _SLOPE = 0.004
 _OUTLIER_COST = 9.0
 """No sample costs more; it may be a van, or a row of cars."""
+_PARKING_SPACE_M = 5.5
+"""Without instances, a sample may be two cars in a row, which look like one through a wide lens."""
 _MAX_INDEPENDENT = 6
 """More samples mostly show the same cars again."""
 _SAMPLE_INTERVAL_S = 0.4
@@ -101,15 +104,23 @@ def _fit_ground(samples: Sequence[CarSample], hull_m: np.ndarray, pinhole: Pinho
     tilts = np.arctan2(pinhole.frame_height / 2 - horizons, pinhole.focal_length) - pinhole.pitch
     costs = _student_cost(np.log(_HEIGHTS_M / guess.height_m) / _HEIGHT_SPREAD) + _student_cost(_HORIZON_SHIFTS / _HORIZON_SPREAD)
     costs += np.square(np.log(pinhole.focal_length / guess.focal_length) / _FOCAL_SPREAD) / 2
-    angles = HEADINGS[::2]
+    pair_m = np.vstack([hull_m - (0, 0, _PARKING_SPACE_M / 2), hull_m + (0, 0, _PARKING_SPACE_M / 2)])
     for sample in samples:
-        fit = fit_positions(hull_m, sample.tangents, pinhole, angles + pinhole.heading_toward(sample.road_x), is_grounded=False)
-        of_headings = fit.costs + road_costs(angles)
-        _, below_m, ahead_m = fit.positions_m[of_headings.argmin()]
-        errors = (below_m + tilts * ahead_m - _HEIGHTS_M) / (_SIZE_SPREAD * _HEIGHTS_M + _SLOPE * abs(ahead_m))
-        costs += min(1, _MAX_INDEPENDENT / len(samples)) * np.minimum(of_headings.min() + errors**2 / 2, _OUTLIER_COST)
+        own = np.minimum(_sample_costs(sample, hull_m, HEADINGS[::2], pinhole, tilts), _OUTLIER_COST)
+        if not isinstance(sample.tangents.area, Instance):
+            own = np.minimum(own, _sample_costs(sample, pair_m, np.array([0, np.pi]), pinhole, tilts))
+        costs += min(1, _MAX_INDEPENDENT / len(samples)) * own
     row, column = np.unravel_index(costs.argmin(), costs.shape)
     return replace(pinhole, height_m=float(_HEIGHTS_M[row, 0]), horizon=float(horizons[column])), float(costs.min())
+
+
+def _sample_costs(sample: CarSample, hull_m: np.ndarray, angles: np.ndarray, pinhole: Pinhole, tilts: np.ndarray) -> np.ndarray:
+    """Fit a hull at some angles to the road; returns the cost of each height and tilt of the camera."""
+    fit = fit_positions(hull_m, sample.tangents, pinhole, angles + pinhole.heading_toward(sample.road_x), is_grounded=False)
+    of_headings = fit.costs + road_costs(angles)
+    _, below_m, ahead_m = fit.positions_m[of_headings.argmin()]
+    errors = (below_m + tilts * ahead_m - _HEIGHTS_M) / (_SIZE_SPREAD * _HEIGHTS_M + _SLOPE * abs(ahead_m))
+    return of_headings.min() + errors**2 / 2
 
 
 def _student_cost(deviations: np.ndarray) -> np.ndarray:

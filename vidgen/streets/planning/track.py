@@ -136,6 +136,11 @@ class VehicleTrack:
         """The latest observation."""
         return self.observations[-1]
 
+    @property
+    def evidence(self) -> float:
+        """A rank for how long, how near and how clearly it has been seen."""
+        return sum(one.tangents.quality for one in self.observations)
+
     def predict(self, viewpoint: Viewpoint) -> Pose:
         """Continue its motion up to a frame."""
         last = self.last

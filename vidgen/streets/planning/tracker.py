@@ -1,10 +1,12 @@
 """Follows vehicles from key frame to key frame, by giving each track its pixels.
 
 1. The tracks are predicted and projected. An instance continues the track that it overlaps most.
-2. Pixels without an instance go to all silhouettes that cover them, or else to the nearest. A track that explains nothing on its
-   own is hidden, and coasts.
-3. What is left over completes a young track, continues a lost one, or begins a new one. The nearest comes first, so that a row of
-   parked cars is taken apart one car at a time.
+2. An area without instances that is one vehicle does the same.
+3. Other pixels go to all silhouettes that cover them, or else to the nearest. A track that explains nothing on its own is hidden,
+   and coasts.
+4. What is left over continues a lost track, or begins a new one. The nearest comes first, so that a row of parked cars is taken
+   apart one car at a time.
+5. A track that has lost its place to a lesser one gets it back.
 """
 
 from __future__ import annotations
@@ -32,6 +34,8 @@ _MAX_BIRTHS = 24
 """Tried in one frame. Both bound the time that noise can take."""
 _MIN_IOU = 0.15
 """Of a silhouette with the track that it continues."""
+_SAME_PLACE_IOU = 0.4
+"""Without instances, this much tells that an area has taken the place of a track."""
 _SURE_IOU = 0.7
 """Such pairs tell whether ids last. If they do, the same id counts as much."""
 _TOLERANCE = 0.11
@@ -77,14 +81,17 @@ class VehicleTracker:
     def step(self, found: Detections, viewpoint: Viewpoint) -> None:
         """Add an observation to each track that the next key frame shows."""
         self._found, self._viewpoint = found, viewpoint
+        self._open = found.undivided.copy()
         poses = [track.predict(viewpoint) for track in self.tracks]
         order = near_to_far([track.hull_m for track in self.tracks], poses)
         self._expected = {self.tracks[index]: self._silhouette(self.tracks[index].hull_m, poses[index]) for index in order}
 
         self._follow_instances()
         if found.undivided.any():
+            self._follow_lone_areas()
             self._follow_undivided()
             self._explain_the_rest()
+            self._hand_back()
 
         for track, silhouette in self._expected.items():
             if self._is_seen(track):
@@ -135,6 +142,21 @@ class VehicleTracker:
         motion_px = self._expected[track].box - self._silhouette(track.hull_m, track.last.pose).box
         return shift([area], np.array([round(motion_px[::2].mean()), 0]))[0]
 
+    def _follow_lone_areas(self) -> None:
+        """Give a whole area to the track that it continues, if it is one vehicle. The labels outweigh any prediction here."""
+        areas = self._found.areas_in(self._open)
+        tracks = self._seen_until_now()
+        for area, partner in zip(areas, associate(self._continuity(tracks, areas), _SAME_PLACE_IOU).previous, strict=True):
+            if partner is None:
+                continue
+            track = tracks[partner]
+            self._observe(track, area)
+            if self._is_one_vehicle(track):
+                self._expected[track] = self._silhouette(track.hull_m, track.last.pose)
+                self._open[area.window] &= ~area.mask
+            else:
+                track.observations.pop()
+
     def _follow_undivided(self) -> None:
         """Fit each track to the pixels of its class that its silhouette covers, or is the nearest to."""
         least_px = np.full(self._found.labels.shape, np.inf, np.float32)
@@ -157,7 +179,7 @@ class VehicleTracker:
 
     def _open_to(self, track: VehicleTrack, area: Component) -> np.ndarray:
         """Return the pixels of an area that have a track's class and no instance."""
-        return area.mask & self._found.undivided[area.window] & (self._found.labels[area.window] == track.last.label)
+        return area.mask & self._open[area.window] & (self._found.labels[area.window] == track.last.label)
 
     def _unhidden_tracks(self) -> list[VehicleTrack]:
         """Leave out the tracks that cover hardly a pixel alone: first those that were seen longest ago, and then the farthest."""
@@ -177,7 +199,7 @@ class VehicleTracker:
 
     def _explain_the_rest(self) -> None:
         """Find tracks for the undivided pixels that lie clear of all fitted silhouettes."""
-        rest = self._found.undivided.copy()
+        rest = self._open.copy()
         for track in filter(self._is_seen, self.tracks):
             self._erase(rest, track)
         square = np.ones((3, 3), np.uint8)
@@ -189,29 +211,40 @@ class VehicleTracker:
                 break
             area = max(areas, key=lambda area: area.box[3])
             areas.remove(area)
-            if not self._complete_a_neighbor(area) and self._admit(track := self._nearest_vehicle_in(area)):
+            if self._admit(track := self._nearest_vehicle_in(area)):
                 self._erase(rest, track)
                 left_over = components(area.mask & rest[area.window], MIN_PIXELS)
                 areas += shift([part for part in left_over if part.num_pixels < area.num_pixels], area.box)
+
+    def _hand_back(self) -> None:
+        """Let a track that was just lost go on in place of one that now stands there, and is not half as well known."""
+        lost = self._seen_until_now()
+        seen = list(filter(self._is_seen, self.tracks))
+        ious = self._continuity(lost, [self._silhouette(track.hull_m, track.last.pose) for track in seen])
+        evidence_before = np.array([track.evidence - track.last.tangents.quality for track in seen])
+        ious *= np.greater.outer([track.evidence for track in lost], 2 * evidence_before)
+        for usurper, partner in zip(seen, associate(ious, _SAME_PLACE_IOU).previous, strict=True):
+            if partner is not None:
+                self._continue(lost[partner], usurper)
+                usurper.observations.pop()
+                if not usurper.observations:
+                    self.tracks.remove(usurper)
+
+    def _continuity(self, tracks: list[VehicleTrack], areas: list[Component]) -> np.ndarray:
+        """Return the IoUs of areas with where tracks are expected, or were: a car ahead stays in place through a bend."""
+        as_expected = mask_overlaps([self._expected[track] for track in tracks], areas)
+        return np.maximum(as_expected, mask_overlaps([track.last.tangents.area for track in tracks], areas))
+
+    def _continue(self, track: VehicleTrack, other: VehicleTrack) -> None:
+        """Give a track the last silhouette of another, and also its body if that fits clearly better."""
+        track.observe(self._viewpoint, other.last.tangents, other.last.label)
+        if track.last.costs.min() > other.last.costs.min() + GOOD_COST:
+            track.adopt(other)
 
     def _is_tall_enough(self, area: Component) -> bool:
         pinhole = self._viewpoint.pinhole
         meter_px = (area.box[3] - pinhole.horizon * self._found.labels.shape[1]) / pinhole.height_m
         return bool(len(area.mask) > _MIN_HEIGHT_M * abs(meter_px))
-
-    def _complete_a_neighbor(self, area: Component) -> bool:
-        """Add an area to the young track that touches it most, if they are one vehicle, such as one that enters from the side."""
-        label, size = self._found.label_of(area), self._found.labels.shape
-        young = [one for one in self.tracks if 1 < len(one.observations) <= 2 * MIN_OBSERVATIONS]
-        young = [one for one in young if self._is_seen(one) and one.last.label == label]
-        (contacts,) = shared_pixels([_surroundings(area, _TOLERANCE, size)[0]], [one.last.tangents.area for one in young])
-        if not contacts.any():
-            return False
-        neighbor = young[contacts.argmax()]
-        both = self._new_track(Component.of(area.in_frame(size) | neighbor.last.tangents.area.in_frame(size)))
-        if is_one := self._is_one_vehicle(both):
-            neighbor.adopt(both)
-        return is_one
 
     def _nearest_vehicle_in(self, area: Component) -> VehicleTrack:
         """Fit a new track to all of an area, or to the columns around its lowest point if that is better."""
@@ -265,11 +298,8 @@ class VehicleTracker:
         lost = [] if is_distinct else [track for track in self.tracks if track not in taken and not self._is_seen(track)]
         (ious,) = mask_overlaps([self._silhouette(new.hull_m, new.last.pose)], [self._expected[track] for track in lost])
         if ious.max(initial=0) > _MIN_IOU:
-            found = lost[ious.argmax()]
-            found.observe(self._viewpoint, new.last.tangents, new.last.label)
-            if found.last.costs.min() > new.last.costs.min() + GOOD_COST:
-                found.adopt(new)
-            return found
+            self._continue(lost[ious.argmax()], new)
+            return lost[ious.argmax()]
         if len(self.tracks) < _MAX_TRACKS:
             self.tracks.append(new)
         return new
@@ -299,6 +329,10 @@ class VehicleTracker:
 
     def _is_seen(self, track: VehicleTrack) -> bool:
         return track.last.viewpoint is self._viewpoint
+
+    def _seen_until_now(self) -> list[VehicleTrack]:
+        """List the tracks of the previous key frame that have no pixels in this one yet."""
+        return [track for track in self.tracks if track.last.viewpoint.number == self._previous_number]
 
     def _silhouette(self, hull_m: np.ndarray, pose: Pose) -> Component:
         size = self._found.labels.shape

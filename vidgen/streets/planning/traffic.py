@@ -10,7 +10,7 @@ from dataclasses import dataclass, replace
 import numpy as np
 
 from vidgen.imaging.association import shared_pixels
-from vidgen.imaging.masks import overlap
+from vidgen.imaging.masks import Component, overlap
 from vidgen.streets.planning.bodies import Candidates, choose_body
 from vidgen.streets.planning.clock import frames_in
 from vidgen.streets.planning.detection import Detections, silhouette_of
@@ -28,6 +28,8 @@ _LEAD_S = 1.2
 """For how long a vehicle is drawn before it is first told apart, where the labels have room for it."""
 _GAP_S = 0.45
 """For how long it is drawn after it is seen, where it is hidden; and through a gap, even in plain view."""
+_MIN_GAIN = 0.05
+"""Share of its silhouette that a guessed vehicle must explain alone, and at least a third of what it spills."""
 _MAX_EXPOSED = 0.2
 _MAX_SPILL = 0.55
 """Share of a silhouette that may lie on the background: of a hidden vehicle, and of one that is seen."""
@@ -218,12 +220,16 @@ def _on_the_road(track: VehicleTrack, axes: Axes) -> tuple[float, float]:
     return float(x_m - lane_m), float(np.cos(axes.headings[step] - nearest.viewpoint.pose.heading - road_heading))
 
 
-def _is_in_view(track: VehicleTrack, time_s: float, spill: float) -> bool:
-    """Whether it was seen where it is planned, or is reliable and was seen shortly before and after."""
+def _is_in_view(track: VehicleTrack, silhouette: Component, found: Detections, unexplained: np.ndarray, time_s: float) -> bool:
+    """Whether the labels call for a vehicle. A mere guess has to cover some of them that better known vehicles leave over."""
     times = np.array([one.viewpoint.time_s - time_s for one in track.observations])
-    if not _is_reliable(track):
-        return 0 in times and spill < _MAX_SPILL
-    return bool(times[times >= 0].min(initial=np.inf) - times[times <= 0].max(initial=-np.inf) <= _GAP_S)
+    spill = found.exposed_share(silhouette, on_vehicles=False)  # other instances there may be scraps of its own
+    is_seen = 0 in times and spill < _MAX_SPILL
+    if _has_instances(track):
+        gap_s = times[times >= 0].min(initial=np.inf) - times[times <= 0].max(initial=-np.inf)
+        return bool(gap_s <= _GAP_S) if _is_reliable(track) else is_seen
+    gain = np.count_nonzero(unexplained[silhouette.window] & silhouette.mask) / max(1, silhouette.num_pixels)
+    return (is_seen and _is_reliable(track)) or bool(gain > max(_MIN_GAIN, spill / 3))
 
 
 def _is_reliable(track: VehicleTrack) -> bool:
@@ -240,18 +246,18 @@ def _has_instances(track: VehicleTrack) -> bool:
 def _far_to_near(vehicles: dict[VehicleTrack, Vehicle], found: Detections, viewpoint: Viewpoint) -> tuple[Vehicle, ...]:
     """Order the vehicles to draw: first those that instances hide, and then those in view, as the labels show them."""
     size = found.labels.shape
+    unexplained = found.vehicles.copy()
     hidden, seen, silhouettes, areas, is_outlined = [], [], [], [], []
-    for track, vehicle in vehicles.items():
-        silhouette = silhouette_of(viewpoint.pinhole.polygon_px(vehicle.hull_m, size[1]), size)
-        spill = found.exposed_share(silhouette, on_vehicles=False)  # other instances there may be scraps of its own
-        is_hidden = found.exposed_share(silhouette) < _MAX_EXPOSED
-        if _is_in_view(track, viewpoint.time_s, spill) or (is_hidden and not _has_instances(track)):
-            seen.append(vehicle)
+    for track in sorted(vehicles, key=lambda track: -track.evidence):
+        silhouette = silhouette_of(viewpoint.pinhole.polygon_px(vehicles[track].hull_m, size[1]), size)
+        if _is_in_view(track, silhouette, found, unexplained, viewpoint.time_s):
+            unexplained[silhouette.window] &= ~silhouette.mask
+            seen.append(vehicles[track])
             is_outlined.append(_has_instances(track))
             silhouettes.append(silhouette)
             areas.append(min(track.observations, key=lambda one: abs(one.viewpoint.number - viewpoint.number)).tangents.area)
-        elif is_hidden:
-            hidden.append(vehicle)
+        elif _has_instances(track) and found.exposed_share(silhouette) < _MAX_EXPOSED:
+            hidden.append(vehicles[track])
     shown_px = shared_pixels(areas, silhouettes) * np.outer(is_outlined, is_outlined)
     order = near_to_far([one.shape.hull_m * one.scale for one in seen], [one.pose for one in seen], shown_px)
     return (*sorted(hidden, key=lambda one: -one.pose.position_m[2]), *(seen[index] for index in reversed(order)))

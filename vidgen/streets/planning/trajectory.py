@@ -139,7 +139,8 @@ def _acceleration_penalty(times: np.ndarray, position_m: np.ndarray) -> np.ndarr
 
 
 def _at_time_zero(times: np.ndarray, positions_m: np.ndarray) -> np.ndarray:
-    """Interpolate a path, or continue it at its mean velocity."""
+    """Interpolate a path, or continue it along the ground at its mean velocity."""
     nearest_m = np.array([np.interp(0, times, values) for values in positions_m.T])
     velocity_m = (positions_m[-1] - positions_m[0]) / (times[-1] - times[0] or 1)
+    velocity_m[1] = 0
     return nearest_m - np.clip(0, times[0], times[-1]) * velocity_m

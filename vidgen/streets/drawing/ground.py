@@ -63,7 +63,8 @@ class GroundPainter:
         gain = cv2.multiply(self._texture(cv2.LUT(classes, self._materials), plan, geometry)[rows], curbs, scale=1 / town.NEUTRAL)
         gain = cv2.multiply(gain, _light_beside(where_role(roles, Role.WALL, Role.FOLIAGE)), scale=1 / 255)
         gain = cv2.multiply(gain, _sheen(world.view, image.shape[:2])[rows], scale=1 / town.NEUTRAL)
-        colors = cv2.blur(cv2.applyColorMap(classes[rows], self._colors), (3, 3))
+        beside_ground = cv2.dilate(classes[rows] * ground, np.ones((3, 3), np.uint8))  # or grass would get a gray rim
+        colors = cv2.blur(cv2.applyColorMap(cv2.copyTo(classes[rows], ground.view(np.uint8), beside_ground), self._colors), (3, 3))
         colors = cv2.multiply(colors, cv2.merge([gain] * 3), scale=1 / town.NEUTRAL)
         colors = cv2.add(colors, cv2.multiply(colors, cv2.merge([paint] * 3), scale=(_PAINT_GAIN - 1) / 255))
         cv2.copyTo(colors, ground.view(np.uint8), image[rows])

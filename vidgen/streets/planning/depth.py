@@ -9,7 +9,6 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from vidgen.imaging.masks import FAR_PIXELS
 from vidgen.streets.coordinates import grid
 from vidgen.streets.roles import UPRIGHT, Role, classes_in, where_role
 
@@ -73,12 +72,6 @@ def disparity_of(labels: np.ndarray, roles: np.ndarray, stixels: Stixels, horizo
 def next_row_of(mask: np.ndarray) -> np.ndarray:
     """For each pixel, the first row of a mask at or below it; the height if there is none."""
     return len(mask) - _last_row_of(mask[::-1])[::-1]
-
-
-def rows_below(mask: np.ndarray) -> np.ndarray:
-    """Count how many rows each pixel lies below a mask, float32; very many if nothing is above it."""
-    last = _last_row_of(mask)
-    return np.arange(1, len(mask) + 1, dtype=np.float32)[:, None] - last + np.float32(FAR_PIXELS) * (last == 0)
 
 
 def _last_row_of(mask: np.ndarray) -> np.ndarray:

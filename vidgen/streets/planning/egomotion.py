@@ -62,10 +62,6 @@ class Geometry:
         """Where things move only with the camera, bool [H,W]."""
         return self.roles <= Role.SKY
 
-    def offset_of(self, box_px: np.ndarray) -> float:
-        """How many frame widths the middle of a box lies to the right of the vanishing point."""
-        return float(box_px[::2].mean() / self.labels.shape[1] - self.camera.vanishing_point[0])
-
     @functools.cached_property
     def objects(self) -> np.ndarray:
         """Where poles, signs and traffic are, bool [H,W]."""

@@ -99,6 +99,16 @@ def _fold(indices: range, length: int, *, mirrors: bool) -> np.ndarray:
     return np.minimum(folded, 2 * length - 1 - folded)
 
 
+def seamless(pixels: np.ndarray) -> np.ndarray:
+    """Fade the right end of an image uint8 [H,W,3] into its left, so that it repeats."""
+    overlap = pixels.shape[1] // 8
+    if not overlap:
+        return pixels
+    share = np.tile(np.linspace(0, 1, overlap, dtype=np.float32), (len(pixels), 1))
+    joint = cv2.blendLinear(pixels[:, :overlap], pixels[:, -overlap:], share, 1 - share)
+    return np.hstack([joint, pixels[:, overlap:-overlap]])
+
+
 def tiled(pixels: np.ndarray, known: np.ndarray, shifts_px: Iterable[np.ndarray], feather_px: int) -> np.ndarray:
     """An image uint8 [H,W,3] whose unknown pixels are covered by shifted copies, one homography after the other."""
     if known.all():

@@ -21,7 +21,9 @@ from vidgen.streets.planning.world.view import View, direction_of
 from vidgen.streets.planning.world.walls import LOT_M, MEMORY_S, Panel, Wall
 
 _OWN_COLOR = 0.5
-"""How far a house keeps its own mean color; the rest is that of its class in the video."""
+"""How far a picture keeps its own mean color; the rest is that of its class in the video."""
+_TRANSLUCENCY = 0.25
+"""Real leaves let this share of the light through, which fills the shadows of rendered ones."""
 _MAX_FLOORS = 14
 _VISIBILITY_M = 2500.0
 _HAZE_LEVEL = 1.9
@@ -113,11 +115,13 @@ class WallPainter:
         lot_m = np.mean(wall.extent_m) // LOT_M * LOT_M
         left_px = -lot_m * texels_per_m[0] if build == HOUSES else self._retrieval.random.uniform(0, 2 * width_px)
 
-        relit = light.from_rendering if picture.photo is None and build != PLANTS else np.eye(3, 4)
-        gains = ((light.color(wall.label) + 1) / ((relit @ [*texture.mean, 1]).clip(min=0) + 1)) ** (
-            1 - _OWN_COLOR * (build != PLANTS)
-        )
-        return _Skin(picture, num_floors, scaling(texels_per_m, np.array([left_px, height_px])), gains[:, None] * relit)
+        relit = light.from_rendering if picture.photo is None else np.eye(3, 4)
+        own_color = (relit @ [*texture.mean, 1]).clip(min=0)
+        gains = ((light.color(wall.label) + 1) / (own_color + 1)) ** (1 - _OWN_COLOR)
+        grade = gains[:, None] * relit
+        if build == PLANTS and picture.photo is None:
+            grade = (1 - _TRANSLUCENCY) * grade + _TRANSLUCENCY * np.outer(light.color(wall.label), (0, 0, 0, 1))
+        return _Skin(picture, num_floors, scaling(texels_per_m, np.array([left_px, height_px])), grade)
 
 
 def draw_eaves(image: np.ndarray, houses: np.ndarray, sky: np.ndarray, panels: Sequence[Panel], view: View) -> None:

@@ -17,7 +17,7 @@ from vidgen.streets.planning.world.fronts import HOUSES, PLANTS
 from vidgen.streets.planning.world.sight import Legend
 from vidgen.streets.planning.world.walls import Wall
 from vidgen.streets.roles import is_kind_of
-from vidgen.streets.textures import Texture
+from vidgen.streets.textures import Texture, seamless
 
 _MAX_PHOTOS = 64
 _MAX_TEXTURES = 40
@@ -71,13 +71,14 @@ class Catalog:
         }
 
     def _make_texture(self, picture: Picture, num_floors: int | None) -> Texture:
-        """Only a house has upper floors. Its lettering must not be mirrored, while leaves must not show a seam."""
+        """Only a house has upper floors. Only a fence may be mirrored: lettering would show it, and leaves would form faces."""
         if picture.photo is None:
-            pixels = town.pixels(picture.name)
+            pixels, is_plant = town.pixels(picture.name), picture.name in town.names("foliage")
         else:
             pixels = rectify(self._file.photo(picture.photo // 2), self._pieces[picture], is_house=num_floors is not None)
+            is_plant = self._legend.build_of(self._pieces[picture].label) == PLANTS
         if num_floors is None:
-            return Texture(pixels, mirrors=(True, True), num_levels=24)
+            return Texture(seamless(pixels) if is_plant else pixels, mirrors=(not is_plant, True), num_levels=24)
         is_tall_enough = picture.photo is not None and num_floors <= town.NUM_UPPER_FLOORS
         return Texture(pixels if is_tall_enough else town.with_floors(pixels, num_floors), mirrors=(False, True))
 

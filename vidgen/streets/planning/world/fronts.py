@@ -38,7 +38,7 @@ class Build:
 
 _ALONG = ((-np.pi / 2, 0.0), (np.pi / 2, 0.0))
 _IN_A_BEND = tuple((side + bend, 0.2) for side, _ in _ALONG for bend in (-0.3, 0.3))
-_ACROSS = ((0.0, 0.12),)
+_ACROSS = ((0.0, 0.2),)
 HOUSES = Build(14.0, _ALONG + _IN_A_BEND + _ACROSS, corner_cost=2.5)
 BARRIERS = Build(1.6, _ALONG + _IN_A_BEND + _ACROSS, corner_cost=2.5)
 PLANTS = Build(9.0, _ACROSS, corner_cost=0.6)
@@ -96,7 +96,7 @@ def fit_fronts(
     costs = costs_at(depth_costs(x, sights, build.usual_height_m), (depths_m[:, :-1] + depths_m[:, 1:]) / 2)
     costs += _skyline_costs(x, -np.diff(np.log(depths_m)) / np.diff(edges), view, profile)
     clearances_m = ((fronts.origin_m - view.place_m) * fronts.normal).sum(axis=1, keepdims=True)
-    costs += np.square(_MIN_CLEARANCE_M / clearances_m.clip(min=0.1))
+    costs += (_MIN_CLEARANCE_M / clearances_m.clip(min=0.5)) ** 4
     costs[len(neighbors) :] += facing_costs[:, None]
     costs[len(neighbors) :, 0] += build.corner_cost
     is_in_range = (depths_m > DEPTHS_M[0] / 2) & (depths_m <= FAR_M)

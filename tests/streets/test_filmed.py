@@ -9,7 +9,7 @@ from tests.street_scenes import BUILDING, CAR, ROAD, SKY, TREE
 from tests.streets.test_lighting import car, gray_library, plans, street
 from vidgen.imaging.weather import KINDS, Weather
 from vidgen.streets.canvas import Canvas
-from vidgen.streets.filmed.emitters import Windows, find_lamps
+from vidgen.streets.filmed.emitters import Windows, find_lamps, find_signals
 from vidgen.streets.filmed.sky import separate_sky
 from vidgen.streets.lighting.daylight import DAYLIGHTS
 from vidgen.streets.roles import NO_CLASS
@@ -28,7 +28,7 @@ def test_the_sky_has_the_gaps_and_twigs_that_its_label_lacks():
     labels[:50] = SKY
     frame = photo_of(labels)
     frame[70:73, 100:103], frame[48:50, 200] = 230, 45
-    sky = separate_sky(frame, frame, np.float32(labels == SKY), np.float32(labels == TREE))
+    sky = separate_sky(frame, frame, np.float32(labels == SKY), np.float32(labels == TREE), labels < 0)
     assert sky.alpha[[10, 71, 49, 71], [10, 101, 200, 200]] == pytest.approx([1, 1, 0, 0], abs=0.05)
     assert sky.foreground.max() < 60
 
@@ -41,6 +41,32 @@ def test_no_snow_lies_on_the_hood(label):
     assert image[-6:, 50:-50].max() < 70 < 120 < image[-30:-16, 50:-50].mean()
 
 
+def test_a_hood_that_a_segmenter_fills_with_specks_stays_dry_when_they_are_gone():
+    canvas, speckled = Canvas(gray_library(), weather=Weather("snow")), street()
+    speckled[-12:, 80:100], speckled[-12:, 120:135] = BUILDING, TREE
+    for labels in (speckled, street()):
+        image = canvas.step(labels, frame=photo_of(street())).image
+        assert image[-6:, 90:165].max() < 100 < 120 < image[-30:-16, 90:165].mean()
+
+
+@pytest.mark.parametrize(
+    ("filmed", "is_bright"),
+    [((140, 255, 238), [0, 1, 0]), ((255, 110, 120), [1, 0, 0]), ((255, 200, 90), [1, 1, 0]), ((120, 170, 250), [0, 0, 0])],
+)
+def test_a_lens_with_a_white_core_gets_its_pure_color_but_blue_sky_does_not_shine(filmed, is_bright):
+    image = np.full((30, 15, 3), 20, np.uint8)
+    image[18:25, 4:11], image[20:23, 6:9] = filmed, 255
+    signals = find_signals(image, np.ones((30, 15), bool))
+    assert (signals[21, 7] > 0.35).tolist() == is_bright
+    assert not signals[:18].any()
+
+
+def test_what_is_near_and_black_stays_dark_in_fog():
+    frame = photo_of(street())
+    frame[-10:, 100:150] = 0
+    assert relit(street(), frame, "fog")[-5, 125].max() < 35
+
+
 def test_fog_thickens_with_distance():
     image = relit(street(), photo_of(street()), "fog")[..., 1]
     road = image[street()[:, 128] == ROAD, 128].astype(int)
@@ -51,9 +77,9 @@ def test_tail_lights_shine_where_the_picture_has_them_but_red_paint_does_not():
     (plan,) = plans(vehicles=car(0, 10))
     image, ids = photo_of(street()), np.zeros(street().shape, np.int32)
     ids[60:90, 100:150], image[70:73, 104:110] = 1, (150, 30, 30)
-    assert np.array_equal(find_lamps(image, plan, ids, ids < 0)[..., 0] > 0.5, image[..., 0] == 150)
+    assert np.array_equal(find_lamps(image, plan, ids)[..., 0] > 0.5, image[..., 0] == 150)
     image[ids == 1] = 150, 30, 30
-    assert not find_lamps(image, plan, ids, ids < 0).any()
+    assert not find_lamps(image, plan, ids).any()
 
 
 def test_some_windows_are_lit_and_stay_so_as_they_pass():

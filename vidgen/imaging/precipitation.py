@@ -65,10 +65,11 @@ class Observer:
 
 
 class Precipitation:
-    """The rain or snow of one video."""
+    """The rain or snow of one video. `size` is a factor on the diameter of its particles."""
 
-    def __init__(self, weather: Weather, seed: int, period_s: float) -> None:
+    def __init__(self, weather: Weather, seed: int, period_s: float, size: float = 1.0) -> None:
         self._kind = _PARTICLES[weather.kind]
+        self._diameter_m = size * self._kind.diameter_m
         self._period_s = period_s
         lots = np.random.default_rng(seed % 2**64).random((6, round(weather.strength * self._kind.count)), np.float32)
         self._starts_m = 2 * _RANGE_M * lots[:3]
@@ -93,7 +94,7 @@ class Precipitation:
 
         relative_m_s = self._velocities_m_s[:, seen] - observer.velocity_m_s[:, None]
         tails = heads[:, seen] - self._kind.exposure_s * into_pixels @ relative_m_s
-        diameters_px = self._kind.diameter_m * self._sizes[seen] * np.sqrt(abs(np.linalg.det(into_pixels))) / z[seen]
+        diameters_px = self._diameter_m * self._sizes[seen] * np.sqrt(abs(np.linalg.det(into_pixels))) / z[seen]
         opacities = np.interp(np.linalg.norm(offsets_m[:, seen], axis=0), *_OPACITY_BY_DISTANCE)
         opacities *= np.interp(ages[seen], (0, _FADE, 1 - _FADE, 1), (0, 1, 1, 0))
         ends_px = heads[:2, seen] / z[seen], tails[:2] / np.maximum(tails[2], z[seen] / 2)

@@ -1,6 +1,6 @@
 """Finds what glows at night in a frame that was filmed by day: the lamps of traffic, and some windows.
 
-All maps have one reduced size, and the frame is white-balanced.
+All maps have one reduced size.
 """
 
 from __future__ import annotations
@@ -24,7 +24,13 @@ _DARK_LEVELS = 40
 _HEADLIGHT_PLACE = (0.75, 0.7)
 """A share of half the vehicle's width, and meters above the ground."""
 _HEADLIGHT_M = 0.14
-_SIGNAL_CHROMA = (40, 110)
+_SIGNAL_COLORS = np.array([[1.0, 0.08, 0.05], [1.0, 0.4, 0.03], [0.04, 0.8, 0.3], [0, 0, 0], [1.0, 0.08, 0.05]], np.float32)
+_SIGNAL_HUES = (22, 75, 190, 320)
+"""Degrees at which red ends, then amber, green, and the blue of the sky. A camera records green lights as turquoise."""
+_SIGNAL_CHROMA = (35, 70)
+_SIGNAL_LEVELS = (90, 160)
+"""Of the brightest channel, at the rim of a lit lens and within it."""
+_BURNED_CORE_PX = 5
 _WINDOW_SIDES_M = (0.2, 3.0)
 _MAX_PANE = 0.03
 """Frame widths."""
@@ -36,8 +42,8 @@ _MIN_PANE_FILL = 0.6
 _LIT_SHARE = 0.4
 
 
-def find_lamps(image: np.ndarray, plan: Plan, ids: np.ndarray, signals: np.ndarray) -> np.ndarray:
-    """Return the color, float32 [h,w,3] in 0..1, of the lamps of vehicles that are not parked, and of a mask of traffic lights."""
+def find_lamps(image: np.ndarray, plan: Plan, ids: np.ndarray) -> np.ndarray:
+    """Return the color, float32 [h,w,3] in 0..1, of the lamps of vehicles that are not parked, in a white-balanced frame."""
     lamps = np.zeros(image.shape, np.float32)
     for vehicle in plan.vehicles:
         if vehicle.is_parked or not (area := Component.of(ids == vehicle.identity)).num_pixels:
@@ -47,10 +53,28 @@ def find_lamps(image: np.ndarray, plan: Plan, ids: np.ndarray, signals: np.ndarr
         front = area.mask * _headlights(pixels, area, vehicle, plan, image.shape[1])
         front *= 1 - rear.max()  # the picture knows better than the plan which end it shows
         lamps[area.window] += rear[..., None] * _TAIL_LIGHT + front[..., None] * _HEADLIGHT
-    colors = image[signals].astype(np.float32)
-    hues = np.square(colors / colors.max(axis=1, keepdims=True).clip(min=1))
-    lamps[signals] = hues * ramp(np.ptp(colors, axis=1, keepdims=True), *_SIGNAL_CHROMA)
     return lamps
+
+
+def find_signals(image: np.ndarray, traffic_lights: np.ndarray) -> np.ndarray:
+    """Return the same of the lit lenses in a mask. They overexpose the camera, so each gets the pure color of its signal."""
+    signals = np.zeros(image.shape, np.float32)
+    core = np.ones((_BURNED_CORE_PX, _BURNED_CORE_PX), np.uint8)
+    for area in components(traffic_lights):
+        hue, saturation, level = cv2.split(cv2.cvtColor(image[area.window].astype(np.float32), cv2.COLOR_RGB2HSV))
+        colors = _SIGNAL_COLORS[np.digitize(hue, _SIGNAL_HUES)] * ramp(saturation * level, *_SIGNAL_CHROMA)[..., None]
+        brightness = area.mask * ramp(level, *_SIGNAL_LEVELS)
+        signals[area.window] += cv2.morphologyEx(colors, cv2.MORPH_CLOSE, core) * brightness[..., None]
+    return signals
+
+
+def tint_lenses(frame: np.ndarray, signals: np.ndarray) -> None:
+    """Give the lenses in a frame of any size the colors of their signals, or they would reflect white by day."""
+    if signals.any():
+        red, green, blue = cv2.split(signals)
+        absorbed = cv2.merge([np.maximum(red, green) - plane for plane in (red, green, blue)])
+        passed = cv2.resize(255 - cv2.convertScaleAbs(absorbed, alpha=255), frame.shape[1::-1])
+        cv2.multiply(frame, passed, frame, scale=1 / 255)
 
 
 def _tail_lights(pixels: np.ndarray, mask: np.ndarray) -> np.ndarray:

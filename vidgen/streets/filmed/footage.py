@@ -14,23 +14,24 @@ import numpy as np
 
 from vidgen.imaging.conditions import resize_image, resize_labels
 from vidgen.imaging.guided_filter import GuidedFilter
-from vidgen.imaging.masks import blurred, components
+from vidgen.imaging.masks import blurred, grown
 from vidgen.imaging.motion import fine_flow, resized_flow, stays_inside, warp
 from vidgen.streets.coordinates import grid
 from vidgen.streets.drawing.drawing import Surfaces
 from vidgen.streets.drawing.geometry import SceneryGeometry
 from vidgen.streets.filmed import objects
 from vidgen.streets.filmed.drawing import FilmedDrawing
-from vidgen.streets.filmed.emitters import Windows, find_lamps
+from vidgen.streets.filmed.emitters import Windows, find_lamps, find_signals, tint_lenses
+from vidgen.streets.filmed.hood import FilmedHood
 from vidgen.streets.filmed.sky import separate_sky
 from vidgen.streets.library.materials import UP
 from vidgen.streets.lighting.scene import ramp
-from vidgen.streets.lighting.steadying import DEPTH_MEMORY_S, smooth_log_depth
+from vidgen.streets.lighting.steadying import SteadyDepth, continued_log_depth
 from vidgen.streets.planning.clock import retention
 from vidgen.streets.planning.pinhole import NEAR_M
 from vidgen.streets.planning.plan import Plan
 from vidgen.streets.planning.world.sight import Legend
-from vidgen.streets.roles import Role, is_kind_of, where_class, where_role
+from vidgen.streets.roles import OBJECTS, Role, is_kind_of, where_class, where_role
 
 _MAP_WIDTH_PX = 512
 _MASK_MEMORY_S = 0.12
@@ -38,9 +39,9 @@ _EXPOSURE_MEMORY_S = 2.0
 _OCCLUSION_LEVELS = (6, 20)
 """A pixel that differs so much from where the flow says that it was forgets its past."""
 _OUTLINE_RADIUS_PX = 2
+_SURE_GROUND = (0.2, 0.9)
+"""Shares beyond these come from the blur of the filter, which would lay snow on tires."""
 _HOOD_M = 1.5
-_MIN_HOOD_WIDTH = 0.25
-"""Frame widths."""
 _BRIGHT_PERCENT = 90
 _MAX_BRIGHT = 2.0
 """That percentile of a street under clouds, relative to its asphalt. With more, the road lies in the shade or is freshly laid."""
@@ -92,6 +93,8 @@ class Footage:
         self._is_signal = is_kind_of(class_names, "traffic light")
         self._is_house = is_kind_of(class_names, "building") & ~is_kind_of(class_names, "wall", "fence")
         self._history = _History()
+        self._steady_depth = SteadyDepth()
+        self._hood = FilmedHood(self._legend)
         self._windows = Windows(seed) if has_lit_windows else None
         self._asphalt: np.ndarray | None = None
 
@@ -103,47 +106,44 @@ class Footage:
         size = small.shape[0], small.shape[1]
         history.advance(cv2.cvtColor(small, cv2.COLOR_RGB2GRAY), plan.interval_s)
 
-        scenery, all_roles = SceneryGeometry(plan, self._legend), self._roles(plan, filmed.labels)
+        scenery, all_roles = SceneryGeometry(plan, self._legend), plan.geometry.roles.copy()
+        all_roles[self._hood.step(plan, filmed.labels)] = Role.HOOD
         depth_m, ids = self._depth(plan, scenery, all_roles)
         labels, roles, small_depth_m = (resize_labels(values, size) for values in (plan.geometry.labels, all_roles, depth_m))
 
         foliage = history.mean("foliage", where_role(roles, Role.FOLIAGE))
         crowns = foliage * (grid(*size)[:, :1, 1] < plan.pinhole.horizon)
-        sky = separate_sky(frame, small, history.mean("sky", where_role(roles, Role.SKY)), crowns)
+        signals = history.mean("signals", find_signals(small, where_class(labels, self._is_signal)))
+        lenses = grown(cv2.transform(signals, np.ones((1, 3))) > 0.5, 1)
+        sky = separate_sky(frame, small, history.mean("sky", where_role(roles, Role.SKY)), crowns, lenses)
         outlines = GuidedFilter(frame, size, _OUTLINE_RADIUS_PX)
-        ground = outlines.enlarge(history.mean("ground", where_role(roles, Role.GROUND))).clip(0, 1)
+        off_hood = ~where_role(roles, Role.HOOD)  # the flow follows its reflections, and would drag the road over it
+        ground = ramp(outlines.enlarge(off_hood * history.mean("ground", where_role(roles, Role.GROUND))), *_SURE_GROUND)
         things = outlines.enlarge(history.mean("things", where_role(roles, Role.TRAFFIC, Role.HOOD))).clip(0, 1)
         road = where_class(labels, self._legend.is_road) & where_role(roles, Role.GROUND)
         is_road = cv2.resize(history.mean("road", road), (width, height)) > 0.5
 
         asphalt = self._follow_exposure(small[::4, ::4], road[::4, ::4], roles[::4, ::4], plan.interval_s)
         balanced = cv2.transform(small, np.diag(asphalt.mean() / asphalt))
-        lamps = find_lamps(balanced, plan, resize_labels(ids, size), where_class(labels, self._is_signal))
+        lamps = find_lamps(balanced, plan, resize_labels(ids, size))
+        image = _without_highlights(sky.foreground, asphalt)
+        tint_lenses(image, signals)
         return FilmedDrawing(
             plan,
-            _without_highlights(sky.foreground, asphalt),
+            image,
             filmed.labels,
             resized_flow(history.flow, ids.shape),
             ids,
             scenery.frame,
             scenery.depth_m,
             depth_m,
-            soft_depth_m=np.exp(outlines.enlarge(self._steady_log_depth(plan, small_depth_m, roles))),
+            soft_depth_m=np.exp(outlines.enlarge(self._steady_log_depth(plan, scenery, small_depth_m, roles))),
             scenery_alpha=np.maximum(1 - things, np.maximum(ground, sky.alpha)),
             ground_alpha=ground,
             surfaces=Surfaces(_material(sky.foreground, foliage, ground), sky.alpha, sky.clouds, asphalt, is_road),
             windows=self._lit_windows(small, labels, small_depth_m / (plan.pinhole.focal_length * size[1])),
-            lamps=history.mean("lamps", lamps),
+            lamps=history.mean("lamps", lamps) + signals,
         )
-
-    def _roles(self, plan: Plan, given: np.ndarray) -> np.ndarray:
-        """Restore the hood, over which planning continues the ground: it is labeled as one, as a car, or not at all."""
-        roles, given_roles = plan.geometry.roles.copy(), cv2.LUT(given, self._legend.roles)
-        roles[where_role(given_roles, Role.HOOD)] = Role.HOOD
-        for area in components(where_role(given_roles, Role.TRAFFIC, Role.VOID) & where_role(roles, Role.GROUND)):
-            if area.box[3] == len(roles) and area.mask.shape[1] > _MIN_HOOD_WIDTH * roles.shape[1]:
-                roles[area.window][area.mask] = Role.HOOD
-        return roles
 
     def _depth(self, plan: Plan, scenery: SceneryGeometry, roles: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
         """Return the depth with the outlines of the labels, and the identities of the traffic."""
@@ -158,13 +158,13 @@ class Footage:
         depth_m[where_role(roles, Role.SKY)] = np.inf
         return depth_m.clip(min=NEAR_M), ids
 
-    def _steady_log_depth(self, plan: Plan, depth_m: np.ndarray, roles: np.ndarray) -> np.ndarray:
-        """Average over time what is guessed. The ground's depth is not, and would only lag."""
+    def _steady_log_depth(self, plan: Plan, scenery: SceneryGeometry, depth_m: np.ndarray, roles: np.ndarray) -> np.ndarray:
+        """Steady the scenery as that of a drawn street, and along the footage's flow how far objects stand before it."""
         if plan.depth_m is not None:
-            return smooth_log_depth(depth_m, np.zeros(depth_m.shape, bool))
-        now = smooth_log_depth(depth_m, where_role(roles, Role.WALL, Role.FOLIAGE))
-        mean = self._history.mean("depth", now, DEPTH_MEMORY_S)
-        return mean + self._history.means["ground"] * (now - mean)
+            return continued_log_depth(depth_m, np.isfinite(depth_m))
+        behind = np.log(cv2.resize(self._steady_depth.of_scenery(plan, scenery), roles.shape[::-1]))
+        relief = where_role(roles, *OBJECTS, Role.HOOD) * np.minimum(np.log(depth_m) - behind, 0)
+        return behind + self._history.mean("relief", relief)
 
     def _follow_exposure(self, image: np.ndarray, road: np.ndarray, roles: np.ndarray, interval_s: float) -> np.ndarray:
         """Return the color that asphalt has in this footage. The road and the brighter houses are taken to be gray."""

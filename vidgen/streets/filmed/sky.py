@@ -36,18 +36,19 @@ class Sky(NamedTuple):
     foreground: np.ndarray
 
 
-def separate_sky(frame: np.ndarray, small: np.ndarray, labeled: np.ndarray, crowns: np.ndarray) -> Sky:
+def separate_sky(frame: np.ndarray, small: np.ndarray, labeled: np.ndarray, crowns: np.ndarray, lamps: np.ndarray) -> Sky:
     """Take the sky out of a frame, uint8 [H,W,3].
 
     Args:
         small: the frame at a reduced size.
         labeled, crowns: the shares of its pixels that are sky, and foliage through which the sky may show.
+        lamps: a mask of what is as bright as the sky, but no part of it.
     """
     alpha, foreground = np.zeros(frame.shape[:2], np.float32), frame.copy()
     if not (labeled > 0.5).any():
         return Sky(alpha, np.ones((1, 1), np.float32), foreground)
     error_px = _LABEL_ERROR * small.shape[1]
-    may_be_sky = np.maximum(blurred(grown(labeled > 0.5, error_px), 1), crowns)
+    may_be_sky = np.maximum(blurred(grown(labeled > 0.5, error_px), 1), crowns) * ~lamps
     sky_color, front_color = _continued_colors(small[::2, ::2], labeled[::2, ::2] > 0.5, may_be_sky[::2, ::2] > 0.5)
     rows = slice(-(-(sum(rows_of(may_be_sky > 0)) + 1) * len(frame) // len(small)))
 

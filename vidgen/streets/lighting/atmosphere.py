@@ -1,6 +1,7 @@
 """The sky, fog, and the halos of lamps.
 
-Fog lets exp(-3 distance / visibility) of a surface's light through, and adds its own for the rest.
+Fog lets exp(-3 distance / visibility) of a surface's color through, and adds its own for the rest. It mixes colors and not
+radiances: in those, a few meters of air turn black into gray, and the frame is left without contrast.
 Source: Koschmieder's law, as in Sakaridis et al., "Semantic Foggy Scene Understanding with Synthetic Data", IJCV 2018.
 """
 
@@ -33,14 +34,17 @@ def sky(scene: Scene, daylight: Daylight) -> np.ndarray:
     return (low + np.sqrt(elevation) * (high - low)) * np.square(brightness)
 
 
-def transmission(scene: Scene, weather: Weather, steady_depth: SteadyDepth) -> np.ndarray | None:
-    """Return the share of each pixel's light that reaches the camera, [H,W]; None in clear air."""
+def veil(radiance: np.ndarray, scene: Scene, weather: Weather, daylight: Daylight, steady_depth: SteadyDepth) -> None:
+    """Lay the fog or the haze of a weather over a frame [3,H,W]."""
     density = 3 * weather.strength**2 / _VISIBILITY_M[weather.kind]
     if not density:
-        return None
-    depth_m = steady_depth.step(scene.drawing) if isinstance(scene.drawing, Drawing) else scene.pixel_depth_m
-    shares = cv2.GaussianBlur(np.exp(-density * depth_m), (3, 3), 0.6)
-    return shares * (1 - scene.surfaces.sky_alpha * scene.drawing.scenery_alpha)
+        return
+    depth_m = steady_depth.of_drawing(scene.drawing) if isinstance(scene.drawing, Drawing) else scene.pixel_depth_m
+    transmission = cv2.GaussianBlur(np.exp(-density * depth_m), (3, 3), 0.6)
+    transmission *= 1 - scene.surfaces.sky_alpha * scene.drawing.scenery_alpha
+    for plane, airlight in zip(radiance, daylight.horizon, strict=True):
+        contrast = np.sqrt(np.abs(plane)) - airlight / 255
+        np.square(airlight / 255 + transmission * contrast, out=plane)
 
 
 def halos(glow: np.ndarray) -> tuple[np.ndarray, np.ndarray]:

@@ -69,7 +69,8 @@ class Lighting:
         self._sun = Sun(self._daylight.elevation) if weather.strength_of("sun") else None
         self._snow = Snow(weather.strength) if weather.strength_of("snow") else None
         self._lamps = Lamps() if self._daylight.darkness else None
-        self._precipitation = Precipitation(weather, seed, _FALL_PERIOD_S) if weather.kind in FALLING else None
+        size = weather.strength if weather.kind == "snow" else 1.0  # large flakes flash by, as they should only in a storm
+        self._precipitation = Precipitation(weather, seed, _FALL_PERIOD_S, size) if weather.kind in FALLING else None
 
     def step(self, drawing: Drawing | FilmedDrawing) -> tuple[np.ndarray, Falling | None]:
         """Return the image of the next frame, uint8 [H,W,3], and what falls in front of it."""
@@ -117,12 +118,7 @@ class Lighting:
         return light
 
     def _add_air(self, radiance: np.ndarray, scene: Scene, halo: np.ndarray | None) -> None:
-        transmission = atmosphere.transmission(scene, self._weather, self._steady_depth)
-        if transmission is not None:
-            airlight = radiance_of(self._daylight.horizon)
-            radiance -= airlight
-            radiance *= transmission
-            radiance += airlight
+        atmosphere.veil(radiance, scene, self._weather, self._daylight, self._steady_depth)
         if halo is not None:
             radiance += scene.to_pixels(halo * (_GLARE + _GLARE_IN_FOG * self._weather.strength_of("fog")))
 

@@ -1,7 +1,7 @@
 """A depth for fog that does not jump.
 
-Walls, poles and signs come and go with their labels. Before a dark house that hardly shows, but fog paints the house white. So the
-depth of all that stands still is averaged over time, and a new thing emerges from the fog.
+Walls come and go with their labels. In clear air that hardly shows, but fog paints the far ones white. So their distance is blurred,
+and averaged over time along the camera's motion. Objects have no part in this, or they would leave trails: they are added later.
 """
 
 from __future__ import annotations
@@ -9,46 +9,65 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
+from vidgen.imaging.conditions import resize_labels
 from vidgen.imaging.interpolation import interpolated
 from vidgen.imaging.motion import warp
+from vidgen.streets.coordinates import grid
 from vidgen.streets.drawing.drawing import Drawing
-from vidgen.streets.drawing.geometry import MAX_DISTANCE_M
+from vidgen.streets.drawing.geometry import MAX_DISTANCE_M, SceneryGeometry, motion_of
 from vidgen.streets.planning.clock import retention
 from vidgen.streets.planning.pinhole import NEAR_M
+from vidgen.streets.planning.plan import Plan
 from vidgen.streets.roles import Role, where_role
 
-DEPTH_MEMORY_S = 0.4
+_MEMORY_S = 1.0
 _WALL_BLUR = 0.12
 """Frame widths."""
-_STRIDE_PX = 4
-
-
-def smooth_log_depth(depth_m: np.ndarray, is_guessed: np.ndarray) -> np.ndarray:
-    """Return the logarithm of a depth map, continued into the sky. Guessed walls are blurred, or their ends would show as bands."""
-    logarithm, weights = np.log(depth_m.clip(NEAR_M, MAX_DISTANCE_M)), is_guessed.astype(np.float32)
-    window = 1 | int(_WALL_BLUR * depth_m.shape[1]), 1 | int(_WALL_BLUR * depth_m.shape[1] / 2)
-    np.divide(cv2.blur(weights * logarithm, window), cv2.blur(weights, window), out=logarithm, where=is_guessed)
-    return interpolated(logarithm, np.isfinite(depth_m))
+_MAP_WIDTH_PX = 128
 
 
 class SteadyDepth:
-    """That of one shot of drawings."""
+    """That of one shot. Each frame gets one call, of either method."""
 
     def __init__(self) -> None:
-        self._depth_m: np.ndarray | None = None
+        self._walls_m: np.ndarray | None = None
 
-    def step(self, drawing: Drawing) -> np.ndarray:
+    def of_drawing(self, drawing: Drawing) -> np.ndarray:
         """Return the depth of the next frame, float32 [H,W]. A simulator's needs no help."""
         if drawing.plan.depth_m is not None:
             return drawing.depth_m
-        some = np.s_[::_STRIDE_PX, ::_STRIDE_PX]
-        is_wall = where_role(drawing.scenery.roles[some], Role.WALL, Role.FOLIAGE)
-        depth_m = cv2.resize(np.exp(smooth_log_depth(drawing.scenery_depth_m[some], is_wall)), drawing.ids.shape[::-1])
-        is_traffic = drawing.ids > 0
-        np.copyto(depth_m, np.minimum(drawing.depth_m, depth_m), where=(drawing.scenery_alpha < 0.5) & ~is_traffic)
-        if self._depth_m is not None:
-            way_m = float(drawing.plan.pinhole.length_m(drawing.plan.geometry.camera))
-            expected_m = np.maximum(warp(self._depth_m, drawing.flow) - way_m, NEAR_M)
-            depth_m += retention(drawing.plan.interval_s, DEPTH_MEMORY_S) * (expected_m - depth_m)
-        self._depth_m = depth_m
-        return np.where(is_traffic, drawing.depth_m, depth_m)
+        depth_m = self.of_scenery(drawing.plan, drawing.geometry)
+        for layer, own_m in zip(drawing.layers, drawing.layer_depths_m, strict=True):
+            behind_m = depth_m[layer.window]
+            behind_m += layer.alpha * (np.clip(own_m, NEAR_M, MAX_DISTANCE_M) - behind_m)
+        return depth_m
+
+    def of_scenery(self, plan: Plan, scenery: SceneryGeometry) -> np.ndarray:
+        """Return the same without objects. It goes on into the sky, for the twigs that reach there."""
+        roles = scenery.frame.roles
+        size = max(1, len(roles) * _MAP_WIDTH_PX // roles.shape[1]), _MAP_WIDTH_PX
+        is_wall = where_role(resize_labels(roles, size), Role.WALL, Role.FOLIAGE)
+        walls_m = smooth_walls(resize_labels(scenery.depth_m, size), is_wall)
+        if self._walls_m is not None:
+            flow = _MAP_WIDTH_PX * motion_of(grid(*size), 1 / walls_m, plan.world)
+            way_m = float(plan.pinhole.length_m(plan.geometry.camera))
+            expected_m = np.maximum(warp(self._walls_m, flow) - way_m, NEAR_M)
+            walls_m += retention(plan.interval_s, _MEMORY_S) * (expected_m - walls_m)
+        self._walls_m = walls_m if is_wall.any() else None
+
+        ground_m = plan.world.view.ground_depths_m(grid(*size)).astype(np.float32)
+        upright_m = cv2.resize(np.minimum(walls_m, ground_m), roles.shape[::-1])  # no wall is farther than its foot
+        return np.where(where_role(roles, Role.GROUND, Role.HOOD), scenery.depth_m, upright_m)
+
+
+def smooth_walls(depth_m: np.ndarray, is_wall: np.ndarray) -> np.ndarray:
+    """Continue the depth of walls over the whole frame, and blur it, or their ends would show as bands."""
+    if not is_wall.any():
+        return np.full(depth_m.shape, MAX_DISTANCE_M, np.float32)
+    width_px = int(_WALL_BLUR * depth_m.shape[1])
+    return np.exp(cv2.blur(continued_log_depth(depth_m, is_wall), (1 | width_px, 1 | width_px // 2)))
+
+
+def continued_log_depth(depth_m: np.ndarray, is_known: np.ndarray) -> np.ndarray:
+    """Return the logarithm of a depth map, continued smoothly from where it is known."""
+    return interpolated(np.log(depth_m.clip(NEAR_M, MAX_DISTANCE_M)), is_known)

@@ -19,6 +19,7 @@ from tests.studio.test_edits import frames_of
 from tests.studio.test_jobs import EXAMPLES, flickering, small_drive, small_maps, write_folder
 from tests.studio.test_page_in_browser import floor, reach, shown
 from tests.studio.test_server import serving
+from vidgen.commands.drive import GenerateDrive
 from vidgen.imaging.conditions import resize_image
 from vidgen.media import images
 
@@ -107,7 +108,7 @@ def user(chromium: Browser, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> 
     monkeypatch.setattr("tests.chromium.TIMEOUT_SECONDS", 300)
     found = User(chromium, tmp_path)
     chromium.complaints.clear()
-    with serving(found.projects) as address:
+    with serving(found.projects, tasks=[GenerateDrive]) as address:
         chromium.open(address, width=WIDE[0], height=WIDE[1])
         chromium.call("Page.setDownloadBehavior", behavior="allow", downloadPath=str(found.downloads))
         reach(chromium, "start")
@@ -299,6 +300,18 @@ def test_wrong_files_are_named_and_markup_stays_text(user: User, tmp_path: Path)
     user.click("#projects .delete")
     user.sees("!projects.children.length", "start")
     assert not list(user.projects.iterdir())
+
+
+def test_a_generated_drive_opens_as_a_street(user: User) -> None:
+    user.click("#commands button:last-child")
+    assert not user.page.ask("!!document.querySelector('#form [type=file]')")
+    user.type("#form [name=size]", "12")
+    user.page.wait("document.querySelector('#form .bad').textContent.includes('WIDTHxHEIGHT')")
+    user.looks("generate-drive")
+    user.page.ask("document.querySelector('#form [name=size]').value = '128x64'")
+    user.type("#form [name=seconds]", "0.08")
+    user.sees("command.textContent.includes('--instances')", "street")
+    assert frames_of(next(user.projects.glob("generated-drive/**/*.mp4"))).shape == (2, 64, 128, 3)
 
 
 def test_the_drawing_card_paints_with_the_street_model(user: User) -> None:

@@ -77,6 +77,7 @@ class Studio(Task):
             render_project(self.clip, self.render, threads=self.threads)
             return {"output": str(self.render)}
         from vidgen.commands.animate import Animate
+        from vidgen.commands.drive import GenerateDrive
         from vidgen.commands.images import EditImage, Harmonize, Paint, Sample, SuperResolve
         from vidgen.commands.keyframes import Keyframes
         from vidgen.pages.server import Server
@@ -85,7 +86,7 @@ class Studio(Task):
 
         token = "" if is_local(self.host) else secrets.token_urlsafe(16)
         folder = Path(os.path.expanduser(self.folder))
-        tasks = (Animate, Keyframes, Sample, EditImage, Harmonize, Paint, SuperResolve)
+        tasks = (Animate, GenerateDrive, Keyframes, Sample, EditImage, Harmonize, Paint, SuperResolve)
         model = self.clip if self._is_model else None
         app = create_app(folder, token=token, threads=self.threads, model=model, tasks=tasks)
         with Server(app, self.host, self.port) as server:

@@ -19,7 +19,20 @@ from starlette.requests import ClientDisconnect
 
 from vidgen.errors import InputError, OutputError, VidgenError
 from vidgen.pages.guard import Guard
-from vidgen.studio import animating, checking, clip_loops, editing, images, intake, painting, production, reels, rendering, streets
+from vidgen.studio import (
+    animating,
+    checking,
+    clip_loops,
+    drives,
+    editing,
+    images,
+    intake,
+    painting,
+    production,
+    reels,
+    rendering,
+    streets,
+)
 from vidgen.studio.edits import Arrows, Edits
 from vidgen.studio.loops import Loop
 from vidgen.studio.projects import MAX_CLASSES, PaintClass, canvas_size, check_clip_name, describe_failure, version_of
@@ -50,7 +63,7 @@ def create_app(
         folder: of the projects.
         model: draws on the start page; None for the included one.
         token: required in every request; empty on a loopback address.
-        tasks: commands for single images; the page has a form for each.
+        tasks: commands that need no project; the page has a form for each.
     """
     studio = Studio(folder, model or Path(INCLUDED), threads, {command_of(task): task for task in tasks})
 
@@ -97,7 +110,7 @@ def create_app(
         return {}
 
     _add_projects(app, studio)
-    for part in (intake, reels, painting, editing, animating, clip_loops, streets, checking, production, rendering, images):
+    for part in (intake, reels, painting, editing, animating, clip_loops, streets, checking, production, rendering, drives, images):
         part.add_routes(app, studio)
     for suffix, kind in {".js": "text/javascript", ".css": "text/css", ".html": "text/html"}.items():
         mimetypes.add_type(kind, suffix)  # the Windows registry often says text/plain, which browsers refuse

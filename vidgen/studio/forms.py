@@ -8,6 +8,7 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import Any
 
+from vidgen.errors import InputError
 from vidgen.tasks import Argument, Task, command_of
 
 _TITLES = {"clips": "Source", "styled": "Painted frames"}
@@ -43,13 +44,25 @@ def form_of(task: type[Task]) -> dict[str, Any]:
     return {"name": command_of(task), "help": text, "fields": [asdict(field) for field in fields]}
 
 
+def checked_fields(task: type[Task], options: Mapping[str, Any]) -> dict[str, dict[str, Any]]:
+    """The fields of a form by their names.
+
+    Raises:
+        InputError: one of the options is not among them.
+    """
+    fields = {field["name"]: field for field in form_of(task)["fields"]}
+    if unknown := options.keys() - fields.keys():
+        raise InputError(f"{command_of(task)} has no option {min(unknown)[:80]!r}")
+    return fields
+
+
 def _fields(task: type[Task]) -> Iterator[Field]:
     """Inputs, and the options that can change the result; what belongs to several clips or to a shell is left out."""
     schema = task.model_json_schema()
     for name in task.options():
         word, option = name.removesuffix("_"), task.option(name)
         is_main = isinstance(option, Argument)
-        if word == "out" or not (is_main or (option.decides and option.several != "never")):
+        if word == "out" or not (is_main or (option.decides and option.reads and option.several != "never")):
             continue
         stated = schema["properties"][word]
         variants = [stated, *stated.get("anyOf", ())]

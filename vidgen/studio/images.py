@@ -14,7 +14,7 @@ from fastapi.responses import FileResponse
 from vidgen import durable
 from vidgen.errors import InputError
 from vidgen.media.frames import open_source
-from vidgen.studio.forms import command_line, form_of
+from vidgen.studio.forms import checked_fields, command_line, form_of
 from vidgen.studio.projects import check_clip_name
 from vidgen.studio.state import Studio
 from vidgen.studio.uploads import received
@@ -62,10 +62,7 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
         if name not in studio.tasks:
             raise InputError(f"{name}: no such command here")
         kind = studio.tasks[name]
-        fields = {field["name"]: field for field in form_of(kind)["fields"]}
-        unknown = next((word for word in options if word not in fields), None)
-        if unknown is not None:
-            raise InputError(f"{name} has no option {unknown[:80]!r}")
+        fields = checked_fields(kind, options)
         files = {
             word: [str(file(given, one)) for one in (value if isinstance(value, list) and field["is_many"] else [value])]
             for word, field in fields.items()

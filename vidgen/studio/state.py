@@ -32,7 +32,7 @@ class Studio:
     Args:
         folder: of the projects.
         model: draws on the start page.
-        tasks: commands for single images, by their names.
+        tasks: commands that need no project, by their names.
     """
 
     def __init__(

@@ -14,7 +14,7 @@ export function showForm({ name, help, fields }, title, started) {
     make("h2", {}, title),
     make("p", {}, help),
     ...fields.filter(isFirst).map(entry),
-    make("details", {}, make("summary", {}, "Options"), ...fields.filter((field) => !isFirst(field)).map(entry)),
+    make("details", { open: !fields.some(isFirst) }, make("summary", {}, "Options"), ...fields.filter((field) => !isFirst(field)).map(entry)),
     fault,
     make("div", { className: "actions" }, make("button", { type: "button", onclick: () => $("form").close() }, "Cancel"), run),
   );

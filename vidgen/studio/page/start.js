@@ -7,7 +7,9 @@ import { ask, post, read } from "./server.js";
 import { $, capitalized, guarded, icon, make, say } from "./ui.js";
 import { enter, openProject, state } from "./workspace.js";
 
-const TITLES = { keyframes: "Restyle a clip", sample: "Make variations", paint: "Painting to photo", "super-resolve": "Upscale" };
+const TITLES = {
+  "generate-drive": "Generate a drive", keyframes: "Restyle a clip", sample: "Make variations", paint: "Painting to photo", "super-resolve": "Upscale",
+};
 const card = (title, text, action) => make("button", { onclick: guarded(action) }, make("strong", {}, title), make("p", {}, text));
 
 function projectCard({ id, name, error, busy, version }) {
@@ -41,6 +43,8 @@ const showResults = guarded(async () => {
   const poll = async () => (await read("api/pictures")).job;
   const stop = () => ask("api/commands", { method: "DELETE" });
   if (job?.state !== "running" || !(await follow(job, { poll, stop, isShown: () => state.mode === start }))) return;
+  const { project } = (await poll()).result;
+  if (project) return openProject(project, "street");
   await showResults();
   $("results").scrollIntoView();
   say("Done. Click the result to download it.");

@@ -14,7 +14,7 @@ import numpy as np
 
 import vidgen
 from vidgen import durable, progress
-from vidgen.imaging.areas import values_of
+from vidgen.imaging.areas import FIRST_OBJECT, values_of
 from vidgen.imaging.conditions import resize_labels
 from vidgen.imaging.motion import invert_flow, resized_flow, stays_inside, warp
 from vidgen.imaging.polygons import polygons_around
@@ -40,13 +40,14 @@ FOLDERS = ("images", "labels", "instances", "depth", "flow", "flow_backward")
 _OBJECTS = "objects"
 _OUTLINED = "outlined"
 """Folders with the COCO annotations of each frame, with run lengths and with polygons, until they are joined."""
-_INSTANCES_PER_CLASS = 1000
+_NUM_LABELS = 256
+"""A *segment* is this many times its track, plus its class."""
 _DEPTH_STEPS_PER_METER, _FLOW_STEPS_PER_PIXEL, _FLOW_ZERO = 256, 64, 2**15
 
 
 @dataclass
 class _State:
-    """How far a video is annotated, and the `segments` of its last frame: 256 times the track, plus the class."""
+    """How far a video is annotated, and the `segments` of its last frame."""
 
     num_frames: int = 0
     num_objects: int = 0
@@ -67,7 +68,7 @@ class AnnotationWriter:
         self._source = source
         self._options = options
         nearest = nearest_classes(class_names, CLASS_NAMES)
-        self._to_cityscapes = np.array([nearest.get(label, 0) for label in range(256)], np.uint8)
+        self._to_cityscapes = np.array([nearest.get(label, 0) for label in range(_NUM_LABELS)], np.uint8)
         for name in (*FOLDERS, _OBJECTS, _OUTLINED):
             durable.operations.make_folder(folder / name)
 
@@ -77,11 +78,11 @@ class AnnotationWriter:
         given = frame.given_maps and frame.given_maps()
         classes = given.labels if given else cv2.LUT(resize_labels(painting.labels, size), self._to_cityscapes)
         if given and given.instances is not None:
-            is_of_cityscapes = given.instances.max() >= _INSTANCES_PER_CLASS  # where a crowd has the id of its class
+            is_of_cityscapes = given.instances.max() >= FIRST_OBJECT  # where a crowd has the id of its class
             tracks = np.where(is_of_cityscapes & (given.instances == classes), 0, given.instances)
         else:
             tracks = resize_labels(painting.ids, size)
-        segments = np.where(classes >= THINGS.start, 256 * tracks.astype(np.int64), 0) + classes
+        segments = np.where(classes >= THINGS.start, _NUM_LABELS * tracks.astype(np.int64), 0) + classes
         instances, objects = self._list_objects(segments)
         self._write_png("images", index, frame.pixels)
         self._write_png("labels", index, classes)
@@ -121,10 +122,10 @@ class AnnotationWriter:
 
     def _list_objects(self, segments: np.ndarray) -> tuple[np.ndarray, list[dict[str, Any]]]:
         """Return the instance map and the COCO annotations of a frame. What has no track is a crowd, and keeps its class's id."""
-        instances = (segments % 256).astype(np.uint16)
+        instances = (segments % _NUM_LABELS).astype(np.uint16)
         objects: list[dict[str, Any]] = []
         for segment, instance in _instance_values(values_of(segments).tolist()).items():
-            track, label = divmod(segment, 256)
+            track, label = divmod(segment, _NUM_LABELS)
             mask = segments == segment
             instances[mask] = instance
             ids = {"id": self.state.num_objects + len(objects) + 1, "image_id": self.state.num_frames + 1, "category_id": label}
@@ -161,11 +162,11 @@ def _instance_values(segments: Sequence[int]) -> dict[int, int]:
     """Number the objects of each class. A track that is an id of Cityscapes keeps it; when the ids run out, the rest is a crowd."""
     values = {}
     for label in THINGS:
-        tracks = [segment // 256 for segment in segments if segment % 256 == label]
-        ids = range(_INSTANCES_PER_CLASS * label, _INSTANCES_PER_CLASS * (label + 1))
+        tracks = [segment // _NUM_LABELS for segment in segments if segment % _NUM_LABELS == label]
+        ids = range(FIRST_OBJECT * label, FIRST_OBJECT * (label + 1))
         free = iter(sorted(set(ids) - set(tracks)))
         for track in tracks:
-            values[256 * track + label] = (track if track in ids else next(free, label)) if track else label
+            values[_NUM_LABELS * track + label] = (track if track in ids else next(free, label)) if track else label
     return dict(sorted(values.items()))
 
 

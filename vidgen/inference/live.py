@@ -26,6 +26,8 @@ Item = TypeVar("Item")
 
 _WINDOW_SECONDS = 3.0
 _NUM_LATENCIES = 600
+_NUM_TIMED_FRAMES = 6
+"""A session learns its frame rate from these. It depends on how many frames are skipped, so the stream cannot tell it."""
 
 
 class Latest(Generic[Item]):
@@ -175,6 +177,7 @@ class Live:
         for work in (self._reading, self._building):
             threading.Thread(target=work, name=f"vidgen-live{work.__name__}", daemon=True).start()
         number = 0
+        first_times: list[float] = []
         while not self._stop.is_set():
             try:
                 item = self._built.take(self._patience)
@@ -185,6 +188,10 @@ class Live:
                     raise InputError("the stream ended before its first frame")
                 return
             frame, session, arrays = item
+            if number < _NUM_TIMED_FRAMES:
+                first_times.append(frame.captured)
+            elif number == _NUM_TIMED_FRAMES and (interval_s := float(np.median(np.diff(first_times)))) > 0:
+                session.set_frame_rate(1 / interval_s)
             pixels = session.step(arrays)
             self.meter.count(frame.captured)
             deliver(LiveImage(pixels, frame.captured, number))

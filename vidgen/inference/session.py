@@ -141,6 +141,9 @@ class Session:
         self._camera = self._new_camera()
         self._whole_video.clear()
 
+    def set_frame_rate(self, fps: float) -> None:
+        """Say how many frames of a stream it gets in a second. Only a street needs to know, and may begin a new shot."""
+
     def keep_scenery_of(self, other: Session) -> None:
         """Has no effect: every session of a model invents the same background."""
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import io
 import json
+import threading
 from pathlib import Path
 from unittest.mock import patch
 
@@ -13,9 +14,12 @@ import pytest
 from tests.street_scenes import SIZE
 from vidgen import cli
 from vidgen.errors import ConfigError
+from vidgen.inference.live import Live
 from vidgen.inference.street import stream
 from vidgen.media import images
+from vidgen.media.cameras import LiveFrame
 from vidgen.media.frames import open_source
+from vidgen.streets.canvas import Canvas
 from vidgen.streets.planning.planner import Planner
 
 
@@ -128,3 +132,20 @@ def test_a_first_frame_is_named_and_stays_out_of_the_street(street_model, drive_
     (frame,) = street_model.translate(drive_file, end="1f", work_size="input", first_frames="black.png")
     assert frame.mean() > 30
     assert "first frame is not used" in caplog.text
+
+
+def test_a_live_street_is_planned_at_the_rate_at_which_it_gets_frames(street_model, drive_file, monkeypatch):
+    delivered, intervals_s, draw = threading.Semaphore(), [], Canvas.draw
+
+    def camera():
+        for number, labels in enumerate(frames_of(drive_file, kind="labels")[:7]):
+            delivered.acquire()
+            yield LiveFrame(labels, number / 4, "camera")
+
+    def noting(canvas, plan, filmed):
+        intervals_s.append(plan.interval_s)
+        return draw(canvas, plan, filmed)
+
+    monkeypatch.setattr(Canvas, "draw", noting)
+    Live(street_model, camera(), work_size="input", patience=None).run(lambda _: delivered.release())
+    assert intervals_s[-1] == 0.25

@@ -183,11 +183,12 @@ class StreetModel(Model):
         daylight = None if options.light is None else DAYLIGHTS[options.light]
         weather = None if options.weather in (None, NO_WEATHER) else Weather.parse(str(options.weather))
         return StreetSession(
-            partial(Canvas, self._whole_library, options.seed, daylight=daylight, weather=weather, look_ahead=look_ahead, fps=fps),
+            partial(Canvas, self._whole_library, options.seed, daylight=daylight, weather=weather, look_ahead=look_ahead),
             self._generator(),
             self,
             self.backend,
             size,
+            fps=fps,
             depth_encoding=options.depth_encoding,
             table=self._label_reader(options.table, inputs),
             work_size=options.work_size,

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
@@ -30,6 +31,9 @@ _OWN_FRAME = "own_frame"
 """Its key in a condition, whose `frames` are the canvas."""
 _NUM_SAMPLES = 3
 _MAX_SIDE_PX = 8192
+_FPS_LIMITS = (1.0, 120.0)
+_FPS_TOLERANCE = 0.2
+"""A smaller change of the frame rate is not worth a cut."""
 
 
 class StreetSession(Session):
@@ -40,9 +44,10 @@ class StreetSession(Session):
 
     def __init__(
         self,
-        new_canvas: Callable[[], Canvas],
+        new_canvas: Callable[..., Canvas],
         generator: StreetGenerator,
         *arguments: Any,
+        fps: float,
         depth_encoding: str | None,
         **options: Any,
     ) -> None:
@@ -52,6 +57,7 @@ class StreetSession(Session):
             hint = "set `work_size` to auto" if max(self._model.working_size(self.size)) <= _MAX_SIDE_PX else "crop the label maps"
             raise ConfigError(f"the street would be drawn at {width}x{height}; a side may have {_MAX_SIDE_PX} pixels", hint=hint)
         self._new_canvas = new_canvas
+        self._fps = fps
         self._generator = generator
         self._depth_encoding = depth_encoding
         self.reset()
@@ -72,8 +78,14 @@ class StreetSession(Session):
 
     def reset(self) -> None:
         super().reset()
-        self.canvas = self._new_canvas()
+        self.canvas = self._new_canvas(fps=self._fps)
         self._depth_reader = DepthReader(self._depth_encoding)
+
+    def set_frame_rate(self, fps: float) -> None:
+        fps = float(np.clip(fps, *_FPS_LIMITS))
+        if not math.isclose(fps, self._fps, rel_tol=_FPS_TOLERANCE):
+            self._fps = fps
+            self.canvas = self._new_canvas(fps=fps)
 
     def inspect_depth(self, inputs: Inputs) -> None:
         """Find the unit of the depth by frames from all over the video, instead of by the first."""

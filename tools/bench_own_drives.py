@@ -3,7 +3,7 @@
     python tools/bench_own_drives.py DATA -o pictures
 
 DATA holds cityscapes_drives/{images,labels}, camvid_stills/, carla/drive/{rgb,labels,depth}, cosmos_drive/ and roads/town/.
-It downloads DETR and DINOv2.
+It downloads DETR and DINOv2. The part `look` also reads carla/{hood,hood_rgb}, and needs a --model fine-tuned on Cityscapes.
 """
 
 from __future__ import annotations
@@ -14,9 +14,10 @@ from fractions import Fraction
 from pathlib import Path
 from typing import Any
 
+import cv2
 import numpy as np
 from bench_weather import LIGHTS, class_ious, conditions, example_of, fit_head, main, steadiness_of, write_panels
-from street_scores import Measured, objects_found
+from street_scores import Measured, grading_curves, look_distance, look_tokens, objects_found
 
 import vidgen
 from vidgen.inference.model import Inputs, Model
@@ -29,6 +30,8 @@ DUSK_DRIVE = "0001TP"
 NUM_DAY_STILLS = 12
 SEEDS = (0, 1)
 DARKENING = 0.5
+RENDERS = {"drive": ("drive/labels", "drive/rgb"), "hood": ("hood", "hood_rgb")}
+PHOTO_STRIDE = 10
 
 
 def timed(model: Model, inputs: Inputs, **options: Any) -> tuple[np.ndarray, float]:
@@ -77,6 +80,26 @@ def draw_sheets(model: Model, data: Path, out: Path) -> None:
             write_panels(out / "own-beside-cosmos.png", pairs, 2)
 
 
+def measure_look(model: Model, data: Path, out: Path) -> None:
+    """Print how near to Cityscapes a model brings CARLA's renders, beside its colors alone and matched histograms."""
+    photos = [images.read_image(file) for file in sorted((data / "cityscapes_drives/images").glob("*/*"))[::PHOTO_STRIDE]]
+    real_look = look_tokens(photos)
+    print("| render | frames | look distance |\n|---|---|---|")
+    for name, (maps, renders) in RENDERS.items():
+        inputs = model.open(data / "carla" / maps, frames=data / "carla" / renders, end="4f")
+        rendered, results = [frame.pixels for frame in inputs.template], list(model.stream(inputs))
+        curves = grading_curves(rendered, photos)
+        videos = {
+            "rendered": rendered,
+            "matched histograms": [cv2.LUT(frame, curves) for frame in rendered],
+            "the model's colors": [frame.painting.image for frame in results],
+            "with its generator": [frame.pixels for frame in results],
+        }
+        for kind, video in videos.items():
+            print(f"| {name} | {kind} | {look_distance(look_tokens(video), real_look):.1f} |", flush=True)
+        write_panels(out / f"look-{name}.png", {kind: video[-1] for kind, video in videos.items()}, 2)
+
+
 def measure_use(model: Model, data: Path, out: Path) -> None:
     """Print the mIoU on CamVid's dusk drive of linear heads that learned from day stills. The seed chooses those."""
 
@@ -99,4 +122,4 @@ def measure_use(model: Model, data: Path, out: Path) -> None:
 
 
 if __name__ == "__main__":
-    main({"drives": measure_drives, "sheets": draw_sheets, "use": measure_use}, __doc__)
+    main({"drives": measure_drives, "sheets": draw_sheets, "look": measure_look, "use": measure_use}, __doc__)

@@ -229,8 +229,9 @@ def main(parts: Mapping[str, Callable[[Model, Path, Path], None]], description: 
     parser.add_argument("data", type=Path)
     parser.add_argument("-o", "--out", type=Path, required=True, help="the folder for the pictures")
     parser.add_argument("--only", nargs="+", choices=parts, default=list(parts))
+    parser.add_argument("--model", default="street")
     options = parser.parse_args()
-    model = Model.load("street", threads=1)
+    model = Model.load(options.model, threads=1)
     for name in options.only:
         parts[name](model, options.data, options.out)
         print(flush=True)

@@ -143,6 +143,15 @@ def test_a_look_gives_its_light_to_all_pieces_and_is_labeled_once(included, red_
     assert included.library.where == str(included.path)
 
 
+@pytest.mark.long
+@pytest.mark.parametrize("weather", [None, "fog"])
+def test_a_look_gives_its_colors_to_the_frames_of_a_drive(included, red_photos, weather):
+    own = drive()[0].image
+    frame = vidgen.street_like(red_photos, model=included).session(SIZE, weather=weather, **SMALL).step(maps()[0], frames=own)
+    assert frame[..., 0].mean() > 1.4 * frame[..., 2].mean()
+    assert np.corrcoef(frame[..., 1].ravel(), own[..., 1].ravel())[0, 1] > 0.7
+
+
 def test_a_changed_photo_or_a_damaged_cache_is_labeled_again(included, red_photos):
     vidgen.street_like(red_photos, model=included)
     (cached,) = (looks.cache_folder() / "looks").iterdir()

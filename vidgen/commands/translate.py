@@ -102,7 +102,7 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
     like: Annotated[tuple[Source, ...], Option("DRIVE", several="all")] = ()
     """For street models: take the town, weather and light of this drive, or folder of photos; repeatable."""
     frames: Annotated[Source | None, Option("DRIVE", several="each")] = None
-    """For street models: keep this filmed or rendered drive, which the label maps show, and change only its weather and light."""
+    """For street models: keep this filmed or rendered drive, which the label maps show, and change its weather, light and look."""
     light: DaylightName | None = None
     """For street models: the time of day.  [default: that of the photos]"""
     weather: Annotated[tuple[str, ...], pydantic.BeforeValidator(_split_commas), Option("KIND[:STRENGTH]")] = ()
@@ -187,9 +187,8 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
             raise ConfigError("`explain`: shows the input already", hint="leave out `side_by_side`")
         if self.explain and self.annotations is not None:
             raise ConfigError("`explain`: cannot be used with `annotations`")
-        if self.frames is not None and self.like:
-            raise ConfigError("`like`: cannot be used with `frames`, which keep their own look")
-        if self.frames is not None and not (self.weather or self.light or self.annotations):
+        has_look = self.like or str(self.model) != "street"
+        if self.frames is not None and not (has_look or self.weather or self.light or self.annotations):
             raise ConfigError("`frames`: would stay as they are", hint="choose a `weather` or a `light`")
         self._weathers()
         AnnotationOptions.parse(self.annotation_format, self.min_box_size, has_folder=self.annotations is not None)

@@ -21,6 +21,7 @@ from vidgen.streets.drawing.drawing import Drawing
 from vidgen.streets.drawing.painter import Painter
 from vidgen.streets.filmed.drawing import FilmedDrawing
 from vidgen.streets.filmed.footage import Filmed, Footage
+from vidgen.streets.filmed.grading import Grade
 from vidgen.streets.library import Library, fleet
 from vidgen.streets.library.retrieval import Retrieval
 from vidgen.streets.lighting.daylight import Daylight
@@ -77,7 +78,6 @@ class PaintedCanvas:
 
     def surfaces(self) -> np.ndarray:
         """Return where every second pixel of every second row lies on its surface, and the kind of that; float32 [h,w,3]."""
-        assert isinstance(self.drawing, Drawing)
         return self.drawing.geometry.surfaces(self.labels)
 
     def finish(self, frame: np.ndarray) -> np.ndarray:
@@ -171,6 +171,8 @@ class Canvas:
         drawing = self._painter.draw(plan) if filmed is None else self._footage.draw(plan, filmed)
         unlit = drawing.image if filmed is None else filmed.frame
         image, falling = (unlit, None) if self._lighting is None else self._lighting.step(drawing)
+        if filmed is not None and self.library.is_fallback_photo.any():  # the others are a user's
+            image = self._grade.step(plan, image) if self._lighting is None else self._grade.white_balanced(image)
         return PaintedCanvas(image, drawing.labels, drawing.flow, is_cut, drawing.ids, drawing, falling)
 
     def _start_shot(self, first: Plan) -> None:
@@ -180,3 +182,4 @@ class Canvas:
         self._lighting = Lighting(first, self._daylight, self._weather, self._seed) if is_lit else None
         is_dark = self._daylight is not None and self._daylight.darkness > 0
         self._footage = Footage(self.library.class_names, self._seed, has_lit_windows=is_dark)
+        self._grade = Grade(self._retrieval)

@@ -75,8 +75,8 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
         """Start a street; the `draft` of its job has the frames that are made."""
         project = studio.projects.get(name)
         clip = studio.clip_of(project)
-        if body.keeps_frames and (project.details().has_maps or body.like is not None):
-            raise ConfigError(f"{project.id}: only a filmed drive can keep its frames, and then it takes no other look")
+        if body.keeps_frames and project.details().has_maps:
+            raise ConfigError(f"{project.id}: only a filmed drive can keep its frames")
         look = None if body.like is None else clip.path if body.like == OWN_LOOK else project.file(body.like)
         num_frames = min(body.num_frames or clip.num_frames, clip.num_frames)
 

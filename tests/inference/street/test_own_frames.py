@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import json
+import shutil
 from pathlib import Path
 
 import numpy as np
 import pytest
 
+import vidgen
 from tests.inference.street.test_resuming import SMALL, contents, interrupt
 from tests.inference.street.test_stream import frames_of, translate
 from tests.media_clips import write_clip
@@ -42,6 +44,17 @@ def test_a_session_gives_the_same_frames_also_at_another_work_size(street_model,
     stepped = [session.step(labels, frames=frame) for labels, frame in zip(maps, filmed, strict=False)]
     assert session.work_size != SIZE == stepped[0].shape[:2]
     assert np.array_equal(stepped, list(street_model.translate(maps, frames=filmed[:2], look_ahead=0, **options)))
+
+
+def test_only_a_fine_tuned_generator_changes_the_frames(street_model, drive_file, filmed):
+    shutil.copy(street_model.path, "copy.safetensors")
+    copy, tuned = (vidgen.load("copy.safetensors") for _ in range(2))
+    (grade,) = (weight for name, weight in tuned.translator.named_parameters() if name.endswith("grade"))
+    grade.data[0, 0] += 0.5
+    (same,), (redder,) = (model.translate(drive_file, end="1f", frames=filmed[:1]) for model in (copy, tuned))
+    assert np.array_equal(same, filmed[0])
+    red, green, _ = (redder - same.astype(float)).mean(axis=(0, 1))
+    assert red > green + 8
 
 
 def test_frames_without_a_rate_take_that_of_their_maps(street_model, drive_file, filmed):

@@ -10,7 +10,7 @@ import cv2
 import numpy as np
 
 from vidgen.imaging import pixels
-from vidgen.imaging.conditions import pad_to_multiple
+from vidgen.imaging.conditions import pad_to_multiple, resize_image
 from vidgen.inference.facts import Facts
 from vidgen.inference.session import Backend, fit, flow_array, image_array
 from vidgen.media.label_names import nearest_classes
@@ -57,11 +57,13 @@ class StreetGenerator:
     Attributes:
         class_names: those of the canvases.
         retoucher: the network of a `sims` model, which sees each canvas alone before the sequential one does.
+        is_fine_tuned: whether the sequential one has learned from a user's footage.
     """
 
     class_names: tuple[str, ...]
     sequential: CanvasNetwork
     retoucher: CanvasNetwork | None = None
+    is_fine_tuned: bool = False
 
     def step(self, painting: PaintedCanvas, state: Any) -> tuple[np.ndarray, Any]:
         """Return the frame of a canvas, uint8 [H,W,3], and the next state."""
@@ -69,3 +71,15 @@ class StreetGenerator:
             retouched, _ = self.retoucher.step(painting, self.class_names, None)
             painting = replace(painting, image=retouched)
         return self.sequential.step(painting, self.class_names, None if painting.is_cut else state)
+
+    def restyle(self, painting: PaintedCanvas) -> np.ndarray:
+        """Add to a drive's own frame what a fine-tuned network would change, so that the frame keeps its size and detail.
+
+        The network gets no past: footage is steady already, and its estimated flow would only blur it.
+        """
+        if not self.is_fine_tuned:
+            return painting.image
+        canvas = resize_image(painting.image, painting.labels.shape)
+        frame, _ = self.step(replace(painting, image=canvas), None)
+        change = cv2.resize(cv2.subtract(frame, canvas, dtype=cv2.CV_16S), painting.image.shape[1::-1])
+        return cv2.add(painting.image, change, dtype=cv2.CV_8U)

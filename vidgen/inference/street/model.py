@@ -96,7 +96,8 @@ class StreetModel(Model):
         """Open the label maps of a drive. Keywords are those of `Model.open`; `instances` tell touching objects apart.
 
         Args:
-            frames: the filmed or rendered drive that the maps show. It is kept, and only its weather and light change.
+            frames: the filmed or rendered drive that the maps show. It is kept, and gets the weather, the light, and the look of a
+                model that has footage of its own.
             depth: a simulator's depth maps, which replace the estimate.
             keep_plans: plan the drive only once, however often these inputs are translated.
         """
@@ -167,8 +168,6 @@ class StreetModel(Model):
             raise ConfigError(f"`depth_encoding` {options.depth_encoding}: there is no `depth`")
         if FRAMES in inputs.further:
             session.inspect_frames(inputs)
-            if self.library.where != str(shipped()[STREET]):
-                log.warning("%s: its look is not used, since the drive keeps its own frames", self.library.where)
         table = None if options.table is None else json.dumps(options.table.to_dict())
         plan_key = self._whole_library, session.work_size, look_ahead, table, options.depth_encoding
         return StreetStream(session, inputs, self.preview, plan_key, options.smoothing)
@@ -200,9 +199,19 @@ class StreetModel(Model):
     def _generator(self) -> StreetGenerator:
         own = CanvasNetwork(self.facts, self.backend)
         if self.facts.num_past_frames:
-            return StreetGenerator(self.library.class_names, own)
+            return StreetGenerator(self.library.class_names, own, is_fine_tuned=self._is_fine_tuned)
         included = CanvasNetwork(self._included.facts, self._included.backend)
         return StreetGenerator(self.library.class_names, included, retoucher=own)
+
+    @cached_property
+    def _is_fine_tuned(self) -> bool:
+        """Whether its network differs from the included one. Of an exported graph, only the library tells."""
+        if self.path == shipped()[STREET]:
+            return False
+        if self._parts is None or self._included._parts is None:
+            return self.library.content != self._included.library.content
+        own, included = (dict(parts.translator.named_parameters()) for parts in (self._parts, self._included._parts))
+        return not all(name in own and own[name].equal(weight) for name, weight in included.items())
 
     @cached_property
     def _whole_library(self) -> Library:

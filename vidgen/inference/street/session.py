@@ -125,7 +125,7 @@ class StreetSession(Session):
     def generate(self, painting: PaintedCanvas) -> np.ndarray:
         """Make the next frame of its canvas, uint8 [H,W,3] at the size of the inputs."""
         if painting.is_filmed:
-            return painting.finish(painting.image)
+            return painting.finish(self._generator.restyle(painting))
         return fit(painting.finish(self._generated(painting)), self.work_size, self.size)
 
     def prime(self, main: np.ndarray | Frame | Arrays, known: Sequence[np.ndarray], /, **further: np.ndarray | Frame) -> np.ndarray:

@@ -10,6 +10,7 @@ import cv2
 import numpy as np
 
 from vidgen.streets.drawing.drawing import Surfaces
+from vidgen.streets.drawing.geometry import SceneryGeometry
 from vidgen.streets.drawing.layers import ObjectLayer
 from vidgen.streets.library.materials import UP
 from vidgen.streets.planning.egomotion import Geometry
@@ -37,8 +38,7 @@ class FilmedDrawing:
     labels: np.ndarray
     flow: np.ndarray
     ids: np.ndarray
-    scenery: Geometry
-    scenery_depth_m: np.ndarray
+    geometry: SceneryGeometry
     depth_m: np.ndarray
     soft_depth_m: np.ndarray
     scenery_alpha: np.ndarray
@@ -49,6 +49,16 @@ class FilmedDrawing:
 
     layers: ClassVar[list[ObjectLayer]] = []
     layer_depths_m: ClassVar[list[np.ndarray | float]] = []
+
+    @property
+    def scenery(self) -> Geometry:
+        """The frame without its objects."""
+        return self.geometry.frame
+
+    @property
+    def scenery_depth_m(self) -> np.ndarray:
+        """The depth of that."""
+        return self.geometry.depth_m
 
     def facing(self, direction: np.ndarray) -> np.ndarray:
         """See `Drawing.facing`."""

@@ -1,7 +1,7 @@
 """A depth for fog that does not jump.
 
-Walls come and go with their labels. In clear air that hardly shows, but fog paints the far ones white. So their distance is blurred,
-and averaged over time along the camera's motion. Objects have no part in this, or they would leave trails: they are added later.
+Walls come and go with their labels. In clear air that hardly shows, but fog paints the far ones white. So their distance is
+blurred, and averaged over time along the camera's motion. Objects have no part in this, or they would leave trails.
 """
 
 from __future__ import annotations

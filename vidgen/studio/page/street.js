@@ -34,7 +34,6 @@ function showSettings() {
   Object.assign($("annotation-format"), { disabled: !settings.annotations, value: settings.annotation_format ?? "" });
   $("keeps-frames").checked = Boolean(settings.keeps_frames);
   $("keeps-frames").parentElement.hidden = project.has_maps;
-  $("looks").hidden = $("look").hidden = Boolean(settings.keeps_frames);
   $("extent").hidden = !isLong();
   $("extent").children[0].textContent = `First ${trialSeconds()} s`;
   $("extent").children[1].textContent = `All ${project.frames.toLocaleString("en")} frames`;

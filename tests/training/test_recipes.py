@@ -11,6 +11,7 @@ import pytest
 
 from tests.media_clips import write_clip
 from vidgen.commands.train import train
+from vidgen.config import dump
 from vidgen.data.discovery import PhotosError
 from vidgen.data.excerpts import excerpts, footage_of
 from vidgen.data.sequences import find_sequences, find_table
@@ -224,3 +225,13 @@ def test_the_batch_grows_with_the_micro_batch_unless_both_are_set(tmp_path: Path
 def test_settings_of_sims_choose_it_for_streets(sets: list[str], kind: str) -> None:
     recipe = recipes.Recipe("streets", recipes.OF_STREETS, {})
     assert _street_recipe(recipe, Path(), sets, None).settings(sets).model.kind == kind
+
+
+def test_a_resumed_recipe_keeps_its_stored_settings_but_not_its_length(tmp_path: Path) -> None:
+    recipe, file = choose(write_labeled(tmp_path / "bird.mp4")), tmp_path / "config.yaml"
+    whole = recipe.settings(["model.generator.width=0.5", "data.width=960", "data.height=544"])
+    stored = whole.with_train(max_steps=3, stretch=0.5)
+    file.write_text(dump(stored))
+    assert recipe.as_started(stored, file).settings().model_dump() == whole.model_dump()
+    other = choose(write_labeled(tmp_path / "fish.mp4"))
+    assert other.as_started(stored, file) == other

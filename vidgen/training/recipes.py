@@ -33,6 +33,8 @@ _STREET_PIXELS = 768 * 432
 _FULL = "vid2vid/one_clip_labels"
 _FOOTAGE = "model.generator.num_footage_frames"
 _FOOTAGE_COUNTS = range(49, 257)
+_LENGTH_KEYS = {"max_steps", "stretch", "stretch_from"}
+"""The length of a run follows the call that resumes it."""
 
 MIN_FRAMES = 6
 """Minimum number of frames for a clip to have motion to learn."""
@@ -55,6 +57,7 @@ class Recipe:
         values: changes to it, by key path.
         material: description of the clips, and of what the model reads.
         notes: what else was noticed, a line each.
+        is_stored: whether `configuration` is the file of a run instead.
     """
 
     name: str
@@ -62,6 +65,7 @@ class Recipe:
     values: Mapping[str, Any]
     material: str = ""
     notes: tuple[str, ...] = ()
+    is_stored: bool = False
 
     def reasons(self, settings: RunSettings) -> tuple[str, ...]:
         """What was chosen and why, one line each, for the final `settings` of the run."""
@@ -69,22 +73,17 @@ class Recipe:
         return self.material, *self.notes, f"it learns at {settings.data.width}x{settings.data.height}, {sides}"
 
     def as_started(self, stored: RunSettings, file: Path) -> Recipe:
-        """The choice for resuming a run with the configuration `file`: its own, if it reads the same data set in another way."""
-        now, own = self.settings(), Recipe(self.name, str(file), {"train.max_steps": None, "data.root": str(stored.data.root)})
-        generator = stored.model.model_dump().get("generator", {}) if self.configuration == OF_STREETS else {}
-        if (
-            generator.get("kind") == "enhancer"
-            and not generator["textures"]
-            and now.data.root.resolve() == stored.data.root.resolve()
-        ):
-            return own  # it cannot gain textures halfway
-        ways = {
-            (one.model.kind, one.data.target, one.data.condition.labels, not one.data.condition.canvas) for one in (now, stored)
-        }
-        if len(ways) == 1 or not self.notes or now.data.root.resolve() != stored.data.root.resolve():
+        """The choice for resuming a run with the configuration `file`: its own settings, unless it learns from other material."""
+        now = self.settings()
+        if now.data.root.resolve() != stored.data.root.resolve():
             return self
-        log.warning("%s: this run keeps its settings, and learns from %s", paths.display(file), paths.display(stored.data.target))
-        return own
+        if _way_of_reading(now) != _way_of_reading(stored):
+            if not self.notes:  # another clip of that folder, and not another part of one data set
+                return self
+            target = paths.display(stored.data.target)
+            log.warning("%s: this run keeps its settings, and learns from %s", paths.display(file), target)
+        length = {f"train.{key}": value for key, value in now.train.model_dump(mode="json", include=_LENGTH_KEYS).items()}
+        return Recipe(self.name, str(file), {"data.root": str(now.data.root), **length}, is_stored=True)
 
     def with_full_generator(self) -> Recipe:
         """The choice for a run whose generator is not lean."""
@@ -111,18 +110,23 @@ class Recipe:
         """
         changed = [assignment.partition("=")[0].strip() for assignment in sets]
         values = {key: value for key, value in self.values.items() if not any(_covers(other, key) for other in changed)}
-        settings: RunSettings = config.load(Path(self.configuration), run_schema(), sets, values)
+        settings: RunSettings = config.load(Path(self.configuration), run_schema(), sets, values, is_stored=self.is_stored)
         if settings.train.micro_batch_size > settings.train.batch_size and not any(
             _covers(other, key) for other in changed for key in ("train.batch_size", "train.clips_per_step")
         ):
             return self.settings([*sets, f"train.batch_size={settings.train.micro_batch_size}"])
         # Samples are whole frames, while updates are crops: large ones would take a sixth of the time.
         factor = round((settings.data.width or 0) * (settings.data.height or 0) / _MOST_PIXELS)
-        if factor < 2:
+        if factor < 2 or self.is_stored:
             return settings
         samples = {"sample_every_steps": factor * settings.train.sample_every_steps, "sample_frames": max(2, min(8, 32 // factor))}
         fewer = {key: value for key, value in samples.items() if not any(_covers(other, f"train.{key}") for other in changed)}
         return settings.model_copy(update={"train": settings.train.model_copy(update=fewer)})
+
+
+def _way_of_reading(settings: RunSettings) -> tuple[object, ...]:
+    condition = settings.data.condition
+    return settings.model.kind, settings.data.target, condition.labels, condition.canvas is None
 
 
 def _covers(changed: str, key: str) -> bool:

@@ -154,16 +154,17 @@ def _data_root(data: DataSettings, folder: Path) -> Path:
 
 
 def as_started(settings: S, stored: Settings, sets: Sequence[str]) -> S:
-    """The settings for resuming a run: those that did not exist when it was stored keep their defaults, unless `sets` name them.
+    """The settings for resuming a run: keys that are new, or have a new default, keep its values unless `sets` name them.
 
-    So the command that started a run still resumes it after an included configuration has gained a setting.
+    So the command that started a run still resumes it after an included configuration has changed in these ways.
     """
     if type(settings) is not type(stored):
         return settings
+    new_keys = type(stored).model_fields.keys() - stored.model_fields_set
+    new_defaults = settings.earlier_defaults.keys() - settings.model_fields_set
     changes = {}
     for name, value in stored:
-        is_left_open = name not in stored.model_fields_set or (name == "network" and name not in settings.model_fields_set)
-        if is_left_open and not any(name in assignment for assignment in sets):
+        if name in new_keys | new_defaults and not any(name in assignment for assignment in sets):
             changes[name] = value
         elif isinstance(value, Settings):
             changes[name] = as_started(getattr(settings, name), value, sets)

@@ -38,6 +38,8 @@ def read(pixels, roles=ROLES, encoding=None):
         (np.where(SKY, np.inf, METERS), 0.001),
         (METERS / 1000, 0.001),
         (np.uint8(800 / METERS), 0.1),
+        (1 - 0.3 / METERS, 0.05),
+        (0.1 / METERS, 0.1),
     ],
 )
 def test_every_form_gives_meters(pixels, tolerance, top):

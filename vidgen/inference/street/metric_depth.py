@@ -42,6 +42,8 @@ _ON_A_VEHICLE = (0.4, 3.0)
 """Depth tells only a camera's height in meters times its focal length in frame widths: the scale of a `GroundPlane`."""
 _ON_A_MAST = (3.0, 30.0)
 _DASH_CAMERA = 1.2
+_MIN_Z_BUFFER_MEDIAN = 0.8
+"""Most of a street is over five times as far as the near plane."""
 _RANGE_M = (0.1, 10_000.0)
 
 
@@ -70,6 +72,10 @@ class _Encoding:
             return _CARLA_RANGE_M * np.exp(_CARLA_LOG_RANGE * (numbers.clip(0, 255) / 255 - 1))
         with np.errstate(divide="ignore", over="ignore"):
             return self.meters_per_unit * (numbers if self.level_of_infinity is None else 1 / (numbers - self.level_of_infinity))
+
+
+_Z_BUFFER = _Encoding(_RELATIVE, meters_per_unit=-1.0, level_of_infinity=1.0)
+"""A renderer's own buffer holds about 1 - near / depth."""
 
 
 @dataclass(frozen=True)
@@ -102,9 +108,15 @@ class _Sample:
         roads = []
         for encoding in encodings:
             if road := self._road(encoding):
-                scaled = _Road(replace(encoding, meters_per_unit=_DASH_CAMERA / road.scale), _DASH_CAMERA, road.unevenness)
+                meters_per_unit = encoding.meters_per_unit * _DASH_CAMERA / road.scale
+                scaled = _Road(replace(encoding, meters_per_unit=meters_per_unit), _DASH_CAMERA, road.unevenness)
                 roads.append(scaled if encoding.name == _RELATIVE else road)
         return roads
+
+    @property
+    def may_be_z_buffer(self) -> bool:
+        """Whether the numbers crowd below 1."""
+        return bool(self.numbers.max() <= 1 and np.median(self.numbers) > _MIN_Z_BUFFER_MEDIAN)
 
     @property
     def inverse(self) -> _Encoding:
@@ -188,6 +200,8 @@ class DepthReader:
         name = None if self._stated is None else self._stated.name
         if has_24_bits and name in (None, "m"):  # CARLA documents its colors as meters, and nobody counts whole ones in 24 bits
             return [_Encoding.parse("carla")]
+        if name in (None, _RELATIVE) and sample.may_be_z_buffer and sample.plausible_roads([_Z_BUFFER]):
+            return [_Z_BUFFER]
         if name == _RELATIVE or (name is None and self._coloring in depth.COLOR_MAPS):
             return [_Encoding(_RELATIVE), sample.inverse]
         if self._stated is not None:

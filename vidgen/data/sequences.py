@@ -24,13 +24,13 @@ from vidgen.errors import ConfigError, InputError, VidgenError
 from vidgen.imaging import conditions
 from vidgen.media import images, video
 from vidgen.media import paths as names_of
-from vidgen.media.conversion import log_once
 from vidgen.media.folders import videos_in
 from vidgen.media.frames import Frame, FrameSource, MappedSource, list_sources, open_source
 from vidgen.media.images import GRAY_LEVELS
 from vidgen.media.label_images import Palettes
 from vidgen.media.label_reports import LabelReport
 from vidgen.media.labels import IDS_ALL_THE_SAME, LabelTable
+from vidgen.media.numbering import check_same_numbers
 from vidgen.media.places import LABELS_MARK, is_generated
 
 log = logging.getLogger(__name__)
@@ -313,21 +313,8 @@ def check_numbers(sources: Listed[FrameSource]) -> None:
     Raises:
         InputError: a numbered file has no partner.
     """
-    for first, other in ((sources[0], other) for other in sources[1:]):
-        alone, other_alone = names_of.unpaired(first.paths, other.paths)
-        missing = [
-            f"{names_of.few([path.name for path in files], 3)} of {source.name}"
-            for source, files in ((first, alone), (other, other_alone))
-            if files
-        ]
-        if missing:
-            raise InputError(
-                f"{other.name}: its numbers do not match those of {first.name}; without a partner: {' and '.join(missing)}",
-                hint="remove files without a partner, or renumber both",
-            )
-        if shifted := names_of.first_shifted_pair(first.paths, other.paths):
-            pair = " with ".join(names_of.display(path.name) for path in shifted)
-            log_once(logging.WARNING, f"inputs are numbered differently, and are paired in their order: {pair}, and so on")
+    for other in sources[1:]:
+        check_same_numbers(sources[0].name, sources[0].paths, other.name, other.paths)
 
 
 def _check_counts(sources: Listed[FrameSource]) -> None:

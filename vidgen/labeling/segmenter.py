@@ -14,6 +14,7 @@ from vidgen.errors import InputError
 from vidgen.labeling.head import FrameFeatures, train_head, work_size
 from vidgen.media.frames import open_source
 from vidgen.media.labels import LabelTable
+from vidgen.media.numbering import check_same_numbers
 from vidgen.metrics.segmentation import Segmenter
 
 log = logging.getLogger(__name__)
@@ -34,11 +35,12 @@ def train_segmenter(
         weights: file of EfficientNet-Lite0, to use in place of ResNet-18.
 
     Raises:
-        InputError: they differ in size, or no pixel has a class.
+        InputError: they differ in size or numbers, or no pixel has a class.
         CheckpointError: the network cannot be downloaded.
     """
     real, maps = open_source(frames), open_source(label_maps, kind="labels")
     count = min(real.count(), maps.count())
+    check_same_numbers(real.name, real.paths[:count], maps.name, maps.paths[:count])
     if real.count() != maps.count():
         log.warning("%s has %d frames, %s %d; the first %d are paired", real.name, real.count(), maps.name, maps.count(), count)
     if real.size != maps.size:

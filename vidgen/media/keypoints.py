@@ -15,6 +15,7 @@ import numpy as np
 from vidgen.errors import InputError
 from vidgen.imaging.drawings import NUM_BODY, NUM_FACE, NUM_HAND, Person
 from vidgen.media import paths
+from vidgen.media.numbering import check_same_numbers
 
 log = logging.getLogger(__name__)
 
@@ -114,13 +115,15 @@ def read_points(
 
     Raises:
         InputError: there is nothing readable, a file has another number of points than its format, or the points belong to
-            images of another aspect.
+            images of another aspect or with other numbers.
     """
     path = Path(paths.expanded(where))
     if path.is_dir():
         entries = [entry for entry in paths.list_folder(path) if entry.suffix.lower() in SUFFIXES and entry.is_file()]
         if not entries:
             raise InputError(f"{paths.display(path)}: contains no .json, .txt or .pts files of points")
+        if len(files) == len(entries):  # callers report other counts
+            check_same_numbers(paths.display(files[0].parent), files, paths.display(path), entries)
         found = [frame for entry in entries for frame in _read_one(entry, single=True)]
     else:
         paths.check_file(path)

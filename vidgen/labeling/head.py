@@ -81,6 +81,9 @@ class FrameFeatures:
 
     Args:
         file: of its weights, in place of the published ones.
+
+    Attributes:
+        needs_balance: see `Head.balance`.
     """
 
     def __init__(self, name: FeatureNetwork, file: Path | None = None) -> None:
@@ -89,6 +92,7 @@ class FrameFeatures:
         self._device = str(current_device())
         self._maps = FEATURE_MAPS[name].between(_FINEST_STRIDE, _SIZE_MULTIPLE)
         self.channels = FEATURE_MAPS[name].channels[self._maps]
+        self.needs_balance = name == RESNET18
 
     @staticmethod
     def load(file: Path | None = None) -> FrameFeatures:
@@ -431,7 +435,7 @@ def train_head(
         torch.manual_seed(seed)
         network = Head(len(classes), features.channels)
     network.standardize([view.taps for view in views])
-    if features.channels[-1] == FEATURE_MAPS[RESNET18].channels[-1]:
+    if features.needs_balance:
         network.balance()
     weights = _class_weights(views, len(classes))
     num_steps = round(effort * min(_MOST_STEPS, _LEAST_STEPS + _FRAME_STEPS * (len(frames) - 1))) + _LESSON_STEPS * len(taught)

@@ -49,6 +49,7 @@ class Teacher(FrameFeatures):
         self.file = place / hub.WEIGHTS if place.is_dir() else place
         self._deep = hub.load(hub.DINOV2) if path is None else hub.load_dinov2(path)
         self.channels = (*usual.channels[:_NUM_FINE_TAPS], self._deep.channels)
+        self.needs_balance = False  # DINOv2 replaces the coarse maps
 
     @torch.inference_mode()
     def __call__(self, images: Tensor) -> list[Tensor]:

@@ -38,6 +38,7 @@ class Settings(pydantic.BaseModel):
     """Base of every configuration section: unknown keys, infinities and later changes are errors; defaults are checked too.
 
     Attributes:
+        earlier_defaults: for keys whose default has changed, what stored files without them mean.
         renamed: old keys, which still work, and their current names; keys of subsections are written with a dot.
     """
 
@@ -45,7 +46,6 @@ class Settings(pydantic.BaseModel):
         extra="forbid", frozen=True, validate_default=True, allow_inf_nan=False, use_attribute_docstrings=True
     )
     earlier_defaults: ClassVar[Mapping[str, Any]] = {}
-    """For keys whose default is not what stored files without them mean."""
     renamed: ClassVar[Mapping[str, str]] = {}
 
     @pydantic.field_validator("*", mode="after")

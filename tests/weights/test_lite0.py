@@ -11,6 +11,7 @@ import torch
 from huggingface_hub import constants
 from safetensors.torch import load_file, save_file
 
+from tests.conftest import REPOSITORY
 from tests.evaluation.test_measure import pan
 from tests.lite0 import LITE0_FILE
 from vidgen.errors import CheckpointError
@@ -18,6 +19,8 @@ from vidgen.evaluation.measure import evaluate
 from vidgen.labeling.head import FrameFeatures, Head, TrainedHead
 from vidgen.media import labels
 from vidgen.networks.feature_maps import LITE0
+from vidgen.training.settings import as_started, load_run_config
+from vidgen.translators.settings import sketchygan, style2paints
 from vidgen.types import Pretrained
 from vidgen.weights import hub, lite0, pretrained
 
@@ -105,3 +108,17 @@ def test_a_head_notices_other_weights(tmp_path: Path, caplog: pytest.LogCaptureF
     TrainedHead(*parts).save(file)
     TrainedHead.load(file, other)
     assert "not the published weights" in caplog.text
+
+
+def test_no_included_configuration_or_default_needs_it(monkeypatch):
+    monkeypatch.delenv("VIDGEN_FEATURE_NETWORK")
+    runs = [load_run_config(file, []) for file in REPOSITORY.glob("configs/*/*.yaml")]
+    assert {"sketchygan", "style2paints", "cut"} <= {run.model.kind for run in runs}
+    assert [settings for settings in (*runs, style2paints.Config()) if "lite0" in settings.model_dump_json()] == []
+
+
+@pytest.mark.parametrize("kind", [sketchygan.Config, style2paints.Config])
+def test_a_run_that_began_with_it_keeps_it(kind, monkeypatch):
+    stored = kind(**kind().model_dump())
+    monkeypatch.delenv("VIDGEN_FEATURE_NETWORK")
+    assert as_started(kind(), stored, []).model_dump() == stored.model_dump() != kind().model_dump()

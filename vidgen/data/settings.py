@@ -6,7 +6,7 @@ import difflib
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Literal
+from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Literal
 
 import numpy as np
 from pydantic import Field, field_validator, model_validator
@@ -18,6 +18,7 @@ from vidgen.imaging import lines
 from vidgen.media import labels
 from vidgen.media.frames import FrameSource
 from vidgen.media.labels import LabelTable
+from vidgen.networks.feature_maps import LITE0, FeatureNetwork, default_network
 
 if TYPE_CHECKING:
     from vidgen.types import InputKind
@@ -309,6 +310,8 @@ class SourceSettings(Settings):
 class DataSettings(Settings):
     """Training data and its cropping, resizing and augmentation."""
 
+    earlier_defaults: ClassVar[Mapping[str, Any]] = {"held_out_network": LITE0}
+
     root: Path
     layout: Literal["camvid", "cityscapes", "kitti", "bdd100k", "carla"] | None = None
     """The public data set that the root holds as it was downloaded. Its images and label maps are read in place, as stills."""
@@ -342,6 +345,8 @@ class DataSettings(Settings):
     held_out: str | None = None
     """The part of every sequence excluded from training, such as 70:80. At every checkpoint the feature distance
     between generated and real frames is logged, and the best weights are saved as best.safetensors."""
+    held_out_network: FeatureNetwork = Field(default_factory=default_network)
+    """The network of that distance; resnet18 by default."""
     width: Annotated[int, Field(ge=8)] | None = None
     """Working width in pixels; by default that of the source, or determined by the height."""
     height: Annotated[int, Field(ge=8)] | None = None

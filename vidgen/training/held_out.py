@@ -11,7 +11,6 @@ from vidgen.data.clips import Clips
 from vidgen.data.sequences import find_sequences
 from vidgen.data.settings import DataSettings
 from vidgen.metrics.features import feature_distance, unit_features
-from vidgen.networks.feature_maps import LITE0, RESNET18
 from vidgen.training.loop import Trainer
 from vidgen.types import Condition, Input, Pretrained
 from vidgen.weights import pretrained
@@ -30,7 +29,7 @@ class HeldOut:
 
     Args:
         training: the clips of the training.
-        networks: pretrained networks of the run; EfficientNet-Lite0 is loaded if they hold no feature network.
+        networks: pretrained networks of the run; `settings.held_out_network` is loaded unless it is among them.
         inputs: those that the translator declares.
     """
 
@@ -41,7 +40,7 @@ class HeldOut:
         sequences = find_sequences(left)[:MAX_SEQUENCES]
         self._clips = training.for_validation(left, sequences)
         self._inputs = inputs
-        name = RESNET18 if RESNET18 in networks else LITE0
+        name = settings.held_out_network
         self._backbone = networks.get(name) or pretrained.load([Pretrained(name, "data.held_out")], {}).networks[name]
 
     def distance(self, trainer: Trainer) -> float:

@@ -47,7 +47,7 @@ class Config(ConditionalConfig):
 
     kind: Literal["cut"] = "cut"
     generator: Generator = Generator()
-    losses: LossWeights | None = LossWeights()
+    losses: LossWeights | None = Field(default_factory=LossWeights)
     """null in model files that are only for translation."""
     schedule: ScaleSchedule = ScaleSchedule()
 

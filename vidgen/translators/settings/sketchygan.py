@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Annotated, Literal
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Literal
 
 from pydantic import Field, field_validator, model_validator
 
 from vidgen.config import Settings
 from vidgen.errors import ConfigError
 from vidgen.networks.choices import Form, NormKind
-from vidgen.networks.feature_maps import LITE0, FeatureNetwork
+from vidgen.networks.feature_maps import LITE0, FeatureNetwork, default_network
 from vidgen.translators.settings import ConditionalConfig, Count, DataFacts, Weight
 from vidgen.types import Input, Pretrained
 
@@ -61,6 +62,8 @@ class Discriminator(Settings):
 class LossWeights(Settings):
     """Weights of the loss terms; the defaults are the release's totals."""
 
+    earlier_defaults: ClassVar[Mapping[str, Any]] = {"perceptual_network": LITE0}
+
     gan_weight: Weight = 1.0
     gradient_penalty_weight: Weight = 10.0
     class_weight: Weight = 1.0
@@ -72,8 +75,8 @@ class LossWeights(Settings):
     l1_weight: Weight = 10.0
     perceptual_weight: Weight = 3.0
     """Feature difference between the generated and the real image."""
-    perceptual_network: Literal["efficientnet_lite0", "resnet18", "vgg19"] = "efficientnet_lite0"
-    """Network for the features; the authors used Inception-V4. With vgg19, the other feature losses use efficientnet_lite0."""
+    perceptual_network: Literal["efficientnet_lite0", "resnet18", "vgg19"] = Field(default_factory=default_network)
+    """resnet18 by default; the authors used Inception-V4. With vgg19, the other feature losses use efficientnet_lite0."""
     perceptual_size: Annotated[int, Field(ge=32)] | None = None
     """Enlarge images to this height for the network; unchanged by default."""
     texture_weight: Weight = 0.0
@@ -169,7 +172,7 @@ class Config(ConditionalConfig):
     generator: Generator = Generator()
     discriminator: Discriminator | None = Discriminator()
     """null for none."""
-    losses: LossWeights = LossWeights()
+    losses: LossWeights = Field(default_factory=LossWeights)
     schedule: Schedule = Schedule()
 
     @field_validator("image_size")

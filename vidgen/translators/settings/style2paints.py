@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
-from typing import Annotated, ClassVar, Literal
+from collections.abc import Mapping
+from typing import Annotated, Any, ClassVar, Literal
 
 from pydantic import Field, model_validator
 
 from vidgen.config import Settings
 from vidgen.networks.choices import HintNormalization, NormKind, SkipKind, Upsampling
+from vidgen.networks.feature_maps import LITE0, default_network
 from vidgen.translators.settings import ConditionalConfig, Count, FeatureSettings, ScaleSchedule, Weight
 from vidgen.types import Input, Pretrained
 
@@ -38,9 +40,11 @@ class Generator(Settings):
 class Hint(Settings):
     """The representation of a style."""
 
-    encoder: EncoderName = "efficientnet_lite0"
+    earlier_defaults: ClassVar[Mapping[str, Any]] = {"encoder": LITE0}
+
+    encoder: EncoderName = Field(default_factory=default_network)
     """vgg19_fc1 is the paper's (4096 numbers; needs `train.pretrained.vgg19_fc1`, torchvision's file); efficientnet_lite0 and
-    resnet18 give pooled features; color_statistics are 70 numbers for color only; palette is the colors of subject,
+    resnet18 (the default) give pooled features; color_statistics are 70 numbers for color only; palette is the colors of subject,
     background and center; random_features are for comparison."""
     normalization: HintNormalization = "picture"
     """The paper's "global normalization": over the numbers of each hint, or, with data, of each number over the training
@@ -91,7 +95,7 @@ class Config(ConditionalConfig):
 
     kind: Literal["style2paints"] = "style2paints"
     generator: Generator = Generator()
-    hint: Hint = Hint()
+    hint: Hint = Field(default_factory=Hint)
     discriminator: Discriminator | None = Discriminator()
     losses: LossWeights = LossWeights()
     features: FeatureSettings | None = None

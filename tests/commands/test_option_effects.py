@@ -5,7 +5,6 @@ A new command needs a line here, and so does a new method. A new option needs no
 
 import hashlib
 import importlib
-import inspect
 import json
 import re
 import shutil
@@ -14,13 +13,14 @@ from typing import NamedTuple
 
 import click
 import pytest
+from torch import nn
 
 from tests.media_clips import write_clip
 from tests.project.test_examples import workshop  # noqa: F401
 from tests.single_image.moving_scenes import texture, waterfall
-from vidgen import cli
+from tests.training.test_recipes import write_maps
+from vidgen import cli, durable
 from vidgen.cli.table import HEADINGS, Table
-from vidgen.commands.inputs import load_model
 from vidgen.errors import VidgenError
 from vidgen.media.frames import open_source
 from vidgen.media.images import write_png
@@ -67,18 +67,46 @@ LINES = [
     "config show vid2vid/street",
     "config new out.yaml",
     "styles runs/city datasets/city -o out.safetensors",
+    "config check street.yaml --settings-only",
+    "data drive --seconds 0.2 --size 64x32 -o out.mkv",
+    "data drive --fps 1 --size 64x32 --instances ids.mkv -o out.mkv",
+    "class-scores generated --real datasets/things/photos",
+    "doctor",
+    "doctor runs/street",
+    "live runs/street --source still.mkv --backend torch -o out.mkv",
+    "keyframes clip.mp4 styled/3.png --steps 1 -o out.mp4",
+    "flow train --video drive.mp4 -o out",
+    "flow train -o out",
+    "flow table",
+    "models import --from vid2vid latest_net_G0.pth -o out.safetensors",
+    "models import --from singan frames -o out.safetensors",
+    "export runs/street -o out.onnx",
+    "export runs/street --check-on labels.mkv -o out.onnx",
+    "bench runs/street",
+    "demo",
+    "demo --street",
+    "studio",
+    "studio project --render out.mp4",
+    "jobs retry batch",
 ]
-ONLY_READ = {
-    *("demo", "keyframes", "flow table", "flow train", "export", "class-scores", "data drive"),  # too slow to run for each option
-    *("studio", "live", "bench", "doctor"),  # no two runs are alike
-    *("config check", "models import", "jobs retry"),
+CUT_SHORT = {
+    "data drive --fps": ["vidgen.data.drives.Drive.frames"],
+    "flow train": ["flow.train.train_supervised", "flow.train.fine_tune"],
+    "flow table": ["vidgen.evaluation.flow_table.table"],
+    "models import": ["vidgen.weights.published.import_weights", "vidgen.weights.singan.import_weights"],
+    "export": ["vidgen.inference.export.export"],
+    "bench": ["vidgen.inference.speed.measure"],
+    "demo": ["vidgen.commands.demo_tour.tour", "vidgen.commands.demo_street.demo", "vidgen.commands.label.label"],
+    "studio": ["vidgen.pages.server.Server", "vidgen.studio.production.render_project"],
+    "jobs retry": ["vidgen.jobs.cluster.on_ray"],
 }
-"""Commands of which it is only checked that their code reads each option."""
+"""By the start of a line, functions that take minutes or open ports. The line ends there, and their arguments are its result."""
 CONDITIONAL = {
     *("allow_trim", "allow_truncated", "allow_path", "strict", "fail_on_findings", "max_megabytes", "max_failed_checks"),
     *("requeue", "devices", "open_"),
 }
 """Options that matter only when something goes wrong, or that start other programs."""
+RECORDS = re.compile("second|minutes|^ms|free|provenance")
 LIMITS = {"time_limit", "stop_after"}
 """Their effect depends on the machine; tests/training has it."""
 UNSEEN = {
@@ -92,6 +120,8 @@ UNSEEN = {
     "label drive.mp4 --preview": {"end": "it shows the first frame"},
     "compare street.mp4 other.mp4 -o out.html": {"height": "the clips are lower than any player"},
     "report": {"max_height": "the clips are lower than any player"},
+    "live": {"work_size": "both are equal", "seed": "it draws no noise"},
+    "studio": dict.fromkeys(("no_browser", "folder"), "no page is served"),
     "study build": {"fps": "these are images", "num_trials": "there are fewer"},
 }
 """By the start of a line, the options whose effect its inputs cannot show, and why."""
@@ -113,7 +143,6 @@ VALUES = {
     "segmenter_classes": "1,0",
     "compare_fps": "6",
     "fps": "6",
-    "precision": "bf16",
     "time_limit": "1h",
     "stop_after": "1h",
     "grow": "3",
@@ -121,6 +150,8 @@ VALUES = {
     "max_height": "32",
     "height": "32",
     "start_scale": "2",
+    "host": "localhost",
+    "num_streets": "1",
 }
 """Other texts and paths get a word that means nothing. Whatever reads it fails, or writes a file of that name."""
 
@@ -138,7 +169,7 @@ TASKS = {name: kind for rows in HEADINGS.values() for name, kind in tasks_of(row
 
 
 def command_of(line):
-    return next(name for name in TASKS if line.startswith(f"{name} "))
+    return next(name for name in TASKS if f"{line} ".startswith(f"{name} "))
 
 
 def options_of(command):
@@ -158,7 +189,7 @@ def other_values(name, option, default):
     if name in VALUES:
         return [[VALUES[name]]]
     if isinstance(option.type, click.Choice):
-        return [[choice] for choice in option.type.choices if choice not in (default, "auto")]
+        return [[choice] for choice in option.type.choices if choice not in (default, "auto", "fp32")]
     if isinstance(option.type, click.types.IntParamType):
         return [[str(default // 2 if default and default > 2 else 3)]]
     if isinstance(option.type, click.types.FloatParamType):
@@ -173,26 +204,39 @@ class Outcome(NamedTuple):
 
 
 def without_records(value):
-    """A result without its times, and without the record of how it was made, which repeats the options."""
+    """A result without its times and free memory, and without the record of how it was made, which repeats the options."""
     if isinstance(value, dict):
-        return {key: without_records(item) for key, item in value.items() if not re.search("second|minutes|^ms|provenance", key)}
+        return {key: without_records(item) for key, item in value.items() if not RECORDS.search(key)}
     return list(map(without_records, value)) if isinstance(value, list) else value
 
 
 @pytest.fixture
-def run(workshop, tmp_path, monkeypatch, capsys):  # noqa: F811
+def run(line, workshop, tmp_path, monkeypatch, capsys):  # noqa: F811
     """Run a line in the workshop, and remove what it wrote."""
     home = shutil.copytree(workshop, tmp_path / "home")
     write_clip(home / "fall.mp4", [frame[:32, 16:56].copy() for frame in waterfall(8)], codec_options={"crf": "8"})
     write_png(home / "tiny.png", picture := texture(36, 40))
     picture[8:20, 8:20] = 200, 40, 40
     write_png(home / "changed.png", picture)
+    monkeypatch.setenv("HOME", str(home))
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
     monkeypatch.setattr("vidgen.runtime.bf16_is_fast", lambda _: False)
     monkeypatch.setattr(budget, "MOST_STEPS", 2)
     monkeypatch.setattr(budget, "FEWEST_STEPS", 1)
     monkeypatch.setitem(training.CONFIGS, "fast", training.CONFIGS["fast"].model_copy(update={"channels": 4, "steps_per_scale": 2}))
     monkeypatch.chdir(home)
+    write_maps(home / "still.mkv", [open_source("labels.mkv", kind="labels").read(0, 1)[0].pixels])
+    durable.write_json(home / "project/project.json", {})
+    if line.startswith("jobs"):
+        assert cli.main(["-q", "condition", "a.png", "b.png", "--to", "edges", "-o", "batch"]) == 0
+    calls = []
+
+    def record_and_stop(*arguments, **keywords):
+        calls.append(described([*arguments, *keywords.values()]))
+        raise KeyboardInterrupt
+
+    for function in by_start(CUT_SHORT, line):
+        monkeypatch.setattr(function, record_and_stop)
     before = set(home.rglob("*"))
 
     def run(words):
@@ -204,9 +248,21 @@ def run(workshop, tmp_path, monkeypatch, capsys):  # noqa: F811
             if path.is_file() and path.suffix not in (".json", ".lock") and path.name != "config.yaml":
                 files[path] = hashlib.sha256(content_of(path)).digest(), path.is_symlink()
             path.rmdir() if path.is_dir() and not path.is_symlink() else path.unlink()
+        if calls:
+            return Outcome(0, (files, calls.pop()), messages)
         return Outcome(code, (files, sorted(result)) if files else result, messages)
 
     return run
+
+
+def by_start(table, line):
+    return [entry for start, entries in table.items() if line.startswith(start) for entry in entries]
+
+
+def described(arguments):
+    """Arguments as text, with the weights of networks and without addresses in memory."""
+    values = [value.state_dict() if isinstance(value, nn.Module) else value for value in arguments]
+    return re.sub("0x[0-9a-fA-F]+", "", repr(values))
 
 
 def content_of(path):
@@ -228,7 +284,7 @@ def test_each_option_takes_effect_or_is_named(line, run, monkeypatch):
         assert "bug:" not in changed.messages, setting
         return changed[:2] != plain[:2] or setting[0] in changed.messages
 
-    unseen = {name for start, names in UNSEEN.items() if line.startswith(start) for name in names}
+    unseen = by_start(UNSEEN, line)
     ignored, unused = [], []
     for name, option in options_of(command).items():
         flag = f"--{name.removesuffix('_').replace('_', '-')}"
@@ -270,11 +326,4 @@ def is_unused(task, name):
 
 
 def test_every_command_with_options_has_a_line():
-    assert {name for name in TASKS if options_of(name)} - ONLY_READ == set(map(command_of, LINES))
-
-
-@pytest.mark.parametrize("command", sorted(ONLY_READ))
-def test_each_option_of_the_other_commands_is_read(command):
-    code = inspect.getsource(inspect.getmodule(TASKS[command]))
-    code += inspect.getsource(load_model) if "load_model(" in code else ""
-    assert [name for name in options_of(command) if not re.search(rf'(self|task|compute)\.{name}\b|"{name}"', code)] == []
+    assert {name for name in TASKS if options_of(name)} == set(map(command_of, LINES))

@@ -20,7 +20,7 @@ from vidgen.media.images import write_png
 from vidgen.media.places import labels_beside
 from vidgen.pages import players, templates
 from vidgen.system.platforms import quoted
-from vidgen.tasks import Duration, Option, Overwrite, Seed, Task
+from vidgen.tasks import Duration, Option, Overwrite, Seed, Task, Unused
 
 log = logging.getLogger(__name__)
 
@@ -74,6 +74,11 @@ class Demo(Task):
     """Train on procedurally generated streets instead, and measure on an unseen one."""
     seed: Seed = 0
     overwrite: Overwrite = False
+
+    def unused(self) -> Unused:
+        """One of two demos."""
+        if self.street:
+            yield "with `street`", ("own_clip",)
 
     def check(self) -> None:
         """Check that the folder is free."""

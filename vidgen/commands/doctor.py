@@ -7,7 +7,7 @@ from typing import Annotated, Any
 
 from vidgen import durable
 from vidgen.commands.functions import call
-from vidgen.tasks import Argument, Task
+from vidgen.tasks import Argument, Task, Unused
 
 
 class Doctor(Task):
@@ -22,6 +22,11 @@ class Doctor(Task):
     run_: Annotated[Path | None, Argument("[RUN]")] = None
     folder: Path = Path()
     """Folder to test writing in."""
+
+    def unused(self) -> Unused:
+        """What belongs to the check of the machine."""
+        if self.run_ is not None:
+            yield "on the check of a run", ("folder",)
 
     def run(self, claim: durable.Claim) -> dict[str, Any]:
         """Inspect the environment or the run."""

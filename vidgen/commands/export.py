@@ -9,7 +9,7 @@ from typing import Annotated, Any, ClassVar, Literal
 from vidgen import durable
 from vidgen.commands.functions import call
 from vidgen.errors import ConfigError
-from vidgen.tasks import Argument, Checkpoint, Conditioning, Option, Overwrite, Source
+from vidgen.tasks import Argument, Checkpoint, Conditioning, Option, Overwrite, Source, Unused
 
 Form = Literal["onnx", "openvino", "pt2"]
 SUFFIXES: dict[Form, str] = {"onnx": ".onnx", "openvino": ".xml", "pt2": ".pt2"}
@@ -41,6 +41,13 @@ class Export(Conditioning):
     """Precision of the wide layers; int8 is calibrated on --check-on, and is faster but changes the frames a little."""
     checkpoint: Checkpoint = "auto"
     overwrite: Overwrite = False
+
+    def unused(self) -> Unused:
+        """What belongs to a real input, and to run folders."""
+        if self.check_on is None:
+            yield "without `check_on`", ("instances", "input")
+        if not self.model.is_dir():
+            yield "unless the model is a run folder", ("checkpoint",)
 
     @property
     def form(self) -> Form:

@@ -237,6 +237,11 @@ class Table(Task):
     num_streets: Count = 6
     """Number of held-out procedural streets."""
 
+    def unused(self) -> Unused:
+        """Weights without their engine."""
+        if "learned" not in self.engine.split(","):
+            yield "without `engine` learned", ("engine_weights",)
+
     def run(self, claim: durable.Claim) -> dict[str, Any]:
         """Measure on all pairs with known flow; see `vidgen.evaluation.flow_table`."""
         from vidgen.evaluation.flow_table import table
@@ -290,6 +295,11 @@ class Train(Task):
     """Compute device."""
     overwrite: Overwrite = False
 
+    def unused(self) -> Unused:
+        """What belongs to synthetic scenes."""
+        if self.video is not None:
+            yield "with a `video`", ("textures", "num_streets")
+
     def run(self, claim: durable.Claim) -> dict[str, Any]:
         """Train on synthetic pairs, or fine-tune on a video, which must fit in memory."""
         return self.train()
@@ -300,7 +310,9 @@ class Train(Task):
 
         from flow.train import CHECKPOINT, LOCK, LOG, WEIGHTS, TrainConfig, check_folder
         from vidgen.evaluation.known_flow import measure, read_pairs
+        from vidgen.runtime import choose_device
 
+        device = str(choose_device(self.device))
         names: dict[str, Literal["float32", "bfloat16"]] = {"fp32": "float32", "bf16": "bfloat16"}
         config = TrainConfig(
             num_steps=self.steps,
@@ -315,7 +327,7 @@ class Train(Task):
 
         def endpoint_errors(network: Engine) -> dict[str, float]:
             def on_device(first: Tensor, second: Tensor) -> Tensor:
-                return network(first.to(self.device), second.to(self.device)).cpu()
+                return network(first.to(device), second.to(device)).cpu()
 
             return {f"endpoint_error_{name}": measure(on_device, *pair)["endpoint_error"] for name, pair in pairs.items()}
 
@@ -329,7 +341,7 @@ class Train(Task):
                 durable.check_places(list(map(durable.Output, earlier)), inputs=filter(None, [self.init]), overwrite=True)
                 for file in filter(Path.exists, earlier):
                     durable.operations.remove(file)
-            options = {"evaluate": endpoint_errors, "initial": self.init, "device": self.device, "follow": follow}
+            options = {"evaluate": endpoint_errors, "initial": self.init, "device": device, "follow": follow}
             weights = self._train(config, options)
         return {"weights": str(weights), "settings": asdict(config)}
 

@@ -57,8 +57,10 @@ class Keyframes(Cut, Compute, ClipTask):
     seed: Seed = 0
 
     def unused(self) -> Unused:
-        """The rate of folders."""
-        return unused_rate(self.clip)
+        """The rate of folders, and one of two lengths."""
+        yield from unused_rate(self.clip)
+        if self.time_limit is not None:
+            yield "with a `time_limit`", ("steps",)
 
     def check(self) -> None:
         """Check that there is a look to learn."""

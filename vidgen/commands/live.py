@@ -23,7 +23,7 @@ from vidgen.inference.live_outputs import RawFrames, recording, reporting
 from vidgen.media.cameras import STANDARD_INPUT, LiveFrame, live_frames
 from vidgen.media.frames import output_place, sidecar_path, sidecar_place
 from vidgen.system.addresses import LOCALHOST
-from vidgen.tasks import ENCODINGS, Argument, Backend, Compute, Duration, Option, Overwrite, Seed, Source, WorkSize
+from vidgen.tasks import ENCODINGS, Argument, Backend, Compute, Duration, Option, Overwrite, Seed, Source, Unused, WorkSize
 
 if TYPE_CHECKING:
     from vidgen.inference.model import Model
@@ -71,6 +71,11 @@ class Live(Compute):
     backend: Backend = "auto"
     seed: Seed = 0
     overwrite: Overwrite = False
+
+    def unused(self) -> Unused:
+        """What belongs to the web page."""
+        if self.out is not None:
+            yield "with `out`", ("host", "port")
 
     @property
     def is_file(self) -> bool:

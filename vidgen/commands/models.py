@@ -13,7 +13,7 @@ from vidgen import durable
 from vidgen.commands.functions import call
 from vidgen.errors import ConfigError
 from vidgen.inference.description import info
-from vidgen.tasks import Argument, Option, Overwrite, Task
+from vidgen.tasks import Argument, Option, Overwrite, Task, Unused
 
 if TYPE_CHECKING:
     import numpy as np
@@ -100,6 +100,11 @@ class ImportModel(Weights):
     """Working resolution.  [default: that of the published models]"""
     foreground: Annotated[tuple[Annotated[int, pydantic.Field(ge=0)], ...], Option("CLASS")] = ()
     """Class of vid2vid's foreground branch; repeatable."""
+
+    def unused(self) -> Unused:
+        """What belongs to models with a condition."""
+        if self.from_ == "singan":
+            yield "on SinGAN", ("label_table", "size", "foreground")
 
     @property
     def clusters(self) -> list[str]:

@@ -15,7 +15,7 @@ from vidgen import durable
 from vidgen.errors import InputError
 from vidgen.file_types import is_model, kind_of
 from vidgen.system.addresses import LOCALHOST, is_local
-from vidgen.tasks import Argument, Duration, Option, Task, Threads
+from vidgen.tasks import Argument, Duration, Option, Task, Threads, Unused
 from vidgen.weights.checkpoints import shipped
 
 log = logging.getLogger(__name__)
@@ -45,6 +45,11 @@ class Studio(Task):
     render: Annotated[Path | None, Option("PATH", reads=False)] = None
     """Do not open the page: write the edited video of the project whose folder is CLIP."""
     threads: Threads = None
+
+    def unused(self) -> Unused:
+        """What belongs to the web page."""
+        if self.render is not None:
+            yield "with `render`", ("folder", "port", "host", "no_browser", "time_limit")
 
     def check(self) -> None:
         """Check that the clip is valid."""

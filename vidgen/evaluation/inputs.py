@@ -11,6 +11,7 @@ from itertools import chain, islice
 from pathlib import Path
 from typing import Any
 
+import cv2
 import numpy as np
 import torch
 from torch import Tensor
@@ -228,8 +229,10 @@ def common_size(sizes: Mapping[str, tuple[int, ...]], height: int | None) -> tup
 
 def as_tensor(pixels: np.ndarray, size: tuple[int, int] | None = None) -> Tensor:
     """uint8 [H,W,3] as float [1,3,H,W] in 0..1, reduced to `size` = (height, width) if given."""
-    frame = torch.from_numpy(pixels.astype(np.float32)).div_(255).permute(2, 0, 1)[None]
-    return (frame if size is None else quality.shrink(frame, *size)).contiguous()
+    values = np.divide(pixels, 255, dtype=np.float32)
+    if size is not None and size != pixels.shape[:2]:
+        values = cv2.resize(values, size[::-1], interpolation=cv2.INTER_AREA)
+    return torch.from_numpy(np.stack(cv2.split(values)))[None]
 
 
 def pixels_of(stream: Iterable[Any], name: str) -> Iterator[np.ndarray]:

@@ -14,12 +14,12 @@ WINDOW = 11
 
 def length(vectors: np.ndarray) -> np.ndarray:
     """Along the last axis."""
-    return np.linalg.norm(vectors, axis=-1)
+    return np.sqrt(dot(vectors, vectors))
 
 
 def dot(first: np.ndarray, second: np.ndarray) -> np.ndarray:
     """Along the last axis."""
-    return (first * second).sum(axis=-1)
+    return np.einsum("...i,...i", first, second)
 
 
 def frame_means(values: np.ndarray) -> np.ndarray:
@@ -31,8 +31,10 @@ def frame_medians(values: np.ndarray, cells: np.ndarray | None = None) -> np.nda
     """[T,h,w,...] -> [T,1,1,...]; or [T,h,w] -> [T,1,1] over some `cells`, which is 0 in frames without any."""
     if cells is None:
         return np.median(values, axis=(1, 2), keepdims=True)
-    medians = [np.median(frame[chosen]) if chosen.any() else 0.0 for frame, chosen in zip(values, cells, strict=True)]
-    return np.reshape(medians, (-1, 1, 1))
+    ordered = np.sort(np.where(cells, values, np.inf).reshape(len(values), -1), axis=1)
+    counts = cells.sum(axis=(1, 2))
+    middles = np.take_along_axis(ordered, np.column_stack([(counts - 1) // 2, counts // 2]), axis=1)
+    return np.where(counts, middles.mean(axis=1), 0)[:, None, None]
 
 
 def windows(values: np.ndarray) -> np.ndarray:

@@ -94,12 +94,16 @@ class Changes(NamedTuple):
 
 
 class _Bands(NamedTuple):
+    """Images [H,W] of one frame; and the variances of its fine and its coarse band in each cell, [h,w]."""
+
     gray: np.ndarray
     planes: np.ndarray
     fine: np.ndarray
     coarse: np.ndarray
     glows: np.ndarray
     texture: np.ndarray
+    fine_variance: np.ndarray
+    coarse_variance: np.ndarray
 
 
 class ChangeTracker:
@@ -153,17 +157,17 @@ class ChangeTracker:
             self._luma_change, self._difference = luma, difference
         return Changes(
             color=cell_means(now.planes),
-            fine=np.sqrt(cell_means(now.fine**2)),
-            coarse=np.sqrt(cell_means(now.coarse**2)),
+            fine=np.sqrt(now.fine_variance),
+            coarse=np.sqrt(now.coarse_variance),
             flat=cell_means((np.abs(now.fine) < NOISE / 2).astype(np.float32)),
             difference=difference,
             flow=cell_means(self.flow),
             shift=shift,
             residual=np.sqrt((cell_means(change**2) - shift**2).sum(axis=-1).clip(0)),
-            match=_correlation(now.coarse, coarse_before),
+            match=_correlation(now.coarse * coarse_before, now.coarse_variance, cell_means(coarse_before**2)),
             transient=transient,
-            fine_stays=_correlation(now.fine, earlier.fine) * ~self.covered,
-            coarse_stays=_correlation(now.coarse, earlier.coarse),
+            fine_stays=_correlation(now.fine * earlier.fine, now.fine_variance, earlier.fine_variance) * ~self.covered,
+            coarse_stays=_correlation(now.coarse * earlier.coarse, now.coarse_variance, earlier.coarse_variance),
             fine_before=np.sqrt(cell_means(fine_variance_before)),
             sparkle=sparkle,
             blip=np.sqrt(cell_means(np.maximum(-luma * last_luma, 0))),
@@ -183,7 +187,9 @@ class ChangeTracker:
         softer = cv2.blur(soft, _COARSE_BOXES[0])
         coarse = softer - cv2.blur(softer, _COARSE_BOXES[1])
         glows = cv2.inRange(small, np.zeros(3), np.full(3, GLOWING_LEVELS - 1.0)) == 0
-        return _Bands(cv2.convertScaleAbs(luma), planes, luma - soft, coarse, glows, _texture(soft))
+        fine = luma - soft
+        variances = cell_means(fine**2), cell_means(coarse**2)
+        return _Bands(cv2.convertScaleAbs(luma), planes, fine, coarse, glows, _texture(soft), *variances)
 
 
 def _covered_cells(overlay: np.ndarray | None, size: tuple[int, int]) -> np.ndarray:
@@ -218,6 +224,6 @@ def cell_means(values: np.ndarray) -> np.ndarray:
     return cv2.resize(values, None, fx=1 / CELL, fy=1 / CELL, interpolation=cv2.INTER_AREA)
 
 
-def _correlation(first: np.ndarray, second: np.ndarray) -> np.ndarray:
-    """Correlate two band-passed images in each cell; near 0 where they are flat."""
-    return cell_means(first * second) / (np.sqrt(cell_means(first**2) * cell_means(second**2)) + NOISE**2 / 4)
+def _correlation(product: np.ndarray, first_variance: np.ndarray, second_variance: np.ndarray) -> np.ndarray:
+    """Correlate two band-passed images in each cell, given their product [H,W]; near 0 where they are flat."""
+    return cell_means(product) / (np.sqrt(first_variance * second_variance) + NOISE**2 / 4)

@@ -53,7 +53,15 @@ def luma(frames: Tensor) -> Tensor:
 
 def frame_mean(values: Tensor) -> Tensor:
     """Mean over all dimensions but the batch, in float64: [N,...] -> [N]."""
-    return values.flatten(1).mean(dim=1, dtype=torch.float64)
+    rows = values.flatten(1)
+    if _suits_opencv(rows) and rows.numel():
+        return torch.tensor([cv2.mean(row[None])[0] for row in rows.numpy()], dtype=torch.float64)
+    return rows.mean(dim=1, dtype=torch.float64)
+
+
+def _suits_opencv(values: Tensor) -> bool:
+    """Whether OpenCV can take them, which is several times faster."""
+    return values.is_cpu and values.dtype == torch.float32 and not values.requires_grad
 
 
 def decibels(squared_error: Tensor) -> Tensor:
@@ -123,7 +131,7 @@ def _ssim_terms(first: Tensor, second: Tensor) -> tuple[Tensor, Tensor]:
 
 def _filtered(values: Tensor, kernel: Tensor) -> Tensor:
     """[N,C,H,W] filtered down and across with a kernel [K] of odd length, where it lies inside the frame."""
-    if values.is_cpu and values.dtype == torch.float32 and not values.requires_grad:  # OpenCV is several times faster
+    if _suits_opencv(values):
         planes, margin = values.contiguous().numpy(), len(kernel) // 2
         stacked = cv2.sepFilter2D(planes.reshape(-1, planes.shape[-1]), -1, kernel.numpy(), kernel.numpy())
         return torch.from_numpy(stacked).view(planes.shape)[..., margin:-margin, margin:-margin]
@@ -181,8 +189,7 @@ def grid_share(frames: Tensor) -> Tensor:
     NaN for frames smaller than 34 pixels, and for flat ones.
     """
     blocks = _grid_view(_laplacian(luma(frames)))
-    pattern = blocks.mean(dim=(2, 5)).square().flatten(1).mean(dim=1, dtype=torch.float64)
-    return pattern / blocks.square().flatten(1).mean(dim=1, dtype=torch.float64)
+    return frame_mean(_grid_pattern(blocks).square()) / frame_mean(blocks.square())
 
 
 def _laplacian(values: Tensor) -> Tensor:
@@ -197,12 +204,17 @@ def _without_grid(values: Tensor) -> Tensor:
     if min(height, width) < GRID_BLOCK:
         return values
     result = values.clone()
-    _grid_view(result).sub_(_grid_view(values).mean(dim=(2, 5), keepdim=True))
+    _grid_view(result).sub_(_grid_pattern(_grid_view(values)))
     if rest := width % GRID_BLOCK:
         result[..., -rest:] = _without_grid(values[..., -GRID_BLOCK:])[..., -rest:]
     if rest := height % GRID_BLOCK:
         result[..., -rest:, :] = _without_grid(values[..., -GRID_BLOCK:, :])[..., -rest:, :]
     return result
+
+
+def _grid_pattern(blocks: Tensor) -> Tensor:
+    """The mean cell of each block of a `_grid_view`. One axis at a time is four times as fast as both at once."""
+    return blocks.mean(dim=2, keepdim=True).mean(dim=5, keepdim=True)
 
 
 def _grid_view(values: Tensor) -> Tensor:

@@ -31,7 +31,7 @@ from vidgen.metrics.consistency import PatchFeatures
 from vidgen.metrics.identity import IdentityTracker, patch_features
 from vidgen.metrics.outlines import OutlineMeter
 from vidgen.metrics.score import Score
-from vidgen.metrics.temporal import Frames
+from vidgen.metrics.temporal import Frames, Meter
 from vidgen.streets.planning.egomotion import EgoMotion
 from vidgen.weights import hub
 
@@ -55,7 +55,7 @@ class InspectedFields(NamedTuple):
     motion: float
 
 
-class Finder:
+class Finder(Meter):
     """Inspects the output of `inputs`.
 
     Args:
@@ -92,8 +92,14 @@ class Finder:
         names = () if self._labels is None else self._labels.names
         return Inspector(shape, self._rate, names, self._identity, packaging=self._packaging, features=self._features)
 
-    def add(self, frames: Frames) -> None:
-        """Inspect the next frame."""
+    @property
+    def cuts(self) -> list[int]:
+        """The frames at which the reference changes scene; without footage as a reference, those of the video itself."""
+        inspector = self._reference or self._output
+        return [] if inspector is None else inspector.cuts
+
+    def add(self, frames: Frames) -> dict[str, float]:
+        """Inspect the next frame; returns no columns."""
         self._output = self._output or self._begin(frames)
         expected = self._labels.step(self._output, with_flow=self._reference is None) if self._labels else None
         seconds = self._inputs.times[self._num_frames]
@@ -106,6 +112,7 @@ class Finder:
             self._slower.add(frames.pixels["output"], seconds + 0.5 / self._rate)
         if self._labels is not None and self._reference is None and self._labels.classes is not None:
             self._outlines.add(self._labels.classes, self._output.tracker.flow, detectors.has_texture(changes))
+        return {}
 
     def finish(self) -> InspectedFields:
         """The scores, the findings, and what they rest on."""

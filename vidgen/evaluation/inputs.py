@@ -16,9 +16,9 @@ import numpy as np
 import torch
 from torch import Tensor
 
-from vidgen import progress
 from vidgen.data.sequences import check_numbers
 from vidgen.errors import InputError
+from vidgen.evaluation.scanning import scan
 from vidgen.media.clock import has_clock, timed
 from vidgen.media.frames import FOLDER_FRAME_RATE, FrameSource, ImageSource, VideoSource, list_sources, open_source
 from vidgen.media.labels import LabelTable
@@ -85,6 +85,7 @@ class Inputs:
         self.places = dict(places)
         self.size, self.num_frames = (0, 0), 0
         self._streams = {name: _opened(name, where, allow_truncated) for name, where in places.items()}
+        self._output = self._streams["output"]
         self._names = {name: name_of(stream) for name, stream in self._streams.items()}
         self.times = array("d", [0.0])
         self._fps, self._height, self._table, self._allow_trim = fps, height, table, allow_trim
@@ -140,20 +141,22 @@ class Inputs:
             if not self.num_frames:
                 self.size = common_size({name: frame.shape[:2] for name, frame in pixels.items()}, self._height)
             for name, content in self._contents.items():
-                content.update(pixels[name].tobytes())
+                content.update(np.ascontiguousarray(pixels[name]).data)
             self.num_frames += 1
             frames = {name: as_tensor(frame, self.size) for name, frame in pixels.items() if name != "labels"}
             yield temporal.Frames(**frames, pixels=pixels)
 
     def find_packaging(self) -> Packaging | None:
         """Find the output's bars and overlays, before the frames are read. Of a stream, only the beginning can be looked at."""
-        stream = self._streams["output"]
-        name = name_of(stream)
-        if isinstance(stream, FrameSource | Sequence | np.ndarray):
-            return find_packaging(progress.follow(pixels_of(stream, name), f"scanning {name}", self.expected_frames))
-        rest = pixels_of(stream, name)
-        beginning = [pixels.copy() for pixels in islice(rest, NUM_PROBE_FRAMES)]  # a generator may reuse its array
-        self._streams["output"] = chain(beginning, rest)
+        stream = self._output
+        if isinstance(stream, FrameSource):
+            packaging, self._output = scan(stream)
+            return packaging
+        frames = pixels_of(stream, name_of(stream))
+        if isinstance(stream, Sequence | np.ndarray):
+            return find_packaging(frames)
+        beginning = [pixels.copy() for pixels in islice(frames, NUM_PROBE_FRAMES)]  # a generator may reuse its array
+        self._output = chain(beginning, frames)
         return find_packaging(beginning)
 
     def in_step(self, stream: Iterable[Any]) -> Iterator[Any]:
@@ -161,7 +164,7 @@ class Inputs:
         return resampled(stream, self._fps, self._assumed_rate)
 
     def _timed_output(self) -> Iterator[Any]:
-        stream = self._streams["output"] if self._fps is None else self.in_step(self._streams["output"])
+        stream = self._output if self._fps is None else self.in_step(self._output)
         for start, end, frame in timed(stream, self.playing_rate):
             self.times[-1] = float(start)
             self.times.append(float(end))

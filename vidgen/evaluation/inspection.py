@@ -13,6 +13,7 @@ from vidgen import progress
 from vidgen.evaluation.content import MAX_BROKEN_FRAMES, Blanks, Content
 from vidgen.evaluation.fault_log import FaultLog
 from vidgen.evaluation.report import Finding
+from vidgen.evaluation.scanning import scan
 from vidgen.evaluation.shots import Expected, ShotJudge
 from vidgen.media.clock import timed
 from vidgen.media.frames import FrameSource
@@ -21,7 +22,7 @@ from vidgen.metrics.cells import WINDOW, length
 from vidgen.metrics.changes import Changes, ChangeTracker
 from vidgen.metrics.consistency import ConsistencyMeter, PatchFeatures, deliberate_cuts
 from vidgen.metrics.dither import remove_ordered_dither
-from vidgen.metrics.packaging import Packaging, find_packaging
+from vidgen.metrics.packaging import Packaging
 from vidgen.metrics.score import Score
 from vidgen.metrics.steadiness import SteadinessMeter
 
@@ -217,7 +218,7 @@ def inspect_video(source: FrameSource) -> tuple[Score, list[Finding]]:
     Raises:
         InputError: a frame cannot be read.
     """
-    packaging = find_packaging(frame.pixels for frame in progress.follow(source, f"scanning {source.name}", source.num_frames))
+    packaging, source = scan(source)
     inspector = Inspector(source.size, float(source.frame_rate), packaging=packaging)
     duration = 0.0
     for start, end, frame in progress.follow(timed(source, source.frame_rate), f"inspecting {source.name}", source.num_frames):

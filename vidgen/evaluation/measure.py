@@ -456,13 +456,11 @@ class _Evaluator:
 
         def row_of(frames: temporal.Frames) -> dict[str, float]:
             blank.append(frames.is_blank)
-            for observer in (sample, finder):
-                if observer is not None:
-                    observer.add(frames)
-            return {name: value for meter in meters for name, value in meter.add(frames).items()}
+            return {name: value for meter in every_meter for name, value in meter.add(frames).items()}
 
         with workers() as pool:
             meters, begin = self._meters(pool)
+            every_meter = [*filter(None, (sample, finder)), *meters]
             stream = progress.follow(
                 look_ahead(inputs, begin, FRAMES_AHEAD), f"measuring {name_of(result)}", inputs.expected_frames
             )
@@ -474,6 +472,8 @@ class _Evaluator:
             scores |= meter.scores()
         if self.needs_motion and self.flow_from is not None:
             scores["cuts"] = Score(float(len(cuts)), inputs.num_frames)
+        elif finder is not None:
+            cuts = finder.cuts
         reasons = temporal.verdict(scores)
         scores |= {} if sample is None else sample.scores()
         scores |= self._style_scores(result)

@@ -294,7 +294,7 @@ class Report(_Part):
     )
     findings: list[Finding] = Field(default_factory=list, description="the most severe first; empty for a clean video")
     inspection: Inspection | None = Field(default=None, description="absent if findings were not looked for")
-    cuts: list[int] = Field(default_factory=list, description="frames at which the reference changes scene")
+    cuts: list[int] = Field(default_factory=list, description="frames at which the reference, or else the video, changes scene")
     faults: list[str] = Field(
         default_factory=list, description="conditions of `fail_if` and `fail_on_findings` that hold, in words"
     )

@@ -131,14 +131,16 @@ def _people_tables(clips: Sequence[RatedClip]) -> Iterator[str]:
     rows = {
         "generated": [report for clip, report in reports.items() if clip not in real],
         "real": [reports[clip] for clip in real],
+        "real, held out": [reports[clip] for clip in real if clip.is_held_out],
         "real, GIF with ordered dither": [_as_gif(frames) for frames in real.values()],
         "real, GIF with error diffusion": [_inspected(dither(frames)) for frames in real.values()],
     }
-    yield _heading("rated clips", "with a finding", "other than of timing", "morphing")
+    yield _heading("rated clips", "with a finding", "other than of timing", "moderate or severe", "not judged", "morphing")
     for name, group in rows.items():
         found = list(map(_kinds, group))
         num_morphing = "-" if "GIF" in name else sum("morphing" in kinds for kinds in found)
-        yield _line(name, f"{sum(map(bool, found))} of {len(found)}", sum(bool(kinds - TIMING) for kinds in found), num_morphing)
+        counts = sum(bool(kinds - TIMING) for kinds in found), _num_alarms(group), sum(not each.is_judged for each in group)
+        yield _line(name, f"{sum(map(bool, found))} of {len(found)}", *counts, num_morphing)
     yield from _disagreement_table(reports)
 
 
@@ -184,15 +186,15 @@ def _ordinary_table(data: Path, num_frames: int) -> Iterator[str]:
         "held out": clean[2::3],
         "fresh": [Path(f"{path}[0:{num_frames}]") for path in fresh],
     }
-    yield _heading("ordinary clips", "with a finding other than of timing", "severe", "median steadiness", "lowest")
+    yield _heading("ordinary clips", "with a finding other than of timing", "moderate or severe", "median steadiness", "lowest")
     for name, paths in groups.items():
         reports = {path.stem: _inspected(path, consistency=True) for path in paths}
         wrong = [[each for each in report.findings if each.kind not in TIMING] for report in reports.values()]
-        num_severe = sum(any(each.severity == "severe" for each in findings) for findings in wrong)
+        num_alarms = sum(any(each.level for each in findings) for findings in wrong)
         scores = [report.steadiness for report in reports.values() if report.steadiness is not None]
         for clip, report in reports.items():
             click.echo(f"{clip}: {report.steadiness} {report.consistency} {report.list_findings()}", err=True)
-        yield _line(name, f"{sum(map(bool, wrong))} of {len(paths)}", num_severe, f"{np.median(scores):.0f}", f"{min(scores):.0f}")
+        yield _line(name, f"{sum(map(bool, wrong))} of {len(paths)}", num_alarms, f"{np.median(scores):.0f}", f"{min(scores):.0f}")
 
 
 def _packaging_table(paths: Sequence[Path], num_frames: int, height: int) -> Iterator[str]:
@@ -309,6 +311,10 @@ def _inspected(video: Path | Frames, *, consistency: bool = False, **options: An
 
 def _kinds(report: Report) -> set[str]:
     return {finding.kind for finding in report.findings}
+
+
+def _num_alarms(reports: Sequence[Report]) -> int:
+    return sum(any(finding.level for finding in report.findings) for report in reports)
 
 
 def _mean_steadiness(reports: Sequence[Report]) -> str:

@@ -9,18 +9,17 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from vidgen.evaluation.kinds import KINDS
+from vidgen.evaluation.kinds import KINDS, STUTTER_LOSS
 from vidgen.evaluation.report import MAX_HEAT, Finding
+from vidgen.evaluation.severity import severity_of, spoiled_share
 from vidgen.metrics.packaging import Packaging
+from vidgen.metrics.steadiness import LINGERING_STEPS
 
 MAX_GAP = 30
 """Frames; a fault that returns within about a second is one finding."""
-MIN_SEVERE_AREA = 0.04
-"""Share of the frame."""
-STUTTER_LOSS = 0.5
-"""Of a frame, which is lost if it is repeated or left out; one of a freeze is lost whole."""
 HALF_LOST_WARPING = 0.03
 """Share of the height."""
+_SEEN_WITHOUT_FLOW = ("frozen", "repeated_frames", "blank_frames")
 _EVERYWHERE = np.ones((1, 1))
 
 
@@ -87,32 +86,36 @@ class FaultLog:
         """Count the frames that are frozen or blank."""
         return sum(span.total for kind in ("frozen", "blank_frames") for span in self._spans.get((kind, None), ()))
 
-    def findings(self, times: Sequence[float], packaging: Packaging) -> list[Finding]:
-        """The most severe first.
+    def findings(self, times: Sequence[float], packaging: Packaging, is_unjudged: np.ndarray) -> list[Finding]:
+        """Describe each fault, before it is `graded`.
 
         Args:
             times: seconds at which each frame begins, and the end of the last.
             packaging: where the picture, which the heat maps cover, lies in the frames.
+            is_unjudged: bool for each frame; a fault that lies mostly in such frames is left out.
         """
-        findings = [
+        return [
             self._finding(kind, label, span, times, packaging)
             for (kind, label), spans in self._spans.items()
             for span in spans
             if span.count >= KINDS[kind].min_frames
+            if kind in _SEEN_WITHOUT_FLOW or is_unjudged[span.first : span.last + 1].mean() < 0.5
         ]
-        return sorted(findings, key=lambda each: (-each.level, -each.area * each.num_frames))
 
     def _finding(self, name: str, label: str | None, span: _Span, times: Sequence[float], packaging: Packaging) -> Finding:
         assert span.heat is not None
         kind = KINDS[name]
         amount = span.total if kind.unit == "frames" else span.total / span.count
         area = int(np.count_nonzero(span.heat)) / span.heat.size
-        severity = kind.severity(amount)
+        frame_seconds = (times[span.last + 1] - times[span.first]) / (span.last + 1 - span.first)
+        seconds = span.count * frame_seconds * (LINGERING_STEPS if kind.is_event else 1)
+        spoiled = spoiled_share(seconds / times[-1], area, kind.strength(amount))
         squared_levels = self._squared_levels.get(name)
         heat = span.heat if span.heat.size == 1 else np.pad(span.heat, packaging.margins(span.heat.shape))
         return Finding(
             kind=name,
-            severity="moderate" if severity == "severe" and area < MIN_SEVERE_AREA else severity,
+            severity=severity_of(spoiled),
+            spoiled=spoiled,
             start=times[span.first],
             end=times[span.last + 1],
             worst=times[span.worst],

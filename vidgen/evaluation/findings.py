@@ -18,6 +18,7 @@ from vidgen.evaluation.kinds import KINDS
 from vidgen.evaluation.options import Options
 from vidgen.evaluation.rates import SAME_RATE_RATIO
 from vidgen.evaluation.report import FORMULAS, Finding, Inspection
+from vidgen.evaluation.severity import graded, is_low, needs_a_reason
 from vidgen.evaluation.shots import MIN_FRAMES, Expected
 from vidgen.imaging.areas import flat_share
 from vidgen.media import labels, paths
@@ -131,7 +132,11 @@ class Finder(Meter):
         if inherited := [each for each in findings if any(_explains(other, each) for other in theirs)]:
             titles = ", ".join(dict.fromkeys(KINDS[each.kind].title for each in inherited))
             notes.append(f"Not counted, since the {self._flow_from} has it too: {titles}.")
-        if not output.num_inspected:
+        own = graded((each for each in findings if each not in inherited), _points(steadiness))
+        unjudged = float(output.unjudged().mean())
+        if unjudged:
+            notes.append(f"Frames overlap too little to find faults in {max(unjudged, 0.01):.0%} of it, as in a time lapse.")
+        elif not output.num_inspected:
             notes.append(f"Most checks need a shot of at least {MIN_FRAMES + 1} frames with some texture.")
         elif not output.content.moves:
             notes.append("Nothing moves: every frame shows the same image.")
@@ -147,6 +152,9 @@ class Finder(Meter):
             cuts=output.cuts,
             notes=notes,
             withheld=steadiness.reason,
+            steadiness_cause=output.steadiness_cause() if needs_a_reason(_points(steadiness), own) else None,
+            consistency_cause=output.consistency_cause() if is_low(_points(consistency)) else None,
+            unjudged=round(unjudged, 3),
             has_color=output.content.has_color,
             lost_color=lost_color,
             outlines_followed=self._outlines.followed(),
@@ -156,7 +164,6 @@ class Finder(Meter):
             consistency_withheld=None if consistency is None else consistency.reason,
             lacks_network=consistency is None and self._options.consistency is None,
         )
-        own = [each for each in findings if each not in inherited]
         return InspectedFields(_points(steadiness), own, inspection, _points(consistency), round(output.motion(), 1))
 
     def _steadiness(self, output: Inspector) -> tuple[Score, float | None]:
@@ -205,9 +212,10 @@ def _points(score: Score | None) -> float | None:
 
 
 def _explains(theirs: Finding, ours: Finding) -> bool:
-    """Whether the reference has the same fault. One with a remedy counts anyway, since removing it is a job of its own."""
+    """Whether the reference has the same fault, at least half as badly. One with a remedy counts anyway: it is to be removed."""
     overlap = min(theirs.end, ours.end) - max(theirs.start, ours.start)
-    is_alike = theirs.kind == ours.kind and theirs.level >= ours.level and overlap > MAJORITY * (ours.end - ours.start)
+    is_as_bad = 2 * (theirs.spoiled or 0) >= (ours.spoiled or 0)
+    is_alike = theirs.kind == ours.kind and is_as_bad and overlap > MAJORITY * (ours.end - ours.start)
     return is_alike and ours.remedy is None
 
 

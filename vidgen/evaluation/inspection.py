@@ -14,11 +14,12 @@ from vidgen.evaluation.content import MAX_BROKEN_FRAMES, Blanks, Content
 from vidgen.evaluation.fault_log import FaultLog
 from vidgen.evaluation.report import Finding
 from vidgen.evaluation.scanning import scan
+from vidgen.evaluation.severity import SEVERE, graded
 from vidgen.evaluation.shots import Expected, ShotJudge
 from vidgen.media.clock import timed
 from vidgen.media.frames import FrameSource
 from vidgen.metrics import detectors
-from vidgen.metrics.cells import WINDOW, length
+from vidgen.metrics.cells import WINDOW, averaged, length
 from vidgen.metrics.changes import Changes, ChangeTracker
 from vidgen.metrics.consistency import ConsistencyMeter, PatchFeatures, deliberate_cuts
 from vidgen.metrics.dither import remove_ordered_dither
@@ -79,6 +80,7 @@ class Inspector:
         self._blanks = Blanks(self.faults)
         self._meter = SteadinessMeter()
         self._consistency = None if features is None else ConsistencyMeter(features, self.tracker.size, rate, self.tracker.covered)
+        self._is_apart = array("b")  # for each frame: whether it has little in common with the one before it
         self._moved_pixels = 0.0
         self._frame = -1
         self._previous: Changes | None = None
@@ -90,6 +92,11 @@ class Inspector:
         """Frames that the detectors have seen, and that have texture."""
         return self._shots.num_inspected
 
+    @property
+    def is_at_cut(self) -> bool:
+        """Whether the last frame has begun another shot."""
+        return self.cuts[-1:] == [self._frame]
+
     def add(self, pixels: np.ndarray, expected: Expected | None = None, seconds: float | None = None) -> Changes:
         """Take the next frame, uint8 [H,W,3], which is shown from a time on."""
         pixels = remove_ordered_dither(self.packaging.crop(pixels))
@@ -98,6 +105,7 @@ class Inspector:
         self.content.add(changes.color)
         self._blanks.add(self._frame, changes, self._previous)
         self._add_step(changes, expected)
+        self._is_apart.append(self.is_at_cut or detectors.overlaps_little(changes))
         self._previous = changes
         if self._consistency is not None:
             self._consistency.add(self._frame, self.times[-1], pixels, changes, self.tracker.flow)
@@ -106,7 +114,7 @@ class Inspector:
         return changes
 
     def finish(self, seconds: float | None = None) -> list[Finding]:
-        """The findings after the last frame, which is shown until a time; the most severe first."""
+        """The findings after the last frame, which is shown until a time; they are yet to be `graded`."""
         self._advance(seconds)
         self._end_repeats()
         self._shots.finish(self._frame)
@@ -117,7 +125,11 @@ class Inspector:
         if self._consistency is not None:
             for morphing in self._consistency.morphings(deliberate_cuts(self.cuts, self.times)):
                 self._note_change("morphing", *morphing)
-        return self.faults.findings(self.times, self.packaging)
+        return self.faults.findings(self.times, self.packaging, self.unjudged())
+
+    def unjudged(self) -> np.ndarray:
+        """Find the frames around which most overlap too little to tell a fault from what was filmed; bool [T]."""
+        return averaged(np.array(self._is_apart)) > 0.5
 
     def steadiness(self, slower: Inspector | None = None) -> Score:
         """After `finish`: the score of `vidgen.metrics.steadiness`, or why it is withheld.
@@ -127,7 +139,7 @@ class Inspector:
         """
         if self._shots.num_ablaze > self.num_inspected / 2:
             return Score.missing("it shows little but flames")
-        lost_share = self.faults.num_lost_frames() / (self._frame + self._num_joined)
+        lost_share = self._share_of(self.faults.num_lost_frames())
         if not self.content.has_color:
             lost_share += COLORLESS_LOSS
         score = (slower or self)._meter.score(min(lost_share, 1))
@@ -139,13 +151,31 @@ class Inspector:
             return None
         if not self.content.moves:
             return Score.missing("nothing moves")
-        stalled_share = self.faults.num_stalled_frames() / (self._frame + self._num_joined)
-        return self._consistency.score(deliberate_cuts(self.cuts, self.times), min(stalled_share, 1))
+        return self._consistency.score(deliberate_cuts(self.cuts, self.times), self._share_of(self.faults.num_stalled_frames()))
+
+    def steadiness_cause(self) -> str:
+        """Say what lowers the steadiness most, if there is one."""
+        if self.unjudged().mean() > SEVERE:
+            return "its frames overlap too little"
+        kept = 100 * (1 - self._share_of(self.faults.num_lost_frames()))
+        return "its motion stalls, skips or sticks" if kept < (self._meter.score(0).value or 0) else self._meter.cause()
+
+    def consistency_cause(self) -> str:
+        """Say what lowers the consistency most, if there is one."""
+        assert self._consistency is not None
+        edits = deliberate_cuts(self.cuts, self.times)
+        kept = 100 * (1 - self._share_of(self.faults.num_stalled_frames()))
+        if kept < (self._consistency.score(edits, 0).value or 0):
+            return "it is partly frozen or blank"
+        return f"things change their look, most at {self.times[self._consistency.worst_frame(edits)]:.1f} s"
 
     def motion(self) -> float:
         """After `finish`: the mean speed of the fastest cells, in percent of the picture's shorter side per second."""
         seconds = self.times[-2] - self.times[0]
         return 100 * self._moved_pixels / min(self.tracker.size) / seconds if seconds > 0 else 0.0
+
+    def _share_of(self, num_frames: float) -> float:
+        return min(num_frames / (self._frame + self._num_joined), 1)
 
     def _note_change(self, kind: str, first: int, last: int, heat: np.ndarray) -> None:
         """Note a change that takes several frames, and shows in the last of them."""
@@ -225,4 +255,5 @@ def inspect_video(source: FrameSource) -> tuple[Score, list[Finding]]:
         inspector.add(frame.pixels, seconds=float(start))
         duration = float(end)
     findings = inspector.finish(duration)
-    return inspector.steadiness(), findings
+    steadiness = inspector.steadiness()
+    return steadiness, graded(findings, steadiness.value)

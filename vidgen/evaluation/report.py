@@ -51,6 +51,8 @@ STEADINESS, CONSISTENCY, MOTION = "steadiness", "consistency", "motion"
 INSPECTED_SCORES = (STEADINESS, CONSISTENCY, MOTION)
 FORMULAS = {STEADINESS: 2, CONSISTENCY: 1, MOTION: 1}
 """The version of each score. Raise it with any change after which stored values no longer compare with new ones."""
+MAX_UNJUDGED = 0.5
+"""Share of the frames; with more, a video is not judged as a whole."""
 MAX_HEAT = 9
 """Heat maps are stored as rows of digits."""
 _GATE = re.compile(r"\s*([\w@/]+)\s*(<=|>=|<|>)\s*(\S+)\s*")
@@ -138,6 +140,9 @@ class Finding(_Part):
 
     kind: str = Field(description=", ".join(KINDS))
     severity: Severity
+    spoiled: float | None = Field(
+        default=None, ge=0, le=1, description="share of the video that it spoils, by time, area and strength; gives the severity"
+    )
     start: NonNegativeFloat
     end: NonNegativeFloat
     worst: NonNegativeFloat
@@ -183,6 +188,9 @@ class Inspection(_Part):
     cuts: list[int] = Field(description="frames at which the video itself changes scene")
     notes: list[str]
     withheld: str | None = Field(default=None, description="why there is no steadiness")
+    steadiness_cause: str | None = Field(default=None, description="why the steadiness is low, if no finding says so")
+    consistency_cause: str | None = Field(default=None, description="why the consistency is low")
+    unjudged: float = Field(default=0.0, ge=0, le=1, description="share of the frames that overlap too little to show faults")
     has_color: bool = Field(default=True, description="false for shades of one color, in which color cannot flicker")
     lost_color: bool = Field(default=False, description="whether the steadiness is withheld only because the reference has color")
     outlines_followed: float | None = Field(
@@ -342,7 +350,9 @@ class Report(_Part):
     def is_judged(self) -> bool:
         """Whether the video shows enough for a lack of findings to mean that it is steady."""
         inspection = self.inspection
-        return inspection is not None and inspection.num_inspected > 0 and (inspection.withheld is None or inspection.lost_color)
+        if inspection is None or not inspection.num_inspected or inspection.unjudged > MAX_UNJUDGED:
+            return False
+        return inspection.withheld is None or inspection.lost_color
 
     @property
     def compared(self) -> dict[str, Report]:

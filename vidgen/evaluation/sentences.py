@@ -9,6 +9,7 @@ import numpy as np
 from vidgen.errors import printable
 from vidgen.evaluation.kinds import KINDS
 from vidgen.evaluation.report import STEADINESS, Finding, Inspection, Report
+from vidgen.evaluation.severity import is_low
 from vidgen.evaluation.standings import Standings, short_names
 from vidgen.system.platforms import quoted
 
@@ -35,7 +36,7 @@ def answer(report: Report) -> list[str]:
     if len(lines) > room:
         lines[room - 1 :] = [f"Also: {', '.join(group[0].title for group in groups[room - 1 :])}."]
     remarks = [f"Note: {remark}." for remark in report.verdict.remarks]
-    lines += [*inspection.notes, *_against_reference(report, inspection), *remarks]
+    lines += [*_beyond_the_score(report), *inspection.notes, *_against_reference(report, inspection), *remarks]
     if report.steadiness is not None and not inspection.has_color:
         lines.append("It has no color, so only brightness and texture count.")
     unchecked = [] if inspection.motion_from or report.provenance.source else ["motion against a source"]
@@ -79,18 +80,33 @@ def sentence(finding: Finding, num_others: int = 0) -> str:
 def _conclusion(report: Report, inspection: Inspection) -> str:
     num_frames = report.provenance.num_frames
     length = f"{_counted(num_frames, 'frame')} ({_time(inspection.duration or num_frames / inspection.frame_rate)})"
-    score = "" if report.steadiness is None else f" Steadiness {report.steadiness:.0f} of 100."
+    score = "" if report.steadiness is None else _score("Steadiness", report.steadiness, inspection.steadiness_cause)
     if inspection.withheld is not None:
         score = f" No steadiness score, since {inspection.withheld}."
     if report.consistency is not None:
-        score += f" Consistency {report.consistency:.0f} of 100."
+        score += _score("Consistency", report.consistency, inspection.consistency_cause)
     elif inspection.consistency_withheld and report.steadiness is not None:
         score += f" No consistency score, since {inspection.consistency_withheld}."
+    scores_low = is_low(report.steadiness) or is_low(report.consistency)
     if report.findings:
-        return f"Not steady: {_counted(len(report.findings), 'finding')} in {length}.{score}"
+        is_mostly_steady = report.is_judged and not scores_low and not any(finding.level for finding in report.findings)
+        return f"{'Mostly' if is_mostly_steady else 'Not'} steady: {_counted(len(report.findings), 'finding')} in {length}.{score}"
     if not report.is_judged:
         return f"Cannot tell from {length}.{score}"
+    if scores_low:
+        return f"Restless, although no single fault stands out in {length}.{score}"
     return f"Steady: no flicker, boiling or sticking texture, stutter, popping or drift found in {length}.{score}"
+
+
+def _score(name: str, points: float, cause: str | None) -> str:
+    return f" {name} {points:.0f} of 100" + (f", since {cause}." if cause else ".")
+
+
+def _beyond_the_score(report: Report) -> list[str]:
+    """Explain a high steadiness beside findings that are more than slight."""
+    kinds = [KINDS[each.kind] for each in report.findings if each.level and each.kind in KINDS]
+    titles = " or ".join(dict.fromkeys(kind.title for kind in kinds if not kind.lowers_steadiness))
+    return [f"Steadiness does not count {titles}."] if titles and report.steadiness and not is_low(report.steadiness) else []
 
 
 def _against_reference(report: Report, inspection: Inspection) -> list[str]:

@@ -117,6 +117,10 @@ class ConsistencyMeter:
             return Score.missing(f"nothing can be followed for {INTERVAL_SECONDS} s")
         return Score(float(100 * (1 - stalled_share) / (1 + (np.mean(distances) / HALF) ** 2)), len(distances))
 
+    def worst_frame(self, edits: Sequence[int]) -> int:
+        """Find the frame by which things have changed most, in a video that has a score."""
+        return max((each for each in self._intervals if _is_one_shot(each, edits)), key=lambda each: each.distance).last
+
     def morphings(self, edits: Sequence[int]) -> list[Morphing]:
         """List the changes of identity that no edit explains."""
         return [each for each in self._morphings if _is_one_shot(each, edits)]

@@ -34,11 +34,19 @@ FAINT_LEVELS = NOISE
 MIN_STEPS = 6
 MIN_CONTRAST_LEVELS = 1.5
 """Below it, rounding and compression decide the ratio."""
+CAUSES = (
+    "light or color wavers",
+    "texture is redrawn from frame to frame",
+    "shapes change faster than their motion explains",
+    "the picture jumps",
+)
+"""The parts of `unrest`, and `jump`."""
+LOW_CONTRAST_LEVELS = 2 * MIN_CONTRAST_LEVELS
 _TINY = 1e-12
 
 
 class SteadinessMeter:
-    """Takes the steps of a video, without cuts and repeated frames, and keeps three numbers of each."""
+    """Takes the steps of a video, without cuts and repeated frames, and keeps a few numbers of each."""
 
     def __init__(self) -> None:
         self._recent: deque[Changes] = deque(maxlen=2)
@@ -52,8 +60,7 @@ class SteadinessMeter:
 
     def score(self, lost_share: float) -> Score:
         """The steadiness, or the reason why there is none."""
-        last = _row(self._recent[0], self._recent[-1], self._recent[0]) if self._recent else ()
-        unrests, contrasts, changes = np.reshape([*self._rows, *last], (-1, 3)).T
+        unrests, contrasts, changes, *_ = self._columns()
         if len(changes) < MIN_STEPS:
             return Score.missing(f"it has fewer than {MIN_STEPS + 1} frames that follow each other")
         weights = np.minimum(changes, np.quantile(changes, FULL_WEIGHT_QUANTILE)) + _TINY
@@ -64,12 +71,21 @@ class SteadinessMeter:
         calm = np.average(1 / (1 + lingering / HALF**2), weights=weights)
         return Score(float(100 * (1 - lost_share) * calm), len(changes))
 
+    def cause(self) -> str:
+        """Say what the unrest of a video that has a score mostly is."""
+        _, contrasts, _, *parts = self._columns()
+        largest = CAUSES[np.square(parts).sum(axis=1).argmax()]
+        return f"{largest}, against little contrast" if contrasts.mean() < LOW_CONTRAST_LEVELS else largest
+
+    def _columns(self) -> np.ndarray:
+        last = _row(self._recent[0], self._recent[-1], self._recent[0]) if self._recent else ()
+        return np.reshape([*self._rows, *last], (-1, 3 + len(CAUSES))).T
+
 
 def unrest(before: Changes, step: Changes, after: Changes) -> np.ndarray:
-    """Gray levels [h,w] by which a step changes each cell along the flow, as far as real things do not.
+    """Gray levels [3,h,w] by which a step changes each cell along the flow, as far as real things do not.
 
-    It is the root of the summed squares of light that changes unevenly in time, texture that lasts one frame, a share of all other
-    change of texture, and the noise of rounding, which makes a darker video a little worse.
+    They are those of light that changes unevenly in time, of texture that lasts one frame, and a share of all other change.
     """
     bend = (2 * step.shift - before.shift - after.shift) / 3  # 0 in a fade; in random flicker, as large as the steps
     tint = length(step.shift[..., 1:]) - np.abs(step.shift[..., 0])  # a fade takes colors along
@@ -78,7 +94,7 @@ def unrest(before: Changes, step: Changes, after: Changes) -> np.ndarray:
     sparkle = np.mean([each.soft_sparkle for each in (before, step, after)], axis=0)
     redrawn_variance = (transient - sparkle.clip(0)).clip(0)
     gradual = GRADUAL_WEIGHT * step.soft_residual
-    return np.sqrt(light**2 + redrawn_variance + gradual**2 + (NOISE / 2) ** 2)
+    return np.stack([light, np.sqrt(redrawn_variance), gradual])
 
 
 def jump(before: Changes, step: Changes, after: Changes) -> np.ndarray:
@@ -92,15 +108,19 @@ def contrast(step: Changes) -> np.ndarray:
     return np.sqrt(step.coarse * np.sqrt(step.lasting.clip(0)))
 
 
-def _row(before: Changes, step: Changes, after: Changes) -> tuple[float, float, float]:
-    """The unrest and the contrast of a frame, and its largest change. Flat cells have no weight."""
+def _row(before: Changes, step: Changes, after: Changes) -> tuple[float, ...]:
+    """The unrest and the contrast of a frame, its largest change, and its `CAUSES`. Flat cells have no weight."""
     contrasts = contrast(step)
     weights = contrasts * np.minimum(before.match, after.match).clip(0) ** SHAPE_EXPONENT + _TINY
     jumped = np.sqrt(np.average(jump(before, step, after) ** 2, weights=weights))  # which strikes the eye even if it is small
+    parts = unrest(before, step, after)
+    levels = np.sqrt((parts**2).sum(axis=0) + (NOISE / 2) ** 2)  # the noise of rounding makes a darker video a little worse
     return (
-        np.hypot(_typical(unrest(before, step, after), weights), jumped),
+        np.hypot(_typical(levels, weights), jumped),
         _typical(contrasts, weights),
         float(step.difference.max()),
+        *(_typical(part, weights) for part in parts),
+        jumped,
     )
 
 

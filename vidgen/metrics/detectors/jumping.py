@@ -85,8 +85,7 @@ def _pops(changes: Changes) -> tuple[np.ndarray, np.ndarray]:
     nearby = np.maximum(unexplained, np.stack([cv2.blur(frame, (3, 3)) for frame in unexplained]))
     usual = _largest_around(nearby)
     pops = (unexplained > POP_LEVELS) & (unexplained > POP_RATIO * usual) & (changes.residual > UNEVEN_POP_LEVELS)
-    frame_speed = frame_medians(length(changes.flow))
-    pops &= np.maximum(_usual_speed(changes), frame_speed) < MAX_SPEED
+    pops &= _usual_speed(changes) < MAX_SPEED
     return unexplained, regions(_without_border(pops), MIN_POP_CELLS / pops[0].size)
 
 
@@ -95,7 +94,7 @@ def _flashes(changes: Changes) -> np.ndarray:
     _, blip = neighbors(np.minimum(changes.blip, changes.difference), 1)  # a frame's own shows in the next step
     usual = np.maximum(*neighbors(largest_nearby(blip, FLASH_REACH_CELLS), 1))
     flashes = (blip > FLASH_LEVELS) & (blip > FLASH_RATIO * usual) & (changes.residual > UNEVEN_POP_LEVELS)
-    return _without_border(flashes) & (frame_medians(length(changes.flow)) < MAX_SPEED)
+    return _without_border(flashes)
 
 
 def _without_border(cells: np.ndarray) -> np.ndarray:

@@ -1,12 +1,13 @@
-"""Where a shot ends: at a cut, or at a blank frame."""
+"""Where a shot ends: at a cut, at a blank frame, or where frames hardly overlap."""
 
 from __future__ import annotations
 
 import numpy as np
 
 from vidgen.imaging.cuts import CutRule
+from vidgen.metrics.cells import length
 from vidgen.metrics.changes import Changes
-from vidgen.metrics.detectors.cues import change_along_flow, has_texture, is_lit
+from vidgen.metrics.detectors.cues import MAX_SPEED, TRACKED, change_along_flow, has_texture, is_lit
 from vidgen.metrics.detectors.evidence import wide_area
 
 BLANK_LEVELS = 4.0
@@ -17,6 +18,8 @@ CUT_LEVELS = 10.0
 """By which a cut changes a cell."""
 UNRELATED = 0.75
 """The most correlation that flow makes of two scenes."""
+LOST_SHARE = 0.25
+"""Of the cells with texture. A fast pan loses fewer: those that enter the frame."""
 SAME_LAYOUT = 0.6
 """Correlation of the brightness of all cells, from which two frames show the same things."""
 
@@ -32,6 +35,12 @@ def is_cut(frame: Changes, last: Changes | None) -> bool:
         return False
     changed = frame.difference > CUT_LEVELS
     return bool(changed.mean() > wide_area(is_lit(frame).mean()) and np.median(frame.match[changed]) < UNRELATED)
+
+
+def overlaps_little(frame: Changes) -> bool:
+    """Whether the picture moves so far that the flow loses much of it, as in a time lapse or a whip pan."""
+    is_lost = frame.match[has_texture(frame)] < TRACKED
+    return bool(length(frame.flow).mean() > MAX_SPEED and is_lost.sum() > LOST_SHARE * is_lost.size)
 
 
 def is_sudden(frame: Changes, last: Changes) -> bool:

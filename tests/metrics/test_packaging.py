@@ -1,4 +1,4 @@
-"""Bars, borders, captions, size and dither change no score."""
+"""Bars, borders, size and dither hardly change the steadiness. A caption hides some flicker, and H.264 removes some."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ def test_bars_of_any_depth_are_found_to_the_pixel(seed: int) -> None:
 
 @pytest.mark.long
 @pytest.mark.parametrize("seed", range(3))
-def test_no_packaging_changes_the_steadiness(seed: int, tmp_path: Path) -> None:
+def test_bars_size_and_dither_keep_the_steadiness_and_a_caption_that_of_the_rest(seed: int, tmp_path: Path) -> None:
     random = np.random.default_rng(seed)
     frames = corrupt.exposure(pan(10, speed=random.integers(1, 4)), random.uniform(1, 4))
     frames = corrupt.blotches(frames, random.uniform(0, 3))
@@ -69,7 +69,7 @@ def test_no_packaging_changes_the_steadiness(seed: int, tmp_path: Path) -> None:
 
 @pytest.mark.long
 def test_compression_costs_a_steady_video_nothing(tmp_path: Path) -> None:
-    """A flickering one may gain, since the encoder removes some of its flicker."""
+    """A flickering one gains up to 10 points, since the encoder removes some of its flicker."""
     compressed = inspect(saved(tmp_path / "video.mp4", pan()))
     assert compressed.steadiness == pytest.approx(inspect(pan()).steadiness, abs=MIN_DIFFERENCE)
     assert compressed.findings == []

@@ -126,7 +126,8 @@ def test_a_black_frame_and_unrelated_frames_are_not_excused_as_cuts():
     frames = pan()
     frames[7] = 0
     assert kinds(frames) == ["broken_frames"]
-    assert kinds([frame[::-1] if t % 2 else frame for t, frame in enumerate(pan(8))]) == ["broken_frames"]
+    unrelated = inspect([frame[::-1] if t % 2 else frame for t, frame in enumerate(pan(8))], fail_on_findings=True)
+    assert (unrelated.inspection.unjudged, unrelated.faults) == (1, ["its steadiness could not be judged"])
 
 
 @pytest.mark.parametrize("frames", [pan(1), pan(2), np.full_like(pan(8), 128), pan(8)[:, :1, :1]], ids=["1", "2", "gray", "pixel"])

@@ -20,7 +20,7 @@ _GROUPS: Mapping[str, Mapping[str, str]] = {
         USUAL_HEADING: "open table consistency rank_by source target fast csv fail_if fail_on_findings out overwrite",
         "Other metrics": "metrics list_metrics identity reference_set styles pretrained strict",
         "Optical flow": "flow flow_weights flow_from strides cache no_cache",
-        "Segmentation": "label_maps label_encoding segmenter segmenter_range segmenter_classes",
+        "Segmentation": "instances annotations label_maps label_encoding segmenter segmenter_range segmenter_classes",
     },
     "label": {USUAL_HEADING: "out find click not box street preview overlay instances open overwrite"},
     "edit": {USUAL_HEADING: "out remove blur pixelate background move select cutout preview open overwrite"},

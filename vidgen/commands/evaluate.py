@@ -66,7 +66,7 @@ class Evaluate(ClipTask):
 
     Several videos, or a folder of them, are ranked by steadiness or consistency. Two folders are compared clip by clip.
 
-    With -o, write the scores of each video; --source, --target and --label-maps are then folders with one file for each.
+    With -o, write the scores of each video; --source, --target and the maps are then folders with one file for each.
     """
 
     examples = (
@@ -85,6 +85,10 @@ class Evaluate(ClipTask):
     """The input video that OUTPUT was translated from."""
     target: Annotated[Source | None, Option("INPUT", several="each")] = None
     """Ground truth: the paired real video."""
+    instances: Annotated[Source | None, Option("INPUT", several="each")] = None
+    """Instance maps or masks, to check that each object keeps its look."""
+    annotations: Annotated[Path | None, Option("FOLDER", several="never")] = None
+    """Take the objects from the annotations that were written with a street."""
     open_: Annotated[bool, Option(several="never")] = False
     """Write a page that shows the findings, and open it."""
     table: Annotated[bool, Option(several="never")] = False
@@ -155,9 +159,11 @@ class Evaluate(ClipTask):
     """Print the JSON schema of --json and exit."""
 
     def unused(self) -> Unused:
-        """What belongs to an absent segmenter."""
+        """What belongs to an absent segmenter, or to absent label maps."""
         if self.segmenter is None and self.label_maps is None:
-            yield "without a `segmenter`", ("segmenter_range", "segmenter_classes", "label_encoding")
+            yield "without a `segmenter`", ("segmenter_range", "segmenter_classes")
+            if self.source is None:
+                yield "without label maps", ("label_encoding",)
 
     @pydantic.model_validator(mode="before")
     @classmethod
@@ -288,6 +294,8 @@ class Evaluate(ClipTask):
             "target": self.target,
             "reference_set": self.reference_set,
             "label_maps": self.label_maps,
+            "instances": self.instances,
+            "annotations": self.annotations,
             "styles": self.styles,
             "metrics": self.metrics,
             "strides": _listed(self.strides),

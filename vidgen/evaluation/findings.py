@@ -2,44 +2,32 @@
 
 from __future__ import annotations
 
-import logging
-from collections.abc import Iterator
 from functools import partial
-from pathlib import Path
 from typing import NamedTuple
 
-import cv2
 import numpy as np
 
-from vidgen.errors import InputError
-from vidgen.evaluation.inputs import FramesLike, Inputs
+from vidgen.evaluation.inputs import Inputs
 from vidgen.evaluation.inspection import Inspector
 from vidgen.evaluation.kinds import KINDS
+from vidgen.evaluation.maps import InstanceMaps, LabelMaps
+from vidgen.evaluation.objects.meter import ObjectMeter
 from vidgen.evaluation.options import Options
 from vidgen.evaluation.rates import SAME_RATE_RATIO
-from vidgen.evaluation.report import FORMULAS, Finding, Inspection
+from vidgen.evaluation.report import FORMULAS, Finding, FollowedObject, Inspection
 from vidgen.evaluation.severity import graded, is_low, needs_a_reason
 from vidgen.evaluation.shots import MIN_FRAMES, Expected
 from vidgen.imaging.areas import flat_share
-from vidgen.media import labels, paths
-from vidgen.media.frames import Frame
-from vidgen.media.label_recognition import recognize, sample_frames
-from vidgen.media.label_restoration import open_label_maps
-from vidgen.media.places import table_path
 from vidgen.metrics import detectors
-from vidgen.metrics.changes import CELL, cell_means
 from vidgen.metrics.consistency import PatchFeatures
 from vidgen.metrics.identity import IdentityTracker, patch_features
 from vidgen.metrics.outlines import OutlineMeter
 from vidgen.metrics.score import Score
 from vidgen.metrics.temporal import Frames, Meter
-from vidgen.streets.planning.egomotion import EgoMotion
 from vidgen.weights import hub
 
-log = logging.getLogger(__name__)
-
-MAJORITY = 0.7
-"""Share of the pixels that decides what a cell or a frame is."""
+SHARED_TIME = 0.7
+"""Of a finding, during which the reference must have it too."""
 FLAT_SHARE = 0.9
 """Of the pixels of a label map, which equal their neighbor."""
 PLAIN_COLOR_LEVELS = 8.0
@@ -54,6 +42,7 @@ class InspectedFields(NamedTuple):
     inspection: Inspection
     consistency: float | None
     motion: float
+    objects: list[FollowedObject] | None
 
 
 class Finder(Meter):
@@ -68,11 +57,13 @@ class Finder(Meter):
         self._rate = float(inputs.playing_rate)
         self._identity = IdentityTracker(hub.load(hub.DINOV2), self._rate) if options.identity else None
         self._features = _consistency_features(options)
+        self._instances = InstanceMaps(options, inputs) if options.has_instances else None
         self._packaging = inputs.find_packaging()
         self._output: Inspector | None = None
         self._slower: _SlowerCopy | None = None
         self._reference: Inspector | None = None
-        self._labels: _LabelMaps | None = None
+        self._labels: LabelMaps | None = None
+        self._objects: ObjectMeter | None = None
         self._notes: list[str] = []
         self._outlines = OutlineMeter()
         self._num_frames = 0
@@ -81,7 +72,7 @@ class Finder(Meter):
         options, shape = self._options, first.pixels["output"].shape
         is_labels = options.source is not None and _is_label_map(first.pixels["source"])
         where = options.label_maps or (options.source if is_labels or options.labels else None)
-        self._labels = None if where is None else _LabelMaps.open(where, options, self._inputs)
+        self._labels = None if where is None else LabelMaps.open(where, options, self._inputs)
         is_labels |= self._labels is not None and where is options.source
         if self._flow_from == "target" or (self._flow_from and not is_labels):
             self._reference = Inspector(shape, self._rate, packaging=self._packaging)
@@ -91,7 +82,10 @@ class Finder(Meter):
             rate = float(options.compare_fps)
             self._slower = _SlowerCopy(Inspector(shape, rate, packaging=self._packaging), rate)
         names = () if self._labels is None else self._labels.names
-        return Inspector(shape, self._rate, names, self._identity, packaging=self._packaging, features=self._features)
+        output = Inspector(shape, self._rate, names, self._identity, packaging=self._packaging, features=self._features)
+        if self._instances or self._labels:
+            self._objects = ObjectMeter(output, self._rate, (self._instances and self._instances.names) or names)
+        return output
 
     @property
     def cuts(self) -> list[int]:
@@ -113,7 +107,17 @@ class Finder(Meter):
             self._slower.add(frames.pixels["output"], seconds + 0.5 / self._rate)
         if self._labels is not None and self._reference is None and self._labels.classes is not None:
             self._outlines.add(self._labels.classes, self._output.tracker.flow, detectors.has_texture(changes))
+        if self._objects is not None:
+            self._objects.add(frames.pixels["output"], *self._maps_of_objects(frames))
         return {}
+
+    def _maps_of_objects(self, frames: Frames) -> tuple[np.ndarray | None, np.ndarray | None]:
+        """The next instance map and its classes. Those of annotations come first, since they are what was drawn."""
+        classes = None if self._labels is None else self._labels.whole
+        if self._instances is None:
+            return None, classes
+        instances, annotated = self._instances.step(frames.pixels["output"].shape[:2])
+        return instances, annotated if self._instances.names else classes
 
     def finish(self) -> InspectedFields:
         """The scores, the findings, and what they rest on."""
@@ -123,6 +127,10 @@ class Finder(Meter):
         for frame, share, heat in self._outlines.sliding():
             output.faults.note("sliding", frame, share, heat)
         findings = output.finish(duration)
+        if self._instances is not None:
+            self._instances.finish()
+        objects, changes = (None, []) if self._objects is None else self._objects.finish()
+        findings += changes
         steadiness, compared_rate = self._steadiness(output)
         consistency = output.consistency()
         lost_color = steadiness.value is not None and self._has_lost_color(output)
@@ -164,7 +172,7 @@ class Finder(Meter):
             consistency_withheld=None if consistency is None else consistency.reason,
             lacks_network=consistency is None and self._options.consistency is None,
         )
-        return InspectedFields(_points(steadiness), own, inspection, _points(consistency), round(output.motion(), 1))
+        return InspectedFields(_points(steadiness), own, inspection, _points(consistency), round(output.motion(), 1), objects)
 
     def _steadiness(self, output: Inspector) -> tuple[Score, float | None]:
         """Score the video, and tell at which lower rate it was scored too.
@@ -215,63 +223,10 @@ def _explains(theirs: Finding, ours: Finding) -> bool:
     """Whether the reference has the same fault, at least half as badly. One with a remedy counts anyway: it is to be removed."""
     overlap = min(theirs.end, ours.end) - max(theirs.start, ours.start)
     is_as_bad = 2 * (theirs.spoiled or 0) >= (ours.spoiled or 0)
-    is_alike = theirs.kind == ours.kind and is_as_bad and overlap > MAJORITY * (ours.end - ours.start)
+    is_alike = theirs.kind == ours.kind and is_as_bad and overlap > SHARED_TIME * (ours.end - ours.start)
     return is_alike and ours.remedy is None
 
 
 def _is_label_map(pixels: np.ndarray) -> bool:
     """Whether a frame consists of several areas of one color each; a blank one is more likely the start of a fade."""
     return bool(flat_share(pixels) > FLAT_SHARE and np.ptp(pixels, axis=(0, 1)).any())
-
-
-class _LabelMaps:
-    """Label maps whose classes have names, and the camera that they show if they are of a street.
-
-    Attributes:
-        classes: of the last map, at the size of `step`; None once the maps have ended.
-    """
-
-    def __init__(self, frames: Iterator[Frame], table: labels.LabelTable) -> None:
-        self._frames, self._table, self._has_ended = frames, table, False
-        self.names, self.camera = table.names, EgoMotion.of(table.names)
-        self.classes: np.ndarray | None = None
-
-    @staticmethod
-    def open(where: FramesLike, options: Options, inputs: Inputs) -> _LabelMaps | None:
-        """None if they have no known table, or cannot be read a second time."""
-        if not isinstance(where, str | Path) or where == "-" or options.labels == "ids":
-            return None
-        try:
-            source = open_label_maps(where, allow_truncated=options.allow_truncated)
-            beside = table_path(paths.split_cut(paths.expanded(str(where)))[0])
-            name = options.labels or (str(beside) if beside.is_file() else recognize(sample_frames(source)))
-        except InputError:
-            if options.label_maps is not None:
-                raise
-            return None  # the source only looked like label maps
-        return None if name is None else _LabelMaps(inputs.in_step(source), labels.find(name))
-
-    def step(self, output: Inspector, *, with_flow: bool) -> Expected:
-        """What the next map says about the cells of the output's picture."""
-        width, height = output.tracker.size
-        rows, columns = height // CELL, width // CELL
-        flow, classes = np.full((rows, columns, 2), np.nan, np.float32), np.full((rows, columns), -1)
-        try:
-            pixels = self._table.read(next(self._frames))
-        except (StopIteration, InputError) as error:
-            if not self._has_ended:
-                log.warning("the rest of the video is inspected without label maps: %s", str(error) or "they end early")
-            self._frames, self._has_ended = iter(()), True
-            self.classes = None
-            return Expected(flow, classes)
-        # The camera is estimated from the whole map, whatever the output's bars hide of it.
-        (top, bottom), (left, right) = output.packaging.margins((height, width))
-        small = cv2.resize(pixels.astype(np.int16), (left + width + right, top + height + bottom), interpolation=cv2.INTER_NEAREST)
-        picture = np.s_[top : top + height, left : left + width]
-        self.classes = small[picture]
-        for index in np.unique(self.classes):
-            classes[cell_means((self.classes == index).astype(np.float32)) > MAJORITY] = index
-        if with_flow and self.camera is not None and not (geometry := self.camera.step(small)).is_cut:
-            static = cell_means(geometry.static[picture].astype(np.float32)) > MAJORITY
-            flow[static] = cell_means(geometry.flow[picture])[static]
-        return Expected(flow, classes)

@@ -97,6 +97,11 @@ class Inspector:
         """Whether the last frame has begun another shot."""
         return self.cuts[-1:] == [self._frame]
 
+    @property
+    def is_at_repeat(self) -> bool:
+        """Whether the last frame has repeated the one before it."""
+        return self._num_repeats > 0
+
     def add(self, pixels: np.ndarray, expected: Expected | None = None, seconds: float | None = None) -> Changes:
         """Take the next frame, uint8 [H,W,3], which is shown from a time on."""
         pixels = remove_ordered_dither(self.packaging.crop(pixels))

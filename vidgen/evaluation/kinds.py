@@ -12,7 +12,7 @@ class FaultKind(NamedTuple):
     """A kind of fault.
 
     Attributes:
-        sentence: with {where}, {amount} and {frames}.
+        sentence: with {where}, {amount} and {frames}, or with {object} and {how}.
         strength: of an amount: how much it spoils the place that has it, from 0 to 1.
         min_frames: that must have it. A state that is brief is chance, and one jump of the look is a lamp.
         remedy: the command that mends it.
@@ -46,6 +46,7 @@ def _not_followed(share: float) -> float:
 STUTTER_LOSS = 0.5
 """Of a frame, which is lost if it is repeated or left out; one of a freeze is lost whole."""
 _LEVELS = "levels of 255"
+OBJECT_CHANGE = "object_change"
 KINDS = {
     "brightness_flicker": FaultKind(
         "flicker", "Brightness flickers {where} by {amount:.1f} levels of 255", _LEVELS, _half_at(4), remedy="deflicker"
@@ -153,6 +154,7 @@ KINDS = {
         lowers_steadiness=False,
         min_frames=1,
     ),
+    OBJECT_CHANGE: FaultKind("changing object", "{object} changes {how}", "CIELAB", _half_at(5), lowers_steadiness=False),
     "identity_change": FaultKind(
         "identity change", "The subject {where} turns into something else", "cosine distance", _always(1), lowers_steadiness=False
     ),

@@ -132,6 +132,8 @@ def evaluate(
     fail_on_findings: bool = False,
     consistency: bool | None = None,
     compare_fps: Fraction | float | None = None,
+    instances: str | Path | None = None,
+    annotations: str | Path | None = None,
 ) -> Report:
     """Measure the quality of a video.
 
@@ -171,6 +173,9 @@ def evaluate(
             `fail_if`. By default, it is measured along with the steadiness if DINOv2 is on this machine.
         compare_fps: measure the steadiness of a faster video at this frame rate too, and count the worse value. By default,
             it is the lowest rate among `result` and `compare`.
+        instances: instance maps or masks of the result's frames, to check that each object keeps its look. Label maps alone do
+            that too, but do not tell touching objects apart.
+        annotations: instead, the folder of annotations that was written with a street.
 
     Raises:
         InputError: inputs cannot be read, or differ in length, shape or frame rate.

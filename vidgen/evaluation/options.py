@@ -55,8 +55,12 @@ class Options:
     fail_on_findings: bool = False
     consistency: bool | None = None
     compare_fps: Fraction | float | None = None
+    instances: str | Path | None = None
+    annotations: str | Path | None = None
 
     def __post_init__(self) -> None:
+        if self.instances is not None and self.annotations is not None:
+            raise ConfigError("`instances`: cannot be combined with `annotations`, which have their own instance maps")
         if self.eval_height is not None and self.eval_height < MIN_HEIGHT:
             raise ConfigError(f"`eval_height` {self.eval_height}: expected at least {MIN_HEIGHT}")
         if self.fps is not None and not 0 < self.fps <= MAX_FRAME_RATE:
@@ -83,7 +87,13 @@ class Options:
     def inspects(self) -> bool:
         """Whether to look for findings."""
         is_wanted = self.metrics in ("default", "all") if self.findings is None else self.findings
-        return is_wanted or self.identity or self.fail_on_findings or bool(self.consistency) or self._gates(*INSPECTED_SCORES)
+        is_needed = self.identity or self.has_instances or self.fail_on_findings or bool(self.consistency)
+        return is_wanted or is_needed or self._gates(*INSPECTED_SCORES)
+
+    @property
+    def has_instances(self) -> bool:
+        """Whether there are maps that tell objects apart."""
+        return self.instances is not None or self.annotations is not None
 
     @property
     def references(self) -> dict[str, FramesLike]:

@@ -135,6 +135,26 @@ class Verdict(_Part):
     remarks: list[str] = Field(default_factory=list, description="what else to know before trusting the numbers")
 
 
+class Crop(_Part):
+    """Where an object is in one frame."""
+
+    frame: NonNegativeInt
+    time: NonNegativeFloat
+    box: list[NonNegativeInt] = Field(description="left, top, right and bottom, in pixels", min_length=4, max_length=4)
+
+
+class FollowedObject(_Part):
+    """An object that was compared with itself. Times are seconds from the first frame."""
+
+    id: int = Field(description="that of the instance maps or the annotations' track, if those last; or else a running number")
+    label: str = Field(description="its class; object, without label maps")
+    color: str = Field(description="when it is first seen")
+    start: NonNegativeFloat
+    end: NonNegativeFloat
+    num_frames: PositiveInt = Field(description="in which it is large enough to be judged")
+    changes: list[NonNegativeFloat] = Field(description="the times of its findings; empty if it keeps its look")
+
+
 class Finding(_Part):
     """A fault of the video. Times are seconds from its first frame."""
 
@@ -160,6 +180,9 @@ class Finding(_Part):
     heat: list[Annotated[str, Field(pattern="^[0-9]{1,999}$")]] = Field(
         description="rows of a coarse map of the worst frame, from 0 (not here) to 9", min_length=1, max_length=999
     )
+    object_id: int | None = Field(default=None, description="of a changing object: its id in `objects`")
+    colors: list[str] | None = Field(default=None, description="its old and its new color", min_length=2, max_length=2)
+    crops: list[Crop] | None = Field(default=None, description="views of it before and after the change", max_length=99)
 
     @property
     def level(self) -> int:
@@ -301,6 +324,7 @@ class Report(_Part):
         default=None, ge=0, description="speed of the fastest 5 % of the picture, in percent of its shorter side per second"
     )
     findings: list[Finding] = Field(default_factory=list, description="the most severe first; empty for a clean video")
+    objects: list[FollowedObject] | None = Field(default=None, description="absent without label maps or instance maps")
     inspection: Inspection | None = Field(default=None, description="absent if findings were not looked for")
     cuts: list[int] = Field(default_factory=list, description="frames at which the reference, or else the video, changes scene")
     faults: list[str] = Field(

@@ -7,9 +7,9 @@ from pathlib import Path
 import numpy as np
 
 from vidgen.errors import printable
-from vidgen.evaluation.kinds import KINDS
+from vidgen.evaluation.kinds import KINDS, OBJECT_CHANGE
 from vidgen.evaluation.report import STEADINESS, Finding, Inspection, Report
-from vidgen.evaluation.severity import is_low
+from vidgen.evaluation.severity import are_slight, is_low
 from vidgen.evaluation.standings import Standings, short_names
 from vidgen.system.platforms import quoted
 
@@ -42,9 +42,10 @@ def answer(report: Report) -> list[str]:
     unchecked = [] if inspection.motion_from or report.provenance.source else ["motion against a source"]
     if inspection.motion_from == "label maps":
         unchecked += [_OUTLINES_UNCHECKED if inspection.outlines_followed is None else _BETWEEN_OUTLINES_UNCHECKED]
-    unchecked += [] if inspection.identity or report.consistency is not None else ["the identity of the subject"]
+    unchecked += [] if inspection.identity or report.objects or report.consistency is not None else ["the identity of the subject"]
     if unchecked and report.is_judged and not groups:
         lines.append(f"Not checked: {'; '.join(unchecked)}.")
+    lines += _kept_looks(report)
     return [_conclusion(report, inspection), *lines[:room], *closing]
 
 
@@ -64,6 +65,8 @@ def standings_of(report: Report, rank_by: str = STEADINESS) -> Standings:
 
 def sentence(finding: Finding, num_others: int = 0) -> str:
     """What is wrong, where, how much and when; `num_others` like it are mentioned."""
+    if finding.kind == OBJECT_CHANGE:
+        return _object_sentence(finding, num_others)
     what = finding.title
     num_frames = round(finding.amount) if finding.unit == "frames" else finding.num_frames  # one of a GIF stands for several
     if finding.kind in KINDS:  # a later version may have more
@@ -75,6 +78,21 @@ def sentence(finding: Finding, num_others: int = 0) -> str:
     again = f"; {_counted(num_others, 'more time')}" if num_others else ""
     overall = "" if finding.overall is None else f"; {finding.overall:.1f} over the whole video"
     return f"{what} ({finding.severity}; {when}{again}{overall})."
+
+
+def _object_sentence(finding: Finding, num_others: int) -> str:
+    how = "its look" if finding.colors is None else "from {} to {}".format(*finding.colors)
+    what = KINDS[OBJECT_CHANGE].sentence.format(object=f"{finding.label} {finding.object_id}".capitalize(), how=how)
+    others = f"; {num_others} more like it" if num_others else ""
+    return printable(f"{what} at {_time(finding.worst)} ({finding.severity}{others}).")
+
+
+def _kept_looks(report: Report) -> list[str]:
+    if report.objects is None or not report.is_judged:
+        return []
+    if not report.objects:
+        return ["The maps show no object that is large enough to be followed."]
+    return [f"Objects that keep their look: {sum(not one.changes for one in report.objects)} of {len(report.objects)}."]
 
 
 def _conclusion(report: Report, inspection: Inspection) -> str:
@@ -89,7 +107,7 @@ def _conclusion(report: Report, inspection: Inspection) -> str:
         score += f" No consistency score, since {inspection.consistency_withheld}."
     scores_low = is_low(report.steadiness) or is_low(report.consistency)
     if report.findings:
-        is_mostly_steady = report.is_judged and not scores_low and not any(finding.level for finding in report.findings)
+        is_mostly_steady = report.is_judged and not scores_low and are_slight(report.findings)
         return f"{'Mostly' if is_mostly_steady else 'Not'} steady: {_counted(len(report.findings), 'finding')} in {length}.{score}"
     if not report.is_judged:
         return f"Cannot tell from {length}.{score}"
@@ -104,9 +122,10 @@ def _score(name: str, points: float, cause: str | None) -> str:
 
 def _beyond_the_score(report: Report) -> list[str]:
     """Explain a high steadiness beside findings that are more than slight."""
-    kinds = [KINDS[each.kind] for each in report.findings if each.level and each.kind in KINDS]
-    titles = " or ".join(dict.fromkeys(kind.title for kind in kinds if not kind.lowers_steadiness))
-    return [f"Steadiness does not count {titles}."] if titles and report.steadiness and not is_low(report.steadiness) else []
+    uncounted = [each for each in report.findings if each.kind in KINDS and not KINDS[each.kind].lowers_steadiness]
+    if report.steadiness is None or is_low(report.steadiness) or are_slight(uncounted):
+        return []
+    return [f"Steadiness does not count the {' or the '.join(dict.fromkeys(KINDS[each.kind].title for each in uncounted))}."]
 
 
 def _against_reference(report: Report, inspection: Inspection) -> list[str]:

@@ -8,7 +8,7 @@ the same scale: a fault that it counts spoils no more than it has lost, and no f
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 
 from vidgen.evaluation.kinds import KINDS, Severity
 from vidgen.evaluation.report import Finding
@@ -34,6 +34,11 @@ def severity_of(spoiled: float, steadiness: float | None = None) -> Severity:
 def is_low(score: float | None) -> bool:
     """Tell whether a score has lost as much as a severe fault costs."""
     return score is not None and score <= LOW_SCORE
+
+
+def are_slight(findings: Sequence[Finding]) -> bool:
+    """Tell whether some findings are slight even together. Those of older reports have only their words."""
+    return not any(each.level for each in findings) and sum(each.spoiled or 0 for each in findings) < MODERATE
 
 
 def graded(findings: Iterable[Finding], steadiness: float | None) -> list[Finding]:

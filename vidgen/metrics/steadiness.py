@@ -41,7 +41,8 @@ CAUSES = (
     "the picture jumps",
 )
 """The parts of `unrest`, and `jump`."""
-LOW_CONTRAST_LEVELS = 2 * MIN_CONTRAST_LEVELS
+LOW_CONTRAST_LEVELS = 6.0
+"""Ordinary footage has 6 to 20."""
 _TINY = 1e-12
 
 

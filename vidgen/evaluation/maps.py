@@ -1,0 +1,146 @@
+"""The label maps and the instance maps of an inspected video, frame by frame."""
+
+from __future__ import annotations
+
+import json
+import logging
+from collections.abc import Iterator
+from pathlib import Path
+
+import cv2
+import numpy as np
+
+from vidgen.errors import InputError
+from vidgen.evaluation.inputs import FramesLike, Inputs, common_size
+from vidgen.evaluation.inspection import Inspector
+from vidgen.evaluation.objects.regions import NO_INSTANCE
+from vidgen.evaluation.options import Options
+from vidgen.evaluation.shots import Expected
+from vidgen.media import labels, paths
+from vidgen.media.frames import Frame, open_source
+from vidgen.media.label_recognition import recognize, sample_frames
+from vidgen.media.label_restoration import open_label_maps
+from vidgen.media.panoptic import split_panoptic
+from vidgen.media.places import table_path
+from vidgen.metrics.changes import CELL, cell_means
+from vidgen.streets.planning.egomotion import EgoMotion
+
+log = logging.getLogger(__name__)
+
+MAJORITY = 0.7
+"""Share of the pixels that decides the class of a cell."""
+
+
+class LabelMaps:
+    """Label maps whose classes have names, and the camera that they show if they are of a street.
+
+    Attributes:
+        whole, classes: those of the last map, and of its part in the inspected picture; None once the maps have ended.
+    """
+
+    def __init__(self, frames: Iterator[Frame], table: labels.LabelTable) -> None:
+        self._frames, self._table, self._has_ended = frames, table, False
+        self.names, self.camera = table.names, EgoMotion.of(table.names)
+        self.whole: np.ndarray | None = None
+        self.classes: np.ndarray | None = None
+
+    @staticmethod
+    def open(where: FramesLike, options: Options, inputs: Inputs) -> LabelMaps | None:
+        """None if they have no known table, or cannot be read a second time."""
+        if not isinstance(where, str | Path) or where == "-" or options.labels == "ids":
+            return None
+        try:
+            source = open_label_maps(where, allow_truncated=options.allow_truncated)
+            beside = table_path(paths.split_cut(paths.expanded(str(where)))[0])
+            name = options.labels or (str(beside) if beside.is_file() else recognize(sample_frames(source)))
+        except InputError:
+            if options.label_maps is not None:
+                raise
+            return None  # the source only looked like label maps
+        return None if name is None else LabelMaps(inputs.in_step(source), labels.find(name))
+
+    def step(self, output: Inspector, *, with_flow: bool) -> Expected:
+        """What the next map says about the cells of the output's picture."""
+        width, height = output.tracker.size
+        rows, columns = height // CELL, width // CELL
+        flow, classes = np.full((rows, columns, 2), np.nan, np.float32), np.full((rows, columns), -1)
+        try:
+            pixels = self.whole = self._table.read(next(self._frames))
+        except (StopIteration, InputError) as error:
+            if not self._has_ended:
+                log.warning("the rest of the video is inspected without label maps: %s", str(error) or "they end early")
+            self._frames, self._has_ended = iter(()), True
+            self.whole = self.classes = None
+            return Expected(flow, classes)
+        # The camera is estimated from the whole map, whatever the output's bars hide of it.
+        (top, bottom), (left, right) = output.packaging.margins((height, width))
+        small = cv2.resize(pixels.astype(np.int16), (left + width + right, top + height + bottom), interpolation=cv2.INTER_NEAREST)
+        picture = np.s_[top : top + height, left : left + width]
+        self.classes = small[picture]
+        for index in np.unique(self.classes):
+            classes[cell_means((self.classes == index).astype(np.float32)) > MAJORITY] = index
+        if with_flow and self.camera is not None and not (geometry := self.camera.step(small)).is_cut:
+            static = cell_means(geometry.static[picture].astype(np.float32)) > MAJORITY
+            flow[static] = cell_means(geometry.flow[picture])[static]
+        return Expected(flow, classes)
+
+
+class InstanceMaps:
+    """Those of `instances`, or of a folder of `annotations`, which also has their classes and their tracks.
+
+    Attributes:
+        names: of the classes of annotations.
+
+    Raises:
+        InputError: they cannot be read.
+    """
+
+    def __init__(self, options: Options, inputs: Inputs) -> None:
+        folder = None if options.annotations is None else Path(options.annotations).expanduser()
+        self._options = options
+        self._tracks = None if folder is None else _read_tracks(folder)
+        self._table = labels.named("cityscapes")
+        self.names = () if folder is None else self._table.names
+        where = str(options.instances) if folder is None else folder / "instances"
+        source = open_source(where, kind="labels", allow_truncated=options.allow_truncated)
+        self._name = source.name
+        self._frames = inputs.in_step(source)
+
+    def step(self, size: tuple[int, ...]) -> tuple[np.ndarray | None, np.ndarray | None]:
+        """Read the ids [H,W] for the next frame, which has a (height, width); and the classes of annotations."""
+        frame = next(self._frames, None)
+        if frame is None:
+            self._refuse_length("fewer")
+            return None, None
+        common_size({"output": size, "instance maps": frame.pixels.shape[:2]}, None)
+        ids = labels.instance_ids(frame.pixels, frame.name)
+        if self._tracks is None:
+            panoptic = split_panoptic(frame.pixels)
+            return ids if panoptic is None else np.where(ids == panoptic.classes, NO_INSTANCE, ids), None
+        tracks = np.full(ids.shape, NO_INSTANCE)
+        for value, track in self._tracks.get(frame.pts, {}).items():
+            tracks[ids == value] = track
+        return tracks, self._table.read(frame)
+
+    def finish(self) -> None:
+        """Check that no map is left."""
+        if next(self._frames, None) is not None:
+            self._refuse_length("more")
+
+    def _refuse_length(self, comparison: str) -> None:
+        if not self._options.allow_trim:
+            raise InputError(f"{self._name}: has {comparison} frames than the video", hint="`allow_trim` checks the common part")
+
+
+def _read_tracks(folder: Path) -> dict[int, dict[int, int]]:
+    """Read the track of each value in each instance map; the values themselves are given anew in each frame."""
+    path = folder / "coco.json"
+    paths.check_file(path)
+    tracks: dict[int, dict[int, int]] = {}
+    try:
+        for one in json.loads(path.read_bytes())["annotations"]:
+            if not one["iscrowd"]:
+                tracks.setdefault(one["image_id"] - 1, {})[int(one["instance_value"])] = int(np.int32(one["track_id"]))
+    except (ValueError, LookupError, TypeError, OverflowError, RecursionError) as error:
+        raise InputError(f"{paths.display(path)}: expected the annotations of a street, with the track of each object") from error
+    return tracks

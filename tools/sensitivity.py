@@ -4,8 +4,8 @@
     python tools/sensitivity.py DATA --table pairs --table ordinary
     python tools/sensitivity.py CLIP... -o tables.md
 
-DATA holds the clips that `HALVES` and `FRESH` list, steadiness/pairs/NAME/{flicker,steady}.mp4, steadiness/clean/NAME.mp4, and
-rated/ratings.csv with its clips. Other clips only get known faults. DINOv2 is downloaded if a table needs it.
+DATA holds the clips that `HALVES` and `FRESH` list, steadiness/pairs/NAME/{flicker,steady}.mp4, steadiness/clean/NAME.mp4,
+cityscapes_drives, and rated/ratings.csv with its clips. Other clips only get known faults. Some tables download DINOv2.
 """
 
 from __future__ import annotations
@@ -23,6 +23,7 @@ import av
 import click
 import numpy as np
 from corrupt import CHEATS, CONVERSIONS, FAULTS, HARMLESS, PACKAGINGS, Fault, Frames, dither, morph
+from object_tables import real_rows, swap_rows
 from ratings import REAL, RatedClip, agreement, plain_scores, read_ratings
 from rich.console import Console
 from rich.progress import track
@@ -53,7 +54,7 @@ FRESH = ["video/cars.mp4", "roads/town"]
 """Ordinary footage that chose no setting; the beginning of every third clip is measured."""
 TIMING = {"frozen", "repeated_frames", "dropped_frames"}
 """Faults that many ordinary clips really have."""
-TABLES = ("people", "pairs", "ordinary", "packaging", "cheats", "faults", "harmless")
+TABLES = ("people", "pairs", "ordinary", "packaging", "cheats", "faults", "harmless", "objects")
 SHORT_FRAMES = 20
 """Of fresh clips, and of flickering ones that are changed."""
 NUM_DISAGREEMENTS = 5
@@ -97,6 +98,8 @@ def main(
         flickering = [pair / "flicker.mp4" for pair in pairs]
         makers["packaging"] = lambda: _packaging_table(flickering, min(frames, SHORT_FRAMES), height)
         makers["cheats"] = lambda: _cheat_table(flickering, min(frames, SHORT_FRAMES), height)
+    if (data / "cityscapes_drives").is_dir():
+        makers["objects"] = lambda: _object_tables(data, half)
     if (data / "rated").is_dir():
         makers["people"] = lambda: _people_tables(read_ratings(data / "rated"))
     try:
@@ -248,6 +251,13 @@ def _harmless_table(paths: list[Path], clips: dict[str, Frames], identity: bool)
         wrong = {path: _kinds(report) for path, report in reports.items() if report.findings}
         yield _line(name, f"{len(wrong)} of {len(reports)}", _mean_steadiness(list(reports.values())))
         click.echo(f"{name}: {wrong}", err=True)
+
+
+def _object_tables(data: Path, half: str) -> Iterator[str]:
+    yield _heading("cars change their", "maps", "found, with car and time", "objects with another finding")
+    yield from (_line(*row) for row in swap_rows(half, _inspected))
+    yield _heading("real clips", "maps", "objects with a finding")
+    yield from (_line(*row) for row in real_rows(data, _inspected))
 
 
 def _fault_row(fault: Fault, clips: dict[str, Frames]) -> str:

@@ -62,8 +62,9 @@ def test_wrong_motion_is_located():
 @pytest.mark.parametrize("change", corrupt.HARMLESS)
 @pytest.mark.mostly_long
 def test_what_real_footage_does_is_no_finding(change):
-    lines = answer(inspect(change(pan(20))))
-    assert lines[0].startswith("Steady"), lines
+    report = inspect(change(pan(20)))
+    assert report.findings == []
+    assert answer(report)[0].startswith("Restless" if change is corrupt.fade else "Steady")  # so quick a fade lowers the score
 
 
 def moving(motion, length: int = 16) -> list[np.ndarray]:

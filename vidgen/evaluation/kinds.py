@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable
 from typing import Literal, NamedTuple
 
@@ -33,6 +34,11 @@ class FaultKind(NamedTuple):
 def _half_at(half: float) -> Callable[[float], float]:
     """The curve of both scores, for the amount that spoils half."""
     return lambda amount: amount**2 / (amount**2 + half**2)
+
+
+def _growing(half: float) -> Callable[[float], float]:
+    """The mean of that curve while a drift grows evenly from 0 to its amount."""
+    return lambda amount: 1 - math.atan(amount / half) * half / amount
 
 
 def _always(strength: float) -> Callable[[float], float]:
@@ -140,11 +146,11 @@ KINDS = {
         "growing blur",
         "The image blurs over time: it loses {amount:.0%} of its detail",
         "share",
-        _half_at(0.6),
+        _growing(0.5),
         lowers_steadiness=False,
     ),
     "color_drift": FaultKind(
-        "color drift", "Color drifts over time by {amount:.0f} levels of 255", _LEVELS, _half_at(16), lowers_steadiness=False
+        "color drift", "Color drifts over time by {amount:.0f} levels of 255", _LEVELS, _growing(16), lowers_steadiness=False
     ),
     "morphing": FaultKind(
         "morphing",

@@ -1,17 +1,22 @@
-"""Animate everyday photos, rivers and landscapes; measure what bends, which way water flows, and the CPU time.
+"""Animate close-ups, everyday photos, rivers and landscapes; measure what sways, what bends, and which way water flows.
 
-    python tools/bench_animate.py OUT FOLDER... [--photo NAME] [--method patch] [--step 2] [--command]
+    python tools/bench_animate.py OUT FOLDER... [--before CHECKOUT] [--photo NAME] [--method patch] [--step 2] [--command]
 
-A photo below that is in none of the folders is skipped. The landscapes are in Debian's endless-sky-high-dpi, and
+A photo that is in none of the folders is skipped; that of a clip is its first frame. The close-ups are loops of Generative Image
+Dynamics (Li et al.) and filmed objects of PhysDreamer (Zhang et al.). The landscapes are in Debian's endless-sky-high-dpi, and
 among the demo photos of 3D Cinemagraphy (Li et al.). The rivers are loops by Mahapatra and Kulkarni from the true mean motion of
-filmed water; their first frame is the photo. Boxes and clicks are model-labelled. Motion is DIS optical flow between frames.
+filmed water. Boxes and clicks are model-labelled. Motion is DIS optical flow.
 
-    bend       in boxes on faces and rigid things: pixels that the flow from the first frame departs from one shift, turn and scale
-    direction  the cosine between the flow of our loop and that of the true one, weighted by the true speed
-    rigid      mean motion of all but sky, water and plants, over that of sky and water, which SAM 2.1 outlines from the clicks
+    correlation  of how far each place moves in the loop and in the clip, outside the sky
+    on texture   the same without plain places, where flow is noise; the baseline takes local contrast for the motion
+    camera       whether it had to move
+    bending      in a box on a bloom or a lantern: the flow that a shift and a turn leave, over that they explain
+    bend         in boxes on faces and rigid things: pixels that the flow departs from one shift, turn and scale
+    direction    the cosine between the flow of our loop and that of the true one, weighted by the true speed
+    rigid        mean motion of all but sky, water and plants, over that of sky and water, which SAM 2.1 outlines from the clicks
 
-OUT gets a sheet for each photo: what is meant to move with the measured field, what did change, a row and a column through the
-loop, and crops at full size at four times.
+OUT gets a sheet for each photo. That of a close-up has the two frames that differ most, above how far the loop and the clip move.
+The others have what is meant to move, what did change, a row and a column through the loop, and crops at four times.
 """
 
 from __future__ import annotations
@@ -21,23 +26,26 @@ import itertools
 import os
 import subprocess
 import sys
+import tempfile
 import time
-from collections.abc import Iterator
-from dataclasses import dataclass
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 import cv2
 import numpy as np
+import sway_scores
 from fluid_head import label, points
+from sway_scores import correlation, displacements, flow
 
 from vidgen.imaging.masks import distance_to
-from vidgen.imaging.motion import fine_flow
 from vidgen.media import images
 from vidgen.media.frames import open_source
 from vidgen.single_image import library
 from vidgen.single_image.cinemagraph.grids import coordinates, grid_size
 from vidgen.single_image.cinemagraph.regions import RegionKind
 from vidgen.single_image.cinemagraph.rendering import motion_map, render_loop
+from vidgen.single_image.cinemagraph.rigid import contrast
 from vidgen.single_image.images import contact_sheet, read_image, resize_mask
 from vidgen.single_image.options import SingleImageOptions
 
@@ -73,7 +81,12 @@ LANDSCAPES = {
 MARGIN = 16
 """Pixels next to what moves that are not measured: optical flow spills over outlines."""
 NUM_FLOWS = 3
+CLIP_STEP = 4
+PLAIN_LEVELS = 6
 PANEL_PIXELS, CROP_PIXELS = 330, 170
+
+Measured = Iterator[tuple[dict[str, float], np.ndarray]]
+"""The figures and the sheet of each loop of one photo."""
 
 
 @dataclass(frozen=True)
@@ -83,7 +96,7 @@ class Loop:
     frames: np.ndarray
     step: int
     overview: np.ndarray
-    sways: np.ndarray
+    regions: np.ndarray
     says: str
     seconds: float
 
@@ -94,15 +107,9 @@ def animated(photo: np.ndarray, method: str, step: int) -> Loop:
     animation = library.animate(photo, options=SingleImageOptions(method=method), loop=True)
     if (motion := animation.motion) is None:
         frames = np.stack([resize_mask(frame, photo.shape[:2]) for frame in itertools.islice(animation.frames, 0, None, step)])
-        return Loop(frames, step, photo, np.zeros(photo.shape[:2], bool), "all moves", time.process_time() - started)
+        return Loop(frames, step, photo, np.zeros(photo.shape[:2], np.uint8), "all moves", time.process_time() - started)
     frames = np.stack(list(render_loop(photo, motion, step=step)))
-    sways = np.isin(motion.regions, (RegionKind.FOLIAGE, RegionKind.PLANT))
-    return Loop(frames, step, motion_map(photo, motion), sways, motion.description, time.process_time() - started)
-
-
-def flow(first: np.ndarray, second: np.ndarray) -> np.ndarray:
-    """From one frame to another, [H,W,2] in pixels."""
-    return fine_flow(first[..., 1].copy(), second[..., 1].copy())
+    return Loop(frames, step, motion_map(photo, motion), motion.regions, motion.description, time.process_time() - started)
 
 
 def flows(frames: np.ndarray, step: int = 1) -> np.ndarray:
@@ -158,65 +165,170 @@ def sheet(loop: Loop, field: np.ndarray, places: np.ndarray) -> np.ndarray:
     return contact_sheet(rows, num_columns=1, gap=0)
 
 
-def measure(name: str, path: Path, method: str, step: int, out: Path) -> tuple[float, Loop]:
-    """The figure that suits a photo's group, and its loop; writes its sheet."""
-    true = np.stack([frame.pixels for frame in open_source(path)]) if name in RIVERS.split() else None
-    photo = read_image(path).pixels if true is None else true[0]
-    loop = animated(photo, method, step)
-    fields = flows(loop.frames, step)
-    if true is not None:
-        true_field = flows(true).mean(0)
-        fastest = np.unravel_index(cv2.blur(np.linalg.norm(true_field, axis=2), (31, 31)).argmax(), photo.shape[:2])
-        places = [np.array(fastest[::-1])]
-        figure = direction(fields.mean(0), true_field)
-    elif name in EVERYDAY:
-        point, *boxes = ((points(part) * photo.shape[1::-1]).astype(int) for part in EVERYDAY[name].split(" | "))
-        places = [point[0], boxes[0].sum(0) // 2]
-        figure = max(bend(loop.frames, box) for box in boxes)
-    else:
-        prompts = LANDSCAPES[name].split(" | ")
-        places = [(points(prompt)[0] * photo.shape[1::-1]).astype(int) for prompt in prompts[::-1]]
+def measure_close_up(path: Path, loops: Sequence[Loop]) -> Measured:
+    """Whether the same things sway as in the clip."""
+    filmed = [frame.pixels for frame in open_source(path)][::CLIP_STEP]
+    true_swing = displacements(filmed).std(0)
+    sky = np.any([loop.regions == RegionKind.SKY for loop in loops], 0)
+    sky_or_plain = sky | (contrast(filmed[0]) < PLAIN_LEVELS)
+    box = sway_scores.BODIES.get(path.stem)
+    for loop in loops:
+        moves = displacements(loop.frames)
+        swing = moves.std(0)
+        moves_camera = "camera" in loop.says
+        figures = {
+            "correlation": correlation(swing, true_swing, sky),
+            "on texture": correlation(swing, true_swing, sky_or_plain),
+            "baseline": correlation(contrast(filmed[0]), true_swing, sky_or_plain),
+            "camera": float(moves_camera),
+            "bending": sway_scores.bending(moves, box) if box and not moves_camera else np.nan,
+        }
+        yield figures, sway_scores.sheet(loop.frames, [swing, true_swing])
+
+
+def measure_everyday(path: Path, loops: Sequence[Loop]) -> Measured:
+    """Whether faces and rigid things keep their shape."""
+    sides = loops[0].regions.shape[::-1]
+    point, *boxes = ((points(part) * sides).astype(int) for part in EVERYDAY[path.stem].split(" | "))
+    places = np.array([point[0], boxes[0].sum(0) // 2])
+    for loop in loops:
+        field = flows(loop.frames, loop.step).mean(0)
+        yield {"bend": max(bend(loop.frames, box) for box in boxes)}, sheet(loop, field, places)
+
+
+def measure_river(path: Path, loops: Sequence[Loop]) -> Measured:
+    """Whether water flows as in the clip."""
+    true_field = flows(np.stack([frame.pixels for frame in open_source(path)])).mean(0)
+    *_, fastest = cv2.minMaxLoc(cv2.blur(np.linalg.norm(true_field, axis=2), (31, 31)))
+    for loop in loops:
+        field = flows(loop.frames, loop.step).mean(0)
+        yield {"direction": direction(field, true_field)}, sheet(loop, field, np.array([fastest]))
+
+
+def measure_landscape(path: Path, loops: Sequence[Loop]) -> Measured:
+    """Whether land and houses stand."""
+    photo = read_image(path).pixels
+    prompts = LANDSCAPES[path.stem].split(" | ")
+    places = np.array([points(prompt)[0] * photo.shape[1::-1] for prompt in prompts[::-1]], int)
+    is_fluid = label(photo, prompts) > 0
+    for loop in loops:
+        fields = flows(loop.frames, loop.step)
         speed = np.linalg.norm(fields, axis=3).mean(0)
-        is_fluid = label(photo, prompts) > 0
-        figure = speed[distance_to(is_fluid | loop.sways) > MARGIN].mean() / speed[is_fluid].mean()
-    images.write_png(out / f"{name}.png", sheet(loop, fields.mean(0), np.array(places)))
-    return figure, loop
+        sways = np.isin(loop.regions, (RegionKind.FOLIAGE, RegionKind.PLANT))
+        is_rigid = distance_to(is_fluid | sways) > MARGIN
+        yield {"rigid": speed[is_rigid].mean() / speed[is_fluid].mean()}, sheet(loop, fields.mean(0), places)
+
+
+@dataclass(frozen=True)
+class Group:
+    """Photos that are measured alike, in every `step`-th frame."""
+
+    title: str
+    names: Sequence[str]
+    suffix: str
+    step: int
+    measure: Callable[[Path, Sequence[Loop]], Measured]
+
+    def files(self, options: argparse.Namespace) -> list[Path]:
+        """Those that were asked for and are in one of the folders."""
+        found = {path.stem: path for folder in options.folders[::-1] for path in folder.rglob("*" + self.suffix)}
+        return [found[name] for name in self.names if name in found and name in (options.photo or self.names)]
+
+
+GROUPS = (
+    Group("close-ups", sway_scores.NAMES.split(), ".mp4", 7, measure_close_up),
+    Group("everyday", list(EVERYDAY), ".jpg", 7, measure_everyday),
+    Group("rivers", RIVERS.split(), ".mp4", 2, measure_river),
+    Group("landscapes", list(LANDSCAPES), ".jpg", 4, measure_landscape),
+)
 
 
 def command_seconds(path: Path, method: str, out: Path) -> float:
     """CPU seconds of the whole command, with its start and the encoding of the video."""
     options = ["--loop", "--method", method, "--threads", "1", "-y", "-o", out / f"{path.stem}.mp4"]
     before = sum(os.times()[2:4])
-    subprocess.run([sys.executable, "-m", "vidgen", "animate", path, *options], check=True, capture_output=True)
+    subprocess.run([sys.executable, "-P", "-m", "vidgen", "animate", path, *options], check=True, capture_output=True)
     return sum(os.times()[2:4]) - before
 
 
-def located(names: list[str], folders: list[Path], suffix: str) -> Iterator[tuple[str, Path]]:
-    """The names whose file is in one of the folders, each with that file."""
-    for name in names:
-        if found := [path for folder in folders for path in folder.rglob(name + suffix)]:
-            yield name, found[0]
+def draw_loops(options: argparse.Namespace) -> None:
+    """Store the loops of the version that this process has imported."""
+    for group in GROUPS:
+        for path in group.files(options):
+            print(f"drawing {path.name} ({options.draw_into.name})", file=sys.stderr)
+            photo = read_image(path).pixels if group.suffix == ".jpg" else next(iter(open_source(path))).pixels
+            loop = animated(photo, options.method, options.step or group.step)
+            if options.command:
+                images.write_png(file := options.draw_into / f"{group.title}-{path.stem}.png", photo)
+                loop = replace(loop, seconds=command_seconds(file, options.method, options.out / options.draw_into.name))
+            np.savez(options.draw_into / f"{path.name}.npz", **vars(loop))
 
 
-if __name__ == "__main__":
-    groups = {"bend": (list(EVERYDAY), ".jpg"), "direction": (RIVERS.split(), ".mp4"), "rigid": (list(LANDSCAPES), ".jpg")}
+def read_loop(file: Path) -> Loop:
+    """What `draw_loops` stored."""
+    with np.load(file) as stored:
+        return Loop(**{name: value if value.ndim else value.item() for name, value in stored.items()})
+
+
+def print_row(name: str, figures: Sequence[Sequence[float]], says: str = "") -> None:
+    """A cell has one figure of each version."""
+    cells = (" → ".join("-" if np.isnan(figure) else f"{figure:.3f}" for figure in cell) for cell in np.transpose(figures))
+    print(f"| {name} | {' | '.join(cells)} | {says} |", flush=True)
+
+
+def print_table(group: Group, files: Sequence[Path], versions: Sequence[Path], out: Path) -> None:
+    """Measure the loops in the folder of each version, and write their sheets."""
+    rows = []
+    for path in files:
+        loops = [read_loop(version / f"{path.name}.npz") for version in versions]
+        row = []
+        for version, loop, (figures, picture) in zip(versions, loops, group.measure(path, loops), strict=True):
+            images.write_png(out / version.name / f"{group.title}-{path.stem}.png", picture)
+            row.append([*figures.values(), loop.seconds])
+        if not rows:
+            columns = [group.title, *figures, "CPU s", "says"]
+            print(f"\n| {' | '.join(columns)} |\n|{'---|' * len(columns)}")
+        rows.append(row)
+        print_row(path.stem, row, loops[-1].says)
+    print_row(f"mean of {len(rows)}", np.ma.masked_invalid(rows).mean(0).filled(np.nan))
+
+
+def compare(options: argparse.Namespace, scratch: Path) -> None:
+    """Draw with each version in a process of its own, and measure all with this one."""
+    checkouts = {"before": options.before, "now": Path(__file__).parents[1]}
+    versions = {scratch / name: checkout for name, checkout in checkouts.items() if checkout}
+    for folder, checkout in versions.items():
+        folder.mkdir()
+        (options.out / folder.name).mkdir(parents=True, exist_ok=True)
+        environment = os.environ | {"PYTHONPATH": str(checkout)}
+        subprocess.run([sys.executable, *sys.argv, "--draw-into", folder], env=environment, check=True)
+    for group in GROUPS:
+        if files := group.files(options):
+            print_table(group, files, list(versions), options.out)
+
+
+def main() -> None:
+    """Read the command line."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("out", type=Path)
     parser.add_argument("folders", type=Path, nargs="+")
-    parser.add_argument("--photo", action="append", choices=[name for names, _ in groups.values() for name in names])
+    parser.add_argument("--before", type=Path, metavar="CHECKOUT", help="measure another version of vidgen too")
+    parser.add_argument("--photo", action="append", metavar="NAME", choices=[name for group in GROUPS for name in group.names])
     parser.add_argument("--method", default="auto")
-    parser.add_argument("--step", type=int, default=1, help="draw only every so many frames")
-    parser.add_argument("--command", action="store_true", help="time the whole command too, and keep its video")
+    parser.add_argument("--step", type=int, help="draw only every so many frames; each group has a default")
+    parser.add_argument("--command", action="store_true", help="time the whole command, and keep its video")
+    parser.add_argument("--draw-into", type=Path, help=argparse.SUPPRESS)
     options = parser.parse_args()
-    options.out.mkdir(parents=True, exist_ok=True)
-    for title, (names, suffix) in groups.items():
-        figures = []
-        for name, path in located([name for name in names if name in (options.photo or names)], options.folders, suffix):
-            if not figures:
-                print(f"\n| photo | {title} | CPU s | says |\n|---|---|---|---|")
-            figure, loop = measure(name, path, options.method, options.step, options.out)
-            figures.append(figure)
-            seconds = command_seconds(path, options.method, options.out) if options.command and suffix == ".jpg" else loop.seconds
-            print(f"| {name} | {figure:.3f} | {seconds:.1f} | {loop.says} |", flush=True)
-        if figures:
-            print(f"| mean of {len(figures)} | {np.mean(figures):.3f} | | |")
+    if options.before and not (options.before / "vidgen").is_dir():
+        parser.error(f"{options.before} is no checkout of vidgen")
+    if not any(group.files(options) for group in GROUPS):
+        parser.error("the folders have none of the photos")
+    if options.draw_into:
+        draw_loops(options)
+    else:
+        with tempfile.TemporaryDirectory() as scratch:
+            compare(options, Path(scratch))
+
+
+if __name__ == "__main__":
+    main()

@@ -49,9 +49,6 @@ _LEAF_PERIODS = (14, 10, 8)
 _SWING_AXES = np.array([1, 0.45], np.float32)
 """Branches swing more along the wind than up and down."""
 
-_LIT_PERCENTILE = 85
-_SHELTERED_SHARE = 0.4
-"""Of the motion of lit boughs, which the dark depths between them keep."""
 _BLURRED_SHARE = 0.12
 """Of the motion in focus, which a blurred background keeps."""
 _FOCUS_EXTENTS = 0.03
@@ -79,7 +76,6 @@ class Foliage:
     ) -> None:
         self._size = regions.shape[0], regions.shape[1]
         grid = grid_size(self._size, _CELLS)
-        small = resize_mask(plate, grid)
         is_held = np.isin(regions, (RegionKind.STILL, RegionKind.LIGHT, *BODIES))
         held_cells = touched_cells(is_held, grid)
         reach = feathered(touched_cells(regions == RegionKind.FOLIAGE, grid), _YIELD_EXTENTS * extent(grid))
@@ -90,11 +86,11 @@ class Foliage:
         covered = sum(plant.body.area.num_pixels for plant in plants) / regions.size
         calm = float(np.interp(covered, (0, _SUBJECT_AREA), (1, _BACKDROP_SHARE)))
         pixels = strength * calm * extent(self._size) * np.maximum(_spread(in_focus, _FOCUS_EXTENTS), _BLURRED_SHARE)
-        branches = _freedom(held_cells, _HELD_EXTENTS) * reach * pixels * _exposure(small, reach == 1)
+        branches = _freedom(held_cells, _HELD_EXTENTS) * reach * pixels
         self._lean = wind.direction * _LEAN_EXTENTS * branches
         self._gusts = wind.gusts(np.arange(grid[1]) / extent(grid))
         self._flutter = _flutter(_FLUTTER_EXTENTS * looseness * reach**3 * pixels * in_focus, wind)
-        self._clumps = clumps(small)
+        self._clumps = clumps(resize_mask(plate, grid))
         self._swings = _swings(self._clumps, wind)
         self._swing_pixels = wind.direction * _SWING_EXTENTS * branches[..., None] * _SWING_AXES
 
@@ -156,14 +152,6 @@ def clumps(photo: np.ndarray) -> np.ndarray:
     soft = smoothed(photo, _LEAF_EXTENTS / 3).astype(np.uint8)
     basins = np.maximum(cv2.watershed(soft, seeds.copy()), seeds)
     return nearest_filled(basins, basins > 0) - 1
-
-
-def _exposure(photo: np.ndarray, is_foliage: np.ndarray) -> np.ndarray:
-    """How much of the wind each place gets, up to 1. What sticks out into the wind also catches the light."""
-    brightness = photo.max(2) + 1.0
-    lit = np.percentile(brightness[is_foliage], _LIT_PERCENTILE)
-    light = smoothed(brightness.clip(max=lit), _FOCUS_EXTENTS)  # the sky between twigs is no brighter bough
-    return np.square(light / np.percentile(light[is_foliage], _LIT_PERCENTILE)).clip(_SHELTERED_SHARE, 1)
 
 
 def _swings(numbers: np.ndarray, wind: Wind) -> Oscillation:

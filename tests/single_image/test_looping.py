@@ -177,3 +177,10 @@ def test_the_part_of_a_shaking_clip_does_not_slide_against_the_rest(tmp_path):
     steering = vidgen.Steering(mask=np.pad(np.ones((60, 120), bool), 60))
     played = list(vidgen.animate(film(tmp_path / "in.apng", frames), loop=True, steering=steering).frames)
     assert np.ptp(played, axis=0)[60:120, 60:180].mean() < 0.1 * np.ptp(frames, axis=0).mean()
+
+
+def test_what_changes_slowly_gets_a_longer_morph_instead_of_playing_backward():
+    random = np.random.default_rng(0)
+    rock = random.uniform(60, 160, (48, 64, 3))
+    frames = [np.rint(rock + 0.7 * index).astype(np.uint8) for index in range(60)]
+    assert find_seam(frames, 24).overlap == 14

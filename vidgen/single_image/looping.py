@@ -23,7 +23,8 @@ from vidgen.media.color import to_uint8
 from vidgen.scene.camera import inverted
 
 _ANALYSIS_ROWS, _THUMBNAIL_ROWS, _FLOW_ROWS = 180, 48, 540
-_MORPH_SECONDS = 0.25
+_MORPH_SECONDS = (0.25, 0.6)
+"""The longer one is for what changes slowly, such as a far waterfall, which must not play backward."""
 _MIN_SHARE, _LONG_ENOUGH_SECONDS = 0.4, 3.0
 """A loop shows this share of the clip, or lasts so long."""
 _MIN_ACTIVITY = 0.6
@@ -111,13 +112,18 @@ def find_seam(
     """Find the best invisible seam in frames from `for_analysis`, and whose loop fills `num_frames`; None if there is none."""
     steps = np.array([_difference(*pair) for pair in itertools.pairwise(small)])
     steps = np.maximum(np.minimum(steps, np.quantile(steps, 0.9)), _MIN_STEP_LEVELS)  # a cut is no usual step
-    overlap = max(2, min(round(_MORPH_SECONDS * frame_rate), len(small) // 4))
+    overlaps = sorted({max(2, min(round(seconds * frame_rate), len(small) // 4)) for seconds in _MORPH_SECONDS})
     shortest = math.ceil(min(_MIN_SHARE * len(small), _LONG_ENOUGH_SECONDS * frame_rate, num_frames or math.inf))
-    periods = [
-        period
-        for period in range(max(shortest, overlap + 1), len(small) - overlap + 1)
-        if _fills(period, num_frames, max_speed_change)
-    ]
+    for overlap in overlaps:
+        possible = range(max(shortest, overlap + 1), len(small) - overlap + 1)
+        periods = [period for period in possible if _fills(period, num_frames, max_speed_change)]
+        if seam := _invisible_seam(small, steps, periods, overlap):
+            return seam
+    return None
+
+
+def _invisible_seam(small: Sequence[np.ndarray], steps: np.ndarray, periods: Sequence[int], overlap: int) -> Seam | None:
+    """Return the best match that a cut, or else a morph over `overlap` frames, joins without a ghost or a jump."""
     for seam in _best_matches(small, steps, periods, overlap):
         if _shows_ghost(small, seam):
             continue

@@ -61,7 +61,8 @@ class Layers:
         self.is_filled = grown(inside, self._rim_pixels)
         self.plate = plate_behind(photo, self.is_filled, rim_extents=0)
         self._rgba = _lifted(photo, self.plate, inside, self._rim_pixels)
-        self._owners = nearest_filled(numbers, numbers > 0)
+        # The mixed pixels between two things go with the front one, or its outline would stay printed on the other.
+        self._owners = cv2.dilate(nearest_filled(numbers, numbers > 0), np.ones((3, 3), np.uint8))
         self._depth = distance_to(~inside)
 
     def cut_out(self, index: int, reach_pixels: float) -> CutOut:

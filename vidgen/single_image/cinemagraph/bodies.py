@@ -16,6 +16,8 @@ from vidgen.single_image.cinemagraph.grids import extent
 from vidgen.single_image.cinemagraph.regions import BODIES, RegionKind, seam_pixels
 from vidgen.single_image.cinemagraph.rigid import straight_edges
 
+_RIGHT, _DOWN, _LEFT, _UP = 1, 1j, -1, -1j
+
 _MIN_SIZE_EXTENTS = 0.01
 """Smaller pieces are specks of an outline."""
 _MAX_BODIES = 200
@@ -115,12 +117,12 @@ def _root(places: np.ndarray, area: Component, is_green: np.ndarray) -> complex:
     """A plant grows from below, unless its greenery only leads to another edge of the photo, as a branch from above does."""
     left, top, right, bottom = area.box
     ways = {
-        1j: is_green[bottom - 1 :, left:right].any(1),
-        -1j: is_green[top::-1, left:right].any(1),
-        -1: is_green[top:bottom, left::-1].any(0),
-        1: is_green[top:bottom, right - 1 :].any(0),
+        _DOWN: is_green[bottom - 1 :, left:right].any(1),
+        _UP: is_green[top::-1, left:right].any(1),
+        _LEFT: is_green[top:bottom, left::-1].any(0),
+        _RIGHT: is_green[top:bottom, right - 1 :].any(0),
     }
-    toward = next((direction for direction, way in ways.items() if way.mean() > _GREEN_WAY_SHARE), 1j)
+    toward = next((direction for direction, way in ways.items() if way.mean() > _GREEN_WAY_SHARE), _DOWN)
     along = (places / toward).real
     is_end = along >= along.max() - _END_SHARE * np.ptp(along)
     end = complex(along.max(), (places[is_end] / toward).imag.mean()) * toward

@@ -60,6 +60,7 @@ def prompts(monkeypatch):
 def detecting(monkeypatch, scores):
     """Stands in for OWL-ViT: the scores of names, by boxes in pixels."""
     boxes = torch.tensor(list(scores)) / torch.tensor(SIZE[::-1] * 2)
+    monkeypatch.setattr("vidgen.weights.hub.is_downloaded", lambda _: True)
     monkeypatch.setattr(Finder, "_candidates", Candidates(boxes, *[torch.empty(0)] * 3))
     monkeypatch.setattr(
         Finder, "_scores", lambda _, names: np.array([[one.get(name, 0) for name in names] for one in scores.values()])

@@ -200,6 +200,19 @@ def test_clothes_hang_unless_they_are_doubtful_or_worn(monkeypatch, prompts, riv
     assert len(components(PhotoContents(PHOTO).regions == RegionKind.DRAPE)) == count
 
 
+def test_a_part_of_a_house_that_looks_like_a_lantern_stands(monkeypatch, prompts):
+    recognizing(monkeypatch, thing=np.s_[2:6])
+    detecting(monkeypatch, {(20, 20, 60, 60): {"chinese lantern": 0.3}, (100, 100, 140, 140): {"chinese lantern": 0.2}})
+    assert PhotoContents(PHOTO).regions[[40, 120], [40, 120]].tolist() == [RegionKind.PENDANT, RegionKind.STILL]
+
+
+def test_a_named_curtain_waves_without_its_window(monkeypatch, prompts):
+    recognizing(monkeypatch, sky=np.s_[:1])
+    detecting(monkeypatch, {(20, 20, 60, 140): {"curtain": 0.3}, (100, 20, 140, 140): {"curtain": 0.05, "window": 0.2}})
+    (curtain,) = PhotoContents(PHOTO).loose_things.named("curtain")
+    assert curtain.mask[80, 40]
+
+
 def test_a_row_of_things_and_their_parts_are_no_things():
     row_two_shirts_and_a_sleeve = np.array([[0, 0, 9, 4], [0, 0, 4, 4], [5, 0, 9, 4], [0, 0, 1, 2]])
     assert single_things(row_two_shirts_and_a_sleeve, np.array([0.3, 0.25, 0.2, 0.1])) == [1, 2]

@@ -99,13 +99,17 @@ class LooseThings:
         return (1 - (np.percentile(cosines, _SALIENT_PERCENTILE) - cosines) / _SALIENCE_RANGE).clip(0, 1)
 
     def _outlined(self, matches: list[Match]) -> list[Thing]:
-        """Those of which SAM is sure enough. One with lettering keeps its shape, and lettering alone is no thing."""
+        """Those of which SAM is sure enough, and that are no wall or word. One with lettering on it keeps its shape."""
+        wall = self._probability("still")
         lettering = self._probability("lettering")
         things = []
         for box, kind in matches:
             mask, score = self._outliner.in_box(box)
             fills_its_box = mask.mean() > _MIN_BOX_SHARE * np.prod(box[2:] - box[:2])
-            if score > LIKELY and fills_its_box and lettering[mask].mean() < LIKELY:
+            if score < CERTAIN or not fills_its_box:
+                continue
+            is_wall = kind == RegionKind.PENDANT and wall[mask].mean() > LIKELY  # the head takes curtains for walls too
+            if not is_wall and lettering[mask].mean() < LIKELY:
                 things.append(Thing(mask, RegionKind.PENDANT if lettering[mask].max() > SUSPECTED else kind))
         return things
 

@@ -30,7 +30,7 @@ _RIGID = ("street lamp", "lamp", "candle", "furniture", "window", "machine", "pi
 """Names that compete with those of hanging things."""
 _MIN_LEAD = 2
 """How many times better than all of them a hanging thing must score, unless the user names it."""
-_FAINT_SCORE = 0.015
+_FAINT_SCORE = 0.02
 _CROWD_SCORE = 0.05
 """For each of many things. A user's word that fits them all is evidence, although a crowd lowers their scores."""
 _MIN_CROWD = 5
@@ -42,8 +42,12 @@ _INSIDE_SHARE = 0.7
 """Of a box, which makes it a part of another."""
 _PEG_SHARE = 0.2
 """A peg has less than this share of a thing's area, and more than this share of it lies on the thing."""
-_MAX_MATCHES = 64
-_MAX_BEST = 12
+_GROUP_SHARE = 1 / 3
+"""Of the box around a group, which its members fill."""
+_MIDDLE_SHARES = np.array([1 / 3, 1 / 2, 2 / 3])
+"""Across a box and down it: where its features are read."""
+_MAX_HANGING_MATCHES = 64
+_MAX_OTHER_MATCHES = 12
 
 
 class Match(NamedTuple):
@@ -79,11 +83,11 @@ class Finder:
             return []
         is_example = scores >= _PEER_SCORE * scores.max()
         hangs = self._scores(list(_HANGING)).max(1) > self._scores([*_RIGID, *_BEINGS, "flag"]).max(1)
-        return self._matches(scores, is_example) if np.median(hangs[is_example]) else []
+        return self._matches(scores * (hangs | is_example), is_example) if hangs[is_example].mean() >= 0.5 else []
 
     def best_named(self, name: str) -> list[tuple[float, float, float, float]]:
         """The boxes, in pixels, of the few things that fit an English name best."""
-        found = hub.load(hub.OWL_VIT).select(self._candidates, self._photo.shape[:2], [name])[:_MAX_BEST]
+        found = hub.load(hub.OWL_VIT).select(self._candidates, self._photo.shape[:2], [name])[:_MAX_OTHER_MATCHES]
         return [one.box for one in found if one.score >= _PEER_SCORE * found[0].score]
 
     @cached_property
@@ -108,7 +112,7 @@ class Finder:
         is_alike = (looks @ looks[is_example].T).max(1) > _MIN_LIKENESS
         indices = np.flatnonzero(is_alike & (scores > _FAINT_SCORE))
         indices = indices[single_things(self._boxes[indices], scores[indices])]
-        indices = indices[np.argsort(-_areas(self._boxes[indices]))][:_MAX_MATCHES]
+        indices = indices[np.argsort(-_areas(self._boxes[indices]))][:_MAX_HANGING_MATCHES]
         best_names = self._scores(list(_HANGING)).argmax(1)
         kinds = list(_HANGING.values())
         return [Match(self._boxes[index], kinds[best_names[index]]) for index in indices]
@@ -116,7 +120,7 @@ class Finder:
     def _look(self, box: np.ndarray) -> np.ndarray:
         """The mean features in the middle of a box, of length 1."""
         rows, columns = self._features.shape[:2]
-        x, y = np.linspace(box[:2], box[2:], 7)[2:-2].T
+        x, y = (box[:2] + np.outer(_MIDDLE_SHARES, box[2:] - box[:2])).T
         patches = self._features[np.ix_((y * rows).astype(int).clip(max=rows - 1), (x * columns).astype(int).clip(max=columns - 1))]
         mean = patches.mean((0, 1))
         return mean / (np.linalg.norm(mean) + 1e-9)
@@ -131,7 +135,7 @@ def single_things(boxes: np.ndarray, scores: np.ndarray) -> list[int]:
 
     def is_group(index: int) -> bool:
         members = is_inside[:, index] & (areas < areas[index] / 2) & (scores > _PEER_SCORE * scores[index])
-        return not is_nested[np.ix_(members, members)].all() and areas[members].sum() > areas[index] / 3
+        return not is_nested[np.ix_(members, members)].all() and areas[members].sum() > _GROUP_SHARE * areas[index]
 
     is_single = np.array([not is_group(index) for index in range(len(boxes))], bool)
     kept: list[int] = []

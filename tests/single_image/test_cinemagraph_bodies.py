@@ -13,10 +13,11 @@ import vidgen
 from tests.single_image.test_cinemagraph_fluids import PHOTO, SIZE
 from tests.single_image.test_cinemagraph_wind_flames_camera import NOTHING, RED, box, loop, recognizing
 from vidgen.errors import ConfigError
-from vidgen.imaging.masks import components, distance_to, grown
+from vidgen.imaging.masks import Component, components, distance_to, grown
 from vidgen.networks.owl_vit import Candidates
 from vidgen.single_image.cinemagraph.bodies import find_bodies
 from vidgen.single_image.cinemagraph.contents import PhotoContents
+from vidgen.single_image.cinemagraph.cutouts import Layers
 from vidgen.single_image.cinemagraph.foliage import clumps
 from vidgen.single_image.cinemagraph.motion import estimate_motion
 from vidgen.single_image.cinemagraph.naming import Finder, single_things
@@ -96,6 +97,12 @@ def test_neighbors_swing_apart_without_a_crack():
     assert renderer.frame(0)[50:110, 100:140, 0].min() > 240
 
 
+def test_a_thing_leaves_no_line_on_the_one_behind_it():
+    behind, front = box((40, 120), (60, 120)), box((40, 120), (120, 180))
+    layers = Layers(with_red(grown(front, 1)), [Component.of(behind), Component.of(front)])
+    assert layers.cut_out(0, reach_pixels=5).rgba[..., 0].max() < 10
+
+
 def test_neighbors_share_a_gust_and_a_larger_thing_is_slower():
     regions = (box((20, 30), (20, 30)) | box((20, 140), (60, 120))) * np.uint8(RegionKind.PENDANT)
     small, large = sorted(find_bodies(regions), key=lambda body: body.length)
@@ -173,9 +180,41 @@ def test_a_flower_that_a_person_holds_or_wears_stays_still(monkeypatch, prompts,
 
 def test_most_of_a_meadow_stays_foliage(monkeypatch, prompts):
     recognizing(monkeypatch, plant=np.s_[:], bloom=np.s_[::2, ::2])
-    regions = PhotoContents(PHOTO).regions
+    rows, columns = np.indices(SIZE) // 10
+    regions = PhotoContents(with_red((rows % 2 == 0) & (columns % 2 == 0))).regions
     assert 12 < len(find_bodies(regions)) <= len(prompts) <= 32
     assert (regions == RegionKind.FOLIAGE).mean() > 0.8
+
+
+def test_no_slab_is_cut_out_of_a_meadow(monkeypatch, prompts):
+    recognizing(monkeypatch, plant=np.s_[:], bloom=BLOOM_PATCHES)
+    assert (PhotoContents(PHOTO).regions[BLOOM] == RegionKind.FOLIAGE).all()
+    assert prompts
+
+
+def test_a_bloom_with_a_dark_heart_is_outlined_whole(monkeypatch, prompts):
+    petals = box((40, 120), (40, 200))
+    patches = petals[::10, ::10].copy()
+    patches[6:10, 11:13] = False
+    recognizing(monkeypatch, plant=np.s_[:], bloom=patches)
+    assert (PhotoContents(with_red(petals)).regions[grown(petals, -2)] == RegionKind.PLANT).all()
+    assert len(prompts) == 1
+
+
+def test_a_bouquet_without_outlines_stays_still_but_a_bush_beside_its_owner_sways(monkeypatch):
+    plants = (BLOOM | box((0, 160), (180, 240)))[::10, ::10]
+    recognizing(monkeypatch, being=np.s_[1:, 5:18], plant=plants, bloom=plants)
+    regions = PhotoContents(PHOTO).regions
+    assert not regions[BLOOM].any()
+    assert (regions[:, 200:] == RegionKind.FOLIAGE).all()
+
+
+def test_the_detector_is_not_downloaded_unasked(monkeypatch, prompts, caplog):
+    recognizing(monkeypatch, thing=np.s_[2:6])
+    monkeypatch.setattr("vidgen.weights.hub.fetch", lambda network: pytest.fail(f"fetched {network.name}"))
+    with caplog.at_level("INFO", "vidgen"):
+        assert not PhotoContents(PHOTO).regions.any()
+    assert "name it with `find`" in caplog.text
 
 
 def test_without_further_downloads_a_bloom_sways_as_foliage(monkeypatch, caplog):

@@ -22,7 +22,7 @@ from vidgen.single_image.cinemagraph.lights import blaze_in, bolts_in, is_like_a
 from vidgen.single_image.cinemagraph.loose_things import LooseThings
 from vidgen.single_image.cinemagraph.naming import Finder
 from vidgen.single_image.cinemagraph.outlining import Outliner
-from vidgen.single_image.cinemagraph.regions import EYE_CATCHING, RegionKind, bodies_under
+from vidgen.single_image.cinemagraph.regions import EYE_CATCHING, RegionKind, bodies_under, resize_regions
 from vidgen.single_image.cinemagraph.rigid import contrast, straight_edges
 from vidgen.single_image.images import resize_mask
 
@@ -105,7 +105,8 @@ class PhotoContents:
         if (bolts := self._bolts()).any():
             regions[np.isin(regions, (RegionKind.SKY, RegionKind.SMOKE))] = RegionKind.STILL  # bolts do not drift
             regions[bolts] = RegionKind.LIGHT
-        regions[self._foliage(is_solid=regions == RegionKind.STILL)] = RegionKind.FOLIAGE
+        is_held = resize_regions(self.loose_things.bouquets.view(np.uint8), self.size) > 0
+        regions[self._foliage(is_solid=(regions == RegionKind.STILL) & ~is_held)] = RegionKind.FOLIAGE
         regions[self._flames()] = RegionKind.FIRE
         if regions.any():
             regions[self.protected] = RegionKind.STILL
@@ -195,14 +196,17 @@ class PhotoContents:
         foliage = without_small(connected_to(is_sure & ~is_plain, foliage), _MIN_FOLIAGE_AREA * self._area)
         if not foliage.any():
             return foliage
+
+        # Add the blur around it, and specks, which would pin the leaves beside them.
         is_blur = grown(is_plain, -self._patch_pixels / 3)
         is_blur &= is_solid & grown(foliage, _BLUR_REACH_EXTENTS * self._extent)
         foliage = connected_to(foliage, foliage | is_blur)
-        is_gap = is_solid & ~without_small(is_solid & ~foliage, _MIN_FOLIAGE_AREA * self._area)
-        plant_around, rigid_around = (
-            self._around(head.probability_of(self._recognized.probabilities, *names)) for names in (["plant"], _RIGID)
-        )
-        foliage |= is_gap & (plant_around > SUSPECTED)  # a speck would pin the leaves around it
+        is_speck = is_solid & ~without_small(is_solid & ~foliage, _MIN_FOLIAGE_AREA * self._area)
+        plant_around = self._around(head.probability_of(self._recognized.probabilities, "plant"))
+        foliage |= is_speck & (plant_around > SUSPECTED)
+
+        # Take out what is rigid. The head suspects smooth petals of that too.
+        rigid_around = self._around(head.probability_of(self._recognized.probabilities, *_RIGID))
         is_petal = (near > LIKELY) & (plant_around > rigid_around)
         is_rigid = ((self.probability(*_RIGID) > SUSPECTED) & ~is_petal) | self._poles(near)
         return foliage & ~grown(is_rigid, self._patch_pixels / 3)

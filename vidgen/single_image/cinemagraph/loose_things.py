@@ -6,10 +6,11 @@ import logging
 from functools import cached_property
 from typing import NamedTuple
 
+import cv2
 import numpy as np
 
 from vidgen.imaging.areas import connected_to
-from vidgen.imaging.masks import blurred, grown, union, without_small
+from vidgen.imaging.masks import blurred, components, grown, share_by_component, union, without_small
 from vidgen.single_image.cinemagraph import head
 from vidgen.single_image.cinemagraph.grids import extent
 from vidgen.single_image.cinemagraph.head import CERTAIN, LIKELY, SUSPECTED
@@ -17,7 +18,7 @@ from vidgen.single_image.cinemagraph.naming import Finder, Match
 from vidgen.single_image.cinemagraph.outlining import Outliner, numbered
 from vidgen.single_image.cinemagraph.plants import PlantMaps, find_plants
 from vidgen.single_image.cinemagraph.regions import RegionKind, add_bodies
-from vidgen.single_image.cinemagraph.rigid import focus
+from vidgen.single_image.cinemagraph.rigid import contrast, focus
 from vidgen.single_image.images import resize_mask
 from vidgen.weights import hub
 
@@ -36,6 +37,8 @@ _MIN_BOX_SHARE = 0.3
 """Of its box, which a hanging thing fills."""
 _MIN_PERSON_AREA = 0.006
 """Share of the photo. A bee is smaller, and rides on its bloom."""
+_HELD_SHARE = 0.5
+"""Of a bouquet, which lies in the convex hull of whoever holds it."""
 
 
 class Thing(NamedTuple):
@@ -64,7 +67,8 @@ class LooseThings:
         if is_near_plant.mean() < _MIN_PLANT_AREA or not self._outliner.is_available:
             return []
         in_focus = resize_mask(focus(self._photo, is_near_plant), self._grid)
-        masks = find_plants(self._outliner, PlantMaps(plant, bloom, near, self._salience, in_focus))
+        contrasts = resize_mask(contrast(self._photo), self._grid) / 255
+        masks = find_plants(self._outliner, PlantMaps(plant, bloom, near, self._salience, in_focus, contrasts))
         return self._stilled_by_people([Thing(mask, RegionKind.PLANT) for mask in masks])
 
     def hanging(self) -> list[Thing]:
@@ -82,6 +86,16 @@ class LooseThings:
     def named(self, name: str) -> list[Thing]:
         """All things of an English name, if they hang. Raises `OfflineError` if a network is missing."""
         return self._outlined(self._finder.hanging_named(name))
+
+    @cached_property
+    def bouquets(self) -> np.ndarray:
+        """The mask of the plants in somebody's arms."""
+        hulls = np.zeros(self._grid, np.uint8)
+        is_near_plant = resize_mask(self._recognition.near, self._grid) > LIKELY
+        is_being = (self._probability("being") > LIKELY) & ~is_near_plant
+        for person in components(is_being, round(_MIN_PERSON_AREA * hulls.size)):
+            cv2.fillConvexPoly(hulls, cv2.convexHull(cv2.findNonZero(person.in_frame(self._grid).view(np.uint8))), 1)
+        return share_by_component(is_near_plant, hulls) > _HELD_SHARE
 
     def draw(self, things: list[Thing], regions: np.ndarray) -> None:
         """Add things to the regions of the photo, with exact outlines."""
@@ -114,11 +128,11 @@ class LooseThings:
         return things
 
     def _stilled_by_people(self, things: list[Thing]) -> list[Thing]:
-        """The things, of which those are STILL that touch a person or an animal, or a thing that does.
+        """The things, of which those are STILL that touch a person, an animal, a bouquet, or a thing that does.
 
         The head takes an empty glove or a fleshy petal for a person, so only what it sees beside the things counts.
         """
         together = grown(union((thing.mask for thing in things), self._grid), self._patch_cells)
         people = without_small((self._probability("being") > LIKELY) & ~together, _MIN_PERSON_AREA * together.size)
-        is_held = connected_to(grown(people, self._patch_cells), together)
+        is_held = connected_to(grown(people, self._patch_cells) | self.bouquets, together)
         return [Thing(mask, RegionKind.STILL if is_held[mask].any() else kind) for mask, kind in things]

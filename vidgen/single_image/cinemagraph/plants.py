@@ -20,6 +20,8 @@ from vidgen.single_image.cinemagraph.outlining import Outliner
 
 _MAX_BLOOMS = 32
 _MIN_RADIUS_EXTENTS = 0.015
+_CLOSE_UP_RADIUS_EXTENTS = 0.12
+"""In a wider bloom, a hole is its dark heart or a bee, and must not part it. Among smaller ones, it is a gap."""
 _NECK_SHARE = 0.65
 """Of a bloom's radius. Where it gets narrower, the next one begins."""
 _PETAL_RADII = 1.2
@@ -36,6 +38,10 @@ _LEAF_AREAS = (0.001, 0.15)
 _MIN_NEARNESS = 0.7
 
 _MIN_PROMINENCE = 0.25
+_MIN_EDGE_RATIO = 1.5
+"""Of the contrast along an outline, to that on its calmer side."""
+_EDGE_EXTENTS = 0.01
+"""How far the contrast of an edge spreads."""
 _STEM_ASPECT = 6
 """Length over width."""
 _PETAL_SHARE = 0.15
@@ -55,6 +61,7 @@ class PlantMaps:
     Attributes:
         plant, bloom, near: the probabilities of any plant, of a bloom, and of a plant that is seen from near by.
         salience, focus: how much the photo is about it, and how sharp it is.
+        contrast: the range of levels around it.
     """
 
     plant: np.ndarray
@@ -62,11 +69,21 @@ class PlantMaps:
     near: np.ndarray
     salience: np.ndarray
     focus: np.ndarray
+    contrast: np.ndarray
 
     def is_prominent(self, mask: np.ndarray) -> bool:
         """Whether a thing is salient and in focus. A smooth one shows that only at its outline."""
         outline = depth_inside(mask) == 1
         return bool(self.salience[mask].mean() * max(self.focus[mask].mean(), self.focus[outline].mean()) > _MIN_PROMINENCE)
+
+    def has_edge(self, mask: np.ndarray) -> bool:
+        """Whether an outline can be seen in the photo. SAM answers a box on a meadow with a slab of it, which would tear loose."""
+        edge_cells = _EDGE_EXTENTS * extent(mask.shape)
+        outline = mask & grown(~mask, 1)
+        inside = grown(mask, -edge_cells)
+        outside = grown(mask, 3 * edge_cells) & ~grown(mask, edge_cells)
+        sides = [self.contrast[side].mean() for side in (inside, outside) if side.any()]
+        return bool(outline.any() and self.contrast[outline].mean() > _MIN_EDGE_RATIO * min(sides, default=0))
 
 
 def find_plants(outliner: Outliner, maps: PlantMaps) -> list[np.ndarray]:
@@ -77,8 +94,10 @@ def find_plants(outliner: Outliner, maps: PlantMaps) -> list[np.ndarray]:
 
 
 def _blooms(outliner: Outliner, maps: PlantMaps) -> Iterator[np.ndarray]:
-    untried = (maps.bloom > LIKELY) & (maps.salience > LIKELY)
-    untried = connected_to(maps.plant > LIKELY, untried)
+    """Blooms, the widest first."""
+    untried = connected_to(maps.plant > LIKELY, (maps.bloom > LIKELY) & (maps.salience > LIKELY))
+    if (widest := depth_inside(untried).max()) > _CLOSE_UP_RADIUS_EXTENTS * extent(untried.shape):
+        untried = ~without_small(~untried, np.pi * widest**2)
     for _ in range(_MAX_BLOOMS):
         depth = depth_inside(untried)
         radius = float(depth.max())
@@ -94,7 +113,7 @@ def _blooms(outliner: Outliner, maps: PlantMaps) -> Iterator[np.ndarray]:
             mask |= core | (rough & (maps.bloom > CERTAIN))
         if (is_certain or score > _MIN_BLOOM_SCORE) and mask.any() and maps.bloom[mask].mean() > LIKELY:
             untried &= ~grown(mask, _JOINT_EXTENTS * extent(depth.shape))
-            if maps.plant[mask].mean() > SUSPECTED and maps.is_prominent(mask):
+            if maps.plant[mask].mean() > SUSPECTED and maps.is_prominent(mask) and maps.has_edge(mask):
                 yield mask
 
 
@@ -118,7 +137,7 @@ def _leaves(outliner: Outliner, maps: PlantMaps, blooms: list[np.ndarray]) -> It
 
 
 def _is_leaf(mask: np.ndarray, maps: PlantMaps) -> bool:
-    if not _LEAF_AREAS[0] < mask.mean() < _LEAF_AREAS[1]:
+    if not _LEAF_AREAS[0] < mask.mean() < _LEAF_AREAS[1] or not maps.has_edge(mask):
         return False
     if _is_stem(mask):  # narrower than a patch, so the head is less sure
         return bool(maps.plant[mask].mean() > SUSPECTED and maps.is_prominent(mask))
@@ -136,7 +155,9 @@ def joined(masks: list[np.ndarray]) -> list[np.ndarray]:
         near = grown(mask, joint_pixels)
         whole = next((body for body in bodies if _is_part(mask, near, body)), None)
         if whole is not None:
-            whole |= mask | (near & grown(whole, joint_pixels) & ~(mask & whole).any())
+            if not (mask & whole).any():
+                whole |= near & grown(whole, joint_pixels)  # bridges the gap
+            whole |= mask
         elif depth_inside(mask).max() > _MIN_RADIUS_EXTENTS * extent(mask.shape):  # a blade of grass stays foliage
             bodies.append(mask.copy())
     return [~without_small(~body, _HOLE_SHARE * body.sum()) for body in bodies]

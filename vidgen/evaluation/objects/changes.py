@@ -23,7 +23,8 @@ MIN_AREA = 0.001
 NUM_LASTING = 5
 """Views that make a look."""
 JUMP_RATIO = 3.0
-MIN_JUMP = 3.0
+MIN_JUMP = 2.0
+"""In CIELAB; about the least difference that shows."""
 STEP_NOISE = 0.3
 """In CIELAB; what compression leaves of a step."""
 SAME_OUTLINE = 0.4

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from functools import partial
 from typing import NamedTuple
 
@@ -142,14 +143,7 @@ class Finder(Meter):
             notes.append(f"Not counted, since the {self._flow_from} has it too: {titles}.")
         own = graded((each for each in findings if each not in inherited), _points(steadiness))
         unjudged = float(output.unjudged().mean())
-        if unjudged:
-            notes.append(f"Frames overlap too little to find faults in {max(unjudged, 0.01):.0%} of it, as in a time lapse.")
-        elif not output.num_inspected:
-            notes.append(f"Most checks need a shot of at least {MIN_FRAMES + 1} frames with some texture.")
-        elif not output.content.moves:
-            notes.append("Nothing moves: every frame shows the same image.")
-        if output.num_held_drawings:
-            notes.append("It looks like a cartoon, so held frames are not counted.")
+        notes += _limits(output, unjudged)
         has_camera = self._labels is not None and self._labels.camera is not None
         inspection = Inspection(
             frame_rate=self._rate,
@@ -213,6 +207,18 @@ def _consistency_features(options: Options) -> PatchFeatures | None:
     if options.asks_for_consistency or (options.consistency is None and hub.is_downloaded(hub.DINOV2)):
         return partial(patch_features, hub.load(hub.DINOV2))
     return None
+
+
+def _limits(output: Inspector, unjudged: float) -> Iterator[str]:
+    """Say what could not be judged in a video."""
+    if unjudged:
+        yield f"Frames overlap too little to find faults in {max(unjudged, 0.01):.0%} of it, as in a time lapse."
+    elif not output.num_inspected:
+        yield f"Most checks need a shot of at least {MIN_FRAMES + 1} frames with some texture."
+    elif not output.content.moves:
+        yield "Nothing moves: every frame shows the same image."
+    if output.num_held_drawings:
+        yield "It looks like a cartoon, so held frames are not counted."
 
 
 def _points(score: Score | None) -> float | None:

@@ -104,7 +104,7 @@ def _fit_ground(samples: Sequence[CarSample], hull_m: np.ndarray, pinhole: Pinho
     tilts = np.arctan2(pinhole.frame_height / 2 - horizons, pinhole.focal_length) - pinhole.pitch
     costs = _student_cost(np.log(_HEIGHTS_M / guess.height_m) / _HEIGHT_SPREAD) + _student_cost(_HORIZON_SHIFTS / _HORIZON_SPREAD)
     costs += np.square(np.log(pinhole.focal_length / guess.focal_length) / _FOCAL_SPREAD) / 2
-    pair_m = np.vstack([hull_m - (0, 0, _PARKING_SPACE_M / 2), hull_m + (0, 0, _PARKING_SPACE_M / 2)])
+    pair_m = np.vstack([hull_m - (0, 0, side * _PARKING_SPACE_M / 2) for side in (-1, 1)])
     for sample in samples:
         own = np.minimum(_sample_costs(sample, hull_m, HEADINGS[::2], pinhole, tilts), _OUTLIER_COST)
         if not isinstance(sample.tangents.area, Instance):

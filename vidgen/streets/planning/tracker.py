@@ -11,7 +11,6 @@
 
 from __future__ import annotations
 
-import itertools
 from collections.abc import Collection
 
 import cv2
@@ -174,8 +173,6 @@ class VehicleTracker:
                 track.observe(self._viewpoint, tangents, track.last.label)
                 if self._spill(track) > _MAX_SPILL:
                     track.observations.pop()
-                elif rival := self._rival_of(track):
-                    self.tracks.remove(max(track, rival, key=self.tracks.index))  # the younger
 
     def _open_to(self, track: VehicleTrack, area: Component) -> np.ndarray:
         """Return the pixels of an area that have a track's class and no instance."""
@@ -293,7 +290,7 @@ class VehicleTracker:
         self, new: VehicleTrack, *, is_distinct: bool = False, taken: Collection[VehicleTrack | None] = ()
     ) -> VehicleTrack | None:
         """Let a new track begin, or continue one that is expected there. Returns None if there can be no such vehicle."""
-        if (not is_distinct and self._rival_of(new)) or self._spill(new) > _MAX_SPILL:
+        if (not is_distinct and self._collides(new)) or self._spill(new) > _MAX_SPILL:
             return None
         lost = [] if is_distinct else [track for track in self.tracks if track not in taken and not self._is_seen(track)]
         (ious,) = mask_overlaps([self._silhouette(new.hull_m, new.last.pose)], [self._expected[track] for track in lost])
@@ -304,13 +301,13 @@ class VehicleTracker:
             self.tracks.append(new)
         return new
 
-    def _rival_of(self, track: VehicleTrack) -> VehicleTrack | None:
-        """Find another track that is seen on the same piece of ground."""
+    def _collides(self, track: VehicleTrack) -> bool:
+        """Whether another track is seen on the same piece of ground."""
         others = [other for other in self.tracks if other is not track and self._is_seen(other)]
         pose = track.last.pose
         offsets_m = np.reshape([other.last.pose.position_m for other in others], (-1, 3)) - pose.position_m
         shares = np.abs(offsets_m @ rotation_by(pose.heading)) / np.ptp(track.hull_m, axis=0)
-        return next(itertools.compress(others, shares[:, ::2].max(axis=1) < _COLLISION), None)
+        return bool((shares[:, ::2].max(axis=1) < _COLLISION).any())
 
     def _observe(self, track: VehicleTrack, area: Component) -> None:
         track.observe(self._viewpoint, self._tangents_of(area), self._found.label_of(area))
@@ -344,28 +341,15 @@ class VehicleTracker:
 
 
 def _parts_around_the_foot(area: Component) -> list[Component]:
-    """Cut out the columns around the lowest point of an area: between its deepest dents, or as wide as a usual car."""
+    """Cut out some spans of columns around the lowest point of an area, as wide as a usual car."""
     height, width = area.mask.shape
+    usual = round(_USUAL_ASPECT * height)
+    if usual >= width:
+        return []
     foot = np.nonzero(area.mask[-1 - height // 16 :])[1].mean()
-    dents = _dents_in(area.mask)
-    usual = min(width, round(_USUAL_ASPECT * height))
-    starts = np.clip(foot - usual * np.array([0.15, 0.5, 0.85]), 0, width - usual).astype(int)
-    spans = {(start, start + usual) for start in starts}
-    spans.update(itertools.product([0, *dents[dents < foot][:1] + 1], [width, *dents[dents > foot][:1] - 1]))
-    return [
-        shift([Component.of(area.mask[:, left:right].copy())], np.add(area.box[:2], (left, 0)))[0]
-        for left, right in sorted(spans)
-        if height / 3 < right - left < width and area.mask[:, left:right].any()
-    ]
-
-
-def _dents_in(mask: np.ndarray) -> np.ndarray:
-    """Return the columns in which the thickness of a mask has a concave corner, as where two vehicles meet; deepest first."""
-    span = max(2, len(mask) // 12)
-    thickness = np.pad(len(mask) - mask.argmax(axis=0) - mask[::-1].argmax(axis=0), span)
-    depths = (thickness[: -2 * span] + thickness[2 * span :] - 2 * thickness[span:-span]).astype(np.float32)
-    peaks = components((depths >= cv2.dilate(depths[None], np.ones((1, 2 * span + 1), np.uint8))) & (depths > 1))
-    return np.array(sorted((peak.box[0] for peak in peaks), key=lambda column: -depths[column]), int)
+    starts = np.unique(np.clip(foot - usual * np.array([0.15, 0.5, 0.85]), 0, width - usual).astype(int))
+    parts = {left: area.mask[:, left : left + usual].copy() for left in starts}
+    return [shift([Component.of(mask)], np.add(area.box[:2], (left, 0)))[0] for left, mask in parts.items() if mask.any()]
 
 
 def _surroundings(silhouette: Component, share: float, size: tuple[int, ...]) -> tuple[Component, np.ndarray]:

@@ -209,6 +209,21 @@ def test_two_cars_that_cross_keep_their_identities_without_instances():
     assert [one.identity for one in last.vehicles] == [one.identity for one in first.vehicles]
 
 
+def test_the_car_ahead_stays_one_car_while_the_camera_swerves():
+    traffic = Traffic(candidates_by_label(CLASSES, fleet.shapes()), 0, itertools.count(1))
+    headings = 0.15 * np.sin(np.arange(20) / 3)
+    viewpoints = [Viewpoint(time, CAMERA, Pose(np.array([0.0, 0, time]), turn), 0.0) for time, turn in enumerate(headings)]
+    for time, viewpoint in enumerate(viewpoints):
+        labels, _ = street((0, 14 + time / 10))
+        traffic.observe(detect(labels, None, labels < 0, roles_of(CLASSES), np.arange(256) == CAR), viewpoint, False)
+    assert [[one.identity for one in traffic.plan(viewpoint)] for viewpoint in viewpoints] == [[1]] * 20
+
+
+def test_two_parked_cars_are_not_taken_for_a_wide_lens():
+    video = [street((4.5, 23.5 - time / 3), (4.5, 18 - time / 3)) for time in range(19)]
+    assert plans(video)[0].pinhole.focal_length == CAMERA.focal_length
+
+
 def test_a_bus_that_is_labeled_as_a_car_gets_the_class_of_its_body():
     names, (labels, _) = (*CLASSES, "truck", "bus"), street()
     cv2.fillConvexPoly(labels, CAMERA.polygon_px(pose(0, 20, 90).place(SHAPES["city bus"].hull_m), WIDTH), CAR)

@@ -32,6 +32,7 @@ from vidgen.streets.planning.world.sight import Legend
 from vidgen.streets.planning.world.stretches import pave
 from vidgen.streets.planning.world.survey import Survey
 from vidgen.streets.planning.world.view import View, above, direction_of
+from vidgen.streets.textures import seamless
 
 NAMES = (*CLASSES, "sign")
 SIGN = len(CLASSES)
@@ -154,6 +155,11 @@ def filmed_street(blur_px=0.3):
     along_m = -WALL_M / X
     image = cv2.GaussianBlur((40 + 90 * (along_m % 2)).astype(np.uint8), (0, 0), blur_px)
     return Photo(cv2.merge([image] * 3), street(), horizon=PINHOLE.horizon)
+
+
+def test_leaves_repeat_without_a_seam():
+    ramp = np.tile(np.arange(240, dtype=np.uint8)[:, None], (4, 1, 3))
+    assert np.abs(np.diff(np.tile(seamless(ramp)[0, :, 0].astype(int), 2))).max() < 10
 
 
 def test_a_filmed_facade_is_rectified_to_its_true_scale_and_not_mirrored():

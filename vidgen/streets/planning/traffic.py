@@ -223,13 +223,14 @@ def _on_the_road(track: VehicleTrack, axes: Axes) -> tuple[float, float]:
 def _is_in_view(track: VehicleTrack, silhouette: Component, found: Detections, unexplained: np.ndarray, time_s: float) -> bool:
     """Whether the labels call for a vehicle. A mere guess has to cover some of them that better known vehicles leave over."""
     times = np.array([one.viewpoint.time_s - time_s for one in track.observations])
+    gap_s = times[times >= 0].min(initial=np.inf) - times[times <= 0].max(initial=-np.inf)
+    if _is_reliable(track) and gap_s <= _GAP_S:
+        return True
     spill = found.exposed_share(silhouette, on_vehicles=False)  # other instances there may be scraps of its own
-    is_seen = 0 in times and spill < _MAX_SPILL
     if _has_instances(track):
-        gap_s = times[times >= 0].min(initial=np.inf) - times[times <= 0].max(initial=-np.inf)
-        return bool(gap_s <= _GAP_S) if _is_reliable(track) else is_seen
+        return 0 in times and spill < _MAX_SPILL
     gain = np.count_nonzero(unexplained[silhouette.window] & silhouette.mask) / max(1, silhouette.num_pixels)
-    return (is_seen and _is_reliable(track)) or bool(gain > max(_MIN_GAIN, spill / 3))
+    return bool(gain > max(_MIN_GAIN, spill / 3))
 
 
 def _is_reliable(track: VehicleTrack) -> bool:

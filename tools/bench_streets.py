@@ -64,6 +64,7 @@ def _without(part: str, replacement: object) -> Callable[[], AbstractContextMana
 
 ABLATIONS = {
     "no generator": _without("vidgen.inference.street.session.StreetSession._generated", lambda _, painting: painting.image),
+    "no textures": _without("vidgen.networks.enhancer._TEXTURE_CONTRAST", 0.0),
     "no learned flow": _without("vidgen.networks.flow_head.FlowHead.forward", lambda _, now, before: 0 * now[:, :2]),
     "no mask": _without("vidgen.networks.enhancer.occlusion_mask", lambda logit, *_: torch.ones_like(logit)),
     "no instances": _without("vidgen.inference.street.session.StreetSession._instances_of", lambda *_: None),

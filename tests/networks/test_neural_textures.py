@@ -3,7 +3,7 @@
 import pytest
 import torch
 
-from vidgen.networks.enhancer import Enhancer
+from vidgen.networks.enhancer import Enhancer, grain_of
 from vidgen.networks.neural_textures import NeuralTextures
 from vidgen.networks.sequential import ConditionWindow, FrameInputs
 from vidgen.types import SurfaceKind
@@ -47,3 +47,10 @@ def test_the_enhancer_draws_on_a_wall_and_leaves_the_sky_above_it_alone(side):
     drawn = enhancer.compose(inputs).raw
     assert not drawn[..., :7, :].any()
     assert drawn[..., 10:, :].std() > 0.003
+
+
+def test_grain_is_found_on_a_surface_and_a_skyline_gives_no_halo():
+    grain = 0.02 * torch.randn(1, 3, 32, 32)
+    assert (grain_of(grain - 0.5) - grain).std() < grain.std() / 5
+    skyline = torch.where(torch.arange(32)[:, None] < 14, 0.8, -0.6).expand(1, 3, 32, 32)
+    assert grain_of(skyline).abs().max() < 0.03

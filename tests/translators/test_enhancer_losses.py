@@ -10,6 +10,7 @@ from vidgen.networks.class_discriminator import ClassDiscriminator, logistic_los
 from vidgen.runtime import Runtime
 from vidgen.training.loop import LoopSettings, Trainer
 from vidgen.translators import vid2vid
+from vidgen.translators.losses.vid2vid.unpaired import lost_detail
 from vidgen.types import Batch, Condition, Stage
 from vidgen.weights import pretrained
 
@@ -89,3 +90,9 @@ def test_what_has_no_class_is_not_judged():
     labels = torch.tensor([-1, 1]).view(2, 1, 1).expand(-1, SIDE, SIDE)
     logistic_loss(ClassDiscriminator(2)(features, labels), real=True).backward()
     assert [values.grad.flatten(1).any(1).tolist() for values in features] == [[False, True]] * 4
+
+
+def test_grain_may_be_replaced_but_not_removed():
+    canvas, other = texture()[:, 0], texture()[:, 0]
+    assert lost_detail(other, canvas) < 0.02
+    assert lost_detail(canvas / 4, canvas) == pytest.approx(0.5, abs=0.05)

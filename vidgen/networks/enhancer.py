@@ -1,12 +1,13 @@
 """The street's vid2vid generator: it gives a canvas the look of a camera, and steadies it.
 
-    raw   = canvas + color grade + local light + local gains * (its saturation, its finest detail, learned textures)
+    raw   = canvas + color grade + local light + local gains * (its grain, its finest detail, learned textures)
     flow  = the canvas's flow + learned flow
     frame = mask * raw + (1 - mask) * warp(previous frame, flow)
 
 A foreground and a background branch compute light and gains at a reduced size. They are enlarged smoothly, so no layer prints its
 grid on the frame. Hues change only by the grade, which is the same everywhere: given the chance, a generator stains gray asphalt.
-Whatever else it draws comes from textures on the surfaces, so it stays in place.
+Whatever else it draws comes from textures on the surfaces, so it stays in place. Without them, it has a gain for saturation
+in place of that for grain.
 Flow and mask have layers of their own, which keep what they learned from video when the rest is fine-tuned on stills.
 
 Source: Wang et al., "Video-to-Video Synthesis", NeurIPS 2018, equation 9; Richter et al., "Enhancing Photorealism Enhancement",
@@ -36,12 +37,16 @@ from vidgen.types import SurfaceKind
 _WIDTHS = (16, 32, 48, 64, 64, 64)
 """Channels at 1/2, 1/4, ... of the size."""
 _NUM_COEFFICIENTS = 4
-"""Light, and gains for saturation, for detail across, and for detail down."""
+"""Light, and gains for saturation (with textures, for grain), for detail across, and for detail down."""
 _MAX_SATURATION_GAIN, _MAX_DETAIL_GAIN = 0.3, 2.0
 _MAX_SHIFT = 0.4
 """Light changes by at most a fifth of its range, which is too little to hide an object, or to make day of night."""
-_LIGHT_WITH_TEXTURES = 0.2
-"""The share of that which is left to local light. With more, it evens out the shading of the canvas instead of drawing."""
+_MAX_SHADING = 0.1
+"""With textures, local light changes a pixel by this share. With more, it evens out the canvas's shading instead of drawing."""
+_MAX_DETAIL = 0.02
+"""Enough for grain. With more, sharpening draws a bright line around trees."""
+_EDGE_CONTRAST = 0.14
+"""A deviation of brightness above which a place shows an edge rather than grain."""
 _MIN_GATE = 0.25
 """Behind a closed gate, a texture would never learn to be worth showing."""
 _TEXTURE_CONTRAST = 0.03
@@ -136,39 +141,45 @@ class Enhancer(SequentialGenerator):
         """Enhance a canvas [N,3,H,W], given its labels [N,h,w], foreground [N,1,h,w] and surfaces [N,3,h,w] at half the size."""
         colors = _halve(canvas)
         if self.textures is None:
-            coefficients, drawn = self._coefficients(self._features(canvas, labels), is_foreground), None
+            shift, detail_gains = self._relight(canvas, colors, labels, is_foreground)
         else:
-            coefficients, drawn = self._with_textures(colors, labels, is_foreground, surfaces)
-        light, saturation, detail_gains = F.softsign(coefficients).contiguous().split([1, 1, 2], dim=1)
-
+            shift, detail_gains = self._retexture(colors, labels, is_foreground, surfaces)
         grade = torch.einsum("oc,nchw->nohw", self.grade, colors + 1).float()  # black stays black
-        light = light if drawn is None else _LIGHT_WITH_TEXTURES * light
-        shift = _MAX_SHIFT * (light + grade) + _MAX_SATURATION_GAIN * saturation * (colors - _brightness(colors))
-        if drawn is not None:
-            shift = torch.addcmul(shift, colors + 1, _TEXTURE_CONTRAST * drawn)
+        shift = shift.add(grade, alpha=_MAX_SHIFT)
         shift, gain_across, gain_down = _enlarge(torch.cat([shift, detail_gains], dim=1), 2).split([3, 1, 1], dim=1)
         across, down = _finest_detail(_brightness(canvas))
         detail = torch.addcmul(gain_across * across, gain_down, down)
+        if self.textures is not None:
+            detail = detail.clamp(-_MAX_DETAIL, _MAX_DETAIL)
         return (canvas + shift).add_(detail, alpha=_MAX_DETAIL_GAIN).clamp_(-1, 1)
 
-    def _with_textures(
+    def _relight(self, canvas: Tensor, colors: Tensor, labels: Tensor, is_foreground: Tensor | None) -> tuple[Tensor, Tensor]:
+        """Return the shift of the colors and the gains for detail, both at half the size."""
+        light, saturation, detail_gains = self._coefficients(self._features(canvas, labels), is_foreground).split([1, 1, 2], dim=1)
+        return _MAX_SHIFT * light + _MAX_SATURATION_GAIN * saturation * (colors - _brightness(colors)), detail_gains
+
+    def _retexture(
         self, colors: Tensor, labels: Tensor, is_foreground: Tensor | None, surfaces: Tensor | None
     ) -> tuple[Tensor, Tensor]:
-        """Return the coefficients, and the sum of the gated textures. Those bring the detail, so the U-Net gets half the size."""
+        """Do the same with textures, which may replace the grain. They bring the detail, so the U-Net gets half the size."""
         assert self.textures is not None
         surfaces = torch.zeros_like(colors) if surfaces is None else surfaces
         textures = self.textures(surfaces)
         features = self._features(colors, labels[:, ::2, ::2], beside(_halve(textures)))
         coefficients = _enlarge(self._coefficients(features, None if is_foreground is None else _halve(is_foreground)), 2)
-        gates = _enlarge(_MIN_GATE + torch.sigmoid(self.gates(features).float()), 2)
         is_below_sky = surfaces[:, 2:] != SurfaceKind.SKY.value  # or it would copy the halo that cameras add to the skyline
-        return coefficients * is_below_sky, (gates * textures).sum(1, keepdim=True)
+        light, grain_gain, detail_gains = (coefficients * is_below_sky).split([1, 1, 2], dim=1)
+
+        gates = _enlarge(_MIN_GATE + torch.sigmoid(self.gates(features).float()), 2)
+        shading = _MAX_SHADING * light + _TEXTURE_CONTRAST * (gates * textures).sum(1, keepdim=True)
+        return torch.addcmul(grain_gain * grain_of(colors), colors + 1, shading), detail_gains
 
     def _coefficients(self, features: Tensor, is_foreground: Tensor | None) -> Tensor:
-        background = self.background(features).float()
-        if self.foreground is None or is_foreground is None:
-            return background
-        return torch.lerp(background, self.foreground(features).float(), is_foreground)
+        """Return those of the branch that draws each cell, in -1..1."""
+        logits = self.background(features).float()
+        if self.foreground is not None and is_foreground is not None:
+            logits = torch.lerp(logits, self.foreground(features).float(), is_foreground)
+        return F.softsign(logits).contiguous()
 
     def _features(self, canvas: Tensor, labels: Tensor, textures: Tensor | None = None) -> Tensor:
         """Run the U-Net; [N,C,H/2,W/2]."""
@@ -218,6 +229,19 @@ def _uncovered(passing: Tensor, new_class: Tensor) -> Tensor:
     """Find the cells in which any past would be a ghost: around objects, and where more than an outline has changed its class."""
     is_wide = F.avg_pool2d(_halve(new_class), 3, 1, 1) > 0.5
     return F.max_pool2d(torch.maximum(_halve(passing).ceil(), is_wide.float()), 3, 1, 1)
+
+
+def grain_of(colors: Tensor) -> Tensor:
+    """Return how colors [N,3,H,W] differ from their surroundings, but not beside edges, where a gain on that would draw a halo.
+
+    Source: He and Sun, "Fast Guided Filter", 2015.
+    """
+
+    def surroundings(planes: Tensor) -> Tensor:
+        return _enlarge(F.avg_pool2d(_halve(_halve(planes)), 3, 1, 1, count_include_pad=False), 4)
+
+    deviations = colors - surroundings(colors)
+    return deviations / (1 + surroundings(_brightness(deviations).square()) / _EDGE_CONTRAST**2).square()
 
 
 def _branch(channels: int) -> nn.Module:

@@ -27,7 +27,10 @@ from vidgen.types import Batch, Losses, Output, Phase, Step
 PHASE = "image_discriminator"
 _CONTENT_MAPS = slice(-2, None)
 """The deep features, which tell what is shown; the shallow ones are free to take the look."""
-_FAINT = 0.3
+_MIN_DETAIL = 0.75
+_ROUNDING = 0.002
+"""The mean error of eight bits in -1..1."""
+_FAINT = 0.15
 """Errors below this count by their size, and not by their square: washed-out grain is faint, but everywhere."""
 _SAME_SURFACE = 0.1
 """Largest difference of two canvases along the flow, of -1..1, at which they show the same surface."""
@@ -57,13 +60,14 @@ class EnhancerLosses:
             return self._drill_losses(batch, output)
         backbone, canvases = networks[self.of_images.network], batch.window_condition.tensors["frames"]
         judged = self._judged(batch, output, backbone)
-        with torch.no_grad():
-            of_canvas = self.of_images.features(judged.variation(_as_filmed(canvases[:, -1], batch)), backbone)
-        losses = {
-            "content": self.feature_weights.likeness_weight
-            * feature_loss(judged.features[_CONTENT_MAPS], of_canvas[_CONTENT_MAPS]),
-            "l1": self.weights.l1_weight * F.l1_loss(output.frames, canvases),
-        }
+        losses = {"l1": self.weights.l1_weight * F.l1_loss(output.frames, canvases)}
+        if weight := self.feature_weights.likeness_weight:
+            with torch.no_grad():
+                of_canvas = self.of_images.features(judged.variation(_as_filmed(canvases[:, -1], batch)), backbone)
+            losses["content"] = weight * feature_loss(judged.features[_CONTENT_MAPS], of_canvas[_CONTENT_MAPS])
+        if weight := self.feature_weights.detail_weight:
+            assert output.raw is not None
+            losses["detail"] = weight * lost_detail(output.raw[:, -1], canvases[:, -1])
         if weight := self.weights.foreground_l1_weight:
             labels = batch.window_condition.tensors["labels"]
             is_foreground = torch.isin(labels, labels.new_tensor(self.foreground_labels)).unsqueeze(2)
@@ -139,8 +143,21 @@ def _as_filmed(frame: Tensor, batch: Batch) -> Tensor:
     """Take from the last frames [B,3,H,W] the fine detail that their footage lacks, so that only its sharp scales count."""
     if (softness := batch.window_condition.tensors.get("softness")) is None:
         return frame
-    soft = F.avg_pool2d(F.avg_pool2d(F.pad(frame, (2, 2, 2, 2), mode="replicate"), 3, 1), 3, 1)
-    return torch.lerp(frame, soft, softness[:, -1:])
+    return torch.lerp(frame, _softened(frame), softness[:, -1:])
+
+
+def lost_detail(frames: Tensor, canvases: Tensor) -> Tensor:
+    """Measure how much smoother than allowed frames [B,3,H,W] are. They may replace the grain of a canvas, but not remove it."""
+
+    def contrast(images: Tensor) -> Tensor:
+        gray = images.mean(1, keepdim=True)
+        return F.avg_pool2d((gray - _softened(gray)).abs(), 8) + _ROUNDING
+
+    return F.relu(_MIN_DETAIL - contrast(frames) / contrast(canvases)).mean()
+
+
+def _softened(images: Tensor) -> Tensor:
+    return F.avg_pool2d(F.avg_pool2d(F.pad(images, (2, 2, 2, 2), mode="replicate"), 3, 1), 3, 1)
 
 
 def _varied(labels: Tensor, variation: Variation) -> Tensor:

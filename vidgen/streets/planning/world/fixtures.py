@@ -103,13 +103,12 @@ class _Followed:
     def shape(self, number: int, box: np.ndarray, views: Views) -> None:
         """Take its plates from the largest sighting of the present proportions, unless it has some that fit."""
         tolerance = np.log(_MAX_DISTORTION)
-        if abs(_log_aspect(box) - self.log_aspect) < tolerance or (self.plates and self.sightings[number].is_cut.any()):
+        is_vague = self.sightings[number].is_cut.any() or size_of(box).max() < 3 * _SLACK  # its proportions say nothing
+        if abs(_log_aspect(box) - self.log_aspect) < tolerance or (self.plates and is_vague):
             return
         whole = {other: sighting.area.num_pixels for other, sighting in self.sightings.items() if not sighting.is_cut.any()}
         changes = {other: abs(_log_aspect(self.sightings[other].box) - _log_aspect(box)) for other in whole}
-        alike = {other: whole[other] for other in whole if changes[other] < tolerance / 2}
-        if self.sightings[number].is_cut.any():  # it is coming into view
-            alike = whole
+        alike = {other: whole[other] for other in whole if is_vague or changes[other] < tolerance / 2}
         best = max(alike, key=alike.__getitem__, default=number)
         sighting, view = self.sightings[best], views[best]
         width_m = size_of(sighting.box)[0] * view.project(self.point_m)[1] / view.pinhole.focal_length

@@ -384,7 +384,9 @@ def _points(score: float | None) -> str:
 def _remark(report: Report, key: str) -> str:
     score = report.all_scores().get(key)
     withheld = None if score is None else score.reason
-    cause = report.inspection and (report.inspection.steadiness_cause if key == STEADINESS else report.inspection.consistency_cause)
+    cause = None
+    if inspection := report.inspection:
+        cause = inspection.steadiness_cause if key == STEADINESS else inspection.consistency_cause
     return "; ".join(filter(None, [withheld and f"no score, since {withheld}", report.list_findings(), cause])) or "none"
 
 

@@ -51,7 +51,7 @@ def _instances(instances: np.ndarray, classes: np.ndarray | None, names: Sequenc
     ids, counts = np.unique(instances[instances != NO_INSTANCE], return_counts=True)
     for instance in ids[counts >= MIN_AREA * instances.size].tolist():
         area = Component.of(instances == instance)
-        index = -1 if classes is None else np.bincount(classes[area.window][area.mask] + 1).argmax() - 1
+        index = -1 if classes is None else int(np.bincount(classes[area.window][area.mask] + 1).argmax()) - 1
         label = UNNAMED if index < 0 else names[index]
         if keeps_its_look(label) and not _is_backdrop(area, label, instances.shape):
             yield Region(area, label, instance)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import numpy as np
 import pytest
 
-from tests.street_scenes import BUILDING, CLASSES, ROAD, plain_street
+from tests.street_scenes import BUILDING, CAR, CLASSES, ROAD, plain_street
 from vidgen.streets.library import fleet
 from vidgen.streets.planning.measured_depth import fit_ground
 from vidgen.streets.planning.planner import Planner
@@ -26,3 +26,10 @@ def test_a_hood_does_not_tilt_the_ground_and_a_wall_is_none():
     road = plain_street() == ROAD
     assert fit_ground(np.where(road & (Y < 0.55), 1.2 / (Y - 0.2), 1), road) == pytest.approx((0.2, 1.2))
     assert fit_ground(np.ones(road.shape), road) is None
+
+
+def test_the_road_in_place_of_a_hood_does_not_get_its_depth():
+    labels = plain_street().copy()
+    labels[-12:, 30:130] = CAR
+    plan = Planner(CLASSES, fleet.shapes()).push(labels, None, np.where(labels == ROAD, 0.9 / (Y - 0.21), 1))
+    assert np.array_equal(np.isinf(plan.depth_m), labels == CAR)

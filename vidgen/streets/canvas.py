@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from typing import Any, NamedTuple, TypeVar
 
 import cv2
@@ -94,7 +94,7 @@ class Planning:
     def __init__(self, library: Library, look_ahead: int, fps: float) -> None:
         self._substitutes = library.substitutes
         self._planner = Planner(library.class_names, fleet.shapes(), look_ahead=look_ahead, fps=fps)
-        self._waiting: deque[tuple[Any, np.ndarray | None]] = deque()
+        self._waiting: deque[Any] = deque()
 
     @property
     def num_waiting(self) -> int:
@@ -104,15 +104,11 @@ class Planning:
     def next_plan(self, upcoming: Iterator[tuple[Tag, StreetMaps]]) -> tuple[Tag, Plan] | None:
         """Read as far as the next plan needs, and return it with the tag of its maps; None at the end of the video."""
         for tag, maps in upcoming:
-            self._waiting.append((tag, maps.depth_m))
+            self._waiting.append(tag)
             drawable = cv2.LUT(maps.labels.astype(np.uint8, copy=False), self._substitutes)
             if plan := self._planner.push(drawable, maps.instances, maps.depth_m):
-                return self._hand_over(plan)
-        return self._hand_over(next(self._planner.finish())) if self._waiting else None
-
-    def _hand_over(self, plan: Plan) -> tuple[Any, Plan]:
-        tag, depth_m = self._waiting.popleft()
-        return tag, plan if depth_m is None else replace(plan, depth_m=depth_m.astype(np.float32))
+                return self._waiting.popleft(), plan
+        return (self._waiting.popleft(), next(self._planner.finish())) if self._waiting else None
 
 
 class Canvas:

@@ -52,6 +52,7 @@ class _Frame:
     found: Detections
     road_x: float
     sight: Sight
+    depth_m: np.ndarray | None
 
 
 class Planner:
@@ -86,7 +87,9 @@ class Planner:
         """Take the next label map, uint8 [H,W]; returns the plan of the one `look_ahead` before it, once there is one."""
         vehicles = where_class(labels, self._is_vehicle)
         hood = self._hood.step(vehicles)
-        geometry = self._motion.step(self._repair(labels, hood), None if depth_m is None else np.where(hood, np.inf, depth_m))
+        if depth_m is not None:
+            depth_m = np.where(hood, np.inf, depth_m)  # the road is drawn there
+        geometry = self._motion.step(self._repair(labels, hood), depth_m)
         if geometry.is_cut:
             self._shots.append(_Shot(self._legend, self._candidates, self._seed, self._identities, self._interval_s))
         shot = self._shots[-1]
@@ -99,7 +102,7 @@ class Planner:
             where_class(found.labels, self._is_asphalt), where_class(found.labels, self._is_object), geometry.camera.horizon
         )
         figures = self._figure_detector.detect(geometry.labels, geometry.roles, instances)
-        shot.add(_Frame(PackedGeometry(geometry), figures, found, shot.road.vanishing_x, self._legend.read(geometry)))
+        shot.add(_Frame(PackedGeometry(geometry), figures, found, shot.road.vanishing_x, self._legend.read(geometry), depth_m))
         return self._next_plan() if self._num_waiting > self._look_ahead else None
 
     def finish(self) -> Iterator[Plan]:
@@ -161,11 +164,11 @@ class _Shot:
         if not geometry.is_cut:
             speed = float(np.mean(speeds[: frames_in(SPEED_LEAD_S, self._interval_s)]))
             geometry = replace(geometry, camera=replace(geometry.camera, speed=speed))
-        figures = self._crowd.plan(viewpoint, self._traffic.keeps_left)
-        world = self._survey.plan(keeps_left=self._traffic.keeps_left)
-        return Plan(
-            geometry, viewpoint.pinhole, world, vehicles, figures, self._traffic.keeps_left, drives_on, interval_s=self._interval_s
-        )
+        keeps_left = self._traffic.keeps_left
+        figures = self._crowd.plan(viewpoint, keeps_left)
+        world = self._survey.plan(keeps_left=keeps_left)
+        depth_m = None if frame.depth_m is None else frame.depth_m.astype(np.float32)
+        return Plan(geometry, viewpoint.pinhole, world, vehicles, figures, keeps_left, drives_on, depth_m, self._interval_s)
 
     def _next_viewpoint(self, frame: _Frame) -> Viewpoint:
         """Move the camera through the world by the step that odometry has found."""

@@ -3,7 +3,7 @@
     python tools/bench_weather.py DATA -o pictures
 
 DATA holds stuttgart/{labels,instances}, carla/junction.mp4 with junction_cosmos_*.jpg, and camvid_stills/ in the layout of CamVid's
-download. It needs pycocotools, and downloads DINOv2.
+download, and cityscapes_drives/labels. It needs pycocotools, and downloads DINOv2.
 """
 
 from __future__ import annotations
@@ -14,6 +14,7 @@ import tempfile
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import redirect_stdout
+from fractions import Fraction
 from pathlib import Path
 from typing import Any
 
@@ -66,11 +67,9 @@ def open_stuttgart(model: Model, data: Path) -> Inputs:
     return model.open(data / "stuttgart/labels", instances=data / "stuttgart/instances")
 
 
-def steadiness_of(video: np.ndarray) -> int | None:
-    """Score frames of Cityscapes' rate."""
-    score = vidgen.evaluate(
-        video, fps=STUTTGART_FPS, metrics="frame_diff", eval_height=32, findings=True, consistency=False
-    ).steadiness
+def steadiness_of(video: np.ndarray, fps: int | None = STUTTGART_FPS) -> int | None:
+    """Score frames. With a rate, they are also measured at a lower one, and the worse score counts."""
+    score = vidgen.evaluate(video, fps=fps, metrics="frame_diff", eval_height=32, findings=True, consistency=False).steadiness
     return None if score is None else round(score)
 
 
@@ -89,6 +88,19 @@ def measure_weathers(model: Model, data: Path, out: Path) -> None:
         slices[name] = video[:, int(SLICE_ROW * video.shape[1])].repeat(SLICE_ROWS_PER_FRAME, axis=0)
     write_panels(out / "stuttgart.png", stills, len(LIGHTS))
     write_panels(out / "slices.png", slices, len(LIGHTS))
+
+
+def measure_steadiness(model: Model, data: Path, out: Path) -> None:
+    """Print what fog and snow cost on predicted label maps without instances, and draw the last frames."""
+    stills = {}
+    print("| drive | weather | steadiness | from frame to frame |\n|---|---|---|---|")
+    for maps in sorted((data / "cityscapes_drives/labels").iterdir()):
+        inputs = model.open(maps, frame_rate=Fraction(STUTTGART_FPS), keep_plans=True)
+        for weather in ("none", "fog", "snow"):
+            video = np.stack(list(model.translate(inputs, weather=weather)))
+            print(f"| {maps.name} | {weather} | {steadiness_of(video)} | {steadiness_of(video, fps=None)} |", flush=True)
+            stills[f"{maps.name}, {weather}"] = video[-1].copy()
+    write_panels(out / "steadiness.png", stills, 3)
 
 
 def draw_junction(model: Model, data: Path, out: Path) -> None:
@@ -217,6 +229,7 @@ def class_ious(head: torch.nn.Linear, examples: Sequence[Example]) -> np.ndarray
 
 PARTS = {
     "weathers": measure_weathers,
+    "steadiness": measure_steadiness,
     "junction": draw_junction,
     "annotations": measure_annotations,
     "use": measure_use,

@@ -42,7 +42,7 @@ class Explanation(Translation):
         if inputs.first_frames:
             raise ConfigError("`explain`: cannot be used with `first_frame`, since a given frame has no parts")
         if FRAMES in inputs.further:
-            raise ConfigError("`explain`: cannot be used with `frames`, since no network draws them")
+            raise ConfigError("`explain`: cannot be used with `frames`, since they are not drawn")
         super().__init__(model, inputs, options)
 
     def _prepare(self, *, side_by_side: bool) -> tuple[Model, LayOut]:

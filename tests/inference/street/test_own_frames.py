@@ -97,6 +97,13 @@ def test_unsuited_frames_get_a_warning(street_model, drive_file, filmed, caplog,
     assert warning in caplog.text
 
 
+@pytest.mark.parametrize("order", [[6, 3, 0], [3, 6, 9]], ids=["reversed", "one ahead"])
+def test_frames_in_another_order_get_a_warning(street_model, drive_file, filmed, caplog, order):
+    maps = frames_of(drive_file, kind="labels")[:7:3]
+    list(street_model.translate(maps, frames=filmed[order], **SMALL))
+    assert "in order?" in caplog.text
+
+
 def test_a_drive_without_maps_is_labeled_once(drive_file, capsys, real_weights):
     small_drive(Path("dash.mkv"))
     assert translate("dash.mkv --weather rain,fog --start 1f -o a.mp4") == 0

@@ -19,6 +19,8 @@ _NIGHT_LEVEL = 60
 """The brightest tenth of a street by day is far above it."""
 _NEARBY_PX = 15
 _MIN_ALIGNMENT = 1.2
+_MAX_RIVAL = 1.15
+"""Labels that fit another frame this many times as well as their own belong to that one."""
 
 
 def warn_of_unsuited(source: FrameSource, samples: Sequence[tuple[np.ndarray, np.ndarray]]) -> None:
@@ -30,8 +32,15 @@ def warn_of_unsuited(source: FrameSource, samples: Sequence[tuple[np.ndarray, np
         log.warning("%s: is as dark as night; its own lamps, glare and noise stay in the result", source.name)
     if not any(where_role(roles, Role.GROUND).any() for _, roles in grays):
         log.warning("%s: its labels show no road, so nothing gets wet and distances are a guess", source.name)
-    if np.median([alignment(gray, roles) for gray, roles in grays]) < _MIN_ALIGNMENT:
+    if not _belong_together(grays):
         log.warning("%s: its edges do not lie on those of the label maps; are these the same frames, in order?", source.name)
+
+
+def _belong_together(samples: Sequence[tuple[np.ndarray, np.ndarray]]) -> bool:
+    """Whether label maps fit their frames. Within one street any of them fit somewhat, so each is also tried on the others."""
+    fits = np.array([[alignment(gray, roles) for gray, _ in samples] for _, roles in samples])
+    own, best = fits.diagonal(), fits.max(axis=1, where=np.isfinite(fits), initial=0)
+    return bool(np.median(own) >= _MIN_ALIGNMENT and (best <= _MAX_RIVAL * own).all())
 
 
 def alignment(gray: np.ndarray, roles: np.ndarray) -> float:

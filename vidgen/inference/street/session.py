@@ -93,12 +93,13 @@ class StreetSession(Session):
 
     def inspect_frames(self, inputs: Inputs) -> None:
         """Warn if a drive's own frames do not suit their labels, or another weather."""
-        warn_of_unsuited(
-            inputs.further[FRAMES], [(checked_picture(frame), roles) for frame, roles in self._samples(inputs, FRAMES)]
-        )
+        samples = self._samples(inputs, FRAMES, run_length=2)  # neighbors reveal an offset
+        warn_of_unsuited(inputs.further[FRAMES], [(checked_picture(frame), roles) for frame, roles in samples])
 
-    def _samples(self, inputs: Inputs, name: str) -> Iterator[tuple[Frame, np.ndarray]]:
-        for index in np.unique(np.linspace(0, inputs.main.count() - 1, _NUM_SAMPLES, dtype=int)).tolist():
+    def _samples(self, inputs: Inputs, name: str, run_length: int = 1) -> Iterator[tuple[Frame, np.ndarray]]:
+        last = inputs.main.count() - 1
+        runs = np.linspace(0, last, _NUM_SAMPLES, dtype=int)[:, None] + np.arange(run_length)
+        for index in np.unique(runs.clip(max=last)).tolist():
             (labels,), (other,) = (source.read(index, index + 1) for source in (inputs.main, inputs.further[name]))
             yield other, self._roles_of(self.build({self.main_input: labels}))
 

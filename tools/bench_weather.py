@@ -95,7 +95,7 @@ def measure_steadiness(model: Model, data: Path, out: Path) -> None:
     stills = {}
     print("| drive | weather | steadiness | from frame to frame |\n|---|---|---|---|")
     for maps in sorted((data / "cityscapes_drives/labels").iterdir()):
-        inputs = model.open(maps, frame_rate=Fraction(STUTTGART_FPS), keep_plans=True)
+        inputs = model.open(maps, frame_rate=Fraction(STUTTGART_FPS), end="15f", keep_plans=True)
         for weather in ("none", "fog", "snow"):
             video = np.stack(list(model.translate(inputs, weather=weather)))
             print(f"| {maps.name} | {weather} | {steadiness_of(video)} | {steadiness_of(video, fps=None)} |", flush=True)

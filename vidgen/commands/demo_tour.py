@@ -5,6 +5,7 @@ from __future__ import annotations
 import logging
 from collections.abc import Iterable, Iterator
 from fractions import Fraction
+from functools import partial
 from pathlib import Path
 
 import cv2
@@ -58,10 +59,11 @@ def tour(out: Path, seed: int, max_video_bytes: float) -> None:
 
     log.info("3 of 3: measuring both, and a copy with a fault")
     _write(flash, _with_a_flash(sun))
+    measure = partial(evaluate, consistency=False)  # or it would take much longer where DINOv2 is already downloaded
     answers = {
-        "the street": answer(evaluate(sun, source=maps)),
-        f"a copy with a flash in frame {NUM_FRAMES // 2}": answer(evaluate(flash)),
-        "the photo": answer(evaluate(lake)),
+        "the street": answer(measure(sun, source=maps)),
+        f"a copy with a flash in frame {NUM_FRAMES // 2}": answer(measure(flash)),
+        "the photo": answer(measure(lake)),
     }
     street = {"in the sun": sun, "on a rainy night, with its boxes": rain, "label maps": maps, "a copy with a flash": flash}
     _write_page(out / "index.html", {"main": street, "photo": {"the photo": lake}}, answers, max_video_bytes)

@@ -97,10 +97,15 @@ def test_unsuited_frames_get_a_warning(street_model, drive_file, filmed, caplog,
     assert warning in caplog.text
 
 
-@pytest.mark.parametrize("order", [[6, 3, 0], [3, 6, 9]], ids=["reversed", "one ahead"])
-def test_frames_in_another_order_get_a_warning(street_model, drive_file, filmed, caplog, order):
-    maps = frames_of(drive_file, kind="labels")[:7:3]
-    list(street_model.translate(maps, frames=filmed[order], **SMALL))
+def test_frames_in_reverse_get_a_warning(street_model, drive_file, filmed, caplog):
+    next(iter(street_model.translate(drive_file, frames=filmed[::-1], **SMALL)))
+    assert "in order?" in caplog.text
+
+
+def test_frames_that_are_one_ahead_in_a_bend_get_a_warning(street_model, drive_file, filmed, caplog):
+    stills = frames_of(drive_file, kind="labels")[0], filmed[0]
+    maps, frames = ([np.roll(still, 4 * number, axis=1) for number in range(3)] for still in stills)
+    list(street_model.translate(maps[:2], frames=frames[1:], **SMALL))
     assert "in order?" in caplog.text
 
 

@@ -159,11 +159,9 @@ class Evaluate(ClipTask):
     """Print the JSON schema of --json and exit."""
 
     def unused(self) -> Unused:
-        """What belongs to an absent segmenter, or to absent label maps."""
+        """What belongs to an absent segmenter."""
         if self.segmenter is None and self.label_maps is None:
-            yield "without a `segmenter`", ("segmenter_range", "segmenter_classes")
-            if self.source is None:
-                yield "without label maps", ("label_encoding",)
+            yield "without a `segmenter`", ("segmenter_range", "segmenter_classes", "label_encoding")
 
     @pydantic.model_validator(mode="before")
     @classmethod

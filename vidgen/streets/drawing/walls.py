@@ -101,7 +101,7 @@ class WallPainter:
                 _lay(material[window], materials.of_wall(known, frontal), mask[window], panel.opacity)
 
     def _new_skin(self, wall: Wall) -> _Skin:
-        build, light = self._library.legend.build_of(wall.label), self._retrieval.light
+        build = self._library.legend.build_of(wall.label)
         picture = self._retrieval.picture(wall, [skin.picture for skin in self._skins.values() if skin.unseen_s < MEMORY_S / 2])
         num_floors = floors_of(wall) if build == HOUSES else None
         texture = self._library.catalog.texture(picture, num_floors)
@@ -115,13 +115,17 @@ class WallPainter:
         lot_m = np.mean(wall.extent_m) // LOT_M * LOT_M
         left_px = -lot_m * texels_per_m[0] if build == HOUSES else self._retrieval.random.uniform(0, 2 * width_px)
 
-        relit = light.from_rendering if picture.photo is None else np.eye(3, 4)
-        own_color = (relit @ [*texture.mean, 1]).clip(min=0)
-        gains = ((light.color(wall.label) + 1) / (own_color + 1)) ** (1 - _OWN_COLOR)
-        grade = gains[:, None] * relit
-        if build == PLANTS and picture.photo is None:
-            grade = (1 - _TRANSLUCENCY) * grade + _TRANSLUCENCY * np.outer(light.color(wall.label), (0, 0, 0, 1))
-        return _Skin(picture, num_floors, scaling(texels_per_m, np.array([left_px, height_px])), grade)
+        into_texture_px = scaling(texels_per_m, np.array([left_px, height_px]))
+        return _Skin(picture, num_floors, into_texture_px, self._grade(wall.label, picture, texture.mean))
+
+    def _grade(self, label: int, picture: Picture, mean: np.ndarray) -> np.ndarray:
+        """Return the affine map [3,4] that brings a picture into the video's light. Footage also gives leaves its season."""
+        light, is_plant = self._retrieval.light, self._library.legend.build_of(label) == PLANTS
+        relit = light.from_rendering if picture.photo is None and not is_plant else np.eye(3, 4)
+        own_share = 0 if is_plant and not self._library.file.is_rendered else _OWN_COLOR
+        gains = ((light.color(label) + 1) / ((relit @ [*mean, 1]).clip(min=0) + 1)) ** (1 - own_share)
+        fill = _TRANSLUCENCY if is_plant and picture.photo is None else 0
+        return (1 - fill) * gains[:, None] * relit + fill * np.outer(light.color(label), (0, 0, 0, 1))
 
 
 def draw_eaves(image: np.ndarray, houses: np.ndarray, sky: np.ndarray, panels: Sequence[Panel], view: View) -> None:

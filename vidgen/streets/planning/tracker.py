@@ -11,6 +11,7 @@
 
 from __future__ import annotations
 
+import itertools
 from collections.abc import Collection
 
 import cv2
@@ -341,15 +342,28 @@ class VehicleTracker:
 
 
 def _parts_around_the_foot(area: Component) -> list[Component]:
-    """Cut out some spans of columns around the lowest point of an area, as wide as a usual car."""
+    """Cut out the columns around the lowest point of an area: between its deepest dents, or as wide as a usual car."""
     height, width = area.mask.shape
-    usual = round(_USUAL_ASPECT * height)
-    if usual >= width:
-        return []
     foot = np.nonzero(area.mask[-1 - height // 16 :])[1].mean()
-    starts = np.unique(np.clip(foot - usual * np.array([0.15, 0.5, 0.85]), 0, width - usual).astype(int))
-    parts = {left: area.mask[:, left : left + usual].copy() for left in starts}
-    return [shift([Component.of(mask)], np.add(area.box[:2], (left, 0)))[0] for left, mask in parts.items() if mask.any()]
+    dents = _dents_in(area.mask)
+    usual = min(width, round(_USUAL_ASPECT * height))
+    starts = np.clip(foot - usual * np.array([0.15, 0.5, 0.85]), 0, width - usual).astype(int)
+    spans = {(start, start + usual) for start in starts}
+    spans.update(itertools.product([0, *dents[dents < foot][:1] + 1], [width, *dents[dents > foot][:1] - 1]))
+    return [
+        shift([Component.of(area.mask[:, left:right].copy())], np.add(area.box[:2], (left, 0)))[0]
+        for left, right in sorted(spans)
+        if height / 3 < right - left < width and area.mask[:, left:right].any()
+    ]
+
+
+def _dents_in(mask: np.ndarray) -> np.ndarray:
+    """Return the columns in which the thickness of a mask has a concave corner, as where two vehicles meet; deepest first."""
+    span = max(2, len(mask) // 12)
+    thickness = np.pad(len(mask) - mask.argmax(axis=0) - mask[::-1].argmax(axis=0), span)
+    depths = (thickness[: -2 * span] + thickness[2 * span :] - 2 * thickness[span:-span]).astype(np.float32)
+    peaks = components((depths >= cv2.dilate(depths[None], np.ones((1, 2 * span + 1), np.uint8))) & (depths > 1))
+    return np.array(sorted((peak.box[0] for peak in peaks), key=lambda column: -depths[column]), int)
 
 
 def _surroundings(silhouette: Component, share: float, size: tuple[int, ...]) -> tuple[Component, np.ndarray]:

@@ -36,7 +36,7 @@ def training(stage, **generator):
         first_frame="zeros",
         generator={"kind": "enhancer", "width": 0.5, "num_levels": 3, "foreground_labels": (1,), **generator},
         discriminators={"patch": False, "num_temporal_scales": 0},
-        features={"gan_weight": 1, "likeness_weight": 1, "max_shift": 0},
+        features={"gan_weight": 1, "likeness_weight": 1, "detail_weight": 5, "max_shift": 0},
         losses={"perceptual_weight": 0, "l1_weight": 1},
     )
     model, networks = vid2vid.build(config), pretrained.load(vid2vid.pretrained(config), {}).networks

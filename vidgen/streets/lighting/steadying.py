@@ -39,7 +39,7 @@ class SteadyDepth:
         depth_m = self.of_scenery(drawing.plan, drawing.geometry)
         for layer, own_m in zip(drawing.layers, drawing.layer_depths_m, strict=True):
             behind_m = depth_m[layer.window]
-            behind_m += layer.alpha * (np.clip(own_m, NEAR_M, MAX_DISTANCE_M) - behind_m)
+            behind_m += layer.alpha * (np.clip(own_m, NEAR_M, behind_m) - behind_m)
         return depth_m
 
     def of_scenery(self, plan: Plan, scenery: SceneryGeometry) -> np.ndarray:

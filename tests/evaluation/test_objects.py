@@ -110,6 +110,12 @@ def test_what_real_objects_do_is_no_change(tmp_path: Path, event: str):
 
 
 @pytest.mark.long
+def test_a_white_car_that_enters_a_shadow_alone_is_no_change(tmp_path: Path):
+    sunny, shaded = (175, 172, 160), (108, 118, 125)
+    frames, ids = cars([sunny] * 5 + list(np.linspace(sunny, shaded, 5)) + [shaded] * 5)
+    assert changes(inspect(frames, instances=write_maps(tmp_path / "ids", ids))) == []
+
+
 def test_label_maps_alone_locate_the_car_within_its_row(tmp_path: Path):
     frames, ids = cars(SWAPPED)
     report = inspect(frames, source=write_maps(tmp_path / "labels", np.uint8(np.where(ids, CAR, ROAD))), labels="cityscapes")

@@ -32,6 +32,8 @@ SAME_OUTLINE = 0.4
 REPAINTED = 5.0
 SURELY_REPAINTED = 15.0
 """The limit is the first difference plus the wavering within both looks, and at most the second."""
+SUNLIGHT = np.array([12.0, 0.0, 6.0])
+"""How much lighter and yellower an object may become as it leaves a shadow, while what lies behind it stays as it is."""
 PAINT_IN_VIEW = 2.0
 """The factor by which the share of colored paint in a view may change."""
 _LIGHTNESS_OFFSET = 16.0
@@ -121,11 +123,16 @@ def _paints(colors: np.ndarray) -> np.ndarray:
 def _differences(paints: np.ndarray, lights: np.ndarray) -> np.ndarray:
     """Compare all pairs of `_paints` [T,3], less what the light around them and the amount of paint in view explain; [T,T]."""
     own, around = paints - paints[:, None], lights - lights[:, None]
-    unlit = own - own.clip(np.minimum(around, 0), np.maximum(around, 0))
+    unlit = _beyond(own, around)
+    unlit = _beyond(unlit, (own[..., :1] / SUNLIGHT[0]).clip(-1, 1) * SUNLIGHT)
     before = paints[:, None, 1:]
     after = before + unlit[..., 1:]
     chroma = np.maximum(_beyond_scaling(before, after), _beyond_scaling(after, before))
     return np.hypot(unlit[..., 0], chroma)
+
+
+def _beyond(change: np.ndarray, explained: np.ndarray) -> np.ndarray:
+    return change - change.clip(np.minimum(explained, 0), np.maximum(explained, 0))
 
 
 def _beyond_scaling(chroma: np.ndarray, other: np.ndarray) -> np.ndarray:

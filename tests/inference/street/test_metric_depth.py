@@ -58,7 +58,15 @@ def test_the_gaps_of_a_laser_scan_are_filled():
 def test_where_two_units_are_plausible_it_asks():
     with pytest.raises(InputError, match="may be cm or kitti"):
         read(np.uint16(100 * METERS))
-    assert np.allclose(read(np.uint16(70 * METERS))[20:], 0.7 * METERS[20:], rtol=0.01)  # Virtual KITTI's camera
+    assert np.allclose(read(np.uint16(70 * METERS))[20:], 0.7 * METERS[20:], rtol=0.01)  # too low for KITTI's unit
+
+
+@pytest.mark.parametrize(("far_m", "top"), [(1000, 0), (1000, 20), (100, 0)], ids=["1000 m", "no sky", "100 m"])
+def test_16_bits_up_to_a_far_plane_are_not_taken_for_a_metric_unit(far_m, top):
+    pixels = np.uint16(np.rint(65535 * np.where(SKY, 1, 0.7 * METERS / far_m)))[top:]
+    with pytest.raises(InputError, match=f"may be .* or {far_m}/65535"):
+        read(pixels, ROLES[top:])
+    assert np.allclose(read(pixels, ROLES[top:], f"{far_m}/65535")[20:], 0.7 * METERS[top + 20 :], rtol=0.005)
 
 
 @pytest.mark.parametrize("pixels", [as_carla(METERS / 5), METERS**2, METERS * np.hypot(1, np.linspace(-1, 1, 160))])
@@ -90,7 +98,7 @@ def test_what_is_unusual_is_read_with_a_warning(pixels, encoding, factor, warnin
     assert warning in caplog.text
 
 
-@pytest.mark.parametrize("encoding", ["feet", "0", "-1", "nan", "inf"])
+@pytest.mark.parametrize("encoding", ["feet", "0", "-1", "nan", "inf", "1/0", "1/"])
 def test_an_unknown_encoding_is_refused(encoding):
     with pytest.raises(ConfigError, match="or meters per unit"):
         DepthReader(encoding)

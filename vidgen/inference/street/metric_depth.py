@@ -35,7 +35,9 @@ _METERS_PER_UNIT = {
 }
 _CARLA_LOG = "carla-log"
 _RELATIVE = "relative"
-_CHOICES = f"{', '.join([*_METERS_PER_UNIT, _CARLA_LOG, _RELATIVE])}, or meters per unit, such as 0.1"
+_CHOICES = f"{', '.join([*_METERS_PER_UNIT, _CARLA_LOG, _RELATIVE])}, or meters per unit, such as 0.1 or 1000/65535"
+_MAX_OF_16_BITS = 2**16 - 1
+_16_BITS_TO_100_M, _16_BITS_TO_1000_M = "100/65535", "1000/65535"
 _MAX_UNEVENNESS = 0.05
 """The median distance of the road's inverse depth from a plane, as a share of its interquartile range."""
 _ON_A_VEHICLE = (0.4, 3.0)
@@ -60,8 +62,9 @@ class _Encoding:
         if text in (_CARLA_LOG, _RELATIVE):
             return cls(text)
         try:
-            meters_per_unit = _METERS_PER_UNIT.get(text) or float(text)
-        except ValueError:
+            meters, is_fraction, units = text.partition("/")
+            meters_per_unit = _METERS_PER_UNIT.get(text) or float(meters) / (float(units) if is_fraction else 1)
+        except (ValueError, ZeroDivisionError):
             meters_per_unit = math.nan
         if not 0 < meters_per_unit < math.inf:
             raise ConfigError(f"`depth_encoding` {text}: expected {_CHOICES}")
@@ -117,6 +120,13 @@ class _Sample:
     def may_be_z_buffer(self) -> bool:
         """Whether the numbers crowd below 1."""
         return bool(self.numbers.max() <= 1 and np.median(self.numbers) > _MIN_Z_BUFFER_MEDIAN)
+
+    @property
+    def units_of_far_planes(self) -> list[str]:
+        """The units of 16 bits that may end at a far plane. A street reaches 100 m, but only its sky 1,000 m."""
+        if self.numbers.max() == _MAX_OF_16_BITS:
+            return [_16_BITS_TO_100_M, _16_BITS_TO_1000_M]
+        return [] if where_role(self.roles, Role.SKY).any() else [_16_BITS_TO_1000_M]
 
     @property
     def inverse(self) -> _Encoding:
@@ -208,8 +218,10 @@ class DepthReader:
             return [self._stated]
         if frame.pixels.dtype == np.uint8:
             names = [_CARLA_LOG, "carla-gray", "m"]
+        elif frame.pixels.dtype.kind == "f":
+            names = ["m", "cm", "mm", "km"]
         else:
-            names = ["m", "cm", "mm", "km" if frame.pixels.dtype.kind == "f" else "kitti"]
+            names = ["m", "cm", "mm", "kitti", *sample.units_of_far_planes]
         return [*map(_Encoding.parse, names), sample.inverse]
 
     def _only_one(self, frame: Frame, roads: list[_Road]) -> _Encoding:

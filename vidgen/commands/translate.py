@@ -117,7 +117,8 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
     depth: Annotated[Source | None, Option("INPUT", several="each")] = None
     """For street models: a simulator's depth maps, in place of the estimate."""
     depth_encoding: Annotated[str | None, Option("UNIT")] = None
-    """What their numbers are: m, cm, mm, km, kitti, carla, carla-gray, carla-log, relative, or meters per unit.  [default: auto]"""
+    """What their numbers are: m, cm, mm, km, kitti, carla, carla-gray, carla-log, relative, or meters per unit. For distances along
+    the rays, add the field of view, as in m-ray:90.  [default: auto]"""
     look_ahead: Annotated[float | None, pydantic.Field(ge=0), Option("SECONDS")] = None
     """For street models: how far to read ahead, to plan the camera and the vehicles.  [default: 2]"""
     first_frame: Annotated[Path | None, Option(several="each")] = None

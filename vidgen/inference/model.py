@@ -77,7 +77,7 @@ class Options:
         look_ahead_seconds: how far a street is planned ahead; 2 by default. With 0, the frames equal those of a session.
         weather: of a street: sun, rain, fog or snow, perhaps with a strength from 0 to 1, as in "fog:0.5".
         depth_encoding: of depth maps: m, cm, mm, km, kitti, carla, carla-gray, carla-log, relative, or meters per unit;
-            by default it is recognized.
+            as "m-ray:90" for distances along the rays of that field of view. By default it is recognized.
     """
 
     seed: int = 0

@@ -51,6 +51,58 @@ def test_logarithmic_depth_that_is_clipped_near_the_camera_is_not_taken_for_line
     assert np.allclose(read(pixels)[20:70], 0.7 * METERS[20:70], rtol=0.02)
 
 
+def along_rays(meters, view_degrees):
+    x, y = np.meshgrid(np.arange(160) - 79.5, np.arange(96) - 47.5)
+    focal_length = 80 / np.tan(np.radians(view_degrees / 2))
+    return meters * np.sqrt(x**2 + y**2 + focal_length**2) / focal_length
+
+
+@pytest.mark.parametrize("view_degrees", [50, 60, 90, 120])
+@pytest.mark.parametrize(
+    ("store", "tolerance"),
+    [
+        (np.float32, 0.002),
+        (np.flipud, 0.002),
+        (lambda meters: as_carla(meters.clip(max=1000)), 0.002),
+        (lambda meters: np.uint16(1000 * meters.clip(max=65) * ~SKY), 0.002),
+        (lambda meters: np.uint8(np.rint(255 * (1 + np.log(meters.clip(max=1000) / 1000) / 5.70378))), 0.03),
+    ],
+    ids=["floats", "upside down", "carla", "mm", "carla-log"],
+)
+def test_distance_along_the_rays_becomes_depth(store, tolerance, view_degrees, caplog):
+    assert np.allclose(read(store(along_rays(METERS, view_degrees)))[44:], METERS[44:], rtol=tolerance)
+    assert "holds distances along the rays" in caplog.text
+
+
+def test_a_stated_unit_is_along_the_axis_until_the_hint_is_followed(caplog):
+    distances = along_rays(METERS, 70)
+    assert np.allclose(read(distances, encoding="m")[20:], distances[20:], rtol=0.002)
+    assert "give `depth_encoding` m-ray:70" in caplog.text
+    caplog.clear()
+    for roles in (ROLES, WALL):
+        assert np.allclose(read(distances, roles, "m-ray:70")[20:], METERS[20:], rtol=0.002)
+    assert "WARNING" not in caplog.text
+
+
+def test_a_question_about_the_unit_keeps_the_rays():
+    with pytest.raises(InputError, match="may be cm-ray:90 or kitti-ray:90"):
+        read(np.uint16(100 * along_rays(METERS, 90) * ~SKY))
+
+
+@pytest.mark.parametrize(("camber", "curb_m"), [(0.02, 0), (0.02, 0.15), (0, 0.15)])
+def test_camber_and_curbs_are_not_taken_for_rays(camber, curb_m, caplog):
+    aside_m = np.abs(np.arange(160) - 79.5) / 130 * METERS
+    meters = METERS * (1 + GROUND * (camber * aside_m.clip(max=4) - curb_m * (aside_m > 4)) / 1.5)
+    assert np.allclose(read(meters)[20:], meters[20:], rtol=0.002)
+    assert "WARNING" not in caplog.text
+
+
+@pytest.mark.parametrize("encoding", ["m-ray", "m-ray:0", "m-ray:180", "m-ray:wide"])
+def test_rays_need_a_field_of_view(encoding):
+    with pytest.raises(ConfigError, match="as in m-ray:90"):
+        DepthReader(encoding)
+
+
 def test_the_gaps_of_a_laser_scan_are_filled():
     assert np.allclose(read(np.uint16(256 * METERS * ~SKY * (np.arange(160) % 4 == 0)))[20:], METERS[20:], rtol=0.01)
 
@@ -69,7 +121,7 @@ def test_16_bits_up_to_a_far_plane_are_not_taken_for_a_metric_unit(far_m, top):
     assert np.allclose(read(pixels, ROLES[top:], f"{far_m}/65535")[20:], 0.7 * METERS[top + 20 :], rtol=0.005)
 
 
-@pytest.mark.parametrize("pixels", [as_carla(METERS / 5), METERS**2, METERS * np.hypot(1, np.linspace(-1, 1, 160))])
+@pytest.mark.parametrize("pixels", [as_carla(METERS / 5), METERS**2, METERS * np.hypot(1, np.linspace(0, 2, 160)) ** 2])
 def test_where_no_unit_is_plausible_it_asks(pixels):
     with pytest.raises(InputError, match="cannot tell its unit"):
         read(pixels)

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import logging
 import math
+import re
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
 
@@ -17,7 +18,7 @@ from vidgen.imaging.conditions import resize_labels
 from vidgen.imaging.masks import nearest_filled
 from vidgen.media import depth
 from vidgen.media.frames import Frame
-from vidgen.streets.planning.measured_depth import fit_ground
+from vidgen.streets.planning.measured_depth import fit_ground, fit_view_degrees, ray_lengths
 from vidgen.streets.roles import Role, where_role
 
 log = logging.getLogger(__name__)
@@ -36,6 +37,8 @@ _METERS_PER_UNIT = {
 _CARLA_LOG = "carla-log"
 _RELATIVE = "relative"
 _CHOICES = f"{', '.join([*_METERS_PER_UNIT, _CARLA_LOG, _RELATIVE])}, or meters per unit, such as 0.1 or 1000/65535"
+_ALONG_RAYS = "-ray"
+"""Marks distances from the camera, as in m-ray:90 for a horizontal field of view of 90 degrees."""
 _MAX_OF_16_BITS = 2**16 - 1
 _16_BITS_TO_100_M, _16_BITS_TO_1000_M = "100/65535", "1000/65535"
 _MAX_UNEVENNESS = 0.05
@@ -51,14 +54,30 @@ _RANGE_M = (0.1, 10_000.0)
 
 @dataclass(frozen=True)
 class _Encoding:
-    """How numbers become meters. Those of inverse depth have a `level_of_infinity`."""
+    """How numbers become meters. Those of inverse depth have a `level_of_infinity`, and distances along rays `view_degrees`."""
 
-    name: str
+    unit: str
     meters_per_unit: float = 1.0
     level_of_infinity: float | None = None
+    view_degrees: float | None = None
+
+    @property
+    def name(self) -> str:
+        return self.unit if self.view_degrees is None else f"{self.unit}{_ALONG_RAYS}:{self.view_degrees:g}"
 
     @classmethod
     def parse(cls, text: str) -> _Encoding:
+        unit, is_along_rays, degrees = text.partition(_ALONG_RAYS)
+        if not is_along_rays:
+            return cls.of_unit(unit)
+        if not (re.fullmatch(r":\d+(\.\d+)?", degrees) and 0 < float(degrees[1:]) < 180):
+            raise ConfigError(
+                f"`depth_encoding` {text}: expected a horizontal field of view in degrees, as in {unit}{_ALONG_RAYS}:90"
+            )
+        return replace(cls.of_unit(unit), view_degrees=float(degrees[1:]))
+
+    @classmethod
+    def of_unit(cls, text: str) -> _Encoding:
         if text in (_CARLA_LOG, _RELATIVE):
             return cls(text)
         try:
@@ -71,7 +90,15 @@ class _Encoding:
         return cls(text, meters_per_unit)
 
     def to_meters(self, numbers: np.ndarray) -> np.ndarray:
-        if self.name == _CARLA_LOG:
+        """Convert a map [H,W] to depth along the camera's axis."""
+        meters = self._decode(numbers)
+        if self.view_degrees is None:
+            return meters
+        rows, columns = np.arange(numbers.shape[0])[:, None], np.arange(numbers.shape[1])
+        return meters / ray_lengths(rows, columns, numbers.shape, self.view_degrees)
+
+    def _decode(self, numbers: np.ndarray) -> np.ndarray:
+        if self.unit == _CARLA_LOG:
             return _CARLA_RANGE_M * np.exp(_CARLA_LOG_RANGE * (numbers.clip(0, 255) / 255 - 1))
         with np.errstate(divide="ignore", over="ignore"):
             return self.meters_per_unit * (numbers if self.level_of_infinity is None else 1 / (numbers - self.level_of_infinity))
@@ -113,7 +140,7 @@ class _Sample:
             if road := self._road(encoding):
                 meters_per_unit = encoding.meters_per_unit * _DASH_CAMERA / road.scale
                 scaled = _Road(replace(encoding, meters_per_unit=meters_per_unit), _DASH_CAMERA, road.unevenness)
-                roads.append(scaled if encoding.name == _RELATIVE else road)
+                roads.append(scaled if encoding.unit == _RELATIVE else road)
         return roads
 
     @property
@@ -134,17 +161,27 @@ class _Sample:
         of_sky = np.nan_to_num(self.numbers[where_role(self.roles, Role.SKY)], posinf=0)
         return _Encoding(_RELATIVE, level_of_infinity=float(np.median(of_sky)) if of_sky.size else 0.0)
 
-    def _road(self, encoding: _Encoding) -> _Road | None:
+    def with_fitted_view(self, encoding: _Encoding) -> _Encoding:
+        """Return an encoding as one along the rays if that flattens the road. Relative depth is too often bent to tell."""
+        if encoding.unit == _RELATIVE or encoding.view_degrees is not None:
+            return encoding
+        return replace(encoding, view_degrees=fit_view_degrees(*self._meters_and_ground(encoding)))
+
+    def _meters_and_ground(self, encoding: _Encoding) -> tuple[np.ndarray, np.ndarray]:
         meters = encoding.to_meters(self.numbers)
         ground = where_role(self.roles, Role.GROUND) & (meters > 0) & np.isfinite(meters)
-        if encoding.name == _CARLA_LOG:
+        if encoding.unit == _CARLA_LOG:
             ground &= self.numbers > 1  # all that is nearer than 3.4 m has this level
+        return meters, ground
+
+    def _road(self, encoding: _Encoding) -> _Road | None:
+        meters, ground = self._meters_and_ground(encoding)
         if (plane := fit_ground(meters, ground)) is None:
             return None
         y = (np.nonzero(ground)[0] + 0.5) / ground.shape[1]
         if_flat = (y - plane.horizon) / plane.scale
         with np.errstate(divide="ignore"):
-            bounds = [1 / encoding.to_meters(self.numbers[ground] + shift) for shift in (-self.rounding, self.rounding)]
+            bounds = [1 / encoding.to_meters(self.numbers + shift)[ground] for shift in (-self.rounding, self.rounding)]
         misfit = np.abs(if_flat - if_flat.clip(np.minimum(*bounds), np.maximum(*bounds)))
         return _Road(encoding, plane.scale, float(np.median(misfit) / np.ptp(np.percentile(if_flat, (25, 75)))))
 
@@ -186,7 +223,8 @@ class DepthReader:
 
         nearest_m = np.percentile(self.read(frame, roles), 1, method="nearest")
         log.info("%s: read as depth (%s); the nearest things are %.1f m away", frame.name, self._encoding.name, nearest_m)
-        if self._encoding.name == "carla-gray":
+        self._warn_of_rays(frame, turned if self._is_upside_down else upright, self._encoding)
+        if self._encoding.unit == "carla-gray":
             log.warning("%s: has steps of 3.9 m, which show in fog; CARLA's raw and logarithmic depth are finer", frame.name)
 
     def read(self, frame: Frame, roles: np.ndarray) -> np.ndarray:
@@ -206,10 +244,16 @@ class DepthReader:
 
     def _candidates(self, frame: Frame, sample: _Sample) -> list[_Encoding]:
         """List the stated encoding, or those that are in use for such pixels."""
+        units = self._units(frame, sample)
+        if self._stated is None:
+            return [sample.with_fitted_view(unit) for unit in units]
+        return [replace(unit, view_degrees=self._stated.view_degrees) for unit in units]
+
+    def _units(self, frame: Frame, sample: _Sample) -> list[_Encoding]:
         has_24_bits = self._coloring in (depth.CARLA, depth.CARLA_BGR)
-        name = None if self._stated is None else self._stated.name
+        name = None if self._stated is None else self._stated.unit
         if has_24_bits and name in (None, "m"):  # CARLA documents its colors as meters, and nobody counts whole ones in 24 bits
-            return [_Encoding.parse("carla")]
+            return [_Encoding.of_unit("carla")]
         if name in (None, _RELATIVE) and sample.may_be_z_buffer and sample.plausible_roads([_Z_BUFFER]):
             return [_Z_BUFFER]
         if name == _RELATIVE or (name is None and self._coloring in depth.COLOR_MAPS):
@@ -222,7 +266,15 @@ class DepthReader:
             names = ["m", "cm", "mm", "km"]
         else:
             names = ["m", "cm", "mm", "kitti", *sample.units_of_far_planes]
-        return [*map(_Encoding.parse, names), sample.inverse]
+        return [*map(_Encoding.of_unit, names), sample.inverse]
+
+    def _warn_of_rays(self, frame: Frame, sample: _Sample, encoding: _Encoding) -> None:
+        """Name a field of view that was estimated, or that a stated unit seems to lack."""
+        if self._stated is None and encoding.view_degrees is not None:
+            message = "%s: holds distances along the rays, of a view that seems %g degrees wide; `depth_encoding` %s states that"
+            log.warning(message, frame.name, encoding.view_degrees, encoding.name)
+        elif self._stated is not None and (fitted := sample.with_fitted_view(encoding)) != encoding:
+            log.warning("%s: seems to hold distances along the rays; if so, give `depth_encoding` %s", frame.name, fitted.name)
 
     def _only_one(self, frame: Frame, roads: list[_Road]) -> _Encoding:
         names = " or ".join(road.encoding.name for road in roads)
@@ -240,7 +292,7 @@ class DepthReader:
                 hint=f"if it is the depth of these label maps, give `depth_encoding`: {_CHOICES}",
             )
         encodings = self._candidates(frame, sample)
-        if self._stated.name == _RELATIVE:
+        if self._stated.unit == _RELATIVE:
             encodings = [road.encoding for road in sample.roads(encodings)]
         if not encodings:
             raise InputError(f"{frame.name}: has no unit, and no road by which it could be scaled", hint="give depth in meters")

@@ -17,6 +17,12 @@ from vidgen.streets.planning.pinhole import Pinhole
 
 _MIN_ROWS, _MIN_ROW_PIXELS, _NUM_ROWS = 6, 4, 64
 _FOCAL_LENGTH_RANGE = (0.35, 1.5)
+_NUM_POINTS, _NUM_REWEIGHTINGS = 400, 6
+_MIN_VIEW_DEGREES, _MAX_VIEW_DEGREES = 45, 150
+"""A road's camber bends it as much as the rays of a narrower lens do."""
+_MAX_MISFIT_SHARE = 0.75
+"""Of the misfit that the ground has if its depth is taken as it is."""
+_EXACT_MISFIT = 1e-6
 
 
 class GroundPlane(NamedTuple):
@@ -38,6 +44,42 @@ def fit_ground(depth_m: np.ndarray, ground: np.ndarray) -> GroundPlane | None:
     half = len(rows) // 2  # Theil's estimator, which a few rows of hood or hill do not move
     slope = float(np.median((inverse[-half:] - inverse[:half]) / (y[-half:] - y[:half])))
     return GroundPlane(float(np.median(y - inverse / slope)), 1 / slope) if slope > 0 else None
+
+
+def ray_lengths(rows: np.ndarray, columns: np.ndarray, size: tuple[int, ...], view_degrees: float | np.ndarray) -> np.ndarray:
+    """Return the distance of pixels at a depth of 1, for frames of (height, width) and a horizontal field of view."""
+    height, width = size
+    off_center = np.hypot(rows + 0.5 - height / 2, columns + 0.5 - width / 2) / (width / 2)
+    lengths: np.ndarray = np.hypot(1, off_center * np.tan(np.radians(view_degrees) / 2))
+    return lengths
+
+
+def fit_view_degrees(meters: np.ndarray, ground: np.ndarray) -> int | None:
+    """Find the field of view that flattens the ground if `meters` are distances along the rays, [H,W] both.
+
+    Returns None if the ground is about as flat with `meters` taken as depth along the axis, which is a field of view of 0.
+    """
+    points = np.argwhere(ground)
+    if len(points) < _MIN_ROWS * _MIN_ROW_PIXELS:
+        return None
+    rows, columns = np.random.default_rng(0).choice(points, _NUM_POINTS).T
+    views = np.arange(_MAX_VIEW_DEGREES + 1)
+    depths = meters[rows, columns] / ray_lengths(rows, columns, meters.shape, views[:, None])
+    misfits = _misfits_of_planes(depths[..., None] * np.stack([rows, columns, np.full_like(rows, len(meters))], axis=1))
+    best = int(misfits.argmin())
+    return best if best >= _MIN_VIEW_DEGREES and misfits[best] < _MAX_MISFIT_SHARE * misfits[0] else None
+
+
+def _misfits_of_planes(points: np.ndarray) -> np.ndarray:
+    """Fit a plane to each set of points [S,N,3], with Cauchy's weights against curbs; returns the median relative errors [S]."""
+    weights = np.ones(points.shape[:2])
+    for _ in range(_NUM_REWEIGHTINGS):
+        weighted = (weights[..., None] * points).transpose(0, 2, 1)
+        normals = np.linalg.pinv(weighted @ points) @ weighted.sum(axis=2, keepdims=True)
+        errors = np.abs(points @ normals - 1)[..., 0]
+        misfits: np.ndarray = np.median(errors, axis=1).clip(min=_EXACT_MISFIT)
+        weights = 1 / (1 + (errors / misfits[:, None]) ** 2)
+    return misfits
 
 
 def fit_pinhole(estimate: Pinhole, plane: GroundPlane) -> Pinhole:

@@ -32,7 +32,7 @@ def read(pixels, roles=ROLES, encoding=None):
         (as_carla(METERS), 0.001),
         (np.uint8(np.rint(255 * (1 + np.log(METERS / 1000) / 5.70378))), 0.02),
         (np.uint8(np.rint(0.255 * METERS)), 0.35),
-        (np.uint8(np.rint(METERS.clip(max=255))), 0.15),
+        (np.uint8(np.rint(METERS * ~SKY)), 0.15),
         (np.uint16(1000 * METERS.clip(max=65)), 0.01),
         (np.uint16(256 * METERS * ~SKY), 0.01),
         (np.where(SKY, np.inf, METERS), 0.001),
@@ -119,6 +119,15 @@ def test_16_bits_up_to_a_far_plane_are_not_taken_for_a_metric_unit(far_m, top):
     with pytest.raises(InputError, match=f"may be .* or {far_m}/65535"):
         read(pixels, ROLES[top:])
     assert np.allclose(read(pixels, ROLES[top:], f"{far_m}/65535")[20:], 0.7 * METERS[top + 20 :], rtol=0.005)
+
+
+def test_8_bits_up_to_100_m_are_not_taken_for_whole_meters():
+    meters = 0.7 * METERS
+    pixels = np.uint8(np.rint(2.55 * meters.clip(max=100)))
+    with pytest.raises(InputError, match="may be m or 100/255"):
+        read(pixels)
+    assert np.allclose(read(pixels, encoding="100/255")[20:], meters[20:], atol=0.25)
+    assert np.allclose(read(np.uint8(np.rint(meters.clip(max=255))))[20:], meters[20:], atol=0.51)
 
 
 @pytest.mark.parametrize("pixels", [as_carla(METERS / 5), METERS**2, METERS * np.hypot(1, np.linspace(0, 2, 160)) ** 2])

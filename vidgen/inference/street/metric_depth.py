@@ -39,8 +39,8 @@ _RELATIVE = "relative"
 _CHOICES = f"{', '.join([*_METERS_PER_UNIT, _CARLA_LOG, _RELATIVE])}, or meters per unit, such as 0.1 or 1000/65535"
 _ALONG_RAYS = "-ray"
 """Marks distances from the camera, as in m-ray:90 for a horizontal field of view of 90 degrees."""
-_MAX_OF_16_BITS = 2**16 - 1
-_16_BITS_TO_100_M, _16_BITS_TO_1000_M = "100/65535", "1000/65535"
+_MAX_OF_8_BITS, _MAX_OF_16_BITS = 255, 65535
+_8_BITS_TO_100_M, _16_BITS_TO_100_M, _16_BITS_TO_1000_M = "100/255", "100/65535", "1000/65535"
 _MAX_UNEVENNESS = 0.05
 """The median distance of the road's inverse depth from a plane, as a share of its interquartile range."""
 _ON_A_VEHICLE = (0.4, 3.0)
@@ -261,7 +261,7 @@ class DepthReader:
         if self._stated is not None:
             return [self._stated]
         if frame.pixels.dtype == np.uint8:
-            names = [_CARLA_LOG, "carla-gray", "m"]
+            names = [_CARLA_LOG, "carla-gray", "m", *([_8_BITS_TO_100_M] if sample.numbers.max() == _MAX_OF_8_BITS else [])]
         elif frame.pixels.dtype.kind == "f":
             names = ["m", "cm", "mm", "km"]
         else:

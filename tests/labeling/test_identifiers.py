@@ -143,10 +143,11 @@ def test_faces_that_leap_between_keyframes_are_covered(lefts):
     assert all(mask.pixels[classes > 0].all() for mask, classes in zip(masks, maps, strict=True))
 
 
-def test_a_pan_has_no_jumps_until_something_appears():
+@pytest.mark.parametrize(("gain", "offset"), [(1, 0), (0.12, 0), (0.12, 200)], ids=["day", "night", "haze"])
+def test_a_pan_has_no_jumps_until_something_appears(gain, offset):
     frames = [texture(144, 300)[:, 3 * index :][:, :256] // 2 for index in range(6)]
     frames[3][60:76, 100:116] = 255
-    assert list(jumps_in(frames)) == [3, 4]
+    assert list(jumps_in(np.uint8(gain * frame + offset) for frame in frames)) == [3, 4]
 
 
 def test_kept_maps_that_skipped_frames_are_not_used():

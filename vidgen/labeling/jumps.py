@@ -20,8 +20,9 @@ _ROWS = 144
 """Frames are compared at this height, to which the pixels below refer."""
 _MAX_STEP_PIXELS = 12
 """Trackers lose what moves further from one frame to the next."""
-_NEW_LEVELS = 32
-"""A pixel that differs by more after warping is new."""
+_NEW_LEVELS, _MIN_NEW_LEVELS = 32, 4
+"""A pixel that differs by more after warping is new. Less suffices in a dark or hazy frame, but not what noise reaches."""
+_FULL_CONTRAST_LEVELS = 160
 _MIN_NEW_PIXELS = 7
 """The side of a square of new pixels that is a thing. What motion uncovers is a thin strip."""
 
@@ -42,6 +43,11 @@ def jumps_in(frames: Iterable[np.ndarray]) -> Iterator[int]:
 
 def _shows_new_thing(frame: np.ndarray, neighbor: np.ndarray) -> bool:
     flow = fine_flow(frame, neighbor).clip(-_MAX_STEP_PIXELS, _MAX_STEP_PIXELS)
-    is_new = np.maximum.reduce(cv2.split(cv2.absdiff(frame, warp(neighbor, flow)))) > _NEW_LEVELS
+    is_new = np.maximum.reduce(cv2.split(cv2.absdiff(frame, warp(neighbor, flow)))) > _new_levels(frame)
     square = np.ones((_MIN_NEW_PIXELS, _MIN_NEW_PIXELS), np.uint8)
     return bool(cv2.erode(is_new.view(np.uint8), square, borderType=cv2.BORDER_CONSTANT, borderValue=0).any())
+
+
+def _new_levels(frame: np.ndarray) -> float:
+    contrast = np.ptp(np.percentile(frame[::2, ::2], (1, 99)))
+    return float(np.clip(_NEW_LEVELS * contrast / _FULL_CONTRAST_LEVELS, _MIN_NEW_LEVELS, _NEW_LEVELS))

@@ -70,3 +70,12 @@ def test_a_lossless_webp_is_exact(tmp_path):
         for index, frame in enumerate(frames):
             sink.write(frame, index)
     assert np.array_equal([frame.pixels for frame in open_source(tmp_path / "a.webp")], frames)
+
+
+@pytest.mark.parametrize("name", ["a.webp", "a.apng"])
+def test_an_animation_that_loses_its_transparency_says_so(tmp_path, caplog, name):
+    caplog.set_level("INFO")
+    first, second = (Image.new("RGBA", (16, 16), (level, 0, 0, 128)) for level in (0, 200))
+    first.save(tmp_path / name, save_all=True, append_images=[second], duration=50)
+    assert len(list(open_source(tmp_path / name))) == 2
+    assert caplog.messages == [f"{tmp_path / name}: transparent parts are shown on white"]

@@ -21,6 +21,7 @@ from vidgen import durable
 from vidgen.errors import DamagedVideoError, InputError, LossyLabelsError
 from vidgen.media import images, label_arrays, paths, tracks, video
 from vidgen.media.color import SRGB, Color
+from vidgen.media.conversion import log_once
 from vidgen.media.video import FrameKind
 
 log = logging.getLogger(__name__)
@@ -363,6 +364,8 @@ class AnimationSource(_FileSource):
         origin = int(self._times[self._first])
         for index, image in enumerate(itertools.islice(images.read_animation(self.path), last)):
             if index >= first:
+                if self._wanted is None and image.alpha is not None:
+                    log_once(logging.INFO, f"{self.name}: transparent parts are shown on white")
                 pixels = image.shown() if self._wanted is None else image.converted(self._wanted)
                 duration = int(self._durations[index]) if index == self._last - 1 else None
                 yield Frame(pixels, int(self._times[index]) - origin, f"{self.name} frame {index}", duration)

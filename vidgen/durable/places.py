@@ -193,9 +193,8 @@ def _check_distinct(outputs: Sequence[Output]) -> None:
     for output in outputs:
         # Names that differ only by case are the same file on many disks.
         if taken.setdefault((os.fspath(output.location).casefold(), output.numbered), output) is not output:
-            raise OutputError(
-                f"{output.label}: would get two results of one job", hint="give the inputs different names, or run them separately"
-            )
+            hint = "give each output its own name; if they are named after inputs, rename those or run them separately"
+            raise OutputError(f"{output.label}: would get two results of one job", hint=hint)
     for output in outputs:
         places = output.location.parents if output.kind != "numbered" else (output.location, *output.location.parents)
         outer = next((folders[place] for place in places if place in folders), None)

@@ -304,7 +304,8 @@ def working_size(
     if work_size == "auto" and not 1 / _SIZE_TOLERANCE <= factor <= _SIZE_TOLERANCE:
         height, width = round(height * factor), round(width * factor)
     if min(height, width) < size_multiple:
-        raise InputError(f"the input is {size[1]}x{size[0]}; this model needs at least {size_multiple}x{size_multiple}")
+        scaled = "" if (height, width) == size else f", or {width}x{height} at the model's scale"
+        raise InputError(f"the input is {size[1]}x{size[0]}{scaled}; this model needs at least {size_multiple}x{size_multiple}")
     return height, width
 
 

@@ -13,7 +13,7 @@ import pytest
 
 from tests.street_scenes import SIZE
 from vidgen import cli
-from vidgen.errors import ConfigError
+from vidgen.errors import ConfigError, InputError
 from vidgen.inference.live import Live
 from vidgen.inference.street import stream
 from vidgen.media import images
@@ -124,6 +124,11 @@ def test_maps_wider_than_8k_are_drawn_smaller_or_refused(street_model):
     assert max(street_model.session((1024, 10240)).work_size) < 8192
     with pytest.raises(ConfigError, match="10240x1024"):
         street_model.session((1024, 10240), work_size="input")
+
+
+def test_a_map_too_narrow_for_its_height_is_refused_with_its_scaled_size(street_model):
+    with pytest.raises(InputError, match=r"64x9000, or \dx\d+ at the model's scale"):
+        street_model.session((9000, 64))
 
 
 @pytest.mark.long

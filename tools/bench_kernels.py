@@ -46,6 +46,7 @@ SWITCHES: dict[str, dict[str, object]] = {
     "label borders": {"networks.fast_convolution.ByBorders.applies": never},
     "warps": {"networks.warps.compiler": NO_COMPILER, "networks.compact.compiler": NO_COMPILER},
     "embedding": {"networks.compact_embedding.compiler": NO_COMPILER},
+    "surfaces": {"networks.enhancer.compiler": NO_COMPILER, "networks.neural_textures.compiler": NO_COMPILER},
     "optical flow": OPENCV_FLOW,
     "all": {"kernels.machine_code.is_wanted": never, **OPENCV_FLOW},
 }
@@ -106,6 +107,7 @@ def training(families: list[str], folder: Path) -> Times:
 
 WORKLOADS: dict[str, tuple[Callable[[list[str], Path], Times], list[str]]] = {
     "compact": (partial(translation, "any", (272, 480), 14), ["Winograd", "warps", "embedding"]),
+    "street": (partial(translation, "street", (512, 1024), 14), ["Winograd", "warps", "surfaces"]),
     "published": (published, ["Winograd", "label borders"]),
     "training": (training, ["Winograd", "bottleneck", "optical flow"]),
 }

@@ -10,12 +10,14 @@ import torch
 from torch import nn
 
 from vidgen.kernels import compiler, language, lookups, sampling, winograd
-from vidgen.networks import fast_convolution
+from vidgen.networks import enhancer, fast_convolution
 from vidgen.networks.anchor import Anchor
 from vidgen.networks.compact import CompactGenerator, LabelWindow
 from vidgen.networks.compact_embedding import Embedding
 from vidgen.networks.encoding import IdWindow
+from vidgen.networks.neural_textures import NeuralTextures
 from vidgen.networks.warps import warp_bicubic, warp_bilinear, warp_nearest
+from vidgen.types import SurfaceKind
 
 pytestmark = [
     pytest.mark.skipif(not compiler.is_supported(), reason="kernels need AVX2, on Linux or Windows"),
@@ -62,6 +64,27 @@ def test_a_flow_that_has_diverged_reads_nothing_outside_the_image(compare, wrong
     for warp in WARPS:
         compare(warp, torch.rand(1, 3, 9, 11), flow)
     assert sampling.noise(torch.ones(2, 64, 64), flow).eq(1).all()
+
+
+@any_size
+@pytest.mark.parametrize("factor", [2, 4])
+def test_planes_are_enlarged(compare, factor, size):
+    compare(enhancer._enlarge, torch.rand(2, 3, *size), factor)
+
+
+@any_size
+def test_learned_textures_repeat_and_fade_on_every_kind_of_surface(compare, size):
+    rows, columns = torch.meshgrid(*(torch.linspace(-1, 1, side) for side in size), indexing="ij")
+    kinds = torch.randint(min(SurfaceKind), max(SurfaceKind) + 1, size).float()
+    near, far = (torch.stack([reach_m * columns**3, reach_m * rows + 1.9, kinds]) for reach_m in (0.1, 3.0))
+    compare(NeuralTextures(), torch.stack([near, far]), atol=2e-4)
+
+
+@pytest.mark.parametrize("wrong", [torch.nan, torch.inf, -1e30, 3e9])
+def test_surfaces_that_have_diverged_read_nothing_outside_the_textures(wrong):
+    surfaces = torch.where(torch.rand(1, 3, 9, 11) < 0.3, wrong, 2.0)
+    with torch.inference_mode():
+        assert NeuralTextures()(surfaces).shape[2:] == (9, 11)
 
 
 def test_an_anchor_blends_its_pixels_with_the_previous_frame(compare):

@@ -23,6 +23,8 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 
 from flow.warp import in_frame
+from vidgen.kernels import compiler
+from vidgen.kernels.surfaces import enlarged
 from vidgen.networks.compact import ADAM_BETAS
 from vidgen.networks.fast_convolution import convolved
 from vidgen.networks.flow_head import FlowHead
@@ -211,8 +213,8 @@ class _Level(nn.Module):
         return convolved(self.coarse, convolved(self.down, fine, slope=SLOPE), slope=SLOPE)
 
     def decode(self, coarse: Tensor, skip: Tensor) -> Tensor:
-        enlarged = F.interpolate(self.up(coarse), scale_factor=2.0, mode="bilinear", align_corners=False)
-        return convolved(self.fine, skip + enlarged, slope=SLOPE)
+        doubled = F.interpolate(self.up(coarse), scale_factor=2.0, mode="bilinear", align_corners=False)
+        return convolved(self.fine, skip + doubled, slope=SLOPE)
 
 
 def occlusion_mask(logit: Tensor, is_object: Tensor, new_class: Tensor) -> Tensor:
@@ -269,4 +271,7 @@ def _halve(planes: Tensor) -> Tensor:
 
 
 def _enlarge(planes: Tensor, factor: int) -> Tensor:
-    return F.interpolate(planes.float().contiguous(), scale_factor=float(factor), mode="bilinear", align_corners=False)
+    planes = planes.float().contiguous()
+    if compiler.suit(planes):
+        return enlarged(planes, factor)
+    return F.interpolate(planes, scale_factor=float(factor), mode="bilinear", align_corners=False)

@@ -12,6 +12,8 @@ from einops import rearrange
 from torch import Tensor, nn
 from torch.nn import functional as F
 
+from vidgen.kernels import compiler
+from vidgen.kernels.surfaces import texels_at
 from vidgen.types import SurfaceKind
 
 TEXELS_M = (0.02, 0.055, 0.15, 0.4)
@@ -19,6 +21,8 @@ _CHANNELS_PER_SCALE = 2
 NUM_CHANNELS = len(TEXELS_M) * _CHANNELS_PER_SCALE
 _NUM_KINDS = max(SurfaceKind).value
 _SIDE = 96
+_MIN_TEXEL_PX = 0.7
+"""A texture begins to show where its texels are this large."""
 _FIRST_DEVIATION = 0.2
 _GAIN = 20.0
 """Texels are stored this much smaller, and so learn this much faster than layers. A step shows few of them."""
@@ -34,22 +38,29 @@ class NeuralTextures(nn.Module):
 
     def forward(self, surfaces: Tensor) -> Tensor:
         """Look up `Condition`'s surfaces [N,3,H,W]; returns [N,NUM_CHANNELS,H,W], which is 0 on objects and in the sky."""
-        places_m, kinds = surfaces[:, :2], surfaces[:, 2]
-        texels_m = surfaces.new_tensor(TEXELS_M).view(-1, 1, 1, 1)
+        texels_m = surfaces.new_tensor(TEXELS_M)
+        pixels_per_m = (surfaces[:, 2] > SurfaceKind.OBJECT.value) / _footprint_m(surfaces[:, :2])
 
-        # The kinds lie one below the other, each with a copy of its first row and column at its end.
+        # Each kind has a copy of its first row and column at its end.
         atlas = torch.cat([self.texels, self.texels[..., :1]], dim=-1).unflatten(2, (_NUM_KINDS, _SIDE))
-        atlas = _GAIN * torch.cat([atlas, atlas[..., :1, :]], dim=-2).flatten(2, 3)
-        periods = places_m / (_SIDE * texels_m[..., None])
-        across, down = (periods - periods.floor()).unbind(2)
-        row = 2 / (atlas.shape[2] - 1)
-        first_rows = (kinds - 1) * (row * (_SIDE + 1)) - 1
-        grid = torch.stack([2 * across - 1, torch.add(first_rows, down, alpha=row * _SIDE)], dim=-1)
-        values = F.grid_sample(atlas, grid.flatten(1, 2), align_corners=True)
+        atlas = _GAIN * torch.cat([atlas, atlas[..., :1, :]], dim=-2)
+        if compiler.suit(surfaces, atlas):
+            return texels_at(atlas, surfaces, pixels_per_m, texels_m, _MIN_TEXEL_PX)
+        return _look_up(atlas.flatten(2, 3), surfaces, pixels_per_m, texels_m.view(-1, 1, 1, 1))
 
-        pixels_per_m = (kinds > SurfaceKind.OBJECT.value) / _footprint_m(places_m)
-        visibility = (pixels_per_m * texels_m - 0.7).clamp(0, 1)
-        return rearrange(values * visibility.flatten(1, 2)[:, None], "s c (n h) w -> n (s c) h w", n=len(surfaces))
+
+def _look_up(atlas: Tensor, surfaces: Tensor, pixels_per_m: Tensor, texels_m: Tensor) -> Tensor:
+    """Sample an atlas in which the kinds lie one below the other, and fade out the scales that would alias."""
+    places_m, kinds = surfaces[:, :2], surfaces[:, 2]
+    periods = places_m / (_SIDE * texels_m[..., None])
+    across, down = (periods - periods.floor()).unbind(2)
+    row = 2 / (atlas.shape[2] - 1)
+    first_rows = (kinds - 1) * (row * (_SIDE + 1)) - 1
+    grid = torch.stack([2 * across - 1, torch.add(first_rows, down, alpha=row * _SIDE)], dim=-1)
+    values = F.grid_sample(atlas, grid.flatten(1, 2), align_corners=True)
+
+    visibility = (pixels_per_m * texels_m - _MIN_TEXEL_PX).clamp(0, 1)
+    return rearrange(values * visibility.flatten(1, 2)[:, None], "s c (n h) w -> n (s c) h w", n=len(surfaces))
 
 
 def _footprint_m(places_m: Tensor) -> Tensor:

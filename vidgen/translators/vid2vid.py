@@ -301,7 +301,7 @@ class Vid2Vid(Translator[Vid2VidCarry]):
             anchor, begins = generated.anchor, None
 
         output = Output(
-            frames=torch.stack([step.frame for step in compositions], dim=1),
+            frames=_along_time([step.frame for step in compositions]),
             raw=_stacked([step.raw for step in compositions]) if compositions[0].flow is not None else None,
             flow=_stacked([step.flow for step in compositions]),
             mask=_stacked([step.mask for step in compositions]),
@@ -580,9 +580,13 @@ def _frame_inputs(
 def _stacked(values: Sequence[Tensor | None]) -> Tensor | None:
     """One per frame -> [B,T,...]; None where there are none."""
     present = [value for value in values if value is not None]
-    if len(present) == 1 and is_plain_inference():  # no copy
-        return present[0].unsqueeze(1)
-    return torch.stack(present, dim=1) if present else None
+    return _along_time(present) if present else None
+
+
+def _along_time(values: list[Tensor]) -> Tensor:
+    if len(values) == 1 and is_plain_inference():  # no copy
+        return values[0].unsqueeze(1)
+    return torch.stack(values, dim=1)
 
 
 def _frame_pyramid(frames: Tensor, num_scales: int) -> list[Tensor]:

@@ -16,6 +16,8 @@ from vidgen.streets.textures import Texture, tiled
 _WIDTH_PX = 256
 _WIRE_PX = 7
 """Anything thinner is removed, and so is a rim of this width: twigs and wires reach far into the sky."""
+_HAZE_GLOW = ((0.0, 0.25), (1.1, 0.92))
+"""The factor on a rendered sky by frame widths above the horizon, toward which haze makes a real one brighter."""
 
 
 class Backdrop:
@@ -30,6 +32,9 @@ class Backdrop:
         self._pixels = tiled(pixels, known, (), _WIRE_PX) if known.any() else np.full_like(pixels, retrieval.light.color(label))
         self._is_sky = library.roles[label] == Role.SKY
         self._horizon = float(library.photos.vanishing_points[photo, 1])
+        if self._is_sky and (library.file.is_rendered or library.is_fallback_photo[photo]):
+            elevations = self._horizon - np.arange(len(self._pixels)) / _WIDTH_PX
+            self._pixels = cv2.convertScaleAbs(self._pixels * np.interp(elevations, *_HAZE_GLOW)[:, None, None])
 
     def draw(self, image: np.ndarray, mask: np.ndarray, view: View) -> None:
         """Draw it within a mask."""

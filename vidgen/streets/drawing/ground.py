@@ -1,6 +1,6 @@
 """Asphalt, paving and grass, with curbs and paint.
 
-    pixel = the color of its class * its texture * the shade of curbs and walls * paint
+    pixel = the color of its class * its texture * the shade of curbs, walls and trees * paint
 
 Textures lie in meters. They are looked up in blocks of about one distance and angle, each at the resolution that it needs.
 """
@@ -13,6 +13,7 @@ from collections.abc import Iterator
 import cv2
 import numpy as np
 
+from vidgen.imaging.masks import blurred
 from vidgen.streets.coordinates import scaling
 from vidgen.streets.drawing.decals import Decals, draw_curbs
 from vidgen.streets.drawing.geometry import SceneryGeometry, window_in
@@ -36,6 +37,10 @@ _VIGNETTING = 0.8
 """The loss of light at a squared frame width from the middle."""
 _FOOT_SHADE = 0.5
 """The share of light that a wall or a hedge would take if it stood all around."""
+_TREE_SHADE = 0.7
+"""The same for trees, whose crowns reach over the ground."""
+_TREE_SHADE_CELLS, _TREE_SHADE_REACH = 64, 0.055
+"""It is computed on so many cells across the frame, and spreads by this many frame widths."""
 
 
 class GroundPainter:
@@ -62,6 +67,7 @@ class GroundPainter:
 
         gain = cv2.multiply(self._texture(cv2.LUT(classes, self._materials), plan, geometry)[rows], curbs, scale=1 / town.NEUTRAL)
         gain = cv2.multiply(gain, _light_beside(where_role(roles, Role.WALL, Role.FOLIAGE)), scale=1 / 255)
+        gain = cv2.multiply(gain, _light_under_trees(geometry.frame.roles)[rows], scale=1 / 255)
         gain = cv2.multiply(gain, _sheen(world.view, image.shape[:2])[rows], scale=1 / town.NEUTRAL)
         beside_ground = cv2.dilate(classes[rows] * ground, np.ones((3, 3), np.uint8))  # or grass would get a gray rim
         colors = cv2.blur(cv2.applyColorMap(cv2.copyTo(classes[rows], ground.view(np.uint8), beside_ground), self._colors), (3, 3))
@@ -121,3 +127,12 @@ def _light_beside(uprights: np.ndarray) -> np.ndarray:
     """Return the ambient light around a mask, uint8."""
     width = uprights.shape[1]
     return 255 - cv2.blur(uprights * np.uint8(255 * _FOOT_SHADE), (1 + width // 16, 1 + width // 64))
+
+
+def _light_under_trees(roles: np.ndarray) -> np.ndarray:
+    """Return the share of the sky that crowns leave to the ground in a frame, uint8."""
+    height, width = roles.shape
+    crowns = where_role(roles[::4, ::4], Role.FOLIAGE).astype(np.float32)
+    cells = cv2.resize(crowns, (_TREE_SHADE_CELLS, 1 + _TREE_SHADE_CELLS * height // width), interpolation=cv2.INTER_AREA)
+    shade = _TREE_SHADE * blurred(cells, _TREE_SHADE_REACH * _TREE_SHADE_CELLS)
+    return cv2.resize(cv2.convertScaleAbs(1 - shade, alpha=255), (width, height))

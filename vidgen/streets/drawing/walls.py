@@ -22,8 +22,6 @@ from vidgen.streets.planning.world.walls import LOT_M, MEMORY_S, Panel, Wall
 
 _OWN_COLOR = 0.5
 """How far a picture keeps its own mean color; the rest is that of its class in the video."""
-_TRANSLUCENCY = 0.25
-"""Real leaves let this share of the light through, which fills the shadows of rendered ones."""
 _MAX_FLOORS = 14
 _VISIBILITY_M = 2500.0
 _HAZE_LEVEL = 1.9
@@ -124,8 +122,7 @@ class WallPainter:
         relit = light.from_rendering if picture.photo is None and not is_plant else np.eye(3, 4)
         own_share = 0 if is_plant and not self._library.file.is_rendered else _OWN_COLOR
         gains = ((light.color(label) + 1) / ((relit @ [*mean, 1]).clip(min=0) + 1)) ** (1 - own_share)
-        fill = _TRANSLUCENCY if is_plant and picture.photo is None else 0
-        return (1 - fill) * gains[:, None] * relit + fill * np.outer(light.color(label), (0, 0, 0, 1))
+        return gains[:, None] * relit
 
 
 def draw_eaves(image: np.ndarray, houses: np.ndarray, sky: np.ndarray, panels: Sequence[Panel], view: View) -> None:

@@ -13,6 +13,7 @@ from vidgen.media.sampling import spread_over
 from vidgen.streets.library import town
 from vidgen.streets.library.library_file import LibraryFile
 from vidgen.streets.library.rectification import Piece, pieces_in, rectify
+from vidgen.streets.library.shading import shaded_house, shaded_leaves
 from vidgen.streets.planning.world.fronts import HOUSES, PLANTS
 from vidgen.streets.planning.world.sight import Legend
 from vidgen.streets.planning.world.walls import Wall
@@ -22,6 +23,8 @@ from vidgen.streets.textures import Texture, seamless
 _MAX_PHOTOS = 64
 _MAX_TEXTURES = 40
 """How many are kept in memory."""
+_NUM_SHARED_LEVELS = 24
+"""Reductions that are kept of a texture that many walls show at once."""
 _OFFICE_M = 24.0
 """A house that is higher is an office block."""
 
@@ -73,14 +76,31 @@ class Catalog:
     def _make_texture(self, picture: Picture, num_floors: int | None) -> Texture:
         """Only a house has upper floors. Only a fence may be mirrored: lettering would show it, and leaves would form faces."""
         if picture.photo is None:
-            pixels, is_plant = town.pixels(picture.name), picture.name in town.names("foliage")
-        else:
-            pixels = rectify(self._file.photo(picture.photo // 2), self._pieces[picture], is_house=num_floors is not None)
-            is_plant = self._legend.build_of(self._pieces[picture].label) == PLANTS
-        if num_floors is None:
-            return Texture(seamless(pixels) if is_plant else pixels, mirrors=(not is_plant, True), num_levels=24)
-        is_tall_enough = picture.photo is not None and num_floors <= town.NUM_UPPER_FLOORS
-        return Texture(pixels if is_tall_enough else town.with_floors(pixels, num_floors), mirrors=(False, True))
+            return _rendered_texture(picture.name, num_floors)
+        piece = self._pieces[picture]
+        pixels = rectify(self._file.photo(picture.photo // 2), piece, is_house=num_floors is not None)
+        if num_floors is not None:
+            return _house(pixels if num_floors <= town.NUM_UPPER_FLOORS else town.with_floors(pixels, num_floors))
+        return _leaves(pixels) if self._legend.build_of(piece.label) == PLANTS else _fence(pixels)
+
+
+def _rendered_texture(name: str, num_floors: int | None) -> Texture:
+    pixels = town.pixels(name)
+    if num_floors is not None:
+        return _house(shaded_house(town.with_floors(pixels, num_floors)))
+    return _leaves(shaded_leaves(pixels)) if name in town.names("foliage") else _fence(pixels)
+
+
+def _house(pixels: np.ndarray) -> Texture:
+    return Texture(pixels, mirrors=(False, True))
+
+
+def _leaves(pixels: np.ndarray) -> Texture:
+    return Texture(seamless(pixels), mirrors=(False, True), num_levels=_NUM_SHARED_LEVELS)
+
+
+def _fence(pixels: np.ndarray) -> Texture:
+    return Texture(pixels, mirrors=(True, True), num_levels=_NUM_SHARED_LEVELS)
 
 
 def _make_material(picture: Picture, num_floors: int | None) -> Texture | None:
@@ -88,7 +108,7 @@ def _make_material(picture: Picture, num_floors: int | None) -> Texture | None:
     if picture.photo is not None or num_floors is None:
         return None
     glow, up = np.hsplit(town.with_floors(town.pixels(f"material-{picture.name}"), num_floors), 2)
-    return Texture(cv2.merge([glow, up, up]), mirrors=(False, True))
+    return _house(cv2.merge([glow, up, up]))
 
 
 def _side_of(slant: float) -> str:

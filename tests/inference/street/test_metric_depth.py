@@ -113,12 +113,26 @@ def test_where_two_units_are_plausible_it_asks():
     assert np.allclose(read(np.uint16(70 * METERS))[20:], 0.7 * METERS[20:], rtol=0.01)  # too low for KITTI's unit
 
 
-@pytest.mark.parametrize(("far_m", "top"), [(1000, 0), (1000, 20), (100, 0)], ids=["1000 m", "no sky", "100 m"])
-def test_16_bits_up_to_a_far_plane_are_not_taken_for_a_metric_unit(far_m, top):
-    pixels = np.uint16(np.rint(65535 * np.where(SKY, 1, 0.7 * METERS / far_m)))[top:]
-    with pytest.raises(InputError, match=f"may be .* or {far_m}/65535"):
-        read(pixels, ROLES[top:])
-    assert np.allclose(read(pixels, ROLES[top:], f"{far_m}/65535")[20:], 0.7 * METERS[top + 20 :], rtol=0.005)
+def in_16_bits(far_m):
+    return np.uint16(np.rint(65535 * np.where(SKY, 1, 0.7 * METERS / far_m)))
+
+
+@pytest.mark.parametrize("top", [0, 20], ids=["sky", "no sky"])
+def test_16_bits_up_to_1000_m_are_named_beside_a_metric_unit(top, caplog):
+    read(in_16_bits(1000)[top:], ROLES[top:])
+    assert " or 1000/65535; it is read as " in caplog.text
+    assert np.allclose(read(in_16_bits(1000)[top:], ROLES[top:], "1000/65535")[20:], 0.7 * METERS[top + 20 :], rtol=0.005)
+
+
+def test_16_bits_up_to_100_m_are_not_taken_for_a_metric_unit():
+    with pytest.raises(InputError, match=r"may be .* or 100/65535"):
+        read(in_16_bits(100))
+    assert np.allclose(read(in_16_bits(100), encoding="100/65535")[20:], 0.7 * METERS[20:], rtol=0.005)
+
+
+def test_virtual_kitti_needs_no_stated_unit():
+    meters = 0.7 * METERS
+    assert np.allclose(read(np.uint16(np.where(SKY, 65535, 100 * meters)))[20:], meters[20:], rtol=0.01)
 
 
 def test_8_bits_up_to_100_m_are_not_taken_for_whole_meters():

@@ -278,6 +278,10 @@ class DepthReader:
 
     def _only_one(self, frame: Frame, roads: list[_Road]) -> _Encoding:
         names = " or ".join(road.encoding.name for road in roads)
+        metric = [road.encoding for road in roads if road.encoding.unit not in (_16_BITS_TO_100_M, _16_BITS_TO_1000_M)]
+        if len(roads) > 1 and len(metric) == 1:  # every map of Virtual KITTI could also end at 1,000 m
+            log.warning("%s: may be %s; it is read as %s unless `depth_encoding` says otherwise", frame.name, names, metric[0].name)
+            return metric[0]
         if len(roads) > 1:
             raise InputError(f"{frame.name}: cannot tell its unit; it may be {names}", hint=f"give `depth_encoding`: {names}")
         if self._stated is None and roads[0].scale > _ON_A_MAST[0]:

@@ -21,6 +21,7 @@ from vidgen.streets.library import town
 from vidgen.streets.library.library_file import Cutout, Photo
 from vidgen.streets.library.rectification import pieces_in, rectify
 from vidgen.streets.library.retrieval import Retrieval
+from vidgen.streets.library.shading import shaded_house, shaded_leaves
 from vidgen.streets.planning.egomotion import Geometry
 from vidgen.streets.planning.pinhole import Pinhole
 from vidgen.streets.planning.plan import Plan
@@ -155,6 +156,18 @@ def filmed_street(blur_px=0.3):
     along_m = -WALL_M / X
     image = cv2.GaussianBlur((40 + 90 * (along_m % 2)).astype(np.uint8), (0, 0), blur_px)
     return Photo(cv2.merge([image] * 3), street(), horizon=PINHOLE.horizon)
+
+
+def test_a_wall_of_leaves_gets_boughs_and_is_darkest_at_its_foot():
+    shaded = shaded_leaves(np.full((576, 576, 3), 120, np.uint8))[..., 1].astype(float)
+    assert shaded[-96:].mean() < 0.9 * shaded[:96].mean()
+    assert shaded[:96].std() > 0.1 * shaded[:96].mean()
+
+
+def test_a_house_is_brighter_toward_its_roof():
+    column = shaded_house(np.full((600, 4, 3), 100, np.uint8))[:, 0, 0].astype(int)
+    assert column[0] > 100 > column[-1]
+    assert (np.diff(column) <= 0).all()
 
 
 def test_leaves_repeat_without_a_seam():

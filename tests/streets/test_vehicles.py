@@ -108,6 +108,12 @@ def test_a_row_of_cars_is_taken_apart_without_instances():
     assert [one.pose.position_m[2] for one in plan.vehicles] == pytest.approx([30, 18, 10], rel=0.2)
 
 
+@pytest.mark.parametrize(("x", "z"), [(3.6, 9), (4.4, 10.5)])
+def test_two_near_cars_in_a_row_are_not_one_that_stands_across_the_road(x, z):
+    (plan,) = plans([street((x, z + 5), (x, z))])
+    assert [error_degrees(one, 0) < 10 for one in plan.vehicles] == [True, True]
+
+
 def test_instances_divide_cars_abreast_and_their_ids_may_change():
     labels, ids = street((-0.9, 14), (0.9, 14))
     for plan in plans([(labels, (ids + time) % 3) for time in range(4)], look_ahead=0, has_instances=True):

@@ -127,7 +127,7 @@ class VehicleTracker:
         is_taken = np.zeros_like(self._found.undivided)
         visible, before = [], []
         for track, silhouette in self._expected.items():
-            was_seen = track.last.viewpoint.number == self._previous_number
+            was_seen = self._was_seen(track)
             visible.append(Component(silhouette.box, silhouette.mask & ~is_taken[silhouette.window]))
             before.append(self._moved_on(track.instance, track) if was_seen and track.instance else silhouette)
             is_taken[silhouette.window] |= silhouette.mask & was_seen
@@ -260,7 +260,9 @@ class VehicleTracker:
         if tangents.is_guessed or not tangents.is_clear:
             return self._misfit(new) < GOOD_COST
         is_side_view = abs(np.cos(pose.heading - np.arctan2(*pose.position_m[::2]))) < np.cos(_SIDE_VIEW)
-        return self._spill(new) < _MIN_SHARE if is_side_view else self._misfit(new) < _BAD_COST
+        if is_side_view and _stands_level(tangents.area):
+            return self._spill(new) < _MIN_SHARE
+        return self._misfit(new) < _BAD_COST
 
     def _covered_px(self, area: Component, track: VehicleTrack) -> int:
         return int(shared_pixels([self._silhouette(track.hull_m, track.last.pose)], [area])[0, 0])
@@ -328,9 +330,12 @@ class VehicleTracker:
     def _is_seen(self, track: VehicleTrack) -> bool:
         return track.last.viewpoint is self._viewpoint
 
+    def _was_seen(self, track: VehicleTrack) -> bool:
+        return track.last.viewpoint.number == self._previous_number
+
     def _seen_until_now(self) -> list[VehicleTrack]:
         """List the tracks of the previous key frame that have no pixels in this one yet."""
-        return [track for track in self.tracks if track.last.viewpoint.number == self._previous_number]
+        return list(filter(self._was_seen, self.tracks))
 
     def _silhouette(self, hull_m: np.ndarray, pose: Pose) -> Component:
         size = self._found.labels.shape
@@ -339,6 +344,13 @@ class VehicleTracker:
     def _erase(self, mask: np.ndarray, track: VehicleTrack) -> None:
         explained, _ = _surroundings(self._silhouette(track.hull_m, track.last.pose), _TOLERANCE, mask.shape)
         mask[explained.window] &= ~self._open_to(track, explained)
+
+
+def _stands_level(area: Component) -> bool:
+    """Whether both ends of an area reach equally far down, as two wheels do. A row of cars climbs toward the horizon."""
+    lowest_rows = np.where(area.mask.any(axis=0), area.mask[::-1].argmax(axis=0), len(area.mask))
+    third = 1 + len(lowest_rows) // 3
+    return bool(abs(lowest_rows[:third].min() - lowest_rows[-third:].min()) <= _TOLERANCE * len(area.mask))
 
 
 def _parts_around_the_foot(area: Component) -> list[Component]:

@@ -116,6 +116,14 @@ def test_a_white_car_that_enters_a_shadow_alone_is_no_change(tmp_path: Path):
     assert changes(inspect(frames, instances=write_maps(tmp_path / "ids", ids))) == []
 
 
+@pytest.mark.long
+def test_a_white_car_that_turns_gray_without_turning_bluer_is_repainted(tmp_path: Path):
+    white, gray = (175, 175, 175), (118, 118, 118)
+    frames, ids = cars([white] * 5 + list(np.linspace(white, gray, 5)) + [gray] * 5)
+    report = inspect(frames, instances=write_maps(tmp_path / "ids", ids))
+    assert [(number, frame) for number, _, frame in changes(report)] == [(12, pytest.approx(7, abs=1))]
+
+
 def test_label_maps_alone_locate_the_car_within_its_row(tmp_path: Path):
     frames, ids = cars(SWAPPED)
     report = inspect(frames, source=write_maps(tmp_path / "labels", np.uint8(np.where(ids, CAR, ROAD))), labels="cityscapes")

@@ -60,11 +60,11 @@ class Change(NamedTuple):
     strip: int | None = None
 
 
-def find_changes(views: View) -> list[Change]:
-    """List the changes of an object in their order."""
+def find_changes(views: View, *, is_instance: bool) -> list[Change]:
+    """List the changes of an instance, or of a region of a label map, in their order."""
     jumps = list(_jumps(views))
     bounds = [0, *(jump.middle for jump in jumps), len(views.frame)]
-    slow = [change for start, stop in pairwise(bounds) for change in _repaintings(views, start, stop)]
+    slow = [change for start, stop in pairwise(bounds) for change in _repaintings(views, start, stop, is_instance)]
     return sorted([*jumps, *slow], key=lambda change: change.middle)
 
 
@@ -83,7 +83,7 @@ def _against_neighbors(steps: np.ndarray) -> np.ndarray:
     return steps / (np.max([*neighbors(steps, 1), *neighbors(steps, 2)], axis=0) + STEP_NOISE)
 
 
-def _repaintings(views: View, start: int, stop: int) -> Iterator[Change]:
+def _repaintings(views: View, start: int, stop: int, is_instance: bool) -> Iterator[Change]:
     """Find the clearest change of color among some views, and then those before and after it."""
     if stop - start < 2 * NUM_LASTING:
         return
@@ -92,7 +92,7 @@ def _repaintings(views: View, start: int, stop: int) -> Iterator[Change]:
     outlines = _lasting(np.log((some.box[:, 2:] - some.box[:, :2]) ** 2 / some.area[:, None]))
     is_comparable = np.triu(np.abs(outlines[:, None] - outlines).max(axis=2) < SAME_OUTLINE, NUM_LASTING)
 
-    differences = _differences(_lasting(paints), _lasting(_paints(some.light)))
+    differences = _differences(_lasting(paints), _lasting(_paints(some.light)), is_instance)
     wavering = length(np.ptp(sliding_window_view(paints, NUM_LASTING, axis=0), axis=-1))
     limits = np.minimum(REPAINTED + wavering[:, None] + wavering, SURELY_REPAINTED)
     clearness = is_comparable * differences / limits
@@ -105,9 +105,9 @@ def _repaintings(views: View, start: int, stop: int) -> Iterator[Change]:
     middle = max(first + 1, last - int(is_new.sum()))
     tones = _lasting(some.tones)[[old, new]]
     colors = tones[:, length(tones[1] - tones[0]).argmax()]
-    yield from _repaintings(views, start, start + first)
+    yield from _repaintings(views, start, start + first, is_instance)
     yield Change(start + first, start + middle, start + last, float(differences[old, new]), colors)
-    yield from _repaintings(views, start + last, stop)
+    yield from _repaintings(views, start + last, stop, is_instance)
 
 
 def _lasting(values: np.ndarray) -> np.ndarray:
@@ -120,19 +120,33 @@ def _paints(colors: np.ndarray) -> np.ndarray:
     return _MIDDLE_GRAY * np.hstack([np.log(scale), colors[:, 1:] / scale])
 
 
-def _differences(paints: np.ndarray, lights: np.ndarray) -> np.ndarray:
+def _differences(paints: np.ndarray, lights: np.ndarray, is_instance: bool) -> np.ndarray:
     """Compare all pairs of `_paints` [T,3], less what the light around them and the amount of paint in view explain; [T,T]."""
     own, around = paints - paints[:, None], lights - lights[:, None]
-    unlit = _beyond(own, around)
-    unlit = _beyond(unlit, (own[..., :1] / SUNLIGHT[0]).clip(-1, 1) * SUNLIGHT)
+    unlit = _beyond(_beyond(own, around), _sunlight(own, is_instance))
     before = paints[:, None, 1:]
     after = before + unlit[..., 1:]
     chroma = np.maximum(_beyond_scaling(before, after), _beyond_scaling(after, before))
     return np.hypot(unlit[..., 0], chroma)
 
 
+def _sunlight(change: np.ndarray, is_instance: bool) -> np.ndarray:
+    """Estimate the part of a change of paint [...,3] that comes from leaving or entering a shadow.
+
+    The sun is yellower than the sky, which tells shade from gray paint. A region of a label map gets the benefit of the doubt,
+    since it also gets lighter when a lighter car joins it.
+    """
+    lighter, yellower = change[..., :1] / SUNLIGHT[0], change[..., 2:] / SUNLIGHT[2]
+    share = _up_to(lighter, yellower) if is_instance else lighter
+    return share.clip(-1, 1) * SUNLIGHT
+
+
+def _up_to(change: np.ndarray, limit: np.ndarray) -> np.ndarray:
+    return change.clip(np.minimum(limit, 0), np.maximum(limit, 0))
+
+
 def _beyond(change: np.ndarray, explained: np.ndarray) -> np.ndarray:
-    return change - change.clip(np.minimum(explained, 0), np.maximum(explained, 0))
+    return change - _up_to(change, explained)
 
 
 def _beyond_scaling(chroma: np.ndarray, other: np.ndarray) -> np.ndarray:

@@ -60,7 +60,7 @@ class _Object:
     def judge(self, num_kept: int = 0) -> None:
         """Note the changes in its views, and keep some of those after the last change."""
         views = View.stack(self.views)
-        changes = find_changes(views)
+        changes = find_changes(views, is_instance=self.instance is not None)
         self.changes += [_seen(change, views) for change in changes]
         del self.views[: max([len(self.views) - num_kept, *(change.last for change in changes)])]
 

@@ -133,6 +133,19 @@ def test_label_maps_alone_locate_the_car_within_its_row(tmp_path: Path):
 
 
 @pytest.mark.long
+def test_the_encoding_of_a_source_is_not_called_unused(tmp_path: Path, capsys):
+    frames, ids = cars([BLUE] * 6)
+    video, maps = saved(tmp_path / "cars.mkv", frames), write_maps(tmp_path / "labels", np.uint8(np.where(ids, CAR, ROAD)))
+    command = ["evaluate", str(video), "--label-encoding", "cityscapes", "--fast", "--eval-height", "32", "--json"]
+    assert main([*command, "--source", str(maps), "--no-cache"]) == 0
+    printed = capsys.readouterr()
+    assert [one["label"] for one in json.loads(printed.out)["objects"]] == ["car"]
+    assert "no effect" not in printed.err
+    assert main(command) == 0
+    assert "--label-encoding has no effect without label maps" in capsys.readouterr().err
+
+
+@pytest.mark.long
 def test_annotations_name_a_car_by_its_track(tmp_path: Path):
     frames, ids = cars(SWAPPED)
     write_maps(tmp_path / "instances", np.where(ids, 1000 * CAR + renumbered(ids), ROAD))

@@ -159,9 +159,11 @@ class Evaluate(ClipTask):
     """Print the JSON schema of --json and exit."""
 
     def unused(self) -> Unused:
-        """What belongs to an absent segmenter."""
+        """What belongs to an absent segmenter, or to absent label maps."""
         if self.segmenter is None and self.label_maps is None:
-            yield "without a `segmenter`", ("segmenter_range", "segmenter_classes", "label_encoding")
+            yield "without a `segmenter`", ("segmenter_range", "segmenter_classes")
+            if self.source is None:
+                yield "without label maps", ("label_encoding",)
 
     @pydantic.model_validator(mode="before")
     @classmethod

@@ -56,6 +56,8 @@ class LabelMaps:
         except InputError:
             if options.label_maps is not None:
                 raise
+            if options.labels is not None:
+                log.warning("`labels` has no effect, since the source cannot be read as label maps")
             return None  # the source only looked like label maps
         return None if name is None else LabelMaps(inputs.in_step(source), labels.find(name))
 

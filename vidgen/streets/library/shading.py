@@ -38,9 +38,9 @@ def shaded_house(pixels: np.ndarray) -> np.ndarray:
 
 def shaded_leaves(pixels: np.ndarray) -> np.ndarray:
     """Shade a wall of leaves, uint8 [H,W,3]. It still repeats across."""
-    size = pixels.shape[1::-1]
-    brightness = cv2.resize(pixels[..., 1], np.floor_divide(size, _CELL_PX), interpolation=cv2.INTER_AREA)
-    on_boughs = cv2.resize(_light_on_boughs(brightness / np.float32(brightness.mean())), size)
+    height, width, _ = pixels.shape
+    brightness = cv2.resize(pixels[..., 1], (width // _CELL_PX, height // _CELL_PX), interpolation=cv2.INTER_AREA)
+    on_boughs = cv2.resize(_light_on_boughs(brightness / np.float32(brightness.mean())), (width, height))
     translucent = (1 - _TRANSLUCENCY) * pixels + _TRANSLUCENCY * pixels.mean(axis=(0, 1))
     return _lit(translucent, on_boughs * _light_by_height(len(pixels), _PLANT_LIGHT))
 
@@ -68,7 +68,7 @@ def _light_on_boughs(brightness: np.ndarray) -> np.ndarray:
     return light / light.mean()
 
 
-def _light_by_height(num_rows: int, by_meters: tuple[tuple[float, ...], ...]) -> np.ndarray:
+def _light_by_height(num_rows: int, by_meters: tuple[tuple[float, float], tuple[float, float]]) -> np.ndarray:
     return np.interp(np.arange(num_rows)[::-1, None] / WALL_TEXELS_PER_M, *by_meters)
 
 

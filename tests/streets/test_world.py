@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import functools
 import itertools
+from dataclasses import replace
 
 import cv2
 import numpy as np
@@ -191,6 +192,23 @@ def test_a_filmed_facade_is_taken_only_if_it_is_sharp_and_not_in_view(blur_px, i
     first = retrieval.picture(wall_at(plan, 20), [])
     assert (first.photo is not None) == is_taken
     assert retrieval.picture(wall_at(plan, 20), [first]) != first
+
+
+def test_a_house_that_many_photos_show_is_not_built_twice():
+    (plan,) = drive(1)
+    retrieval = Retrieval(library_of([filmed_street()] * 12, fallback=library_of([gray_photo()])), plan.geometry, seed=0)
+    in_view = []
+    for _ in range(5):
+        in_view.append(retrieval.picture(wall_at(plan, 20), in_view))
+    assert [picture.photo is not None for picture in in_view].count(True) in (1, 2)
+
+
+@pytest.mark.parametrize(("eaves_m", "is_own"), [(EAVES_M, True), (28, False)])
+def test_a_scrap_of_sky_gives_way_to_the_clouds_of_the_fallback(eaves_m, is_own):
+    (plan,) = drive(1)
+    library = library_of([replace(filmed_street(), labels=street(eaves_m=eaves_m))], fallback=library_of([gray_photo()]))
+    assert library.shows_well[SKY]
+    assert library.is_fallback_photo[Retrieval(library, plan.geometry, seed=0).photo_of(SKY)] != is_own
 
 
 def test_training_canvases_take_nothing_from_their_own_photo_or_its_neighbors():

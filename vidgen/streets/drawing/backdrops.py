@@ -18,6 +18,8 @@ _WIRE_PX = 7
 """Anything thinner is removed, and so is a rim of this width: twigs and wires reach far into the sky."""
 _HAZE_GLOW = ((0.0, 0.25), (1.1, 0.92))
 """The factor on a rendered sky by frame widths above the horizon, toward which haze makes a real one brighter."""
+_BURNED_OUT = 240
+"""A sky that is brighter has lost much of its hue, which then counts by half."""
 
 
 class Backdrop:
@@ -33,8 +35,7 @@ class Backdrop:
         self._is_sky = library.roles[label] == Role.SKY
         self._horizon = float(library.photos.vanishing_points[photo, 1])
         if self._is_sky and (library.file.is_rendered or library.is_fallback_photo[photo]):
-            elevations = self._horizon - np.arange(len(self._pixels)) / _WIDTH_PX
-            self._pixels = cv2.convertScaleAbs(self._pixels * np.interp(elevations, *_HAZE_GLOW)[:, None, None])
+            self._pixels = _adapted_sky(self._pixels, self._horizon, retrieval.light.color(label))
 
     def draw(self, image: np.ndarray, mask: np.ndarray, view: View) -> None:
         """Draw it within a mask."""
@@ -47,3 +48,10 @@ class Backdrop:
         into_texture_px = scaling(_WIDTH_PX / mask.shape[1], np.multiply(offset, _WIDTH_PX))
         pixels = Texture(self._pixels, mirrors=(True, True)).view(into_texture_px, window)
         cv2.copyTo(pixels, mask[window].view(np.uint8), image[window])
+
+
+def _adapted_sky(pixels: np.ndarray, horizon: float, color: np.ndarray) -> np.ndarray:
+    """Give a rendered sky the hue of the video's, and the glow of haze."""
+    ratios = ((color + 1) / (pixels.mean(axis=(0, 1)) + 1)) ** (1 if color.max() < _BURNED_OUT else 0.5)
+    elevations = horizon - np.arange(len(pixels)) / _WIDTH_PX
+    return cv2.convertScaleAbs(pixels * (ratios / ratios.mean()) * np.interp(elevations, *_HAZE_GLOW)[:, None, None])

@@ -30,12 +30,13 @@ _OFFICE_M = 24.0
 
 
 class Picture(NamedTuple):
-    """An entry of a catalog. A filmed one has the library's number of its photo, and the size of what that shows."""
+    """An entry of a catalog. A filmed one has the library's number of its photo; see `Piece` for the rest."""
 
     name: str
     photo: int | None = None
     pixels_per_m: float = town.WALL_TEXELS_PER_M
     size_m: tuple[float, float] = (np.inf, np.inf)
+    tones: tuple[float, ...] = ()
 
 
 class Catalog:
@@ -66,7 +67,7 @@ class Catalog:
     def _pieces(self) -> dict[Picture, Piece]:
         numbers = () if self._file.is_rendered else spread_over(range(len(self._file.photos)), _MAX_PHOTOS)
         return {
-            Picture(f"piece-{index}", 2 * number, piece.pixels_per_m, piece.size_m): piece
+            Picture(f"piece-{index}", 2 * number, piece.pixels_per_m, piece.size_m, piece.tones): piece
             for number in numbers
             for index, piece in enumerate(
                 pieces_in(self._file.photo(number), self._file.photos.vanishing_points[number], self._legend)

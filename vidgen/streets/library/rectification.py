@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import itertools
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import cv2
 import numpy as np
@@ -25,6 +25,8 @@ from vidgen.streets.textures import tiled
 _MIN_SIDE = 0.1
 """Frame widths. A piece with less area than a square of this side is a scrap."""
 _MIN_KNOWN_SHARE = 0.6
+_THUMBNAIL_TEXELS_PER_M = 4
+_TONE_QUANTILES = (0.1, 0.3, 0.5, 0.7, 0.9)
 
 
 @dataclass(frozen=True)
@@ -35,6 +37,7 @@ class Piece:
         into_photo_px: the homography from meters to the right of its lower left corner, and down from there.
         slant: see `Wall`.
         pixels_per_m: how sharp it is.
+        tones: the logarithms of some quantiles of its red, green and blue.
     """
 
     label: int
@@ -42,12 +45,17 @@ class Piece:
     size_m: tuple[float, float]
     slant: float
     pixels_per_m: float
+    tones: tuple[float, ...] = ()
 
     def view(self, image: np.ndarray, height_m: float, texels_per_m: float, interpolation: int) -> np.ndarray:
         """Rectify a map of the photo's size, up to some height."""
         size = tuple(max(1, round(texels_per_m * side_m)) for side_m in (height_m, self.size_m[0]))
         into_photo_px = self.into_photo_px @ scaling(1 / texels_per_m, np.array([0, -height_m]))
         return warped(image, into_photo_px, size, interpolation, cv2.BORDER_CONSTANT)
+
+    def thumbnail(self, image: np.ndarray) -> np.ndarray:
+        """Rectify all of it, coarsely."""
+        return self.view(image, self.size_m[1], _THUMBNAIL_TEXELS_PER_M, cv2.INTER_NEAREST)
 
 
 def pieces_in(photo: Photo, vanishing_point: np.ndarray, legend: Legend) -> Iterator[Piece]:
@@ -69,8 +77,10 @@ def pieces_in(photo: Photo, vanishing_point: np.ndarray, legend: Legend) -> Iter
             pieces = [_front(panel, view, width, sharpness) for panel in panels if mask[:, panel.columns].sum() > min_pixels]
         for piece in pieces:
             is_wide = build != HOUSES or piece.size_m[0] > LOT_M / 3
-            if is_wide and piece.view(mask.view(np.uint8), piece.size_m[1], 4, cv2.INTER_NEAREST).mean() > _MIN_KNOWN_SHARE:
-                yield piece
+            is_known = piece.thumbnail(mask.view(np.uint8)) > 0
+            if is_wide and is_known.mean() > _MIN_KNOWN_SHARE:
+                tones = np.log1p(np.quantile(piece.thumbnail(photo.image)[is_known], _TONE_QUANTILES, axis=0))
+                yield replace(piece, tones=tuple(tones.ravel().tolist()))
 
 
 def rectify(photo: Photo, piece: Piece, *, is_house: bool) -> np.ndarray:

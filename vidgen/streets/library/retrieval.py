@@ -16,6 +16,7 @@ from vidgen.streets.library.light import Light, casts_of, unusualness
 from vidgen.streets.planning.egomotion import Geometry
 from vidgen.streets.planning.world.fronts import HOUSES
 from vidgen.streets.planning.world.walls import LOT_M, Wall
+from vidgen.streets.roles import Role
 
 EXCLUDED_COST = 100.0
 _LIGHT_COST = 0.3
@@ -29,6 +30,10 @@ _VARIETY = 0.05
 """Deviation of the seeded noise on all costs."""
 _NEIGHBORS = 2
 """Photos this close in a data set show the same things."""
+_SAME_TONES = 0.18
+"""Two filmed houses whose `tones` differ by less on average are taken for one, which a slow drive shows in many photos."""
+_MIN_SKY_SHARE = 0.1
+"""A photo with less sky shows no clouds."""
 
 
 class Retrieval:
@@ -71,7 +76,9 @@ class Retrieval:
         """Choose a photo that shows much of a class, from the library's own if they do."""
         library = self.library
         costs = self.photo_costs + self._noise(len(library)) - np.log(library.shares[:, label] + 1e-4) / 4
-        return int(np.argmin(costs + _DATA_SET_GAIN * library.shows_well[label] * library.is_fallback_photo))
+        is_sky = library.roles[label] == Role.SKY
+        has_enough = library.own_shares[label] >= _MIN_SKY_SHARE if is_sky else library.shows_well[label]
+        return int(np.argmin(costs + _DATA_SET_GAIN * (library.is_fallback_photo == has_enough)))
 
     def _photo_like(self, first: Geometry, casts: np.ndarray) -> int:
         """One of the library's own photos with the layout of a frame, in a usual light."""
@@ -90,6 +97,7 @@ def are_neighbors(photos: np.ndarray | int, other: int) -> np.ndarray:
 
 
 def _may_be_same(first: Picture, second: Picture) -> bool:
-    if first.photo is None or second.photo is None or first.photo == second.photo:
+    if first.photo is None or second.photo is None:
         return first == second
-    return bool(are_neighbors(first.photo, second.photo))
+    looks_alike = np.abs(np.subtract(first.tones, second.tones)).mean() < _SAME_TONES
+    return bool(looks_alike or (first.photo != second.photo and are_neighbors(first.photo, second.photo)))

@@ -36,7 +36,7 @@ _TINY_CANVAS_RUN = (
 )
 
 
-def generator_changes(model: Path) -> np.ndarray:
+def generator_changes(model: Path, surfaces: torch.Tensor | None = None) -> np.ndarray:
     """Return what the generator of a street model adds to three frames of a made-up, moving canvas: float32 [3,3,16,32]."""
     card, weights, where = model_file.read_card(model)
     translator = card.build_for(weights, where).eval()
@@ -46,7 +46,7 @@ def generator_changes(model: Path) -> np.ndarray:
     canvas, classes = (torch.stack([image.roll(shift, -1) for shift in range(3)], dim=1) for image in (pattern, stripes))
     camera_flow = torch.tensor([-0.75, 0.25]).view(2, 1, 1).expand(1, 3, 2, 16, 32)
     with torch.no_grad():
-        output, _ = translator.translate(Condition(labels=classes, frames=canvas, camera_flow=camera_flow))
+        output, _ = translator.translate(Condition(labels=classes, frames=canvas, camera_flow=camera_flow, surfaces=surfaces))
     return (output.frames - canvas)[0].numpy()
 
 

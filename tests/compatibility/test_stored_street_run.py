@@ -6,6 +6,7 @@ from pathlib import Path
 
 import numpy as np
 import pytest
+import torch
 
 from tests.compatibility.stored_jobs import generator_changes
 from tests.stored import run
@@ -25,6 +26,19 @@ def in_a_copy(tmp_path, monkeypatch):
 def test_its_generator_makes_the_same_changes():
     for found, frame in zip(generator_changes(Path("run")), np.load("changes.npy"), strict=True):
         assert np.abs(found - frame).max() < np.abs(frame).max() / 100
+
+
+def surfaces():
+    """Bands of each kind, on which a pixel spans 4 mm to 6 cm."""
+    down, across = torch.meshgrid(torch.arange(16.0), torch.arange(32.0), indexing="ij")
+    return torch.stack([across**2 / 1000, down / 250, across // 5 - 1]).expand(1, 3, 3, 16, 32)
+
+
+def test_a_generator_with_learned_textures_makes_the_same_changes():
+    model, expected = STORED / "textures/model.safetensors", np.load(STORED / "textures/changes.npy")
+    tolerance = np.abs(expected).max() / 100
+    assert np.abs(generator_changes(model, surfaces()) - expected).max() < tolerance
+    assert np.abs(generator_changes(model, surfaces() + torch.tensor([1, 0, 0]).view(3, 1, 1)) - expected).max() > 3 * tolerance
 
 
 @pytest.mark.long

@@ -235,3 +235,8 @@ def test_a_resumed_recipe_keeps_its_stored_settings_but_not_its_length(tmp_path:
     assert recipe.as_started(stored, file).settings().model_dump() == whole.model_dump()
     other = choose(write_labeled(tmp_path / "fish.mp4"))
     assert other.as_started(stored, file) == other
+
+
+@pytest.mark.parametrize(("size", "learned"), [((512, 1024), (1024, 512)), ((540, 960), (960, 544)), ((1080, 1920), (768, 432))])
+def test_a_street_learns_at_the_size_of_footage_that_it_would_draw_unscaled(size, learned):
+    assert recipes._street_size(size) == learned

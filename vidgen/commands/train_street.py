@@ -55,5 +55,13 @@ def _prepare(footage: Path, sources: list[FrameSource], shots: Path) -> None:
     look = looks.street_like(footage)
     assert look.table is not None
     with durable.replacing(shots) as unfinished:
-        write_shots(sources, street.StreetLabeler(), look.table, unfinished, num_shots=_NUM_SHOTS, shot_frames=_SHOT_FRAMES)
+        write_shots(
+            sources,
+            street.StreetLabeler(),
+            look.table,
+            unfinished,
+            num_shots=_NUM_SHOTS,
+            shot_frames=_SHOT_FRAMES,
+            max_own_rows=recipes.STREET_OWN_ROWS,
+        )
         looks.save_model(look, unfinished / LOOK)

@@ -30,6 +30,8 @@ _STREET_CANVASES = 96
 _STREET_STILL_EPOCHS = 2000
 """Single frames teach a look at half the cost, and the included generator knows motion already."""
 _STREET_PIXELS = 768 * 432
+STREET_OWN_ROWS = 540
+"""The included street draws frames of up to so many rows at their own size. One that is fine-tuned on them should, too."""
 _FULL = "vid2vid/one_clip_labels"
 _FOOTAGE = "model.generator.num_footage_frames"
 _FOOTAGE_COUNTS = range(49, 257)
@@ -228,7 +230,7 @@ def _fine_tuning(table: LabelTable | None, library: str) -> dict[str, Any]:
 
 def _street_size(size: tuple[int, int]) -> tuple[int, int]:
     """Return the (width, height) at which a street learns from frames of `size` (height, width)."""
-    scale = min(1.0, math.sqrt(_STREET_PIXELS / (size[0] * size[1])))
+    scale = 1.0 if size[0] <= STREET_OWN_ROWS else min(1.0, math.sqrt(_STREET_PIXELS / (size[0] * size[1])))
     height, width = (max(16, 8 * round(scale * side / 8)) for side in size)
     return width, height
 

@@ -24,18 +24,26 @@ from vidgen.media.sampling import spread_over
 from vidgen.media.sources import ImageSource
 
 TABLE_FILE = "labels.table.json"
-_MAX_ROWS = 432
+_REDUCED_ROWS = 432
 
 _Shot = list[tuple[np.ndarray, StreetLabels]]
 
 
 def write_shots(
-    sources: Sequence[FrameSource], labeler: StreetLabeler, table: LabelTable, root: Path, *, num_shots: int, shot_frames: int
+    sources: Sequence[FrameSource],
+    labeler: StreetLabeler,
+    table: LabelTable,
+    root: Path,
+    *,
+    num_shots: int,
+    shot_frames: int,
+    max_own_rows: int = _REDUCED_ROWS,
 ) -> None:
     """Write images/, labels/ and their table. The shots are shared among the sources; a photo is a shot of one frame.
 
     Args:
         table: the classes to write.
+        max_own_rows: frames with more are reduced.
 
     Raises:
         InputError: no shot shows a street.
@@ -43,7 +51,8 @@ def write_shots(
     sources = spread_over(sources, num_shots)
     planned = [(source, frames) for source in sources for frames in _plan(source, num_shots // len(sources), shot_frames)]
     labeled = (
-        (source, _label(source, frames, labeler)) for source, frames in progress.follow(planned, "labeling shots", len(planned))
+        (source, _label(source, frames, labeler, max_own_rows))
+        for source, frames in progress.follow(planned, "labeling shots", len(planned))
     )
     nearest, unlabeled = nearest_classes(TABLE.names, table.names), nearest_classes([UNLABELED], table.names)[0]
     classes = np.array([nearest.get(label, unlabeled) for label in range(TABLE.num_classes)], np.uint8)
@@ -66,12 +75,16 @@ def _plan(source: FrameSource, num_shots: int, shot_frames: int) -> list[range]:
     return [range(start, start + length) for start in spread_over(range(0, source.count() - length + 1, length), num_shots)]
 
 
-def _label(source: FrameSource, frames: range, labeler: StreetLabeler) -> _Shot:
+def _label(source: FrameSource, frames: range, labeler: StreetLabeler, max_own_rows: int) -> _Shot:
     """Label a shot up to its first cut."""
+
+    def fitted(pixels: np.ndarray) -> np.ndarray:
+        return pixels if len(pixels) <= max_own_rows else reduced(pixels, _REDUCED_ROWS)
+
     if isinstance(source, ImageSource):  # whose photos may differ in size
-        photo = reduced(images.read_image(source.paths[frames.start]), _MAX_ROWS)
+        photo = fitted(images.read_image(source.paths[frames.start]))
         return [(photo, labeler.still(photo))]
-    shot = [reduced(frame.pixels, _MAX_ROWS) for frame in source.read(frames.start, frames.stop)]
+    shot = [fitted(frame.pixels) for frame in source.read(frames.start, frames.stop)]
     shot = shot[: min(find_cuts(shot), default=None)]
     return list(zip(shot, labeler.video(shot), strict=True))
 

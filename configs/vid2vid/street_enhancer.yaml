@@ -11,14 +11,14 @@ model:
     textures: true
     foreground_labels: [2, 6, 8, 9, 10, 13, 14, 15, 16, 17, 18]  # poles, signs, traffic lights, people and vehicles
   discriminators: {patch: false, num_temporal_scales: 0}  # the published ones
-  features: {gan_weight: 1, likeness_weight: 0.5, detail_weight: 5, learning_rate_scale: 2, max_shift: 2}
+  features: {gan_weight: 0.2, likeness_weight: 0, learning_rate_scale: 1, max_shift: 2}
   losses:
-    warp_error_gan_weight: 0.5
+    warp_error_gan_weight: 0.1
     perceptual_weight: 0
     l1_weight: 3
-    foreground_l1_weight: 16
+    foreground_l1_weight: 5
     flow_warp_weight: 10
-    warp_weight: 5
+    warp_weight: 1
   schedules:
     - epochs: 1500
       decay_epochs: 1500

@@ -10,8 +10,7 @@ from vidgen.networks.class_discriminator import ClassDiscriminator, logistic_los
 from vidgen.runtime import Runtime
 from vidgen.training.loop import LoopSettings, Trainer
 from vidgen.translators import vid2vid
-from vidgen.translators.losses.vid2vid.unpaired import lost_detail
-from vidgen.types import Batch, Condition, Stage
+from vidgen.types import Batch, Condition, Stage, SurfaceKind
 from vidgen.weights import pretrained
 
 SIDE = 32
@@ -24,7 +23,8 @@ def texture():
 def unrelated_crops():
     """In the footage, class 0 has half the contrast of the canvases, and class 1 half as much again."""
     labels = torch.tensor([0, 1, 0, 1]).view(4, 1, 1, 1).expand(-1, -1, SIDE, SIDE)
-    condition = Condition(labels=labels, judged_labels=labels, frames=texture(), camera_flow=torch.zeros(4, 1, 2, SIDE, SIDE))
+    flow, surfaces = torch.zeros(4, 1, 2, SIDE, SIDE), torch.full((4, 1, 3, SIDE, SIDE), float(SurfaceKind.OBJECT))
+    condition = Condition(labels=labels, judged_labels=labels, frames=texture(), camera_flow=flow, surfaces=surfaces)
     return Batch(condition, texture() * (0.5 + labels[:, :, None]))
 
 
@@ -36,7 +36,7 @@ def training(stage, **generator):
         first_frame="zeros",
         generator={"kind": "enhancer", "width": 0.5, "num_levels": 3, "foreground_labels": (1,), **generator},
         discriminators={"patch": False, "num_temporal_scales": 0},
-        features={"gan_weight": 1, "likeness_weight": 1, "detail_weight": 5, "max_shift": 0},
+        features={"gan_weight": 1, "likeness_weight": 1, "max_shift": 0},
         losses={"perceptual_weight": 0, "l1_weight": 1},
     )
     model, networks = vid2vid.build(config), pretrained.load(vid2vid.pretrained(config), {}).networks
@@ -68,7 +68,7 @@ def test_drills_teach_the_mask_to_keep_the_past_only_where_labels_tremble():
 
 @pytest.mark.long
 def test_each_class_takes_the_look_of_the_footage_and_keeps_its_content():
-    model, trainer = training(Stage("stills", 150, 3e-3, 1e-3))
+    model, trainer = training(Stage("stills", 150, 3e-3, 1e-3), textures=True)
     mask_head = model.generator[0].mask_head[0].weight.clone()
     trainer.calibrate([unrelated_crops()])
     trainer.run(lambda _: [(range(4), unrelated_crops())], SimpleNamespace(step_done=lambda *_: False))
@@ -90,9 +90,3 @@ def test_what_has_no_class_is_not_judged():
     labels = torch.tensor([-1, 1]).view(2, 1, 1).expand(-1, SIDE, SIDE)
     logistic_loss(ClassDiscriminator(2)(features, labels), real=True).backward()
     assert [values.grad.flatten(1).any(1).tolist() for values in features] == [[False, True]] * 4
-
-
-def test_grain_may_be_replaced_but_not_removed():
-    canvas, other = texture()[:, 0], texture()[:, 0]
-    assert lost_detail(other, canvas) < 0.02
-    assert lost_detail(canvas / 4, canvas) == pytest.approx(0.5, abs=0.05)

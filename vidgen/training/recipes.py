@@ -220,9 +220,7 @@ def _fine_tuning(table: LabelTable | None, library: str) -> dict[str, Any]:
         "data.condition.canvas.num_pairs": _STREET_CANVASES,
         "data.condition.canvas.num_drills": 0,
         "model.schedules.0.frame_only_epochs": _STREET_STILL_EPOCHS,
-        "model.losses.l1_weight": 1,  # it may stray farther from the canvas for one camera than for the mean of many
-        "model.features.likeness_weight": 0,
-        "model.features.detail_weight": 1,
+        "model.losses.l1_weight": 1.5,  # it may stray farther from the canvas for one camera than for the mean of many
         "train.init": "street",
         "train.steps_per_epoch": 1,
     }

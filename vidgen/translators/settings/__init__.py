@@ -141,7 +141,7 @@ class FeatureSettings(OnFeatures):
     texture_weight: Weight = 0.0
     """Difference of the local deviation of shallow features: the same amount of fine structure, but not pixel by pixel."""
     detail_weight: Weight = 0.0
-    """Difference of the mean strength of fine detail in small windows; for the enhancer, what it takes from the canvas."""
+    """Difference of the mean strength of fine detail in small windows."""
     gan_weight: Weight = 0.0
     """Adversarial loss of the discriminator; 0 for none."""
     pair_gan_weight: Weight = 0.0

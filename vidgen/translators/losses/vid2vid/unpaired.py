@@ -27,9 +27,6 @@ from vidgen.types import Batch, Losses, Output, Phase, Step
 PHASE = "image_discriminator"
 _CONTENT_MAPS = slice(-2, None)
 """The deep features, which tell what is shown; the shallow ones are free to take the look."""
-_MIN_DETAIL = 0.75
-_ROUNDING = 0.002
-"""The mean error of eight bits in -1..1."""
 _FAINT = 0.15
 """Errors below this count by their size, and not by their square: washed-out grain is faint, but everywhere."""
 _SAME_SURFACE = 0.1
@@ -65,9 +62,6 @@ class EnhancerLosses:
             with torch.no_grad():
                 of_canvas = self.of_images.features(judged.variation(_as_filmed(canvases[:, -1], batch)), backbone)
             losses["content"] = weight * feature_loss(judged.features[_CONTENT_MAPS], of_canvas[_CONTENT_MAPS])
-        if weight := self.feature_weights.detail_weight:
-            assert output.raw is not None
-            losses["detail"] = weight * lost_detail(output.raw[:, -1], canvases[:, -1])
         if weight := self.weights.foreground_l1_weight:
             labels = batch.window_condition.tensors["labels"]
             is_foreground = torch.isin(labels, labels.new_tensor(self.foreground_labels)).unsqueeze(2)
@@ -144,16 +138,6 @@ def _as_filmed(frame: Tensor, batch: Batch) -> Tensor:
     if (softness := batch.window_condition.tensors.get("softness")) is None:
         return frame
     return torch.lerp(frame, _softened(frame), softness[:, -1:])
-
-
-def lost_detail(frames: Tensor, canvases: Tensor) -> Tensor:
-    """Measure how much smoother than allowed frames [B,3,H,W] are. They may replace the grain of a canvas, but not remove it."""
-
-    def contrast(images: Tensor) -> Tensor:
-        gray = images.mean(1, keepdim=True)
-        return F.avg_pool2d((gray - _softened(gray)).abs(), 8) + _ROUNDING
-
-    return F.relu(_MIN_DETAIL - contrast(frames) / contrast(canvases)).mean()
 
 
 def _softened(images: Tensor) -> Tensor:

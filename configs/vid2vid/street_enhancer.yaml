@@ -15,7 +15,7 @@ model:
   losses:
     warp_error_gan_weight: 0.1
     perceptual_weight: 0
-    l1_weight: 3
+    l1_weight: 5
     foreground_l1_weight: 5
     flow_warp_weight: 10
     warp_weight: 1

@@ -45,6 +45,8 @@ _MAX_SHIFT = 0.4
 """Light changes by at most a fifth of its range, which is too little to hide an object, or to make day of night."""
 _MAX_SHADING = 0.1
 """With textures, local light changes a pixel by this share. With more, it evens out the canvas's shading instead of drawing."""
+_MAX_GRAIN_GAIN = 0.4
+"""With more, it hides leaves and paving from the discriminator by wiping them out."""
 _MAX_DETAIL = 0.02
 """Enough for grain. With more, sharpening draws a bright line around trees."""
 _EDGE_CONTRAST = 0.14
@@ -163,7 +165,7 @@ class Enhancer(SequentialGenerator):
     def _retexture(
         self, colors: Tensor, labels: Tensor, is_foreground: Tensor | None, surfaces: Tensor | None
     ) -> tuple[Tensor, Tensor]:
-        """Do the same with textures, which may replace the grain. They bring the detail, so the U-Net gets half the size."""
+        """Do the same with textures, which may replace a part of the grain. They bring the detail, so the U-Net gets half the size."""
         assert self.textures is not None
         surfaces = torch.zeros_like(colors) if surfaces is None else surfaces
         textures = self.textures(surfaces)
@@ -174,7 +176,7 @@ class Enhancer(SequentialGenerator):
 
         gates = _enlarge(_MIN_GATE + torch.sigmoid(self.gates(features).float()), 2)
         shading = _MAX_SHADING * light + _TEXTURE_CONTRAST * (gates * textures).sum(1, keepdim=True)
-        return torch.addcmul(grain_gain * grain_of(colors), colors + 1, shading), detail_gains
+        return torch.addcmul(_MAX_GRAIN_GAIN * grain_gain * grain_of(colors), colors + 1, shading), detail_gains
 
     def _coefficients(self, features: Tensor, is_foreground: Tensor | None) -> Tensor:
         """Return those of the branch that draws each cell, in -1..1."""

@@ -220,7 +220,7 @@ def _fine_tuning(table: LabelTable | None, library: str) -> dict[str, Any]:
         "data.condition.canvas.num_pairs": _STREET_CANVASES,
         "data.condition.canvas.num_drills": 0,
         "model.schedules.0.frame_only_epochs": _STREET_STILL_EPOCHS,
-        "model.losses.l1_weight": 1.5,  # it may stray farther from the canvas for one camera than for the mean of many
+        "model.losses.l1_weight": 2,  # it may stray farther from the canvas for one camera than for the mean of many
         "train.init": "street",
         "train.steps_per_epoch": 1,
     }

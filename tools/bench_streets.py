@@ -190,6 +190,7 @@ def variants(options: argparse.Namespace) -> dict[str, Callable[[list[Drive]], l
     for name in () if options.ablate is None else options.ablate or ABLATIONS:
         rows[name] = partial(run, first, ABLATIONS[EARLIER_NAMES.get(name, name)])
     if options.grade:
+        rows["graded"] = lambda drives: grade(run(first, nullcontext, drives), options.grade)
         rows["graded canvas"] = lambda drives: grade(run(first, ABLATIONS["no generator"], drives), options.grade)
     if options.untuned:
         rows["not fine-tuned"] = partial(run, without_fine_tuning(models[options.model[-1]]), nullcontext)
@@ -264,7 +265,7 @@ def main() -> None:
     parser.add_argument("--stills", type=Path, nargs=2, metavar=("IMAGES", "LABELS"), help="translate each of these maps alone")
     parser.add_argument("--like", type=Path, action="append", default=[], help="a row with the look of this drive")
     parser.add_argument("--before", nargs="+", metavar=("CHECKOUT", "MODEL"), help="a row for another version of vidgen")
-    parser.add_argument("--grade", type=Path, metavar="PHOTOS", help="a row for the first model's canvas in the colors of these")
+    parser.add_argument("--grade", type=Path, metavar="PHOTOS", help="rows for the first model and its canvas in these colors")
     parser.add_argument("--untuned", action="store_true", help="a row for the last model's library with the included generator")
     parser.add_argument("--ablate", nargs="*", choices=[*ABLATIONS, *EARLIER_NAMES], help="a row without each of these parts")
     parser.add_argument("--scores", nargs="*", choices=SCORES, default=SCORES)

@@ -69,7 +69,8 @@ class Retrieval:
                 repetition = np.log(np.divide((LOT_M, wall.height_m), picture.size_m)).clip(min=0).mean()
                 costs[index] += self.photo_costs[picture.photo] + blur + repetition - self._gain
             if self.library.legend.build_of(wall.label) == HOUSES:
-                costs[index] += sum(_may_be_same(picture, other) for other in in_view if other in pictures)
+                num_copies = sum(_may_be_same(picture, other) for other in in_view if other in pictures)
+                costs[index] += min(num_copies, _DATA_SET_GAIN / 2)  # a data set's own houses still win
         return pictures[costs.argmin()]
 
     def photo_of(self, label: int) -> int:

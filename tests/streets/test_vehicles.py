@@ -26,6 +26,7 @@ from vidgen.streets.planning.pinhole import Pinhole, Pose
 from vidgen.streets.planning.plan import Vehicle
 from vidgen.streets.planning.planner import Planner
 from vidgen.streets.planning.track import Viewpoint
+from vidgen.streets.planning.tracker import VehicleTracker
 from vidgen.streets.planning.traffic import Traffic
 from vidgen.streets.roles import roles_of
 
@@ -112,6 +113,20 @@ def test_a_row_of_cars_is_taken_apart_without_instances():
 def test_two_near_cars_in_a_row_are_not_one_that_stands_across_the_road(x, z):
     (plan,) = plans([street((x, z + 5), (x, z))])
     assert [error_degrees(one, 0) < 10 for one in plan.vehicles] == [True, True]
+
+
+def test_a_speck_of_a_car_on_a_truck_without_an_instance_does_not_take_its_track():
+    names, truck = (*CLASSES, "truck"), len(CLASSES)
+    candidates = candidates_by_label(names, fleet.shapes())
+    tracker, is_vehicle = VehicleTracker(candidates), np.isin(np.arange(256), list(candidates))
+    labels, ids = street()
+    cv2.fillConvexPoly(labels, CAMERA.polygon_px(pose(-3.5, 18).place(SHAPES["box truck"].hull_m), WIDTH), truck)
+    for time in range(4):
+        if time == 3:
+            labels[88:108, 78:112], ids[88:108, 78:112] = CAR, 1
+        found = detect(labels, ids, np.zeros(ids.shape, bool), roles_of(names), is_vehicle)
+        tracker.step(found, Viewpoint(time, CAMERA, Pose(np.zeros(3), 0.0), road_heading=0))
+    assert [one.label for one in tracker.tracks[0].observations] == [truck] * 4
 
 
 def test_instances_divide_cars_abreast_and_their_ids_may_change():

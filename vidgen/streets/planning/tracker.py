@@ -35,7 +35,7 @@ _MAX_BIRTHS = 24
 _MIN_IOU = 0.15
 """Of a silhouette with the track that it continues."""
 _SAME_PLACE_IOU = 0.4
-"""Without instances, this much tells that an area has taken the place of a track."""
+"""This much tells that an area has taken the place of a track."""
 _SURE_IOU = 0.7
 """Such pairs tell whether ids last. If they do, the same id counts as much."""
 _TOLERANCE = 0.11
@@ -132,6 +132,7 @@ class VehicleTracker:
             before.append(self._moved_on(track.instance, track) if was_seen and track.instance else silhouette)
             is_taken[silhouette.window] |= silhouette.mask & was_seen
         ious = (mask_overlaps(visible, instances) + mask_overlaps(before, instances)) / 2
+        ious *= _may_continue(tracks, list(map(self._found.label_of, instances)), ious)
 
         last_ids = [track.instance.number if track.instance else None for track in tracks]
         ious += _SURE_IOU * self._ids.agreement(last_ids, [one.number for one in instances], is_sure=ious > _SURE_IOU)
@@ -297,6 +298,7 @@ class VehicleTracker:
             return None
         lost = [] if is_distinct else [track for track in self.tracks if track not in taken and not self._is_seen(track)]
         (ious,) = mask_overlaps([self._silhouette(new.hull_m, new.last.pose)], [self._expected[track] for track in lost])
+        ious *= _may_continue(lost, [new.last.label], ious[:, None])[:, 0]
         if ious.max(initial=0) > _MIN_IOU:
             self._continue(lost[ious.argmax()], new)
             return lost[ious.argmax()]
@@ -344,6 +346,11 @@ class VehicleTracker:
     def _erase(self, mask: np.ndarray, track: VehicleTrack) -> None:
         explained, _ = _surroundings(self._silhouette(track.hull_m, track.last.pose), _TOLERANCE, mask.shape)
         mask[explained.window] &= ~self._open_to(track, explained)
+
+
+def _may_continue(tracks: list[VehicleTrack], labels: list[int], ious: np.ndarray) -> np.ndarray:
+    """Which pairs [N,M] have one class, or one place: a truck's label may flicker, but a speck of a car on it is not the truck."""
+    return np.equal.outer([track.last.label for track in tracks], labels) | (ious > _SAME_PLACE_IOU)
 
 
 def _stands_level(area: Component) -> bool:

@@ -165,7 +165,7 @@ class Enhancer(SequentialGenerator):
     def _retexture(
         self, colors: Tensor, labels: Tensor, is_foreground: Tensor | None, surfaces: Tensor | None
     ) -> tuple[Tensor, Tensor]:
-        """Do the same with textures, which may replace a part of the grain. They bring the detail, so the U-Net gets half the size."""
+        """Do the same with textures, which may replace some grain. They bring the detail, so the U-Net gets half the size."""
         assert self.textures is not None
         surfaces = torch.zeros_like(colors) if surfaces is None else surfaces
         textures = self.textures(surfaces)

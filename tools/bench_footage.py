@@ -18,7 +18,7 @@ from pathlib import Path
 import click
 import numpy as np
 from rich.console import Console
-from rich.progress import track
+from rich.progress import Progress
 from rich.table import Table
 from rich.text import Text
 
@@ -49,8 +49,8 @@ def main(model: str, clips: tuple[str, ...], load: int, threads: int | None, tur
     ways = [(labels, use_footage) for labels in clips for use_footage in (False, True)]
     try:
         loaded = Model.load(model, device="cpu", threads=threads)
-        with busy(load):
-            steps = track(ways * turns, "translating", console=Console(stderr=True), transient=True, auto_refresh=False)
+        with busy(load), Progress(console=Console(stderr=True), transient=True, auto_refresh=False) as bar:
+            steps = bar.track(ways * turns, description="translating")
             found = [milliseconds(loaded, labels, use_footage=use_footage) for labels, use_footage in steps]
     except VidgenError as error:
         raise click.ClickException(str(error)) from error

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import os
 import re
 import subprocess
@@ -197,7 +198,7 @@ def test_a_frame_of_the_included_model_is_timed() -> None:
     assert min(clock, processor) > 0
 
 
-def test_a_translation_is_timed_with_and_without_its_footage(tmp_path: Path) -> None:
+def test_a_translation_is_timed_with_and_without_its_footage(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     for number in range(3):
         cv2.imwrite(str(tmp_path / f"{number}.png"), np.zeros((32, 48), np.uint8))
     model = str(REPOSITORY / "tests/fixtures/stored/0.2/models/footage.safetensors")
@@ -205,6 +206,9 @@ def test_a_translation_is_timed_with_and_without_its_footage(tmp_path: Path) -> 
     assert re.search(r"(│ \d+ +){4}│", done.output), done.output
     refused = CliRunner().invoke(bench_footage.main, [model, f"{tmp_path}[0:1]"])
     assert (refused.exit_code, "timing needs at least two" in refused.output) == (1, True)
+    del refused
+    gc.collect()
+    assert not capsys.readouterr().err, "its progress bar ends with it, and not in a later test"
 
 
 @pytest.mark.long

@@ -23,7 +23,8 @@ from tests.street_scenes import (
 )
 from vidgen.errors import CheckpointError
 from vidgen.streets.canvas import Canvas
-from vidgen.streets.library import Library
+from vidgen.streets.library import Library, town
+from vidgen.streets.library.catalog import Picture
 from vidgen.streets.library.library_file import Photo
 from vidgen.streets.library.light import Light, casts_of
 
@@ -141,3 +142,13 @@ def test_objects_of_the_fallback_take_the_brightness_hue_and_haze_of_the_footage
 def test_classes_take_their_colors_from_the_photos_in_the_same_light():
     several = library_of([gray_photo(40), gray_photo(44), gray_photo(200)])
     assert Light(several, casts_of(several), 0).color(ROAD) == pytest.approx([41] * 3, abs=1.5)
+
+
+def test_a_new_texture_displaces_those_that_are_long_out_of_view():
+    texture = library_of([gray_photo()]).catalog.texture
+    passed, in_view, new = map(Picture, town.names("fence")[:3])
+    first = {picture: texture(picture, None) for picture in (passed, in_view)}
+    assert all(texture(in_view, None) is first[in_view] for _ in range(1000))
+    texture(new, None)
+    assert texture(in_view, None) is first[in_view]
+    assert texture(passed, None) is not first[passed]

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import functools
-from collections.abc import Sequence
-from typing import NamedTuple
+import itertools
+from collections.abc import Callable, Sequence
+from typing import Generic, NamedTuple, TypeVar
 
 import cv2
 import numpy as np
@@ -23,10 +24,14 @@ from vidgen.streets.textures import Texture, seamless
 _MAX_PHOTOS = 64
 _MAX_TEXTURES = 40
 """How many are kept in memory."""
+_MAX_IDLE_LOOKUPS = 500
+"""One that so many lookups have passed over has been out of view for about a second."""
 _NUM_SHARED_LEVELS = 24
 """Reductions that are kept of a texture that many walls show at once."""
 _OFFICE_M = 24.0
 """A house that is higher is an office block."""
+
+Made = TypeVar("Made")
 
 
 class Picture(NamedTuple):
@@ -39,6 +44,26 @@ class Picture(NamedTuple):
     tones: tuple[float, ...] = ()
 
 
+class _Recent(Generic[Made]):
+    """A cache of the textures in view. A new one displaces those that the camera has passed. Threads may share it."""
+
+    def __init__(self, make: Callable[[Picture, int | None], Made]) -> None:
+        self._make = make
+        self._lookups = itertools.count()
+        self._entries: dict[tuple[Picture, int | None], tuple[Made, int]] = {}
+
+    def __call__(self, picture: Picture, num_floors: int | None) -> Made:
+        key, now = (picture, num_floors), next(self._lookups)
+        if entry := self._entries.get(key):
+            made, _ = entry
+        else:
+            newest = sorted(self._entries.copy().items(), key=lambda item: -item[1][1])[: _MAX_TEXTURES - 1]
+            self._entries = {other: (kept, used) for other, (kept, used) in newest if now - used < _MAX_IDLE_LOOKUPS}
+            made = self._make(picture, num_floors)
+        self._entries[key] = made, now
+        return made
+
+
 class Catalog:
     """That of one library. Photos are searched when the first picture is needed, and rectified when they are drawn."""
 
@@ -46,8 +71,8 @@ class Catalog:
         self._file = file
         self._legend = Legend(class_names)
         self._is_masonry = is_kind_of(class_names, "wall")
-        self.texture = functools.lru_cache(_MAX_TEXTURES)(self._make_texture)
-        self.material = functools.lru_cache(_MAX_TEXTURES)(_make_material)
+        self.texture = _Recent(self._make_texture)
+        self.material = _Recent(_make_material)
 
     def pictures_for(self, wall: Wall) -> list[Picture]:
         """List those of its class that are seen from its side."""

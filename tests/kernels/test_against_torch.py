@@ -73,6 +73,11 @@ def test_planes_are_enlarged(compare, factor, size):
 
 
 @any_size
+def test_the_past_is_clamped_to_its_new_neighbors(compare, size):
+    compare(enhancer.clamp_to_neighbors, torch.randn(2, 3, *size), torch.rand(2, 3, *size))
+
+
+@any_size
 def test_learned_textures_repeat_and_fade_on_every_kind_of_surface(compare, size):
     rows, columns = torch.meshgrid(*(torch.linspace(-1, 1, side) for side in size), indexing="ij")
     kinds = torch.randint(min(SurfaceKind), max(SurfaceKind) + 1, size).float()

@@ -49,6 +49,19 @@ def test_the_enhancer_draws_on_a_wall_and_leaves_the_sky_above_it_alone(side):
     assert drawn[..., 10:, :].std() > 0.003
 
 
+@pytest.mark.parametrize("step_px", [-4, 2, 3, 5])
+def test_a_skyline_that_moves_leaves_no_ghost_even_if_the_mask_keeps_the_past(step_px):
+    enhancer = Enhancer(2, width=1, num_levels=3, use_foreground=False, use_textures=True)
+    torch.nn.init.constant_(enhancer.mask_head[-1].bias, -20)
+    is_house = (torch.arange(32) >= torch.tensor([16 - step_px, 16]).view(1, 2, 1, 1, 1)).expand(1, 2, 1, 32, 32)
+    canvases = torch.where(is_house, -0.6, 0.8).expand(1, 2, 3, 32, 32)
+    window = ConditionWindow(torch.cat([is_house, canvases], dim=2), 2, True)
+    drawn = enhancer.compose(FrameInputs(window, canvases[:, 0], camera_flow=torch.zeros(1, 2, 32, 32)))
+    lag = (drawn.frame - drawn.raw).abs().amax((0, 1, 2))
+    assert max(*lag[:15], *lag[17:]) < 0.03
+    assert lag[15:17].max() > 0.2
+
+
 def test_grain_is_found_on_a_surface_and_a_skyline_gives_no_halo():
     grain = 0.02 * torch.randn(1, 3, 32, 32)
     assert (grain_of(grain - 0.5) - grain).std() < grain.std() / 5

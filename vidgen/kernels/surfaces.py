@@ -1,6 +1,8 @@
-"""The parts of the street's generator that touch every pixel and compute little: enlarging, and reading its learned textures."""
+"""The parts of the street's generator that touch every pixel and compute little, such as reading its learned textures."""
 
 from __future__ import annotations
+
+import functools
 
 import torch
 from torch import Tensor
@@ -29,6 +31,12 @@ def enlarged(planes: Tensor, factor: int) -> Tensor:
     count, num_channels, height, width = planes.shape
     result = planes.new_empty(count, num_channels, factor * height, factor * width)
     _enlarge(dense(planes), scratch(width + 2), result, factor=factor)
+    return result
+
+
+def clamped_to_neighbors(planes: Tensor, padded: Tensor) -> Tensor:
+    """Clamp [N,C,H,W] to the range of the 3x3 values around each place in [N,C,H+2,W+2]."""
+    _clamp(dense(planes), dense(padded), result := planes.new_empty(planes.shape))
     return result
 
 
@@ -65,6 +73,18 @@ def _stretched(left: Value, middle: Value, right: Value, first: int, factor: int
     cells, phases = zip(*(divmod(pixel, factor) for pixel in range(first, first + LANES)), strict=True)
     nearer = joined(left, right).pick(*(cell + LANES * (2 * phase >= factor) for cell, phase in zip(cells, phases, strict=True)))
     return lerp(middle.pick(*cells), nearer, abs((Span(first).places() % factor + 0.5) / factor - 0.5))
+
+
+@Kernel
+def _clamp(planes: Array, padded: Array, result: Array) -> None:
+    count, num_channels, height, width = planes.shape
+    require_shape(padded, count, num_channels, height + 2, width + 2)
+    for n, row in rows_of(result):
+        for channel in loop(num_channels):
+            for span in spans(width):
+                around = [padded[n, channel, row + down, span.shifted(right)] for down in range(3) for right in range(3)]
+                lowest, highest = functools.reduce(minimum, around), functools.reduce(maximum, around)
+                result[n, channel, row, span] = planes[n, channel, row, span].clamp(lowest, highest)
 
 
 @Kernel

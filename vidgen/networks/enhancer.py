@@ -24,7 +24,7 @@ from torch.nn import functional as F
 
 from flow.warp import in_frame
 from vidgen.kernels import compiler
-from vidgen.kernels.surfaces import enlarged
+from vidgen.kernels.surfaces import clamped_to_neighbors, enlarged
 from vidgen.networks.compact import ADAM_BETAS
 from vidgen.networks.fast_convolution import convolved
 from vidgen.networks.flow_head import FlowHead
@@ -135,10 +135,11 @@ class Enhancer(SequentialGenerator):
             was_object = half.foreground_mask(time=0)
             passing = is_object if was_object is None else torch.maximum(is_object, warp_nearest(was_object, half_flow))
             cells = torch.maximum(cells, _uncovered(passing, new_class))
+            warped = clamp_to_neighbors(warped.detach(), raw.detach())
         has_past = in_frame(flow) if raw_only is None else in_frame(flow) & ~raw_only
         mask = torch.where(has_past, _enlarge(cells, 4), 1.0)
         # A discriminator would teach the mask to keep the past for its blur, and the textures would wash out.
-        frame = torch.lerp(warped, raw, mask) if self.textures is None else torch.lerp(warped.detach(), raw, mask.detach())
+        frame = torch.lerp(warped, raw, mask if self.textures is None else mask.detach())
         return Composition(frame, raw, flow, mask, warped=warped)
 
     def _draw(self, canvas: Tensor, labels: Tensor, is_foreground: Tensor | None, surfaces: Tensor | None) -> Tensor:
@@ -233,6 +234,22 @@ def _uncovered(passing: Tensor, new_class: Tensor) -> Tensor:
     """Find the cells in which any past would be a ghost: around objects, and where more than an outline has changed its class."""
     is_wide = F.avg_pool2d(_halve(new_class), 3, 1, 1) > 0.5
     return F.max_pool2d(torch.maximum(_halve(passing).ceil(), is_wide.float()), 3, 1, 1)
+
+
+def clamp_to_neighbors(past: Tensor, raw: Tensor) -> Tensor:
+    """Keep each pixel of the past [N,3,H,W] within the colors of the 3x3 new pixels around it.
+
+    An outline may then lag by a pixel, which calms its trembling. But whatever the mask says, a house leaves no ghost in the sky.
+
+    Source: Karis, "High Quality Temporal Supersampling", SIGGRAPH 2014.
+    """
+    padded = F.pad(raw, (1, 1, 1, 1), mode="replicate")
+    if compiler.suit(past, padded):
+        return clamped_to_neighbors(past, padded)
+    for outermost, limit in ((torch.minimum, torch.maximum), (torch.maximum, torch.minimum)):
+        rows = outermost(outermost(padded[..., :-2, :], padded[..., 1:-1, :]), padded[..., 2:, :])
+        past = limit(past, outermost(outermost(rows[..., :-2], rows[..., 1:-1]), rows[..., 2:]))
+    return past
 
 
 def grain_of(colors: Tensor) -> Tensor:

@@ -129,6 +129,15 @@ def test_a_speck_of_a_car_on_a_truck_without_an_instance_does_not_take_its_track
     assert [one.label for one in tracker.tracks[0].observations] == [truck] * 4
 
 
+@pytest.mark.parametrize("other", ["truck", "bus", "train"])
+def test_a_car_whose_class_flickers_stays_one_car(other):
+    labels, _ = street((0, 12, 0))
+    mistaken = np.where(labels == CAR, np.uint8(len(CLASSES)), labels)
+    planner = Planner((*CLASSES, other), fleet.shapes())
+    found = [planner.push(one).vehicles for one in (labels, labels, labels, mistaken, labels)]
+    assert [[vehicle.identity for vehicle in vehicles] for vehicles in found] == [[1]] * 5
+
+
 def test_instances_divide_cars_abreast_and_their_ids_may_change():
     labels, ids = street((-0.9, 14), (0.9, 14))
     for plan in plans([(labels, (ids + time) % 3) for time in range(4)], look_ahead=0, has_instances=True):

@@ -270,7 +270,7 @@ class VehicleTracker:
 
     def _misfit(self, new: VehicleTrack) -> float:
         candidates = self._candidates[new.last.label]
-        rarity = candidates[new.shape] - min(candidates.values())
+        rarity = candidates[new.shape] - min(candidates.values()) if new.shape in candidates else 0  # its class may flicker
         return float(new.last.costs.min() + rarity + GOOD_COST * self._spill(new) / _GOOD_SPILL)
 
     def _spill(self, track: VehicleTrack) -> float:

@@ -17,6 +17,7 @@ TPAMI 2022; Gharbi et al., "Deep Bilateral Learning for Real-Time Image Enhancem
 from __future__ import annotations
 
 import itertools
+import math
 
 import torch
 from torch import Tensor, nn
@@ -24,7 +25,8 @@ from torch.nn import functional as F
 
 from flow.warp import in_frame
 from vidgen.kernels import compiler
-from vidgen.kernels.surfaces import clamped_to_neighbors, enlarged
+from vidgen.kernels.language import LANES
+from vidgen.kernels.surfaces import clamped_to_neighbors, enlarged, halved, sharpened
 from vidgen.networks.compact import ADAM_BETAS
 from vidgen.networks.fast_convolution import convolved
 from vidgen.networks.flow_head import FlowHead
@@ -114,17 +116,17 @@ class Enhancer(SequentialGenerator):
             return Composition(raw, raw, canvas_flow, torch.ones_like(raw[:, :1]), warped=past)
 
         # What the canvas's flow leaves unexplained tells the rest of the motion.
-        brightness = _halve(_brightness(canvas))
+        brightness = _brightness(_halve(canvas))
         brightness_before = _halve(warp_bilinear(_brightness(previous_canvas), canvas_flow))
         half_flow = _halve(canvas_flow) / 2
         new_class = 1 - same_class(half.labels, half_flow)
-        flow = canvas_flow + 2 * _enlarge(self.flow_head(torch.cat([brightness, new_class], dim=1), brightness_before), 2)
+        flow = canvas_flow + _enlarge(2 * self.flow_head(torch.cat([brightness, new_class], dim=1), brightness_before), 2)
         warped = warp_bicubic(past, flow)
 
         # Where the past disagrees with the new drawing, either a label has trembled or something has come into view.
         is_object = torch.zeros_like(new_class) if is_foreground is None else is_foreground
         cues = beside(
-            _DIFFERENCE_GAIN * _halve(_brightness((warped - raw).detach().abs())),
+            _DIFFERENCE_GAIN * _brightness(_halve((warped - raw).detach().abs_())),
             _DIFFERENCE_GAIN * (brightness_before - brightness).abs(),
             new_class,
             is_object,
@@ -151,12 +153,8 @@ class Enhancer(SequentialGenerator):
             shift, detail_gains = self._retexture(colors, labels, is_foreground, surfaces)
         grade = torch.einsum("oc,nchw->nohw", self.grade, colors + 1).float()  # black stays black
         shift = shift.add(grade, alpha=_MAX_SHIFT)
-        shift, gain_across, gain_down = _enlarge(torch.cat([shift, detail_gains], dim=1), 2).split([3, 1, 1], dim=1)
-        across, down = _finest_detail(_brightness(canvas))
-        detail = torch.addcmul(gain_across * across, gain_down, down)
-        if self.textures is not None:
-            detail = detail.clamp(-_MAX_DETAIL, _MAX_DETAIL)
-        return (canvas + shift).add_(detail, alpha=_MAX_DETAIL_GAIN).clamp_(-1, 1)
+        max_detail = math.inf if self.textures is None else _MAX_DETAIL
+        return _sharpen(canvas, _enlarge(shift, 2), _enlarge(detail_gains, 2), max_detail)
 
     def _relight(self, canvas: Tensor, colors: Tensor, labels: Tensor, is_foreground: Tensor | None) -> tuple[Tensor, Tensor]:
         """Return the shift of the colors and the gains for detail, both at half the size."""
@@ -272,19 +270,25 @@ def _branch(channels: int) -> nn.Module:
 
 def _brightness(image: Tensor) -> Tensor:
     red, green, blue = image.split(1, dim=1)
-    return (red + green + blue) / 3
+    return (red + green).add_(blue).div_(3)
 
 
-def _finest_detail(plane: Tensor) -> tuple[Tensor, Tensor]:
-    """Return how each pixel differs from the mean of its neighbors across, and of those above and below."""
+def _sharpen(canvas: Tensor, shift: Tensor, gains: Tensor, max_detail: float) -> Tensor:
+    """Shift the colors of a canvas, and amplify how each pixel differs from its neighbors, with gains [N,2,H,W] across and down."""
+    plane = _brightness(canvas)
     padded = F.pad(plane, (1, 1, 1, 1), mode="replicate")
+    if compiler.suit(canvas, shift, gains):
+        return sharpened(canvas, shift, gains, padded, max_detail, _MAX_DETAIL_GAIN)
     across = plane.sub(padded[..., 1:-1, :-2] + padded[..., 1:-1, 2:], alpha=0.5)
     down = plane.sub(padded[..., :-2, 1:-1] + padded[..., 2:, 1:-1], alpha=0.5)
-    return across, down
+    detail = torch.addcmul(gains[:, :1] * across, gains[:, 1:], down).clamp(-max_detail, max_detail)
+    return (canvas + shift).add_(detail, alpha=_MAX_DETAIL_GAIN).clamp_(-1, 1)
 
 
 def _halve(planes: Tensor) -> Tensor:
     """Average tiles of 2x2 pixels. For a few planes, sums of slices are several times faster than pooling."""
+    if compiler.suit(planes) and planes.shape[-1] >= 2 * LANES:
+        return halved(planes)
     rows = planes[..., ::2, :] + planes[..., 1::2, :]
     return (rows[..., ::2] + rows[..., 1::2]) / 4
 

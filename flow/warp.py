@@ -75,7 +75,7 @@ def in_frame(flow: Tensor) -> Tensor:
     """Mask of the pixels with p + flow(p) inside the second image (up to half a pixel beyond its outer pixels); bool [N,1,H,W]."""
     height, width = flow.shape[-2:]
     x, y = _targets(flow)
-    inside = (x >= -0.5) & (x <= width - 0.5) & (y >= -0.5) & (y <= height - 0.5)
+    inside = (x.clamp(-0.5, width - 0.5) == x) & (y.clamp(-0.5, height - 0.5) == y)
     return inside[:, None]
 
 

@@ -69,15 +69,16 @@ def shared_pixels(previous: Sequence[Component], current: Sequence[Component]) -
     second = np.reshape([one.box for one in current], (1, -1, 4))
     boxes = _intersection(first, second)
     shared = np.zeros(boxes.shape[:2], int)
-    for row, column in np.argwhere(_box_area(boxes) > 0):
-        box = boxes[row, column]
+    for row, column in np.argwhere(_box_area(boxes) > 0).tolist():
+        box = boxes[row, column].tolist()
         shared[row, column] = np.count_nonzero(_within(previous[row], box) & _within(current[column], box))
     return shared
 
 
-def _within(component: Component, box: np.ndarray) -> np.ndarray:
-    left, top, right, bottom = box - np.tile(component.box[:2], 2)
-    return component.mask[top:bottom, left:right]
+def _within(component: Component, box: list[int]) -> np.ndarray:
+    left, top, right, bottom = box
+    x, y, _, _ = component.box.tolist()
+    return component.mask[top - y : bottom - y, left - x : right - x]
 
 
 def _intersection(first: np.ndarray, second: np.ndarray) -> np.ndarray:

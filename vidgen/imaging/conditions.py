@@ -77,6 +77,8 @@ def _blocks(length: int, enlarged: int) -> list[tuple[slice, slice, np.ndarray]]
 
 def resize_labels(labels: np.ndarray, size: tuple[int, int]) -> np.ndarray:
     """Labels [H,W] or [H,W,3] of any dtype at `size` (height, width); nearest neighbor, never a blend."""
+    if labels.shape[:2] == size:
+        return labels.copy()
     rows, columns = (((np.arange(new) + 0.5) * old / new).astype(int) for old, new in zip(labels.shape[:2], size, strict=True))
     return labels.take(rows, axis=0).take(columns, axis=1)
 
@@ -84,6 +86,8 @@ def resize_labels(labels: np.ndarray, size: tuple[int, int]) -> np.ndarray:
 def pad_to_multiple(array: np.ndarray, multiple: int) -> np.ndarray:
     """[..., H, W] grown to the right and below, by repeating its edge, until both sides are multiples of `multiple`."""
     height, width = array.shape[-2:]
+    if not height % multiple and not width % multiple:
+        return np.ascontiguousarray(array)
     margins = ((0, 0),) * (array.ndim - 2) + ((0, -height % multiple), (0, -width % multiple))
     return np.pad(array, margins, mode="edge")
 

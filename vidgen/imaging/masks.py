@@ -94,7 +94,7 @@ def overlap(first: np.ndarray, second: np.ndarray) -> float:
 def distance_to(mask: np.ndarray, *, rough: bool = False) -> np.ndarray:
     """Pixels to the nearest pixel of a mask: float32 [H,W]; `FAR_PIXELS` if it is empty. Within 2 %, or 5 % if `rough`."""
     neighborhood = cv2.DIST_MASK_3 if rough else cv2.DIST_MASK_5
-    return np.minimum(cv2.distanceTransform((~mask).view(np.uint8), cv2.DIST_L2, neighborhood), FAR_PIXELS)
+    return cv2.distanceTransform((~mask).view(np.uint8), cv2.DIST_L2, neighborhood).clip(0, FAR_PIXELS)
 
 
 def depth_inside(mask: np.ndarray) -> np.ndarray:

@@ -77,7 +77,8 @@ class ConditionWindow:
         frame = self.planes[:, time]
         if self.has_ids:
             is_foreground = [label in self.foreground_labels for label in range(-1, self.num_labels)]
-            return torch.tensor(is_foreground, dtype=torch.float32, device=frame.device)[frame[:, :1].long() + 1]
+            table, rows = torch.tensor(is_foreground, dtype=torch.float32, device=frame.device), frame[:, :1].long() + 1
+            return table.index_select(0, rows.flatten()).view_as(rows)
         return frame[:, list(self.foreground_labels)].sum(1, keepdim=True).clamp(0, 1)
 
 

@@ -46,7 +46,7 @@ class Texture:
     @functools.cached_property
     def mean(self) -> np.ndarray:
         """That of each channel."""
-        return self.pixels[::4, ::4].mean(axis=(0, 1))
+        return np.array(cv2.mean(self.pixels)[: np.atleast_3d(self.pixels).shape[2]])
 
     def view(self, into_texture_px: np.ndarray, window: tuple[slice, slice]) -> np.ndarray:
         """Return a window of a frame, at the resolution that its middle needs.
@@ -87,15 +87,16 @@ class Texture:
 
     def _crop(self, level: np.ndarray, rows: range, columns: range) -> np.ndarray:
         """Cut out any rows and columns. OpenCV's own borders take ten times as long."""
-        row_indices = _fold(rows, len(level), mirrors=self._mirrors[1])
-        column_indices = _fold(columns, level.shape[1], mirrors=self._mirrors[0])
-        if column_indices[-1] - column_indices[0] == len(columns) - 1:
-            return level[row_indices, column_indices[0] : column_indices[-1] + 1]
-        return level[row_indices].take(column_indices, axis=1)
+        part = level[_fold(rows, len(level), mirrors=self._mirrors[1])]
+        indices = _fold(columns, level.shape[1], mirrors=self._mirrors[0])
+        return part[:, indices] if isinstance(indices, slice) else part.take(indices, axis=1)
 
 
-def _fold(indices: range, length: int, *, mirrors: bool) -> np.ndarray:
-    folded = np.arange(indices.start, indices.stop) % (2 * length if mirrors else length)
+def _fold(indices: range, length: int, *, mirrors: bool) -> np.ndarray | slice:
+    period = 2 * length if mirrors else length
+    if (start := indices.start % period) + len(indices) <= length:
+        return slice(start, start + len(indices))
+    folded = np.arange(indices.start, indices.stop) % period
     return np.minimum(folded, 2 * length - 1 - folded)
 
 

@@ -31,16 +31,22 @@ class CanvasNetwork:
         assert self.facts.table is not None
         own_classes = _relabeling(class_names, self.facts.table.names)
         condition = {
-            "labels": pad_to_multiple(own_classes[painting.labels], multiple),
+            "labels": pad_to_multiple(own_classes.take(painting.labels), multiple),
             "frames": image_array(painting.image, size, multiple),
         }
         if self.facts.condition.camera_flow:
             condition["camera_flow"] = flow_array(painting.flow, multiple)
         if self.facts.reads_surfaces:
-            planes = (cv2.resize(one, None, fx=2, fy=2, interpolation=cv2.INTER_NEAREST) for one in cv2.split(painting.surfaces()))
-            condition["surfaces"] = pad_to_multiple(np.stack(list(planes)), multiple)
+            condition["surfaces"] = pad_to_multiple(_doubled_planes(painting.surfaces()), multiple)
         frame, state = self.backend.step({name: array[None, None] for name, array in condition.items()}, state, 0)
         return fit(pixels.quantize(frame).transpose(1, 2, 0), size, size), state
+
+
+def _doubled_planes(image: np.ndarray) -> np.ndarray:
+    """Repeat the pixels of [h,w,C]; returns [C,2h,2w]."""
+    height, width, num_channels = image.shape
+    doubled = cv2.resize(np.vstack(cv2.split(image)), None, fx=2, fy=2, interpolation=cv2.INTER_NEAREST_EXACT)
+    return doubled.reshape(num_channels, 2 * height, 2 * width)
 
 
 @functools.lru_cache(8)

@@ -24,6 +24,7 @@ from vidgen.media.label_recognition import LabelReader
 from vidgen.media.labels import instance_ids
 from vidgen.media.panoptic import split_panoptic
 from vidgen.streets.canvas import Canvas, PaintedCanvas, StreetMaps
+from vidgen.streets.planning.instances import narrowed
 
 INSTANCES, DEPTH = "instances", "depth"
 """Further inputs that any street model may be given."""
@@ -104,13 +105,21 @@ class StreetSession(Session):
             yield other, self._roles_of(self.build({self.main_input: labels}))
 
     def build(self, frames: Mapping[str, Frame]) -> Arrays:
-        arrays = dict(super().build(frames))
+        return self._with_further(dict(super().build(frames)), frames)
+
+    def read_maps(self, frames: Mapping[str, Frame]) -> StreetMaps:
+        """Read only what planning needs of a frame's inputs."""
+        assert self._table is not None
+        classes = resize_labels(self._table.read(frames[self.main_input]).astype(np.uint8), self.work_size)
+        return self.maps_of(self._with_further({"labels": classes[None, None]}, frames))
+
+    def _with_further(self, arrays: dict[str, np.ndarray], frames: Mapping[str, Frame]) -> Arrays:
         labels = frames[self.main_input]
         for other in filter(None, map(frames.get, (INSTANCES, DEPTH, FRAMES))):
             if other.pixels.shape[:2] != labels.pixels.shape[:2]:
                 raise InputError(f"{other.name}: differs in size from {labels.name}; matching frames must have equal sizes")
         if (instances := _read_instances(labels, frames.get(INSTANCES), self.work_size)) is not None:
-            arrays[INSTANCES] = instances[None, None]
+            arrays[INSTANCES] = narrowed(instances)[None, None]
         if FRAMES in frames:
             arrays[_OWN_FRAME] = checked_picture(frames[FRAMES])[None, None]
         if DEPTH in frames:

@@ -86,8 +86,9 @@ class SceneryGeometry:
 
     def _rasterize(self, size: tuple[int, ...]) -> np.ndarray:
         coordinates = np.zeros((*size, 3), np.float32)
+        positions = cv2.merge([grid(*size), np.ones(size, np.float32)])  # OpenCV is fastest with a square matrix
         for from_frame, window, mask in self._planes(stride=1 if size == self.frame.labels.shape else 2):
-            cv2.copyTo(cv2.transform(grid(*size)[window], from_frame), mask[window].view(np.uint8), coordinates[window])
+            cv2.copyTo(cv2.transform(positions[window], from_frame), mask[window].view(np.uint8), coordinates[window])
         return coordinates
 
     def _planes(self, stride: int) -> Iterator[tuple[np.ndarray, Window, np.ndarray]]:

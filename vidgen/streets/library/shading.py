@@ -41,7 +41,8 @@ def shaded_leaves(pixels: np.ndarray) -> np.ndarray:
     height, width, _ = pixels.shape
     brightness = cv2.resize(pixels[..., 1], (width // _CELL_PX, height // _CELL_PX), interpolation=cv2.INTER_AREA)
     on_boughs = cv2.resize(_light_on_boughs(brightness / np.float32(brightness.mean())), (width, height))
-    translucent = (1 - _TRANSLUCENCY) * pixels + _TRANSLUCENCY * pixels.mean(axis=(0, 1))
+    through = _TRANSLUCENCY * np.array(cv2.mean(pixels)[:3])
+    translucent = cv2.transform(pixels, np.column_stack([(1 - _TRANSLUCENCY) * np.eye(3), through]))
     return _lit(translucent, on_boughs * _light_by_height(len(pixels), _PLANT_LIGHT))
 
 
@@ -69,8 +70,8 @@ def _light_on_boughs(brightness: np.ndarray) -> np.ndarray:
 
 
 def _light_by_height(num_rows: int, by_meters: tuple[tuple[float, float], tuple[float, float]]) -> np.ndarray:
-    return np.interp(np.arange(num_rows)[::-1, None] / WALL_TEXELS_PER_M, *by_meters)
+    return np.interp(np.arange(num_rows)[::-1, None] / WALL_TEXELS_PER_M, *by_meters).astype(np.float32)
 
 
 def _lit(pixels: np.ndarray, light: np.ndarray) -> np.ndarray:
-    return cv2.convertScaleAbs(pixels * light[..., None].astype(np.float32))
+    return cv2.merge([cv2.convertScaleAbs(plane * light) for plane in cv2.split(pixels)])

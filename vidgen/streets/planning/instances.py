@@ -28,6 +28,11 @@ class Instance(Component):
     number: int
 
 
+def narrowed(ids: np.ndarray) -> np.ndarray:
+    """Return an instance map in a type that OpenCV takes, of 16 bits if possible."""
+    return ids.astype(np.uint16 if 0 <= ids.min() <= ids.max() < 2**16 else np.int32, copy=False)
+
+
 def instances_in(mask: np.ndarray, ids: np.ndarray, roles: np.ndarray) -> list[Instance]:
     """Return the instances within a mask. Slivers, and rims with the id of the scenery, join the nearest one."""
     whole = Component.of(mask)

@@ -10,12 +10,12 @@ from __future__ import annotations
 
 import argparse
 import os
-import resource
 import statistics
 import subprocess
 import sys
 import tempfile
 import time
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 from unittest.mock import patch
@@ -52,17 +52,36 @@ def generator_seconds(labels: Path) -> float:
     return statistics.median(times)
 
 
+def cpu_seconds_so_far() -> float:
+    """Return those of this process, and of the children that have ended."""
+    times = os.times()
+    return times.user + times.system + times.children_user + times.children_system
+
+
+def peak_mib_so_far() -> float:
+    """Add up the peak memory of this process and of its children (Linux)."""
+    peaks_kib = []
+    for file in Path("/proc").glob("[0-9]*/status"):
+        with suppress(OSError, KeyError):  # it has just ended
+            status = dict(line.split(":", 1) for line in file.read_text().splitlines())
+            if os.getpid() in (int(status["Pid"]), int(status["PPid"])):
+                peaks_kib.append(int(status["VmHWM"].split()[0]))
+    return sum(peaks_kib) / 1024
+
+
 def measure(folder: Path) -> str:
     """Return the cells of a row, for the version of vidgen that this process has imported."""
     tune_process()
     model = vidgen.load("street")
     labels, instances = (folder / kind for kind in _KINDS)
     list(model.translate(f"{labels}[0:{_WARM_UP_FRAMES}]"))
-    started, cpu_started = time.perf_counter(), time.process_time()
-    num_frames = sum(1 for _ in model.translate(labels, instances=instances))
+    num_frames = len(list(labels.iterdir()))
+    started, cpu_started = time.perf_counter(), cpu_seconds_so_far()
+    for number, _ in enumerate(model.translate(labels, instances=instances), 1):
+        if number == num_frames:
+            peak_mib = peak_mib_so_far()
     seconds = (time.perf_counter() - started) / num_frames
-    cpu_seconds = (time.process_time() - cpu_started) / num_frames
-    peak_mib = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1024
+    cpu_seconds = (cpu_seconds_so_far() - cpu_started) / num_frames
     return f"{seconds:.3f} | {cpu_seconds:.3f} | {generator_seconds(labels):.3f} | {peak_mib:.0f}"
 
 

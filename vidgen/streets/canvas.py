@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple, Protocol, TypeVar
 
 import cv2
 import numpy as np
@@ -85,6 +85,14 @@ class PaintedCanvas:
         return frame if self.falling is None else overlay(frame, self.falling.alpha, self.falling.level)
 
 
+class PlannerLike(Protocol):
+    """A `Planner`, or what stands in for it."""
+
+    def push(self, labels: np.ndarray, instances: np.ndarray | None, depth_m: np.ndarray | None) -> Plan | None: ...
+
+    def finish(self) -> Iterator[Plan]: ...
+
+
 class Planning:
     """The first stage: a planner, and the frames that it has read and not yet planned.
 
@@ -93,7 +101,7 @@ class Planning:
 
     def __init__(self, library: Library, look_ahead: int, fps: float) -> None:
         self._substitutes = library.substitutes
-        self._planner = Planner(library.class_names, fleet.shapes(), look_ahead=look_ahead, fps=fps)
+        self.planner = Planner(library.class_names, fleet.shapes(), look_ahead=look_ahead, fps=fps)
         self._waiting: deque[Any] = deque()
 
     @property
@@ -101,14 +109,15 @@ class Planning:
         """How many frames it has read beyond the last plan."""
         return len(self._waiting)
 
-    def next_plan(self, upcoming: Iterator[tuple[Tag, StreetMaps]]) -> tuple[Tag, Plan] | None:
+    def next_plan(self, upcoming: Iterator[tuple[Tag, StreetMaps]], stand_in: PlannerLike | None = None) -> tuple[Tag, Plan] | None:
         """Read as far as the next plan needs, and return it with the tag of its maps; None at the end of the video."""
+        planner = stand_in or self.planner
         for tag, maps in upcoming:
             self._waiting.append(tag)
             drawable = cv2.LUT(maps.labels.astype(np.uint8, copy=False), self._substitutes)
-            if plan := self._planner.push(drawable, maps.instances, maps.depth_m):
+            if plan := planner.push(drawable, maps.instances, maps.depth_m):
                 return self._waiting.popleft(), plan
-        return (self._waiting.popleft(), next(self._planner.finish())) if self._waiting else None
+        return (self._waiting.popleft(), next(planner.finish())) if self._waiting else None
 
 
 class Canvas:

@@ -32,6 +32,11 @@ def tune_process() -> None:
         os.environ.setdefault(name, spins)
 
 
+def is_tuned() -> bool:
+    """Whether this is one of vidgen's own programs."""
+    return _is_tuned
+
+
 def tune_threads(num_threads: int) -> None:
     """The part of `tune_process` that has to wait for torch; nothing in other processes, or without GNU OpenMP."""
     if _is_tuned and sys.platform == "linux":

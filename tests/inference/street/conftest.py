@@ -22,6 +22,7 @@ def street_model():
 def drive_file(tmp_path, monkeypatch):
     """Ten maps with Cityscapes' ids, which are translated in parts of 3, 3 and 4 frames."""
     monkeypatch.setattr(stream, "FIRST_PART_FRAMES", 3)
+    monkeypatch.setattr(stream, "_is_worth_a_process", lambda _: False)
     monkeypatch.chdir(tmp_path)
     with open_sink("drive.mkv", time_base=Fraction(1, 10), frame_rate=Fraction(10), kind="labels") as sink:
         for index, classes in enumerate(maps()):

@@ -1,4 +1,4 @@
-"""Runs a street over a whole video, with a thread for each stage.
+"""Runs a street over a whole video, with a thread for each stage. On the command line, planning gets a process.
 
     read -> plan -> draw and light -> generate -> (the caller encodes)
 
@@ -19,14 +19,17 @@ from vidgen.data.settings import Size
 from vidgen.imaging.run_lengths import RunLengths
 from vidgen.inference.inputs import FRAMES, Inputs, together
 from vidgen.inference.session import Arrays, as_frame
-from vidgen.inference.streaming import Translated, conditions_of, new_smoother
+from vidgen.inference.streaming import Translated, new_smoother
+from vidgen.inference.street.planner_process import PlannerProcess
 from vidgen.inference.street.session import INSTANCES, StreetSession, checked_picture
 from vidgen.media.frames import Frame
 from vidgen.media.labels import IGNORED
 from vidgen.streets.canvas import PaintedCanvas, StreetMaps
 from vidgen.streets.filmed.footage import Filmed
+from vidgen.streets.library import fleet
 from vidgen.streets.planning.plan import Plan
 from vidgen.streets.roles import NO_CLASS
+from vidgen.system import cpus, tuning
 from vidgen.system.heap import release_freed_memory
 from vidgen.system.threads import prefetch
 
@@ -34,7 +37,7 @@ FIRST_PART_FRAMES, MAX_PART_FRAMES = 32, 256
 """Parts double in length: little work is lost early on, and later they are as long as the gaps between a video's key frames."""
 _FRAMES_AHEAD = 2
 """By which a stage may lead the next one. Each frame that waits takes memory."""
-_PLANS_AHEAD = 6
+_PLANS_AHEAD = 12
 """Planning comes in bursts, as when a vehicle gets its body."""
 _FRAMES_BETWEEN_RELEASES = 32
 """The next frames must fault the released pages in again."""
@@ -85,10 +88,12 @@ class StreetStream:
         self._smoother = new_smoother(smoothing)
         self._plan_key = plan_key
         self._upcoming: prefetch[tuple[_Waiting, StreetMaps]] | None = None
+        self._process: PlannerProcess | None = None
 
     @property
     def state(self) -> Any:
         """All that changes along the video; it may be read and set between parts."""
+        self._fetch_planner()
         return self.num_done, self.session.state, self._smoother and self._smoother.last
 
     @state.setter
@@ -99,10 +104,10 @@ class StreetStream:
             self._smoother.last = last_smoothed
 
     def close(self) -> None:
-        """Stop reading."""
-        if self._upcoming is not None:
-            self._upcoming.close()
-        self._upcoming = None
+        """Stop reading and planning."""
+        for stage in filter(None, (self._upcoming, self._process)):
+            stage.close()
+        self._upcoming = self._process = None
 
     def part_lengths(self) -> Iterator[int | None]:
         """Yield the number of frames of each remaining part; None for the last, which has all that is left."""
@@ -121,10 +126,10 @@ class StreetStream:
             yield from map(self._generate, paintings)
 
     def _read(self, start: int) -> Iterator[tuple[_Waiting, StreetMaps]]:
-        inputs = replace(self.inputs, further={name: source for name, source in self.inputs.further.items() if name != FRAMES})
-        for frame, arrays in conditions_of(self.session, inputs, together(inputs.sources, start)):
-            maps = self.session.maps_of(arrays)
-            yield _Waiting(frame.pts, frame.duration, RunLengths(maps.labels)), maps
+        further = {name: source for name, source in self.inputs.further.items() if name != FRAMES}
+        for main, *others in together([self.inputs.main, *further.values()], start):
+            maps = self.session.read_maps({self.session.main_input: main, **dict(zip(further, others, strict=True))})
+            yield _Waiting(main.pts, main.duration, RunLengths(maps.labels)), maps
 
     def _plan(self, start: int, length: int | None) -> Iterator[tuple[_Waiting, Plan]]:
         """Yield the plans of a part. The cache also has the planner as the part leaves it, so that planning can go on."""
@@ -137,14 +142,22 @@ class StreetStream:
             return
         num_read = start + canvas.planning.num_waiting
         upcoming = self._upcoming = self._upcoming or prefetch(partial(self._read, num_read), _FRAMES_AHEAD)
+        if self._process is None and _is_worth_a_process(self.num_frames - start):
+            self._process = PlannerProcess(canvas.planning.planner, fleet.shapes())
         num_plans = 0
-        while num_plans != length and (planned := canvas.planning.next_plan(upcoming)):
+        while num_plans != length and (planned := canvas.planning.next_plan(upcoming, self._process)):
             if cache is not None:
                 cache[part, num_plans] = planned
             num_plans += 1
             yield planned
         if cache is not None:
+            self._fetch_planner()
             cache[part] = num_plans, canvas.planning
+
+    def _fetch_planner(self) -> None:
+        """Bring the session's planner up to date, if a process stands in for it."""
+        if self._process is not None:
+            self.session.canvas.planning.planner = self._process.copy()
 
     def _paint(self, start: int, plans: Iterator[tuple[_Waiting, Plan]]) -> Iterator[StreetFrame]:
         """Yield frames whose pixels are still the canvas's. A drive's own are read only now, so they need not wait in memory."""
@@ -173,3 +186,8 @@ class StreetStream:
         stored = frame.classes.decode()
         classes = np.where(stored == NO_CLASS, np.int16(IGNORED), stored)
         return self._show(as_frame(stored, "labels"), {"labels": classes[None, None]}, self.session.size, self.session.work_size)
+
+
+def _is_worth_a_process(num_frames: int) -> bool:
+    """Whether to start one for planning. A program that embeds Python may not be able to."""
+    return tuning.is_tuned() and cpus.allowed() > 1 and num_frames > FIRST_PART_FRAMES

@@ -96,9 +96,12 @@ class EgoMotion:
     Args:
         roles: see `roles_of`.
         fps: label maps a second.
+        is_centered: whether the car heads for the frame's middle column, wherever the road leads. That gives the truer flow, but
+            networks that read the camera's flow have learned from the other.
     """
 
-    def __init__(self, roles: np.ndarray, fps: float = DEFAULT_FPS) -> None:
+    def __init__(self, roles: np.ndarray, fps: float = DEFAULT_FPS, *, is_centered: bool = False) -> None:
+        self._is_centered = is_centered
         self._roles = roles
         self._interval_s = 1 / float(fps)
         self._start_shot()
@@ -144,6 +147,7 @@ class EgoMotion:
         point = self._camera.vanishing_point
         gain = max(1 / self._num_frames, 1 - retention(self._interval_s, _HORIZON_MEMORY_S))
         x, horizon = point + gain * (vanishing_point(roles) - point)
+        x = 0.5 if self._is_centered else x
         self._camera = replace(self._camera, vanishing_point=np.array([x, horizon if self._plane is None else self._plane.horizon]))
 
     def _disparity(self, now: Outlines, stixels: Stixels) -> np.ndarray:

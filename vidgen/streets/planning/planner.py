@@ -24,6 +24,7 @@ from vidgen.streets.planning.egomotion import EgoMotion, PackedGeometry
 from vidgen.streets.planning.figures.crowd import Crowd
 from vidgen.streets.planning.figures.detector import FigureDetection, FigureDetector
 from vidgen.streets.planning.hood import Hood
+from vidgen.streets.planning.instances import narrowed
 from vidgen.streets.planning.measured_depth import fit_pinhole
 from vidgen.streets.planning.pinhole import Pose
 from vidgen.streets.planning.plan import Plan, Shape
@@ -78,7 +79,7 @@ class Planner:
         self._is_asphalt = self._is_bare_ground & is_kind_of(class_names, "road")
         self._figure_detector = FigureDetector(class_names)
         self._legend = Legend(class_names)
-        self._motion = EgoMotion(self._roles, fps)
+        self._motion = EgoMotion(self._roles, fps, is_centered=True)
         self._hood = Hood()
         self._identities = itertools.count(1)
         self._shots: deque[_Shot] = deque()
@@ -94,7 +95,7 @@ class Planner:
             self._shots.append(_Shot(self._legend, self._candidates, self._seed, self._identities, self._interval_s))
         shot = self._shots[-1]
         if instances is not None:
-            instances = instances.astype(np.uint16 if 0 <= instances.min() <= instances.max() < 2**16 else np.int32)
+            instances = narrowed(instances)
         looks_down = geometry.camera.horizon * labels.shape[1] < _HIGH_HORIZON * len(labels)
         traffic = np.where(vehicles & ~hood, labels, geometry.labels) if looks_down else geometry.labels
         found = detect(traffic, instances, hood, self._roles, self._is_vehicle)

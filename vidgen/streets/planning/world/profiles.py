@@ -22,7 +22,7 @@ _OUTLINE_NOISE = 0.005
 """Frame widths, of an outline against the horizon."""
 _UNEVENNESS = 0.12
 """The relative error of a depth that a foot gives, since the ground is not quite flat."""
-_SETBACK_SPREAD = 0.7
+_SETBACK_SPREAD = 1.2
 """Of the logarithm of the disparity of a hidden foot, around the middle of what hides it."""
 _MAX_LOWNESS = 0.8
 """What is lower than usual by more than this logarithm is a hedge or a shed, whose height says nothing."""

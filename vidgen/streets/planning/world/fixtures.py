@@ -138,7 +138,6 @@ class Fixtures:
 
         overlaps = box_overlaps(_with_slack(predicted), _with_slack(np.reshape([one.box for one in sightings], (-1, 4))))
         overlaps *= np.equal.outer(labels, [one.label for one in sightings])
-        overlaps /= np.reshape([number - last for _, last in recent], (-1, 1)) ** 0.5
         for sighting, index in zip(sightings, associate(overlaps).previous, strict=True):
             if index is None:
                 self._followed.append(_Followed(next(self._identities)))

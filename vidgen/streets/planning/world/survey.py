@@ -140,6 +140,5 @@ class Survey:
         is_shown = cv2.resize(is_shown, (sight.width_px, 1), interpolation=cv2.INTER_NEAREST)
         is_needed = cv2.dilate(is_shown, np.ones((1, 3 + 2 * int(_OVERHANG * sight.width_px)), np.uint8))[0] > 0
         sights = [(self._views[one.number], one.sight.profiles[label]) for one in consulted if label in one.sight.profiles]
-        own_heading = sights[0][0].pose.heading
         road_heading = np.median([self._views[one.number].pose.heading + one.road_heading for one in consulted])
-        return walls.step(is_needed, sights, own_heading + float(np.clip(road_heading - own_heading, -0.5, 0.5)), time_s)
+        return walls.step(is_needed, sights, float(road_heading), time_s)

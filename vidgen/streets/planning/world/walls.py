@@ -80,7 +80,6 @@ class _Entry:
     seen_s: float
     first_regret: float | None = None
     doubt: float = 0.0
-    last_depth_m: float = FAR_M
 
 
 class Walls:
@@ -101,9 +100,9 @@ class Walls:
         x = (np.arange(len(is_needed)) + 0.5) / len(is_needed)
         self._time_s = time_s
         self._standing = [entry for entry in self._standing if time_s - entry.seen_s < MEMORY_S]
-        self._fading = [entry for entry in self._fading if time_s - entry.seen_s < FADE_S]
         if time_s - self._reviewed_s >= REVIEW_S and self._standing:
             self._review(sights, x, is_needed)
+        self._fading = [entry for entry in self._fading if time_s - entry.seen_s < FADE_S]
 
         hits, depths_m = _cast(self._standing, view, x)
         for is_open, start, stop in runs_of(is_needed & (hits == _NONE)):
@@ -118,9 +117,7 @@ class Walls:
             entry.seen_s = time_s
             panels.append(panel)
         for entry, panel in _panels_of(self._fading, view, x, is_needed):
-            progress = max((time_s - entry.seen_s) / FADE_S, np.log2(entry.last_depth_m / panel.depth_m))  # before it looms
-            if progress < 1:
-                panels.append(replace(panel, opacity=float(1 - progress)))
+            panels.append(replace(panel, opacity=1 - (time_s - entry.seen_s) / FADE_S))
         return panels
 
     def _build_on(self, front: Front, ends: np.ndarray, sights: Sights) -> None:
@@ -174,7 +171,7 @@ class Walls:
             if entry.doubt > _MAX_REGRET:
                 _, shown_m = entry.wall.front.intersect(view, np.array([panel.columns.start, panel.columns.stop]) / len(all_x))
                 shown = replace(entry.wall, extent_m=tuple(shown_m.clip(*entry.wall.extent_m)))
-                self._fading.append(_Entry(shown, entry.seen_s, last_depth_m=panel.depth_m))
+                self._fading.append(_Entry(shown, entry.seen_s))
         self._standing = [entry for entry in self._standing if entry.doubt <= _MAX_REGRET]
 
 

@@ -27,8 +27,7 @@ _SURE_COST = 0.2
 """Of a detection that continues a path. The unit is a distance of its own height."""
 _ID_COST = 0.7
 _STATURES = (0.6, 1.15)
-_CLEAR_HEIGHT = 0.1
-"""The limits of a figure's height against the usual one. The ground tells it once the figure is this many frame widths high."""
+"""The limits of a figure's height against the usual one."""
 _ONCOMING_M = 1.8
 
 
@@ -73,8 +72,7 @@ class Crowd:
         return tuple(sorted(figures, key=lambda one: -one.pose.position_m[2]))
 
     def _may_go_on(self, path: FigurePath) -> bool:
-        """Whether it is still expected: the longer it was seen, the longer it may be hidden."""
-        return self._latest_s - path.viewpoints[-1].time_s <= min(_MEMORY_S, _FLICKER_S + 2 * path.duration_s)
+        return self._latest_s - path.viewpoints[-1].time_s <= _MEMORY_S
 
     def _forget_before(self, time_s: float) -> None:
         for path in list(self._paths):
@@ -93,7 +91,7 @@ class Crowd:
         kind = statistics.mode(one.kind for one in path.detections)
         labels = max((one.labels for one in path.detections if one.kind == kind), key=len)
         below_m = max(NEAR_M, extent.locate(viewpoint.pinhole, kind.height_m)[1])
-        stature = np.clip(viewpoint.pinhole.height_m / below_m, *_STATURES) ** min(1, extent.height / _CLEAR_HEIGHT)
+        stature = np.clip(viewpoint.pinhole.height_m / below_m, *_STATURES)
         return _Shown(kind, labels, tuple(next(self._identities) for _ in labels), kind.height_m * stature)
 
     def _figure(self, path: FigurePath, extent: Extent, viewpoint: Viewpoint, keeps_left: bool) -> Figure:

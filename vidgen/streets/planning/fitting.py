@@ -129,16 +129,10 @@ def fit_positions(
     outer_products = (planes[:, :, None] * planes[:, None]).reshape(-1, 9)
     supports_m = supports_of(hull_m, planes, headings)
     noise_m = noise_of(hull_m, tangents, pinhole, start_m)
-    if expected is None or not tangents.is_guessed:
-        weights = weights_of(np.zeros(len(planes)), tangents.sides, noise_m)
-        positions_m = (prior.evidence - (weights * supports_m) @ planes) @ np.linalg.inv(
-            planes.T * weights @ planes + prior.information
-        )
-        residuals_m = positions_m @ planes.T + supports_m
-    else:  # a line that the prediction cannot reach is an outlier from the start: it belongs to a neighbor
-        reach_m = np.sqrt(noise_m**2 + (planes @ expected[1] * planes).sum(axis=1))
-        residuals_m = (planes @ start_m + supports_m) * noise_m / reach_m
-        weights = np.zeros(len(planes))
+    weights = weights_of(np.zeros(len(planes)), tangents.sides, noise_m)
+    covariance = np.linalg.inv(planes.T * weights @ planes + prior.information)
+    positions_m = (prior.evidence - (weights * supports_m) @ planes) @ covariance
+    residuals_m = positions_m @ planes.T + supports_m
     for _ in range(_NUM_STEPS):
         weights = _DAMPING * weights + (1 - _DAMPING) * weights_of(residuals_m, tangents.sides, noise_m)
         information = (weights @ outer_products).reshape(-1, 3, 3) + prior.information

@@ -24,7 +24,7 @@ from vidgen.streets.planning.detection import MIN_PIXELS, Detections, silhouette
 from vidgen.streets.planning.id_stability import IdStability
 from vidgen.streets.planning.instances import shift, without_strays
 from vidgen.streets.planning.occlusion import near_to_far
-from vidgen.streets.planning.pinhole import Pose, rotation_by
+from vidgen.streets.planning.pinhole import Pose
 from vidgen.streets.planning.tangents import Tangents, tangents_of
 from vidgen.streets.planning.track import GOOD_COST, MIN_OBSERVATIONS, VehicleTrack, Viewpoint
 
@@ -61,8 +61,6 @@ _COST_OF_COVERAGE = 2.5
 """Of explaining less of an area, by a factor of e."""
 _SIDE_VIEW = np.radians(60)
 """The least angle to the line of sight at which a vehicle shows its side."""
-_COLLISION = 0.55
-"""Two vehicles cannot be nearer than this share of their width and length."""
 
 
 class VehicleTracker:
@@ -294,7 +292,7 @@ class VehicleTracker:
         self, new: VehicleTrack, *, is_distinct: bool = False, taken: Collection[VehicleTrack | None] = ()
     ) -> VehicleTrack | None:
         """Let a new track begin, or continue one that is expected there. Returns None if there can be no such vehicle."""
-        if (not is_distinct and self._collides(new)) or self._spill(new) > _MAX_SPILL:
+        if self._spill(new) > _MAX_SPILL:
             return None
         lost = [] if is_distinct else [track for track in self.tracks if track not in taken and not self._is_seen(track)]
         (ious,) = mask_overlaps([self._silhouette(new.hull_m, new.last.pose)], [self._expected[track] for track in lost])
@@ -305,14 +303,6 @@ class VehicleTracker:
         if len(self.tracks) < _MAX_TRACKS:
             self.tracks.append(new)
         return new
-
-    def _collides(self, track: VehicleTrack) -> bool:
-        """Whether another track is seen on the same piece of ground."""
-        others = [other for other in self.tracks if other is not track and self._is_seen(other)]
-        pose = track.last.pose
-        offsets_m = np.reshape([other.last.pose.position_m for other in others], (-1, 3)) - pose.position_m
-        shares = np.abs(offsets_m @ rotation_by(pose.heading)) / np.ptp(track.hull_m, axis=0)
-        return bool((shares[:, ::2].max(axis=1) < _COLLISION).any())
 
     def _observe(self, track: VehicleTrack, area: Component) -> None:
         track.observe(self._viewpoint, self._tangents_of(area), self._found.label_of(area))

@@ -10,6 +10,7 @@ from vidgen.streets.planning.world.curbs import Curb
 from vidgen.streets.planning.world.view import View, direction_of, heading_of
 
 LENGTH_M = 64
+_KNOWN_WAY_M = 15
 _BENDS = np.linspace(-0.03, 0.03, 41)
 """Radians a meter."""
 _USUAL_BEND = 0.008
@@ -25,6 +26,8 @@ def course_of(views: Sequence[View], curbs: Sequence[Curb], road_heading: float)
         if (view.place_m - way_m[-1]) @ direction_of(view.pose.heading) > 1:
             way_m.append(view.place_m)
     starts = views[-1].pose.heading + np.linspace(-_HEADING_NOISE, _HEADING_NOISE, 21)
+    if len(way_m) > _KNOWN_WAY_M:  # the arc must not leave it with a kink
+        starts = heading_of(way_m[-1] - way_m[-2])[None]
     headings = _arc(views[-1], curbs, starts[:, None], road_heading)
     places_m = np.vstack([way_m, way_m[-1] + direction_of(headings).cumsum(axis=0)])
     along_m = np.append(0, np.linalg.norm(np.diff(places_m, axis=0), axis=1).cumsum())

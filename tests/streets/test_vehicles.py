@@ -115,6 +115,13 @@ def test_two_near_cars_in_a_row_are_not_one_that_stands_across_the_road(x, z):
     assert [error_degrees(one, 0) < 10 for one in plan.vehicles] == [True, True]
 
 
+@pytest.mark.long
+def test_two_parked_cars_that_looked_like_one_from_afar_come_apart():
+    found = plans([street((3, z + 5, 0), (3, z, 0)) for z in np.linspace(25, 11, 20)])
+    assert [len(plan.vehicles) for plan in found[-6:]] == [2] * 6
+    assert found[-1].vehicles[-1].identity == found[0].vehicles[-1].identity
+
+
 def test_a_speck_of_a_car_on_a_truck_without_an_instance_does_not_take_its_track():
     names, truck = (*CLASSES, "truck"), len(CLASSES)
     candidates = candidates_by_label(names, fleet.shapes())

@@ -171,7 +171,8 @@ class VehicleTracker:
             (area,) = shift([without_strays(is_open & (distances_px <= least_px[reach.window]))], reach.box)
             if area.num_pixels >= MIN_PIXELS and (tangents := self._tangents_of(area)).free_share:
                 track.observe(self._viewpoint, tangents, track.last.label)
-                if self._spill(track) > _MAX_SPILL:
+                is_misfit = tangents.is_clear and track.last.costs.min() > _BAD_COST  # from afar, two cars looked like one
+                if is_misfit or self._spill(track) > _MAX_SPILL:
                     track.observations.pop()
 
     def _open_to(self, track: VehicleTrack, area: Component) -> np.ndarray:

@@ -61,7 +61,7 @@ def plans_of(video, step_m=0.0, fps=10, look_ahead=5, yaw=0.0):
     survey, frames, worlds = Survey(LEGEND, 1 / fps), [], []
     for number, classes in enumerate(video):
         step = CameraStep(CENTER, step_m / 1.5, Rotation(yaw))
-        frames.append(Geometry(step, classes, LEGEND.roles[classes], {}, np.zeros((2, 2)), is_cut=not number))
+        frames.append(Geometry(step, classes, LEGEND.roles[classes], {}, is_cut=not number))
         survey.observe(LEGEND.read(frames[-1]), PINHOLE, 0.0)
         if number >= look_ahead:
             worlds.append(survey.plan(keeps_left=False))

@@ -36,7 +36,7 @@ class Texture:
         size_px: width and height.
     """
 
-    def __init__(self, pixels: np.ndarray, *, mirrors: tuple[bool, bool] = (False, False), num_levels: int = 12) -> None:
+    def __init__(self, pixels: np.ndarray, *, mirrors: tuple[bool, bool] = (False, False), num_levels: int = 6) -> None:
         self.pixels = pixels
         self.size_px = np.array(pixels.shape[1::-1])
         self._mirrors = mirrors

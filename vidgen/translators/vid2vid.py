@@ -309,7 +309,8 @@ class Vid2Vid(Translator[Vid2VidCarry]):
             history=carry.history,
             warped=_stacked([step.warped for step in compositions]),
         )
-        kept = conditions[:, conditions.shape[1] - self.num_past_frames :]
+        latest = encoded if encoded.shape[1] >= self.num_past_frames else conditions  # a view keeps all of its tensor in memory
+        kept = latest[:, latest.shape[1] - self.num_past_frames :]
         return output, Vid2VidCarry(kept, tuple(past), carry.num_frames + len(compositions), carry.history, anchor)
 
     def _advance(

@@ -97,5 +97,5 @@ def _receive(pipe: BufferedIOBase) -> Any:
 
 
 def _send(pipe: BufferedIOBase, value: Any, constants: tuple[Shape, ...] = ()) -> None:
-    pipe.write(b"".join(snapshots.dump(value, constants)))
+    pipe.writelines(snapshots.dump(value, constants))
     pipe.flush()

@@ -35,7 +35,7 @@ from vidgen.system.threads import prefetch
 
 FIRST_PART_FRAMES, MAX_PART_FRAMES = 32, 256
 """Parts double in length: little work is lost early on, and later they are as long as the gaps between a video's key frames."""
-_FRAMES_AHEAD = 2
+_FRAMES_AHEAD = 1
 """By which a stage may lead the next one. Each frame that waits takes memory."""
 _PLANS_AHEAD = 12
 """Planning comes in bursts, as when a vehicle gets its body."""
@@ -105,8 +105,9 @@ class StreetStream:
 
     def close(self) -> None:
         """Stop reading and planning."""
-        for stage in filter(None, (self._upcoming, self._process)):
-            stage.close()
+        for stage in (self._upcoming, self._process):
+            if stage is not None:
+                stage.close()
         self._upcoming = self._process = None
 
     def part_lengths(self) -> Iterator[int | None]:

@@ -10,6 +10,7 @@ import cv2
 import numpy as np
 
 from vidgen.imaging.masks import Component
+from vidgen.imaging.run_lengths import RunLengths
 from vidgen.streets.planning.instances import Instance, instances_in, shift, sparse_components
 from vidgen.streets.planning.tangents import IN_FRONT, UNDIVIDED, foot_rows
 from vidgen.streets.roles import OBJECTS, classes_in, where_class, where_role
@@ -90,6 +91,20 @@ class Detections:
         if not on_vehicles:
             is_behind &= ~self.vehicles[silhouette.window]
         return int(np.count_nonzero(is_behind & silhouette.mask)) / silhouette.num_pixels
+
+
+class PackedDetections:
+    """`Detections` that take little memory, while they wait in the look-ahead."""
+
+    def __init__(self, found: Detections) -> None:
+        self._masks = RunLengths(found.labels), RunLengths(found.vehicles), RunLengths(found.hood)
+        self._ids = None if found.ids is None else RunLengths(found.ids)
+        self._roles_by_label = found.roles_by_label
+
+    def unpack(self) -> Detections:
+        """Return them with their maps."""
+        labels, vehicles, hood = (runs.decode() for runs in self._masks)
+        return Detections(labels, None if self._ids is None else self._ids.decode(), vehicles, hood, self._roles_by_label)
 
 
 def detect(

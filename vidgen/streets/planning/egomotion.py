@@ -44,7 +44,7 @@ class Geometry:
     Attributes:
         labels: uint8 [H,W], without unlabeled pixels.
         roles: uint8 [H,W].
-        stixels, disparity: at a reduced size, [w] and float32 [h,w].
+        stixels: at a reduced size, [w].
         is_cut: whether a shot begins here.
         plane: the ground in meters, if a simulator's depth shows it.
     """
@@ -53,7 +53,6 @@ class Geometry:
     labels: np.ndarray
     roles: np.ndarray
     stixels: Stixels
-    disparity: np.ndarray
     is_cut: bool
     plane: GroundPlane | None = None
 
@@ -67,6 +66,11 @@ class Geometry:
         """Where poles, signs and traffic are, bool [H,W]."""
         is_object = np.isin(np.arange(256), OBJECTS)
         return cv2.LUT(self.roles, is_object.view(np.uint8)).view(bool)
+
+    @functools.cached_property
+    def disparity(self) -> np.ndarray:
+        """That of each pixel at the reduced size, float32 [h,w]."""
+        return disparity_of(_reduced(self.labels), _reduced(self.roles), self.stixels, self.camera.horizon)
 
     @functools.cached_property
     def flow(self) -> np.ndarray:
@@ -134,13 +138,10 @@ class EgoMotion:
             match = OutlineMatch(now, previous, self._disparity(now, stixels), self._camera.horizon)
             self._camera = self._odometry.fit(match, self._camera)
         stixels = self._corrected(stixels) if self._plane is None else stixels
-        disparity = self._disparity(now, stixels)
-        if previous is not None and self._is_cut(now, previous, disparity):
+        if previous is not None and self._is_cut(now, previous, self._disparity(now, stixels)):
             self._start_shot()
             return self.step(labels, depth_m)
-        return Geometry(
-            self._camera, labels, cv2.LUT(labels, self._roles), stixels, disparity, is_cut=previous is None, plane=self._plane
-        )
+        return Geometry(self._camera, labels, cv2.LUT(labels, self._roles), stixels, is_cut=previous is None, plane=self._plane)
 
     def _follow_horizon(self, roles: np.ndarray) -> None:
         self._num_frames += 1

@@ -19,7 +19,7 @@ from vidgen.streets.planning.bodies import Candidates, candidates_by_label
 from vidgen.streets.planning.calibration import Calibration
 from vidgen.streets.planning.cleaning import small_things, with_road_under
 from vidgen.streets.planning.clock import DEFAULT_FPS, frames_in, retention
-from vidgen.streets.planning.detection import Detections, detect
+from vidgen.streets.planning.detection import PackedDetections, detect
 from vidgen.streets.planning.egomotion import EgoMotion, PackedGeometry
 from vidgen.streets.planning.figures.crowd import Crowd
 from vidgen.streets.planning.figures.detector import FigureDetection, FigureDetector
@@ -50,7 +50,7 @@ class _Frame:
 
     geometry: PackedGeometry
     figures: list[FigureDetection]
-    found: Detections
+    found: PackedDetections
     road_x: float
     sight: Sight
     depth_m: np.ndarray | None
@@ -103,7 +103,8 @@ class Planner:
             where_class(found.labels, self._is_asphalt), where_class(found.labels, self._is_object), geometry.camera.horizon
         )
         figures = self._figure_detector.detect(geometry.labels, geometry.roles, instances)
-        shot.add(_Frame(PackedGeometry(geometry), figures, found, shot.road.vanishing_x, self._legend.read(geometry), depth_m))
+        sight = self._legend.read(geometry)
+        shot.add(_Frame(PackedGeometry(geometry), figures, PackedDetections(found), shot.road.vanishing_x, sight, depth_m))
         return self._next_plan() if self._num_waiting > self._look_ahead else None
 
     def finish(self) -> Iterator[Plan]:
@@ -149,12 +150,12 @@ class _Shot:
 
     def add(self, frame: _Frame) -> None:
         self.frames.append(frame)
-        self._calibration.add(frame.found, frame.road_x, frame.geometry.camera.horizon)
+        self._calibration.add(frame.found.unpack(), frame.road_x, frame.geometry.camera.horizon)
 
     def plan(self) -> Plan:
         for frame in itertools.islice(self.frames, len(self._viewpoints), None):
             self._viewpoints.append(self._next_viewpoint(frame))
-            self._traffic.observe(frame.found, self._viewpoints[-1], self.road.suggests_left_hand_traffic)
+            self._traffic.observe(frame.found.unpack(), self._viewpoints[-1], self.road.suggests_left_hand_traffic)
             self._survey.observe(frame.sight, self._viewpoints[-1].pinhole, self._viewpoints[-1].road_heading)
             self._crowd.observe(frame.figures, self._viewpoints[-1])
         vehicles = self._traffic.plan(self._viewpoints[0])

@@ -39,8 +39,8 @@ _CLEAR_MOTION = 3.0
 _LANES_M = (-2.0, 4.8)
 _PASSING_M = 4.0
 """The extent of two lanes toward the oncoming side, and the camera's way from which it tells a parked vehicle."""
-_LOYALTY = 1.5
-"""The log odds that it takes to correct the front of a vehicle in view."""
+_LOYALTY = ((0.015, 0.06), (0.6, 2.5))
+"""The log odds that it takes to correct the front of a vehicle in view, by its height in frame widths."""
 _MAX_TURN = np.radians(12)
 """From one key frame to the next."""
 _MAX_VOTES = 8
@@ -200,8 +200,9 @@ class Traffic:
             odds += axes.by_shape - alignment * np.interp(aside_m if self.keeps_left else -aside_m, *_ONCOMING_ODDS)
         heading = axis + np.pi * (odds < 0)
         if shown.heading is not None:
+            height = np.interp(viewpoint.number, numbers, [one.tangents.height for one in track.observations])
             turn = turn_between(shown.heading, axis)
-            is_backward = odds * np.cos(shown.heading + turn - axis) < -_LOYALTY
+            is_backward = odds * np.cos(shown.heading + turn - axis) < -np.interp(height, *_LOYALTY)
             heading = shown.heading + np.clip(turn, -_MAX_TURN, _MAX_TURN) + np.pi * is_backward
         shown.heading = heading
         position_m = smooth_position(

@@ -18,7 +18,11 @@ from vidgen.streets.planning.track import AXES, ODOMETRY_ERROR, TURNS, Observati
 
 _MOTION_SPAN_S = 0.7
 """The time to each side over which motion is measured."""
+_DISTANCE_ERROR = 0.02
+_BEARING_ERROR = 0.008
 _POSITION_ERROR_M = 0.3
+_OVERCONFIDENCE = 2.5
+"""Factor on the filter's covariance, which takes the errors of consecutive frames as independent."""
 _MAX_MOTION_COST = 8.0
 _MAX_SHAPE_EVIDENCE = 1.2
 _AXIS_BLUR_S = 0.23
@@ -83,9 +87,12 @@ def motion_costs(observations: Sequence[Observation]) -> np.ndarray:
     first = (times_s.searchsorted(times_s - _MOTION_SPAN_S, "right") - 1).clip(min=0)
     last = times_s.searchsorted(times_s + _MOTION_SPAN_S).clip(max=len(times_s) - 1)
 
-    by_turn_m = (places_m - cameras_m)[:, ::-1] * (1, -1) * (turns[last] - turns[first])[:, None]
-    errors_m = ODOMETRY_ERROR * np.stack([by_turn_m, cameras_m[last] - cameras_m[first]], axis=-1)
-    of_tracking = scatters[first] + scatters[last] + _POSITION_ERROR_M**2 * np.eye(2)
+    sights_m = places_m - cameras_m
+    along_sight_m = sights_m * _DISTANCE_ERROR
+    across_sight_m = sights_m[:, ::-1] * (1, -1) * (_BEARING_ERROR + ODOMETRY_ERROR * np.abs(turns[last] - turns[first]))[..., None]
+    by_speed_m = ODOMETRY_ERROR * (cameras_m[last] - cameras_m[first])
+    errors_m = np.stack([along_sight_m[first], along_sight_m[last], across_sight_m, by_speed_m], axis=-1)
+    of_tracking = _OVERCONFIDENCE * (scatters[first] + scatters[last]) + _POSITION_ERROR_M**2 * np.eye(2)
     precisions = np.linalg.inv(errors_m @ errors_m.swapaxes(-1, -2) + of_tracking)
 
     weighted = precisions @ DIRECTIONS

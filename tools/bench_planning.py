@@ -5,6 +5,8 @@
 Planning gets only the label maps, without their markings. Procedural drives know their depth, flow and objects. A filmed drive (see
 bench_streets.py) is compared with its instance maps, and with the optical flow of its frames. Each --set adds a column, in which a
 constant of vidgen.streets.planning has another value within its module.
+
+No score sees a kink in a line, a roof, or which cars count as parked. Look at the frames too before you delete a rule.
 """
 
 from __future__ import annotations

@@ -32,8 +32,10 @@ _SPEED_CHANGES = np.array([0.5, 0.0, 1.0])
 _JITTER_M = 0.12
 _SHAKE = 0.012
 """By which a position seems to wander in a second: in meters, and in radians across the line of sight."""
-_CROSSING_SPEED = 3.0
-"""Meters a second to the side, from which a vehicle crosses the road."""
+_SKID_SPEED = 1.5
+"""Meters a second at which a vehicle may seem to move sideways."""
+_ROW_WEIGHT = 2.0
+"""Where borders are guessed, the road's direction counts so many times: two cars in a row look like one that stands askew."""
 _SIMILAR_SIZE = 0.15
 """Share by which a body may grow or shrink and still keep its path."""
 ODOMETRY_ERROR = 0.3
@@ -159,11 +161,13 @@ class VehicleTrack:
                 fit, prior, belief = unbiased, None, 1
 
         _, road_heading = viewpoint.road_at(fit.positions_m[0, 2])
+        road_weight = _ROW_WEIGHT if tangents.is_guessed else 1
         velocity = self.last.state[3:] if self.observations else np.zeros(3)
-        is_crossing = abs(velocity @ into_world[:, 0]) > _CROSSING_SPEED
-        road_weight = tangents.free_share**2 if is_crossing else 1  # or else it would turn as it goes out of sight
+        if abs(velocity @ into_world[:, 0]) > 2 * _SKID_SPEED:  # it crosses the road
+            road_weight = tangents.free_share**2  # or else it would turn as it goes out of sight
         costs = fit.costs + road_weight * road_costs(headings - road_heading)
-        belief = likelihoods_of(costs) * belief
+        skidding = _skidding_costs(self.last) if self.observations else 0
+        belief = likelihoods_of(costs + skidding) * belief
         best = min(belief.argmax(), belief.argmax() + len(AXES), key=costs.__getitem__)
         pose = Pose(fit.positions_m[best].copy(), headings[best])
 
@@ -195,6 +199,13 @@ class VehicleTrack:
         del self.observations[resumed:]
         for one in seen[resumed:]:
             self.observe(one.viewpoint, one.tangents, one.label)
+
+
+def _skidding_costs(last: Observation) -> np.ndarray:
+    """Return the cost of each of `HEADINGS` for the velocity across it."""
+    across = np.stack([np.cos(HEADINGS), -np.sin(HEADINGS)])
+    variances = (across * (last.covariance[3::2, 3::2] @ across)).sum(axis=0) + _SKID_SPEED**2
+    return 2 * np.log1p(np.square(last.state[3::2] @ across) / variances / 2)
 
 
 def _begin(world_m: np.ndarray, velocity: np.ndarray, scatter: np.ndarray, heading: float) -> tuple[np.ndarray, np.ndarray]:

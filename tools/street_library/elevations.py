@@ -1,7 +1,7 @@
 """Houses, walls, fences and foliage, each seen so that its picture can be laid on an upright plane at its true scale.
 
 The image plane is parallel to the front. A camera that stands far to one side thus gets the same layout as one straight ahead, but
-with the reveals, balconies and reflections that a driver sees. The measures are those of `vidgen.streets.library.surfaces`.
+with the reveals, balconies and reflections that a driver sees. The measures are those of `vidgen.streets.library.town`.
 """
 
 from __future__ import annotations
@@ -34,6 +34,8 @@ _DISTANCE_M = 40.0
 _SIDES = {"ahead": 0.0, "left": -1.7, "right": 1.7}
 """Where a driver sees a house, and how far the camera then stands along its front, for each meter before it."""
 _HOUSES = ("classic", "postwar", "brick", "postwar", "classic", "house", "postwar", "classic")
+_NUM_WITH_SHOPS = 5
+"""The first houses of each side, and the offices. Shops light the street at night, and chance could leave a side without them."""
 _NUM_OFFICES = 2
 _NUM_BARRIERS = 4
 _NUM_THICKETS = 2
@@ -63,7 +65,8 @@ def elevations() -> Iterator[Elevation]:
     eaves_m = GROUND_FLOOR_M + NUM_UPPER_FLOORS * FLOOR_M + _CORNICE_M
     for side, slant in _SIDES.items():
         for number, style in enumerate(_HOUSES):
-            yield Elevation(f"house-{side}-{number}", partial(_add_terrace, style, eaves_m), (LOT_M, eaves_m + _ROOF_M), slant)
+            house = partial(_add_terrace, style, eaves_m, has_shops=number < _NUM_WITH_SHOPS)
+            yield Elevation(f"house-{side}-{number}", house, (LOT_M, eaves_m + _ROOF_M), slant)
         for number in range(_NUM_OFFICES):
             yield Elevation(f"office-{side}-{number}", partial(_add_terrace, "office", eaves_m), (LOT_M, eaves_m), slant)
     for number in range(_NUM_BARRIERS):
@@ -80,11 +83,13 @@ def add_ground(stage: Stage) -> None:
     stage.place(stage.convert(floor)).visible_camera = False
 
 
-def _add_terrace(style: str, eaves_m: float, stage: Stage, supplies: Supplies, rng: np.random.Generator) -> None:
+def _add_terrace(
+    style: str, eaves_m: float, stage: Stage, supplies: Supplies, rng: np.random.Generator, *, has_shops: bool = True
+) -> None:
     """Add a house between two copies of itself, which fill the picture where its own roof recedes."""
     num_floors = 1 + NUM_UPPER_FLOORS
     changes = {"floors": (num_floors, num_floors), "floor_m": (FLOOR_M, FLOOR_M), "pitched_roof": style != "office"}
-    design = Design(replace(STYLES[style], **changes), rng)
+    design = Design(replace(STYLES[style], shops=has_shops, **changes), rng)
     design.ground_floor_m, design.height_m = GROUND_FLOOR_M, eaves_m
     house = stage.convert(building(design, (LOT_M, _HOUSE_DEPTH_M), False, supplies, rng))
     for lot in (-1, 0, 1):

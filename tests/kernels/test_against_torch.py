@@ -72,17 +72,6 @@ def test_planes_are_enlarged(compare, factor, size):
     compare(enhancer._enlarge, torch.rand(2, 3, *size), factor)
 
 
-@pytest.mark.parametrize("size", [(8, 16), (22, 42)])
-def test_planes_are_halved(compare, size):
-    compare(enhancer._halve, torch.rand(2, 3, *size))
-
-
-@any_size
-@pytest.mark.parametrize("max_detail", [0.1, torch.inf])
-def test_a_canvas_is_shifted_and_sharpened(compare, size, max_detail):
-    compare(enhancer._sharpen, *(torch.randn(2, 8, *size) / 2).split([3, 3, 2], dim=1), max_detail)
-
-
 @any_size
 def test_the_past_is_clamped_to_its_new_neighbors(compare, size):
     compare(enhancer.clamp_to_neighbors, torch.randn(2, 3, *size), torch.rand(2, 3, *size))

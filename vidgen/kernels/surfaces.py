@@ -34,19 +34,6 @@ def enlarged(planes: Tensor, factor: int) -> Tensor:
     return result
 
 
-def halved(planes: Tensor) -> Tensor:
-    """Average the tiles of 2x2 pixels of [N,C,H,W]."""
-    count, num_channels, height, width = planes.shape
-    _halve(dense(planes), result := planes.new_empty(count, num_channels, height // 2, width // 2))
-    return result
-
-
-def sharpened(canvas: Tensor, shift: Tensor, gains: Tensor, brightness: Tensor, max_detail: float, strength: float) -> Tensor:
-    """See `vidgen.networks.enhancer._sharpen`. The brightness is padded by a pixel."""
-    _sharpen(*map(dense, (canvas, shift, gains, brightness)), max_detail, strength, result := canvas.new_empty(canvas.shape))
-    return result
-
-
 def clamped_to_neighbors(planes: Tensor, padded: Tensor) -> Tensor:
     """Clamp [N,C,H,W] to the range of the 3x3 values around each place in [N,C,H+2,W+2]."""
     _clamp(dense(planes), dense(padded), result := planes.new_empty(planes.shape))
@@ -86,34 +73,6 @@ def _stretched(left: Value, middle: Value, right: Value, first: int, factor: int
     cells, phases = zip(*(divmod(pixel, factor) for pixel in range(first, first + LANES)), strict=True)
     nearer = joined(left, right).pick(*(cell + LANES * (2 * phase >= factor) for cell, phase in zip(cells, phases, strict=True)))
     return lerp(middle.pick(*cells), nearer, abs((Span(first).places() % factor + 0.5) / factor - 0.5))
-
-
-@Kernel
-def _halve(planes: Array, result: Array) -> None:
-    for n, row in rows_of(result):
-        for channel in loop(result.shape[1]):
-            for span in spans(result.shape[3]):
-                wide = Span(2 * span.start, 2 * LANES)
-                sums = planes[n, channel, 2 * row, wide] + planes[n, channel, 2 * row + 1, wide]
-                left, right = (sums.pick(*range(first, 2 * LANES, 2)) for first in (0, 1))
-                result[n, channel, row, span] = (left + right) * 0.25
-
-
-@Kernel
-def _sharpen(canvas: Array, shift: Array, gains: Array, padded: Array, max_detail: Value, strength: Value, result: Array) -> None:
-    count, num_channels, height, width = canvas.shape
-    require_shape(shift, *canvas.shape)
-    require_shape(gains, count, 2, height, width)
-    require_shape(padded, count, 1, height + 2, width + 2)
-    for n, row in rows_of(result):
-        for span in spans(width):
-            left, middle, right = (padded[n, 0, row + 1, span.shifted(step)] for step in range(3))
-            above, below = (padded[n, 0, row + step, span.shifted(1)] for step in (0, 2))
-            across, down = middle - 0.5 * (left + right), middle - 0.5 * (above + below)
-            detail = (gains[n, 0, row, span] * across + gains[n, 1, row, span] * down).clamp(0 - max_detail, max_detail)
-            for channel in loop(num_channels):
-                place = n, channel, row, span
-                result[place] = (canvas[place] + shift[place] + strength * detail).clamp(-1, 1)
 
 
 @Kernel

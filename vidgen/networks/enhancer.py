@@ -25,8 +25,7 @@ from torch.nn import functional as F
 
 from flow.warp import in_frame
 from vidgen.kernels import compiler
-from vidgen.kernels.language import LANES
-from vidgen.kernels.surfaces import clamped_to_neighbors, enlarged, halved, sharpened
+from vidgen.kernels.surfaces import clamped_to_neighbors, enlarged
 from vidgen.networks.compact import ADAM_BETAS
 from vidgen.networks.fast_convolution import convolved
 from vidgen.networks.flow_head import FlowHead
@@ -277,8 +276,6 @@ def _sharpen(canvas: Tensor, shift: Tensor, gains: Tensor, max_detail: float) ->
     """Shift the colors of a canvas, and amplify how each pixel differs from its neighbors, with gains [N,2,H,W] across and down."""
     plane = _brightness(canvas)
     padded = F.pad(plane, (1, 1, 1, 1), mode="replicate")
-    if compiler.suit(canvas, shift, gains):
-        return sharpened(canvas, shift, gains, padded, max_detail, _MAX_DETAIL_GAIN)
     across = plane.sub(padded[..., 1:-1, :-2] + padded[..., 1:-1, 2:], alpha=0.5)
     down = plane.sub(padded[..., :-2, 1:-1] + padded[..., 2:, 1:-1], alpha=0.5)
     detail = torch.addcmul(gains[:, :1] * across, gains[:, 1:], down).clamp(-max_detail, max_detail)
@@ -287,8 +284,6 @@ def _sharpen(canvas: Tensor, shift: Tensor, gains: Tensor, max_detail: float) ->
 
 def _halve(planes: Tensor) -> Tensor:
     """Average tiles of 2x2 pixels. For a few planes, sums of slices are several times faster than pooling."""
-    if compiler.suit(planes) and planes.shape[-1] >= 2 * LANES:
-        return halved(planes)
     rows = planes[..., ::2, :] + planes[..., 1::2, :]
     return (rows[..., ::2] + rows[..., 1::2]) / 4
 

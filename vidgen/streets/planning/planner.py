@@ -104,7 +104,9 @@ class Planner:
         )
         figures = self._figure_detector.detect(geometry.labels, geometry.roles, instances)
         sight = self._legend.read(geometry)
-        shot.add(_Frame(PackedGeometry(geometry), figures, PackedDetections(found), shot.road.vanishing_x, sight, depth_m))
+        road_x = shot.road.vanishing_x
+        shot.calibration.add(found, road_x, geometry.camera.horizon)
+        shot.frames.append(_Frame(PackedGeometry(geometry), figures, PackedDetections(found), road_x, sight, depth_m))
         return self._next_plan() if self._num_waiting > self._look_ahead else None
 
     def finish(self) -> Iterator[Plan]:
@@ -139,7 +141,7 @@ class _Shot:
         self._interval_s = interval_s
         self.frames: deque[_Frame] = deque()
         self.road = Road(interval_s)
-        self._calibration = Calibration(candidates, interval_s)
+        self.calibration = Calibration(candidates, interval_s)
         self._traffic = Traffic(candidates, seed, identities)
         self._crowd = Crowd(identities)
         self._survey = Survey(legend, interval_s)
@@ -147,10 +149,6 @@ class _Shot:
         self._numbers = itertools.count()
         self._camera = Pose(np.zeros(3), 0.0)
         self._way = np.zeros(2)  # its recent turn and length
-
-    def add(self, frame: _Frame) -> None:
-        self.frames.append(frame)
-        self._calibration.add(frame.found.unpack(), frame.road_x, frame.geometry.camera.horizon)
 
     def plan(self) -> Plan:
         for frame in itertools.islice(self.frames, len(self._viewpoints), None):
@@ -174,7 +172,7 @@ class _Shot:
 
     def _next_viewpoint(self, frame: _Frame) -> Viewpoint:
         """Move the camera through the world by the step that odometry has found."""
-        pinhole, step = self._calibration.next_pinhole(), frame.geometry.camera
+        pinhole, step = self.calibration.next_pinhole(), frame.geometry.camera
         if frame.geometry.plane is not None:
             pinhole = fit_pinhole(pinhole, frame.geometry.plane)
         before, self._camera = self._camera, pinhole.advance(self._camera, step)

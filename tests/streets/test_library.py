@@ -152,3 +152,10 @@ def test_a_new_texture_displaces_those_that_are_long_out_of_view():
     texture(new, None)
     assert texture(in_view, None) is first[in_view]
     assert texture(passed, None) is not first[passed]
+
+
+@pytest.mark.parametrize("side", ["left", "right", "ahead"])
+def test_most_houses_of_each_side_have_a_shop_that_is_lit_at_night(side):
+    num_rows = round(town.GROUND_FLOOR_M * town.WALL_TEXELS_PER_M)
+    glows = [np.hsplit(town.pixels(name), 2)[0] for name in town.names(f"material-house-{side}")]
+    assert np.mean([glow[-num_rows:].mean() > 15 for glow in glows]) > 0.5

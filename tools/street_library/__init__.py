@@ -7,7 +7,7 @@ On Debian, with Python 3.11, from the root of the repository:
 makes an environment in WORK, fetches the assets there by package name, and writes `OUTPUT/stills/*/*.png`,
 `OUTPUT/objects/*.png` with their `index.json`, and `OUTPUT/credits.txt`. That takes about 40 CPU minutes (Xeon, 2.0 GHz).
 Renderings are kept in `WORK/renderings`: delete those that a change affects, and run it again. Changes
-to `develop.py` need no new ones. `OUTPUT/fleet.safetensors` and `figures.safetensors` belong in vidgen/streets/library,
+to `develop.py` need no new ones. `OUTPUT/meshes` belongs in vidgen/streets/library,
 and `OUTPUT/surfaces/*.jpg` in its folder textures.
 
     streets  <- buildings, plants, barriers <- supplies <- textures, artwork     what a still shows

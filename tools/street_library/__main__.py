@@ -168,9 +168,9 @@ def main() -> None:
     if options.only in (None, "surfaces"):
         write_surfaces(renderings, options.output / "surfaces")
     if options.only in (None, "fleet"):
-        fleet.write(renderings.assets, renderings.panorama(), options.output / "fleet.safetensors")
+        fleet.write(renderings.assets, renderings.panorama(), options.output / "meshes")
     if options.only in (None, "figures"):
-        figures.write(renderings.assets, options.output / "figures.safetensors")
+        figures.write(renderings.assets, options.output / "meshes")
     models = [one.model for one in (*fleet.BODIES, *figures.PEOPLE, *figures.MOUNTS) if one.model]
     models += [model for model, _ in PHOTOS.values()]
     (options.output / "credits.txt").write_text(attribution(renderings.assets, models))

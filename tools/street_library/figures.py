@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
@@ -11,7 +10,6 @@ import bpy  # isort: skip (it provides bmesh)
 import bmesh
 import cv2
 import numpy as np
-from safetensors.numpy import save
 
 from street_library import fleet, poses, shaders
 from street_library.assets import Assets
@@ -83,17 +81,14 @@ _KINDS = {
 }
 
 
-def write(assets: Assets, file: Path) -> None:
+def write(assets: Assets, folder: Path) -> None:
     """Write all figures."""
-    counts = {kind: len(figures) for kind, figures in _KINDS.items()}
-    arrays = {"counts": np.frombuffer(json.dumps(counts).encode(), np.uint8)}
     for kind, figures in _KINDS.items():
         for number, (person, mount) in enumerate(figures):
-            stage = Stage(np.ones((2, 4, 3), np.float32), file.parent)
+            stage = Stage(np.ones((2, 4, 3), np.float32), folder.parent)
             parts = list(_person_parts(person, mount, stage, assets)) if person else []
             parts += _mount_parts(mount, len(mount.key_frames) if person else 1, stage, assets) if mount else []
-            arrays |= {f"{kind} {number} {key}": np.ascontiguousarray(value) for key, value in _bake(parts).items()}
-    file.write_bytes(save(arrays))
+            fleet.write_arrays(folder, f"{kind} {number}", _bake(parts))
 
 
 def _person_parts(person: Person, mount: Mount | None, stage: Stage, assets: Assets) -> Iterator[Part]:

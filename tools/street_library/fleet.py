@@ -83,7 +83,7 @@ class Part:
     finish: int
 
 
-def write(assets: Assets, panorama: np.ndarray, file: Path) -> None:
+def write(assets: Assets, panorama: np.ndarray, folder: Path) -> None:
     """Write all bodies, the street that they mirror, and the tone curve of the library's camera."""
     radiances = _MAX_RADIANCE * np.linspace(0, 1, 256) ** 2
     arrays = {
@@ -91,10 +91,19 @@ def write(assets: Assets, panorama: np.ndarray, file: Path) -> None:
         "tones": develop.tone_curve(radiances).round().astype(np.uint8),
     }
     for body in BODIES:
-        parts = list(_parts_of(body, Stage(panorama.astype(np.float32), file.parent), assets))
-        arrays |= {f"{body.name} {key}": np.ascontiguousarray(value) for key, value in _bake(parts).items()}
+        parts = list(_parts_of(body, Stage(panorama.astype(np.float32), folder.parent), assets))
+        baked = _bake(parts)
+        arrays[f"{body.name} hull"] = baked.pop("hull")
+        write_arrays(folder, body.name, baked)
     index = json.dumps([(body.name, body.kind, body.share) for body in BODIES])
-    file.write_bytes(save(arrays | {"bodies": np.frombuffer(index.encode(), np.uint8)}))
+    write_arrays(folder, "fleet", arrays | {"bodies": np.frombuffer(index.encode(), np.uint8)})
+
+
+def write_arrays(folder: Path, name: str, arrays: dict[str, np.ndarray]) -> None:
+    """Write a file of `vidgen.streets.library.mesh_files`."""
+    folder.mkdir(parents=True, exist_ok=True)
+    content = save({key: np.ascontiguousarray(value) for key, value in arrays.items()})
+    (folder / f"{name.replace(' ', '-')}.safetensors").write_bytes(content)
 
 
 def _parts_of(body: Body, stage: Stage, assets: Assets) -> Iterator[Part]:

@@ -1,23 +1,19 @@
 """The meshes of pedestrians, riders and two-wheelers, which all street models share.
 
-`tools/street_library` writes figures.safetensors. For each figure it has "vertices" in whole "steps" (normal, baked light, texel,
-and a position for each key frame), "faces", an "atlas", and the "pieces" that its rows belong to.
+The file of a figure has "vertices" in whole "steps" (normal, baked light, texel, and a position for each key frame), "faces",
+an "atlas", and the "pieces" that its rows belong to.
 """
 
 from __future__ import annotations
 
 import functools
-import json
 from dataclasses import dataclass
 from enum import IntEnum
-from pathlib import Path
 
 import numpy as np
-from safetensors.numpy import load
 
 from vidgen.media import images
-
-_FILE = Path(__file__).with_name("figures.safetensors")
+from vidgen.streets.library import mesh_files
 
 
 class Piece(IntEnum):
@@ -63,21 +59,16 @@ class AnimatedMesh:
 @functools.cache
 def count(kind: str) -> int:
     """Read how many meshes a kind of figure has."""
-    return json.loads(_arrays()["counts"].tobytes())[kind]
+    return mesh_files.count(kind)
 
 
 @functools.cache
 def mesh(kind: str, number: int) -> AnimatedMesh:
     """Read one of the meshes of a kind."""
-    keys = ("vertices", "steps", "faces", "atlas", "pieces")
-    vertices, steps, faces, encoded, pieces = (_arrays()[f"{kind} {number} {key}"] for key in keys)
-    normals, light, texels_px, positions = np.split(vertices / steps, [3, 4, 6], axis=1)
-    atlas = images.decode(encoded.tobytes(), kind)
+    arrays = mesh_files.read(f"{kind} {number}")
+    vertices = arrays["vertices"] / arrays["steps"]
+    normals, light, texels_px, positions = np.split(vertices, [3, 4, 6], axis=1)
+    atlas = images.decode(arrays["atlas"].tobytes(), kind)
     surface = np.hstack([texels_px / atlas.shape[1::-1], light]).astype(np.float32)
     key_frames = positions.reshape(len(vertices), -1, 3).swapaxes(0, 1).copy()
-    return AnimatedMesh(key_frames, normals, surface, faces.astype(np.int32), atlas, pieces)
-
-
-@functools.cache
-def _arrays() -> dict[str, np.ndarray]:
-    return load(_FILE.read_bytes())
+    return AnimatedMesh(key_frames, normals, surface, arrays["faces"].astype(np.int32), atlas, arrays["pieces"])

@@ -1,7 +1,7 @@
 """The meshes of cars, trucks, buses and the tram, which all street models share.
 
-`tools/street_library` writes fleet.safetensors, and weights/shipped/street-credits.txt names the models' makers. For each body
-it has "vertices" in whole "steps" (position, normal, baked light, texel), "faces", their "finishes", an "atlas" and a "hull".
+The file of a body has "vertices" in whole "steps" (position, normal, baked light, texel), "faces", their "finishes" and an "atlas".
+The file "fleet" lists the bodies with their hulls. weights/shipped/street-credits.txt names the models' makers.
 """
 
 from __future__ import annotations
@@ -10,15 +10,13 @@ import functools
 import json
 from dataclasses import dataclass
 from enum import IntEnum
-from pathlib import Path
 
 import numpy as np
-from safetensors.numpy import load
 
 from vidgen.media import images
+from vidgen.streets.library import mesh_files
 from vidgen.streets.planning.plan import Shape
 
-_FILE = Path(__file__).with_name("fleet.safetensors")
 MAX_RADIANCE = 4.0
 """Where `tone_curve` ends; the sky has about 1.3."""
 
@@ -56,34 +54,27 @@ class Mesh:
 @functools.cache
 def shapes() -> tuple[Shape, ...]:
     """Read what planning needs to know about each body."""
-    bodies = json.loads(_read("bodies").tobytes())
-    return tuple(Shape(name, kind, share, _read(f"{name} hull").astype(float)) for name, kind, share in bodies)
+    arrays = mesh_files.read("fleet")
+    bodies = json.loads(arrays["bodies"].tobytes())
+    return tuple(Shape(name, kind, share, arrays[f"{name} hull"].astype(float)) for name, kind, share in bodies)
 
 
 @functools.cache
 def mesh(name: str) -> Mesh:
     """Read the mesh of a shape."""
-    corners = (_read(f"{name} vertices") / _read(f"{name} steps"))[_read(f"{name} faces")]
+    arrays = mesh_files.read(name)
+    corners = (arrays["vertices"] / arrays["steps"])[arrays["faces"]]
     corners_m, lighting, texels_px = map(np.ascontiguousarray, np.split(corners, [3, 7], axis=2))
-    return Mesh(corners_m, lighting, texels_px, _read(f"{name} finishes"), images.decode(_read(f"{name} atlas").tobytes(), name))
+    return Mesh(corners_m, lighting, texels_px, arrays["finishes"], images.decode(arrays["atlas"].tobytes(), name))
 
 
 @functools.cache
 def panorama() -> np.ndarray:
     """Read the radiance of the street that paint and glass mirror: float32 [H,W,3], equirectangular."""
-    return _read("panorama").astype(np.float32)
+    return mesh_files.read("fleet")["panorama"].astype(np.float32)
 
 
 @functools.cache
 def tone_curve() -> np.ndarray:
     """Read the level that the included library's camera gives to 255 sqrt(radiance / `MAX_RADIANCE`), uint8 [256]."""
-    return _read("tones")
-
-
-def _read(key: str) -> np.ndarray:
-    return _arrays()[key]
-
-
-@functools.cache
-def _arrays() -> dict[str, np.ndarray]:
-    return load(_FILE.read_bytes())
+    return mesh_files.read("fleet")["tones"]

@@ -23,6 +23,7 @@ import av
 import click
 import numpy as np
 from corrupt import CHEATS, CONVERSIONS, FAULTS, HARMLESS, PACKAGINGS, Fault, Frames, dither, morph
+from motion_table import motion_rows
 from object_tables import real_rows, swap_rows
 from ratings import REAL, RatedClip, agreement, plain_scores, read_ratings
 from rich.console import Console
@@ -54,7 +55,7 @@ FRESH = ["video/cars.mp4", "roads/town"]
 """Ordinary footage that chose no setting; the beginning of every third clip is measured."""
 TIMING = {"frozen", "repeated_frames", "dropped_frames"}
 """Faults that many ordinary clips really have."""
-TABLES = ("people", "pairs", "ordinary", "packaging", "cheats", "faults", "harmless", "objects")
+TABLES = ("people", "pairs", "ordinary", "packaging", "cheats", "faults", "harmless", "objects", "motion")
 SHORT_FRAMES = 20
 """Of fresh clips, and of flickering ones that are changed."""
 NUM_DISAGREEMENTS = 5
@@ -100,6 +101,7 @@ def main(
         makers["cheats"] = lambda: _cheat_table(flickering, min(frames, SHORT_FRAMES), height)
     if (data / "cityscapes_drives").is_dir():
         makers["objects"] = lambda: _object_tables(data, half)
+        makers["motion"] = lambda: _motion_table(data)
     if (data / "rated").is_dir():
         makers["people"] = lambda: _people_tables(read_ratings(data / "rated"))
     try:
@@ -258,6 +260,11 @@ def _object_tables(data: Path, half: str) -> Iterator[str]:
     yield from (_line(*row) for row in swap_rows(half, _inspected))
     yield _heading("real clips", "maps", "objects with a finding")
     yield from (_line(*row) for row in real_rows(data, _inspected))
+
+
+def _motion_table(data: Path) -> Iterator[str]:
+    yield _heading("drives with label maps", "missing or wrong motion")
+    yield from (_line(*row) for row in motion_rows(data, functools.partial(_encoded, crf=20)))
 
 
 def _fault_row(fault: Fault, clips: dict[str, Frames]) -> str:

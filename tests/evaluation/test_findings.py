@@ -247,6 +247,25 @@ def test_a_long_video_is_judged_in_blocks_of_constant_memory(monkeypatch):
     assert [(finding.kind, finding.num_frames) for finding in inspector.finish()] == [("brightness_flicker", 140)]
 
 
+@pytest.mark.parametrize(("speed_px", "found"), [(40, []), (0, ["missing_motion"])], ids=["too fast for the flow", "still"])
+def test_motion_is_not_missing_where_the_flow_cannot_follow_it(speed_px: int, found: list[str]):
+    grain = np.random.default_rng(0).integers(95, 105, (48, 800, 1), np.uint8)
+    flow = np.full((11, 20, 2), np.nan, np.float32)
+    flow[-3:] = (40, 0)
+    inspector = inspection.Inspector((176, 320), 25, ["road"])
+    for index, frame in enumerate(pan(10, speed=0)):
+        frame[-48:] = grain[:, speed_px * index :][:, :320]
+        inspector.add(frame, shots.Expected(flow, np.zeros((11, 20), int)))
+    assert [finding.kind for finding in inspector.finish() if finding.kind.endswith("_motion")] == found
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("name", ["aachen0", "aachen2", "aachen4"])
+def test_a_filmed_drive_moves_like_its_label_maps(data_root: Path, name: str):
+    photos, labels = (f"{data_root}/cityscapes_drives/{kind}/{name}[0:14]" for kind in ("images", "labels"))
+    assert {"missing_motion", "wrong_motion"}.isdisjoint(kinds(photos, source=labels))
+
+
 @pytest.mark.long
 def test_a_road_that_stands_still_is_named_with_and_without_ground_truth(data_root: Path):
     labels = f"{data_root}/camvid/labels/0016E5[0:16]"

@@ -24,6 +24,7 @@ from vidgen.media.panoptic import split_panoptic
 from vidgen.media.places import table_path
 from vidgen.metrics.changes import CELL, cell_means
 from vidgen.streets.planning.egomotion import EgoMotion
+from vidgen.streets.roles import STANDING, where_role
 
 log = logging.getLogger(__name__)
 
@@ -82,8 +83,10 @@ class LabelMaps:
         for index in np.unique(self.classes):
             classes[cell_means((self.classes == index).astype(np.float32)) > MAJORITY] = index
         if with_flow and self.camera is not None and not (geometry := self.camera.step(small)).is_cut:
-            static = cell_means(geometry.static[picture].astype(np.float32)) > MAJORITY
-            flow[static] = cell_means(geometry.flow[picture])[static]
+            # A cell seems to move with its strongest edge: that of a hood or a car in it, or a wire in the sky.
+            is_other = ~where_role(geometry.roles[picture], *STANDING)
+            is_scenery = cell_means(is_other.astype(np.float32)) == 0
+            flow[is_scenery] = cell_means(geometry.flow[picture])[is_scenery]
         return Expected(flow, classes)
 
 

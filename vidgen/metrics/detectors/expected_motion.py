@@ -47,8 +47,10 @@ def motion(changes: Changes, expected: np.ndarray, classes: np.ndarray, names: S
         classes: [T,h,w], indices of `names`.
     """
     known = np.isfinite(expected[..., 0]) & (changes.fine > NOISE)
-    own = np.where(known[..., None], changes.flow, 0)
     wanted = np.where(known[..., None], expected, 0)
+    # Lost cells count as moving rightly: without them, an ornament on the hood would speak for the whole road.
+    is_measured = known & ~_is_lost(changes, wanted)
+    own = np.where(is_measured[..., None], changes.flow, wanted)
     error = length(own - wanted)
     terms = np.stack(_MotionSums(known, length(own), length(wanted), error, dot(own, wanted), length(wanted) ** 2), axis=-1)
     parts = {names[index]: known & (classes == index) for index in np.unique(classes) if index >= 0}
@@ -59,6 +61,12 @@ def motion(changes: Changes, expected: np.ndarray, classes: np.ndarray, names: S
         for kind, values, holds in _motion_faults(sums):
             where = is_judged & holds if label else regions(is_judged & holds, MIN_AREA)
             yield Evidence.of(kind, values, where)._replace(heat=error * where, label=label)
+
+
+def _is_lost(changes: Changes, expected: np.ndarray) -> np.ndarray:
+    """Find the cells whose flow is slow because it cannot follow their texture, as on fast asphalt. A still texture would match."""
+    is_slow = length(changes.flow) < MAX_MISSING_SPEED * length(expected)
+    return is_slow & (changes.residual > changes.fine)
 
 
 def _motion_faults(sums: _MotionSums) -> Iterator[tuple[str, np.ndarray, np.ndarray]]:

@@ -35,6 +35,11 @@ def until(condition: Callable[[], object], name: str = "the condition") -> None:
         time.sleep(0.05)
 
 
+def is_downloaded(file: Path) -> bool:
+    """Whether a download is complete. For a moment before that, an empty file has its name."""
+    return file.exists() and file.stat().st_size > 0
+
+
 class Browser:
     """A page in Chromium.
 

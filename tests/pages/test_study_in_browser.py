@@ -12,7 +12,7 @@ import numpy as np
 import pytest
 import skimage.data
 
-from tests.chromium import Browser, browser
+from tests.chromium import Browser, browser, is_downloaded
 from tests.study_people import Chooses, attentive, confused, prefers, study_in, study_of, write_scenes
 from vidgen import cli
 from vidgen.commands.study import build, score
@@ -70,7 +70,7 @@ def take(chromium: Browser, page: Path, participant: str, chooses: Chooses, fold
     chromium.press("Enter")
     file = folder / name
     for _ in range(200):
-        if file.exists() and file.stat().st_size:
+        if is_downloaded(file):
             break
         chromium.ask("new Promise((resolve) => requestAnimationFrame(resolve))")
     assert chromium.ask("document.getElementById('file').textContent").startswith(f"Saved as {name}.")

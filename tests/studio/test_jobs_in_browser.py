@@ -13,7 +13,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from tests.chromium import Browser, browser, until
+from tests.chromium import Browser, browser, is_downloaded, until
 from tests.media_clips import smooth_frames, write_clip
 from tests.studio.test_edits import frames_of
 from tests.studio.test_jobs import EXAMPLES, flickering, small_drive, small_maps, write_folder
@@ -80,7 +80,7 @@ class User:
         return self.downloaded(name)
 
     def downloaded(self, name: str) -> np.ndarray:
-        until(lambda: (self.downloads / name).exists() or self.page.ask("!!document.querySelector('#status.bad')"))
+        until(lambda: is_downloaded(self.downloads / name) or self.page.ask("!!document.querySelector('#status.bad')"))
         assert (self.downloads / name).exists(), self.text("#status")
         return frames_of(self.downloads / name)
 

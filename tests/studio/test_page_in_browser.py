@@ -15,7 +15,7 @@ import cv2
 import numpy as np
 import pytest
 
-from tests.chromium import Browser, browser, until
+from tests.chromium import Browser, browser, is_downloaded, until
 from tests.media_clips import smooth_frames, write_clip
 from tests.studio.test_edits import frames_of
 from tests.studio.test_server import ask, serving, upload
@@ -358,7 +358,7 @@ def test_five_clicks_lead_from_a_clip_to_the_video_without_its_object(
         assert shown(chromium, 0.32, 0.6) == pytest.approx(wall, abs=12)
         click(chromium, "#save")
         reach(chromium, "result")
-        until((tmp_path / "clip-001.mp4").exists)
+        until(lambda: is_downloaded(tmp_path / "clip-001.mp4"))
         assert chromium.ask("canvas.clientWidth > 1000 && canvas.getBoundingClientRect().bottom < innerHeight && outdated.hidden")
         assert chromium.complaints == []
     frames = frames_of(tmp_path / "clip-001.mp4")
@@ -410,7 +410,7 @@ def test_a_photo_moves_where_it_is_brushed_and_along_the_arrow(chromium: Browser
             until(lambda before=before: shown(chromium, 0.3, 0.15) != before)
         click(chromium, "#save")
         reach(chromium, "result")
-        until((tmp_path / "photo-001.mp4").exists)
+        until(lambda: is_downloaded(tmp_path / "photo-001.mp4"))
     first, later = frames_of(tmp_path / "photo-001.mp4")[[0, 8]].mean(-1)
     assert cv2.phaseCorrelate(first[6:32, 40:120], later[6:32, 40:120])[0] == pytest.approx((-4, 0), abs=1.5)
     assert np.abs(first[60:] - later[60:]).mean() < 1

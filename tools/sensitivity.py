@@ -5,7 +5,7 @@
     python tools/sensitivity.py CLIP... -o tables.md
 
 DATA holds the clips that `HALVES` and `FRESH` list, steadiness/pairs/NAME/{flicker,steady}.mp4, steadiness/clean/NAME.mp4,
-cityscapes_drives, and rated/ratings.csv with its clips. Other clips only get known faults. Some tables download DINOv2.
+cityscapes_drives, camvid, and rated/ratings.csv with its clips. Other clips only get known faults. Some tables download DINOv2.
 """
 
 from __future__ import annotations
@@ -101,6 +101,7 @@ def main(
         makers["cheats"] = lambda: _cheat_table(flickering, min(frames, SHORT_FRAMES), height)
     if (data / "cityscapes_drives").is_dir():
         makers["objects"] = lambda: _object_tables(data, half)
+    if (data / "cityscapes_drives").is_dir() and (data / "camvid").is_dir():
         makers["motion"] = lambda: _motion_table(data)
     if (data / "rated").is_dir():
         makers["people"] = lambda: _people_tables(read_ratings(data / "rated"))

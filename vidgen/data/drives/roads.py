@@ -13,7 +13,8 @@ import numpy as np
 from numpy.random import Generator
 
 from vidgen.data.drives import models
-from vidgen.data.drives.solids import Solid, Span, join, loft
+from vidgen.data.drives.fixtures import Fixture, Prop, Strip
+from vidgen.data.drives.solids import Solid, Span, join
 from vidgen.streets.planning.pinhole import Pose
 
 BLOCK_M = 120.0
@@ -92,9 +93,13 @@ class Route:
 
     def scenery(self, block: int) -> Solid:
         """Build all that stands in a block, but for cars and people."""
+        return join(fixture.solid for fixture in self.fixtures(block))
+
+    def fixtures(self, block: int) -> list[Fixture]:
+        """List the scenery of a block as separate things, always in the same order."""
         random, layout = self.random_for("scenery", block), self.layout
         start_m, end_m = block * BLOCK_M, (block + 1) * BLOCK_M
-        parts = [self._strip("road", (start_m, end_m), (-layout.curb_m, layout.curb_m))]
+        parts: list[Fixture] = [self._strip("road", (start_m, end_m), (-layout.curb_m, layout.curb_m))]
         if layout.is_urban:
             parts += self._junction(random, start_m)
             start_m, end_m = start_m + CORNER_M, end_m - CORNER_M
@@ -102,9 +107,9 @@ class Route:
         for side in (-1, 1):
             parts += self._roadside(random, start_m, end_m, side)
             parts += self._plots(random, start_m, end_m, side)
-        return join(parts)
+        return parts
 
-    def _junction(self, random: Generator, along_m: float) -> Iterator[Solid]:
+    def _junction(self, random: Generator, along_m: float) -> Iterator[Fixture]:
         """Yield a side street with its houses, and lights with a crosswalk or else signs."""
         curb_m = self.layout.curb_m
         has_lights = self.layout.has_cross_traffic or random.random() < 0.6
@@ -114,9 +119,10 @@ class Route:
                 corner_m = along_m + way * LANE_M, along_m + way * CORNER_M
                 yield self._strip("sidewalk", corner_m, (side * curb_m, side * BLOCK_M / 2), (0, CURB_HEIGHT_M))
                 house = models.house(random, 30, _HOUSE_DEPTH_M, self.layout.max_house_m)
-                yield house.at(self.pose(corner_m[1] + way * _HOUSE_DEPTH_M / 2, side * 38, np.pi / 2))
+                yield Prop("house", house, self.pose(corner_m[1] + way * _HOUSE_DEPTH_M / 2, side * 38, np.pi / 2))
                 post = models.traffic_light() if has_lights else models.sign(random)
-                yield post.at(self.pose(along_m + way * (CORNER_M - 1), side * (curb_m + 0.4), np.pi * (side > 0)))
+                pose = self.pose(along_m + way * (CORNER_M - 1), side * (curb_m + 0.4), np.pi * (side > 0))
+                yield Prop("traffic light" if has_lights else "sign", post, pose)
             stop_m = along_m - side * CORNER_M
             if has_lights:
                 yield self._paint((stop_m - 0.2, stop_m + 0.2), (0, side * LANE_M))
@@ -124,11 +130,11 @@ class Route:
             for aside_m in np.arange(0.5 - curb_m, curb_m - 0.5).tolist():
                 yield self._paint((along_m - ZEBRA_M - 1.5, along_m - ZEBRA_M + 1.5), (aside_m, aside_m + 0.5))
 
-    def _roadside(self, random: Generator, start_m: float, end_m: float, side: int) -> Iterator[Solid]:
+    def _roadside(self, random: Generator, start_m: float, end_m: float, side: int) -> Iterator[Fixture]:
         """Yield signs, and a sidewalk with lamps and trees or else an edge line."""
         curb_m = self.layout.curb_m
         for along_m in random.uniform(start_m, end_m, 1 + self.layout.is_urban):
-            yield models.sign(random).at(self.pose(along_m, side * (curb_m + 0.5), np.pi * (side > 0)))
+            yield Prop("sign", models.sign(random), self.pose(along_m, side * (curb_m + 0.5), np.pi * (side > 0)))
         if not self.layout.is_urban:
             yield self._paint((start_m, end_m), (side * LANE_M, side * (LANE_M + 0.14)))
             return
@@ -137,11 +143,11 @@ class Route:
         for number, along_m in enumerate(np.arange(start_m + random.uniform(4, 10), end_m, 10)):
             pose = self.pose(along_m, side * (curb_m + 0.6))
             if number % 3 == 0:
-                yield models.lamp(-1.6 * side * self._side).at(pose)
+                yield Prop("lamp", models.lamp(-1.6 * side * self._side), pose)
             elif random.random() < tree_share:
-                yield models.tree(random, random.uniform(6, 9)).at(pose)
+                yield Prop("tree", models.tree(random, random.uniform(6, 9)), pose)
 
-    def _plots(self, random: Generator, start_m: float, end_m: float, side: int) -> Iterator[Solid]:
+    def _plots(self, random: Generator, start_m: float, end_m: float, side: int) -> Iterator[Fixture]:
         """Yield houses, and between them trees behind a hedge, a fence or a wall."""
         front_m = self.layout.curb_m + SIDEWALK_M
         widths_m = random.uniform(1, 2, 7)
@@ -149,22 +155,19 @@ class Route:
         for width_m, far_m in zip(widths_m, start_m + widths_m.cumsum(), strict=True):
             if random.random() < self.layout.built_share:
                 house = models.house(random, width_m, _HOUSE_DEPTH_M, self.layout.max_house_m)
-                yield house.at(self.pose(far_m - width_m / 2, side * (front_m + random.random() + _HOUSE_DEPTH_M / 2)))
+                yield Prop("house", house, self.pose(far_m - width_m / 2, side * (front_m + random.random() + _HOUSE_DEPTH_M / 2)))
                 continue
             if self.layout.is_urban or random.random() < 0.3:
                 name = str(random.choice(["vegetation", "vegetation", "fence", "wall"]))
                 yield self._strip(name, (far_m - width_m, far_m), (side * front_m, side * (front_m + 0.3)), (0, 1.3))
             for behind_m in 2 + random.exponential(12, 3):
                 pose = self.pose(far_m - width_m * random.random(), side * (front_m + behind_m))
-                yield models.tree(random, random.uniform(7, 15)).at(pose)
+                yield Prop("tree", models.tree(random, random.uniform(7, 15)), pose)
 
-    def _paint(self, along_m: Span, aside_m: Span) -> Solid:
+    def _paint(self, along_m: Span, aside_m: Span) -> Strip:
         return self._strip("lane marking", along_m, aside_m, (_PAINT_HEIGHT_M, _PAINT_HEIGHT_M))
 
-    def _strip(self, name: str, along_m: Span, aside_m: Span, up_m: Span = (0, 0)) -> Solid:
-        """Make a box that bends with the road; without a height it is a sheet."""
+    def _strip(self, name: str, along_m: Span, aside_m: Span, up_m: Span = (0, 0)) -> Strip:
         stations_m = np.linspace(*along_m, 1 + math.ceil(abs(along_m[1] - along_m[0]) / _SEGMENT_M)).tolist()
         top_m = np.array([[self.pose(along, aside, up_m=up_m[1]).position_m for aside in aside_m] for along in stations_m])
-        if up_m[0] == up_m[1]:
-            return join(loft(name, [quad]) for quad in np.hstack([top_m[:-1], top_m[1:, ::-1]]))
-        return loft(name, np.hstack([top_m, top_m[:, ::-1] + (0, up_m[1] - up_m[0], 0)]))
+        return Strip(name, top_m, up_m[1] - up_m[0])

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import logging
 import shutil
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
@@ -14,7 +15,6 @@ import numpy as np
 
 import vidgen
 from vidgen import durable, progress
-from vidgen.imaging.areas import FIRST_OBJECT, values_of
 from vidgen.imaging.conditions import resize_labels
 from vidgen.imaging.motion import invert_flow, resized_flow, stays_inside, warp
 from vidgen.imaging.polygons import polygons_around
@@ -28,6 +28,7 @@ from vidgen.inference.street.annotation_formats import (
     link_or_copy,
     write_lines,
 )
+from vidgen.inference.street.annotation_objects import Candidates, Tracks, find_objects, instance_values
 from vidgen.inference.street.annotation_options import AnnotationOptions
 from vidgen.inference.street.stream import StreetFrame
 from vidgen.inference.street.visibility import visible_share
@@ -36,19 +37,21 @@ from vidgen.media.frames import FrameSource
 from vidgen.media.label_names import nearest_classes
 from vidgen.streets.canvas import PaintedCanvas
 
+log = logging.getLogger(__name__)
+
 FOLDERS = ("images", "labels", "instances", "depth", "flow", "flow_backward")
 _OBJECTS = "objects"
 _OUTLINED = "outlined"
 """Folders with the COCO annotations of each frame, with run lengths and with polygons, until they are joined."""
 _NUM_LABELS = 256
-"""A *segment* is this many times its track, plus its class."""
 _DEPTH_STEPS_PER_METER, _FLOW_STEPS_PER_PIXEL, _FLOW_ZERO = 256, 64, 2**15
 
 
 @dataclass
 class _State:
-    """How far a video is annotated, and the `segments` of its last frame."""
+    """How far a video is annotated. The `segments` of its last frame have a value for each track and for each other class."""
 
+    tracks: Tracks
     num_frames: int = 0
     num_objects: int = 0
     segments: np.ndarray | None = None
@@ -63,7 +66,7 @@ class AnnotationWriter:
     """
 
     def __init__(self, folder: Path, class_names: Sequence[str], source: FrameSource, options: AnnotationOptions) -> None:
-        self.state = _State()
+        self.state = _State(Tracks(float(source.frame_rate)))
         self._folder = folder
         self._source = source
         self._options = options
@@ -77,13 +80,21 @@ class AnnotationWriter:
         painting, index, size = frame.painting, self.state.num_frames, self._source.size
         given = frame.given_maps and frame.given_maps()
         classes = given.labels if given else cv2.LUT(resize_labels(painting.labels, size), self._to_cityscapes)
-        if given and given.instances is not None:
-            is_of_cityscapes = given.instances.max() >= FIRST_OBJECT  # where a crowd has the id of its class
-            tracks = np.where(is_of_cityscapes & (given.instances == classes), 0, given.instances)
-        else:
-            tracks = resize_labels(painting.ids, size)
-        segments = np.where(classes >= THINGS.start, _NUM_LABELS * tracks.astype(np.int64), 0) + classes
-        instances, objects = self._list_objects(segments)
+        given_ids = given.instances if given else None
+        backward = resized_flow(painting.flow, size)
+        found = find_objects(classes, resize_labels(painting.ids, size) if given_ids is None else given_ids)
+        tracks = self.state.tracks.step(found, None if given_ids is None else backward, is_cut=painting.is_cut)
+
+        instances, segments = classes.astype(np.uint16), classes.astype(np.int32)
+        objects: list[dict[str, Any]] = []
+        for one, track, value in zip(found, tracks, instance_values(found), strict=True):
+            mask = one.area.in_frame(size)
+            instances[mask] = value
+            segments[mask] += _NUM_LABELS * track.by_motion
+            ids = {"id": self.state.num_objects + len(objects) + 1, "image_id": index + 1, "category_id": one.label}
+            is_crowd = int(value == one.label)
+            objects.append({**ids, "track_id": track, "instance_value": value, "iscrowd": is_crowd, **describe_mask(mask)})
+
         self._write_png("images", index, frame.pixels)
         self._write_png("labels", index, classes)
         self._write_png("instances", index, instances)
@@ -93,15 +104,16 @@ class AnnotationWriter:
             outlined = [_outlined(one, instances == one["instance_value"], painting) for one in objects]
             self._write_file(self._folder / _OUTLINED / str(index), json.dumps(outlined).encode())
         if self.state.segments is not None:
-            backward = resized_flow(painting.flow, size)
             was_visible = _stays_on_segment(backward, segments, self.state.segments) & (not painting.is_cut)
             forward, stays_visible = invert_flow(backward, was_visible)
             self._write_png("flow_backward", index, encode_flow(backward, was_visible))
             self._write_png("flow", index - 1, encode_flow(forward, stays_visible))
-        self.state = _State(index + 1, self.state.num_objects + len(objects), segments)
+        self.state = _State(self.state.tracks, index + 1, self.state.num_objects + len(objects), segments)
 
     def publish(self, output: durable.Output) -> None:
         """Fill a claimed folder with all maps, `coco.json` and each format. Its own files stay, in case it is interrupted."""
+        if not self.state.tracks.ids_last:
+            log.info("%s: the instance ids change between frames, so tracks follow the objects' motion instead", output.label)
         with durable.replacing_output(output) as temporary:
             for name in FOLDERS:
                 if any((self._folder / name).iterdir()):  # one frame has no flow
@@ -117,21 +129,14 @@ class AnnotationWriter:
                 )
 
     def _frames(self, kind: str) -> Iterator[AnnotatedFrame]:
+        """Read the frames' objects back, each with the track that counts in the end."""
+        numbers = self.state.tracks.numbers()
         for index in range(self.state.num_frames):
-            yield AnnotatedFrame(self._file_name(index), json.loads((self._folder / kind / str(index)).read_bytes()))
-
-    def _list_objects(self, segments: np.ndarray) -> tuple[np.ndarray, list[dict[str, Any]]]:
-        """Return the instance map and the COCO annotations of a frame. What has no track is a crowd, and keeps its class's id."""
-        instances = (segments % _NUM_LABELS).astype(np.uint16)
-        objects: list[dict[str, Any]] = []
-        for segment, instance in _instance_values(values_of(segments).tolist()).items():
-            track, label = divmod(segment, _NUM_LABELS)
-            mask = segments == segment
-            instances[mask] = instance
-            ids = {"id": self.state.num_objects + len(objects) + 1, "image_id": self.state.num_frames + 1, "category_id": label}
-            is_crowd = int(instance == label)
-            objects.append({**ids, "track_id": track, "instance_value": instance, "iscrowd": is_crowd, **describe_mask(mask)})
-        return instances, objects
+            objects = json.loads((self._folder / kind / str(index)).read_bytes())
+            for one in objects:
+                track = Candidates(*one["track_id"])
+                one["track_id"] = numbers[track.by_id] if self.state.tracks.ids_last else track.by_motion
+            yield AnnotatedFrame(self._file_name(index), objects)
 
     def _coco_head(self) -> dict[str, Any]:
         frames, (height, width) = range(self.state.num_frames), self._source.size
@@ -156,18 +161,6 @@ class AnnotationWriter:
         durable.operations.remove(path)  # it may be linked to a published one
         durable.operations.write(path, content)
         durable.operations.sync(path)
-
-
-def _instance_values(segments: Sequence[int]) -> dict[int, int]:
-    """Number the objects of each class. A track that is an id of Cityscapes keeps it; when the ids run out, the rest is a crowd."""
-    values = {}
-    for label in THINGS:
-        tracks = [segment // _NUM_LABELS for segment in segments if segment % _NUM_LABELS == label]
-        ids = range(FIRST_OBJECT * label, FIRST_OBJECT * (label + 1))
-        free = iter(sorted(set(ids) - set(tracks)))
-        for track in tracks:
-            values[_NUM_LABELS * track + label] = (track if track in ids else next(free, label)) if track else label
-    return dict(sorted(values.items()))
 
 
 def _outlined(annotation: dict[str, Any], mask: np.ndarray, painting: PaintedCanvas) -> dict[str, Any]:

@@ -43,6 +43,7 @@ class Option:
             additional output, or a folder with one for each. `never`: not allowed.
         decides: whether it can affect results. Changing other options does not restart a batch.
         reads: False for a path that is no input, such as a further output; see `Task.input_options`.
+        contents: if it names a folder, globs of the files in it that are read besides clips.
     """
 
     metavar: str | None = None
@@ -50,6 +51,7 @@ class Option:
     several: str = "same"
     decides: bool = True
     reads: bool = True
+    contents: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True)

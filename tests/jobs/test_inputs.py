@@ -5,6 +5,7 @@ from __future__ import annotations
 import importlib
 import os
 import shlex
+from functools import partial
 from pathlib import Path
 from typing import get_origin
 
@@ -16,6 +17,7 @@ from vidgen import cli, durable
 from vidgen.cli.table import HEADINGS, Table
 from vidgen.errors import OutputError
 from vidgen.jobs import driver
+from vidgen.jobs.inputs import declared_inputs
 from vidgen.media.images import write_png
 from vidgen.tasks import Task
 
@@ -55,6 +57,24 @@ def test_every_input_of_every_command_is_protected(kind: type[Task], monkeypatch
                 driver.run(kind.model_construct(**without_inputs | {name: value}))
 
 
+@pytest.mark.parametrize("kind", [kind for kind in all_tasks() if kind.input_options()], ids=lambda kind: kind.__name__)
+def test_what_is_read_along_with_an_input_is_protected(kind: type[Task], monkeypatch: pytest.MonkeyPatch) -> None:
+    with durable.replacing_output(durable.Output(Path("truth"), "folder")) as folder:
+        durable.write_text(folder / "coco.json", "{}")
+        durable.write_text(folder / "mot/gt.txt", "1")
+    write_png(Path("maps/0.png"), smooth_frames(1)[0])
+    beside = [("drives", "drives/a.mp4.json"), ("maps/0.png", "maps.table.json"), ("maps/*.png", "maps.table.json")]
+    for _, file in beside:
+        Path(file).write_text("{}")
+    monkeypatch.setattr(kind, "reads", Task.reads)
+    for name in kind.input_options():
+        for way, file in [("truth", "truth/coco.json"), ("truth", "truth/mot/gt.txt"), *beside]:
+            value = (way,) if get_origin(kind.model_fields[name].annotation) is tuple else way
+            task = kind.model_construct(**dict.fromkeys(kind.input_options()) | {name: value})
+            with durable.protecting(partial(declared_inputs, task)), pytest.raises(OutputError, match="is also read as an input"):
+                durable.check_places([durable.Output(Path(file))], overwrite=True)
+
+
 def test_an_option_that_writes_is_no_input() -> None:
     """Otherwise a second run could not replace its file. Mark it with `Option(reads=False)`."""
     helps = {(kind, name): kind.model_fields[name].description or "" for kind in all_tasks() for name in kind.input_options()}
@@ -72,6 +92,7 @@ def test_an_option_that_writes_is_no_input() -> None:
         "animate photo.png --depth mask.png --save-mask mask.png",
         "evaluate drives --csv drives/b.mp4",
         "evaluate @list.txt --csv list.txt",
+        "evaluate drives/a.mp4 --annotations truth --csv truth/coco.json",
         "report drives/a.mp4 -o drives/a.mp4",
         "data preview data -o data/images/clip0/000.png",
         "study score answers --csv answers/anna.json",
@@ -84,6 +105,7 @@ def test_a_command_refuses_to_replace_its_input(line: str, tmp_path: Path, capsy
     for name in ("photo", "mask"):
         write_png(Path(f"{name}.png"), smooth_frames(1)[0])
     durable.write_json(Path("answers/anna.json"), {})
+    durable.write_json(Path("truth/coco.json"), {})
     before = tiny.contents(tmp_path)
     assert cli.main([*shlex.split(line), "-y"]) == 1
     assert "is also read as an input" in capsys.readouterr().err

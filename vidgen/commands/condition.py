@@ -46,7 +46,7 @@ class Condition(Cut, ClipTask):
     rescales the part ids."""
     out: Annotated[Source, Option("PATH", "-o", several="all", decides=False)]
     """Video, or folder of frames."""
-    points: Annotated[Source | None, Option("PATH", several="each")] = None
+    points: Annotated[Source | None, Option("PATH", several="each", contents=("**/*.json",))] = None
     """Folder of OpenPose JSON files or text files with 68 landmarks, or a COCO keypoints file."""
     weights: Annotated[Path | None, Option("WHEEL", several="all")] = None
     """Find the points with the models in the wheel of mediapipe 0.10.21."""

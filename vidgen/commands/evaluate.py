@@ -87,7 +87,7 @@ class Evaluate(ClipTask):
     """Ground truth: the paired real video."""
     instances: Annotated[Source | None, Option("INPUT", several="each")] = None
     """Instance maps or masks, to check that each object keeps its look."""
-    annotations: Annotated[Path | None, Option("FOLDER", several="never")] = None
+    annotations: Annotated[Path | None, Option("FOLDER", several="never", contents=("coco.json",))] = None
     """Take the objects from the annotations that were written with a street."""
     open_: Annotated[bool, Option(several="never")] = False
     """Write a page that shows the findings, and open it."""

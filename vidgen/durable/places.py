@@ -77,6 +77,11 @@ class Output:
         beside_json = self.location / MANIFEST_BESIDE_JSON
         return beside_json if read_manifest(beside_json) else self.location / MANIFEST
 
+    def written_files(self) -> list[Path]:
+        """List the files that vidgen wrote into this folder, with their manifest."""
+        names = read_manifest(self.manifest)
+        return [self.manifest, *(self.path / name for name in names)] if names else []
+
     def exists(self) -> bool:
         """Whether something is there already: a file, a folder that is not empty, or one of the numbered files."""
         path = self.location

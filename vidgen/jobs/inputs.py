@@ -6,14 +6,14 @@ import hashlib
 import json
 import os
 import stat
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 
 from vidgen import durable, file_types
 from vidgen.errors import InputError
-from vidgen.media import paths
-from vidgen.media.frames import files_read, list_sources
+from vidgen.media import images, paths
+from vidgen.media.frames import files_read, list_sources, sidecar_path
 from vidgen.media.places import labels_beside, table_path
 from vidgen.tasks import ClipTask, Task
 
@@ -26,23 +26,35 @@ def declared_inputs(task: Task) -> Iterator[Path]:
     for name in task.input_options():
         value = getattr(task, name)
         for entry in filter(None, value if isinstance(value, tuple) else (value,)):
-            text = os.fspath(entry)
-            yield from _files_at(text)
+            text, contents = os.fspath(entry), task.option(name).contents
+            yield from _files_at(text, contents)
             if not os.path.lexists(text) and (path := text.partition("=")[2]):
-                yield from _files_at(path)
+                yield from _files_at(path, contents)
 
 
-def _files_at(where: str) -> Iterator[Path]:
+def _files_at(where: str, contents: Iterable[str]) -> Iterator[Path]:
     path = Path(paths.expanded(where.removeprefix("@")))
     if os.path.isfile(path):
-        yield path
+        yield from with_descriptions([path])
     if file_types.is_model(path):
         yield from (file for pattern in _FILES_OF_RUN for file in path.glob(pattern))
         return
+    if os.path.isdir(path):
+        yield from (file for pattern in contents for file in path.glob(pattern))
+        yield from durable.Output(path, "folder").written_files()  # a folder that vidgen filled is one input
     with suppress(InputError, OSError):  # it names no clips; the task reports that, if it needs some
         yield from filter(Path.is_file, files_read(where))
         for clip in list_sources(where):
-            yield from filter(Path.is_file, [*files_read(clip), table_path(paths.split_cut(str(clip))[0])])
+            yield from filter(Path.is_file, with_descriptions(files_read(clip)))
+
+
+def with_descriptions(files: Sequence[Path]) -> Iterator[Path]:
+    """Yield files, and those beside them that are read along: label tables, and the records of how they were made."""
+    yield from files
+    folders = {file.parent for file in files if images.is_image(file)}
+    with suppress(InputError):  # nothing lies beside the root folder
+        for place in (*files, *folders):
+            yield from filter(os.path.isfile, (sidecar_path(place), table_path(place)))
 
 
 def list_clips(task: ClipTask, where: str) -> list[Path]:

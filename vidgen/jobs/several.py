@@ -34,7 +34,7 @@ from vidgen.jobs.clips import (
 )
 from vidgen.jobs.companions import Companion, OneSourceError
 from vidgen.jobs.engines import Engine, Work, in_processes, in_this_process
-from vidgen.jobs.inputs import declared_inputs, files_of, list_clips
+from vidgen.jobs.inputs import declared_inputs, files_of, list_clips, with_descriptions
 from vidgen.jobs.lists import Cell
 from vidgen.media import paths
 from vidgen.system.platforms import quoted
@@ -78,7 +78,7 @@ def run_each(task: ClipTask) -> dict[str, Any]:
     def all_inputs() -> Iterator[Path]:
         """Include the clips that are done, or that another shard does."""
         yield from declared_inputs(task.model_copy(update={"clips": ()}))
-        yield from (file for clip in clips if clip.fault is None for file in shared.reads(clip))
+        yield from (file for clip in clips if clip.fault is None for file in with_descriptions(shared.reads(clip)))
 
     with durable.protecting(all_inputs):
         engine = engine_for(task)

@@ -444,8 +444,8 @@ def test_without_instance_maps_each_connected_area_is_an_object_in_files_arrays_
     assert all(np.array_equal(one, other) for one, other in zip(with_objects, without, strict=True))
     session = model.session((32, 48))
     assert np.array_equal(session.step(maps[0]), without[0])
-    with pytest.raises(InputError, match="expected uint8"):
-        model.translate(maps.astype(np.float32))
+    with pytest.raises(InputError, match="ids must be whole numbers"):
+        model.translate(maps / 255)
 
 
 @pytest.mark.parametrize("outline", [[30, 60, 90, 130, 160], [0, 0, 0, 130, 200]])

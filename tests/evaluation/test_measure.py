@@ -188,8 +188,8 @@ def test_no_frames_at_all_are_refused(truth: Path):
 
 
 def test_frames_that_are_not_images_are_refused(truth: Path):
-    with pytest.raises(InputError, match=r"expected frames of uint8 \[H,W,3\], got float64"):
-        measure([frame / 255 for frame in pan()], target=truth)
+    with pytest.raises(InputError, match=r"has float64 values .* set `value_range`"):
+        measure([frame / 2 for frame in pan()], target=truth)
 
 
 def test_one_frame_has_scores_of_images_only(truth: Path):

@@ -13,6 +13,7 @@ import click
 
 from tests.conftest import REPOSITORY
 from vidgen import cli
+from vidgen.media.arrays import ArrayFormat
 from vidgen.tasks import Task
 from vidgen.training.settings import run_schema
 
@@ -117,6 +118,7 @@ def all_options() -> set[str]:
 def all_names() -> set[str | None]:
     """Of parameters and of commands."""
     parameters = {parameter.name for command in commands().values() for parameter in command.params}
+    parameters |= set(vars(ArrayFormat()))  # only Python has frames in memory
     return parameters | set(former_names(Task)) | {words[-1] for words in commands()}
 
 

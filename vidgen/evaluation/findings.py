@@ -72,7 +72,9 @@ class Finder(Meter):
     def _begin(self, first: Frames) -> Inspector:
         options, shape = self._options, first.pixels["output"].shape
         is_labels = options.source is not None and _is_label_map(first.pixels["source"])
-        where = options.label_maps or (options.source if is_labels or options.labels else None)
+        where = options.label_maps
+        if where is None and (is_labels or options.labels):
+            where = options.source
         self._labels = None if where is None else LabelMaps.open(where, options, self._inputs)
         is_labels |= self._labels is not None and where is options.source
         if self._flow_from == "target" or (self._flow_from and not is_labels):

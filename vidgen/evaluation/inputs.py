@@ -19,6 +19,7 @@ from torch import Tensor
 from vidgen.data.sequences import check_numbers
 from vidgen.errors import InputError
 from vidgen.evaluation.scanning import scan
+from vidgen.media.arrays import RECOGNIZED, ArrayFormat, holds_ids, is_in_memory
 from vidgen.media.clock import has_clock, timed
 from vidgen.media.frames import FOLDER_FRAME_RATE, FrameSource, ImageSource, VideoSource, list_sources, open_source
 from vidgen.media.labels import LabelTable
@@ -31,12 +32,14 @@ _ROUNDING = Fraction(1, 1000)
 """Seconds by which containers round the times of frames."""
 
 FramesLike = str | Path | Iterable[Any]
-"""A file, folder or pattern; or frames: uint8 [H,W,3] RGB, or objects that have such an array in `pixels`."""
+"""A file, folder or pattern; or frames: a tensor, an array, or a list or an iterator of those or of PIL images."""
 
 
 def name_of(where: FramesLike) -> str:
     """For messages."""
-    return str(where) if isinstance(where, str | Path) else getattr(where, "name", f"{type(where).__name__} of frames")
+    if isinstance(where, str | Path):
+        return str(where)
+    return getattr(where, "name", None) or f"{type(where).__name__} of frames"
 
 
 def place_of(where: FramesLike) -> str:
@@ -62,6 +65,8 @@ class Inputs:
         table: meaning of the values of the role "labels".
         allow_trim: end with the shortest input instead of raising an error for different lengths.
         allow_truncated: use the readable frames of a video that ends in the middle of its data.
+        arrays: how frames in memory are read.
+        assumed_rate: frames per second of inputs that state none; by default that of another input.
 
     Attributes:
         size: (height, width) of the frames compared; (0, 0) before the first.
@@ -81,16 +86,19 @@ class Inputs:
         table: LabelTable | None = None,
         allow_trim: bool = False,
         allow_truncated: bool = False,
+        arrays: ArrayFormat = RECOGNIZED,
+        assumed_rate: Fraction | None = None,
     ) -> None:
         self.places = dict(places)
         self.size, self.num_frames = (0, 0), 0
-        self._streams = {name: _opened(name, where, allow_truncated) for name, where in places.items()}
+        self._streams = {name: _opened(name, where, allow_truncated, arrays) for name, where in places.items()}
         self._output = self._streams["output"]
-        self._names = {name: name_of(stream) for name, stream in self._streams.items()}
+        self._names = {name: getattr(stream, "name", name_of(places[name])) for name, stream in self._streams.items()}
         self.times = array("d", [0.0])
         self._fps, self._height, self._table, self._allow_trim = fps, height, table, allow_trim
         self._contents = {name: hashlib.sha256() for name in places}
-        self._assumed_rate = next(filter(None, map(_stated_rate, self._streams.values())), FOLDER_FRAME_RATE)
+        stated_rates = filter(None, map(_stated_rate, self._streams.values()))
+        self._assumed_rate = assumed_rate or next(stated_rates, FOLDER_FRAME_RATE)
         if fps is None:
             _check_frame_rates(self._streams)
             folders = [stream for stream in self._streams.values() if isinstance(stream, ImageSource)]
@@ -152,8 +160,8 @@ class Inputs:
         if isinstance(stream, FrameSource):
             packaging, self._output = scan(stream)
             return packaging
-        frames = pixels_of(stream, name_of(stream))
-        if isinstance(stream, Sequence | np.ndarray):
+        frames = pixels_of(stream)
+        if isinstance(stream, Sequence):
             return find_packaging(frames)
         beginning = [pixels.copy() for pixels in islice(frames, NUM_PROBE_FRAMES)]  # a generator may reuse its array
         self._output = chain(beginning, frames)
@@ -173,7 +181,7 @@ class Inputs:
     def _decoded(self, name: str, stream: Iterable[Any]) -> Iterator[np.ndarray]:
         if name == "labels" and self._table is not None:
             return _classes(stream, self._table)
-        return pixels_of(stream, self._names[name])
+        return pixels_of(stream)
 
     def _check_ends(self, ended: Sequence[str]) -> None:
         if self.num_frames == 0:
@@ -238,17 +246,9 @@ def as_tensor(pixels: np.ndarray, size: tuple[int, int] | None = None) -> Tensor
     return torch.from_numpy(np.stack(cv2.split(values)))[None]
 
 
-def pixels_of(stream: Iterable[Any], name: str) -> Iterator[np.ndarray]:
-    """uint8 [H,W,3] frames.
-
-    Raises:
-        InputError: the stream has something else.
-    """
-    for frame in stream:
-        pixels = np.asarray(getattr(frame, "pixels", frame))
-        if pixels.dtype != np.uint8 or pixels.ndim != 3 or pixels.shape[2] != 3:
-            raise InputError(f"{name}: expected frames of uint8 [H,W,3], got {pixels.dtype} {list(pixels.shape)}")
-        yield pixels
+def pixels_of(stream: Iterable[Any]) -> Iterator[np.ndarray]:
+    """Yield the uint8 [H,W,3] of each frame of an open input."""
+    return (getattr(frame, "pixels", frame) for frame in stream)
 
 
 def resampled(stream: Iterable[Any], fps: Fraction | None, assumed: Fraction = FOLDER_FRAME_RATE) -> Iterator[Any]:
@@ -277,10 +277,22 @@ def _stated_rate(stream: Iterable[Any]) -> Fraction | None:
     return stream.frame_rate if has_clock(stream) else None
 
 
-def _opened(name: str, where: FramesLike, allow_truncated: bool) -> Iterable[Any]:
-    if not isinstance(where, str | Path):
+def _opened(name: str, where: FramesLike, allow_truncated: bool, arrays: ArrayFormat) -> Iterable[Any]:
+    """Return the frames of the input that has the role `name`, as a source or as arrays of uint8 [H,W,3]."""
+    if isinstance(where, str | Path):
+        return open_source(where, kind="labels" if name == "labels" else "pictures", allow_truncated=allow_truncated)
+    if isinstance(where, FrameSource):
         return where
-    return open_source(where, kind="labels" if name == "labels" else "pictures", allow_truncated=allow_truncated)
+    role = f"the {name}"
+    if name == "labels":
+        return arrays.open(where, role, are_labels=True)
+    if isinstance(where, Sequence):
+        where = list(where)
+    if isinstance(where, Iterable) and not is_in_memory(where):
+        return (arrays.frame(frame, role) for frame in where)
+    if name == "source" and holds_ids(where):  # as a picture, each id is a shade of gray
+        return arrays.pictures([ids.astype(np.uint8) for ids in arrays.label_maps(where, role)], role)
+    return arrays.pictures(where, role)
 
 
 def _check_frame_rates(streams: Mapping[str, Iterable[Any]]) -> None:

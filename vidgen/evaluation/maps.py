@@ -17,7 +17,8 @@ from vidgen.evaluation.objects.regions import NO_INSTANCE
 from vidgen.evaluation.options import Options
 from vidgen.evaluation.shots import Expected
 from vidgen.media import labels, paths
-from vidgen.media.frames import Frame, open_source
+from vidgen.media.arrays import is_in_memory
+from vidgen.media.frames import Frame, FrameSource, open_source
 from vidgen.media.label_recognition import recognize, sample_frames
 from vidgen.media.label_restoration import open_label_maps
 from vidgen.media.panoptic import split_panoptic
@@ -48,12 +49,12 @@ class LabelMaps:
     @staticmethod
     def open(where: FramesLike, options: Options, inputs: Inputs) -> LabelMaps | None:
         """None if they have no known table, or cannot be read a second time."""
-        if not isinstance(where, str | Path) or where == "-" or options.labels == "ids":
+        is_file = isinstance(where, str | Path) and where != "-"
+        if not (is_file or is_in_memory(where)) or options.labels == "ids":
             return None
         try:
-            source = open_label_maps(where, allow_truncated=options.allow_truncated)
-            beside = table_path(paths.split_cut(paths.expanded(str(where)))[0])
-            name = options.labels or (str(beside) if beside.is_file() else recognize(sample_frames(source)))
+            source, table_file = _open_with_table(where, options)
+            name = options.labels or table_file or recognize(sample_frames(source))
         except InputError:
             if options.label_maps is not None:
                 raise
@@ -90,6 +91,15 @@ class LabelMaps:
         return Expected(flow, classes)
 
 
+def _open_with_table(where: FramesLike, options: Options) -> tuple[FrameSource, str | None]:
+    """Open label maps, and name the table file that lies beside them, if there is one."""
+    if not isinstance(where, str | Path):
+        return options.arrays.open(where, "the label maps", are_labels=True), None
+    source = open_label_maps(where, allow_truncated=options.allow_truncated)
+    beside = table_path(paths.split_cut(paths.expanded(str(where)))[0])
+    return source, str(beside) if beside.is_file() else None
+
+
 class InstanceMaps:
     """Those of `instances`, or of a folder of `annotations`, which also has their classes and their tracks.
 
@@ -106,8 +116,11 @@ class InstanceMaps:
         self._tracks = None if folder is None else _read_tracks(folder)
         self._table = labels.named("cityscapes")
         self.names = () if folder is None else self._table.names
-        where = str(options.instances) if folder is None else folder / "instances"
-        source = open_source(where, kind="labels", allow_truncated=options.allow_truncated)
+        where = options.instances if folder is None else folder / "instances"
+        if isinstance(where, str | Path):
+            source = open_source(where, kind="labels", allow_truncated=options.allow_truncated)
+        else:
+            source = options.arrays.open(where, "the instance maps", are_labels=True)
         self._name = source.name
         self._frames = inputs.in_step(source)
 

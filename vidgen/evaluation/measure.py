@@ -36,6 +36,7 @@ from vidgen.evaluation.report import Gate, MetricValue, Provenance, Report, Segm
 from vidgen.evaluation.sets import SetSample, VideoAgainstSet
 from vidgen.evaluation.styles import measure_styles
 from vidgen.media import labels as label_tables
+from vidgen.media.arrays import ValueRange, holds_ids, is_in_memory
 from vidgen.media.frames import open_source
 from vidgen.media.labels import LabelTable
 from vidgen.metrics import temporal
@@ -107,7 +108,7 @@ def evaluate(
     source: FramesLike | None = None,
     target: FramesLike | None = None,
     reference_set: str | Path | None = None,
-    label_maps: str | Path | None = None,
+    label_maps: FramesLike | None = None,
     styles: str | Path | None = None,
     compare: Mapping[str, FramesLike] | None = None,
     metrics: str | Sequence[str] = "default",
@@ -132,10 +133,15 @@ def evaluate(
     fail_on_findings: bool = False,
     consistency: bool | None = None,
     compare_fps: Fraction | float | None = None,
-    instances: str | Path | None = None,
+    instances: FramesLike | None = None,
     annotations: str | Path | None = None,
+    layout: str | None = None,
+    value_range: ValueRange | None = None,
+    assumed_fps: Fraction | float | None = None,
 ) -> Report:
     """Measure the quality of a video.
+
+    Each video is a path, a tensor, an array, or a list or an iterator of frames. Floats are rounded to 8 bits, as in a file.
 
     Args:
         result: the video under test; for metrics of a reference set alone, also a folder of videos.
@@ -176,6 +182,9 @@ def evaluate(
         instances: instance maps or masks of the result's frames, to check that each object keeps its look. Label maps alone do
             that too, but do not tell touching objects apart.
         annotations: instead, the folder of annotations that was written with a street.
+        layout: the order of the axes of a tensor or an array, such as "TCHW", if its shape is ambiguous.
+        value_range: the values of black and white in frames that are not uint8, such as (-1, 1). Floats in 0..1 need none.
+        assumed_fps: the frame rate of folders and of frames in memory, on which the times of findings and some scores depend.
 
     Raises:
         InputError: inputs cannot be read, or differ in length, shape or frame rate.
@@ -306,10 +315,10 @@ def _checked_strides(strides: Sequence[int]) -> tuple[int, ...]:
     return tuple(sorted({1, *strides}))
 
 
-def _label_maps(label_maps: str | Path | None, source: FramesLike | None) -> str | Path:
+def _label_maps(label_maps: FramesLike | None, source: FramesLike | None) -> FramesLike:
     if label_maps is not None:
         return label_maps
-    if isinstance(source, str | Path):
+    if isinstance(source, str | Path) or (source is not None and is_in_memory(source) and holds_ids(source)):
         return source
     raise ConfigError("`segmenter`: needs label maps to compare with", hint="use `source` LABELS or `label_maps` LABELS")
 
@@ -454,6 +463,8 @@ class _Evaluator:
             table=None if self.segmenting is None else self.segmenting.table,
             allow_trim=self.options.allow_trim,
             allow_truncated=self.options.allow_truncated,
+            arrays=self.options.arrays,
+            assumed_rate=self.options.assumed_rate,
         )
         sample = None if reference is None else VideoAgainstSet(reference, inputs.measured_rate)
         finder = Finder(inputs, self.options, self.flow_from) if self.options.inspects else None
@@ -589,7 +600,7 @@ class _Evaluator:
         with workers():  # which patches are drawn depends on every bit of the frames
             for clip in clips:
                 sample.start_clip(self.options.frame_rate or (clip.frame_rate if clip.has_clock else None))
-                frames = pixels_of(clip if are_stills else resampled(clip, self.options.frame_rate), clip.name)
+                frames = pixels_of(clip if are_stills else resampled(clip, self.options.frame_rate))
                 for pixels in progress.follow(frames, f"measuring {clip.name}", clip.num_frames):
                     sample.add(pixels)
         return sample

@@ -12,6 +12,7 @@ from vidgen.evaluation.inputs import FramesLike
 from vidgen.evaluation.networks import WeightsFile
 from vidgen.evaluation.rates import MIN_COMMON_RATE
 from vidgen.evaluation.report import CONSISTENCY, INSPECTED_SCORES, Gate
+from vidgen.media.arrays import ArrayFormat, ValueRange
 from vidgen.metrics.segmentation import InputRange, Segmenter
 
 DEFAULT_CACHE = Path("~/.cache/vidgen/flow")
@@ -30,7 +31,7 @@ class Options:
     source: FramesLike | None = None
     target: FramesLike | None = None
     reference_set: str | Path | None = None
-    label_maps: str | Path | None = None
+    label_maps: FramesLike | None = None
     styles: str | Path | None = None
     compare: Mapping[str, FramesLike] | None = None
     metrics: str | Sequence[str] = "default"
@@ -55,16 +56,20 @@ class Options:
     fail_on_findings: bool = False
     consistency: bool | None = None
     compare_fps: Fraction | float | None = None
-    instances: str | Path | None = None
+    instances: FramesLike | None = None
     annotations: str | Path | None = None
+    layout: str | None = None
+    value_range: ValueRange | None = None
+    assumed_fps: Fraction | float | None = None
 
     def __post_init__(self) -> None:
         if self.instances is not None and self.annotations is not None:
             raise ConfigError("`instances`: cannot be combined with `annotations`, which have their own instance maps")
         if self.eval_height is not None and self.eval_height < MIN_HEIGHT:
             raise ConfigError(f"`eval_height` {self.eval_height}: expected at least {MIN_HEIGHT}")
-        if self.fps is not None and not 0 < self.fps <= MAX_FRAME_RATE:
-            raise ConfigError(f"`fps` {float(self.fps):g}: expected more than 0 and at most {MAX_FRAME_RATE} frames per second")
+        for name, rate in (("fps", self.fps), ("assumed_fps", self.assumed_fps)):
+            if rate is not None and not 0 < rate <= MAX_FRAME_RATE:
+                raise ConfigError(f"`{name}` {float(rate):g}: expected more than 0 and at most {MAX_FRAME_RATE} frames per second")
         if self.compare_fps is not None and not MIN_COMMON_RATE <= self.compare_fps <= MAX_FRAME_RATE:
             raise ConfigError(f"`compare_fps`: expected {MIN_COMMON_RATE:g} to {MAX_FRAME_RATE} frames per second")
         if self.consistency is False and self._gates(CONSISTENCY):
@@ -82,6 +87,16 @@ class Options:
     def frame_rate(self) -> Fraction | None:
         """Frames per second for all inputs."""
         return None if self.fps is None else Fraction(self.fps).limit_denominator(1001)
+
+    @property
+    def assumed_rate(self) -> Fraction | None:
+        """Frames per second of the inputs that state none."""
+        return None if self.assumed_fps is None else Fraction(self.assumed_fps).limit_denominator(1001)
+
+    @property
+    def arrays(self) -> ArrayFormat:
+        """How frames in memory are read."""
+        return ArrayFormat(self.layout, self.value_range)
 
     @property
     def inspects(self) -> bool:

@@ -7,24 +7,24 @@ import logging
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, TypeAlias
 
 import numpy as np
 
 from vidgen.data.settings import FileInput, Size
 from vidgen.errors import InputError
 from vidgen.imaging import conditions
+from vidgen.media.arrays import RECOGNIZED, ArrayFormat, InMemory
 from vidgen.media.frames import FOLDER_FRAME_RATE, Frame, FrameSource, open_source
 from vidgen.media.label_restoration import open_label_maps
 from vidgen.media.labels import LabelTable
-from vidgen.media.sources import ArraySource
 
 if TYPE_CHECKING:
     from vidgen.inference.street.plan_cache import PlanCache
 
 log = logging.getLogger(__name__)
 
-Video = str | Path | np.ndarray | Sequence[np.ndarray]
+Video: TypeAlias = "str | Path | InMemory"
 """A video, folder, pattern or image, or frames in memory."""
 FRAMES = "frames"
 """The further input of a street that keeps a drive's own frames."""
@@ -65,14 +65,17 @@ class Inputs:
         return [self.main, *self.further.values()]
 
 
-def open_input(where: Any, item: FileInput, table: LabelTable | None = None, **opening: Any) -> FrameSource:
+def open_input(
+    where: Any, item: FileInput, table: LabelTable | None = None, *, arrays: ArrayFormat = RECOGNIZED, **opening: Any
+) -> FrameSource:
     """Open a file, or frames in memory; `table` has the colors that label maps are expected to have."""
     if isinstance(where, str | Path):
         if item.kind == "labels":
             return open_label_maps(where, table, **opening)
         return open_source(where, kind=item.reading, **opening)
-    frames = where[None] if isinstance(where, np.ndarray) and (where.ndim == 2 or where.shape[-1] == 3 == where.ndim) else where
-    return ArraySource(frames, name=item.name, frame_rate=opening.get("frame_rate", FOLDER_FRAME_RATE))
+    return arrays.open(
+        where, item.name, are_labels=item.reading == "labels", frame_rate=opening.get("frame_rate", FOLDER_FRAME_RATE)
+    )
 
 
 def check_further(inputs: Sequence[FileInput], main: str, named: Mapping[str, Any]) -> None:
@@ -109,13 +112,13 @@ def read_first_frames(where: str | Path, size: Size, count: int) -> tuple[np.nda
     return tuple(np.ascontiguousarray(frame.pixels[rows, columns]) for frame in itertools.islice(source, count))
 
 
-def only_frame(where: Any) -> Frame:
+def only_frame(where: Any, arrays: ArrayFormat = RECOGNIZED) -> Frame:
     """The image at `where`, or the first frame of a video there.
 
     Raises:
         InputError: there is none, or it is too small to have a style.
     """
-    frame = next(iter(open_input(where, FileInput("style", "style_picture", None))))
+    frame = next(iter(open_input(where, FileInput("style", "style_picture", None), arrays=arrays)))
     height, width = frame.pixels.shape[:2]
     if min(height, width) < _SMALLEST_STYLE:
         raise InputError(

@@ -35,6 +35,7 @@ from vidgen.inference.session import UNEDITED, Arrays, Backend, Session, WorkSiz
 from vidgen.inference.streaming import Destination, LayOut, Translated, generate, reporting, write_frames
 from vidgen.inference.street.annotation_options import AnnotationOptions
 from vidgen.inference.styles import ObjectFeatures, StyleAssignment, object_features
+from vidgen.media.arrays import UNIT_RANGE, ArrayFormat, ValueRange, is_in_memory, to_tensor
 from vidgen.media.frames import (
     FOLDER_FRAME_RATE,
     Frame,
@@ -256,12 +257,14 @@ class Model:
         inverted: bool = False,
         unedited: Video | None = None,
         keep_plans: bool = False,
+        layout: str | None = None,
+        value_range: ValueRange | None = None,
         **for_streets: Any,
     ) -> Inputs:
         """Open the inputs of a video.
 
         Args:
-            where: a video, folder, pattern or image of the model's main input; or its frames: arrays [H,W] of labels, or [H,W,3].
+            where: a video, folder, pattern or image of the model's main input; or its frames as a tensor, an array or a list.
             instances: the same for instance maps, if the model reads them; by default, each connected area of a class is an object.
             further: the same for all other inputs, by name; see `inputs`. Of those for the whole video, such as a style image,
                 the first frame is used.
@@ -271,6 +274,8 @@ class Model:
             unedited: the label maps that the input was edited from. A model that keeps its clip tells from them which frame each
                 map shows, however much was changed.
             keep_plans: has an effect only on streets.
+            layout: the order of the axes of a tensor or an array, such as "TCHW", if its shape is ambiguous.
+            value_range: the values of black and white in frames that are not uint8, such as (-1, 1). Floats in 0..1 need none.
             for_streets: see `StreetModel.open`.
 
         Raises:
@@ -279,7 +284,9 @@ class Model:
         self._refuse_street_options(**for_streets)
         first, *others = self.inputs or (FileInput("pictures", "picture", None),)
         rate = frame_rate or FOLDER_FRAME_RATE
-        main: FrameSource = open_input(where, first, self.table, start=start, end=end, frame_rate=rate)
+        arrays = ArrayFormat(layout, value_range)
+        open_part = partial(open_input, arrays=arrays, start=start, end=end)
+        main: FrameSource = open_part(where, first, self.table, frame_rate=rate)
         named = {**(further or {}), **({} if instances is None else {"instances": instances})}
         others += [item for item in self._optional_inputs if item.name in named]
         check_further((first, *others) if self.inputs else (), main.name, named)
@@ -288,16 +295,16 @@ class Model:
                 raise InputError(f"{main.name}: is read as {first.description}, which cannot be inverted")
             main = NegativeSource(main)
         opened = {
-            item.name: open_input(named[item.name], item, start=start, end=end, frame_rate=main.frame_rate)
+            item.name: open_part(named[item.name], item, frame_rate=main.frame_rate)
             for item in others
             if item.per_frame and item.name in named
         }
         if unedited is not None:
             if first.kind != "labels":
                 raise InputError(f"`unedited`: is for label maps, but this model reads {first.description}")
-            opened[UNEDITED] = open_input(unedited, first, self.table, start=start, end=end, frame_rate=rate)
+            opened[UNEDITED] = open_part(unedited, first, self.table, frame_rate=rate)
         check_partners([main, *opened.values()])
-        whole = {item.name: only_frame(named[item.name]) for item in others if not item.per_frame}
+        whole = {item.name: only_frame(named[item.name], arrays) for item in others if not item.per_frame}
         inputs = Inputs(main, opened, whole_video=whole)
         if first_frames is None:
             return inputs
@@ -480,6 +487,10 @@ class Model:
         given = {option: opening.pop(keyword) for keyword, option in _OPTION_KEYWORDS.items() if keyword in opening}
         if isinstance(video, Inputs) and opening:
             log.warning("%s: is open already, so these keywords have no effect: %s", video.main.name, ", ".join(opening))
+        arrays = ArrayFormat(opening.get("layout"), opening.get("value_range"))
+        for name, read in (("frames", arrays.pictures), ("depth", arrays.depth_maps)):
+            if is_in_memory(opening.get(name)):
+                opening[name] = read(opening[name], name)
         inputs = video if isinstance(video, Inputs) else self.open(video, **opening)
         return Translation(self, inputs, replace(options or Options(), **given))
 
@@ -542,6 +553,10 @@ class Translation:
         """uint8 [H,W,3] RGB."""
         model, lay_out = self._prepare(side_by_side=False)
         return (lay_out(frame) for frame in model.stream(self.inputs, self.options))
+
+    def to_tensor(self, layout: str = "TCHW", value_range: ValueRange = UNIT_RANGE) -> Tensor:
+        """Generate all frames, and return them as one float32 tensor: [T,3,H,W] in 0..1 by default."""
+        return to_tensor(self, layout, value_range)
 
     def _prepare(self, *, side_by_side: bool) -> tuple[Model, LayOut]:
         """Return the model for one pass over the video, and how its frames are shown."""

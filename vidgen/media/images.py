@@ -67,6 +67,8 @@ _LEAST_GAMMA, _MOST_GAMMA = 0.9, 3.0
 _MAX_FILE_BYTES = 1 << 30
 _SIXTEEN_BIT_MODES = ("I;16", "I;16L", "I;16B", "I;16N", "I")
 
+PillowImage = Image.Image
+
 GRAY_LEVELS = np.repeat(np.arange(256, dtype=np.uint8)[:, None], 3, axis=1)
 """The palette of gray images with 8 bits: each level is its own gray."""
 
@@ -201,6 +203,13 @@ def read_with_opacity(path: Path) -> tuple[np.ndarray, np.ndarray | None]:
     else:
         log_once(logging.INFO, f"{folder}: transparent parts of images are shown on white")
     return visible, to_uint8(image.alpha)
+
+
+def pixels_in_memory(image: Image.Image, *, are_labels: bool) -> np.ndarray:
+    """Return the values of a PIL image as [H,W], [H,W,3] or [H,W,4]. Label maps keep the indices of their palette."""
+    if image.mode in ("L", "F", *_SIXTEEN_BIT_MODES) or (are_labels and image.mode in ("1", "P")):
+        return np.array(image)
+    return np.array(image.convert("RGBA" if image.has_transparency_data else "RGB"))
 
 
 def read_native(path: Path, *, deep: bool = True) -> NativeImage:

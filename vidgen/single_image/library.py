@@ -11,14 +11,17 @@ from collections.abc import Iterator
 from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
+from typing import Any
 
 import numpy as np
 
 from vidgen.errors import ConfigError, InputError
 from vidgen.imaging.weather import FALLING, Weather
 from vidgen.media import images, paths, video
-from vidgen.media.frames import open_source
+from vidgen.media.arrays import ArrayFormat, InMemory, ValueRange, is_in_memory
+from vidgen.media.frames import FOLDER_FRAME_RATE, open_source
 from vidgen.media.masks import read_mask
+from vidgen.media.sources import ArraySource
 from vidgen.networks import patches
 from vidgen.single_image import training
 from vidgen.single_image.cache import run_folder
@@ -45,7 +48,7 @@ _MIN_WORKING_SIDE = 640
 
 
 def animate(
-    source: PictureLike,
+    source: PictureLike | InMemory,
     walk: Walk = DEFAULT_WALK,
     options: SingleImageOptions = DEFAULT,
     *,
@@ -57,6 +60,8 @@ def animate(
     steering: Steering = NO_STEERING,
     like: Path | str | None = None,
     weather: str | None = None,
+    layout: str | None = None,
+    value_range: ValueRange | None = None,
 ) -> Animation:
     """Animate a still image, or make a new clip from a short one.
 
@@ -70,7 +75,7 @@ def animate(
         >>> vidgen.animate("photo.jpg", loop=True).save("photo.gif")  # doctest: +SKIP
 
     Args:
-        source: an image, or the path of a video or of a folder of frames.
+        source: an image or a clip, as a path, a tensor, an array, a PIL image or a list of frames.
         walk: the motion; for a clip, only length, loop, shape and vary are used.
         loop, num_frames, motion: override those of `walk`.
         frame_rate: by default 24 for the loop of a photo, and 12 for a walk; a clip has its own, which only its loop can change.
@@ -78,6 +83,8 @@ def animate(
         steering: corrections to what moves in an image, and how; for a clip, only what moves.
         like: a clip, or the run folder of one, whose motion the image gets.
         weather: "rain" or "snow", perhaps with a strength such as "snow:0.3". The camera then stands unless it is told to move.
+        layout: the order of the axes of a tensor or an array, such as "TCHW", if its shape is ambiguous.
+        value_range: the values of black and white in frames that are not uint8, such as (-1, 1). Floats in 0..1 need none.
 
     Raises:
         InputError: the source cannot be read, or is too small or too short.
@@ -86,14 +93,25 @@ def animate(
     changes = {"loop": loop, "num_frames": num_frames, "motion": motion}
     walk = replace(walk, **{name: value for name, value in changes.items() if value is not None})  # type: ignore[arg-type]
     falling = None if weather is None else Weather.parse(weather, FALLING)
+    opened = _image_or_clip(source, ArrayFormat(layout, value_range), frame_rate)
     animation = _animate(
-        source, walk, options, steering, like, frame_rate, allow_truncated=allow_truncated, may_stand=bool(falling)
+        opened, walk, options, steering, like, frame_rate, allow_truncated=allow_truncated, may_stand=bool(falling)
     )
     return animation if falling is None else add_weather(animation, falling, options.seed)
 
 
+def _image_or_clip(source: Any, arrays: ArrayFormat, frame_rate: Fraction | float | None) -> PictureLike | ArraySource:
+    """Read what is in memory: one frame is an image, and several are a clip. A path is returned as it is."""
+    if not is_in_memory(source):
+        return source
+    frames = arrays.pictures(source, "the source", keep_alpha=True)
+    if len(frames) == 1:
+        return frames[0]
+    return arrays.open(frames, "the source", frame_rate=Fraction(frame_rate or FOLDER_FRAME_RATE).limit_denominator(1001))
+
+
 def _animate(
-    source: PictureLike,
+    source: PictureLike | ArraySource,
     walk: Walk,
     options: SingleImageOptions,
     steering: Steering,
@@ -106,12 +124,14 @@ def _animate(
     """Choose the method that suits the source and the options."""
     is_steered = steering.needs_flow or steering.chooses_regions or steering.freeze is not None
     rate = Fraction(frame_rate or 0).limit_denominator(1001)
-    if is_clip(source):
+    if isinstance(source, ArraySource) or is_clip(source):
+        name = source.name if isinstance(source, ArraySource) else str(source)
         if steering.needs_flow:
-            raise ConfigError(f"{source} is a clip; only still images take an `arrow`, `direction`, `flow`, `camera` or `depth`")
+            raise ConfigError(f"{name} is a clip; only still images take an `arrow`, `direction`, `flow`, `camera` or `depth`")
         if like is not None:
-            raise ConfigError(f"`like`: gives the motion of a clip to a photo, but {source} is a clip")
-        return animate_clip(open_source(str(source), allow_truncated=allow_truncated), walk, options, steering, rate or None)
+            raise ConfigError(f"`like`: gives the motion of a clip to a photo, but {name} is a clip")
+        clip = source if isinstance(source, ArraySource) else open_source(name, allow_truncated=allow_truncated)
+        return animate_clip(clip, walk, options, steering, rate or None)
     if walk.vary != "motion":
         raise ConfigError(f"`vary` {walk.vary}: redraws or rearranges a clip, not an image")
     image = read_image(source)

@@ -9,16 +9,20 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from fractions import Fraction
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
+from vidgen.media.arrays import UNIT_RANGE, ValueRange, to_tensor
 from vidgen.media.color import SRGB, Color, NativeImage
 from vidgen.media.sinks import open_sink, storable_color
 from vidgen.media.video import Quality
 from vidgen.single_image.budget import ScalePlan, TrainingPlan
 from vidgen.single_image.cinemagraph.motion import PhotoMotion
 from vidgen.single_image.images import size_text
+
+if TYPE_CHECKING:
+    from torch import Tensor
 
 
 @dataclass(frozen=True)
@@ -94,6 +98,13 @@ class Animation:
     pixel_aspect: Fraction = Fraction(1)
     timing: Timing | None = None
     native: NativeFrames | None = None
+
+    def __iter__(self) -> Iterator[np.ndarray]:
+        return iter(self.frames)
+
+    def to_tensor(self, layout: str = "TCHW", value_range: ValueRange = UNIT_RANGE) -> Tensor:
+        """Generate all frames, and return them as one float32 tensor: [T,3,H,W] in 0..1 by default."""
+        return to_tensor(self, layout, value_range)
 
     def save(self, path: str | Path, *, quality: Quality = "good", overwrite: bool = False) -> Path:
         """Generate the frames and write them: .mp4 .webm .mkv .gif .apng .webp, or a folder of PNG files.

@@ -111,8 +111,31 @@ def test_the_command_writes_both_maps_exactly_and_names_the_next_one(out, instan
         assert np.array_equal(ids.pixels, truth.instances)
 
 
-@pytest.mark.parametrize("wrong", ["--seconds 0", "--seconds 31536000", "--size 9x9", "-o a.mp4", "--instances a.mkv"])
+@pytest.mark.parametrize(
+    "wrong",
+    [
+        "--seconds 0",
+        "--seconds 31536000",
+        "--size 9x9",
+        "-o a.mp4",
+        "--instances a.mkv",
+        "--fov 0",
+        "--fov 180",
+        "--fov nan",
+        "--camera-height 0",
+        "--speed -1",
+        "--road junctions --speed 5",
+    ],
+)
 def test_the_command_refuses_bad_options_and_writes_nothing(wrong, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     assert main(f"data drive -o a.mkv {wrong}".split()) != 0
     assert not list(tmp_path.iterdir())
+
+
+def test_the_command_takes_a_camera_and_a_speed(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    options = "--fov 90 --camera-height 2 --speed 20"
+    assert main(f"data drive -o a.mkv --seconds 0.2 --fps 10 --size 192x96 {options}".split()) == 0
+    _, second = open_source("a.mkv", kind="labels")
+    assert np.array_equal(second.pixels, TABLE.colorize(frame_of(1, focal_length=0.5, height_m=2, speed=20).labels))

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import re
 from collections.abc import Mapping
 from fractions import Fraction
@@ -9,10 +10,11 @@ from functools import partial
 from pathlib import Path
 from typing import Annotated, Any, Literal
 
-from pydantic import AfterValidator, Field
+from pydantic import AfterValidator, Field, model_validator
 
 from vidgen import durable, progress
 from vidgen.commands.functions import call
+from vidgen.errors import ConfigError
 from vidgen.media.frames import open_sink, output_place
 from vidgen.media.places import table_path
 from vidgen.system.platforms import quoted
@@ -43,18 +45,33 @@ class GenerateDrive(Task):
     """Instance maps to write.  [default: NAME.instances.mkv beside NAME.mkv]"""
     seconds: Annotated[float, Field(gt=0, le=_MAX_SECONDS)] = 10.0
     """Length of the drive."""
-    road: Literal["town", "country", "bends", "junctions"] = "town"
-    """Kind of road. At junctions, the car waits for cross traffic."""
+    road: Literal["town", "country", "bends", "junctions", "turns", "residential", "avenue", "highway"] = "town"
+    """Kind of road. At junctions, the car waits for cross traffic. On an avenue or a highway, it changes lanes."""
     traffic: Literal["none", "light", "normal", "jam"] = "normal"
     """Density of vehicles and people."""
     side: Literal["right", "left"] = "right"
     """Side on which traffic drives."""
+    speed: Annotated[float | None, Field(ge=0, le=60)] = None
+    """Speed of the car in meters a second.  [default: that of the traffic]"""
+    fov: Annotated[float | None, Field(ge=10, le=150)] = None
+    """Horizontal field of view of the camera in degrees.  [default: about 58]"""
+    camera_height: Annotated[float, Field(ge=0.3, le=10)] = 1.35
+    """Height of the camera above the road in meters."""
     size: Annotated[Annotated[str, AfterValidator(_checked_size)], Option("WxH")] = "1024x512"
     """Frame size."""
     fps: Annotated[float, Field(ge=1, le=120)] = 25.0
     """Frame rate."""
     seed: Seed = 0
     overwrite: Overwrite = False
+
+    @model_validator(mode="after")
+    def _stops_for_cross_traffic(self) -> GenerateDrive:
+        if self.speed and self.road == "junctions" and self.traffic != "none":
+            raise ConfigError(
+                f"at a steady `speed` of {self.speed:g}, the car would run into the cross traffic of junctions",
+                hint="leave out `speed`, or choose another `road`, such as turns",
+            )
+        return self
 
     def places(self) -> list[durable.Output]:
         """Both maps, and the label table."""
@@ -67,7 +84,19 @@ class GenerateDrive(Task):
 
         width, height = map(int, self.size.split("x"))
         num_frames, rate = max(1, round(self.seconds * self.fps)), Fraction(self.fps).limit_denominator(1001)
-        frames = Drive(self.seed, self.road, self.traffic, self.side, (height, width), self.fps).frames(num_frames)
+        focal_length = Drive.focal_length if self.fov is None else 0.5 / math.tan(math.radians(self.fov) / 2)
+        generated = Drive(
+            self.seed,
+            self.road,
+            self.traffic,
+            self.side,
+            (height, width),
+            self.fps,
+            speed=self.speed,
+            height_m=self.camera_height,
+            focal_length=focal_length,
+        )
+        frames = generated.frames(num_frames)
         opened = partial(open_sink, time_base=1 / rate, frame_rate=rate, kind="labels", overwrite=self.overwrite, claim=claim)
         with opened(self.out) as labels, opened(self._instances()) as instances:
             for number, frame in enumerate(progress.follow(frames, "driving", num_frames)):

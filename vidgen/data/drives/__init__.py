@@ -17,7 +17,7 @@ import cv2
 import numpy as np
 
 from vidgen.data.drives.road_users import DENSITIES, RoadUser, RoadUsers
-from vidgen.data.drives.roads import BLOCK_M, LANE_M, LAYOUTS, Route
+from vidgen.data.drives.roads import BLOCK_M, LAYOUTS, Route
 from vidgen.data.drives.solids import TABLE, Solid, join, render
 from vidgen.errors import InputError
 from vidgen.streets.coordinates import scaling
@@ -71,11 +71,13 @@ class Drive:
     """A drive, which is the same at any size and frame rate.
 
     Attributes:
-        road: town, country, bends, or junctions, at which the car waits for cross traffic.
+        road: town, country, bends, junctions (the car waits for cross traffic), turns (other cars turn), residential,
+            avenue or highway. The last two have several lanes, and lane changes.
         traffic: none, light, normal or jam.
         side: right or left, on which traffic drives.
         size: (height, width) in pixels.
         speed: meters a second, negative in reverse, whatever the lights say; None goes with the traffic.
+            Where the car changes lanes, this is its mean speed.
         height_m, pitch, focal_length: of the camera; in radians downward, and in frame widths.
         tremble_px: see `DriveFrame.trembling`.
     """
@@ -109,7 +111,7 @@ class Drive:
             along_m = users.camera_m(number / self.fps)
             first = math.floor(along_m / BLOCK_M)
             scenery = [scenery_of(block) for block in range(first, first + _NUM_BLOCKS)]
-            camera = route.pose(along_m, LANE_M / 2, up_m=self.height_m)
+            camera = users.camera(number / self.fps, self.height_m)
             frame = self._render(scenery, users.at(number / self.fps), camera, self.pitch + _NOD * math.sin(along_m))
             yield frame.trembling(self.tremble_px, route.random_for("tremble", number)) if self.tremble_px else frame
 

@@ -14,6 +14,8 @@ from numpy.random import Generator
 from vidgen.data.drives.solids import Solid, box, circle, column, join, loft, rectangle
 
 _SIZES_M = {"car": (1.8, 1.5, 4.4), "van": (2.0, 2.3, 5.3), "truck": (2.45, 3.3, 6.8), "bus": (2.5, 3.05, 11.5)}
+_SIZE_FACTORS = (0.92, 1.08)
+_CYCLIST_FOOTPRINT_M = (0.65, 1.8)
 _VAN_SHARE = 0.1
 _TWO_STEPS_M = 1.4
 
@@ -40,7 +42,7 @@ class Body(NamedTuple):
 def vehicle(random: Generator, name: str = "car") -> Body:
     """Make a car, a truck or a bus. Each slice of a part is (height, half width, rear, front) in shares of its size."""
     is_van = name == "car" and random.random() < _VAN_SHARE
-    size_m = _SIZES_M["van" if is_van else name] * random.uniform(0.92, 1.08, 3)
+    size_m = _SIZES_M["van" if is_van else name] * random.uniform(*_SIZE_FACTORS, 3)
     if name == "car":
         rear, front, slant = (-0.5, 0.38, 0.02) if is_van else (random.choice([-0.48, -0.35]), 0.25, 0.13)
         lower = [(0.14, 0.48, -0.42, 0.42), (0.3, 0.38, -0.5, 0.5), (0.45, 0.5, -0.43, 0.42), (0.62, 0.46, -0.47, 0.3)]
@@ -57,6 +59,14 @@ def vehicle(random: Generator, name: str = "car") -> Body:
     radius_m = 0.31 if name == "car" else 0.48
     wheels = [_wheel(name, x * width_m, z * length_m, radius_m, 0.22) for x in (-0.43, 0.43) for z in (-0.3, 0.3)]
     return Body(name, join(parts + wheels))
+
+
+def max_footprint_m(name: str) -> tuple[float, float]:
+    """Return the width and the length that no car, truck, bus or rider exceeds."""
+    if name == "rider":
+        return _CYCLIST_FOOTPRINT_M
+    width_m, _, length_m = _SIZES_M["van" if name == "car" else name]
+    return width_m * max(_SIZE_FACTORS), length_m * max(_SIZE_FACTORS)
 
 
 def _wheel(name: str, x_m: float, z_m: float, radius_m: float, width_m: float) -> Solid:
@@ -121,6 +131,13 @@ def sign(random: Generator) -> Solid:
     """Make a triangular, square or round sign on its post."""
     face_m = circle(0.36, random.choice([3, 4, 12, 12]))[:, [0, 2, 1]] + (0, -2.6, 0.06)
     return join([_pole(2.6, 0.04), loft("traffic sign", [face_m])])
+
+
+def direction_sign(random: Generator) -> Solid:
+    """Make the large board of a highway on its two posts."""
+    half_m, bottom_m, top_m = random.uniform(1.2, 2), 2.0, random.uniform(4, 5.5)
+    posts = [box("pole", (x_m - 0.07, x_m + 0.07), (0, bottom_m), (-0.07, 0.07)) for x_m in (-0.7 * half_m, 0.7 * half_m)]
+    return join([*posts, box("traffic sign", (-half_m, half_m), (bottom_m, top_m), (0, 0.07))])
 
 
 def traffic_light() -> Solid:

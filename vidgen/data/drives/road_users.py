@@ -3,6 +3,8 @@
 Each lane is an endless row of platoons, one to a block. All vehicles of a lane make the same motion, each a little later than the
 one before it. Where there is cross traffic, that motion leads from one stop line to the next in a cycle of the lights.
 Source: Newell, "A Simplified Car-Following Theory: A Lower Order Model", 2002.
+
+On roads without platoons, such as those with several lanes or with turning traffic, vehicles follow a `Timetable` instead.
 """
 
 from __future__ import annotations
@@ -18,15 +20,17 @@ import numpy as np
 from vidgen.data.drives import models
 from vidgen.data.drives.models import Body
 from vidgen.data.drives.roads import BLOCK_M, CORNER_M, CURB_HEIGHT_M, LANE_M, ZEBRA_M, Route
+from vidgen.data.drives.timetable import Timetable
 from vidgen.streets.planning.pinhole import Pose
 
-_SIGHT_M = 160.0
 _CYCLE_S = 26.0
 _TRIP_S = 19.0
 """From one stop line to the next."""
 _CROSS_GREEN_S = 15.0
 """When, in a cycle, side streets and crosswalks begin to move."""
 _REACTION_S = 0.6
+_MIN_HEADWAY_S = 0.3
+"""Between the vehicles of a timetable, whose own margins about double it."""
 _MAX_QUEUE_M = 28.0
 """A longer queue would not clear a junction in time."""
 _MIN_GAP_M = 2.0
@@ -37,6 +41,8 @@ _OWN, _ONCOMING, _PARKED, _WALKING, _CROSSWALK, _CYCLING, _SIDE_STREETS = range(
 _ID_DIGITS = (32, 14, 64)
 """An id is made of a block, a stream such as `_PARKED`, and a number. Blocks that share ids are never in sight together."""
 _NUM_CACHED = 48
+_NUM_CACHED_BODIES = 256
+_PARKING_GAPS_M = (0.5, 1.5)
 
 
 class Density(NamedTuple):
@@ -70,7 +76,7 @@ class RoadUsers:
     """The traffic of a route.
 
     Args:
-        own_speed: meters a second that the camera's lane keeps, whatever the lights say.
+        own_speed: meters a second that the camera's lane keeps, whatever the lights say. With lane changes, it is the mean.
     """
 
     def __init__(self, route: Route, density: Density, own_speed: float | None) -> None:
@@ -80,26 +86,59 @@ class RoadUsers:
         self._stops = route.layout.has_cross_traffic
         self._start_m = -CORNER_M - _OWN_ROOM_M if self._stops else route.random_for("start").uniform(0, BLOCK_M)
         self._platoon = functools.lru_cache(_NUM_CACHED)(self._make_platoon)
-        self._parked = functools.lru_cache(_NUM_CACHED)(self._make_parked)
+        self._parked = functools.lru_cache(_NUM_CACHED)(
+            self._make_parked_rows if route.layout.is_residential else self._make_parked
+        )
         random = route.random_for("people")
         self._people = [models.pedestrian(random) for _ in range(8)]
         self._cyclist = models.cyclist()
+        self._body = functools.lru_cache(_NUM_CACHED_BODIES)(self._make_body)
+        self._timetable = None if route.layout.has_platoons else self._make_timetable()
+
+    def camera(self, time_s: float, height_m: float) -> Pose:
+        """Return the pose of the camera in the world."""
+        if self._timetable is None:
+            return self._route.pose(self.camera_m(time_s), LANE_M / 2, up_m=height_m)
+        along_m, aside_m, angle = map(float, self._timetable.camera(time_s))
+        return self._route.pose(along_m, aside_m, angle, height_m)
 
     def camera_m(self, time_s: float) -> float:
         """Return how far along the road the camera is."""
+        if self._timetable is not None:
+            return float(self._timetable.camera(time_s).along_m)
         return self._start_m + self._way_m(_OWN, time_s)
 
     def at(self, time_s: float) -> list[RoadUser]:
         """Return those that are in sight of the camera, or just behind it."""
         if not self._density.share:
             return []
-        near_m, far_m = self.camera_m(time_s) - 2 * CORNER_M, self.camera_m(time_s) + _SIGHT_M
-        users = [*self._on_the_road(time_s, near_m, far_m), *self._cyclists(time_s, near_m, far_m)]
+        near_m, far_m = self.camera_m(time_s) - 2 * CORNER_M, self.camera_m(time_s) + self._route.layout.sight_m
+        users = list(self._moving(time_s, near_m, far_m))
         for block in _blocks_in(near_m, far_m + CORNER_M) if self._route.layout.is_urban else ():
             users += [*self._parked(block), *self._walkers(block, time_s)]
             if self._stops:
                 users += [*self._on_the_side_street(block, time_s), *self._on_the_crosswalk(block, time_s)]
         return [user for user in users if near_m < user.pose.position_m[2] < far_m]
+
+    def _moving(self, time_s: float, near_m: float, far_m: float) -> Iterator[RoadUser]:
+        """Yield the vehicles and cyclists that travel along a stretch of the road."""
+        if self._timetable is None:
+            yield from self._on_the_road(time_s, near_m, far_m)
+            yield from self._cyclists(time_s, near_m, far_m)
+            return
+        for ring, number, name, place in self._timetable.between(time_s, near_m, far_m):
+            # These roads have no cross traffic, so the ids of its streams are free.
+            identity = _identity(ring, _SIDE_STREETS + number // _ID_DIGITS[-1], number)
+            yield RoadUser(identity, self._body(ring, number, name), self._route.pose(*map(float, place)))
+
+    def _make_timetable(self) -> Timetable:
+        density = self._density
+        gap_m = _MIN_GAP_M + _MIN_HEADWAY_S * self._route.layout.speed * density.pace
+        spacing_m = 2 * _OWN_ROOM_M + density.max_gap_m if density.share else math.inf
+        return Timetable(self._route, spacing_m, gap_m, density.pace, self._own_speed)
+
+    def _make_body(self, ring: int, number: int, name: str) -> Body:
+        return self._cyclist if name == "rider" else models.vehicle(self._route.random_for("body", ring, number), name)
 
     def _way_m(self, stream: int, time_s: float) -> float:
         """Return how far the first vehicle of each platoon has driven."""
@@ -160,7 +199,7 @@ class RoadUsers:
                 random = self._route.random_for("cyclists", block, way)
                 if random.random() < 2 * self._density.share:
                     along_m = block * BLOCK_M + shift_m - way * random.uniform(CORNER_M, BLOCK_M / 2 - CORNER_M)
-                    pose = self._route.pose(along_m, way * (LANE_M + 0.35), math.pi * (way < 0))
+                    pose = self._route.pose(along_m, way * self._route.layout.cycling_m, math.pi * (way < 0))
                     yield RoadUser(_identity(block, _CYCLING, way > 0), self._cyclist, pose)
 
     def _make_parked(self, block: int) -> list[RoadUser]:
@@ -174,6 +213,24 @@ class RoadUsers:
                 cars.append(RoadUser(_identity(block, _PARKED, number), models.vehicle(random), pose))
         return cars
 
+    def _make_parked_rows(self, block: int) -> list[RoadUser]:
+        """Return cars that stand bumper to bumper at both curbs, with a free space here and there."""
+        random = self._route.random_for("parked", block)
+        cars: list[RoadUser] = []
+        for side in (-1, 1):
+            angle = math.pi * (side < 0 and random.random() < 0.5)
+            front_m = block * BLOCK_M + ZEBRA_M
+            while True:
+                body = models.vehicle(random)
+                front_m += random.uniform(*_PARKING_GAPS_M) + body.length_m
+                if front_m > (block + 1) * BLOCK_M - ZEBRA_M:
+                    break
+                if random.random() < 2 * self._density.share:
+                    aside_m = side * (self._route.layout.curb_m - random.uniform(1, 1.25))
+                    pose = self._route.pose(front_m - body.length_m / 2, aside_m, random.normal(angle, 0.02))
+                    cars.append(RoadUser(_identity(block, _PARKED, len(cars)), body, pose))
+        return cars
+
     def _walkers(self, block: int, time_s: float) -> Iterator[RoadUser]:
         """Yield people who walk up and down the sidewalks of a block, or stand there."""
         random = self._route.random_for("walkers", block)
@@ -181,7 +238,7 @@ class RoadUsers:
         for number in range(random.binomial(16, self._density.share)):
             way_m = time_s * random.uniform(1.1, 1.6) * (random.random() < 0.85)
             past_turn_m = (random.uniform(0, 2 * length_m) + way_m) % (2 * length_m) - length_m
-            aside_m = (-1) ** number * (self._route.layout.curb_m + random.uniform(1.2, 2.8))
+            aside_m = (-1) ** number * (self._route.layout.curb_m + random.uniform(1.2, self._route.layout.sidewalk_m - 0.4))
             along_m = block * BLOCK_M + CORNER_M + abs(past_turn_m)
             pose = self._route.pose(along_m, aside_m, math.pi * (past_turn_m < 0), CURB_HEIGHT_M)
             yield RoadUser(_identity(block, _WALKING, number), self._people[number % len(self._people)], pose, way_m)

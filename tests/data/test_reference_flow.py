@@ -21,6 +21,7 @@ from vidgen.data.reference_flow import CachedFlow, FlowFiles
 from vidgen.data.sequences import find_sequences, find_table
 from vidgen.data.settings import ConditionSettings, DataSettings, LabelSettings
 from vidgen.errors import ConfigError, InputError, OutputError
+from vidgen.media.images import write_png
 from vidgen.metrics import motion
 from vidgen.training.settings import TrainSettings
 from vidgen.types import Batch, FlowEstimator, Stage
@@ -164,6 +165,15 @@ def test_frames_further_apart_are_reached_over_those_between(tmp_path: Path) -> 
     files = FlowFiles(tmp_path, {"": 4})
     assert files.between("", 3, 0, (8, 8)).unique().tolist() == [7]
     assert files.between("", 2, 1, (4, 8))[0, :, 0, 0].tolist() == [2, 1]
+
+
+def test_a_pixel_is_visible_if_no_frame_on_its_way_hides_it(tmp_path: Path) -> None:
+    for number, column in enumerate((5, 1)):
+        write_flow(tmp_path / "flow" / f"{number}.flo", torch.full((2, 8, 8), 2.0))
+        write_png(tmp_path / "masks" / f"{number}.png", np.tile(np.uint8(255) * (np.arange(8) == column), (8, 1)))
+    files = FlowFiles(tmp_path / "flow", {"": 3}, occlusion=tmp_path / "masks")
+    assert files.visibility("", 2, 0, (8, 8))[0, 0, 0].round().tolist() == [1, 0, 1, 0, 1, 1, 1, 1]
+    assert files.visibility("", 1, 0, (4, 4))[0, 0, 0].tolist() == [1, 1, 0.5, 1]
 
 
 def test_files_that_do_not_fit_the_sequences_are_refused(files: Path, root: Path) -> None:

@@ -43,6 +43,9 @@ class AugmentSettings(Settings):
     cutmix_smallest: Annotated[int, Field(ge=1)] = 32
     cutmix_largest: Annotated[int, Field(ge=1)] = 96
     """Side of those patches in pixels of the working size."""
+    label_errors: Probability = 0.0
+    """Share of the clips whose label and instance maps get the errors of a segmentation network: trembling outlines, patches of a
+    wrong class, scraps on the hood, and no lane markings. The real frames are not changed."""
 
     @model_validator(mode="after")
     def _ordered(self) -> AugmentSettings:

@@ -22,6 +22,7 @@ from flow.warp import warp
 from vidgen.data import augment
 from vidgen.data.camera_flow import CameraFlows
 from vidgen.data.conditions import ConditionBuilder, distances, sketch_layer
+from vidgen.data.label_errors import LabelErrors
 from vidgen.data.legacy.canvases import Canvases
 from vidgen.data.legacy.rough_copies import Roughness, imprecise_flow, rough_copy
 from vidgen.data.people import PeopleVariation
@@ -67,10 +68,15 @@ class Cut:
         top, bottom = (2 * edge / height - 1 for edge in (self.top, self.top + rows))
         return torch.tensor([[-right, top, -left, bottom] if self.mirrored else [left, top, right, bottom]])
 
+    def of_map(self, whole: Tensor) -> Tensor:
+        """Crop and mirror a map of a whole frame, [...,H,W], like the clip."""
+        part = whole[..., self.top : self.top + self.crop_size[0], self.left : self.left + self.crop_size[1]]
+        return part.flip(-1) if self.mirrored else part
+
     def of_flow(self, whole: Tensor) -> Tensor:
         """The flow of a whole frame, [...,2,H,W], cropped and mirrored like the clip."""
-        part = whole[..., self.top : self.top + self.crop_size[0], self.left : self.left + self.crop_size[1]]
-        return part.flip(-1) * torch.tensor([-1.0, 1.0])[:, None, None] if self.mirrored else part
+        part = self.of_map(whole)
+        return part * torch.tensor([-1.0, 1.0])[:, None, None] if self.mirrored else part
 
 
 class Clips:
@@ -297,7 +303,7 @@ class Clips:
         return pen, view, recoloring if generator.random() < condition.style.recolor else None
 
     def _clip(self, cut: Cut, primer_frames: int, *, with_flow: bool = True) -> Batch:
-        encoded = [self._builder.encode(self._layers(cut, frame)) for frame in cut.frames]
+        encoded = [self._builder.encode(layers) for layers in self._layers_of_clip(cut)]
         rows = slice(cut.top, cut.top + cut.crop_size[0])
         columns = slice(cut.left, cut.left + cut.crop_size[1])
 
@@ -351,6 +357,15 @@ class Clips:
             "frames": torch.from_numpy(pixels.normalize(canvases.transpose(0, 3, 1, 2)))[None],
             "camera_flow": torch.from_numpy(camera_flows).permute(0, 3, 1, 2).contiguous()[None],
         }
+
+    def _layers_of_clip(self, cut: Cut) -> Iterable[dict[str, np.ndarray]]:
+        """Return the layers of each time step. The maps of some training clips get a segmenter's errors."""
+        steps = (self._layers(cut, frame) for frame in cut.frames)
+        if cut.sample is None or self.table is None:
+            return steps
+        random = np.random.default_rng([self._seed, 9, cut.sample])
+        has_errors = random.random() < self.settings.augment.label_errors
+        return map(LabelErrors(self.table.names, random).apply, steps) if has_errors else steps
 
     def _layers(self, cut: Cut, frame: int) -> dict[str, np.ndarray]:
         """The layers of one time step, with any deformation; "target" is uint8 [3,H,W]."""
@@ -406,14 +421,26 @@ class Clips:
         def make() -> dict[str, np.ndarray]:
             current, previous = target[:, index], target[:, index - 1]
             flow = self._flow_into_previous(cut, index, current, previous)
-            difference = (current - warp(previous, flow)).square().sum(1)
-            confidence = (difference < CONFIDENCE_THRESHOLD).float()
+            confidence = self._true_visibility(cut, index)
+            if confidence is None:
+                difference = (current - warp(previous, flow)).square().sum(1)
+                confidence = (difference < CONFIDENCE_THRESHOLD).float()
             return {"flow": flow[0].numpy(), "confidence": confidence.numpy()}
 
         stays = cut.crop_size == cut.load_size and cut.positions is None
         key = ("flow", cut.sequence, cut.frames[index - 1], cut.frames[index], cut.mirrored, cut.load_size)
         found = self._cache.get(key, make) if stays else make()
         return torch.from_numpy(found["flow"]), torch.from_numpy(found["confidence"])
+
+    def _true_visibility(self, cut: Cut, index: int) -> Tensor | None:
+        """Return where the previous frame shows the pixels of clip frame `index`, [1,H,W], if the data have occlusion masks."""
+        if not isinstance(self._flow, FlowFiles):
+            return None
+        owner = self.sequences[cut.sequence]
+        whole = self._flow.visibility(
+            owner.name, owner.first + cut.frames[index], owner.first + cut.frames[index - 1], cut.load_size
+        )
+        return None if whole is None else cut.of_map(whole[0])
 
     def _flow_into_previous(self, cut: Cut, index: int, current: Tensor, previous: Tensor) -> Tensor:
         """Flow [1,2,H,W] of clip frame `index`; computed for the whole frame and then cropped if it can be reused."""

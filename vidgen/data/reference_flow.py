@@ -12,11 +12,13 @@ from pathlib import Path
 import numpy as np
 import torch
 from torch import Tensor
+from torch.nn import functional as F
 
 from flow.files import SUFFIXES, read_flow
-from flow.warp import compose, resize_flow
+from flow.warp import compose, resize_flow, warp
 from vidgen import durable
 from vidgen.errors import ConfigError, InputError, OutputError
+from vidgen.media import images
 from vidgen.media.paths import display, list_folder
 from vidgen.types import FlowEstimator
 
@@ -92,23 +94,29 @@ class FlowFiles:
     Args:
         root: contains a folder of flow files for each sequence, or the files themselves for a single unnamed sequence.
         num_frames: total number of frames of each sequence.
+        occlusion: like `root`, with a mask for each flow file that is not black where the earlier frame hides the pixel.
+        key: the setting that names `root`, for messages.
 
     Raises:
         ConfigError: a folder is missing or has the wrong number of files.
     """
 
-    def __init__(self, root: Path, num_frames: Mapping[str, int]) -> None:
-        self._files: dict[str, list[Path]] = {}
-        for name, count in num_frames.items():
-            folder = root / name
-            if not folder.is_dir():
-                raise ConfigError(f"train.flow.weights: {display(folder)}: expected a folder with the flow of a sequence")
-            files = [file for file in list_folder(folder) if file.suffix.lower() in SUFFIXES]
-            if len(files) != count - 1:
-                raise ConfigError(
-                    f"train.flow.weights: {display(folder)} contains {len(files)} flow files; {count} frames need {count - 1}"
-                )
-            self._files[name] = files
+    def __init__(
+        self, root: Path, num_frames: Mapping[str, int], *, occlusion: Path | None = None, key: str = "train.flow.weights"
+    ) -> None:
+        self._files = _files_of_steps(root, num_frames, key, "flow")
+        self._masks = None if occlusion is None else _files_of_steps(occlusion, num_frames, "data.occlusion", "occlusion")
+
+    def visibility(self, sequence: str, later: int, earlier: int, size: tuple[int, int]) -> Tensor | None:
+        """Return the share of each pixel of frame `later` that was visible since frame `earlier`, [1,1,H,W]; None without masks."""
+        if self._masks is None:
+            return None
+        visible = torch.ones(1, 1, *size)
+        for number in range(later, earlier, -1):
+            is_visible = images.read_image(self._masks[sequence][number - 1])[..., 0] == 0
+            step = F.interpolate(torch.from_numpy(is_visible).float()[None, None], size, mode="area")
+            visible *= step if number == later else warp(step, self.between(sequence, later, number, size))
+        return visible
 
     def between(self, sequence: str, later: int, earlier: int, size: tuple[int, int]) -> Tensor:
         """Flow of frame `later` into frame `earlier`, composed over intermediate frames, for frames of `size` (height, width);
@@ -128,3 +136,17 @@ class FlowFiles:
             flow = step if flow is None else compose(flow, step)
         assert flow is not None
         return flow
+
+
+def _files_of_steps(root: Path, num_frames: Mapping[str, int], key: str, content: str) -> dict[str, list[Path]]:
+    """List the files of each sequence, which has one for every two consecutive frames."""
+    found = {}
+    for name, count in num_frames.items():
+        folder = root / name
+        if not folder.is_dir():
+            raise ConfigError(f"{key}: {display(folder)}: expected a folder with the {content} of a sequence")
+        files = [file for file in list_folder(folder) if file.suffix.lower() in SUFFIXES]
+        if len(files) != count - 1:
+            raise ConfigError(f"{key}: {display(folder)} contains {len(files)} {content} files; {count} frames need {count - 1}")
+        found[name] = files
+    return found

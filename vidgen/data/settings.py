@@ -305,6 +305,8 @@ class SourceSettings(Settings):
     """Folder of label maps with the classes of the first source."""
     sketches: str | None = None
     """Folder of drawings."""
+    instances: str | None = None
+    """Folder of instance maps."""
 
 
 class DataSettings(Settings):
@@ -321,6 +323,11 @@ class DataSettings(Settings):
     """Without a layout: the folders that samples show, instead of the training data."""
     target: str = "images"
     """Folder (or a single file) under the root with the real images."""
+    flow: str | None = None
+    """Folder under the root with a folder of ground-truth flow for each sequence, which replaces `train.flow`. File k leads from
+    frame k+1 into frame k."""
+    occlusion: str | None = None
+    """The same for masks that are white where that flow leads to a hidden surface. By default, the frames' colors decide."""
     condition: ConditionSettings = ConditionSettings()
     """The inputs of the model; empty for generators with only noise."""
     pairs: Literal["sequences", "stills", "side_by_side"] = "sequences"
@@ -418,6 +425,12 @@ class DataSettings(Settings):
         return self.model_copy(update=alone)
 
     @model_validator(mode="after")
+    def _occlusion_of_flow(self) -> DataSettings:
+        if self.occlusion is not None and self.flow is None:
+            raise ValueError("occlusion: needs the flow that it belongs to; set flow as well")
+        return self
+
+    @model_validator(mode="after")
     def _people_of_videos(self) -> DataSettings:
         if self.people and self.pairs != "sequences":
             raise ValueError("people: only available with pairs=sequences")
@@ -473,6 +486,8 @@ def source_settings(settings: DataSettings, source: SourceSettings) -> DataSetti
         condition = condition.model_copy(update={"pictures": source.pictures})
     if source.labels is not None and condition.labels is not None:
         condition = condition.model_copy(update={"labels": condition.labels.model_copy(update={"folder": source.labels})})
+    if source.instances is not None and condition.instances is not None:
+        condition = condition.model_copy(update={"instances": source.instances})
     if source.sketches is not None:
         if condition.sketch is None:
             raise ConfigError("data.sources: has sketches, but data.condition.sketch is not set")

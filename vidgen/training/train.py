@@ -254,7 +254,7 @@ def _training_clips(
     elif data.max_kept_frames is not None and not dry_run:
         largest = (round(size[0] * data.enlarge), round(size[1] * data.enlarge))
         sequences = excerpts(sequences, largest, max_frames=data.max_kept_frames)
-    reference = None if flow is None else _reference_flow(settings.train.flow, flow, sequences)
+    reference = None if flow is None else _reference_flow(settings, flow, sequences)
     return Clips(data, sequences, table, seed=seed, size_multiple=size_multiple, flow=reference, canvases=canvases)
 
 
@@ -292,7 +292,7 @@ def problems(settings: RunSettings) -> list[VidgenError]:
         declared = translators.find(settings.model.kind).pretrained(settings.model)
         loaded = pretrained.load(declared, settings.train.pretrained)
     with _noting(found):
-        _reference_flow(settings.train.flow, _flow_engine(settings.train.flow), sequences)
+        _reference_flow(settings, _flow_engine(settings.train.flow), sequences)
     with _noting(found):
         if settings.train.init is not None:
             checkpoints.find_weights(Path(settings.train.init))
@@ -401,19 +401,27 @@ def _flow_engine(settings: FlowSettings) -> Engine:
         raise ConfigError(f"train.flow: {error}", hint=error.hint) from error
 
 
-def _reference_flow(settings: FlowSettings, engine: Engine, sequences: Sequence[ClipSequence]) -> Engine | FlowFiles:
+def _reference_flow(whole: RunSettings, engine: Engine, sequences: Sequence[ClipSequence]) -> Engine | FlowFiles:
     """The source of reference flow for training clips.
 
     Raises:
         ConfigError: flow files are missing or do not match the sequences.
     """
+    data, settings = whole.data, whole.train.flow
+    if data.flow is not None:
+        occlusion = None if data.occlusion is None else data.root / data.occlusion
+        return FlowFiles(data.root / data.flow, _lengths(sequences), occlusion=occlusion, key="data.flow")
     if settings.engine == "folder":
         if settings.weights is None:
             raise ConfigError("train.flow: engine folder needs train.flow.weights, a folder of flow files for each sequence")
-        return FlowFiles(settings.weights, {sequence.name: sequence.roles[0].count() for sequence in sequences})
+        return FlowFiles(settings.weights, _lengths(sequences))
     if settings.cache is None:
         return engine
     return CachedFlow(engine, cache_key(settings.engine, settings.weights), settings.cache)
+
+
+def _lengths(sequences: Sequence[ClipSequence]) -> dict[str, int]:
+    return {sequence.name: sequence.target.count() for sequence in sequences}
 
 
 def _pretrained(settings: RunSettings, runtime: Runtime) -> pretrained.Loaded:

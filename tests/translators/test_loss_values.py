@@ -329,6 +329,8 @@ def test_vid2vid_learns_at_the_published_rates(two_time_scales: bool) -> None:
 def test_vid2vid_weights_are_the_published_ones() -> None:
     """Supplement of the paper and the authors' options; what the original lacks is off."""
     assert vid2vid.LossWeights().model_dump() == {
+        "occlusion_weight": 1.0,
+        "unseen_share": 1.0,
         "gan_weight": 1.0,
         "temporal_gan_weight": 1.0,
         "warp_error_gan_weight": 0.0,

@@ -56,7 +56,7 @@ def _correction(flow: Tensor, before: Tensor, now: Tensor, stride: int, counted:
     start = F.avg_pool2d(flow, stride) / stride
     total = torch.zeros_like(start)
     for _ in range(_NUM_STEPS):
-        products = _normal_equations(warp_bilinear(before, start + total), now, counted)
+        products = normal_equations(warp_bilinear(before, start + total), now, counted)
         sums = down @ torch.cat([*products, total], dim=1) @ across.t()
         xx, xy, yy, x, y, so_far_x, so_far_y = sums.split(1, dim=1)
         xx, yy, x, y = xx + _CAUTION, yy + _CAUTION, x + _CAUTION * so_far_x, y + _CAUTION * so_far_y
@@ -65,7 +65,7 @@ def _correction(flow: Tensor, before: Tensor, now: Tensor, stride: int, counted:
     return F.interpolate(stride * total, scale_factor=float(stride), mode="bilinear", align_corners=False)
 
 
-def _normal_equations(moved: Tensor, now: Tensor, counted: Tensor | None) -> list[Tensor]:
+def normal_equations(moved: Tensor, now: Tensor, counted: Tensor | None = None) -> list[Tensor]:
     """The weighted products of slopes and differences at each place: five channels in all."""
     difference = moved - now
     weight = 1 / (difference.norm(dim=1, keepdim=True) + _ROBUSTNESS)

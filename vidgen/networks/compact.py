@@ -22,7 +22,7 @@ from flow.warp import bounded, in_frame, sample, warp
 from vidgen.kernels import compiler, sampling
 from vidgen.networks.alignment import correction
 from vidgen.networks.anchor import Anchor, color_likeness
-from vidgen.networks.compact_embedding import Embedding, Unembedded
+from vidgen.networks.compact_embedding import Embedding, Unembedded, condition_of
 from vidgen.networks.compact_embedding import LabelWindow as LabelWindow
 from vidgen.networks.compact_layers import MAX_REPAIR as MAX_REPAIR
 from vidgen.networks.compact_layers import (
@@ -42,7 +42,7 @@ from vidgen.networks.compact_layers import space_to_depth as space_to_depth
 from vidgen.networks.fast_convolution import convolved
 from vidgen.networks.guidance import GUIDED_FLOW_GAIN, reduced_flow, stabilized
 from vidgen.networks.layers import beside, is_plain_inference
-from vidgen.networks.sequential import Composition, FrameInputs, SequentialGenerator
+from vidgen.networks.sequential import Composition, FrameInputs, NoiseShift, SequentialGenerator
 from vidgen.networks.warps import warp_bicubic, warp_nearest
 
 ADAM_BETAS = (0.5, 0.99)
@@ -62,7 +62,7 @@ MAX_SHARPENING = 0.5
 """Largest amplification of detail finer than a 3x3 average in the warped past."""
 
 
-class _WarpedPast(NamedTuple):
+class WarpedPast(NamedTuple):
     """The past, as a frame sees it.
 
     Attributes:
@@ -119,6 +119,15 @@ def draw_noise_shift() -> tuple[int, int]:
     """A shift of the noise for one training frame, from torch's random numbers."""
     down, right = torch.randint(NOISE_SIDE, (2,)).tolist()
     return int(down), int(right)
+
+
+def tiled_noise(tile: Tensor, like: Tensor, shift: NoiseShift) -> Tensor:
+    """Shift a tile [C,NOISE_SIDE,NOISE_SIDE], and repeat it to the size of `like` [N,...,h,w]; [N,C,h,w]."""
+    rows, columns = (
+        (torch.arange(length, device=tile.device) + (NOISE_SIDE - offset % NOISE_SIDE)) % NOISE_SIDE
+        for length, offset in zip(like.shape[-2:], shift, strict=True)
+    )
+    return tile.index_select(1, rows).index_select(2, columns).to(like.dtype).expand(len(like), -1, -1, -1)
 
 
 class CompactGenerator(SequentialGenerator):
@@ -259,9 +268,8 @@ class CompactGenerator(SequentialGenerator):
 
     def compose(self, inputs: FrameInputs) -> Composition:
         window = inputs.window
-        extras = window.extras.flatten(1, 2) if self.num_extras else None
         return self(
-            LabelWindow(window.labels.long(), extras) if window.has_ids else window.planes.flatten(1, 2),
+            condition_of(window),
             inputs.past,
             raw_only=inputs.raw_only,
             foreground_mask=window.foreground_mask(),
@@ -282,7 +290,7 @@ class CompactGenerator(SequentialGenerator):
         foreground_mask: Tensor | None = None,
         coarse: Composition | None = None,
         anchor: Anchor | None = None,
-        noise_shift: tuple[int, int] = (0, 0),
+        noise_shift: NoiseShift = (0, 0),
         place: Tensor | None = None,
         still: Tensor | None = None,
         with_features: bool = True,
@@ -312,18 +320,22 @@ class CompactGenerator(SequentialGenerator):
         if past is not None and self.num_past_frames:
             prior = self._warp_past(condition, past, raw_only, anchor, place, still, camera_flow)
         drawn = self._draw(condition, present, prior, noise_shift, place, with_features)
-        frame = raw = drawn.raw
+        frame = drawn.raw
         flow = warped = mask = after = None
         if prior is not None and prior.flow is not None:
             flow, warped = prior.flow, prior.frame
             frame, mask, after = self._blend(drawn, prior, raw_only)
-        if self.use_foreground:
-            assert foreground_mask is not None
-            foreground, _ = self.foreground_tail(drawn.features, drawn.modulations, drawn.pixels, None)
-            frame = foreground * foreground_mask + frame * (1 - foreground_mask)
-            raw = foreground * foreground_mask + raw * (1 - foreground_mask)
+        frame, raw = self._add_foreground(drawn, frame, foreground_mask)
         features = drawn.features.start if with_features else drawn.features.start[:, :0]
         return Composition(frame, raw, flow, mask, features, anchor=after, warped=warped)
+
+    def _add_foreground(self, drawn: _Drawn, frame: Tensor, mask: Tensor | None) -> tuple[Tensor, Tensor]:
+        """Lay the foreground branch's pixels over the blended and the raw frame."""
+        if not self.use_foreground:
+            return frame, drawn.raw
+        assert mask is not None
+        foreground, _ = self.foreground_tail(drawn.features, drawn.modulations, drawn.pixels, None)
+        return foreground * mask + frame * (1 - mask), foreground * mask + drawn.raw * (1 - mask)
 
     def _warp_past(
         self,
@@ -334,18 +346,18 @@ class CompactGenerator(SequentialGenerator):
         place: Tensor | None,
         still: Tensor | None,
         camera_flow: Tensor | None,
-    ) -> _WarpedPast:
+    ) -> WarpedPast:
         """Warp the visible parts of the previous frame to their present positions."""
         known = torch.ones_like(past[:, :1]) if raw_only is None else (~raw_only).to(past).expand(-1, 1, *past.shape[-2:])
         previous = past[:, -3:].float()
         if not self.use_flow:
-            return _WarpedPast(previous, _with_known(previous, known))
+            return WarpedPast(previous, with_known(previous, known))
         if raw_only is not None and is_plain_inference() and raw_only.all():
             # Nothing of the past would be used, and a single image is a quarter faster without it.
             empty = Anchor.none(previous)
-            return _WarpedPast(
+            return WarpedPast(
                 previous,
-                _with_known(previous, known),
+                with_known(previous, known),
                 empty.flow,
                 empty.known,
                 empty.known,
@@ -372,7 +384,7 @@ class CompactGenerator(SequentialGenerator):
         if anchor is not None and self.past_enlargement is not None:
             crisp = torch.exp(-anchor.enlargement / math.log(self.past_enlargement))
             known = known * crisp
-        return _WarpedPast(warped, _with_known(warped, known), flow, logit, confidence, crisp, anchor)
+        return WarpedPast(warped, with_known(warped, known), flow, logit, confidence, crisp, anchor)
 
     def _learned_motion(
         self, window: Tensor, past: Tensor, place: Tensor | None, still: Tensor | None
@@ -409,8 +421,8 @@ class CompactGenerator(SequentialGenerator):
         self,
         condition: Tensor | LabelWindow,
         present: Tensor | Unembedded,
-        prior: _WarpedPast | None,
-        noise_shift: tuple[int, int],
+        prior: WarpedPast | None,
+        noise_shift: NoiseShift,
         place: Tensor | None,
         with_features: bool,
     ) -> _Drawn:
@@ -437,7 +449,7 @@ class CompactGenerator(SequentialGenerator):
         raw, repair = self.tail(features, modulations, pixels, hints[0] if hints else None)
         return _Drawn(raw, repair, features, modulations, pixels)
 
-    def _blend(self, drawn: _Drawn, prior: _WarpedPast, raw_only: Tensor | None) -> tuple[Tensor, Tensor, Anchor | None]:
+    def _blend(self, drawn: _Drawn, prior: WarpedPast, raw_only: Tensor | None) -> tuple[Tensor, Tensor, Anchor | None]:
         """The frame: the past where it can be trusted, and what is drawn elsewhere. Then the drawn share, and the next anchor."""
         confidence, logit, anchor = prior.confidence, prior.logit, prior.anchor
         assert confidence is not None
@@ -457,22 +469,20 @@ class CompactGenerator(SequentialGenerator):
             anchor = anchor._replace(enlargement=anchor.enlargement * (1 - mask.detach()))
         return drawn.raw * mask + past * (1 - mask), mask, anchor
 
-    def _noise(self, like: Tensor, level: int, shift: tuple[int, int], traveled: Tensor | None = None) -> Tensor:
+    def _noise(self, like: Tensor, level: int, shift: NoiseShift, traveled: Tensor | None = None) -> Tensor:
         """The level's noise, repeated to the size of `like` [N,...,h,w], and warped along the flow `traveled`."""
-        height, width = like.shape[-2:]
-        tile = self.noise[level].roll(shift, dims=(1, 2))
-        rows, columns = (torch.arange(length, device=tile.device) % NOISE_SIDE for length in (height, width))
-        if traveled is not None:
-            traveled = F.avg_pool2d(traveled, 2**level) / 2**level if level else traveled
-            if compiler.suit(traveled, tile):
-                return sampling.noise(tile, traveled).to(like.dtype)
-            across, down = traveled.unbind(1)
-            return _noise_at(tile, torch.stack([columns + across, rows[:, None] + down], dim=1)).to(like.dtype)
-        tiled = tile.index_select(1, rows).index_select(2, columns).unsqueeze(0)
-        return tiled.to(like.dtype).expand(len(like), -1, -1, -1)
+        if traveled is None:
+            return tiled_noise(self.noise[level], like, shift)
+        tile = self.noise[level].roll([int(part) for part in shift], dims=(1, 2))
+        traveled = F.avg_pool2d(traveled, 2**level) / 2**level if level else traveled
+        if compiler.suit(traveled, tile):
+            return sampling.noise(tile, traveled).to(like.dtype)
+        rows, columns = (torch.arange(length, device=tile.device) % NOISE_SIDE for length in like.shape[-2:])
+        across, down = traveled.unbind(1)
+        return _noise_at(tile, torch.stack([columns + across, rows[:, None] + down], dim=1)).to(like.dtype)
 
     def _modulations(
-        self, present: Tensor | Unembedded, noise_shift: tuple[int, int], place: Tensor | None, traveled: Tensor | None
+        self, present: Tensor | Unembedded, noise_shift: NoiseShift, place: Tensor | None, traveled: Tensor | None
     ) -> list[Tensor]:
         """Features of the condition at 1/2, 1/4, ..., [N,modulation_channels,h,w] each."""
         result = []
@@ -539,7 +549,7 @@ def _noise_at(tile: Tensor, places: Tensor) -> Tensor:
     return sample(wrapped, bounded(places.mul_(2 / NOISE_SIDE).sub_(1)).permute(0, 2, 3, 1), "bilinear")
 
 
-def _with_known(frame: Tensor, known: Tensor) -> Tensor:
+def with_known(frame: Tensor, known: Tensor) -> Tensor:
     """A frame [N,3,H,W] where it is known [N,1,H,W], beside how far it is."""
     both = torch.cat([frame * known, known], dim=1)
     return both if is_plain_inference() else both.to(memory_format=torch.channels_last)

@@ -107,7 +107,7 @@ class Decoder(nn.Module):
             assert isinstance(blocks, nn.ModuleList)
             if place:
                 narrow = x.narrowed(self.narrow[place - 1])
-                x = Sum(_doubled(narrow) if doubles_last or blocks or level != self.levels[-1] else narrow)
+                x = Sum(enlarged(narrow) if doubles_last or blocks or level != self.levels[-1] else narrow)
             for block in blocks:
                 x = block(x.total(), modulations[level - 1])
         return x
@@ -134,9 +134,9 @@ class Tail(nn.Module):
     ) -> tuple[Tensor, Tensor]:
         """An image, and fine detail to add to another one. `pixels` are seen at full size; `hint` is added at half size."""
         if self.has_levels:
-            features = self.decoder(Sum(_doubled(features.narrowed(self.narrow))), modulations)
+            features = self.decoder(Sum(enlarged(features.narrowed(self.narrow))), modulations)
         x = features.total() if hint is None else features.total() + hint
-        x = _doubled(self.last(F.leaky_relu(x, SLOPE)))
+        x = enlarged(self.last(F.leaky_relu(x, SLOPE)))
         x = convolved(self.full, beside(x, *pixels), slope=SLOPE)
         raw, repair = torch.tanh(self.head(x).float()).chunk(2, dim=1)
         return raw, _detail(MAX_REPAIR * repair)
@@ -168,7 +168,7 @@ class LeanTail(nn.Module):
             decoded = self.decoder(features, modulations).total()
             x = convolved(self.read, beside(present, *further), plus=decoded, slope=SLOPE)
         x = convolved(self.mix, x, slope=SLOPE)
-        return _pixels_of(self.head(x).float()), None
+        return pixels_of(self.head(x).float()), None
 
 
 class Hint(nn.Module):
@@ -213,14 +213,13 @@ class FlowBranch(nn.Module):
             x = x + block(x)
         for layer, skip in zip(self.up, (middle, fine), strict=True):
             x = convolved(layer, F.interpolate(x, size=skip.shape[-2:], mode="nearest"), plus=skip, slope=SLOPE)
-        result = F.interpolate(
-            planar(self.head(x).float()), scale_factor=float(self.stride * self.reduction), mode="bilinear", align_corners=False
-        )
+        result = enlarged(planar(self.head(x).float()), self.stride * self.reduction)
         return result[:, :2] * FLOW_SCALE, result[:, 2:3], result[:, 3:]
 
 
-def _doubled(x: Tensor) -> Tensor:
-    return F.interpolate(x, scale_factor=2.0, mode="bilinear", align_corners=False)
+def enlarged(x: Tensor, factor: int = 2) -> Tensor:
+    """Enlarge [N,C,H,W] by bilinear interpolation."""
+    return F.interpolate(x, scale_factor=float(factor), mode="bilinear", align_corners=False)
 
 
 def _plain_block(channels: int) -> list[nn.Module]:
@@ -228,7 +227,7 @@ def _plain_block(channels: int) -> list[nn.Module]:
     return [nn.LeakyReLU(SLOPE), first, nn.LeakyReLU(SLOPE), second]
 
 
-def _pixels_of(head: Tensor) -> Tensor:
+def pixels_of(head: Tensor) -> Tensor:
     """The output of a lean tail [N,12,h,w] -> [N,3,2h,2w] in -1..1."""
     if is_plain_inference():  # one copy instead of two, and the sigmoid is three times as fast
         return rearrange(head, "n (c a b) h w -> n c (h a) (w b)", a=2, b=2).mul_(2 * _HEAD_GAIN).sigmoid_().mul_(2).sub_(1)

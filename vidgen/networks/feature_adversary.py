@@ -23,6 +23,7 @@ from vidgen.networks.feature_discriminators import (
     segmentation_adversarial,
     shift,
     texture_loss,
+    weighted_feature_loss,
 )
 from vidgen.networks.feature_maps import FEATURE_MAPS, LITE0, FeatureNetwork
 from vidgen.networks.losses import accuracy
@@ -67,6 +68,7 @@ class _Compared:
     condition: Tensor
     num_frames: int
     """Consecutive frames of each clip."""
+    pixel_weights: Tensor | None = None
 
     def detach(self) -> _Compared:
         """The same without gradients to the generator."""
@@ -87,6 +89,7 @@ class FeatureAdversary(nn.Module):
         num_labels: classes, whose ids are the first channel of a condition; a segmentation discriminator predicts them.
         head_strides: strides of the features with a discriminator head.
         max_shift: largest random shift in pixels per update, equal for both; it keeps strided features from imprinting their grid.
+        crop: (height, width) of the random part of larger frames that the backbone sees.
 
     Buffers:
         calibrated: whether the statistics of the training frames are known.
@@ -104,10 +107,12 @@ class FeatureAdversary(nn.Module):
         num_labels: int = 0,
         head_strides: tuple[int, ...] = (4, 8),
         max_shift: int = 8,
+        crop: tuple[int, int] | None = None,
     ) -> None:
         super().__init__()
         self.weights, self.max_shift, self.num_labels = weights, max_shift, num_labels
         self.network = network
+        self.crop = crop
         self._shapes = FEATURE_MAPS[network]
         self._num_likeness_maps = self._shapes.count_to(_LIKENESS_STRIDE)
         self.statistics = FeatureStatistics(self._shapes.channels)
@@ -147,6 +152,7 @@ class FeatureAdversary(nn.Module):
         *,
         factor: float = 1.0,
         num_alike: int | None = None,
+        pixel_weights: Tensor | None = None,
     ) -> Losses:
         """Losses of the generator.
 
@@ -156,16 +162,21 @@ class FeatureAdversary(nn.Module):
             output: its extras pass the features to the discriminator's losses; pairs are taken from its clips.
             factor: for the adversarial loss.
             num_alike: number of leading frames that should match the real ones; the others are only for the discriminator.
+            pixel_weights: [N,1,H,W], how much each pixel counts in the feature loss.
         """
         plays = factor > 0 and self.discriminates(output.frames.shape[1])
         num_maps = self._num_critic_maps if plays else self._num_likeness_maps
-        compared = self._compare(fake, real, condition, output, backbone, num_maps)
+        compared = self._compare(fake, real, condition, output, backbone, num_maps, pixel_weights)
         output.extras[_KEY] = compared.detach()
         features, truth = ([values[:num_alike] for values in side] for side in (compared.fake.features, compared.real.features))
         losses: Losses = {}
         if self.weights.likeness:
             maps = slice(0, self._num_likeness_maps)
-            losses["feature"] = self.weights.likeness * feature_loss(features[maps], truth[maps])
+            if compared.pixel_weights is None:
+                difference = feature_loss(features[maps], truth[maps])
+            else:
+                difference = weighted_feature_loss(features[maps], truth[maps], compared.pixel_weights[:num_alike])
+            losses["feature"] = self.weights.likeness * difference
         if self.weights.texture:
             maps = slice(0, self._shapes.count_to(_TEXTURE_STRIDE))
             losses["texture"] = self.weights.texture * texture_loss(features[maps], truth[maps])
@@ -249,15 +260,34 @@ class FeatureAdversary(nn.Module):
         return self._maps.stop if on_features else self._num_likeness_maps
 
     def _compare(
-        self, fake: Tensor, real: Tensor, condition: Tensor, output: Output, backbone: nn.Module, num_maps: int
+        self,
+        fake: Tensor,
+        real: Tensor,
+        condition: Tensor,
+        output: Output,
+        backbone: nn.Module,
+        num_maps: int,
+        pixel_weights: Tensor | None = None,
     ) -> _Compared:
         variation = Variation.draw(len(fake), torch.default_generator, max_shift=self.max_shift)
-        seen_fake, seen_real = variation(fake.float()), variation(real.float())
+        part = self._draw_crop(fake)
+        seen_fake, seen_real = variation(fake[part].float()), variation(real[part].float())
         with torch.no_grad():
             truth = self.statistics(backbone(seen_real, num_maps))
         features = self.statistics(backbone(seen_fake, num_maps))
-        moved = shift(condition, variation.down, variation.right)
-        return _Compared(_Side(seen_fake, features), _Side(seen_real, truth), moved, output.frames.shape[1])
+        moved = shift(condition[part], variation.down, variation.right)
+        if pixel_weights is not None:
+            pixel_weights = shift(pixel_weights[part], variation.down, variation.right)
+        return _Compared(_Side(seen_fake, features), _Side(seen_real, truth), moved, output.frames.shape[1], pixel_weights)
+
+    def _draw_crop(self, frames: Tensor) -> tuple[slice, ...]:
+        """Return the index of a random crop of frames [N,C,H,W]. Crops that stick out are pushed back, so edges are seen too."""
+        index = [slice(None), slice(None)]
+        for length, side in zip(frames.shape[-2:], self.crop or (), strict=False):
+            center = int(torch.randint(length, ()))
+            start = max(0, min(center - side // 2, length - side))
+            index.append(slice(start, start + side))
+        return tuple(index)
 
     @property
     def heads(self) -> tuple[nn.Module, ...]:

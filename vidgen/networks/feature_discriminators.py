@@ -24,7 +24,7 @@ from torch.nn.utils.parametrizations import spectral_norm
 
 from vidgen.networks.compact_layers import space_to_depth
 from vidgen.networks.encoding import tile_averages
-from vidgen.networks.layers import beside
+from vidgen.networks.layers import beside, pooled_to
 
 Features = list[Tensor]
 """Feature maps of a batch of frames, [N,C,h,w] each, shallow to deep."""
@@ -79,6 +79,12 @@ def feature_loss(fake: Features, real: Features, weights: Sequence[float] | None
     chosen = list(weights) if weights is not None else [1.0] * len(fake)
     terms = [weight * F.l1_loss(a, b.detach()) for weight, a, b in zip(chosen, fake, real, strict=False) if weight]
     return torch.stack(terms).sum() / sum(chosen)
+
+
+def weighted_feature_loss(fake: Features, real: Features, pixel_weights: Tensor) -> Tensor:
+    """Compute `feature_loss` with a weight for each pixel of the frames, [N,1,H,W]."""
+    errors = [(ours - true.detach()).abs().mean(1, keepdim=True) for ours, true in zip(fake, real, strict=True)]
+    return torch.stack([(error * pooled_to(pixel_weights, (error.shape[2], error.shape[3]))).mean() for error in errors]).mean()
 
 
 def texture_loss(fake: Features, real: Features, window: int = 8) -> Tensor:

@@ -9,11 +9,30 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from dataclasses import dataclass, replace
+from typing import NamedTuple
 
 import torch
 from torch import Tensor, nn
+from torch.nn import functional as F
 
 from vidgen.networks.anchor import Anchor
+
+NoiseShift = tuple[int | Tensor, int | Tensor]
+"""How far a generator's noise is moved down and to the right. Exported graphs compute it from their frame counter."""
+
+
+class Motion(NamedTuple):
+    """A flow branch's prediction: the flow [N,2,H,W], and the logit [N,1,H,W] for whether the previous frame showed a pixel."""
+
+    flow: Tensor
+    visibility_logit: Tensor
+
+
+class Forcing(NamedTuple):
+    """A reference flow [N,2,H,W] at full size, and the training samples, bool [N,1,1,1], in which it replaces the learned one."""
+
+    flow: Tensor
+    applies: Tensor
 
 
 @dataclass(frozen=True)
@@ -27,6 +46,7 @@ class Composition:
         image_features, flow_features, foreground_features: for the next finer scale.
         anchor: source of pixels for the next frame of the compact generator.
         warped: [N,3,H,W], the previous frame, moved along the flow.
+        motion: the prediction with its gradients, if `flow` is detached or forced.
     """
 
     frame: Tensor
@@ -38,6 +58,7 @@ class Composition:
     foreground_features: Tensor | None = None
     anchor: Anchor | None = None
     warped: Tensor | None = None
+    motion: Motion | None = None
 
 
 @dataclass(frozen=True)
@@ -70,6 +91,15 @@ class ConditionWindow:
         """Return the window with every so many rows and columns."""
         return replace(self, planes=self.planes[..., ::stride, ::stride])
 
+    def halved(self) -> ConditionWindow:
+        """Return a window of label ids and instance edges as if its maps had been read at half the size."""
+        ids = self.planes[:, :, :1, 1::2, 1::2]
+        if not self.extras.shape[2]:
+            return replace(self, planes=ids)
+        # Edges mark one pixel on each side of an outline at any size, so they are widened first.
+        edges = F.max_pool2d(F.pad(self.extras.flatten(1, 2), (0, 1, 0, 1)), 3, 2)
+        return replace(self, planes=torch.cat([ids, edges.unsqueeze(2)], dim=2))
+
     def foreground_mask(self, time: int = -1) -> Tensor | None:
         """Return 1 on the foreground classes of one frame, [N,1,H,W]; None if there are no such classes."""
         if not self.foreground_labels:
@@ -97,6 +127,7 @@ class FrameInputs:
         anchor: that of the previous frame's composition.
         still: [N,2,H,W], 1 where the last two conditions show what moves only with the camera.
         place, noise_shift: of a training clip; see `CompactGenerator.forward`. A shift of None asks for a random one.
+        forcing: the reference flow of a training clip, for generators that can follow it.
     """
 
     window: ConditionWindow
@@ -108,8 +139,9 @@ class FrameInputs:
     anchor: Anchor | None = None
     still: Tensor | None = None
     place: Tensor | None = None
-    noise_shift: tuple[int, int] | None = (0, 0)
+    noise_shift: NoiseShift | None = (0, 0)
     surfaces: Tensor | None = None
+    forcing: Forcing | None = None
 
 
 class SequentialGenerator(nn.Module, ABC):

@@ -23,6 +23,8 @@ from vidgen.networks import compact, composite, discriminators
 from vidgen.networks.anchor import Anchor
 from vidgen.networks.class_discriminator import ClassDiscriminator
 from vidgen.networks.compact import CompactGenerator, default_blocks, default_widths, draw_noise_shift
+from vidgen.networks.compact_driving import DrivingGenerator
+from vidgen.networks.compact_local import LocalCompactGenerator
 from vidgen.networks.composite import CompositeGenerator, LocalCompositeGenerator
 from vidgen.networks.discriminators import MultiscaleDiscriminator
 from vidgen.networks.encoding import encode, fold_time
@@ -31,10 +33,11 @@ from vidgen.networks.explanation import explain_frame
 from vidgen.networks.layers import initialize, is_plain_inference, pyramid
 from vidgen.networks.legacy.canvas_generator import CanvasGenerator
 from vidgen.networks.references import KeptFootage, ReferenceFrames
-from vidgen.networks.sequential import Composition, ConditionWindow, FrameInputs, SequentialGenerator
+from vidgen.networks.sequential import Composition, ConditionWindow, FrameInputs, Motion, SequentialGenerator
 from vidgen.networks.warp_error_discriminator import NUM_FRAMES, WarpErrorDiscriminator
 from vidgen.translators.base import Networks, Translator
 from vidgen.translators.losses.vid2vid import VideoLosses, temporal_windows, unpaired, warp_errors
+from vidgen.translators.losses.vid2vid.forcing import RealSurfaces
 from vidgen.translators.settings import feature_adversary, feature_phases
 from vidgen.translators.settings.vid2vid import (
     Config,
@@ -71,6 +74,8 @@ RENAMES = {"generator": composite.rename_original, "discriminator": discriminato
 _BETAS = (0.0, 0.99)
 """Adam's betas for the discriminators that the original does not have."""
 _WARP_ERROR_OPTIMIZER = OptimizerSettings(learning_rate_scale=2.0, betas=_BETAS)
+_NOISE_STEP = (23, 37)
+"""Places by which the noise of a drive moves in each frame. Noise that stood still would leave streaks on what passes under it."""
 
 
 @dataclass(frozen=True)
@@ -84,6 +89,8 @@ class Vid2VidCarry:
         history: [B,P,3,H,W], generated frames (detached) that temporal discriminators may still need.
         anchor: what the compact generator fetches known surfaces from; none before the first frame.
         noise_shift: of a training clip whose noise moves with its surfaces.
+        real_surfaces: [B,1,H,W], where the last frame of a training clip descends from a real one.
+        flows: [B,P,2,H,W], along which a drive's `history` was warped.
     """
 
     condition: Tensor
@@ -92,6 +99,8 @@ class Vid2VidCarry:
     history: Tensor | None
     anchor: Anchor | None = None
     noise_shift: tuple[int, int] | None = None
+    real_surfaces: Tensor | None = None
+    flows: Tensor | None = None
 
     def detach(self) -> Vid2VidCarry:
         return Vid2VidCarry(
@@ -101,6 +110,8 @@ class Vid2VidCarry:
             None if self.history is None else self.history.detach(),
             None if self.anchor is None else self.anchor.detach(),
             self.noise_shift,
+            self.real_surfaces,
+            self.flows,
         )
 
 
@@ -113,6 +124,7 @@ class _Training:
     fresh: Tensor | None
     place: Tensor | None
     noise_shift: tuple[int, int] | None = None
+    real_surfaces: RealSurfaces | None = None
 
     def vary(self, inputs: FrameInputs, *, is_first: bool) -> FrameInputs:
         """Add the place and noise of the clip, and hide the past: of all samples early in training, and later of some."""
@@ -122,7 +134,8 @@ class _Training:
         elif self.past.dropout > 0 and not is_first:
             dropped = torch.rand(len(planes), 1, 1, 1, device=planes.device) < self.past.dropout
             raw_only = dropped if raw_only is None else raw_only | dropped
-        return replace(inputs, raw_only=raw_only, place=self.place, noise_shift=self.noise_shift)
+        forcing = None if self.real_surfaces is None else self.real_surfaces.advance(raw_only)
+        return replace(inputs, raw_only=raw_only, place=self.place, noise_shift=self.noise_shift, forcing=forcing)
 
 
 class Vid2Vid(Translator[Vid2VidCarry]):
@@ -168,7 +181,7 @@ class Vid2Vid(Translator[Vid2VidCarry]):
         if shape.kind != "published":  # these and the discriminator on features begin with weights of their own
             generator = _light_generator(config)
             self.generator.append(generator)
-            self.size_multiple = generator.size_multiple
+            self.size_multiple = generator.size_multiple * 2 ** (shape.num_scales - 1)
         self.library = KeptFootage(0) if shape.reads_canvas else None
         self.references = ReferenceFrames(config.num_labels) if shape.num_references else None
         self.footage = KeptFootage(shape.num_footage_frames) if shape.num_footage_frames else None
@@ -178,6 +191,11 @@ class Vid2Vid(Translator[Vid2VidCarry]):
         if config.features and not paired:
             self.class_discriminator = ClassDiscriminator(config.num_labels, config.features.network)
         self.warp_error_discriminator = WarpErrorDiscriminator() if config.losses.warp_error_gan_weight else None
+        if isinstance(coarse := self.generator[0], DrivingGenerator) and shape.num_scales > 1:
+            feature_channels = coarse.hint_to_trunk.out_channels
+            self.generator.append(
+                LocalCompactGenerator(config.num_labels, coarse.num_extras, config.num_input_frames, feature_channels)
+            )
         self.needs_flow = self.num_past_frames > 0 or self._reach > 0
 
     @property
@@ -238,7 +256,7 @@ class Vid2Vid(Translator[Vid2VidCarry]):
         past = [state[f"generated_{scale}"] for scale in range(self.num_active_scales)]
         anchor = Anchor(*(state[f"anchor_{name}"] for name in Anchor._fields)) if self._has_anchor else None
         seen = self._window(self._encode_for_generator(Condition(**window)))
-        inputs = _frame_inputs(seen, condition, 0, begins, anchor)
+        inputs = self._with_noise_of(state["num_frames"], _frame_inputs(seen, condition, 0, begins, anchor))
         generated, past = self._advance(inputs, past, begins, len(past))
         if generated.anchor is not None:
             after |= {f"anchor_{name}": part for name, part in generated.anchor._asdict().items()}
@@ -250,10 +268,18 @@ class Vid2Vid(Translator[Vid2VidCarry]):
         shift = None if carry is None else carry.noise_shift
         if shift is None and self.config.generator.moving_noise:
             shift = draw_noise_shift()
-        training = _Training(step.stage, self.config.past, self._draw_fresh(batch), place, shift)
+        real = RealSurfaces(batch, None if carry is None else carry.real_surfaces) if self.config.past.teacher_forcing else None
+        training = _Training(step.stage, self.config.past, self._draw_fresh(batch), place, shift, real)
         output, after = self._generate(batch.window_condition, carry, step.stage.num_active_scales, training)
         if training.fresh is not None:
             output.extras["fresh"] = training.fresh
+        if real is not None:
+            output.extras["real_surfaces"] = _along_time(real.masks)
+            after = replace(after, real_surfaces=real.shown)
+        if self.config.generator.ego_motion and output.flow is not None:
+            earlier = [] if carry is None or carry.flows is None else [carry.flows]
+            output.extras["followed_flows"] = flows = torch.cat([*earlier, output.flow], dim=1)
+            after = replace(after, flows=flows[:, -NUM_FRAMES:])
         frames = output.frames.detach()
         history = frames if output.history is None else torch.cat([output.history, frames], dim=1)
         return output, replace(after, history=history[:, -self._reach :] if self._reach else None, noise_shift=shift)
@@ -293,7 +319,7 @@ class Vid2Vid(Translator[Vid2VidCarry]):
             if past:
                 previous.append(past[-1][:, -1].detach())
             window = self._window(conditions[:, time : time + self.num_past_frames + 1])
-            inputs = _frame_inputs(window, condition, time, begins, anchor)
+            inputs = self._with_noise_of(carry.num_frames + time, _frame_inputs(window, condition, time, begins, anchor))
             if training is not None:
                 inputs = training.vary(inputs, is_first=carry.num_frames + time == 0)
             generated, past = self._advance(inputs, past, begins, num_scales, training)
@@ -309,6 +335,8 @@ class Vid2Vid(Translator[Vid2VidCarry]):
             history=carry.history,
             warped=_stacked([step.warped for step in compositions]),
         )
+        if training is not None and (motions := [step.motion for step in compositions if step.motion is not None]):
+            output.extras["motion"] = Motion(*(fold_time(_along_time(list(parts))) for parts in zip(*motions, strict=True)))
         latest = encoded if encoded.shape[1] >= self.num_past_frames else conditions  # a view keeps all of its tensor in memory
         kept = latest[:, latest.shape[1] - self.num_past_frames :]
         return output, Vid2VidCarry(kept, tuple(past), carry.num_frames + len(compositions), carry.history, anchor)
@@ -336,9 +364,17 @@ class Vid2Vid(Translator[Vid2VidCarry]):
             before = _with_noise(shown[scale], training).flatten(1, 2) if shown else None
             coarse = generated[-1] if generated else None
             learning = (parameter.requires_grad for parameter in network.parameters())
-            with torch.set_grad_enabled(torch.is_grad_enabled() and (coarse is not None or any(learning))):
+            needs_gradients = coarse is not None or inputs.window.planes.requires_grad or any(learning)
+            with torch.set_grad_enabled(torch.is_grad_enabled() and needs_gradients):
                 generated.append(network.compose(replace(inputs, past=before, coarse=coarse, num_halvings=num_scales - 1 - scale)))
         return generated[-1], [self._append(frames, generated[scale].frame, begins) for scale, frames in enumerate(past)]
+
+    def _with_noise_of(self, frame_number: int | Tensor, inputs: FrameInputs) -> FrameInputs:
+        """Give each frame of a drive other noise."""
+        if not self.config.generator.ego_motion:
+            return inputs
+        down, right = _NOISE_STEP
+        return replace(inputs, noise_shift=(down * frame_number, right * frame_number))
 
     def _window(self, planes: Tensor) -> ConditionWindow:
         return ConditionWindow(planes, self.config.num_labels, self._has_ids, self.config.generator.foreground_labels)
@@ -448,6 +484,8 @@ class Vid2Vid(Translator[Vid2VidCarry]):
         slow, fast, betas = (0.5, 2.0, (0.0, 0.9)) if self.config.two_time_scales else (1.0, 1.0, (0.5, 0.999))
         discriminating = OptimizerSettings(fast, betas)
         rates = generators[0].learning_rates()
+        if rates:
+            rates |= dict.fromkeys(generators[1:], 1.0)
         generating = OptimizerSettings(slow, generators[0].adam_betas or betas, module_scales=tuple(rates.values()))
         phases = [Phase("generator", tuple(rates or generators), generating)]
         if stage.adversarial == (0.0, 0.0):
@@ -550,7 +588,7 @@ def _published_scales(config: Config) -> list[nn.Module]:
 
 def _compact(config: Config) -> CompactGenerator:
     shape = config.generator
-    return CompactGenerator(
+    return (DrivingGenerator if shape.ego_motion else CompactGenerator)(
         config.num_labels,
         config.channels_per_frame - config.num_labels,
         num_condition_frames=config.num_input_frames,

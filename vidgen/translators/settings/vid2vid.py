@@ -28,8 +28,9 @@ class Generator(Settings):
     kind: Literal["published", "compact", "enhancer", "canvas"] = "published"
     """published: the paper's networks. compact: wide layers at a quarter of the size and below, modulated by the labels; it draws
     more detail in the same time on a CPU. Of the settings below, it only uses flow, foreground_labels, num_references,
-    num_footage_frames, num_levels, width, lean, max_generated, anchor_frames, anchor_forgets, past_tolerance, past_enlargement and
-    moving_noise. enhancer: a small U-Net that gives the canvases of streets a filmed look, and learns without pairs; its losses
+    num_footage_frames, num_levels, width, lean, ego_motion, max_generated, anchor_frames, anchor_forgets, past_tolerance,
+    past_enlargement and moving_noise.
+    enhancer: a small U-Net that gives the canvases of streets a filmed look, and learns without pairs; its losses
     compare with the canvas. canvas: a larger one that learns from rough copies of real clips. These two only use foreground_labels,
     num_levels and width."""
     num_levels: Annotated[int, Field(ge=3, le=6)] = 4
@@ -42,6 +43,9 @@ class Generator(Settings):
     lean: bool = False
     """Compact generator: fewer layers at the fine levels, and none at full size. Frames take about half the time.
     max_generated is then the exact share, not a limit."""
+    ego_motion: bool = False
+    """Lean compact generator, for the label maps of drives: the flow branch predicts depth and fits the camera's motion to the
+    outlines, so that the road moves too, and the occlusion mask is learned. It allows `num_scales: 2`."""
     max_generated: Annotated[float, Field(ge=0, le=1)] = 0.25
     """Compact generator, and the published one with the camera's flow: largest newly generated share of a pixel if the labels,
     moved along the flow, agree."""
@@ -160,6 +164,11 @@ class LossWeights(Settings):
     """The frame against the generated previous frame warped by the reference flow."""
     mask_weight: Weight = 0.0
     """Pulls the mask towards the warped pixel where the reference flow is confident (1 in the original without first frame)."""
+    occlusion_weight: Weight = 1.0
+    """With `generator.ego_motion`: cross-entropy between the predicted visibility and the confidence of the reference flow."""
+    unseen_share: Annotated[float, Field(ge=0, le=1)] = 1.0
+    """With `past.teacher_forcing`: factor on the L1 and feature losses of background that the real first frame did not show. Its
+    texture cannot be predicted, so these losses blur it."""
 
 
 class PastCorruption(Settings):
@@ -171,6 +180,8 @@ class PastCorruption(Settings):
     """Share of frames whose whole past is replaced by zeros, so that only the generated frame counts."""
     from_nothing: Annotated[float, Field(ge=0, le=1)] = 0.0
     """Share of clips that start from nothing although they have real first frames."""
+    teacher_forcing: bool = False
+    """With `generator.ego_motion`: warp the clips that start from real frames along the reference flow, not the learned one."""
 
 
 class Schedule(ScaleSchedule):
@@ -236,13 +247,26 @@ class Config(ConditionalConfig):
             )
         if len(self.schedules) > self.generator.num_scales:
             raise ValueError(f"schedules has {len(self.schedules)} entries for {self.generator.num_scales} scales")
-        if self.generator.kind == "compact" and self.generator.num_scales > 1:
+        if self.generator.ego_motion:
+            self._check_ego_motion()
+        elif self.past.teacher_forcing:
+            raise ValueError("past.teacher_forcing: needs generator.ego_motion: true")
+        elif self.generator.kind == "compact" and self.generator.num_scales > 1:
             raise ValueError("generator.kind: compact has one scale; set num_levels for larger frames")
         if self.generator.textures and self.generator.kind != "enhancer":
             raise ValueError("generator.textures: needs generator.kind: enhancer")
         if self.generator.reads_canvas:
             self._check_canvas_generator()
         return self
+
+    def _check_ego_motion(self) -> None:
+        shape = self.generator
+        if shape.kind != "compact" or not shape.lean or shape.flow != "learned" or shape.num_scales > 2:
+            raise ValueError("generator.ego_motion: needs kind: compact, lean: true, flow: learned, and one or two scales")
+        if shape.anchor_frames > 1 or shape.past_enlargement or shape.moving_noise or shape.num_references:
+            raise ValueError(
+                "generator.ego_motion: cannot be used with anchor_frames, past_enlargement, moving_noise or num_references"
+            )
 
     def _check_canvas_generator(self) -> None:
         shape = self.generator
@@ -267,6 +291,8 @@ class Config(ConditionalConfig):
             raise ConfigError("model.features: is not set, but the enhancer learns from pretrained features")
         if facts.has_canvas and (facts.condition_channels != 3 or facts.has_instances or not facts.has_camera_flow):
             raise ConfigError("data.condition: the canvas generator reads labels, canvas and camera_flow, and nothing else")
+        if self.generator.ego_motion and (facts.condition_channels or facts.has_camera_flow):
+            raise ConfigError("data.condition: with model.generator.ego_motion, the model reads only label and instance maps")
         if facts.has_camera_flow and self.generator.flow == "none":
             raise ConfigError("data.condition.camera_flow: guides the generator's flow, but model.generator.flow is none")
         return super().following(facts)._filled(use_camera_flow=facts.has_camera_flow)

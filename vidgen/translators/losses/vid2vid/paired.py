@@ -12,6 +12,7 @@ from typing import Literal
 
 import torch
 from torch import Tensor
+from torch.nn import functional as F
 
 from flow.warp import warp
 from vidgen.networks.adversary import Adversary
@@ -20,6 +21,8 @@ from vidgen.networks.discriminators import MultiscaleDiscriminator
 from vidgen.networks.encoding import encode, fold_time
 from vidgen.networks.feature_adversary import FeatureAdversary
 from vidgen.networks.losses import masked_l1, perceptual
+from vidgen.networks.sequential import Motion
+from vidgen.networks.warps import warp_bicubic
 from vidgen.translators.base import Networks, feature_inputs
 from vidgen.translators.settings.vid2vid import Config
 from vidgen.types import Batch, Losses, Output, Phase, Stage, Step
@@ -46,6 +49,7 @@ class VideoLosses:
         weights, factor = self.config.losses, step.between(step.stage.adversarial)
         num_scales = self._num_scales(step.stage)
         real, fakes = fold_time(batch.window_target), self._versions(output)
+        predictable = self._predictable(batch, output)
         losses: Losses = {}
         if self.of_frames is not None and factor:
             pairs, real_pair = self._frame_pairs(batch, output, fakes)
@@ -53,14 +57,19 @@ class VideoLosses:
         if self.on_features is not None:
             backbone = networks[self.on_features.network]
             losses |= self.on_features.generator_losses(
-                *feature_inputs(self.config, batch, output), output, backbone, factor=factor
+                *feature_inputs(self.config, batch, output), output, backbone, factor=factor, pixel_weights=predictable
             )
         if weights.perceptual_weight:
             terms = [perceptual(networks["vgg19"], frames, real) for frames in fakes]
             losses["perceptual"] = weights.perceptual_weight * torch.stack(terms).sum()
         if weights.l1_weight:
-            losses["l1"] = weights.l1_weight * torch.stack([(frames.float() - real).abs().mean() for frames in fakes]).sum()
-        losses |= self._flow_losses(step, batch, output)
+            errors = [(frames.float() - real).abs() for frames in fakes]
+            errors = errors if predictable is None else [predictable * error for error in errors]
+            losses["l1"] = weights.l1_weight * torch.stack([error.mean() for error in errors]).sum()
+        if "motion" in output.extras:
+            losses |= self._motion_losses(step, batch, output, output.extras["motion"])
+        else:
+            losses |= self._flow_losses(step, batch, output)
         if self.of_region is not None and factor:
             fake, truth = self._region_inputs(batch, output)
             losses |= self._region.generator_losses([fake], truth, factor=factor)
@@ -68,6 +77,38 @@ class VideoLosses:
             if factor and self.windows(scale, batch):
                 fake, truth = self.motion_inputs(scale, batch, output, networks)
                 losses |= self._motion(scale).generator_losses([fake], truth, num_scales=num_scales, factor=factor)
+        return losses
+
+    def _predictable(self, batch: Batch, output: Output) -> Tensor | None:
+        """Return the weight [N,1,H,W] of each pixel in the losses against the real frame; None if all count fully."""
+        labels = batch.window_condition.labels
+        if "real_surfaces" not in output.extras or labels is None:
+            return None
+        is_foreground = torch.isin(labels, labels.new_tensor(self.config.generator.foreground_labels)).unsqueeze(2)
+        predictable = torch.maximum(output.extras["real_surfaces"], is_foreground.float())
+        return fold_time(predictable).clamp(min=self.config.losses.unseen_share)
+
+    def _motion_losses(self, step: Step, batch: Batch, output: Output, motion: Motion) -> Losses:
+        """Compute the losses of a flow branch that learns apart from the frames.
+
+        A frame is compared with its past along the flow that it has followed. Along the reference flow, every error of the learned
+        one would count against fine texture.
+        """
+        if output.previous is None or output.flow is None or output.mask is None or batch.flow is None or batch.confidence is None:
+            return {}
+        weights = self.config.losses
+        reference, confidence = (fold_time(values[:, batch.start : batch.stop]) for values in (batch.flow, batch.confidence))
+        losses = {
+            "flow": weights.flow_weight / 2 ** (step.stage.num_active_scales - 1) * masked_l1(motion.flow, reference, confidence),
+            "occlusion": weights.occlusion_weight * F.binary_cross_entropy_with_logits(motion.visibility_logit, confidence),
+        }
+        if weights.flow_warp_weight:
+            moved = warp(fold_time(batch.previous_target), motion.flow)
+            losses["flow_warp"] = weights.flow_warp_weight * masked_l1(moved, fold_time(batch.window_target), confidence)
+        if weights.warp_weight and step.stage.uses_past:
+            warped = warp_bicubic(fold_time(output.previous), fold_time(output.flow))
+            has_past = fold_time(output.mask) < 1
+            losses["warp"] = weights.warp_weight * masked_l1(fold_time(output.frames), warped, confidence * has_past)
         return losses
 
     def _flow_losses(self, step: Step, batch: Batch, output: Output) -> Losses:

@@ -22,14 +22,14 @@ def generator_losses(discriminator: nn.Module, batch: Batch, output: Output, wei
     """Compute the generator's non-saturating loss."""
     if not weight or not has_enough_frames(batch):
         return {}
-    logits = discriminator(_augment(_generated_errors(batch, output)))
+    logits = discriminator(_augment(_generated_errors(batch, output) * _judged(batch, output)))
     return {"warp_error_gan": weight * adversarial(logits, real=True, learner="generator", objective="vanilla")}
 
 
 def discriminator_losses(discriminator: nn.Module, batch: Batch, output: Output) -> Losses:
     """Compute the discriminator's losses, and note its accuracy in the output."""
     with torch.no_grad():
-        errors = torch.cat([_real_errors(batch), _generated_errors(batch, output)])
+        errors = torch.cat([side * _judged(batch, output) for side in (_real_errors(batch), _generated_errors(batch, output))])
     real, fake = discriminator(_augment(errors)).chunk(2)
     output.accuracies[PHASE] = accuracy([fake], [real])
     return {
@@ -44,6 +44,13 @@ def _augment(errors: Tensor) -> Tensor:
     return signs * errors + _NOISE * torch.randn_like(errors)
 
 
+def _judged(batch: Batch, output: Output) -> Tensor | float:
+    """Return a factor on the errors. If the frames follow a learned flow, it hides occlusions, where that would betray them."""
+    if "followed_flows" not in output.extras or batch.confidence is None:
+        return 1.0
+    return batch.confidence[:, batch.stop - NUM_FRAMES + 1 : batch.stop].expand(-1, -1, 3, -1, -1).flatten(1, 2)
+
+
 def _real_errors(batch: Batch) -> Tensor:
     """Weaken the footage's errors at random, so that the discriminator never asks for sensor noise or compression."""
     assert batch.flow is not None
@@ -53,8 +60,8 @@ def _real_errors(batch: Batch) -> Tensor:
 
 
 def _generated_errors(batch: Batch, output: Output) -> Tensor:
-    """Follow the flow of the canvases if there are any, and otherwise that of the footage."""
+    """Follow the flow of a drive's generator or of the canvases if there is one, and otherwise that of the footage."""
     assert batch.flow is not None
-    flows = batch.condition.tensors.get("canvas_flow", batch.flow)
+    flows = output.extras.get("followed_flows", batch.condition.tensors.get("canvas_flow", batch.flow)[:, : batch.stop])
     frames = output.frames if output.history is None else torch.cat([output.history, output.frames], dim=1)
-    return warp_errors(frames[:, -NUM_FRAMES:], flows[:, batch.stop - NUM_FRAMES + 1 : batch.stop])
+    return warp_errors(frames[:, -NUM_FRAMES:], flows[:, 1 - NUM_FRAMES :])

@@ -1,0 +1,63 @@
+"""The lean compact generator for a camera that drives, with a learned occlusion mask.
+
+    mask = 1 - visibility * (1 - max_generated)
+
+An approaching camera magnifies the past, so every frame has to add detail to it. The decoder sees the warped past where that is
+visible, and its share of `max_generated` sharpens it. The losses on frames do not reach the flow, which they would pull toward
+standing still.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+import torch
+from torch import Tensor
+
+from flow.warp import in_frame
+from vidgen.networks.compact import CompactGenerator, WarpedPast, draw_noise_shift, with_known
+from vidgen.networks.compact_embedding import LabelWindow, condition_of
+from vidgen.networks.ego_flow import EgoFlowBranch
+from vidgen.networks.guidance import reduced_flow
+from vidgen.networks.sequential import Composition, FrameInputs, Motion
+from vidgen.networks.warps import warp_bicubic
+
+
+class DrivingGenerator(CompactGenerator):
+    """A `CompactGenerator` whose flow and mask come from an `EgoFlowBranch`. It takes the same arguments; call `compose`."""
+
+    def __init__(self, num_labels: int, num_extras: int, **shape: Any) -> None:
+        super().__init__(num_labels, num_extras, **{**shape, "use_flow": False})
+        self.ego_flow = EgoFlowBranch(num_labels, num_extras, self.num_condition_frames)
+
+    @property
+    def per_class_parameters(self) -> tuple[str, ...]:
+        return (*super().per_class_parameters, "ego_flow.embedding.weight")
+
+    def compose(self, inputs: FrameInputs) -> Composition:
+        window = inputs.window
+        for _ in range(inputs.num_halvings):
+            window = window.halved()
+        condition = condition_of(window)
+        prior, motion = self._follow(condition, inputs)
+
+        present = self.embedding.present_for_kernels(condition)
+        drawn = self._draw(condition, present, prior, inputs.noise_shift or draw_noise_shift(), inputs.place, with_features=True)
+        frame, mask, _ = self._blend(drawn, prior, inputs.raw_only)
+        frame, raw = self._add_foreground(drawn, frame, window.foreground_mask())
+        return Composition(frame, raw, prior.flow, mask, drawn.features.start, warped=prior.frame, motion=motion)
+
+    def _follow(self, condition: Tensor | LabelWindow, inputs: FrameInputs) -> tuple[WarpedPast, Motion]:
+        """Predict the motion, and warp the previous frame along it."""
+        assert inputs.past is not None
+        learned_flow, logits = self.ego_flow(condition, inputs.place)
+        flow = learned_flow.detach()
+        if inputs.forcing is not None:
+            flow = torch.where(inputs.forcing.applies, reduced_flow(inputs.forcing.flow, 2**inputs.num_halvings), flow)
+
+        logit = torch.lerp(logits[:, :1], logits[:, 1:], self.agreement(condition, flow))
+        visibility = torch.sigmoid(logit) * in_frame(flow)
+        if inputs.raw_only is not None:
+            visibility = visibility * ~inputs.raw_only
+        warped = warp_bicubic(inputs.past[:, -3:].float(), flow)
+        return WarpedPast(warped, with_known(warped, visibility.detach()), flow, logit, visibility), Motion(learned_flow, logit)

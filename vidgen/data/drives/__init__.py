@@ -27,7 +27,8 @@ __all__ = ["TABLE", "Drive", "DriveFrame", "RoadUser"]
 
 _SIDES = {"right": 1, "left": -1}
 _SKY, _TERRAIN, _BICYCLE = map(TABLE.names.index, ("sky", "terrain", "bicycle"))
-_NUM_BLOCKS = 4
+NUM_BLOCKS = 4
+"""So many blocks of the road are in sight at once."""
 _NOD = 0.002
 """Radians by which the camera pitches on the bumps of the road."""
 _TREMBLE_CELL_PX = 10
@@ -104,22 +105,16 @@ class Drive:
 
     def frames(self, num_frames: int, start: int = 0) -> Iterator[DriveFrame]:
         """Render frames in constant memory. Each depends only on the drive and on its number."""
-        route = Route(LAYOUTS[self.road], _SIDES[self.side], self.seed % 2**64)
-        users = RoadUsers(route, DENSITIES[self.traffic], self.speed)
-        scenery_of = functools.lru_cache(_NUM_BLOCKS + 1)(route.scenery)
+        scene = DriveScene(self)
+        scenery_of = functools.lru_cache(NUM_BLOCKS + 1)(scene.route.scenery)
         for number in range(start, start + num_frames):
-            along_m = users.camera_m(number / self.fps)
-            first = math.floor(along_m / BLOCK_M)
-            scenery = [scenery_of(block) for block in range(first, first + _NUM_BLOCKS)]
-            camera = users.camera(number / self.fps, self.height_m)
-            frame = self._render(scenery, users.at(number / self.fps), camera, self.pitch + _NOD * math.sin(along_m))
-            yield frame.trembling(self.tremble_px, route.random_for("tremble", number)) if self.tremble_px else frame
+            time_s = number / self.fps
+            scenery = [scenery_of(block) for block in scene.blocks_at(time_s)]
+            frame = self._render(scenery, scene.users.at(time_s), *scene.camera_at(time_s))
+            yield frame.trembling(self.tremble_px, scene.route.random_for("tremble", number)) if self.tremble_px else frame
 
-    def _render(self, scenery: list[Solid], users: list[RoadUser], camera: Pose, pitch: float) -> DriveFrame:
+    def _render(self, scenery: list[Solid], users: list[RoadUser], pinhole: Pinhole, camera: Pose) -> DriveFrame:
         height, width = self.size
-        pinhole = Pinhole(
-            height / width, height / width / 2 - self.focal_length * math.tan(pitch), self.focal_length, self.height_m
-        )
         into_pixels = scaling(width) @ pinhole.matrix @ rotation_by(camera.heading).T
         solids = [*scenery, *(user.body.after(user.way_m).at(user.pose) for user in users)]
         world = join(solids)
@@ -135,3 +130,24 @@ class Drive:
         labels[is_grass] = _TERRAIN
         np.divide(self.height_m, down[:, None], out=depth_m, where=is_grass)
         return DriveFrame(labels, instances, depth_m, pinhole, camera, {user.identity: user for user in users})
+
+
+class DriveScene:
+    """The road, the traffic and the camera of a drive, at any time."""
+
+    def __init__(self, drive: Drive) -> None:
+        self._drive = drive
+        self.route = Route(LAYOUTS[drive.road], _SIDES[drive.side], drive.seed % 2**64)
+        self.users = RoadUsers(self.route, DENSITIES[drive.traffic], drive.speed)
+
+    def blocks_at(self, time_s: float) -> range:
+        """Return the blocks of the road that are in sight."""
+        first = math.floor(self.users.camera_m(time_s) / BLOCK_M)
+        return range(first, first + NUM_BLOCKS)
+
+    def camera_at(self, time_s: float) -> tuple[Pinhole, Pose]:
+        """Return the camera, and its pose in the world."""
+        drive, along_m = self._drive, self.users.camera_m(time_s)
+        frame_height = drive.size[0] / drive.size[1]
+        horizon = frame_height / 2 - drive.focal_length * math.tan(drive.pitch + _NOD * math.sin(along_m))
+        return Pinhole(frame_height, horizon, drive.focal_length, drive.height_m), self.users.camera(time_s, drive.height_m)

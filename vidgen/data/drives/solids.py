@@ -81,14 +81,20 @@ def render(corners_m: np.ndarray, projection: np.ndarray, size: tuple[int, int])
     Args:
         projection: [3,4], from a point to its pixel coordinates times its depth, and that depth.
     """
+    seen, numbers = facing_pieces(corners_m, projection)
+    faces = np.arange(3 * len(seen), dtype=np.int32).reshape(-1, 3)
+    values = numbers.astype(np.float32).repeat(9).reshape(-1, 3)
+    found, depth_m = rasterize(seen.reshape(-1, 3), faces, values, np.eye(3, 4), size, is_flat=True)
+    return found[..., 0].astype(int), np.where(depth_m < FAR_M, depth_m, np.inf)
+
+
+def facing_pieces(corners_m: np.ndarray, projection: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+    """Project the triangles that face a camera; returns their pieces [N,3,3] in front of it, and the triangle of each piece."""
     seen = (corners_m.reshape(-1, 3) @ projection[:, :3].T + projection[:, 3]).astype(np.float32)
     seen = seen.reshape(-1, 3, 3)
     facing = np.flatnonzero(np.einsum("nc,nc->n", seen[:, 0], np.cross(seen[:, 1] - seen[:, 0], seen[:, 2] - seen[:, 0])) < 0)
     seen, numbers = _clipped(seen[facing])
-    faces = np.arange(3 * len(seen), dtype=np.int32).reshape(-1, 3)
-    values = facing[numbers].astype(np.float32).repeat(9).reshape(-1, 3)
-    found, depth_m = rasterize(seen.reshape(-1, 3), faces, values, np.eye(3, 4), size, is_flat=True)
-    return found[..., 0].astype(int), np.where(depth_m < FAR_M, depth_m, np.inf)
+    return seen, facing[numbers]
 
 
 def _clipped(seen: np.ndarray) -> tuple[np.ndarray, np.ndarray]:

@@ -88,7 +88,7 @@ class SceneryGeometry:
         coordinates = np.zeros((*size, 3), np.float32)
         positions = cv2.merge([grid(*size), np.ones(size, np.float32)])  # OpenCV is fastest with a square matrix
         for from_frame, window, mask in self._planes(stride=1 if size == self.frame.labels.shape else 2):
-            cv2.copyTo(cv2.transform(positions[window], from_frame), mask[window].view(np.uint8), coordinates[window])
+            cv2.copyTo(cv2.transform(positions[window], from_frame), mask.view(np.uint8), coordinates[window])
         return coordinates
 
     def _planes(self, stride: int) -> Iterator[tuple[np.ndarray, Window, np.ndarray]]:
@@ -96,13 +96,22 @@ class SceneryGeometry:
         for stretch, whole_mask in self.stretches:
             mask = np.ascontiguousarray(whole_mask[some])
             if window := box_of(mask):
-                yield stretch.from_frame(view), window, mask
+                yield stretch.from_frame(view), window, mask[window]
         for label, panels in self._world.panels.items():
             mask = self.frame.labels[some] == label
             for panel in panels:
-                columns = slice(-(-panel.columns.start // stride), -(-panel.columns.stop // stride))
-                if panel.opacity > 0.5 and (window := window_in(mask, columns)):
-                    yield panel.wall.from_frame(view), window, mask
+                if panel.area is not None:
+                    rows, columns = panel.area.window
+                    own = panel.area.mask[-rows.start % stride :: stride, -columns.start % stride :: stride]
+                    if own.size:
+                        yield panel.wall.from_frame(view), (_strided(rows, stride), _strided(columns, stride)), own
+                elif panel.opacity > 0.5 and (window := window_in(mask, _strided(panel.columns, stride))):
+                    yield panel.wall.from_frame(view), window, mask[window]
+
+
+def _strided(span: slice, stride: int) -> slice:
+    """Return where some rows or columns lie in a map that has only every so many."""
+    return slice(-(-span.start // stride), -(-span.stop // stride))
 
 
 def window_in(mask: np.ndarray, columns: slice) -> Window | None:

@@ -8,7 +8,7 @@ import numpy as np
 from vidgen.imaging.areas import rows_of
 from vidgen.imaging.masks import distance_to
 
-_RIM = 0.009
+RIM = 0.009
 """Frame widths by which gaps between leaves reach into a crown."""
 _LEAF, _TWIG = 0.004, 0.02
 """Frame widths. Shadows between these sizes become gaps."""
@@ -29,7 +29,7 @@ class Crowns:
 
     def __init__(self, mask: np.ndarray, behind: np.ndarray) -> None:
         self.mask = mask
-        self._rim_px = _RIM * mask.shape[1]
+        self._rim_px = RIM * mask.shape[1]
         rows = slice(2 + sum(rows_of(mask)) + round(2 * self._rim_px))
         square = np.ones((1 | round(2 * self._rim_px),) * 2, np.uint8)
         open_space, thick = (cv2.morphologyEx(part[rows].view(np.uint8), cv2.MORPH_OPEN, square) for part in (behind, mask))

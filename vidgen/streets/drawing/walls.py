@@ -12,6 +12,8 @@ import numpy as np
 from vidgen.streets.coordinates import scaling
 from vidgen.streets.drawing.geometry import window_in
 from vidgen.streets.drawing.layers import Window
+from vidgen.streets.drawing.solids import with_margin
+from vidgen.streets.drawing.trees import RIM
 from vidgen.streets.library import materials, town
 from vidgen.streets.library.catalog import Picture
 from vidgen.streets.library.retrieval import Retrieval
@@ -70,16 +72,16 @@ class WallPainter:
 
     def draw(self, image: np.ndarray, mask: np.ndarray, panels: Sequence[Panel], view: View) -> None:
         """Draw the panels of a class within its mask."""
-        width = mask.shape[1]
+        width, unowned = mask.shape[1], _unowned(mask, panels)
         for panel in panels:
             skin = self._skins[panel.wall.identity]
             texture = self._library.catalog.texture(skin.picture, skin.num_floors)
             into_texture_px = skin.into_texture_px @ panel.wall.from_frame(view) @ scaling(1 / width)
             clearness = np.exp(-panel.depth_m / _VISIBILITY_M)
             grade = clearness * skin.grade + (1 - clearness) * np.outer(self._haze, (0, 0, 0, 1))
-            for window in _strips(mask, panel):
-                _lay(image[window], cv2.transform(texture.view(into_texture_px, window), grade), mask[window], panel.opacity)
-            if self._library.legend.build_of(panel.wall.label) != PLANTS:
+            for window, own in _strips(mask, panel, unowned):
+                _lay(image[window], cv2.transform(texture.view(into_texture_px, window), grade), own, panel.opacity)
+            if panel.area is not None or self._library.legend.build_of(panel.wall.label) != PLANTS:
                 continue
             for window, reach in _fringes(mask, panel, view):  # bright leaves are in front, and reach farthest
                 leaves = texture.view(into_texture_px, window)
@@ -89,14 +91,15 @@ class WallPainter:
 
     def draw_materials(self, material: np.ndarray, mask: np.ndarray, panels: Sequence[Panel], view: View) -> None:
         """Do the same for lighting."""
+        unowned = _unowned(mask, panels)
         for panel in panels:
             skin = self._skins[panel.wall.identity]
             texture = self._library.catalog.material(skin.picture, skin.num_floors)
             into_texture_px = skin.into_texture_px @ panel.wall.from_frame(view) @ scaling(1 / mask.shape[1])
             frontal = float(panel.wall.front.normal @ direction_of(view.pose.heading))
-            for window in _strips(mask, panel):
+            for window, own in _strips(mask, panel, unowned):
                 known = np.zeros_like(material[window]) if texture is None else texture.view(into_texture_px, window)
-                _lay(material[window], materials.of_wall(known, frontal), mask[window], panel.opacity)
+                _lay(material[window], materials.of_wall(known, frontal), own, panel.opacity)
 
     def _new_skin(self, wall: Wall) -> _Skin:
         build = self._library.legend.build_of(wall.label)
@@ -129,7 +132,7 @@ def draw_eaves(image: np.ndarray, houses: np.ndarray, sky: np.ndarray, panels: S
     """End houses in a dark edge of roof wherever the labels put the sky right above them, also below their own roofs."""
     is_skyline = sky[:-1] & houses[1:]
     for panel in panels:
-        if panel.opacity == 1 and (window := window_in(is_skyline, panel.columns)):
+        if panel.area is None and panel.opacity == 1 and (window := window_in(is_skyline, panel.columns)):
             eaves_px = 1 + round(min(_EAVES_M * view.pinhole.focal_length / panel.depth_m, 0.02) * sky.shape[1])
             window = slice(window[0].start, window[0].stop + eaves_px), window[1]
             below_sky = cv2.dilate(sky[window].view(np.uint8), np.ones((eaves_px, 1), np.uint8), anchor=(0, eaves_px - 1))
@@ -143,10 +146,26 @@ def floors_of(wall: Wall) -> int:
     return int(np.clip(max(num_floors + 1, town.NUM_UPPER_FLOORS) if wall.is_cut_off else num_floors - 1, 0, _MAX_FLOORS))
 
 
-def _strips(mask: np.ndarray, panel: Panel) -> Iterator[Window]:
-    start, stop = panel.columns.start, panel.columns.stop
-    edges = [start, *range(start - start % _STRIP_PX + _STRIP_PX, stop, _STRIP_PX), stop]
-    return filter(None, (window_in(mask, slice(*span)) for span in itertools.pairwise(edges)))
+def _unowned(mask: np.ndarray, panels: Sequence[Panel]) -> np.ndarray:
+    """Return the part of a mask that lies in no panel's area, such as what shows through the rim of a tree."""
+    unowned = mask.copy()
+    for panel in panels:
+        if panel.area is not None:
+            unowned[panel.area.window] &= ~panel.area.mask
+    return unowned
+
+
+def _strips(mask: np.ndarray, panel: Panel, unowned: np.ndarray) -> Iterator[tuple[Window, np.ndarray]]:
+    """Yield the windows in which a panel is drawn, each with its pixels there."""
+    if panel.area is None:
+        top, columns, own = 0, panel.columns, mask[:, panel.columns]
+    else:
+        (rows, columns), own = with_margin(panel.area, 1 + int(RIM * mask.shape[1]), mask.shape)
+        top, own = rows.start, own | unowned[rows, columns]
+    left, width = columns.start, own.shape[1]
+    for span in itertools.pairwise([0, *range(_STRIP_PX - left % _STRIP_PX, width, _STRIP_PX), width]):
+        if part := window_in(own, slice(*span)):
+            yield np.s_[top + part[0].start : top + part[0].stop, left + part[1].start : left + part[1].stop], own[part]
 
 
 def _fringes(mask: np.ndarray, panel: Panel, view: View) -> Iterator[tuple[Window, np.ndarray]]:

@@ -52,6 +52,14 @@ def choose_body(
     return shape, _fit_scale(shape.hull_m, spread, views, *_place(shape.hull_m, views)[1:])
 
 
+def body_of_size(size_m: np.ndarray, shapes: Sequence[Shape], random: np.random.Generator) -> tuple[Shape, np.ndarray]:
+    """Pick a shape for a vehicle of a known width, height and length; returns it with the scale that gives it that size."""
+    scales = size_m / [shape.size_m for shape in shapes]
+    costs = np.square(np.log(scales) / _OTHER_SPREAD).sum(axis=1) / 2 - np.log([shape.share for shape in shapes])
+    best = int(np.argmin(costs - _VARIETY * random.gumbel(size=len(shapes))))
+    return shapes[best], scales[best]
+
+
 def _best_shape(priors: Candidates, view: Observation, weight: float) -> Shape:
     """Fit shapes to a view, the most probable first, until no further one is likely to win."""
     costs: Candidates = {}

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 from dataclasses import dataclass
 
 import numpy as np
@@ -29,6 +30,11 @@ class Shape:
     kind: str
     share: float
     hull_m: np.ndarray
+
+    @functools.cached_property
+    def size_m(self) -> np.ndarray:
+        """Its width, height and length."""
+        return np.ptp(self.hull_m, axis=0)
 
 
 @dataclass(frozen=True)

@@ -11,7 +11,7 @@ from vidgen.streets.planning.world.view import View, direction_of, heading_of, r
 _AHEAD_M = 40
 """A stretch begins so far away that its texture cannot be made out yet."""
 _LENGTHS_M = (15.0, 150.0)
-_MAX_SKEW = 0.2
+MAX_SKEW = 0.2
 """Radians between the road and its paving."""
 
 
@@ -42,7 +42,7 @@ def pave(stretches: tuple[Stretch, ...], course_m: np.ndarray) -> tuple[Stretch,
     stretches, last = stretches[reached:], stretches[-1]
     origin_m = course_m[_AHEAD_M]
     direction = direction_of(heading_of(course_m[_AHEAD_M + 1] - course_m[_AHEAD_M // 2]))
-    is_skewed = direction @ last.direction < np.cos(_MAX_SKEW)
+    is_skewed = direction @ last.direction < np.cos(MAX_SKEW)
     if np.linalg.norm(origin_m - last.origin_m) < _LENGTHS_M[0 if is_skewed else 1]:
         return stretches
     return (stretches[0], *stretches[1:][-2:], Stretch(last.number + 1, origin_m, direction))

@@ -11,6 +11,7 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 
+from vidgen.imaging.masks import Component
 from vidgen.streets.planning.pinhole import NEAR_M
 from vidgen.streets.planning.world.fronts import HOUSES, Build, Front, costs_at, fit_fronts, runs_of
 from vidgen.streets.planning.world.profiles import DEPTHS_M, NUM_COLUMNS, Sights, depth_costs, heights_at, robust
@@ -64,12 +65,17 @@ class Wall:
 
 @dataclass(frozen=True)
 class Panel:
-    """The columns of a frame that show a wall, and its mean depth in them."""
+    """The columns of a frame that show a wall, and its mean depth in them.
+
+    Attributes:
+        area: its own pixels, if they are known. Otherwise it has all pixels of its class in its columns.
+    """
 
     wall: Wall
     columns: slice
     depth_m: float
     opacity: float = 1.0
+    area: Component | None = None
 
 
 @dataclass

@@ -126,3 +126,12 @@ def test_the_studio_offers_every_road_the_camera_and_the_speed():
     fields = {field["name"]: field for field in form_of(GenerateDrive)["fields"]}
     assert list(fields["road"]["choices"]) == list(LAYOUTS)
     assert {fields[name]["kind"] for name in ("fov", "camera_height", "speed")} == {"number"}
+
+
+@pytest.mark.parametrize("road", ["town", "residential"])
+def test_only_cars_that_stay_in_place_are_parked(road):
+    traffic = traffic_of(road)
+    places_m = {user.identity: user.pose.position_m for user in traffic.at(0) if user.body.name == "car"}
+    cars = [user for user in traffic.at(1) if user.identity in places_m]
+    assert {car.is_parked for car in cars} == {True, False}
+    assert all(car.is_parked == np.array_equal(car.pose.position_m, places_m[car.identity]) for car in cars)

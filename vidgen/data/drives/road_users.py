@@ -70,6 +70,7 @@ class RoadUser:
     body: Body
     pose: Pose
     way_m: float = 0.0
+    is_parked: bool = False
 
 
 class RoadUsers:
@@ -210,7 +211,7 @@ class RoadUsers:
             if random.random() < self._density.share:
                 place_m = block * BLOCK_M + along_m + random.uniform(0, 0.6), side * (self._route.layout.curb_m - 1.05)
                 pose = self._route.pose(*place_m, random.normal(math.pi * (side < 0), 0.02))
-                cars.append(RoadUser(_identity(block, _PARKED, number), models.vehicle(random), pose))
+                cars.append(RoadUser(_identity(block, _PARKED, number), models.vehicle(random), pose, is_parked=True))
         return cars
 
     def _make_parked_rows(self, block: int) -> list[RoadUser]:
@@ -228,7 +229,7 @@ class RoadUsers:
                 if random.random() < 2 * self._density.share:
                     aside_m = side * (self._route.layout.curb_m - random.uniform(1, 1.25))
                     pose = self._route.pose(front_m - body.length_m / 2, aside_m, random.normal(angle, 0.02))
-                    cars.append(RoadUser(_identity(block, _PARKED, len(cars)), body, pose))
+                    cars.append(RoadUser(_identity(block, _PARKED, len(cars)), body, pose, is_parked=True))
         return cars
 
     def _walkers(self, block: int, time_s: float) -> Iterator[RoadUser]:

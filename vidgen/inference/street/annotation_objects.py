@@ -149,10 +149,10 @@ class Tracks:
         """Track the objects of the next frame.
 
         Args:
-            flow: pixels into the previous frame, [H,W,2]; None if the ids are known to last.
+            flow: pixels into the previous frame, [H,W,2]; None if the ids are the planner's, which last and are never used again.
         """
         self._frame += 1
-        if is_cut:
+        if is_cut and flow is not None:
             self._by_id, self._sightings, self._places = {}, {}, None
         single = [one for one in objects if one.id is not None]
         by_id = list(map(self._track_of_id, single))

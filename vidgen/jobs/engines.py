@@ -28,6 +28,7 @@ from vidgen.errors import BusyError, OutputExistsError, VidgenError, printable
 from vidgen.jobs.clips import Clip
 from vidgen.jobs.inputs import state_of
 from vidgen.system import cpus, platforms
+from vidgen.system.answers import skip_to_answers
 
 log = logging.getLogger(__name__)
 
@@ -186,6 +187,7 @@ class _Process:
         self.send({"task": work.task, "options": work.options, "level": logging.getLogger("vidgen").getEffectiveLevel()})
 
     def _listen(self, answers: IO[bytes], events: queue.Queue[tuple[_Process, dict[str, Any] | None]]) -> None:
+        skip_to_answers(answers)
         for line in answers:
             try:
                 events.put((self, json.loads(line)))

@@ -10,7 +10,6 @@ import logging
 import os
 import queue
 import signal
-import sys
 import threading
 import time
 from types import FrameType
@@ -20,6 +19,7 @@ from vidgen.errors import VidgenError
 from vidgen.jobs.clips import Clip
 from vidgen.jobs.engines import Work, attempt, reason_of
 from vidgen.system import platforms, tuning
+from vidgen.system.answers import open_answers
 
 _LAST_SECONDS = 5.0
 
@@ -27,9 +27,7 @@ _LAST_SECONDS = 5.0
 def main() -> None:
     """Work until the input ends."""
     tuning.tune_process()
-    # Output of libraries must not mix with the answers.
-    answers = os.fdopen(os.dup(sys.stdout.fileno()), "wb")
-    os.dup2(sys.stderr.fileno(), sys.stdout.fileno())
+    answers = open_answers()
     signal.signal(signal.SIGTERM, _stop)
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     orders: queue.SimpleQueue[dict[str, Any]] = queue.SimpleQueue()

@@ -1,5 +1,8 @@
 """A planner in another process makes the same street, and never outlives it."""
 
+import os
+from contextlib import closing
+
 import numpy as np
 import pytest
 
@@ -69,3 +72,11 @@ def test_it_ends_quietly_when_its_caller_is_gone(capfd):
     assert process._process.wait() == 0
     process.close()
     assert not capfd.readouterr().err
+
+
+def test_other_text_on_its_standard_output_is_no_result(tmp_path, monkeypatch):
+    (tmp_path / "sitecustomize.py").write_text("print('hello' * 50_000, end='', flush=True); print('later')")
+    monkeypatch.setenv("PYTHONPATH", str(tmp_path), prepend=os.pathsep)
+    monkeypatch.setenv("OPENCV_LOG_LEVEL", "INFO")
+    with closing(PlannerProcess(Planner(CLASSES, fleet.shapes()), fleet.shapes())) as process:
+        assert process.push(next(iter(maps())), None, None).geometry.is_cut

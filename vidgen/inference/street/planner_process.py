@@ -12,7 +12,7 @@ import sys
 from collections.abc import Iterator
 from contextlib import suppress
 from io import BufferedIOBase
-from typing import Any, cast
+from typing import IO, Any, cast
 
 import numpy as np
 
@@ -21,6 +21,7 @@ from vidgen.inference.street import snapshots
 from vidgen.streets.planning.plan import Plan, Shape
 from vidgen.streets.planning.planner import Planner
 from vidgen.system import cpus, heap, platforms
+from vidgen.system.answers import open_answers, skip_to_answers
 
 
 class PlannerProcess:
@@ -42,6 +43,7 @@ class PlannerProcess:
             **platforms.OWN_GROUP,
         )
         self._calls, self._results = cast(tuple[BufferedIOBase, ...], (self._process.stdin, self._process.stdout))
+        skip_to_answers(cast(IO[bytes], self._results))
         with suppress(OSError):  # the first call reports it
             _send(self._calls, (planner, shapes))
 
@@ -77,7 +79,7 @@ class PlannerProcess:
 def serve() -> None:
     """Answer the calls of a `PlannerProcess`, until it is gone."""
     heap.keep_freed_memory()
-    calls, results = cast(tuple[BufferedIOBase, ...], (sys.stdin.buffer, sys.stdout.buffer))
+    calls, results = cast(tuple[BufferedIOBase, ...], (sys.stdin.buffer, open_answers()))
     planner, shapes = _receive(calls)
     methods = {"push": planner.push, "finish": lambda: next(planner.finish(), None), "copy": lambda: planner}
     while True:

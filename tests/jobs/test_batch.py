@@ -179,6 +179,22 @@ def test_workers_that_cannot_live_end_the_batch(tmp_path: Path, monkeypatch: pyt
         batch.run(job_of(tmp_path), clips_of(tmp_path), engine=in_processes(1))
 
 
+@pytest.mark.long
+def test_text_that_a_worker_prints_at_its_start_is_no_answer(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    (tmp_path / "sitecustomize.py").write_text("print('hello', end='', flush=True)")
+    monkeypatch.setenv("PYTHONPATH", str(tmp_path), prepend=os.pathsep)
+    assert batch.run(job_of(tmp_path), clips_of(tmp_path, {"x": b"1"}), engine=in_processes(1)).num_failed == 0
+
+
+def test_an_interrupted_batch_says_that_it_can_resume(tmp_path: Path) -> None:
+    def interrupted(*_: Any) -> Any:
+        yield from ()
+        raise KeyboardInterrupt
+
+    with pytest.raises(KeyboardInterrupt, match="run the same command to resume"):
+        batch.run(job_of(tmp_path), clips_of(tmp_path), engine=interrupted)
+
+
 def test_a_full_disk_is_waited_for_and_spoils_no_line(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     real, num_full = os.write, 0
 

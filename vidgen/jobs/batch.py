@@ -237,10 +237,12 @@ class _Driver:
                     if again is not None:
                         queue.append(again)
                     update(total - len(queue) - len(at_work))
-            except (Exception, KeyboardInterrupt, SystemExit):
+            except (Exception, KeyboardInterrupt, SystemExit) as error:
                 # Stopped normally: clips in progress are not suspected of killing workers.
                 for key in at_work:
                     self._lines.settle(key)
+                if isinstance(error, KeyboardInterrupt) and not error.args:
+                    raise KeyboardInterrupt("the finished results are kept; run the same command to resume") from None
                 raise
 
     def _again(self, outcome: Outcome) -> Clip | None:

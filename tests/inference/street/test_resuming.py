@@ -22,7 +22,7 @@ def interrupt(translation, out, **options):
         if num_done == 8:
             raise KeyboardInterrupt
 
-    with pytest.raises(KeyboardInterrupt):
+    with pytest.raises(KeyboardInterrupt, match="6 frames are saved; run the same command to resume"):
         translation.save(out, report=stop, **options)
     assert not Path(out).exists()
 

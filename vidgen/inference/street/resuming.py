@@ -48,7 +48,7 @@ class Checkpoints:
 
     def __init__(self, output: durable.Output, stream: StreetStream, settings: Any) -> None:
         self.folder = output.lock_path.with_suffix(".resume")
-        self.num_resumed = 0
+        self.num_resumed = self._num_saved = 0
         self._name = output.label
         self._job = _hash_job(stream.inputs, settings)
         self._constants = stream.session.library, *fleet.shapes()
@@ -61,6 +61,8 @@ class Checkpoints:
         """Keep the folder only if another run can use it; an input that must be mended makes it another job."""
         if error is None or isinstance(error, InputError) or not (self.folder / _INDEX).exists():
             durable.operations.remove(self.folder)
+        elif isinstance(error, KeyboardInterrupt) and self._num_saved:
+            raise KeyboardInterrupt(f"{self._name}: {self._num_saved} frames are saved; run the same command to resume") from None
 
     def load(self) -> Any:
         """Return the last saved state. If there is none to go on from, empty the folder and return None."""
@@ -83,7 +85,7 @@ class Checkpoints:
                 raise ValueError(f"its file {name!r} is damaged")
         with self._path(index["frames"], _STATE).open("rb") as file:
             state = snapshots.load(file, self._constants)
-        self.num_resumed = index["frames"]
+        self.num_resumed = self._num_saved = index["frames"]
         self._sha256s = {name: sha256 for name, sha256 in sha256s.items() if name.endswith(_PACKETS)}
         return state
 
@@ -108,6 +110,7 @@ class Checkpoints:
                 file.write(piece)
         files = {**self._sha256s, path.name: durable.fingerprint(path).sha256}
         durable.write_json(self.folder / _INDEX, {"job": self._job, "frames": num_frames, "files": files})
+        self._num_saved = num_frames
         for earlier in set(self.folder.glob(f"*{_STATE}")) - {path}:
             durable.operations.remove(earlier)
 

@@ -14,6 +14,7 @@ import time
 from collections.abc import Callable, Sequence
 from fractions import Fraction
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import numpy as np
@@ -550,3 +551,9 @@ def test_outputs_that_are_written_together_are_all_old_or_all_new(
         expected = old
     assert (expected is old) == (failing < (4 if has_links else 5))
     assert {file: file.read_bytes() for file in tmp_path.rglob("*") if file.is_file()} == expected
+
+
+@pytest.mark.parametrize("name", ["", "file", "removed/file"])
+def test_the_free_space_is_that_of_the_full_disk(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, name: str) -> None:
+    monkeypatch.setattr("shutil.disk_usage", lambda path: SimpleNamespace(free=0 if path == tmp_path else 2**30))
+    assert "(0 MiB free" in str(durable.describe_write_failure(OSError(errno.ENOSPC, "full"), tmp_path / name))

@@ -19,7 +19,8 @@ def describe_write_failure(error: OSError, path: Path) -> OutputError:
     name = printable(path)
     if error.errno in (errno.ENOSPC, errno.EFBIG, errno.EDQUOT):
         try:
-            free = f"{shutil.disk_usage(path.parent).free / 2**20:.0f} MiB free"
+            folder = next(filter(os.path.isdir, (path, *path.parents)), path)  # the path itself may be where a disk is mounted
+            free = f"{shutil.disk_usage(folder).free / 2**20:.0f} MiB free"
         except OSError:
             free = "free space unknown"
         return OutputError(

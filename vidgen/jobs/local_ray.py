@@ -1,6 +1,7 @@
 """Keeps a Ray that is started here from contacting other machines. Turning off its usage statistics is not enough.
 
-Ray has no public setting for this. If its internals change, none is started.
+Ray has no public setting for this. So only a release whose start-up has been read is started. Before you allow another, here and
+in pyproject.toml, read `Node.start_head_processes`, and search `ray._private` and `ray._common` for HTTP requests.
 """
 
 from __future__ import annotations
@@ -8,9 +9,13 @@ from __future__ import annotations
 import os
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, ExitStack, contextmanager
+from importlib import metadata
 from unittest.mock import patch
 
 from vidgen.errors import ConfigError
+
+KNOWN_RELEASE = "2.60"
+_HINT = "use `engine` local, or start Ray yourself and give its `address`"
 
 
 @contextmanager
@@ -20,6 +25,8 @@ def confined() -> Iterator[None]:
     Raises:
         ConfigError: that cannot be done with the installed Ray.
     """
+    if not (version := metadata.version("ray")).startswith(f"{KNOWN_RELEASE}."):
+        raise ConfigError(f"Ray {version} may contact other machines when it starts", hint=f"install Ray {KNOWN_RELEASE}, {_HINT}")
     changes: tuple[AbstractContextManager[object], ...] = (
         # Without a dashboard, the API server only gathers usage statistics. Even if they are off, it asks the metadata services
         # of three clouds, and may report that they are off.
@@ -35,10 +42,7 @@ def confined() -> Iterator[None]:
             for change in changes:
                 stack.enter_context(change)
         except (ImportError, AttributeError) as error:
-            raise ConfigError(
-                f"this version of Ray cannot be kept from contacting other machines ({error})",
-                hint="use `engine` local, or start Ray yourself and give its `address`",
-            ) from error
+            raise ConfigError(f"this version of Ray cannot be kept from contacting other machines ({error})", hint=_HINT) from error
         yield
 
 

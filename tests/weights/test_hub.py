@@ -4,6 +4,7 @@ import copy
 import errno
 import hashlib
 import os
+import shutil
 import socket
 import threading
 from concurrent.futures import ThreadPoolExecutor
@@ -197,3 +198,17 @@ def test_the_command_says_why_it_cannot_download(capsys, names, code, reason):
 @pytest.mark.long
 def test_the_real_dinov2_loads_by_name(real_weights):
     assert hub.load(hub.DINOV2).channels == 384
+
+
+@pytest.mark.parametrize("trouble", [{"file_status": 403}, {"token": "other"}, {"content": CONTENT[::-1]}, {"content": b"cut"}])
+def test_every_failed_download_has_a_hint_that_works_offline(server, monkeypatch, tmp_path, trouble):
+    printed = hub.fetch(NETWORK)
+    monkeypatch.setattr(constants, "HF_HUB_CACHE", str(tmp_path / "other machine"))
+    vars(server).update(trouble)
+    with pytest.raises(CheckpointError) as caught:
+        hub.fetch(NETWORK)
+    assert "to pretrained/small here, and set VIDGEN_PRETRAINED=pretrained" in caught.value.hint
+    monkeypatch.chdir(tmp_path)
+    shutil.copytree(printed, "pretrained/small")
+    monkeypatch.setenv("VIDGEN_PRETRAINED", "pretrained")
+    assert (hub.fetch(NETWORK) / hub.WEIGHTS).read_bytes() == CONTENT

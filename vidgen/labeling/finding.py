@@ -57,7 +57,7 @@ def open_search(source: FrameSource, planned: Sequence[Query] = ()) -> Search:
     try:
         return Search(hub.load(hub.OWL_VIT), source, planned)
     except hub.OfflineError as error:
-        hint = error.hint or "finding by name needs this download once; 'vidgen label --click' works without it"
+        hint = f"finding by name needs this download once, unlike 'vidgen label --click'; {error.hint}"
         raise hub.OfflineError(str(error), hint=hint) from error
 
 

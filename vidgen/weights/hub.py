@@ -180,7 +180,7 @@ def load(network: Network[Built]) -> Built:
 
 
 def load_if_available(network: Network[Built], *, otherwise: str) -> Built | None:
-    """Like `load`, but offline it logs one line and returns None; see `find`."""
+    """Like `load`, but offline it warns and returns None; see `find`."""
     return None if find(network, otherwise=otherwise) is None else load(network)
 
 
@@ -250,7 +250,7 @@ def is_downloaded(network: Network[Any]) -> bool:
 
 
 def find(network: Network[Any], *, otherwise: str) -> Path | None:
-    """Like `fetch`, but offline it logs one line and returns None.
+    """Like `fetch`, but offline it warns and returns None.
 
     Args:
         otherwise: what the caller does then, such as "tracking by color and motion".
@@ -259,6 +259,7 @@ def find(network: Network[Any], *, otherwise: str) -> Path | None:
         return fetch(network)
     except OfflineError as error:
         _log.warning("%s; %s", error, otherwise)
+        _log.info("%s", error.hint)
         return None
 
 
@@ -305,7 +306,8 @@ def _cached(network: Network[Any], name: str) -> Path:
         return Path(found)
     file = _download(network, name, again=found is not None)
     if not _is_intact(network, file):
-        raise CheckpointError(f"{network.repository}: the downloaded {name} has the wrong SHA-256", hint="try again")
+        hint = _offline_hint(network, "try again")
+        raise CheckpointError(f"{network.repository}: the downloaded {name} has the wrong SHA-256", hint=hint)
     return file
 
 
@@ -390,7 +392,7 @@ def _failure(network: Source, name: str, error: Exception) -> CheckpointError:
     if isinstance(error, LocalEntryNotFoundError):
         return _offline(network, f"{_host()} does not deliver it ({error.__cause__ or error})")
     hint = "HF_HOME chooses another folder for downloads" if getattr(error, "errno", None) else "try again"
-    return CheckpointError(f"{network.repository}: the download of {name} failed: {error}", hint=hint)
+    return CheckpointError(f"{network.repository}: the download of {name} failed: {error}", hint=_offline_hint(network, hint))
 
 
 def _status(error: BaseException | None) -> int | None:
@@ -408,4 +410,13 @@ def _host() -> str:
 
 
 def _offline(network: Source, reason: str, hint: str | None = None) -> OfflineError:
-    return OfflineError(f"{network.repository} is not on this machine, and {reason}", hint=hint)
+    return OfflineError(f"{network.repository} is not on this machine, and {reason}", hint=_offline_hint(network, hint))
+
+
+def _offline_hint(network: Source, first_advice: str | None) -> str:
+    """Say how to bring a network to this machine. The hub's cache holds links, which a plain copy would break."""
+    steps = (
+        f"to work offline, run 'vidgen models download {network.name}' on a connected machine, copy the folder that it prints"
+        f" (with cp -RL) to pretrained/{network.name} here, and set {FOLDER_VARIABLE}=pretrained"
+    )
+    return f"{first_advice}; {steps}" if first_advice else steps

@@ -6,6 +6,7 @@ A file gives only numbers. Which end of them is near is told from the sky and th
 from __future__ import annotations
 
 import os
+import zlib
 from collections.abc import Iterator, Sequence
 from fractions import Fraction
 from pathlib import Path
@@ -13,6 +14,7 @@ from pathlib import Path
 import cv2
 import numpy as np
 
+from vidgen import durable
 from vidgen.errors import InputError, LossyLabelsError
 from vidgen.media import images, label_arrays, paths
 from vidgen.media.frames import open_source
@@ -30,6 +32,37 @@ _MIN_SHARE = 0.01
 """Of a picture. Less sky or ground tells nothing."""
 _MAX_SKY_SPREAD = 0.1
 """Of the spread of the whole map."""
+_STEPS_PER_METER = 256
+_UNIT_CHUNK = b"tEXtComment\0depth in meters times 256, written by vidgen"
+_PNG_HEADER_BYTES = 33
+_OWN_COCO = b'{"info": {"description": "A generated street"'
+
+
+def encode_kitti(depth_m: np.ndarray) -> bytes:
+    """Return depth [H,W] as a PNG of KITTI that states its unit. It has 0 where the depth is 256 meters or more."""
+    steps = np.rint(_STEPS_PER_METER * depth_m)
+    content = cv2.imencode(".png", np.where((steps > 0) & (steps < 2**16), steps, 0).astype(np.uint16))[1].tobytes()
+    chunk = (len(_UNIT_CHUNK) - len(b"tEXt")).to_bytes(4) + _UNIT_CHUNK + zlib.crc32(_UNIT_CHUNK).to_bytes(4)
+    return content[:_PNG_HEADER_BYTES] + chunk + content[_PNG_HEADER_BYTES:]
+
+
+def is_own_kitti(file: Path) -> bool:
+    """Tell whether vidgen wrote a depth map. Those of earlier releases do not say so, but the folder of their annotations does."""
+    if _UNIT_CHUNK in _beginning(file):
+        return True
+    folder = file.resolve().parent
+    if folder.name != "depth" or file.suffix != ".png" or not _beginning(folder.parent / "coco.json").startswith(_OWN_COCO):
+        return False
+    written = durable.read_manifest(durable.Output(folder.parent, "folder").manifest)
+    return not written or durable.fingerprint(file) in written.values()
+
+
+def _beginning(file: Path) -> bytes:
+    try:
+        with file.open("rb") as opened:
+            return opened.read(2 * _PNG_HEADER_BYTES + len(_UNIT_CHUNK))
+    except OSError:
+        return b""
 
 
 def read_map(source: Path | np.ndarray) -> np.ndarray:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shutil
 from pathlib import Path
 
 import cv2
@@ -12,7 +13,7 @@ from tests.inference.street.test_stream import translate
 from tests.media.test_depth import GROUND, METERS, SKY, as_carla
 from vidgen.errors import ConfigError, InputError
 from vidgen.inference.street.metric_depth import DepthReader
-from vidgen.media import images
+from vidgen.media import depth, images
 from vidgen.media.frames import Frame
 from vidgen.streets.roles import Role
 
@@ -218,3 +219,20 @@ def test_a_shift_between_inputs_is_named(street_model, tmp_path, caplog, further
         street_model.open(tmp_path / "100", **{further: tmp_path / "101"})
     street_model.open(tmp_path / "100", **{further: tmp_path / "0"})
     assert f"{further}100.png with {further}0.png" in caplog.text
+
+
+@pytest.mark.parametrize(("scale", "roles"), [(0.1, ROLES), (0.5, ROLES), (1, WALL)], ids=["like cm", "in doubt", "no road"])
+def test_own_depth_is_read_back_wherever_it_was_copied(tmp_path, scale, roles):
+    file = tmp_path / "copy.png"
+    file.write_bytes(depth.encode_kitti(scale * METERS))
+    frame, reader = Frame(depth.read_map(file), 0, "map"), DepthReader()
+    reader.inspect([(frame, roles)], [file])
+    assert np.allclose(reader.read(frame, roles)[GROUND], scale * METERS[GROUND], rtol=0.01)
+
+
+def test_depth_of_an_earlier_release_is_known_until_it_is_replaced(tmp_path):
+    truth = shutil.copytree(Path(__file__).parents[2] / "fixtures/stored/weathers/truth/maps-rain", tmp_path / "truth")
+    assert depth.is_own_kitti(truth / "depth/0.png")
+    assert not depth.is_own_kitti(truth / "instances/0.png")
+    images.write_png(truth / "depth/0.png", np.uint16(METERS))
+    assert not depth.is_own_kitti(truth / "depth/0.png")

@@ -33,6 +33,7 @@ from vidgen.inference.street.annotation_options import AnnotationOptions
 from vidgen.inference.street.stream import StreetFrame
 from vidgen.inference.street.visibility import visible_share
 from vidgen.media.coco import describe_mask
+from vidgen.media.depth import encode_kitti
 from vidgen.media.frames import FrameSource
 from vidgen.media.label_names import nearest_classes
 from vidgen.streets.canvas import PaintedCanvas
@@ -44,7 +45,7 @@ _OBJECTS = "objects"
 _OUTLINED = "outlined"
 """Folders with the COCO annotations of each frame, with run lengths and with polygons, until they are joined."""
 _NUM_LABELS = 256
-_DEPTH_STEPS_PER_METER, _FLOW_STEPS_PER_PIXEL, _FLOW_ZERO = 256, 64, 2**15
+_FLOW_STEPS_PER_PIXEL, _FLOW_ZERO = 64, 2**15
 
 
 @dataclass
@@ -98,7 +99,7 @@ class AnnotationWriter:
         self._write_png("images", index, frame.pixels)
         self._write_png("labels", index, classes)
         self._write_png("instances", index, instances)
-        self._write_png("depth", index, encode_depth(resize_labels(painting.depth_m, size)))
+        self._write_file(self._folder / "depth" / self._file_name(index), encode_kitti(resize_labels(painting.depth_m, size)))
         self._write_file(self._folder / _OBJECTS / str(index), json.dumps(objects).encode())
         if self._options.formats:
             outlined = [_outlined(one, instances == one["instance_value"], painting) for one in objects]
@@ -166,12 +167,6 @@ class AnnotationWriter:
 def _outlined(annotation: dict[str, Any], mask: np.ndarray, painting: PaintedCanvas) -> dict[str, Any]:
     polygons = [polygon.ravel().tolist() for polygon in polygons_around(mask)]
     return {**annotation, "segmentation": polygons, "visibility": round(visible_share(mask, painting), 3)}
-
-
-def encode_depth(depth_m: np.ndarray) -> np.ndarray:
-    """Convert depth to KITTI's uint16 [H,W]; 0 where it is 256 meters or more."""
-    steps = np.rint(_DEPTH_STEPS_PER_METER * depth_m)
-    return np.where((steps > 0) & (steps < 2**16), steps, 0).astype(np.uint16)
 
 
 def encode_flow(flow: np.ndarray, is_valid: np.ndarray) -> np.ndarray:

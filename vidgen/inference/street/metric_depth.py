@@ -8,15 +8,16 @@ from __future__ import annotations
 import logging
 import math
 import re
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
+from pathlib import Path
 
 import numpy as np
 
 from vidgen.errors import ConfigError, InputError
 from vidgen.imaging.conditions import resize_labels
 from vidgen.imaging.masks import nearest_filled
-from vidgen.media import depth
+from vidgen.media import depth, paths
 from vidgen.media.frames import Frame
 from vidgen.streets.planning.measured_depth import fit_ground, fit_view_degrees, ray_lengths
 from vidgen.streets.roles import Role, where_role
@@ -104,6 +105,7 @@ class _Encoding:
             return self.meters_per_unit * (numbers if self.level_of_infinity is None else 1 / (numbers - self.level_of_infinity))
 
 
+_KITTI = _Encoding.of_unit("kitti")
 _Z_BUFFER = _Encoding(_RELATIVE, meters_per_unit=-1.0, level_of_infinity=1.0)
 """A renderer's own buffer holds about 1 - near / depth."""
 
@@ -202,12 +204,16 @@ class DepthReader:
         self._coloring = depth.GRAY
         self._is_upside_down = False
 
-    def inspect(self, samples: Iterable[tuple[Frame, np.ndarray]]) -> None:
-        """Decide how to read all maps, by the sample with the most ground.
+    def inspect(self, samples: Iterable[tuple[Frame, np.ndarray]], files: Sequence[Path] = ()) -> None:
+        """Decide how to read all maps: by their files if vidgen wrote them, or else by the sample with the most ground.
 
         Raises:
             InputError: they are no depth, or their encoding is in doubt.
         """
+        if self._stated in (None, _KITTI) and files and depth.is_own_kitti(files[0]):
+            log.info("%s: read as depth (%s), as vidgen wrote it", paths.display(files[0]), _KITTI.name)
+            self._encoding = _KITTI
+            return
         frame, roles = max(samples, key=lambda sample: np.count_nonzero(where_role(sample[1], Role.GROUND)))
         self._coloring, self._is_upside_down = depth.find_coloring(frame.pixels, frame.name), False
         upright = _Sample(self._numbers(frame, roles), roles, rounding=0.0 if frame.pixels.dtype.kind == "f" else 0.5)

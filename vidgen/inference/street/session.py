@@ -90,7 +90,7 @@ class StreetSession(Session):
 
     def inspect_depth(self, inputs: Inputs) -> None:
         """Find the unit of the depth by frames from all over the video, instead of by the first."""
-        self._depth_reader.inspect(self._samples(inputs, DEPTH))
+        self._depth_reader.inspect(self._samples(inputs, DEPTH), inputs.further[DEPTH].paths)
 
     def inspect_frames(self, inputs: Inputs) -> None:
         """Warn if a drive's own frames do not suit their labels, or another weather."""

@@ -21,7 +21,7 @@ from vidgen.errors import CheckpointError, ConfigError, MissingExtraError, Outpu
 from vidgen.inference.backends import choice
 from vidgen.inference.backends.graphs import GraphBackend, engine_version
 from vidgen.inference.backends.pytorch import TorchBackend
-from vidgen.inference.graph import FORMAT, METADATA_KEY, draw_noise, probe_inputs, read_card
+from vidgen.inference.graph import FORMAT, METADATA_KEY, draw_noise, probe_inputs, read_card, with_time
 from vidgen.inference.model import Model
 from vidgen.inference.session import Session
 from vidgen.media.frames import open_source
@@ -569,3 +569,25 @@ def test_a_network_that_cannot_be_compiled_runs_as_it_is_and_that_is_said(tmp_pa
     assert "the network cannot be compiled here" in caplog.text
     with pytest.raises(ConfigError, match="`compiled`: only works with torch"):
         Model.load(tmp_path / "model.safetensors", backend="openvino", compiled=True)
+
+
+@needs_export
+@pytest.mark.slow
+def test_an_exported_street_runs_with_and_without_its_surfaces(tmp_path: Path) -> None:
+    onnxruntime = pytest.importorskip("onnxruntime")
+    file, size = tmp_path / "street.onnx", (64, 96)
+    export(Path("street"), file)
+    card, session = read_card(file), onnxruntime.InferenceSession(file)
+    feeds = {**probe_inputs(card.inputs, size, 0), **{port.name: port.zeros(size) for port in card.states}}
+    of_0_3 = ("labels", "frames", "camera_flow", "past_labels", "past_frames", "generated_0", "num_frames")
+    ground = np.concatenate([np.indices(size) / 100, np.ones((1, *size))], dtype=np.float32)[None]
+    without, blank, textured = (
+        session.run(["frame"], {name: feeds[name] for name in of_0_3} | further)[0]
+        for further in ({}, {"surfaces": 0 * ground}, {"surfaces": ground})
+    )
+    assert np.array_equal(without, blank)
+    assert np.abs(textured - blank).max() > 5e-3
+    for engine in ENGINES:
+        arrays = with_time(card.inputs, {port.name: feeds[port.name] for port in card.inputs} | {"surfaces": ground}, size)
+        frame, _ = GraphBackend(file, engine, precision="fp32").step(arrays, None, 0)  # type: ignore[arg-type]
+        assert np.abs(frame - textured).max() < 1e-3

@@ -35,6 +35,7 @@ from vidgen.inference.graph import (
     probe_inputs,
     with_time,
 )
+from vidgen.inference.optional_inputs import OPTIONAL, with_default
 from vidgen.inference.quantization import quantize
 from vidgen.networks import noise
 from vidgen.system.telemetry import import_openvino
@@ -211,7 +212,8 @@ def export(
                 card = quantize(draft, real)
             if form == "openvino":
                 return _write_openvino(draft, card, path)
-            durable.write_bytes(path, draft.read_bytes())
+            has_optional = any(port.name == OPTIONAL for port in card.inputs)
+            durable.write_bytes(path, with_default(draft) if has_optional else draft.read_bytes())
             return Exported(card, {"graph": path})
 
 

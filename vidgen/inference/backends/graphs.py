@@ -14,6 +14,7 @@ import numpy as np
 
 from vidgen.errors import CheckpointError, ConfigError, InputError, MissingExtraError, install_hint
 from vidgen.inference.graph import STATE_PREFIX, GraphCard, draw_noise, read_card
+from vidgen.inference.optional_inputs import has_default, without_default
 from vidgen.system import cpus
 from vidgen.system.telemetry import import_openvino
 
@@ -82,7 +83,9 @@ class OpenVino:
         if cache is not None:
             settings["CACHE_DIR"] = str(cache)
         try:
-            compiled = core.compile_model(str(path), "CPU", settings)
+            compiled = core.compile_model(
+                core.read_model(without_default(path)) if has_default(path) else str(path), "CPU", settings
+            )
         except RuntimeError as error:
             raise CheckpointError(f"{path}: OpenVINO cannot load it ({_first_line(error)})") from error
         self.inputs = [
@@ -117,7 +120,7 @@ class OnnxRuntime:
             raise CheckpointError(f"{path}: ONNX Runtime cannot load it ({_first_line(error)})") from error
         self.inputs = [
             (frozenset({port.name}), tuple(side if isinstance(side, int) else 0 for side in port.shape))
-            for port in self._session.get_inputs()
+            for port in (*self._session.get_inputs(), *self._session.get_overridable_initializers())
         ]
         self._names = [port.name for port in self._session.get_outputs()]
 

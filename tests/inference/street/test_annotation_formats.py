@@ -55,7 +55,7 @@ def test_pycocotools_reads_polygons_and_supercategories(truth):
     coco = COCO(truth / "coco/annotations.json")
     largest = max(coco.imgToAnns[1], key=lambda one: one["area"])
     assert overlap(coco.annToMask(largest) > 0, read_labels(truth / "instances/00000.png") == largest["instance_value"]) > 0.9
-    assert coco.getCatIds(supNms=["human"]) == [0, 1]
+    assert coco.getCatIds(supNms=["human"]) == [1, 2]
     assert [file.name for file in truth.glob("*.json")] == ["coco.json"]  # converters read each of them, even hidden ones
 
 
@@ -64,7 +64,7 @@ def test_mot_counts_from_one_and_marks_small_boxes(truth):
     rows, expected = np.loadtxt(truth / "mot/gt/gt.txt", delimiter=","), objects_in(truth)
     assert (rows[:, :6] - [0, 0, 1, 1, 0, 0]).tolist() == [[one["image_id"], one["track_id"], *one["bbox"]] for one in expected]
     assert rows[:, 6].tolist() == [max(one["bbox"][2:]) >= 16 for one in expected]
-    assert rows[:, 7].tolist() == [1 if one["category_id"] == 24 else 3 for one in expected]
+    assert rows[:, 7].tolist() == [3 if one["category_id"] != 24 else 1 if max(one["bbox"][2:]) >= 16 else 8 for one in expected]
     sequence = configparser.ConfigParser()
     sequence.read(truth / "mot/seqinfo.ini")
     assert (truth / "mot" / "{imdir}/{seqlength:0>6}{imext}".format(**sequence["Sequence"])).is_file()

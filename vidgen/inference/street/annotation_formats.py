@@ -6,6 +6,7 @@ import json
 import os
 import re
 import shutil
+from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from pathlib import Path
@@ -16,6 +17,7 @@ import numpy as np
 
 from vidgen import durable
 from vidgen.imaging.areas import FIRST_OBJECT, values_of
+from vidgen.imaging.masks import Component, grown
 from vidgen.imaging.polygons import joined, polygons_through
 from vidgen.media import images, labels
 
@@ -23,8 +25,17 @@ THINGS = range(24, 34)
 """The ids of Cityscapes that have instances: from person to bicycle."""
 CLASS_NAMES = labels.named("cityscapes").names[: THINGS.stop]
 _HUMANS = ("person", "rider")
-_MOT_CLASSES = ("pedestrian", "person on vehicle", "car", "bicycle", "motorbike")
-"""Counted from 1. It has no others for vehicles."""
+_MOT_CLASSES = (
+    "pedestrian",
+    "person on vehicle",
+    "car",
+    "bicycle",
+    "motorbike",
+    "non motorized vehicle",
+    "static person",
+    "distractor",
+)
+"""Counted from 1. It has none for trucks and buses."""
 _MOT_NAMES = {"person": "pedestrian", "rider": "person on vehicle", "bicycle": "bicycle", "motorcycle": "motorbike"}
 
 
@@ -84,7 +95,10 @@ def write_mot(video: AnnotatedVideo, out: Path) -> None:
             link_or_copy(video.folder / "images" / frame.file_name, out / "img1" / f"{number:06d}.png")
             for one in (one for one in frame.objects if not one["iscrowd"]):
                 left, top, width, height = one["bbox"]
-                kind = 1 + _MOT_CLASSES.index(_MOT_NAMES.get(CLASS_NAMES[one["category_id"]], "car"))
+                name = _MOT_NAMES.get(CLASS_NAMES[one["category_id"]], "car")
+                if name == "pedestrian" and not video.is_target(one):
+                    name = "distractor"  # with the flag alone, finding this person would count as a false positive
+                kind = 1 + _MOT_CLASSES.index(name)
                 box = f"{left + 1},{top + 1},{width},{height}"
                 yield f"{number},{one['track_id']},{box},{int(video.is_target(one))},{kind},{one['visibility']}"
 
@@ -116,27 +130,49 @@ def write_cityscapes(video: AnnotatedVideo, out: Path) -> None:
 
 
 def _layers_of(instances: np.ndarray) -> list[dict[str, Any]]:
-    """List polygons that give a map's classes when they are painted in their order: what lies in a hole comes later."""
-    layers = []
-    for value in values_of(instances).tolist():
-        name = CLASS_NAMES[value // FIRST_OBJECT or value] + ("group" if value in THINGS else "")
-        layers += [(name, polygon) for polygon in polygons_through(instances == value)]
-    layers.sort(key=lambda layer: -cv2.contourArea(layer[1]))
+    """List polygons that give an instance map when they are painted in their order. Each object must be a single one."""
+    layers = _scenery_layers(instances, instances < FIRST_OBJECT)
+    objects = [value for value in values_of(instances).tolist() if value >= FIRST_OBJECT]
+    outlines = {value: joined(polygons_through(instances == value)) for value in objects}
+    spills = {value: _spill(outlines[value], instances == value) for value in objects}
+    spoiled = {value: Counter(instances[spill.window][spill.mask].tolist()) for value, spill in spills.items()}
+    while objects:
+        # What another object's polygon paints over has to wait for that one.
+        value = min(objects, key=lambda one: sum(spoiled[other][one] for other in objects))
+        objects.remove(value)
+        layers.append((CLASS_NAMES[value // FIRST_OBJECT], outlines[value]))
+        if spills[value].num_pixels:
+            around = grown(spills[value].in_frame(instances.shape), 1)  # programs round lines differently
+            layers += _scenery_layers(instances, around & (instances < FIRST_OBJECT))
     return [{"label": name, "polygon": [*polygon.tolist(), polygon[0].tolist()]} for name, polygon in layers]
 
 
+def _scenery_layers(instances: np.ndarray, mask: np.ndarray) -> list[tuple[str, np.ndarray]]:
+    """List the named polygons of the scenery and the crowds within a mask. What lies in a hole comes later."""
+    layers = []
+    for value in values_of(instances[mask]).tolist():
+        name = CLASS_NAMES[value] + ("group" if value in THINGS else "")
+        layers += [(name, polygon) for polygon in polygons_through(mask & (instances == value))]
+    return sorted(layers, key=lambda layer: -cv2.contourArea(layer[1]))
+
+
+def _spill(outline: np.ndarray, mask: np.ndarray) -> Component:
+    """Return what an object's polygon covers besides the object: its holes, and the bridges between its parts."""
+    return Component.of(cv2.fillPoly(np.zeros(mask.shape, np.uint8), [outline], (1,)).view(bool) & ~mask)
+
+
 def write_coco(video: AnnotatedVideo, out: Path) -> None:
-    """Write COCO with polygons, for loaders that read no compressed run lengths."""
+    """Write COCO with polygons, for loaders that read no compressed run lengths. Category 0 would be the background."""
 
     def annotations() -> Iterator[dict[str, Any]]:
         for frame in video.frames:
             link_or_copy(video.folder / "images" / frame.file_name, out / "images" / frame.file_name)
             for one in filter(video.is_target, frame.objects):
-                yield {**one, "category_id": THINGS.index(one["category_id"])}
+                yield {**one, "category_id": 1 + THINGS.index(one["category_id"])}
 
     categories = [
         {"id": number, "name": name, "supercategory": "human" if name in _HUMANS else "vehicle"}
-        for number, name in enumerate(CLASS_NAMES[THINGS.start :])
+        for number, name in enumerate(CLASS_NAMES[THINGS.start :], 1)
     ]
     write_lines(out / "annotations.json", coco_lines({**video.coco, "categories": categories}, annotations()))
 

@@ -111,6 +111,8 @@ if TYPE_CHECKING:
 
 
 def __getattr__(name: str) -> Any:
+    if name == "nn":
+        return importlib.import_module("vidgen.nn")
     if name not in _HOMES:
         raise AttributeError(f"module 'vidgen' has no attribute {name!r}")
     value = getattr(importlib.import_module(_HOMES[name]), name)

@@ -49,6 +49,7 @@ FLOORS = {
     "looks": 7,
     "drives": 7,
     "model": 7,
+    "nn": 7,
     "pages": 8,
     "studio": 8,
     "commands": 9,

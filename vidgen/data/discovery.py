@@ -97,6 +97,19 @@ def discover(path: Path) -> Found:
     return Found(data, sequences, has_motion, shows_streets, tuple(notes))
 
 
+def find_split(path: Path, split: str) -> DataSettings:
+    """Find one split of the clips at a path, with all of its inputs. Data without splits are all for training.
+
+    Raises:
+        InputError: there is nothing usable, or no such split.
+    """
+    clips = _clips_at(path)
+    splits = {"train": clips} if clips else {_split(data, path) or "train": data for data in reversed(guess(path))}
+    if split not in splits:
+        raise InputError(f"{paths.display(path)}: has no split {split}, only {', '.join(splits)}")
+    return splits[split]
+
+
 def _split(data: DataSettings, root: Path) -> str | None:
     return next(filter(None, map(split_of, (data.root / data.target).relative_to(root).parts)), None)
 

@@ -1,0 +1,202 @@
+"""vid2vid's sequential generator as a module that can be trained, loaded and saved."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+import torch
+from torch import Tensor, nn
+
+from vidgen import config, durable
+from vidgen.data.settings import ConditionSettings, LabelSettings
+from vidgen.errors import ConfigError, InputError
+from vidgen.inference.inputs import Video
+from vidgen.inference.model import Model, load
+from vidgen.inference.session import Backend
+from vidgen.media.labels import LabelTable, plain
+from vidgen.nn.shapes import check_classes, check_clips, check_ids, check_same_extent
+from vidgen.translators import vid2vid
+from vidgen.types import Condition, Output
+from vidgen.weights.files import load_into, pack
+from vidgen.weights.model_file import ModelCard, read_card
+
+_RGB = 3
+
+
+class SequentialGenerator(nn.Module):
+    """Draws each frame from its condition and the frames before it, by blending new pixels with the warped previous frame.
+
+    Source: Wang et al., "Video-to-Video Synthesis", NeurIPS 2018, equation 4. As by default in the authors' code, gradients do not
+    flow back through earlier frames.
+
+    Args:
+        num_labels: the number of classes in its label maps.
+        condition_channels: the channels of its input images, such as edge maps or poses.
+        use_instances: whether it reads instance maps too.
+        generator: any keys of `model.generator` in a configuration, such as `size="small"` or `base_channels=32`. Without any, it
+            is the paper's network.
+
+    Raises:
+        ConfigError: a key is unknown or has a wrong value, or there is nothing to read.
+    """
+
+    def __init__(self, num_labels: int = 0, *, condition_channels: int = 0, use_instances: bool = False, **generator: Any) -> None:
+        super().__init__()
+        values = {
+            "num_labels": num_labels,
+            "condition_channels": condition_channels,
+            "use_instances": use_instances,
+            "generator": generator,
+        }
+        self.translator = vid2vid.build(config.from_data(values, vid2vid.Config, type(self).__name__).for_use())
+        self._card: ModelCard | None = None
+
+    @classmethod
+    def from_pretrained(cls, model: str | Path) -> SequentialGenerator:
+        """Load the generator of an included model, a run folder or a weights file. It is trainable, and in evaluation mode.
+
+        Raises:
+            CheckpointError: there are no usable weights.
+            ConfigError: it is no vid2vid model.
+        """
+        card, weights, file = read_card(Path(model))
+        if not isinstance(card.model, vid2vid.Config):
+            raise ConfigError(f"{model}: is a {card.kind} model; only vid2vid has a sequential generator")
+        card = replace(card, model=card.model.for_use(), pretrained={})
+        translator = card.build_for(weights, file)
+        assert isinstance(translator, vid2vid.Vid2Vid)
+        names = translator.state_dict().keys()
+        load_into(translator, {name: value for name, value in weights.tensors.items() if name in names}, str(file))
+
+        generator = cls.__new__(cls)  # the constructor would build a second network
+        nn.Module.__init__(generator)
+        generator.translator = translator
+        generator._card = card
+        return generator.eval()
+
+    @property
+    def input_names(self) -> tuple[str, ...]:
+        """The keywords that `forward` needs."""
+        return tuple(item.name for item in vid2vid.inputs(self.translator.config))
+
+    @property
+    def size_multiple(self) -> int:
+        """The number that heights and widths must be multiples of."""
+        return self.translator.size_multiple
+
+    def forward(
+        self, labels: Tensor | None = None, *, state: vid2vid.Vid2VidCarry | None = None, **inputs: Tensor
+    ) -> tuple[Output, vid2vid.Vid2VidCarry]:
+        """Generate a clip. Like a recurrent layer, it returns its output and the state with which the next call continues.
+
+        Args:
+            labels: int64 [B,T,H,W], with -1 for no class.
+            state: that of the previous call, or None at the start of a video.
+            inputs: the others of `input_names`, such as `instances` [B,T,H,W] or `frames` [B,T,C,H,W]; see `Condition`.
+
+        Raises:
+            InputError: an input is missing or unknown, or has a wrong shape.
+        """
+        condition = self._condition(inputs if labels is None else {"labels": labels, **inputs})
+        output, state = self.translator.translate(condition, state)
+        return output, state.detach()
+
+    def _condition(self, tensors: Mapping[str, Tensor]) -> Condition:
+        if tensors.keys() != set(self.input_names):
+            raise InputError(
+                f"this generator reads {', '.join(self.input_names)}, but got {', '.join(tensors) or 'nothing'}; "
+                "vidgen.nn.generator_inputs makes the inputs of a trained model"
+            )
+        first = tensors[self.input_names[0]]
+        checked = {}
+        for item in vid2vid.inputs(self.translator.config):
+            tensor = tensors[item.name]
+            if item.kind in ("labels", "instances"):
+                check_ids(item.name, tensor)
+                checked[item.name] = tensor.long()
+            else:
+                check_clips(item.name, tensor, item.channels)
+                checked[item.name] = tensor.float()
+            check_same_extent(item.name, tensor, first)
+        if "labels" in checked:
+            check_classes(checked["labels"], self.translator.config.num_labels)
+        height, width = first.shape[-2:]
+        if height % self.size_multiple or width % self.size_multiple:
+            raise InputError(f"the inputs are {width}x{height}, but both sides must be multiples of {self.size_multiple}")
+        return Condition(**checked)
+
+    def save(
+        self, path: str | Path, *, size: tuple[int, int] | None = None, table: LabelTable | None = None, overwrite: bool = False
+    ) -> None:
+        """Write a .safetensors file that `vidgen translate`, `vidgen.load` and `from_pretrained` open.
+
+        Args:
+            size: the (height, width) that it was trained at. A loaded generator keeps its own by default.
+            table: the meaning of its classes, such as `ClipDataset.table`. A new generator has plain ids by default.
+
+        Raises:
+            ConfigError: the size is missing, the table has another number of classes, or its input images are not RGB.
+            OutputError: the file exists or cannot be written.
+        """
+        card = self._card or self._new_card(size)
+        card = replace(card, size=size or card.size, table=table or card.table)
+        num_labels = self.translator.config.num_labels
+        if table is not None and table.num_classes != num_labels:
+            raise ConfigError(f"`table`: has {table.num_classes} classes, but the generator has {num_labels}")
+        with durable.claim([durable.Output(Path(path))], overwrite=overwrite):
+            durable.write_bytes(Path(path), pack(self.translator.state_dict(), card.metadata()))
+
+    def _new_card(self, size: tuple[int, int] | None) -> ModelCard:
+        model = self.translator.config
+        if size is None:
+            raise ConfigError("`size`: give the (height, width) that the generator was trained at")
+        if model.condition_channels % _RGB:
+            raise ConfigError(f"no RGB images give its {model.condition_channels} channels; save its state_dict() instead")
+        condition = ConditionSettings(
+            labels=LabelSettings(num_classes=model.num_labels) if model.num_labels else None,
+            pictures=tuple(f"pictures{number + 1}" for number in range(model.condition_channels // _RGB)),
+            instances="instances" if model.use_instances else None,
+        )
+        return ModelCard(model, condition.model_dump(mode="json"), plain(model.num_labels) if model.num_labels else None, size)
+
+
+def generator_inputs(model: str | Path | Model, video: Video, **options: Any) -> dict[str, Tensor]:
+    """Return the tensors that a model's generator gets for a video, as a batch of one clip: `generator(**inputs)`.
+
+    Labels are mapped to the model's classes, resized and padded. A street is also planned and drawn. This takes as long as
+    `Model.translate`, whose keywords are the `options`.
+
+    Raises:
+        ConfigError: the model makes this video without its generator.
+    """
+    model = model if isinstance(model, Model) else load(model, device="cpu")
+    if model.footage is not None:
+        options["use_footage"] = False  # or its real frames would stand in for the generator
+    recorder = _Recorder(model.backend)
+    for _ in model.with_backend(recorder).translate(video, **options):
+        pass
+    if not recorder.steps:
+        raise ConfigError(f"{model.path}: keeps the frames that it is given, and does not run its generator on them")
+    return {name: torch.from_numpy(np.concatenate([step[name] for step in recorder.steps], axis=1)) for name in recorder.steps[0]}
+
+
+class _Recorder:
+    """A backend that keeps the inputs of each step of another one."""
+
+    def __init__(self, backend: Backend) -> None:
+        self._backend = backend
+        self.steps: list[dict[str, np.ndarray]] = []
+
+    def step(self, arrays: Mapping[str, np.ndarray], state: Any, seed: int) -> tuple[np.ndarray, Any]:
+        self.steps.append({name: array.copy() for name, array in arrays.items()})
+        return self._backend.step(arrays, state, seed)
+
+    def prime(self, arrays: Mapping[str, np.ndarray], frames: np.ndarray) -> Any:
+        return self._backend.prime(arrays, frames)
+
+    def describe(self) -> str:
+        return self._backend.describe()

@@ -49,7 +49,7 @@ _OF_EDITS = {
 }
 _OTHERS = {CLIP, PAINTED, "LICENSE", "drive.paint", "again.mp4", "again.mp4.json", "index.html", "preview.png", "run"}
 _OF_TOUR = {
-    *("instances.mkv", "segmentation.mkv", "segmentation.mkv.table.json"),
+    *("instances.mkv", "segmentation.mkv", "segmentation.mkv.table.json", "segmentation.mkv.scene.json"),
     *("translated.mp4", "translated.mp4.json", "rain.mp4", "flash.mp4", "lake.mp4"),
 }
 WRITTEN = _OTHERS | _OF_TOUR | _OF_LABELS | _OF_EDITS

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import math
 import re
 from collections.abc import Mapping
 from fractions import Fraction
@@ -16,7 +15,7 @@ from vidgen import durable, progress
 from vidgen.commands.functions import call
 from vidgen.errors import ConfigError
 from vidgen.media.frames import open_sink, output_place
-from vidgen.media.places import table_path
+from vidgen.media.places import scene_path, table_path
 from vidgen.system.platforms import quoted
 from vidgen.tasks import Option, Overwrite, Seed, Task
 
@@ -74,17 +73,19 @@ class GenerateDrive(Task):
         return self
 
     def places(self) -> list[durable.Output]:
-        """Both maps, and the label table."""
-        labels = output_place(self.out, kind="labels")
-        return [labels, output_place(self._instances(), kind="labels"), durable.Output(table_path(self.out))]
+        """Both maps, the label table and the scene file."""
+        maps = [output_place(place, kind="labels") for place in (self.out, self._instances())]
+        return [*maps, durable.Output(table_path(self.out)), durable.Output(scene_path(self.out))]
 
     def run(self, claim: durable.Claim) -> dict[str, Any]:
         """Write the maps, a frame at a time."""
         from vidgen.data.drives import TABLE, Drive
+        from vidgen.data.drives.scene_file import write_scene
+        from vidgen.streets.planning.pinhole import focal_length_of
 
         width, height = map(int, self.size.split("x"))
         num_frames, rate = max(1, round(self.seconds * self.fps)), Fraction(self.fps).limit_denominator(1001)
-        focal_length = Drive.focal_length if self.fov is None else 0.5 / math.tan(math.radians(self.fov) / 2)
+        focal_length = Drive.focal_length if self.fov is None else focal_length_of(self.fov)
         generated = Drive(
             self.seed,
             self.road,
@@ -103,7 +104,13 @@ class GenerateDrive(Task):
                 labels.write(TABLE.colorize(frame.labels), number)
                 instances.write(frame.instances, number)
         durable.write_json(table_path(self.out), TABLE.by_color.to_dict())
-        return {"labels": str(self.out), "instances": str(self._instances()), "frames": num_frames}
+        write_scene(generated, self.out.expanduser(), self._instances().expanduser())
+        return {
+            "labels": str(self.out),
+            "instances": str(self._instances()),
+            "scene": str(scene_path(self.out)),
+            "frames": num_frames,
+        }
 
     def to_text(self, result: Mapping[str, Any]) -> str:
         """What was written, and the command that makes a street of it."""

@@ -121,6 +121,10 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
     the rays, add the field of view, as in m-ray:90.  [default: auto]"""
     look_ahead: Annotated[float | None, pydantic.Field(ge=0), Option("SECONDS")] = None
     """For street models: how far to read ahead, to plan the camera and the vehicles.  [default: 2]"""
+    fov: Annotated[float | None, pydantic.Field(ge=10, le=150), Option("DEGREES")] = None
+    """For street models: the camera's horizontal field of view.  [default: estimated]"""
+    camera_height: Annotated[float | None, pydantic.Field(ge=0.3, le=25), Option("METERS")] = None
+    """For street models: the camera's height above the road.  [default: estimated]"""
     first_frame: Annotated[Path | None, Option(several="each")] = None
     """Image or video to continue, or an image model that generates the first frame."""
     label_encoding: Annotated[str | None, Option(ENCODINGS)] = None
@@ -397,6 +401,8 @@ class Translator:
             look_ahead_seconds=task.look_ahead,
             weather=None if weather == NO_WEATHER else weather,
             depth_encoding=task.depth_encoding,
+            fov=task.fov,
+            camera_height=task.camera_height,
         )
         translation = self.model.translate(opened, options=chosen)
         if task.explain:

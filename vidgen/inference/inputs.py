@@ -20,6 +20,7 @@ from vidgen.media.label_restoration import open_label_maps
 from vidgen.media.labels import LabelTable
 
 if TYPE_CHECKING:
+    from vidgen.data.drives.scene_file import SceneFile
     from vidgen.inference.street.plan_cache import PlanCache
 
 log = logging.getLogger(__name__)
@@ -41,6 +42,7 @@ class Inputs:
         first_frames: known images of the first frames; the video continues them.
         whole_video: inputs for the whole video, by name, such as a style image.
         plans: where streets keep their plans, if several are made of these inputs.
+        scene: the scene file of a generated drive, if the label maps have one that matches them.
     """
 
     main: FrameSource
@@ -48,6 +50,7 @@ class Inputs:
     first_frames: tuple[np.ndarray, ...] = ()
     whole_video: Mapping[str, Frame] = field(default_factory=dict)
     plans: PlanCache | None = None
+    scene: SceneFile | None = None
 
     @property
     def files(self) -> list[Path]:

@@ -79,6 +79,8 @@ class Options:
         weather: of a street: sun, rain, fog or snow, perhaps with a strength from 0 to 1, as in "fog:0.5".
         depth_encoding: of depth maps: m, cm, mm, km, kitti, carla, carla-gray, carla-log, relative, or meters per unit;
             as "m-ray:90" for distances along the rays of that field of view. By default it is recognized.
+        fov: the horizontal field of view of a street's camera, from 10 to 150 degrees. By default it is estimated.
+        camera_height: its height above the road, from 0.3 to 25 meters. By default it is estimated.
     """
 
     seed: int = 0
@@ -93,9 +95,22 @@ class Options:
     look_ahead_seconds: float | None = None
     weather: str | None = None
     depth_encoding: str | None = None
+    fov: float | None = None
+    camera_height: float | None = None
 
 
-_STREET_KEYWORDS = ("frames", "depth", "depth_encoding", "light", "weather", "look_ahead", "fps", "annotations")
+_STREET_KEYWORDS = (
+    "frames",
+    "depth",
+    "depth_encoding",
+    "light",
+    "weather",
+    "look_ahead",
+    "fps",
+    "annotations",
+    "fov",
+    "camera_height",
+)
 _OPTION_KEYWORDS = {
     **{field.name: field.name for field in fields(Options) if field.name != "inverted"},  # that one is a keyword of `Model.open`
     "look_ahead": "look_ahead_seconds",

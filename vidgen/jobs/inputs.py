@@ -14,7 +14,7 @@ from vidgen import durable, file_types
 from vidgen.errors import InputError
 from vidgen.media import images, paths
 from vidgen.media.frames import files_read, list_sources, sidecar_path
-from vidgen.media.places import labels_beside, table_path
+from vidgen.media.places import labels_beside, scene_path, table_path
 from vidgen.tasks import ClipTask, Task
 
 _FILES_OF_RUN = ("*.safetensors", "config.yaml", "metrics.jsonl", "checkpoints/*/*")
@@ -49,12 +49,12 @@ def _files_at(where: str, contents: Iterable[str]) -> Iterator[Path]:
 
 
 def with_descriptions(files: Sequence[Path]) -> Iterator[Path]:
-    """Yield files, and those beside them that are read along: label tables, and the records of how they were made."""
+    """Yield files, and those beside them that are read along: label tables, scene files, and the records of how they were made."""
     yield from files
     folders = {file.parent for file in files if images.is_image(file)}
     with suppress(InputError):  # nothing lies beside the root folder
         for place in (*files, *folders):
-            yield from filter(os.path.isfile, (sidecar_path(place), table_path(place)))
+            yield from filter(os.path.isfile, (sidecar_path(place), table_path(place), scene_path(place)))
 
 
 def list_clips(task: ClipTask, where: str) -> list[Path]:

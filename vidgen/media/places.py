@@ -47,6 +47,12 @@ def table_path(out: str | Path) -> Path:
     return beside.with_name(f"{beside.stem}.table.json")
 
 
+def scene_path(out: str | Path) -> Path:
+    """The scene file beside the label maps of a generated drive: `drive.mkv.scene.json` beside `drive.mkv`."""
+    beside = sidecar_path(out)
+    return beside.with_name(f"{beside.stem}.scene.json")
+
+
 def head_path(out: str | Path) -> Path:
     """The head beside label maps: `labels.head.safetensors` beside `labels/`."""
     beside = sidecar_path(out)

@@ -26,6 +26,7 @@ from vidgen.streets.library import Library, fleet
 from vidgen.streets.library.retrieval import Retrieval
 from vidgen.streets.lighting.daylight import Daylight
 from vidgen.streets.lighting.stage import Falling, Lighting
+from vidgen.streets.planning.calibration import UNSTATED, StatedCamera
 from vidgen.streets.planning.clock import DEFAULT_FPS
 from vidgen.streets.planning.plan import Plan
 from vidgen.streets.planning.planner import Planner
@@ -99,9 +100,9 @@ class Planning:
     Neither seed nor weather has a part in it, so all streets of a drive can share their plans.
     """
 
-    def __init__(self, library: Library, look_ahead: int, fps: float) -> None:
+    def __init__(self, library: Library, look_ahead: int, fps: float, camera: StatedCamera = UNSTATED) -> None:
         self._substitutes = library.substitutes
-        self.planner = Planner(library.class_names, fleet.shapes(), look_ahead=look_ahead, fps=fps)
+        self.planner: PlannerLike = Planner(library.class_names, fleet.shapes(), look_ahead=look_ahead, fps=fps, camera=camera)
         self._waiting: deque[Any] = deque()
 
     @property
@@ -128,6 +129,7 @@ class Canvas:
         daylight, weather: others than those of the photos. They change no house and no car.
         look_ahead: how many label maps it reads beyond the one that it plans.
         fps: label maps a second.
+        camera: what is known about the camera; the rest is estimated.
     """
 
     def __init__(
@@ -140,9 +142,10 @@ class Canvas:
         *,
         look_ahead: int = 0,
         fps: float = DEFAULT_FPS,
+        camera: StatedCamera = UNSTATED,
     ) -> None:
         self.library = library
-        self.planning = Planning(library, look_ahead, fps)
+        self.planning = Planning(library, look_ahead, fps, camera)
         self._seed = seed
         self._own = own
         self._daylight = daylight

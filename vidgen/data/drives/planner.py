@@ -41,6 +41,10 @@ from vidgen.streets.planning.world.walls import Panel, Wall
 from vidgen.streets.roles import NO_CLASS, roles_of
 
 _SKY, _TERRAIN, _PAINT, _BICYCLE = map(TABLE.names.index, ("sky", "terrain", "lane marking", "bicycle"))
+_SHOWN = (
+    *("road", "sidewalk", "terrain", "sky", "building", "wall", "fence", "guard rail", "vegetation"),
+    *("pole", "traffic sign", "traffic light", "car", "truck", "bus", "person", "rider", "bicycle"),
+)
 _DETAIL_M = 100.0
 """Farther away, neither a curb nor the direction of paving can be made out."""
 _GREEN_LEAD_S = 2.0
@@ -60,6 +64,12 @@ def drawn_classes(class_names: Sequence[str]) -> np.ndarray:
     """Return the class of a table that stands for each class of a drive, uint8 [256], or `NO_CLASS` if it has no relative."""
     nearest = nearest_classes(TABLE.names, class_names)
     return np.array([nearest.get(label, NO_CLASS) for label in range(256)], np.uint8)
+
+
+def has_classes_of_drives(class_names: Sequence[str]) -> bool:
+    """Tell whether a table has a class, or a relative with the same role, for all that generated drives show."""
+    shown = [TABLE.names.index(name) for name in _SHOWN]
+    return np.array_equal(roles_of(class_names)[drawn_classes(class_names)[shown]], roles_of(TABLE.names)[shown])
 
 
 class DrivePlanner:
@@ -137,7 +147,7 @@ class DrivePlanner:
         for user in users:
             shapes = [shape for shape in fleet.shapes() if shape.kind == user.body.name]
             shape, scale = body_of_size(_size_of(user), shapes, self._scene.route.random_for("shape", user.identity))
-            vehicles.append(Vehicle(user.identity, self._class_of(user), shape, scale, _seen_from(view, user.pose)))
+            vehicles.append(Vehicle(user.identity, self._class_of(user), shape, scale, _seen_from(view, user.pose), user.is_parked))
         order = near_to_far([one.shape.hull_m * one.scale for one in vehicles], [one.pose for one in vehicles])
         return tuple(vehicles[index] for index in reversed(order))
 

@@ -16,6 +16,9 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import vidgen
+from vidgen.data.drives import TABLE
+from vidgen.data.drives.planner import has_classes_of_drives
+from vidgen.data.drives.scene_file import SceneFile, scene_beside
 from vidgen.data.sequences import check_partners
 from vidgen.data.settings import FileInput, Size
 from vidgen.errors import ConfigError, InputError
@@ -26,6 +29,7 @@ from vidgen.inference.streaming import Destination
 from vidgen.inference.street.generator import CanvasNetwork, StreetGenerator
 from vidgen.inference.street.plan_cache import PlanCache
 from vidgen.inference.street.resuming import Checkpoints, write_street
+from vidgen.inference.street.scene_planner import ScenePlanner
 from vidgen.inference.street.session import DEPTH, INSTANCES, StreetSession
 from vidgen.inference.street.stream import StreetFrame, StreetStream
 from vidgen.media.depth import open_depth
@@ -33,6 +37,7 @@ from vidgen.media.frames import FOLDER_FRAME_RATE, FrameSource
 from vidgen.streets.canvas import Canvas
 from vidgen.streets.library import Library
 from vidgen.streets.lighting.daylight import DAYLIGHTS
+from vidgen.streets.planning.calibration import StatedCamera
 from vidgen.weights.checkpoints import shipped
 
 if TYPE_CHECKING:
@@ -125,7 +130,7 @@ class StreetModel(Model):
             if source.count() != main.count():
                 raise InputError(f"{source.name}: has {source.count()} {noun}, but {main.name} has {main.count()} frames")
             further[name] = source
-        return replace(inputs, further=further, plans=PlanCache() if keep_plans else None)
+        return replace(inputs, further=further, plans=PlanCache() if keep_plans else None, scene=_scene_of(inputs))
 
     def session(
         self,
@@ -137,7 +142,7 @@ class StreetModel(Model):
         fps: float = float(FOLDER_FRAME_RATE),
         **options: Any,
     ) -> StreetSession:
-        """Start a drive without a look-ahead. Keywords are those of `Model.session`.
+        """Start a drive without a look-ahead. Keywords are those of `Model.session`, and `fov` and `camera_height`.
 
         Its `step` also takes `instances`, `depth` and `frames`; see `open`.
 
@@ -169,8 +174,31 @@ class StreetModel(Model):
         if FRAMES in inputs.further:
             session.inspect_frames(inputs)
         table = None if options.table is None else json.dumps(options.table.to_dict())
-        plan_key = self._whole_library, session.work_size, look_ahead, table, options.depth_encoding
+        if scene := self._scene_in_use(inputs, options):
+            log.info("%s: taking the true camera, traffic and depth from this scene file", scene.path.name)
+            session.canvas.planning.planner = ScenePlanner(
+                replace(scene.drive, size=session.work_size), scene.start, session.library
+            )
+        elif inputs.scene is not None:
+            log.info("%s: this scene file is not used, since %s", inputs.scene.path.name, self._objection_to_scene(inputs, options))
+        camera = options.fov, options.camera_height
+        plan_key = self._whole_library, session.work_size, look_ahead, table, options.depth_encoding, camera, scene
         return StreetStream(session, inputs, self.preview, plan_key, options.smoothing)
+
+    def _scene_in_use(self, inputs: Inputs, options: Options) -> SceneFile | None:
+        return None if inputs.scene is None or self._objection_to_scene(inputs, options) else inputs.scene
+
+    def _objection_to_scene(self, inputs: Inputs, options: Options) -> str | None:
+        """Tell why a street must be estimated in spite of a scene file. What the user states outweighs that file."""
+        if options.fov is not None or options.camera_height is not None:
+            return "the camera is stated"
+        if DEPTH in inputs.further or FRAMES in inputs.further:
+            return "depth maps or frames are given"
+        if options.table is not None and options.table.names != TABLE.names:
+            return "another label table is given"
+        if options.look_ahead_seconds == 0:
+            return "a look-ahead of 0 asks for the frames of a live session"
+        return None if has_classes_of_drives(self._whole_library.class_names) else "the model lacks some of its classes"
 
     def _start(self, size: Size, options: Options, fps: float, look_ahead: int, inputs: Inputs | None = None) -> StreetSession:
         if not options.use_footage:
@@ -181,8 +209,11 @@ class StreetModel(Model):
             raise ConfigError(f"`fps` {fps}: expected a number above 0")
         daylight = None if options.light is None else DAYLIGHTS[options.light]
         weather = None if options.weather in (None, NO_WEATHER) else Weather.parse(str(options.weather))
+        camera = StatedCamera.of(options.fov, options.camera_height)
         return StreetSession(
-            partial(Canvas, self._whole_library, options.seed, daylight=daylight, weather=weather, look_ahead=look_ahead),
+            partial(
+                Canvas, self._whole_library, options.seed, daylight=daylight, weather=weather, look_ahead=look_ahead, camera=camera
+            ),
             self._generator(),
             self,
             self.backend,
@@ -234,7 +265,14 @@ class StreetModel(Model):
     def _write(self, inputs: Inputs, options: Options, destination: Destination) -> tuple[int, int]:
         engine = self.choice.backend, self.choice.precision, self._device
         chosen = {**vars(options), "style": None, "table": None if options.table is None else options.table.to_dict()}
-        settings = [vidgen.__version__, self.sha256, hashlib.sha256(self.library.content).hexdigest(), engine, chosen]
+        settings = [
+            vidgen.__version__,
+            self.sha256,
+            hashlib.sha256(self.library.content).hexdigest(),
+            engine,
+            chosen,
+            inputs.scene and inputs.scene.drive,
+        ]
         with (
             closing(self._stream(inputs, options)) as stream,
             Checkpoints(destination.place, stream, [*settings, destination.settings]) as checkpoints,
@@ -243,6 +281,7 @@ class StreetModel(Model):
         return stream.num_done, checkpoints.num_resumed
 
     def _details(self, inputs: Inputs, options: Options) -> Mapping[str, Any]:
+        scene = self._scene_in_use(inputs, options)
         details = {
             "like": None if self.library.where == str(self.path) else self.library.where,
             "light": options.light,
@@ -251,8 +290,20 @@ class StreetModel(Model):
             "frames_of": inputs.further[FRAMES].name if FRAMES in inputs.further else None,
             "seed": int(options.seed),
             "look_ahead_seconds": _look_ahead_seconds(options),
+            "fov": options.fov,
+            "camera_height": options.camera_height,
+            "scene": None if scene is None else str(scene.path),
         }
         return {name: value for name, value in details.items() if value is not None}
+
+
+def _scene_of(inputs: Inputs) -> SceneFile | None:
+    """Read the scene file beside the label maps. They can do without it, so a fault in it is only worth a warning."""
+    try:
+        return scene_beside(inputs.main, inputs.further.get(INSTANCES))
+    except InputError as error:
+        log.warning("%s; the street is estimated from the label maps", error)
+        return None
 
 
 def _look_ahead_seconds(options: Options) -> float:

@@ -28,6 +28,7 @@ from vidgen.streets.canvas import PaintedCanvas, StreetMaps
 from vidgen.streets.filmed.footage import Filmed
 from vidgen.streets.library import fleet
 from vidgen.streets.planning.plan import Plan
+from vidgen.streets.planning.planner import Planner
 from vidgen.streets.roles import NO_CLASS
 from vidgen.system import cpus, tuning
 from vidgen.system.heap import release_freed_memory
@@ -143,8 +144,9 @@ class StreetStream:
             return
         num_read = start + canvas.planning.num_waiting
         upcoming = self._upcoming = self._upcoming or prefetch(partial(self._read, num_read), _FRAMES_AHEAD)
-        if self._process is None and _is_worth_a_process(self.num_frames - start):
-            self._process = PlannerProcess(canvas.planning.planner, fleet.shapes())
+        planner = canvas.planning.planner
+        if self._process is None and isinstance(planner, Planner) and _is_worth_a_process(self.num_frames - start):
+            self._process = PlannerProcess(planner, fleet.shapes())
         num_plans = 0
         while num_plans != length and (planned := canvas.planning.next_plan(upcoming, self._process)):
             if cache is not None:

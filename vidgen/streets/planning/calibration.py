@@ -12,12 +12,13 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 
+from vidgen.errors import ConfigError
 from vidgen.streets.planning.bodies import Candidates
 from vidgen.streets.planning.clock import frames_in
 from vidgen.streets.planning.detection import Detections
 from vidgen.streets.planning.fitting import HEADINGS, fit_positions, road_costs
 from vidgen.streets.planning.instances import Instance
-from vidgen.streets.planning.pinhole import Pinhole
+from vidgen.streets.planning.pinhole import Pinhole, focal_length_of
 from vidgen.streets.planning.tangents import Tangents, tangents_of
 
 _FOCAL_LENGTHS = (0.5, 0.63, 0.8, 1.0)
@@ -45,6 +46,30 @@ _MAX_DRIFT = {"horizon": 0.015, "focal_length": 0.06, "height_m": 0.3}
 
 
 @dataclass(frozen=True)
+class StatedCamera:
+    """The attributes of a `Pinhole` that the user knows. Those that are None are estimated."""
+
+    focal_length: float | None = None
+    height_m: float | None = None
+
+    @classmethod
+    def of(cls, fov_degrees: float | None, height_m: float | None) -> StatedCamera:
+        """Check a horizontal field of view and a height."""
+        if fov_degrees is not None and not 10 <= fov_degrees <= 150:
+            raise ConfigError(f"`fov` {fov_degrees:g}: expected 10 to 150 degrees")
+        if height_m is not None and not 0.3 <= height_m <= 25:
+            raise ConfigError(f"`camera_height` {height_m:g}: expected 0.3 to 25 meters")
+        return cls(None if fov_degrees is None else focal_length_of(fov_degrees), height_m)
+
+    def imposed_on(self, pinhole: Pinhole) -> Pinhole:
+        """Return a camera with the stated values in place of its own."""
+        return replace(pinhole, focal_length=self.focal_length or pinhole.focal_length, height_m=self.height_m or pinhole.height_m)
+
+
+UNSTATED = StatedCamera()
+
+
+@dataclass(frozen=True)
 class CarSample:
     """The silhouette of what may be one car, and the x at which the road vanishes in its frame."""
 
@@ -55,7 +80,8 @@ class CarSample:
 class Calibration:
     """The camera of one shot, which is estimated anew whenever half of its samples are new."""
 
-    def __init__(self, candidates: dict[int, Candidates], interval_s: float) -> None:
+    def __init__(self, candidates: dict[int, Candidates], interval_s: float, stated: StatedCamera = UNSTATED) -> None:
+        self.stated = stated
         self._frames_per_sample = frames_in(_SAMPLE_INTERVAL_S, interval_s)
         self._max_steps = {name: drift * interval_s for name, drift in _MAX_DRIFT.items()}
         usual_shapes = {label: next(iter(shapes)) for label, shapes in candidates.items()}
@@ -67,7 +93,7 @@ class Calibration:
 
     def add(self, found: Detections, road_x: float, horizon: float) -> None:
         """Take the clearest cars of the next frame, and the horizon that its ground suggests."""
-        self._guess = Pinhole(len(found.labels) / found.labels.shape[1], horizon)
+        self._guess = self.stated.imposed_on(Pinhole(len(found.labels) / found.labels.shape[1], horizon))
         if self._num_frames % self._frames_per_sample == 0:
             areas = sorted(found.instances or found.areas_in(found.undivided), key=lambda area: -area.num_pixels)
             cars = [tangents_of(area, found.feet_px) for area in areas[:_NUM_SAMPLES] if found.label_of(area) in self._cars]
@@ -81,7 +107,7 @@ class Calibration:
         if not self._samples:
             return self._guess
         if 2 * self._num_new >= len(self._samples):
-            self._estimate = calibrate(self._samples, next(iter(self._cars.values())).hull_m, self._guess)
+            self._estimate = calibrate(self._samples, next(iter(self._cars.values())).hull_m, self._guess, self.stated)
             self._num_new = 0
         last, wanted = vars(self._pinhole or self._estimate), vars(self._estimate)
         values = {
@@ -91,35 +117,41 @@ class Calibration:
         return self._pinhole
 
 
-def calibrate(samples: Sequence[CarSample], hull_m: np.ndarray, guess: Pinhole) -> Pinhole:
+def calibrate(samples: Sequence[CarSample], hull_m: np.ndarray, guess: Pinhole, stated: StatedCamera = UNSTATED) -> Pinhole:
     """Return the camera that best explains some silhouettes as those of a usual car on the ground."""
-    rough, _ = _fit_ground(samples, hull_m, guess, guess)
-    fits = [_fit_ground(samples, hull_m, replace(rough, focal_length=length), guess) for length in _FOCAL_LENGTHS]
+    heights_m = _HEIGHTS_M if stated.height_m is None else np.array([[stated.height_m]])
+    lengths = _FOCAL_LENGTHS if stated.focal_length is None else [stated.focal_length]
+    rough, _ = _fit_ground(samples, hull_m, guess, guess, heights_m)
+    fits = [_fit_ground(samples, hull_m, replace(rough, focal_length=length), guess, heights_m) for length in lengths]
     return min(fits, key=lambda fit: fit[1])[0]
 
 
-def _fit_ground(samples: Sequence[CarSample], hull_m: np.ndarray, pinhole: Pinhole, guess: Pinhole) -> tuple[Pinhole, float]:
+def _fit_ground(
+    samples: Sequence[CarSample], hull_m: np.ndarray, pinhole: Pinhole, guess: Pinhole, heights_m: np.ndarray
+) -> tuple[Pinhole, float]:
     """Search heights and horizons at one focal length; returns the best camera and its cost."""
     horizons = guess.horizon + _HORIZON_SHIFTS
     tilts = np.arctan2(pinhole.frame_height / 2 - horizons, pinhole.focal_length) - pinhole.pitch
-    costs = _student_cost(np.log(_HEIGHTS_M / guess.height_m) / _HEIGHT_SPREAD) + _student_cost(_HORIZON_SHIFTS / _HORIZON_SPREAD)
+    costs = _student_cost(np.log(heights_m / guess.height_m) / _HEIGHT_SPREAD) + _student_cost(_HORIZON_SHIFTS / _HORIZON_SPREAD)
     costs += np.square(np.log(pinhole.focal_length / guess.focal_length) / _FOCAL_SPREAD) / 2
     pair_m = np.vstack([hull_m - (0, 0, side * _PARKING_SPACE_M / 2) for side in (-1, 1)])
     for sample in samples:
-        own = np.minimum(_sample_costs(sample, hull_m, HEADINGS[::2], pinhole, tilts), _OUTLIER_COST)
+        own = np.minimum(_sample_costs(sample, hull_m, HEADINGS[::2], pinhole, tilts, heights_m), _OUTLIER_COST)
         if not isinstance(sample.tangents.area, Instance):
-            own = np.minimum(own, _sample_costs(sample, pair_m, np.array([0, np.pi]), pinhole, tilts))
+            own = np.minimum(own, _sample_costs(sample, pair_m, np.array([0, np.pi]), pinhole, tilts, heights_m))
         costs += min(1, _MAX_INDEPENDENT / len(samples)) * own
     row, column = np.unravel_index(costs.argmin(), costs.shape)
-    return replace(pinhole, height_m=float(_HEIGHTS_M[row, 0]), horizon=float(horizons[column])), float(costs.min())
+    return replace(pinhole, height_m=float(heights_m[row, 0]), horizon=float(horizons[column])), float(costs.min())
 
 
-def _sample_costs(sample: CarSample, hull_m: np.ndarray, angles: np.ndarray, pinhole: Pinhole, tilts: np.ndarray) -> np.ndarray:
+def _sample_costs(
+    sample: CarSample, hull_m: np.ndarray, angles: np.ndarray, pinhole: Pinhole, tilts: np.ndarray, heights_m: np.ndarray
+) -> np.ndarray:
     """Fit a hull at some angles to the road; returns the cost of each height and tilt of the camera."""
     fit = fit_positions(hull_m, sample.tangents, pinhole, angles + pinhole.heading_toward(sample.road_x), is_grounded=False)
     of_headings = fit.costs + road_costs(angles)
     _, below_m, ahead_m = fit.positions_m[of_headings.argmin()]
-    errors = (below_m + tilts * ahead_m - _HEIGHTS_M) / (_SIZE_SPREAD * _HEIGHTS_M + _SLOPE * abs(ahead_m))
+    errors = (below_m + tilts * ahead_m - heights_m) / (_SIZE_SPREAD * heights_m + _SLOPE * abs(ahead_m))
     return of_headings.min() + errors**2 / 2
 
 

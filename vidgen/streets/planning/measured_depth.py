@@ -82,10 +82,10 @@ def _misfits_of_planes(points: np.ndarray) -> np.ndarray:
     return misfits
 
 
-def fit_pinhole(estimate: Pinhole, plane: GroundPlane) -> Pinhole:
+def fit_pinhole(estimate: Pinhole, plane: GroundPlane, stated_focal_length: float | None = None) -> Pinhole:
     """Return the camera that sees a plane. Cars tell its height better than its focal length, so that is what gives way."""
     pinhole = replace(estimate, horizon=plane.horizon)
-    focal_length = np.clip(plane.scale * np.cos(pinhole.pitch) / estimate.height_m, *_FOCAL_LENGTH_RANGE)
+    focal_length = stated_focal_length or np.clip(plane.scale * np.cos(pinhole.pitch) / estimate.height_m, *_FOCAL_LENGTH_RANGE)
     pinhole = replace(pinhole, focal_length=float(focal_length))
     return replace(pinhole, height_m=float(plane.scale * np.cos(pinhole.pitch) / focal_length))
 

@@ -82,6 +82,11 @@ class Pinhole:
         return cv2.convexHull(np.floor(self.project(points_m) * width_px).astype(np.int32))[:, 0]
 
 
+def focal_length_of(fov_degrees: float) -> float:
+    """Convert a horizontal field of view to a focal length in frame widths."""
+    return 0.5 / math.tan(math.radians(fov_degrees) / 2)
+
+
 def rotation_by(headings: float | np.ndarray) -> np.ndarray:
     """Return the matrices [...,3,3] that turn a vehicle's own coordinates into level ones."""
     if isinstance(headings, float):  # several times as fast

@@ -16,7 +16,7 @@ from dataclasses import dataclass, replace
 import numpy as np
 
 from vidgen.streets.planning.bodies import Candidates, candidates_by_label
-from vidgen.streets.planning.calibration import Calibration
+from vidgen.streets.planning.calibration import UNSTATED, Calibration, StatedCamera
 from vidgen.streets.planning.cleaning import small_things, with_road_under
 from vidgen.streets.planning.clock import DEFAULT_FPS, frames_in, retention
 from vidgen.streets.planning.detection import PackedDetections, detect
@@ -63,11 +63,19 @@ class Planner:
         shapes: the vehicles to choose from.
         look_ahead: how many label maps it reads beyond the one that it plans.
         fps: label maps a second.
+        camera: what is known about the camera; the rest is estimated.
     """
 
     def __init__(
-        self, class_names: Sequence[str], shapes: Sequence[Shape], seed: int = 0, look_ahead: int = 0, fps: float = DEFAULT_FPS
+        self,
+        class_names: Sequence[str],
+        shapes: Sequence[Shape],
+        seed: int = 0,
+        look_ahead: int = 0,
+        fps: float = DEFAULT_FPS,
+        camera: StatedCamera = UNSTATED,
     ) -> None:
+        self._stated = camera
         self._interval_s = 1 / float(fps)
         self._seed = seed
         self._look_ahead = look_ahead
@@ -92,7 +100,7 @@ class Planner:
             depth_m = np.where(hood, np.inf, depth_m)  # the road is drawn there
         geometry = self._motion.step(self._repair(labels, hood), depth_m)
         if geometry.is_cut:
-            self._shots.append(_Shot(self._legend, self._candidates, self._seed, self._identities, self._interval_s))
+            self._shots.append(_Shot(self._legend, self._candidates, self._seed, self._identities, self._interval_s, self._stated))
         shot = self._shots[-1]
         if instances is not None:
             instances = narrowed(instances)
@@ -136,12 +144,18 @@ class _Shot:
     """The frames between two cuts. Vehicles are tracked only when a plan is due, so that the camera is calibrated first."""
 
     def __init__(
-        self, legend: Legend, candidates: dict[int, Candidates], seed: int, identities: Iterator[int], interval_s: float
+        self,
+        legend: Legend,
+        candidates: dict[int, Candidates],
+        seed: int,
+        identities: Iterator[int],
+        interval_s: float,
+        stated: StatedCamera,
     ) -> None:
         self._interval_s = interval_s
         self.frames: deque[_Frame] = deque()
         self.road = Road(interval_s)
-        self.calibration = Calibration(candidates, interval_s)
+        self.calibration = Calibration(candidates, interval_s, stated)
         self._traffic = Traffic(candidates, seed, identities)
         self._crowd = Crowd(identities)
         self._survey = Survey(legend, interval_s)
@@ -174,7 +188,8 @@ class _Shot:
         """Move the camera through the world by the step that odometry has found."""
         pinhole, step = self.calibration.next_pinhole(), frame.geometry.camera
         if frame.geometry.plane is not None:
-            pinhole = fit_pinhole(pinhole, frame.geometry.plane)
+            stated = self.calibration.stated
+            pinhole = stated.imposed_on(fit_pinhole(pinhole, frame.geometry.plane, stated.focal_length))
         before, self._camera = self._camera, pinhole.advance(self._camera, step)
         self._way *= retention(self._interval_s, _BEND_MEMORY_S)
         self._way += (self._camera.heading - before.heading, pinhole.length_m(step))

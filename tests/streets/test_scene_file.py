@@ -1,0 +1,102 @@
+"""Known facts replace guesses: the scene file of a generated drive, and a stated camera."""
+
+import json
+import shutil
+from contextlib import closing
+from pathlib import Path
+
+import numpy as np
+import pytest
+
+import vidgen
+from vidgen.commands.drive import drive
+from vidgen.data.drives import Drive
+from vidgen.data.drives.scene_file import scene_beside
+from vidgen.errors import ConfigError, InputError
+from vidgen.inference.model import Options
+from vidgen.inference.street.planner_process import PlannerProcess
+from vidgen.inference.street.scene_planner import ScenePlanner
+from vidgen.media.frames import open_source
+from vidgen.streets.library import fleet
+
+STORED = Path(__file__).parents[1] / "fixtures" / "stored" / "scene"
+DRIVE = Drive(seed=5, size=(64, 128), fps=10, height_m=2)
+"""The stored maps show its first four frames."""
+
+
+@pytest.fixture(scope="module")
+def street():
+    return vidgen.load("street")
+
+
+@pytest.fixture
+def maps(tmp_path):
+    return shutil.copytree(STORED, tmp_path / "copy") / "drive.mkv"
+
+
+def first_plan(street, inputs, **options):
+    with closing(street.stream(inputs, Options(work_size="input", **options))) as frames:
+        return next(frames).painting.drawing.plan
+
+
+def test_a_stored_scene_file_of_version_1_opens(maps):
+    sources = (open_source(path, kind="labels") for path in (maps, maps.with_name("drive.instances.mkv")))
+    assert scene_beside(*sources).drive == DRIVE
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("name", ["drive.mkv", "folder"])
+def test_one_frame_from_the_middle_has_its_true_camera(street, tmp_path, name):
+    written = drive(tmp_path / name, seed=5, size="128x64", fps=10, seconds=0.4, camera_height=2)
+    inputs = street.open(written["labels"], instances=written["instances"], start="2f", end="3f")
+    assert first_plan(street, inputs).pinhole == next(DRIVE.frames(1, start=2)).pinhole
+    street.translate(inputs, work_size="input").save(tmp_path / "out.mp4")
+    assert json.loads((tmp_path / "out.mp4.json").read_text())["scene"] == written["scene"]
+
+
+@pytest.mark.long
+def test_a_folder_with_a_replaced_frame_no_longer_matches(tmp_path):
+    drive(tmp_path / "maps", size="64x32", fps=10, seconds=0.3)
+    first, second, _ = sorted((tmp_path / "maps").glob("*.png"))
+    shutil.copy(first, second)
+    with pytest.raises(InputError, match="edited or cut"):
+        scene_beside(open_source(tmp_path / "maps", kind="labels"))
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "message"),
+    [
+        ("}", "", "is damaged"),
+        ('"town"', '"moon"', "is damaged"),
+        ('"pitch": 0.02', '"pitch": NaN', "is damaged"),
+        ('"version": 1', '"version": 2', "version 2; expected"),
+        ('"seed": 5', '"seed": 6', "another drive"),
+        ("128", "128000000", "another drive"),
+        ('"labels_sha256": "', '"labels_sha256": "0', "other label maps"),
+        ('"instances_sha256": "', '"instances_sha256": "0', "other instance maps"),
+    ],
+)
+def test_a_faulty_scene_file_is_reported_and_left_out(street, maps, caplog, old, new, message):
+    scene = maps.with_name("drive.mkv.scene.json")
+    scene.write_text(scene.read_text().replace(old, new))
+    assert street.open(maps, instances=maps.with_name("drive.instances.mkv")).scene is None
+    assert message in caplog.text
+
+
+@pytest.mark.long
+def test_a_stated_camera_outweighs_the_scene_file_and_the_estimate(street, maps):
+    pinhole = first_plan(street, street.open(maps), fov=90, camera_height=1.7).pinhole
+    assert (pinhole.focal_length, pinhole.height_m) == pytest.approx((0.5, 1.7))
+
+
+@pytest.mark.parametrize("stated", [{"fov": 0}, {"fov": 180}, {"fov": np.nan}, {"camera_height": 0}])
+def test_an_impossible_camera_is_refused(street, stated):
+    with pytest.raises(ConfigError, match=next(iter(stated))):
+        street.session((64, 128), **stated)
+
+
+@pytest.mark.long
+def test_another_process_makes_the_same_plans(street):
+    planner, maps = ScenePlanner(DRIVE, 3, street.library), (np.zeros(DRIVE.size, np.uint8), None, None)
+    with closing(PlannerProcess(planner, fleet.shapes())) as process:
+        assert np.array_equal(process.push(*maps).depth_m, planner.push(*maps).depth_m)

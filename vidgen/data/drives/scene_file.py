@@ -1,0 +1,121 @@
+"""The file beside the maps of a generated drive, from which a street takes the true camera, traffic and depth.
+
+It holds the parameters of the drive, which determine all of it, and hashes that tie it to its maps.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import json
+from dataclasses import asdict, dataclass
+from pathlib import Path
+
+import numpy as np
+import pydantic
+
+from vidgen import durable
+from vidgen.data.drives import TABLE, Drive
+from vidgen.errors import InputError
+from vidgen.media.frames import FrameSource
+from vidgen.media.label_recognition import table_beside
+from vidgen.media.places import scene_path
+
+FORMAT, VERSION = "vidgen-scene", 1
+_MAX_BYTES = 1 << 16
+_MIN_AGREEMENT = 0.999
+"""This share of a map must be rendered again alike. Other CPUs round a few pixels of the outlines differently."""
+
+
+class _Content(pydantic.BaseModel, allow_inf_nan=False):
+    drive: Drive
+    labels_sha256: str
+    instances_sha256: str
+
+
+@dataclass(frozen=True)
+class SceneFile:
+    """A scene file that matches some label maps, which show its drive from the frame `start` on."""
+
+    path: Path
+    drive: Drive
+    start: int
+
+
+def write_scene(drive: Drive, labels: Path, instances: Path) -> None:
+    """Write the scene file of the maps that have just been saved as videos or folders."""
+    hashes = {"labels_sha256": _hash_of(labels), "instances_sha256": _hash_of(instances)}
+    durable.write_json(scene_path(labels), {"format": FORMAT, "version": VERSION, "drive": asdict(drive), **hashes})
+
+
+def scene_beside(labels: FrameSource, instances: FrameSource | None = None) -> SceneFile | None:
+    """Read the scene file of some label maps, if they have one.
+
+    Raises:
+        InputError: it is damaged, or does not describe these maps.
+    """
+    place = _place_of(labels)
+    if place is None or not place.name or not (path := scene_path(place)).is_file():
+        return None
+    content = _read(path)
+    start = _start_within(labels, content.labels_sha256)
+    if start is None:
+        raise InputError(f"{path.name}: belongs to other label maps, or they were edited or cut")
+    if instances is not None and _start_within(instances, content.instances_sha256) != start:
+        raise InputError(f"{path.name}: belongs to other instance maps, or they were edited or cut")
+    if (beside := table_beside(labels)) and beside[1].to_dict() != TABLE.by_color.to_dict():
+        raise InputError(f"{path.name}: belongs to another label table than {beside[0]}")
+    if not _shows(labels, content.drive, start):
+        raise InputError(f"{path.name}: describes another drive than the label maps show")
+    return SceneFile(path, content.drive, start)
+
+
+def _read(path: Path) -> _Content:
+    try:
+        with path.open("rb") as file:
+            values = json.loads(file.read(_MAX_BYTES))
+        if (values["format"], values["version"]) == (FORMAT, VERSION):
+            return _Content.model_validate(values)
+    except (OSError, ValueError, LookupError, TypeError, RecursionError, InputError) as error:
+        raise InputError(f"{path.name}: is damaged") from error
+    raise InputError(f"{path.name}: is {values['format']!r} version {values['version']!r}; expected {FORMAT!r} version {VERSION}")
+
+
+def _place_of(source: FrameSource) -> Path | None:
+    """Return the video or the folder that some frames come from."""
+    if not source.paths:
+        return None
+    return source.paths[0].absolute().parent if source.frame_names else source.paths[0]
+
+
+def _files_of(place: Path) -> list[Path]:
+    return sorted(place.glob("[!.]*.png"), key=lambda file: (len(file.name), file.name)) if place.is_dir() else [place]
+
+
+def _hash_of(place: Path) -> str:
+    return hashlib.sha256("".join(durable.fingerprint(file).sha256 for file in _files_of(place)).encode()).hexdigest()
+
+
+def _start_within(source: FrameSource, sha256: str) -> int | None:
+    """Return where some frames begin in the maps with a hash, or None if they are not consecutive frames of those."""
+    place = _place_of(source)
+    if place is None or _hash_of(place) != sha256:
+        return None
+    if not place.is_dir():
+        return source.num_before
+    files, chosen = _files_of(place), [file.absolute() for file in source.paths]
+    start = files.index(chosen[0]) if chosen[0] in files else 0
+    return start if files[start : start + len(chosen)] == chosen else None
+
+
+def _shows(labels: FrameSource, drive: Drive, start: int) -> bool:
+    """Render the last map again. That reveals edited parameters, and a generator that has changed since."""
+    if drive.size != labels.size:
+        return False
+    last = labels.count() - 1
+    (given,) = labels.read(last, last + 1)
+    try:
+        with np.errstate(all="ignore"):
+            expected = TABLE.colorize(next(drive.frames(1, start + last)).labels)
+    except (ArithmeticError, ValueError):  # its numbers are absurd
+        return False
+    return given.pixels.shape == expected.shape and bool((given.pixels == expected).all(axis=-1).mean() >= _MIN_AGREEMENT)

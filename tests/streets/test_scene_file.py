@@ -1,5 +1,6 @@
 """Known facts replace guesses: the scene file of a generated drive, and a stated camera."""
 
+import io
 import json
 import shutil
 from contextlib import closing
@@ -14,10 +15,9 @@ from vidgen.data.drives import Drive
 from vidgen.data.drives.scene_file import scene_beside
 from vidgen.errors import ConfigError, InputError
 from vidgen.inference.model import Options
-from vidgen.inference.street.planner_process import PlannerProcess
+from vidgen.inference.street import snapshots
 from vidgen.inference.street.scene_planner import ScenePlanner
 from vidgen.media.frames import open_source
-from vidgen.streets.library import fleet
 
 STORED = Path(__file__).parents[1] / "fixtures" / "stored" / "scene"
 DRIVE = Drive(seed=5, size=(64, 128), fps=10, height_m=2)
@@ -89,6 +89,14 @@ def test_a_stated_camera_outweighs_the_scene_file_and_the_estimate(street, maps)
     assert (pinhole.focal_length, pinhole.height_m) == pytest.approx((0.5, 1.7))
 
 
+@pytest.mark.long
+def test_an_estimated_plan_has_one_camera_for_traffic_and_scenery(street, maps):
+    for frame in street.stream(street.open(maps), Options(work_size="input", look_ahead_seconds=0)):
+        plan = frame.painting.drawing.plan
+        assert plan.depth_m is None
+        assert plan.pinhole == plan.world.view.pinhole
+
+
 @pytest.mark.parametrize("stated", [{"fov": 0}, {"fov": 180}, {"fov": np.nan}, {"camera_height": 0}])
 def test_an_impossible_camera_is_refused(street, stated):
     with pytest.raises(ConfigError, match=next(iter(stated))):
@@ -96,7 +104,8 @@ def test_an_impossible_camera_is_refused(street, stated):
 
 
 @pytest.mark.long
-def test_another_process_makes_the_same_plans(street):
+def test_a_restored_planner_goes_on_with_the_same_plans(street):
     planner, maps = ScenePlanner(DRIVE, 3, street.library), (np.zeros(DRIVE.size, np.uint8), None, None)
-    with closing(PlannerProcess(planner, fleet.shapes())) as process:
-        assert np.array_equal(process.push(*maps).depth_m, planner.push(*maps).depth_m)
+    assert planner.push(*maps).geometry.is_cut
+    restored = snapshots.load(io.BytesIO(b"".join(snapshots.dump(planner))))
+    assert np.array_equal(restored.push(*maps).depth_m, planner.push(*maps).depth_m)

@@ -86,9 +86,9 @@ def wall_at(plan, column):
 
 
 def test_a_view_moves_points_as_the_step_of_its_camera_does():
-    step, first = CameraStep(CENTER, 0.4, Rotation(0.01, 0.004, 0.003)), View.at_origin(PINHOLE)
+    step, first = CameraStep(CENTER, 0.4, Rotation(0.01, 0.004)), View.at_origin(PINHOLE)
     positions = np.array([[0.2, 0.4], [0.7, 0.5]])
-    before, _ = first.project(above(first.advance(step, PINHOLE, 0.1).places_at(positions)))
+    before, _ = first.project(above(first.advance(step, replace(PINHOLE, horizon=PINHOLE.horizon - 0.004)).places_at(positions)))
     assert before == pytest.approx(step.previous(positions, positions[:, 1] - PINHOLE.horizon), abs=1e-3)  # of up to 0.02
 
 

@@ -8,16 +8,17 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Sequence
-from dataclasses import dataclass, replace
+from dataclasses import astuple, dataclass, replace
 
 import numpy as np
 
 from vidgen.errors import ConfigError
 from vidgen.streets.planning.bodies import Candidates
-from vidgen.streets.planning.clock import frames_in
+from vidgen.streets.planning.clock import frames_in, retention
 from vidgen.streets.planning.detection import Detections
 from vidgen.streets.planning.fitting import HEADINGS, fit_positions, road_costs
 from vidgen.streets.planning.instances import Instance
+from vidgen.streets.planning.measured_depth import GroundPlane, fit_pinhole
 from vidgen.streets.planning.pinhole import Pinhole, focal_length_of
 from vidgen.streets.planning.tangents import Tangents, tangents_of
 
@@ -41,8 +42,8 @@ _SAMPLE_INTERVAL_S = 0.4
 _SAMPLES_PER_FRAME = 5
 _NUM_SAMPLES = 40
 _MIN_QUALITY = 0.008
-_MAX_DRIFT = {"horizon": 0.015, "focal_length": 0.06, "height_m": 0.3}
-"""By which the camera follows a new estimate in a second; a jump would look like motion of all vehicles."""
+_SETTLING_S = 1.5
+"""In about this time the camera levels out and adopts a new estimate, so that errors neither add up nor show as a jump."""
 
 
 @dataclass(frozen=True)
@@ -81,9 +82,9 @@ class Calibration:
     """The camera of one shot, which is estimated anew whenever half of its samples are new."""
 
     def __init__(self, candidates: dict[int, Candidates], interval_s: float, stated: StatedCamera = UNSTATED) -> None:
-        self.stated = stated
+        self._stated = stated
         self._frames_per_sample = frames_in(_SAMPLE_INTERVAL_S, interval_s)
-        self._max_steps = {name: drift * interval_s for name, drift in _MAX_DRIFT.items()}
+        self._kept = retention(interval_s, _SETTLING_S)
         usual_shapes = {label: next(iter(shapes)) for label, shapes in candidates.items()}
         self._cars = {label: shape for label, shape in usual_shapes.items() if shape.kind == "car"}
         self._samples: deque[CarSample] = deque(maxlen=_NUM_SAMPLES)
@@ -93,7 +94,7 @@ class Calibration:
 
     def add(self, found: Detections, road_x: float, horizon: float) -> None:
         """Take the clearest cars of the next frame, and the horizon that its ground suggests."""
-        self._guess = self.stated.imposed_on(Pinhole(len(found.labels) / found.labels.shape[1], horizon))
+        self._guess = self._stated.imposed_on(Pinhole(len(found.labels) / found.labels.shape[1], horizon))
         if self._num_frames % self._frames_per_sample == 0:
             areas = sorted(found.instances or found.areas_in(found.undivided), key=lambda area: -area.num_pixels)
             cars = [tangents_of(area, found.feet_px) for area in areas[:_NUM_SAMPLES] if found.label_of(area) in self._cars]
@@ -102,18 +103,24 @@ class Calibration:
             self._num_new += len(clear)
         self._num_frames += 1
 
-    def next_pinhole(self) -> Pinhole:
-        """Return the camera for the next frame."""
+    def next_pinhole(self, pitch: float = 0.0, plane: GroundPlane | None = None) -> Pinhole:
+        """Return the camera of the next frame, which traffic and scenery share.
+
+        Args:
+            pitch: how far it has pitched since the last frame, as in a `Rotation`.
+            plane: the ground, if a simulator's depth shows it.
+        """
         if not self._samples:
-            return self._guess
-        if 2 * self._num_new >= len(self._samples):
-            self._estimate = calibrate(self._samples, next(iter(self._cars.values())).hull_m, self._guess, self.stated)
+            self._estimate = self._guess
+        elif 2 * self._num_new >= len(self._samples):
+            self._estimate = calibrate(self._samples, next(iter(self._cars.values())).hull_m, self._guess, self._stated)
             self._num_new = 0
-        last, wanted = vars(self._pinhole or self._estimate), vars(self._estimate)
-        values = {
-            name: float(np.clip(wanted[name], last[name] - step, last[name] + step)) for name, step in self._max_steps.items()
-        }
-        self._pinhole = replace(self._estimate, **values)
+        wanted = self._estimate
+        if plane is not None:
+            wanted = self._stated.imposed_on(fit_pinhole(wanted, plane, self._stated.focal_length))
+        pairs = zip(astuple(self._pinhole or wanted), astuple(wanted), strict=True)
+        settled = Pinhole(*(new + self._kept * (old - new) for old, new in pairs))
+        self._pinhole = replace(settled, horizon=float(settled.horizon - pitch if plane is None else plane.horizon))
         return self._pinhole
 
 

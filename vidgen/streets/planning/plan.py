@@ -95,11 +95,12 @@ class Plan:
 
     Attributes:
         geometry: its labels without the own hood, their depth, and the camera's step.
+        pinhole: its one camera, which `world.view` places in the world.
         world: what stands still.
         vehicles, figures: from far to near.
         keeps_left: whether traffic drives on the left.
         drives_on: whether the camera is moving at the end of the look-ahead.
-        depth_m: a simulator's depth along the camera's axis, float32 [H,W].
+        depth_m: a simulator's or a scene file's depth along the camera's axis, float32 [H,W].
         interval_s: the time from one frame to the next.
     """
 

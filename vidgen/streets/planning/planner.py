@@ -25,7 +25,6 @@ from vidgen.streets.planning.figures.crowd import Crowd
 from vidgen.streets.planning.figures.detector import FigureDetection, FigureDetector
 from vidgen.streets.planning.hood import Hood
 from vidgen.streets.planning.instances import narrowed
-from vidgen.streets.planning.measured_depth import fit_pinhole
 from vidgen.streets.planning.pinhole import Pose
 from vidgen.streets.planning.plan import Plan, Shape
 from vidgen.streets.planning.road import Road
@@ -186,10 +185,8 @@ class _Shot:
 
     def _next_viewpoint(self, frame: _Frame) -> Viewpoint:
         """Move the camera through the world by the step that odometry has found."""
-        pinhole, step = self.calibration.next_pinhole(), frame.geometry.camera
-        if frame.geometry.plane is not None:
-            stated = self.calibration.stated
-            pinhole = stated.imposed_on(fit_pinhole(pinhole, frame.geometry.plane, stated.focal_length))
+        step = frame.geometry.camera
+        pinhole = self.calibration.next_pinhole(step.rotation.pitch, frame.geometry.plane)
         before, self._camera = self._camera, pinhole.advance(self._camera, step)
         self._way *= retention(self._interval_s, _BEND_MEMORY_S)
         self._way += (self._camera.heading - before.heading, pinhole.length_m(step))

@@ -82,7 +82,6 @@ class Survey:
     def observe(self, sight: Sight, pinhole: Pinhole, road_heading: float) -> None:
         """Take in the next frame."""
         number = max(self._views, default=-1) + 1
-        pinhole = replace(pinhole, horizon=sight.step.horizon)  # the one that the speed was measured with
         self._waiting.append(_Waiting(number, sight, pinhole, road_heading))
         self._has_paint |= sight.has_paint
         self._follow_camera()
@@ -116,7 +115,7 @@ class Survey:
         for index, frame in enumerate(latest):
             step = replace(frame.sight.step, speed=sum(speeds[index:]) / len(speeds[index:]))
             before = self._views.get(frame.number - 1)
-            view = View.at_origin(frame.pinhole) if before is None else before.advance(step, frame.pinhole, self._interval_s)
+            view = View.at_origin(frame.pinhole) if before is None else before.advance(step, frame.pinhole)
             self._views[frame.number] = view
 
     def _follow_road(self, consulted: list[_Waiting], time_s: float, *, keeps_left: bool) -> None:

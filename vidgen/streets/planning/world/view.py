@@ -1,45 +1,34 @@
-"""The camera in the world, as it shakes on its car."""
+"""The camera in the world."""
 
 from __future__ import annotations
 
 import functools
-from dataclasses import astuple, dataclass
+from dataclasses import dataclass
 
 import numpy as np
 
-from vidgen.streets.camera import CameraStep, Rotation
-from vidgen.streets.planning.clock import retention
+from vidgen.streets.camera import CameraStep
 from vidgen.streets.planning.pinhole import NEAR_M, Pinhole, Pose, rotation_by
 
 FAR_M = 250.0
 """Nothing on the map is farther away."""
-_SETTLING_S = 1.5
-"""In about this time the camera levels out and adopts a new calibration, so that errors neither add up nor show as a jump."""
 
 
 @dataclass(frozen=True)
 class View:
-    """How one frame sees the world.
-
-    Attributes:
-        shake: the pitch and roll that it has beyond its pinhole's.
-    """
+    """How one frame sees the world. The pose is that of the point on the ground below the camera."""
 
     pinhole: Pinhole
     pose: Pose
-    shake: Rotation = Rotation()  # noqa: RUF009 (a tuple)
 
     @classmethod
     def at_origin(cls, pinhole: Pinhole) -> View:
         """Return that of a first frame."""
         return cls(pinhole, Pose(np.zeros(3), 0.0))
 
-    def advance(self, step: CameraStep, calibrated: Pinhole, interval_s: float) -> View:
-        """Return that of the next frame."""
-        kept = retention(interval_s, _SETTLING_S)
-        pinhole = Pinhole(*(new + kept * (old - new) for old, new in zip(astuple(self.pinhole), astuple(calibrated), strict=True)))
-        shake = Rotation(0.0, kept * self.shake.pitch + step.rotation.pitch, kept * self.shake.roll + step.rotation.roll)
-        return View(pinhole, pinhole.advance(self.pose, step), shake)
+    def advance(self, step: CameraStep, pinhole: Pinhole, interval_s: float | None = None) -> View:
+        """Return the view of the next frame. The interval has no effect, since the pinhole has already settled."""
+        return View(pinhole, pinhole.advance(self.pose, step))
 
     @property
     def place_m(self) -> np.ndarray:
@@ -53,14 +42,13 @@ class View:
 
     @property
     def horizon(self) -> float:
-        """Frame widths below the top, in the middle of the frame."""
-        return self.pinhole.horizon - self.shake.pitch
+        """Frame widths below the top."""
+        return self.pinhole.horizon
 
     @functools.cached_property
     def matrix(self) -> np.ndarray:
         """From a point (x, y, z, 1) to its position times its depth, and that depth; [3,4]."""
-        into_level = CameraStep(np.array([0.5, self.pinhole.horizon]), rotation=self.shake).homography(np.zeros(3))
-        turned = np.linalg.solve(into_level, self.pinhole.matrix @ rotation_by(self.pose.heading).T)
+        turned = self.pinhole.matrix @ rotation_by(self.pose.heading).T
         return np.column_stack([turned, -turned @ self.eye_m])
 
     @functools.cached_property

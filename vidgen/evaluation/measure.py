@@ -202,7 +202,9 @@ def evaluate(
     reference = evaluator.sample_reference_set()
     report = evaluator.measure(result, reference)
     others = {name: evaluator.measure(other, reference) for name, other in (options.compare or {}).items()}
-    faults = [fault for gate in gates if (fault := gate.fault(report.all_scores()))]
+    scores = report.all_scores()
+    missed = {gate: reason for gate in gates if (reason := gate.fault(scores))}
+    faults = [reason for gate, reason in missed.items() if not gate.is_undecided(scores)]
     if options.fail_on_findings and report.findings:
         faults.append(f"found {report.list_findings()}")
     elif options.fail_on_findings and not report.is_judged:
@@ -212,6 +214,7 @@ def evaluate(
     return report.compared_with(
         others,
         faults=faults,
+        unchecked=[reason for gate, reason in missed.items() if gate.is_undecided(scores)],
         comparisons={name: compare_reports(report, other, evaluator.summarize) for name, other in paired.items()},
         ranking=rank({name_of(result): report, **others}) if others else None,
     )

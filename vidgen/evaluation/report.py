@@ -41,7 +41,7 @@ from vidgen.errors import ConfigError, InputError, PartialFailure, QualityGateEr
 from vidgen.evaluation.kinds import KINDS, Severity
 from vidgen.media import paths
 from vidgen.media.tables import to_csv
-from vidgen.metrics.score import METRICS, RENAMED, Better, Score, base_of, metric_of
+from vidgen.metrics.score import METRICS, NO_TEXTURE, RENAMED, Better, Score, base_of, metric_of
 
 SCHEMA_VERSION = 1
 SCHEMA_FILE = Path(__file__).with_name("scores.schema.json")
@@ -330,6 +330,7 @@ class Report(_Part):
     faults: list[str] = Field(
         default_factory=list, description="conditions of `fail_if` and `fail_on_findings` that hold, in words"
     )
+    unchecked: list[str] = Field(default_factory=list, description="why conditions of `fail_if` could not be checked")
     comparisons: dict[str, dict[str, Difference]] = Field(default_factory=dict, description="by name of another video, by score")
     ranking: Ranking | None = None
     provenance: Provenance
@@ -455,11 +456,13 @@ class Report(_Part):
             strict: also raise one if a metric has no value.
 
         Raises:
-            QualityGateError: a condition of `fail_if` holds, or its metric has no value.
-            PartialFailure: `strict`, and some metric has no value.
+            QualityGateError: a condition of `fail_if` holds, or its score is withheld.
+            PartialFailure: the metric of a condition could not be computed; or `strict`, and some metric has no value.
         """
         if self.faults:
             raise QualityGateError("; ".join(self.faults))
+        if self.unchecked:
+            raise PartialFailure("`fail_if` could not be checked: " + "; ".join(self.unchecked))
         missing = [f"{key} ({entry.reason})" for key, entry in self.metrics.items() if entry.value is None]
         if strict and missing:
             raise PartialFailure("no value for " + ", ".join(missing))
@@ -518,6 +521,14 @@ class Gate:
         if base_of(gate.key) not in METRICS and gate.key not in INSPECTED_SCORES:
             raise ConfigError(f"`fail_if` {text!r}: no metric is called {gate.key!r}", hint="`list_metrics` shows them all")
         return gate
+
+    def is_undecided(self, metrics: Mapping[str, MetricValue]) -> bool:
+        """Tell whether the metric could not be computed, for a reason that says nothing against the video."""
+        entry = metrics.get(self.key) or metrics.get(f"{self.key}@1")
+        if entry is None:
+            return True
+        is_withheld = self.key in INSPECTED_SCORES or entry.reason == NO_TEXTURE.format("output")
+        return entry.value is None and not is_withheld
 
     def fault(self, metrics: Mapping[str, MetricValue]) -> str | None:
         """Why the evaluation fails, or None. A missing value is a failure, since the condition might hold."""

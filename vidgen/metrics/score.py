@@ -187,6 +187,9 @@ class Score:
         return replace(self, note=note if self.note is None else f"{self.note}; {note}")
 
 
+NO_TEXTURE = "the {} has no texture to divide by"
+"""Why a video with this role has no relative warping error."""
+
 RENAMED = {"colour_distance": "color_distance"}
 """Names that scores of vidgen 0.1 used, and those of today."""
 

@@ -25,7 +25,7 @@ from flow.warp import forward_backward_occlusion, warp
 from vidgen.errors import InputError
 from vidgen.imaging.cuts import CutRule
 from vidgen.metrics.quality import MAX_DECIBELS, decibels, detail, frame_mean, grid_share, local_variance, luma
-from vidgen.metrics.score import METRICS, Score
+from vidgen.metrics.score import METRICS, NO_TEXTURE, Score
 
 Columns = dict[str, np.ndarray]
 """Name -> one float64 per frame. The value of a pair is that of the later frame; NaN for no value."""
@@ -446,7 +446,7 @@ def _normalized(columns: Columns, scores: dict[str, Score]) -> dict[str, Score]:
         error = scores.get(_error_key(name, 1))
         if error is not None:
             variance = mean_score(columns, f"variance_{name}", error.reason or "empty mask", span=1)
-            normal[name] = _ratio(error, variance, TEXTURELESS_VARIANCE, f"the {name} has no texture to divide by")
+            normal[name] = _ratio(error, variance, TEXTURELESS_VARIANCE, NO_TEXTURE.format(name))
             if name != "output" and error.value is not None and error.value < ROUNDING_ERROR:
                 normal[name] = Score.missing(f"the {name} is steadier than 8-bit rounding: a ratio to it would be arbitrary")
     result = {"warp_error_norm": normal.pop("output")}

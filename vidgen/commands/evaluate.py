@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+import os
 import re
 import sys
 import webbrowser
@@ -17,6 +18,8 @@ import pydantic
 from vidgen import durable
 from vidgen.deprecation import deprecated
 from vidgen.errors import ConfigError, printable
+from vidgen.evaluation.catalog import list_metrics, named_metrics
+from vidgen.evaluation.protocols import ProtocolName
 from vidgen.tasks import (
     ENCODINGS,
     AllowTrim,
@@ -107,6 +110,8 @@ class Evaluate(ClipTask):
     """Style images, to check the colors of each result."""
     metrics: Annotated[str, Option("default|all|A,B")] = "default"
     """Metrics to compute."""
+    protocol: ProtocolName | None = None
+    """Measure as a paper does: full-size PSNR and SSIM, Lai's warping error, TecoGAN's tOF and tLP, or vid2vid's FID."""
     flow: Annotated[str, Option("ENGINE")] = "dis"
     """Optical flow engine."""
     flow_weights: Path | None = None
@@ -176,7 +181,14 @@ class Evaluate(ClipTask):
         return {**given, "label_maps": None, "label_encoding": given.get("label_encoding") or text}
 
     def check(self) -> None:
-        """Check that there is a video, and that a batch has a folder for its scores."""
+        """Check the names of metrics, that there is a video, and that a batch has a folder for its scores."""
+        from vidgen.evaluation.report import Gate
+
+        if self.metrics not in ("default", "all"):
+            named_metrics(self.metrics)
+        for condition in self.fail_if:
+            Gate.parse(condition)
+        self._others()
         if self.out is not None or self.list_metrics or self.schema_:
             return
         names = ("inputs", "shard", "skip_existing", "workers", "address", "gpus_per_worker")
@@ -214,15 +226,23 @@ class Evaluate(ClipTask):
     def run(self, claim: durable.Claim) -> Any:
         """Measure a video and write its scores if requested, even if they fail a gate."""
         if self.list_metrics:
-            from vidgen.evaluation.measure import list_metrics
-
             return list_metrics()
         if self.schema_:
             from vidgen.evaluation.report import json_schema
 
             return json_schema()
+        self._check_files_exist()
         with on_device(self.device):
             return self._evaluate()
+
+    def _check_files_exist(self) -> None:
+        """Report a mistyped name before torch is loaded. A ranking leaves out the videos that it cannot read instead."""
+        from vidgen.media import paths
+
+        for where in filter(None, (self.clip if len(self.clips) == 1 else None, self.source, self.target)):
+            is_plain_name = where != "-" and not re.search(r"[*?\[%@~]|://", where)
+            if is_plain_name and not os.path.lexists(where):
+                paths.check_file(Path(where))
 
     def _evaluate(self) -> Any:
         from vidgen.evaluation.standings import left_out_of, options_for
@@ -298,6 +318,7 @@ class Evaluate(ClipTask):
             "annotations": self.annotations,
             "styles": self.styles,
             "metrics": self.metrics,
+            "protocol": self.protocol,
             "strides": _listed(self.strides),
             "eval_height": self.eval_height,
             "fps": None if self.fps is None else Fraction(self.fps),
@@ -373,9 +394,9 @@ class Evaluate(ClipTask):
             log.info("To measure consistency too, add --consistency; it downloads DINOv2 (88 MB) once.")
         if not isinstance(result, Report):
             tables = [f"\n{printable(name)}\n{report.table(with_verdict=False)}" for name, report in result.reports.items()]
-            return "\n".join([*result.lines(), *(tables if self.table else [])])
+            return "\n".join([*result.lines(), *(tables if self.table or self.protocol else [])])
         text = "\n".join(self._answer(result))
-        if text and self.table:
+        if text and (self.table or self.protocol):
             return f"{text}\n\n{result.table(with_verdict=result.provenance.flow_from is not None)}"
         if text and sys.stdout.isatty():
             return text

@@ -67,9 +67,11 @@ class Inputs:
         allow_truncated: use the readable frames of a video that ends in the middle of its data.
         arrays: how frames in memory are read.
         assumed_rate: frames per second of inputs that state none; by default that of another input.
+        same_size: refuse inputs of different sizes instead of scaling them.
 
     Attributes:
         size: (height, width) of the frames compared; (0, 0) before the first.
+        own_size: that of the output before it was scaled.
         num_frames: number of frames read so far.
         times: seconds at which each of those frames of the output begins, and at which the last of them ends.
 
@@ -88,9 +90,12 @@ class Inputs:
         allow_truncated: bool = False,
         arrays: ArrayFormat = RECOGNIZED,
         assumed_rate: Fraction | None = None,
+        same_size: bool = False,
     ) -> None:
         self.places = dict(places)
         self.size, self.num_frames = (0, 0), 0
+        self.own_size: tuple[int, ...] = (0, 0)
+        self._same_size = same_size
         self._streams = {name: _opened(name, where, allow_truncated, arrays) for name, where in places.items()}
         self._output = self._streams["output"]
         self._names = {name: getattr(stream, "name", name_of(places[name])) for name, stream in self._streams.items()}
@@ -147,12 +152,19 @@ class Inputs:
                 self._check_ends(ended)
                 return
             if not self.num_frames:
-                self.size = common_size({name: frame.shape[:2] for name, frame in pixels.items()}, self._height)
+                self._choose_size({name: frame.shape[:2] for name, frame in pixels.items()})
             for name, content in self._contents.items():
                 content.update(np.ascontiguousarray(pixels[name]).data)
             self.num_frames += 1
             frames = {name: as_tensor(frame, self.size) for name, frame in pixels.items() if name != "labels"}
             yield temporal.Frames(**frames, pixels=pixels)
+
+    def _choose_size(self, sizes: Mapping[str, tuple[int, ...]]) -> None:
+        if self._same_size and len(set(sizes.values())) > 1:
+            listed = " and ".join(f"the {name} is {width}x{height}" for name, (height, width) in sizes.items())
+            raise InputError(f"`protocol`: compares frames at their own size, but {listed}")
+        self.own_size = sizes["output"]
+        self.size = common_size(sizes, self._height)
 
     def find_packaging(self) -> Packaging | None:
         """Find the output's bars and overlays, before the frames are read. Of a stream, only the beginning can be looked at."""

@@ -25,14 +25,17 @@ from flow.engines import create_engine
 from vidgen import durable, progress
 from vidgen.errors import ConfigError
 from vidgen.evaluation.ahead import Ahead, look_ahead, workers
+from vidgen.evaluation.catalog import DOWNLOADING_METRICS, WEIGHTS, missing_inputs, named_metrics
+from vidgen.evaluation.catalog import list_metrics as list_metrics
 from vidgen.evaluation.compare import compare_reports, rank
 from vidgen.evaluation.findings import Finder
 from vidgen.evaluation.inputs import FramesLike, Inputs, is_set, name_of, open_set, pixels_of, place_of, resampled
 from vidgen.evaluation.networks import WeightsFile, at_hand, load_networks, missing_weights
 from vidgen.evaluation.options import DEFAULT_CACHE as DEFAULT_CACHE
 from vidgen.evaluation.options import Options
+from vidgen.evaluation.protocols import ProtocolName
 from vidgen.evaluation.rates import common_rate
-from vidgen.evaluation.report import Gate, MetricValue, Provenance, Report, SegmenterUsed, Verdict, WeightsUsed
+from vidgen.evaluation.report import Gate, MetricValue, ProtocolUsed, Provenance, Report, SegmenterUsed, Verdict, WeightsUsed
 from vidgen.evaluation.sets import SetSample, VideoAgainstSet
 from vidgen.evaluation.styles import measure_styles
 from vidgen.media import labels as label_tables
@@ -45,7 +48,7 @@ from vidgen.metrics.fidelity import AlignmentMeter, FidelityMeter, fidelity_scor
 from vidgen.metrics.learned import MetricNetworks, NetworkMeter, network_scores
 from vidgen.metrics.motion import Engine, MotionCache
 from vidgen.metrics.programs import load_program
-from vidgen.metrics.score import METRICS, RENAMED, Need, Score, base_of
+from vidgen.metrics.score import METRICS, Need, Score, base_of
 from vidgen.metrics.segmentation import InputRange, SegmentationMeter, Segmenter, accuracy
 from vidgen.networks.feature_maps import LITE0
 from vidgen.weights.devices import current_device
@@ -54,52 +57,13 @@ from vidgen.weights.lite0 import MissingLite0Error
 log = logging.getLogger(__name__)
 
 SLOW_METRICS = {"tof_farneback"}
-DOWNLOADING_METRICS = {"dino_consistency"}
-"""Without a weights file, they are measured only if they are named, with a network of the hub."""
+NAMED_ONLY_METRICS = {"video_fid"}
+"""Not every file of their network gives them, so even "all" leaves them out."""
 VERDICT_NETWORKS = {LITE0}
 SMALL_WEIGHTS = {"lpips-heads", "dists-weights"}
 IGNORED_ID = 255
 FRAMES_AHEAD = 4
 """Number of frames that are read ahead, so that other threads can do the slow work in the meantime."""
-
-_NEEDS: dict[Need, str] = {
-    "reference": "source or target",
-    "source": "source",
-    "target": "target",
-    "real": "target or reference_set",
-    "reference_set": "reference_set",
-    "segmenter": "segmenter",
-    "labels": "source or label_maps",
-    "styles": "styles",
-}
-
-
-def list_metrics() -> dict[str, dict[str, str]]:
-    """All metrics: their descriptions, units, which values are better, and what they need."""
-    return {
-        name: {
-            "about": metric.about,
-            "unit": metric.unit,
-            "better": metric.better,
-            "needs": " and ".join([*_missing(name), *_needed_weights(name)]) or "nothing else",
-        }
-        for name, metric in METRICS.items()
-    }
-
-
-def _needed_weights(name: str) -> list[str]:
-    weights = METRICS[name].weights
-    if name in DOWNLOADING_METRICS:
-        return [f"its name in metrics (downloads DINOv2), or weights {weights}"]
-    return [f"weights {weights}"] if weights else []
-
-
-def _missing(name: str, available: frozenset[Need] = frozenset()) -> list[str]:
-    """Names of the inputs that a metric lacks."""
-    missing = METRICS[name].needs - available
-    if len(missing) > 1:
-        missing -= {"reference"}  # everything else that it needs has motion
-    return [words for need, words in _NEEDS.items() if need in missing]
 
 
 def evaluate(
@@ -138,6 +102,7 @@ def evaluate(
     layout: str | None = None,
     value_range: ValueRange | None = None,
     assumed_fps: Fraction | float | None = None,
+    protocol: ProtocolName | None = None,
 ) -> Report:
     """Measure the quality of a video.
 
@@ -185,6 +150,8 @@ def evaluate(
         layout: the order of the axes of a tensor or an array, such as "TCHW", if its shape is ambiguous.
         value_range: the values of black and white in frames that are not uint8, such as (-1, 1). Floats in 0..1 need none.
         assumed_fps: the frame rate of folders and of frames in memory, on which the times of findings and some scores depend.
+        protocol: measure as a paper does: "full-size" (PSNR and SSIM), "lai" (warping error), "tecogan" (tOF and tLP) or
+            "vid2vid" (FID). `report.provenance.protocol` lists what still differs.
 
     Raises:
         InputError: inputs cannot be read, or differ in length, shape or frame rate.
@@ -192,7 +159,7 @@ def evaluate(
         CheckpointError: a weights file is missing, damaged, or for another network.
         flow.errors.FlowError: the engine cannot be used.
     """
-    options = Options(**{name: value for name, value in locals().items() if name != "result"})
+    options = Options(**{name: value for name, value in locals().items() if name != "result"}).following_protocol()
     gates = [Gate.parse(text) for text in options.fail_if]
     if compare and fps is None and compare_fps is None:
         files = [each for each in (result, *compare.values()) if isinstance(each, str | Path) and str(each) != "-"]
@@ -261,18 +228,13 @@ def _choose_metrics(
         log.warning("weights %s: not used, since there is no %s", name, " and no ".join(sorted(missing)).replace("_", " "))
     of_sets = {name for name, metric in METRICS.items() if metric.needs & {"reference_set", "real"}}
     if metrics in ("default", "all"):
-        chosen = possible if metrics == "all" else possible - SLOW_METRICS
+        chosen = (possible if metrics == "all" else possible - SLOW_METRICS) - NAMED_ONLY_METRICS
         return frozenset(chosen & of_sets if only_set else chosen)
-    names = metrics.split(",") if isinstance(metrics, str) else metrics
-    chosen = {base_of(RENAMED.get(name.strip(), name.strip())) for name in names if name.strip()}
-    if not chosen:
-        raise ConfigError(f"`metrics` {metrics!r}: does not name a metric", hint="`list_metrics` shows them all")
+    chosen = named_metrics(metrics)
     for name in sorted(chosen - possible - DOWNLOADING_METRICS):
-        if name not in METRICS:
-            raise ConfigError(f"`metrics`: no metric is called {name!r}", hint="`list_metrics` shows them all")
         if METRICS[name].needs <= available:
             raise missing_weights(name, METRICS[name].weights)
-        lacking = " and ".join(re.sub(r"\w{3,}", r"`\g<0>`", words) for words in _missing(name, available))
+        lacking = " and ".join(re.sub(r"\w{3,}", r"`\g<0>`", words) for words in missing_inputs(name, available))
         raise ConfigError(f"`metrics` {name}: needs {lacking}")
     if only_set and chosen - of_sets:
         raise ConfigError(f"`metrics` {min(chosen - of_sets)}: measures one video, but the output has several")
@@ -295,7 +257,8 @@ def _without_feature_metrics(chosen: frozenset[str], error: MissingLite0Error, *
     needy = {name for name in chosen if METRICS[name].weights == LITE0}
     if needy == chosen or (needy and are_named):
         raise error
-    log.warning("left out %s: %s; to get it, %s", ", ".join(sorted(needy)) or "the check of textures", error, error.hint)
+    level = logging.WARNING if needy else logging.INFO  # a loop that scores many clips gets all the metrics that it has named
+    log.log(level, "left out %s: %s; to get it, %s", ", ".join(sorted(needy)) or "the check of textures", error, error.hint)
     return chosen - needy
 
 
@@ -408,6 +371,8 @@ class _Evaluator:
                 segmenting = _Segmenting.create(options.segmenter, options)
                 places["labels"] = labels
         names = _network_names(chosen, available, files)
+        if options.protocol is not None:
+            names -= VERDICT_NETWORKS
         try:
             networks, weights_used = load_networks(sorted(names), files)
         except MissingLite0Error as error:
@@ -468,6 +433,7 @@ class _Evaluator:
             allow_truncated=self.options.allow_truncated,
             arrays=self.options.arrays,
             assumed_rate=self.options.assumed_rate,
+            same_size=self.options.protocol is not None,
         )
         sample = None if reference is None else VideoAgainstSet(reference, inputs.measured_rate)
         finder = Finder(inputs, self.options, self.flow_from) if self.options.inspects else None
@@ -484,8 +450,13 @@ class _Evaluator:
                 look_ahead(inputs, begin, FRAMES_AHEAD), f"measuring {name_of(result)}", inputs.expected_frames
             )
             columns = temporal.columns_of(map(row_of, stream))
-        cuts = temporal.find_cuts(columns)
-        columns = temporal.without_blank(temporal.without_cuts(columns, cuts), blank)
+        cuts: list[int] = []
+        if self.options.paper is None:
+            cuts = temporal.find_cuts(columns)
+            columns = temporal.without_blank(temporal.without_cuts(columns, cuts), blank)
+        else:
+            columns = self.options.paper.without_ends(columns)
+            blank.clear()  # papers count every frame
         scores = self.summarize(columns)
         for meter in meters:
             scores |= meter.scores()
@@ -502,7 +473,9 @@ class _Evaluator:
 
     def _meters(self, pool: Executor | None) -> tuple[list[temporal.Meter], Callable[[temporal.Frames], None]]:
         """The meters of a video, and a function that starts the slow work for a frame, whose results meters share."""
-        motion_of = Ahead(MotionCache(self.engine, self.options.cache), pool)
+        paper = self.options.paper
+        crop = temporal.uncropped if paper is None else paper.crop
+        motion_of = Ahead(MotionCache(self.engine, self.options.cache, as_published=paper is not None), pool)
         flow_of = Ahead(partial(temporal.flow_between, estimate=self.engine.estimate), pool)
         backbone = self.networks.features
         features_of = None if backbone is None else Ahead(partial(torch.inference_mode()(unit_features), backbone), pool)
@@ -529,10 +502,11 @@ class _Evaluator:
                 farneback=create_engine("farneback") if "tof_farneback" in self.chosen else None,
                 chosen=self.chosen,
                 flow_of=flow_of,
+                crop=crop,
             ),
             FidelityMeter(self.chosen),
             FeatureMeter(backbone, self.chosen | ({"kernel_distance"} if self.needs_motion else set()), features_of),
-            NetworkMeter(self.networks, self.chosen),
+            NetworkMeter(self.networks, self.chosen, crop),
             SegmentationMeter(None if self.segmenting is None else self.segmenting.network, self.chosen),
             AlignmentMeter(),
         ]
@@ -568,6 +542,8 @@ class _Evaluator:
             flow=None if inputs is None else self.engine.name,
             flow_from=None if inputs is None else self.flow_from,  # type: ignore[arg-type]  # one of the two, as checked
             size=None if inputs is None else list(inputs.size),
+            own_size=None if inputs is None else list(inputs.own_size),
+            protocol=self._protocol_used(),
             strides=[] if inputs is None else list(self.strides),
             num_frames=num_frames if inputs is None else inputs.num_frames,
             frame_rate=None if inputs is None else inputs.frame_rate,
@@ -577,6 +553,21 @@ class _Evaluator:
             segmenter=None if self.segmenting is None else self.segmenting.provenance(),
             content_sha256={} if inputs is None else inputs.digests,
         )
+
+    def _protocol_used(self) -> ProtocolUsed | None:
+        paper, lpips = self.options.paper, self.networks.lpips
+        if paper is None:
+            return None
+        differences = [text.format(flow=self.options.flow) for text in paper.differences]
+        if paper.lpips_network is not None and (lpips is None or lpips.name != paper.lpips_network):
+            published = WEIGHTS["lpips"]
+            file = next(name for name in published.files if name.startswith(paper.lpips_network))
+            state = "was not computed" if lpips is None else f"uses {lpips.name}"
+            differences.append(f"tLP {state}; for the paper's, give {published.publisher}{file} as the pretrained network lpips.")
+        differences += [f"The weights of {name} are not the published ones." for name in sorted(self.networks.unpublished)]
+        if self.options.fps is not None:
+            differences.append(f"The videos were resampled to {float(self.options.fps):g} frames per second.")
+        return ProtocolUsed(name=paper.name, description=paper.description, differences=differences)
 
     def summarize(self, columns: temporal.Columns) -> dict[str, Score]:
         """All scores that follow from per-frame values."""

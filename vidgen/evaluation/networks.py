@@ -16,6 +16,8 @@ from torch import Tensor
 
 from vidgen import durable
 from vidgen.errors import CheckpointError, ConfigError, MissingExtraError, install_hint
+from vidgen.evaluation.catalog import WEIGHTS as WEIGHTS
+from vidgen.evaluation.catalog import PublishedWeights as PublishedWeights
 from vidgen.evaluation.report import WeightsUsed
 from vidgen.metrics.backbones import (
     ClipTransformer,
@@ -28,7 +30,7 @@ from vidgen.metrics.backbones import (
     lpips_backbone,
 )
 from vidgen.metrics.identity import class_token
-from vidgen.metrics.learned import MetricNetworks
+from vidgen.metrics.learned import I3D_STATE_DICT, MetricNetworks
 from vidgen.metrics.programs import is_torchscript, load_torchscript
 from vidgen.networks.efficientnet import EfficientNetFeatures
 from vidgen.networks.feature_maps import LITE0
@@ -41,45 +43,6 @@ from vidgen.weights.state_dicts import read_state_dict
 log = logging.getLogger(__name__)
 
 
-@dataclass(frozen=True)
-class PublishedWeights:
-    """A file that the user can provide.
-
-    Attributes:
-        about: its description.
-        files: the names under which it is published; eight hexadecimal digits before the suffix begin its SHA-256.
-        hashes: first digits of its SHA-256, if the name does not have them.
-    """
-
-    about: str
-    files: tuple[str, ...]
-    hashes: tuple[str, ...] = ()
-
-    @property
-    def known_hashes(self) -> tuple[str, ...]:
-        named = (re.search(r"-([0-9a-f]{8})\.pth$", name) for name in self.files)
-        return (*self.hashes, *(match[1] for match in named if match))
-
-
-_VGG = "vgg16-397923af.pth"
-WEIGHTS = {
-    "lpips": PublishedWeights(
-        "torchvision's SqueezeNet 1.1, AlexNet or VGG-16", ("squeezenet1_1-b8a52dc0.pth", "alexnet-owt-7be5be79.pth", _VGG)
-    ),
-    "lpips-heads": PublishedWeights("the linear heads of LPIPS 0.1 for that network", ("squeeze.pth", "alex.pth", "vgg.pth")),
-    "dists": PublishedWeights("torchvision's VGG-16", (_VGG,)),
-    "dists-weights": PublishedWeights("alpha and beta of DISTS", ("weights.pt",)),
-    "inception": PublishedWeights("the Inception network of FID", ("weights-inception-2015-12-05-6726825d.pth",)),
-    "sifid": PublishedWeights(
-        "torchvision's Inception v3", ("inception_v3_google-0cc3c7bd.pth", "inception_v3_google-1a9a5a14.pth")
-    ),
-    "i3d": PublishedWeights("I3D trained on Kinetics-400", ("i3d_torchscript.pt", "i3d_pretrained_400.pt")),
-    "clip": PublishedWeights(
-        "CLIP's ViT-B/32", ("ViT-B-32.pt",), ("40d365715913c9da98579312b702a82c18be219cc2a73407c4526f58eba950af",)
-    ),
-    "dino": PublishedWeights("DINO's ViT-B/16", ("dino_vitbase16_pretrain.pth",)),
-    "efficientnet_lite0": PublishedWeights("EfficientNet-Lite0", ("efficientnet-lite0-57934424.pth",)),
-}
 _IN_TORCHMETRICS = {
     "lpips-heads": "functional/image/lpips_models/{}.pth",
     "dists-weights": "functional/image/dists_models/weights.pt",
@@ -126,9 +89,10 @@ def at_hand(files: Mapping[str, WeightsFile]) -> set[str]:
 def missing_weights(metric: str, weights: str) -> ConfigError:
     """The error for a metric without its weights; it says which file is needed."""
     published = WEIGHTS[weights]
+    files = [I3D_STATE_DICT] if metric == "video_fid" else published.files
     return ConfigError(
-        f"`metrics` {metric}: needs `weights` {weights}=FILE: {published.about} ({' or '.join(published.files)})",
-        hint="nothing is downloaded automatically: get the file from its publisher, and give its path",
+        f"`metrics` {metric}: needs `weights` {weights}=FILE: {published.about} ({' or '.join(files)})",
+        hint=f"nothing is downloaded automatically: get the file from {published.publisher} and give its path",
     )
 
 
@@ -232,7 +196,7 @@ class _Loader:
             expected = WEIGHTS[name]
             raise CheckpointError(
                 f"`weights` {name}: {path}: {error.strerror}",
-                hint=f"it is {expected.about} ({' or '.join(expected.files)}); nothing is downloaded",
+                hint=f"it is {expected.about} ({' or '.join(expected.files)}) from {expected.publisher}",
             ) from error
         if sha256 is not None and not digest.startswith(sha256.lower()):
             raise CheckpointError(f"`weights` {name}: {path}: its SHA-256 is {digest}, expected {sha256}")

@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from fractions import Fraction
 from pathlib import Path
 
 from vidgen.errors import ConfigError
+from vidgen.evaluation.catalog import named_metrics
 from vidgen.evaluation.inputs import FramesLike
 from vidgen.evaluation.networks import WeightsFile
+from vidgen.evaluation.protocols import Protocol, ProtocolName, find_protocol
 from vidgen.evaluation.rates import MIN_COMMON_RATE
 from vidgen.evaluation.report import CONSISTENCY, INSPECTED_SCORES, Gate
 from vidgen.media.arrays import ArrayFormat, ValueRange
@@ -61,6 +63,7 @@ class Options:
     layout: str | None = None
     value_range: ValueRange | None = None
     assumed_fps: Fraction | float | None = None
+    protocol: ProtocolName | None = None
 
     def __post_init__(self) -> None:
         if self.instances is not None and self.annotations is not None:
@@ -74,6 +77,43 @@ class Options:
             raise ConfigError(f"`compare_fps`: expected {MIN_COMMON_RATE:g} to {MAX_FRAME_RATE} frames per second")
         if self.consistency is False and self._gates(CONSISTENCY):
             raise ConfigError("`fail_if`: has a condition on the consistency, which is turned off")
+
+    @property
+    def paper(self) -> Protocol | None:
+        """The protocol that was chosen."""
+        return None if self.protocol is None else find_protocol(self.protocol)
+
+    def following_protocol(self) -> Options:
+        """Return these options with what their protocol prescribes. A metric that needs LPIPS is only included with its file.
+
+        Raises:
+            ConfigError: its reference is missing, or another option contradicts it.
+        """
+        paper = self.paper
+        if paper is None:
+            return self
+        if getattr(self, paper.reference) is None:
+            raise ConfigError(f"`protocol` {paper.name}: needs `{paper.reference}`")
+        contradicts = {
+            "metrics": self.metrics != "default"
+            and (self.metrics == "all" or not named_metrics(self.metrics) <= set(paper.metrics)),
+            "eval_height": self.eval_height not in (Options.eval_height, None),
+            "strides": tuple(self.strides) not in (Options.strides, (1,)),
+            "fast": self.fast,
+            "flow": paper.flow is not None and self.flow not in (Options.flow, paper.flow),
+            "flow_from": self.flow_from not in (Options.flow_from, paper.reference),
+        }
+        if names := [f"`{name}`" for name, holds in contradicts.items() if holds]:
+            raise ConfigError(f"`protocol` {paper.name}: has its own settings; leave out {', '.join(names)}")
+        possible = [name for name in paper.metrics if name != "tlp" or "lpips" in (self.weights or {})]
+        return replace(
+            self,
+            metrics=possible if self.metrics == "default" else self.metrics,
+            eval_height=None,
+            strides=(1,),
+            flow=paper.flow or self.flow,
+            flow_from=paper.reference if paper.reference in self.references else self.flow_from,
+        )
 
     def _gates(self, *keys: str) -> bool:
         return any(Gate.parse(text).key in keys for text in self.fail_if)

@@ -268,6 +268,14 @@ class SegmenterUsed(_Part):
     classes: list[int] | None
 
 
+class ProtocolUsed(_Part):
+    """The paper whose settings were used."""
+
+    name: str
+    description: str
+    differences: list[str] = Field(description="what is not as in the paper, a sentence each")
+
+
 class Provenance(_Part):
     """Everything that the numbers depend on. Paths are absolute, or relative to the folder of the file with the report."""
 
@@ -281,6 +289,10 @@ class Provenance(_Part):
     size: list[PositiveInt] | None = Field(
         description="height and width at which all frames were compared", min_length=2, max_length=2
     )
+    own_size: list[PositiveInt] | None = Field(
+        default=None, description="height and width of the output before it was scaled", min_length=2, max_length=2
+    )
+    protocol: ProtocolUsed | None = None
     strides: list[PositiveInt]
     num_frames: NonNegativeInt
     frame_rate: FiniteFloat | None = Field(description="frame rate according to the output's file")
@@ -430,8 +442,26 @@ class Report(_Part):
         """All that is wrong, in one line."""
         return ", ".join(f"{group[0].severity} {group[0].title}" for group in self.grouped_findings())
 
+    def method(self) -> list[str]:
+        """Say in a few sentences how the metrics were measured: at which size, with which flow, and by which protocol."""
+        provenance, lines = self.provenance, []
+        if provenance.size is not None:
+            line = "Measured at {1}x{0}".format(*provenance.size)
+            is_scaled = provenance.own_size not in (None, provenance.size)
+            if provenance.own_size is not None:
+                line += ", scaled down from {1}x{0}".format(*provenance.own_size) if is_scaled else ", the full size"
+            names = set(map(base_of, self.metrics)) & METRICS.keys()
+            if any("reference" in METRICS[name].needs for name in names):
+                line += f", with the flow of the {provenance.flow_from} by {provenance.flow}"
+            lines.append(f"{line}.")
+            if is_scaled and names & {"psnr", "ssim"}:
+                lines.append("Scaling raises PSNR and SSIM; to compare with other tools, use the protocol full-size.")
+        if provenance.protocol is not None:
+            lines += [f"Protocol {provenance.protocol.name}: {provenance.protocol.description}.", *provenance.protocol.differences]
+        return list(map(printable, lines))
+
     def table(self, *, with_verdict: bool = True) -> str:
-        """The report as text: one metric per line, then comparisons, then the verdict."""
+        """The report as text: one metric per line, then comparisons, the method and the verdict."""
         rows = [(key, _text(entry.value), entry.better, _remark(entry)) for key, entry in self.metrics.items()]
         lines = aligned([("metric", "value", "better", "unit, or why there is no value"), *rows])
         for name, differences in self.comparisons.items():
@@ -443,11 +473,15 @@ class Report(_Part):
             lines += ["", "ranking, best first", *aligned([(key, ", ".join(names)) for key, names in self.ranking.order.items()])]
             lines += [f"left out: {name}: {'; '.join(reasons)}" for name, reasons in self.ranking.left_out.items()]
         cuts = [f"cuts before frames {', '.join(map(str, self.cuts))}"] if self.cuts else []
+        lines += [*cuts, "", *self.method()]
+        notes = [f"note: {remark}" for remark in self.verdict.remarks]
         if not with_verdict:
-            return "\n".join([*lines, *cuts])
+            return "\n".join(lines).rstrip()
+        if self.provenance.protocol is not None and "warp_error@1" not in self.metrics:  # the verdict is about that score
+            return "\n".join([*lines, *notes])
         doubt = f"but it is not steady: {self.list_findings()}" if self.findings else "nothing speaks against it"
         verdict = [f"not ranked: {reason}" for reason in self.reasons] or [f"may be ranked: {doubt}"]
-        return "\n".join([*lines, *cuts, "", *verdict, *(f"note: {remark}" for remark in self.verdict.remarks)])
+        return "\n".join([*lines, *verdict, *notes])
 
     def enforce(self, *, strict: bool = False) -> None:
         """Raise an error if a condition of `fail_if` or `fail_on_findings` holds.

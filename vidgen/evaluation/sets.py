@@ -42,7 +42,7 @@ class SetSample:
             networks,
             are_stills,
             DistributionSample(height, are_stills) if chosen & DISTRIBUTION_SCORES else None,
-            SetMeter(networks) if needs_features else None,
+            SetMeter(networks, chosen=chosen) if needs_features else None,
             FeatureSample(seed) if chosen & KERNEL_METRICS else None,
         )
 

@@ -290,9 +290,13 @@ class I3d(nn.Module):
     @torch.no_grad()
     def forward(self, clips: Tensor) -> Tensor:
         """[N,3,16,224,224] in -1..1 -> [N,400]."""
-        pooled = F.avg_pool3d(self._layers(clips), (2, 7, 7), stride=1)
         weight, bias = self._head
-        return pooled.mean(dim=(2, 3, 4)) @ weight.T + bias
+        return self.features(clips) @ weight.T + bias
+
+    @torch.no_grad()
+    def features(self, clips: Tensor) -> Tensor:
+        """Return the pooled features [N,1024] from which the logits are computed."""
+        return F.avg_pool3d(self._layers(clips), (2, 7, 7), stride=1).mean(dim=(2, 3, 4))
 
 
 class _Unit3d(nn.Module):

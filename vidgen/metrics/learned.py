@@ -13,10 +13,10 @@ import torch
 from torch import Tensor
 from torch.nn import functional as F
 
-from vidgen.metrics.backbones import I3D_SIDE, ClipTransformer, Dists, FidInception, Lpips, SifidInception
+from vidgen.metrics.backbones import I3D_SIDE, ClipTransformer, Dists, FidInception, I3d, Lpips, SifidInception
 from vidgen.metrics.distribution import GaussianStatistics, frechet_distance, kernel_distance
 from vidgen.metrics.score import Score
-from vidgen.metrics.temporal import Columns, Frames, Meter, key_of, mean_score
+from vidgen.metrics.temporal import Columns, Frames, Meter, key_of, mean_score, uncropped
 
 MIN_SIDE = 32
 CLIP_FRAMES = 16
@@ -24,6 +24,7 @@ CONSISTENCY_STRIDES = (1, 2, 5, 10, 20)
 FRECHET_SAMPLES = 2048
 KERNEL_FRAMES, KERNEL_CLIPS = 64, 64
 MAX_MEMBERS = 8192
+I3D_STATE_DICT = "i3d_pretrained_400.pt"
 TOO_SMALL = f"needs frames of at least {MIN_SIDE} pixels on the shorter side"
 
 
@@ -70,10 +71,12 @@ class NetworkMeter(Meter):
 
     Attributes:
         chosen: names of the catalog; those of other meters are ignored.
+        crop: gives the part of a frame that LPIPS sees.
     """
 
     networks: MetricNetworks
     chosen: Set[str]
+    crop: Callable[[Tensor], Tensor] = uncropped
     _perceived: dict[str, list[Tensor]] = field(default_factory=dict)
     _firsts: dict[str, Tensor] = field(default_factory=dict)
     _pasts: dict[str, deque[Tensor]] = field(default_factory=dict)
@@ -98,6 +101,7 @@ class NetworkMeter(Meter):
 
     def _perceptual(self, output: Tensor, target: Tensor) -> dict[str, float]:
         assert self.networks.lpips is not None
+        output, target = self.crop(output), self.crop(target)
         distance, before = self.networks.lpips.distance, self._perceived
         self._perceived = now = {"output": self.networks.lpips.features(output), "target": self.networks.lpips.features(target)}
         row = {"lpips": distance(now["output"], now["target"]).item()} if "lpips" in self.chosen else {}
@@ -207,11 +211,14 @@ class SetMeter:
 
     Attributes:
         networks: without `inception` or `i3d`, the respective half stays empty.
+        chosen: the metrics for which clips are embedded.
     """
 
     networks: MetricNetworks
     frames: FeatureSample = field(default_factory=FeatureSample)
     clips: FeatureSample = field(default_factory=FeatureSample)
+    clip_features: FeatureSample = field(default_factory=FeatureSample)
+    chosen: Set[str] = frozenset({"fvd", "kvd"})
     _stretch: list[Tensor] = field(default_factory=list)
     _index: int = 0
     _every: int = 1
@@ -233,19 +240,29 @@ class SetMeter:
         # Without keeping the aspect ratio and without antialiasing, as the original FVD does.
         self._stretch.append(F.interpolate(frame, size=(I3D_SIDE, I3D_SIDE), mode="bilinear", align_corners=False)[0])
         if len(self._stretch) == CLIP_FRAMES:
-            self.clips.add(self.networks.i3d(torch.stack(self._stretch, dim=1)[None] * 2 - 1), key)
+            clip = torch.stack(self._stretch, dim=1)[None] * 2 - 1
+            if self.chosen & {"fvd", "kvd"}:
+                self.clips.add(self.networks.i3d(clip), key)
+            if "video_fid" in self.chosen and isinstance(self.networks.i3d, I3d):
+                self.clip_features.add(self.networks.i3d.features(clip), key)
             self._stretch = []
 
     def scores(self, reference: SetMeter, chosen: Set[str]) -> dict[str, Score]:
         """Distances from `reference`."""
         mine, theirs = self.frames.statistics.count, reference.frames.statistics.count
         few = f"needs at least {{}} frames in both sets (one per second of a video), got {mine} and {theirs}"
-        stretches = f"{self.clips.statistics.count} and {reference.clips.statistics.count}"
+        stretches = " and ".join(
+            str(max(each.clips.statistics.count, each.clip_features.statistics.count)) for each in (self, reference)
+        )
         short = f"needs at least {{}} stretches of {CLIP_FRAMES} consecutive frames in both sets, got {stretches}"
+        no_features = (
+            short.format(2) if isinstance(self.networks.i3d, I3d) else f"needs {I3D_STATE_DICT}; TorchScript only gives logits"
+        )
         distances: dict[str, tuple[str, Callable[[], Score]]] = {
             "fid": ("inception", lambda: self.frames.frechet(reference.frames, few.format(2))),
             "kid": ("inception", lambda: self.frames.kernel(reference.frames, few.format(4), KERNEL_FRAMES)),
             "fvd": ("i3d", lambda: self.clips.frechet(reference.clips, short.format(2))),
+            "video_fid": ("i3d", lambda: self.clip_features.frechet(reference.clip_features, no_features)),
             "kvd": ("i3d", lambda: self.clips.kernel(reference.clips, short.format(4), KERNEL_CLIPS)),
         }
         return {name: make().noted(self.networks.note(weights)) for name, (weights, make) in distances.items() if name in chosen}

@@ -65,10 +65,11 @@ def _rounded(estimate: temporal.FlowEstimator) -> temporal.FlowEstimator:
 class MotionCache:
     """Motion of reference frames, in files named after what it depends on: both frames, the engine and the format.
 
-    A tensor must not be changed after it was passed as a frame.
+    A tensor must not be changed after it was passed as a frame. For `as_published`, see `temporal.reference_motion`.
     """
 
-    def __init__(self, engine: Engine, folder: Path | None) -> None:
+    def __init__(self, engine: Engine, folder: Path | None, *, as_published: bool = False) -> None:
+        self._as_published = as_published
         self._engine, self._folder = engine, folder.expanduser() if folder is not None else None
         self._num_bytes = sum(size for _, size, _ in _files(self._folder)) if self._folder else 0
         self._digests = WeakIdKeyDictionary()  # a frame belongs to two pairs for each stride
@@ -77,7 +78,7 @@ class MotionCache:
         path = self._path(first, second)
         motion = _read_motion(path, first.shape[-2:]) if path else None
         if motion is None:
-            motion = temporal.reference_motion(first, second, self._engine.estimate)
+            motion = temporal.reference_motion(first, second, self._engine.estimate, as_published=self._as_published)
             if path:
                 self._write(path, motion)
         return motion
@@ -86,6 +87,8 @@ class MotionCache:
         if self._folder is None:
             return None
         digest = hashlib.sha256(f"motion 2, {self._engine.name}, {tuple(first.shape)}".encode())
+        if self._as_published:
+            digest.update(b"as published")
         for frame in (first, second):
             if frame not in self._digests:
                 self._digests[frame] = hashlib.sha256(frame.contiguous().numpy().data).digest()

@@ -133,6 +133,7 @@ METRICS: dict[str, Metric] = {
         "Fréchet distance of I3D logits: 16 consecutive frames, at 224x224 without antialiasing",
         "i3d",
     ),
+    "video_fid": Metric("distance", "low", _SET, "vid2vid's FID: as fvd, but of the features before the logits", "i3d"),
     "kvd": Metric("distance", "low", _SET, "kernel distance of the same logits; unbiased, so about 0 at best", "i3d"),
     "style_retrieval": Metric(
         "fraction",

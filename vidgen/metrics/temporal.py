@@ -94,15 +94,20 @@ class ReferenceMotion:
     mask: Tensor
 
 
-def reference_motion(first: Tensor, second: Tensor, estimate: FlowEstimator) -> ReferenceMotion:
+def reference_motion(first: Tensor, second: Tensor, estimate: FlowEstimator, *, as_published: bool = False) -> ReferenceMotion:
     """Flow from `first` into `second`, and where it can be trusted: in the frame, forward-backward consistent, off motion edges.
 
     Source: Lai et al., "Learning Blind Video Temporal Consistency", ECCV 2018, with an explicit test for pixels that leave the
-    frame, and with the forward-backward constant, which was chosen for 436 lines, scaled to the height.
+    frame, and with the forward-backward constant, which was chosen for 436 lines, scaled to the height. `as_published` leaves out
+    both changes.
     """
     forward, backward = flow_between(first, second, estimate), flow_between(second, first, estimate)
     occluded = forward_backward_occlusion(
-        forward, backward, reference_height=REFERENCE_HEIGHT, with_motion_boundaries=True, with_out_of_frame=True
+        forward,
+        backward,
+        reference_height=None if as_published else REFERENCE_HEIGHT,
+        with_motion_boundaries=True,
+        with_out_of_frame=not as_published,
     )
     return ReferenceMotion(forward, ~occluded)
 
@@ -110,6 +115,11 @@ def reference_motion(first: Tensor, second: Tensor, estimate: FlowEstimator) -> 
 def flow_between(first: Tensor, second: Tensor, estimate: FlowEstimator) -> Tensor:
     """Flow between frames in 0..1."""
     return estimate(first * 2 - 1, second * 2 - 1)
+
+
+def uncropped(images: Tensor) -> Tensor:
+    """Stand for a crop that keeps everything."""
+    return images
 
 
 def _length(flow: Tensor) -> Tensor:
@@ -226,6 +236,7 @@ class TemporalMeter(Meter):
         flow_from: which of the frames is the reference; None if there is none.
         farneback: Farneback's flow, to measure tOF with it as well.
         chosen: metrics of the catalog; rows have only what these and `verdict` need.
+        crop: gives the part of Farneback's flow that counts.
     """
 
     strides: Sequence[int]
@@ -235,6 +246,7 @@ class TemporalMeter(Meter):
     farneback: FlowEstimator | None = None
     chosen: Set[str] = frozenset(METRICS)
     flow_of: FlowEstimator | None = None
+    crop: Callable[[Tensor], Tensor] = uncropped
     _past: deque[Frames] = field(default_factory=deque)
     _lumas: deque[float] = field(default_factory=lambda: deque(maxlen=3))
     _index: int = 0
@@ -290,7 +302,7 @@ class TemporalMeter(Meter):
             row |= self._compare_motion(before.output, now.output, first, motion)
             if self.farneback is not None:
                 wrong = flow_between(before.output, now.output, self.farneback) - flow_between(first, second, self.farneback)
-                row["tof_farneback"] = frame_mean(_length(wrong)).item()
+                row["tof_farneback"] = frame_mean(_length(self.crop(wrong))).item()
         return row
 
     def _compare_motion(self, first: Tensor, second: Tensor, reference: Tensor, motion: ReferenceMotion) -> dict[str, float]:

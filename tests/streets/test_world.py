@@ -227,6 +227,14 @@ def test_the_ground_moves_with_its_flow_and_stays_sharp():
     assert now.depth_m[[180, 90], [160, 40]] == pytest.approx([1.5 / Y[180, 0], -WALL_M / X[0, 40]], rel=0.1)
 
 
+def test_optical_flow_can_follow_a_road_without_markings():
+    before, now = draw([replace(plan, world=replace(plan.world, markings=[])) for plan in drive(2, step_m=0.7)])
+    search = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_MEDIUM)
+    seen = search.calc(now.image[..., 1].copy(), before.image[..., 1].copy(), None)
+    road = now.labels == ROAD
+    assert (seen * now.flow)[road].sum() > 0.85 * np.square(now.flow[road]).sum()
+
+
 def test_a_wavy_curb_becomes_straight_and_has_a_dark_foot_and_a_bright_top():
     rows, columns = np.indices(SIZE, np.float32)
     wavy = cv2.remap(street(), columns, rows + 1.6 * np.sin(columns / 1.5), cv2.INTER_NEAREST, borderMode=cv2.BORDER_REPLICATE)

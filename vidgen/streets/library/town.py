@@ -9,6 +9,7 @@ from __future__ import annotations
 import functools
 from pathlib import Path
 
+import cv2
 import numpy as np
 
 from vidgen.media import images
@@ -20,6 +21,9 @@ GROUND_FLOOR_M = 4.0
 FLOOR_M = 3.25
 NUM_UPPER_FLOORS = 3
 NEUTRAL = 128
+_STAIN_M = (0.1, 0.2)
+"""Stains on asphalt are noise that is blurred by these deviations, across the road and along it."""
+_STAIN_CONTRAST = 0.03
 _FOLDER = Path(__file__).with_name("textures")
 
 
@@ -37,7 +41,17 @@ def pixels(name: str) -> np.ndarray:
 @functools.cache
 def ground(name: str) -> Texture:
     """Return a texture of the ground. A frame sees it at many distances and angles at once."""
-    return Texture(pixels(name), num_levels=256)
+    return Texture(_stained(pixels(name)) if name in names("asphalt") else pixels(name), num_levels=256)
+
+
+def _stained(asphalt: np.ndarray) -> np.ndarray:
+    """Add faint stains. Grain is too fine to follow at speed, and wheel tracks look alike at any, so the road would seem slow."""
+    cell_m = min(_STAIN_M)
+    cells = [round(side / GROUND_TEXELS_PER_M / cell_m) for side in asphalt.shape]
+    noise = np.random.default_rng(0).standard_normal(cells, np.float32)
+    repeated = cv2.GaussianBlur(np.tile(noise, (3, 3)), (0, 0), sigmaX=_STAIN_M[0] / cell_m, sigmaY=_STAIN_M[1] / cell_m)
+    stains = repeated[cells[0] : 2 * cells[0], cells[1] : 2 * cells[1]]  # the middle tile has no seam
+    return cv2.multiply(asphalt, cv2.resize(1 + _STAIN_CONTRAST * stains / stains.std(), asphalt.shape[::-1]), dtype=cv2.CV_8U)
 
 
 def with_floors(house: np.ndarray, num_floors: int) -> np.ndarray:

@@ -97,3 +97,14 @@ def test_a_black_frame_of_one_class_can_be_lit(kind, only, size):
     canvas, black = Canvas(gray_library(), daylight=DAYLIGHTS["dusk"], weather=Weather(kind)), np.zeros((*size, 3), np.uint8)
     with np.errstate(invalid="raise"):
         assert [canvas.step(np.full(size, only, np.uint8), frame=black).image.shape for _ in range(2)] == [black.shape] * 2
+
+
+@pytest.mark.parametrize("kind", KINDS)
+def test_a_weather_fades_to_no_change(kind):
+    def change(strength):
+        painting = Canvas(gray_library(), weather=Weather(kind, strength)).step(street(), frame=frame)
+        return np.abs(painting.finish(painting.image) - frame.astype(int)).mean()
+
+    frame = photo_of(street()) // np.uint8([3, 2, 2])
+    assert change(0) == 0
+    assert change(0.02) < change(0.5) / 10

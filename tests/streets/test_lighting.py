@@ -175,7 +175,7 @@ def test_landmarks_stay_in_place_fade_in_and_are_forgotten():
     lamps.step(ground, ahead_m, np.ones(1))
     for frame in range(1, 500):
         ground.advance(later)
-        later = replace(later, world=replace(later.world, view=later.world.view.advance(later.geometry.camera, PINHOLE, 1)))
+        later = replace(later, world=replace(later.world, view=later.world.view.advance(later.geometry.camera, PINHOLE)))
         lamps.step(ground, ahead_m, np.ones(1))
         if frame == 25:
             assert lamps.local_m[0] == pytest.approx([2, 30 - 25 * 0.45])

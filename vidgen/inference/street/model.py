@@ -209,6 +209,7 @@ class StreetModel(Model):
             raise ConfigError(f"`fps` {fps}: expected a number above 0")
         daylight = None if options.light is None else DAYLIGHTS[options.light]
         weather = None if options.weather in (None, NO_WEATHER) else Weather.parse(str(options.weather))
+        weather = weather if weather and weather.strength else None
         camera = StatedCamera.of(options.fov, options.camera_height)
         return StreetSession(
             partial(

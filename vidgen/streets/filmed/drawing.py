@@ -29,6 +29,7 @@ class FilmedDrawing:
     """A filmed frame with the attributes of a `Drawing`. Labels, flow, ids and both sharp depths have the size of the plan.
 
     Attributes:
+        original: the frame as it was filmed.
         soft_depth_m: steady, and along the frame's edges. It goes on into the sky, for the twigs that reach there.
         windows, lamps: their brightness [h,w] and their color [h,w,3], from 0 to 1.
     """
@@ -40,6 +41,7 @@ class FilmedDrawing:
     ids: np.ndarray
     geometry: SceneryGeometry
     depth_m: np.ndarray
+    original: np.ndarray
     soft_depth_m: np.ndarray
     scenery_alpha: np.ndarray
     ground_alpha: np.ndarray

@@ -22,12 +22,12 @@ from vidgen.streets.drawing.geometry import SceneryGeometry
 from vidgen.streets.filmed import objects
 from vidgen.streets.filmed.drawing import FilmedDrawing
 from vidgen.streets.filmed.emitters import Windows, find_lamps, find_signals, tint_lenses
-from vidgen.streets.filmed.hood import FilmedHood
 from vidgen.streets.filmed.sky import separate_sky
 from vidgen.streets.library.materials import UP
 from vidgen.streets.lighting.scene import ramp
 from vidgen.streets.lighting.steadying import SteadyDepth, continued_log_depth
 from vidgen.streets.planning.clock import retention
+from vidgen.streets.planning.hood import Hood
 from vidgen.streets.planning.pinhole import NEAR_M
 from vidgen.streets.planning.plan import Plan
 from vidgen.streets.planning.world.sight import Legend
@@ -94,7 +94,7 @@ class Footage:
         self._is_house = is_kind_of(class_names, "building") & ~is_kind_of(class_names, "wall", "fence")
         self._history = _History()
         self._steady_depth = SteadyDepth()
-        self._hood = FilmedHood(self._legend)
+        self._hood = Hood()
         self._windows = Windows(seed) if has_lit_windows else None
         self._asphalt: np.ndarray | None = None
 
@@ -107,7 +107,8 @@ class Footage:
         history.advance(cv2.cvtColor(small, cv2.COLOR_RGB2GRAY), plan.interval_s)
 
         scenery, all_roles = SceneryGeometry(plan, self._legend), plan.geometry.roles.copy()
-        all_roles[self._hood.step(plan, filmed.labels)] = Role.HOOD
+        given = (where_class(filmed.labels, kind) for kind in (self._is_vehicle, self._legend.is_road))
+        all_roles[self._hood.step_whole(cv2.LUT(filmed.labels, self._legend.roles), *given)] = Role.HOOD
         depth_m, ids = self._depth(plan, scenery, all_roles)
         labels, roles, small_depth_m = (resize_labels(values, size) for values in (plan.geometry.labels, all_roles, depth_m))
 
@@ -136,6 +137,7 @@ class Footage:
             ids,
             scenery,
             depth_m,
+            original=frame,
             soft_depth_m=np.exp(outlines.enlarge(self._steady_log_depth(plan, scenery, small_depth_m, roles))),
             scenery_alpha=np.maximum(1 - things, np.maximum(ground, sky.alpha)),
             ground_alpha=ground,

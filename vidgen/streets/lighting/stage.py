@@ -30,6 +30,8 @@ from vidgen.streets.planning.pinhole import rotation_by
 from vidgen.streets.planning.plan import Plan
 
 _NO_WEATHER = Weather("sun", 0.0)
+_FULLY_RELIT = 0.5
+"""Below this strength of a weather, footage keeps more and more of its own sky, exposure and colors."""
 _LUMA = np.array([0.299, 0.587, 0.114])
 _MIN_ASPHALT = 20
 """Levels of 255. Brightening darker footage further would show only its noise."""
@@ -62,6 +64,7 @@ class Lighting:
     def __init__(self, first: Plan, daylight: Daylight | None, weather: Weather | None, seed: int) -> None:
         self._weather = weather = weather or _NO_WEATHER
         self._daylight = daylight_in(weather, daylight)
+        self._relit_share = 1.0 if daylight else min(1.0, weather.strength / _FULLY_RELIT)
         self._seed = seed
         self._time_s = 0.0
         self._ground = Ground(first)
@@ -92,7 +95,10 @@ class Lighting:
         if rain := self._weather.strength_of("rain"):
             wet(radiance, scene, rain)
         self._add_air(radiance, scene, halo)
-        return _develop(radiance), self._falling(scene)
+        image = _develop(radiance)
+        if isinstance(drawing, FilmedDrawing) and self._relit_share < 1:
+            image = cv2.addWeighted(image, self._relit_share, drawing.original, 1 - self._relit_share, 0)
+        return image, self._falling(scene)
 
     def _glow(self, scene: Scene) -> np.ndarray | None:
         darkness = self._daylight.darkness

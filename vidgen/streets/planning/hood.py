@@ -1,10 +1,17 @@
-"""Finds the own hood where a simulator labels it as a car, also while the car ahead touches it."""
+"""Finds the own hood in label maps. Planning continues the ground over it, and in a filmed frame it stays dry.
+
+A simulator labels it as a car, which the car ahead may touch. A data set gives it a class of its own, or none. A segmenter that
+knows no hood fills it with specks.
+"""
 
 from __future__ import annotations
 
+import cv2
 import numpy as np
 
 from vidgen.imaging.masks import components
+from vidgen.streets.planning.cleaning import specks_on_the_hood
+from vidgen.streets.roles import UPRIGHT, Role, where_role
 
 _MAX_HEIGHT = 0.3
 """Of the frame."""
@@ -14,6 +21,8 @@ _MIN_WIDTH = 0.3
 """Of a hood beside the middle, in frame widths."""
 _MIN_KEPT = 0.98
 """Share of such a hood that is labeled as a vehicle in every frame."""
+_MIN_SPECKLED = 0.25
+"""The share of the frames so far in which a pixel of the hood has been a speck."""
 
 
 class Hood:
@@ -21,6 +30,8 @@ class Hood:
 
     def __init__(self) -> None:
         self._off_center: np.ndarray | None = None
+        self._num_frames = 0
+        self._speck_counts = np.zeros((), np.int32)
 
     def step(self, vehicles: np.ndarray) -> np.ndarray:
         """Return its part of the next mask of vehicles."""
@@ -31,6 +42,37 @@ class Hood:
         if np.count_nonzero(kept) < _MIN_KEPT * np.count_nonzero(self._off_center):
             self._off_center = kept = np.zeros_like(vehicles)
         return arch | kept
+
+    def step_whole(self, roles: np.ndarray, vehicles: np.ndarray, road: np.ndarray) -> np.ndarray:
+        """Return all of it in the next label map, whatever its label; this takes the place of `step`."""
+        unlabeled = where_role(roles, Role.VOID)
+        unlabeled[: round((1 - _MAX_HEIGHT) * len(roles))] = False
+        labeled = where_role(roles, Role.HOOD) | self.step(vehicles) | _on_lower_edge(unlabeled, _MIN_WIDTH)
+
+        specks = specks_on_the_hood(~road & ~labeled)
+        self._num_frames += 1
+        if where_role(roles[specks], *UPRIGHT).any():  # a sidewalk alone may really pass under the car
+            self._speck_counts = self._speck_counts + specks
+        lasting = self._speck_counts > _MIN_SPECKLED * self._num_frames
+        return labeled | _arch_around(_on_lower_edge(lasting)) if lasting.any() else labeled
+
+
+def _on_lower_edge(mask: np.ndarray, min_width: float = 0.0) -> np.ndarray:
+    """Keep the areas of a mask that reach its last row."""
+    kept = np.zeros_like(mask)
+    for area in components(mask) if mask[-1].any() else ():
+        if area.box[3] == len(mask) and area.mask.shape[1] > min_width * mask.shape[1]:
+            kept[area.window] |= area.mask
+    return kept
+
+
+def _arch_around(specks: np.ndarray) -> np.ndarray:
+    """Complete specks to a convex, symmetric shape; nothing unless they reach the middle of the frame."""
+    arch = np.zeros(specks.shape, np.uint8)
+    if specks[:, specks.shape[1] // 2].any():
+        points = cv2.findNonZero((specks | specks[:, ::-1]).view(np.uint8))
+        cv2.fillConvexPoly(arch, cv2.convexHull(points), (1,))
+    return arch.view(bool)
 
 
 def _low_hump_in(vehicles: np.ndarray) -> np.ndarray:

@@ -15,6 +15,7 @@ import cv2
 import numpy as np
 
 from vidgen.errors import InputError, LossyLabelsError
+from vidgen.imaging.bars import within_bars
 from vidgen.media import labels
 from vidgen.media.color import BT601, BT709, VIDEO_BLACK, VIDEO_GRAY, VIDEO_RANGES, ycbcr_matrix
 from vidgen.media.frames import Frame
@@ -34,6 +35,8 @@ _LEAST_INTACT = 0.6
 """Share of the pixels that label maps have in their solid colors; footage has fewer."""
 _NUM_MAIN_COLORS, _LEAST_MAIN = 12, 0.8
 """Without a table to go by, frames are label maps if so many colors cover this share of them."""
+_SHADING_SIDE_PX = 128
+"""At this size, the noise of compression is gone, and gentle shading changes from pixel to pixel."""
 _MAX_SOLID_COLORS, _MAX_SHADES = 48, 4096
 _LEAST_MATCHES = 3
 """Solid colors that must fit to prove a table that was not expected, or a mistake. Fewer fit by chance."""
@@ -58,8 +61,8 @@ _SHARE_STEP = 8
 """Every so many of those pixels are enough to measure a share."""
 _NUM_LISTED = 4
 """Colors that an error names."""
-_ROAD_COLOR, _OPACITIES, _LEAST_TINTED = (128, 64, 128), (0.3, 0.4, 0.5, 0.6, 0.7, 0.8), 0.08
-"""In an overlay, at least the last share of the pixels has that color at one of these opacities."""
+_ROAD_COLOR, _OPACITIES, _LEAST_TINTED = (128, 64, 128), (0.3, 0.4, 0.5, 0.6, 0.7, 0.8), 0.16
+"""In an overlay, at least the last share of the lower half has that color at one of these opacities."""
 
 
 class UnknownColorError(InputError):
@@ -351,7 +354,8 @@ def _undithered(pixels: np.ndarray) -> np.ndarray:
 
 def _refusal(frame: Frame, solid: _SolidColors, tables: str) -> InputError:
     """Why frames fit none of some tables."""
-    if solid.share_near(solid.colors[:_NUM_MAIN_COLORS], _TOLERANCE if solid.may_be_ids else _FLAT_LEVELS) >= _LEAST_MAIN:
+    main_share = solid.share_near(solid.colors[:_NUM_MAIN_COLORS], _TOLERANCE if solid.may_be_ids else _FLAT_LEVELS)
+    if main_share >= _LEAST_MAIN and (solid.are_meant or not is_shaded(colors_of(frame))):
         if solid.may_be_ids:
             return LossyLabelsError(f"{frame.name}: holds ids that compression has changed", hint=EXPORT_IDS_AGAIN)
         listed = ", ".join(in_words(code) for code in codes_of(np.rint(solid.colors[:_NUM_LISTED])).tolist())
@@ -360,7 +364,8 @@ def _refusal(frame: Frame, solid: _SolidColors, tables: str) -> InputError:
             f"{frame.name}: has the colors {listed}{more}, which are not those of {tables}",
             hint="give a table file with these colors and their classes as `label_encoding`",
         )
-    if _is_overlay(solid.sample[::_SHARE_STEP]):
+    lower_half = colors_of(frame)[len(frame.pixels) // 2 :]  # a sky can be purple against the sun
+    if _is_overlay(lower_half[::_SHARE_STEP, ::_SHARE_STEP].reshape(-1, 3)):
         return FootageError(
             f"{frame.name}: looks like an overlay of classes on footage; a label map has one flat color for each class",
             hint="export the classes alone, at full opacity",
@@ -368,6 +373,16 @@ def _refusal(frame: Frame, solid: _SolidColors, tables: str) -> InputError:
     return FootageError(
         f"{frame.name}: looks like a photo or ordinary footage; a label map has one id or flat color for each class"
     )
+
+
+def is_shaded(pixels: np.ndarray) -> bool:
+    """Tell whether more of a picture [H,W,3] changes gently than not at all. Even fog and night do, with their few colors."""
+    picture = pixels[within_bars(pixels.max(axis=2))]
+    scale = min(1, _SHADING_SIDE_PX / max(picture.shape))
+    size = [max(1, round(scale * side)) for side in picture.shape[1::-1]]
+    gray = cv2.resize(cv2.cvtColor(picture, cv2.COLOR_RGB2GRAY), size, interpolation=cv2.INTER_AREA)
+    steps = cv2.morphologyEx(gray, cv2.MORPH_GRADIENT, _SEED)
+    return bool(np.count_nonzero((steps > 0) & (steps <= _FLAT_LEVELS)) > np.count_nonzero(steps == 0))
 
 
 def _is_overlay(pixels: np.ndarray) -> bool:

@@ -81,11 +81,17 @@ def test_annotations_are_the_given_maps(street_model, drive_file, filmed):
     ]
 
 
+def test_bars_stay_black_in_fog_also_around_gray_footage(street_model, drive_file, filmed):
+    gray = filmed[:1, ..., 0].copy()
+    gray[..., :20] = gray[..., -20:] = 0
+    (foggy,) = street_model.translate(drive_file, end="1f", frames=gray, weather="fog", **SMALL)
+    assert np.flatnonzero(foggy.any(axis=(0, 2))).tolist() == list(range(20, SIZE[1] - 20))
+
+
 def test_frames_that_cannot_belong_to_the_maps_are_refused(street_model, drive_file, filmed):
     for frames, message in (
         (filmed[:9], "has 9 frames, but"),
         (filmed[:, ::2, ::2], "is 80x48, but"),
-        (filmed[..., 0], "expected RGB"),
     ):
         with pytest.raises(InputError, match=message):
             list(street_model.translate(drive_file, frames=frames, weather="rain", **SMALL))

@@ -12,6 +12,7 @@ import numpy as np
 
 from vidgen.errors import ConfigError, InputError
 from vidgen.imaging.conditions import resize_image, resize_labels
+from vidgen.imaging.writing import NUM_STILLS, SHORTEST_SCENE
 from vidgen.inference.inputs import FRAMES, Inputs
 from vidgen.inference.session import Arrays, Session, fit
 from vidgen.inference.street.annotation_formats import CLASS_NAMES
@@ -23,7 +24,9 @@ from vidgen.media.frames import Frame
 from vidgen.media.label_recognition import LabelReader
 from vidgen.media.labels import instance_ids
 from vidgen.media.panoptic import split_panoptic
+from vidgen.media.sampling import spread_over
 from vidgen.streets.canvas import Canvas, PaintedCanvas, StreetMaps
+from vidgen.streets.filmed.overlays import Overlays
 from vidgen.streets.planning.instances import narrowed
 
 INSTANCES, DEPTH = "instances", "depth"
@@ -61,6 +64,7 @@ class StreetSession(Session):
         self._fps = fps
         self._generator = generator
         self._depth_encoding = depth_encoding
+        self.overlays: Overlays | None = None
         self.reset()
         self.library = self.canvas.library
 
@@ -93,7 +97,10 @@ class StreetSession(Session):
         self._depth_reader.inspect(self._samples(inputs, DEPTH), inputs.further[DEPTH].paths)
 
     def inspect_frames(self, inputs: Inputs) -> None:
-        """Warn if a drive's own frames do not suit their labels, or another weather."""
+        """Find the bars and time stamps of a drive's own frames, and warn if they do not suit their labels, or another weather."""
+        own = inputs.further[FRAMES]
+        stills = (checked_picture(own.read(index, index + 1)[0]) for index in spread_over(range(own.count()), NUM_STILLS))
+        self.overlays = Overlays.find(stills, may_have_writing=own.count() >= SHORTEST_SCENE)
         samples = self._samples(inputs, FRAMES, run_length=2)  # neighbors reveal an offset
         warn_of_unsuited(inputs.further[FRAMES], [(checked_picture(frame), roles) for frame, roles in samples])
 
@@ -128,14 +135,18 @@ class StreetSession(Session):
         return arrays
 
     def draw(self, arrays: Arrays) -> np.ndarray:
-        return self.generate(
-            self.canvas.step(*self.maps_of(arrays), frame=arrays[_OWN_FRAME][0, 0] if _OWN_FRAME in arrays else None)
-        )
+        own = arrays[_OWN_FRAME][0, 0] if _OWN_FRAME in arrays else None
+        return self.generate(self.canvas.step(*self.maps_of(arrays), frame=None if own is None else self.bare(own)), own)
 
-    def generate(self, painting: PaintedCanvas) -> np.ndarray:
-        """Make the next frame of its canvas, uint8 [H,W,3] at the size of the inputs."""
+    def bare(self, own: np.ndarray) -> np.ndarray:
+        """Return a drive's own frame without its `overlays`."""
+        return own if self.overlays is None else self.overlays.remove(own)
+
+    def generate(self, painting: PaintedCanvas, own: np.ndarray | None = None) -> np.ndarray:
+        """Make the next frame of its canvas, uint8 [H,W,3] at the size of the inputs, with the overlays of the drive's `own`."""
         if painting.is_filmed:
-            return painting.finish(self._generator.restyle(painting))
+            frame = painting.finish(self._generator.restyle(painting))
+            return frame if own is None or self.overlays is None else self.overlays.restore(frame, own)
         return fit(painting.finish(self._generated(painting)), self.work_size, self.size)
 
     def prime(self, main: np.ndarray | Frame | Arrays, known: Sequence[np.ndarray], /, **further: np.ndarray | Frame) -> np.ndarray:
@@ -144,7 +155,10 @@ class StreetSession(Session):
 
     def maps_of(self, arrays: Arrays) -> StreetMaps:
         """Take the maps from the result of `build`."""
-        return StreetMaps(self.labels_of(arrays), self._instances_of(arrays), arrays[DEPTH][0, 0] if DEPTH in arrays else None)
+        labels = self.labels_of(arrays)
+        if self.overlays is not None:
+            labels = self.overlays.continue_labels(labels, self._roles_of(arrays))
+        return StreetMaps(labels, self._instances_of(arrays), arrays[DEPTH][0, 0] if DEPTH in arrays else None)
 
     def given_maps(self, labels: Frame, instances: Frame | None = None) -> StreetMaps:
         """Read the maps of a frame at their own size, with the classes of Cityscapes."""

@@ -49,10 +49,12 @@ class StreetFrame(Translated):
     """A frame of a street, with the canvas that it was made of.
 
     Attributes:
+        own: a drive's own frame, as it was filmed.
         given_maps: for a drive's own frame, reads its maps at their size.
     """
 
     painting: PaintedCanvas
+    own: np.ndarray | None = None
     given_maps: Callable[[], StreetMaps] | None = None
 
 
@@ -170,14 +172,17 @@ class StreetStream:
             return
         sources = [further[FRAMES], self.inputs.main, *([further[INSTANCES]] if INSTANCES in further else [])]
         for (waiting, plan), (own, *maps) in zip(plans, together(sources, start), strict=False):
-            frame = self._frame(waiting, canvas.draw(plan, Filmed(checked_picture(own), waiting.classes.decode())))
-            yield replace(frame, pts=own.pts, duration=own.duration, given_maps=partial(self.session.given_maps, *maps))
+            frame = self._frame(
+                waiting, canvas.draw(plan, Filmed(self.session.bare(checked_picture(own)), waiting.classes.decode()))
+            )
+            given_maps = partial(self.session.given_maps, *maps)
+            yield replace(frame, pts=own.pts, duration=own.duration, own=own.pixels, given_maps=given_maps)
 
     def _frame(self, waiting: _Waiting, painting: PaintedCanvas) -> StreetFrame:
         return StreetFrame(painting.image, partial(self._preview, waiting), waiting.pts, waiting.duration, painting=painting)
 
     def _generate(self, frame: StreetFrame) -> StreetFrame:
-        pixels = self.session.generate(frame.painting)
+        pixels = self.session.generate(frame.painting, frame.own)
         if self._smoother is not None:
             pixels = self._smoother(pixels, frame.preview())
         self.num_done += 1

@@ -17,6 +17,7 @@ from vidgen import durable, progress
 from vidgen.errors import InputError
 from vidgen.imaging.areas import FIRST_OBJECT, values_of
 from vidgen.imaging.conditions import resize_image
+from vidgen.imaging.writing import NUM_STILLS, SHORTEST_SCENE
 from vidgen.labeling.painted import frame_label
 from vidgen.labeling.parts import find_parts
 from vidgen.labeling.street.classes import TABLE
@@ -31,11 +32,6 @@ from vidgen.media.places import table_path
 from vidgen.media.sampling import spread_over
 
 log = logging.getLogger(__name__)
-
-NUM_STILLS = 8
-"""Stills that tell whether a clip is a drive, and what is fixed in a scene."""
-_SHORTEST_SCENE = 3 * NUM_STILLS
-"""Frames. In a shorter scene, the stills would be too alike to be worth their time."""
 
 
 class Drive:
@@ -60,7 +56,7 @@ class Drive:
         """The labels of each frame. Numbers of objects go on across a cut, so that none stays with another object."""
         highest = 0
         for scene in self.scenes:
-            fixed = self._fixed(scene) if len(scene) >= _SHORTEST_SCENE else None
+            fixed = self._fixed(scene) if len(scene) >= SHORTEST_SCENE else None
             images = (frame.pixels for frame in self.source.between(scene.start, scene.stop))
             for labels in self._labeler.video(images, fixed, first_number=highest + 1):
                 highest = max(highest, int(labels.instances.max()))

@@ -14,23 +14,13 @@ import numpy as np
 
 from vidgen.errors import InputError
 from vidgen.imaging.conditions import resize_image
-from vidgen.imaging.masks import blurred, components, grown
+from vidgen.imaging.masks import components, grown
+from vidgen.imaging.writing import MARGIN, edges_of, find_writing, lasting_gradient
 from vidgen.labeling.street.classes import EGO_VEHICLE, SKY
 from vidgen.labeling.street.labels import StreetLabels
 from vidgen.labeling.street.network import work_size
 
 _LEAST_STILLS = 3
-_EDGE_LEVELS = 6.0
-"""Gray levels per pixel that make an edge."""
-_MOST_LASTING = 0.35
-"""If a larger share of the edges in the middle of the frame stays, the camera stands, and standing still says nothing."""
-_MARGIN = 0.14
-"""Share of the height, at the top and at the bottom, in which cameras write."""
-_CORNER_LEVELS = 4.0
-_LEAST_ROUNDNESS = 0.2
-"""The smaller eigenvalue of a corner by its larger one; the stairs of a slanted line have less."""
-_LETTER_PIXELS = 7
-_WORD_GAP_PIXELS = 31
 _DARK_LEVELS = 50
 _LEAST_LASTING_OUTLINE = 0.6
 _LEAST_AREA = 0.001
@@ -78,7 +68,7 @@ def _areas_at_edge(mask: np.ndarray) -> np.ndarray:
     kept = np.zeros_like(mask)
     for area in components(mask, round(_LEAST_AREA * mask.size)):
         left, top, right, bottom = area.box
-        if left == 0 or right == width or top < _MARGIN * height or bottom > (1 - _MARGIN) * height:
+        if left == 0 or right == width or top < MARGIN * height or bottom > (1 - MARGIN) * height:
             kept[area.window] |= area.mask
     return kept
 
@@ -95,34 +85,9 @@ def _small_holes(fixed: np.ndarray) -> np.ndarray:
 
 def _standing_still(grays: np.ndarray, sky: np.ndarray) -> np.ndarray:
     """Writing and dark fittings in stills, uint8 [N,H,W]; bool [H,W]."""
-    gradients = np.stack([np.stack(cv2.spatialGradient(gray), axis=2) / np.float32(8) for gray in grays])
-    # The gradient that all stills have: the least of them, and none if their signs differ.
-    lasting = gradients.min(axis=0).clip(min=0) + gradients.max(axis=0).clip(max=0)
-    lasting_edges = np.linalg.norm(lasting, axis=2) > _EDGE_LEVELS / 2
-    height, width = lasting_edges.shape
-    middle = np.s_[height // 5 : -(height // 5) or None, width // 10 : -(width // 10) or None]
-    edges = np.linalg.norm(gradients[0], axis=2) > _EDGE_LEVELS
-    if (lasting_edges & edges)[middle].sum() >= _MOST_LASTING * edges[middle].sum():
+    if (lasting := lasting_gradient(grays)) is None:
         return np.zeros_like(sky)
-    return _writing(lasting) | _dark_fittings((grays.max(axis=0) < _DARK_LEVELS) & ~sky, lasting_edges)
-
-
-def _writing(gradient: np.ndarray) -> np.ndarray:
-    """Boxes around rows of corners in the margins, from the lasting gradient [H,W,2].
-
-    Source: a corner has a large second eigenvalue of the structure tensor; Shi and Tomasi, "Good Features to Track", CVPR 1994.
-    """
-    dx, dy = gradient[..., 0], gradient[..., 1]
-    xx, xy, yy = (blurred(product, _LETTER_PIXELS / 3) for product in (dx * dx, dx * dy, dy * dy))
-    mean, spread = (xx + yy) / 2, np.hypot((xx - yy) / 2, xy)
-    corners = mean - spread > np.maximum(_CORNER_LEVELS**2, _LEAST_ROUNDNESS * (mean + spread))
-    margin = round(_MARGIN * len(corners))
-    corners[margin : len(corners) - margin] = False
-    lines = cv2.morphologyEx(corners.view(np.uint8), cv2.MORPH_CLOSE, np.ones((1, _WORD_GAP_PIXELS), np.uint8)) > 0
-    writing = np.zeros_like(corners)
-    for line in components(lines):
-        writing[line.window] |= line.mask.shape[1] > 2 * _LETTER_PIXELS
-    return grown(writing, _LETTER_PIXELS / 2)
+    return find_writing(lasting) | _dark_fittings((grays.max(axis=0) < _DARK_LEVELS) & ~sky, edges_of(lasting))
 
 
 def _dark_fittings(dark: np.ndarray, lasting_edges: np.ndarray) -> np.ndarray:

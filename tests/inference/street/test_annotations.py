@@ -12,6 +12,7 @@ from pycocotools.cocoeval import COCOeval
 
 from flow.files import read_flow
 from tests.street_scenes import CAR, CLASSES, MARKING, PEDESTRIAN, SKY, plain_street
+from tests.streets.test_lighting import plans
 from vidgen import durable
 from vidgen.inference.street.annotation_options import AnnotationOptions
 from vidgen.inference.street.annotations import AnnotationWriter
@@ -35,6 +36,7 @@ def folder(tmp_path_factory):
         painting = SimpleNamespace(
             labels=labels, ids=ids, flow=flow, depth_m=np.where(labels == SKY, np.inf, 12.5), is_cut=index != 1
         )
+        painting.drawing = SimpleNamespace(plan=next(iter(plans())))
         writer.write(SimpleNamespace(pixels=pixels, painting=painting, given_maps=None))
     writer.publish(durable.Output(root / "truth", "folder"))
     return root / "truth"

@@ -28,6 +28,7 @@ from vidgen.inference.street.annotation_formats import (
     link_or_copy,
     write_lines,
 )
+from vidgen.inference.street.annotation_geometry import describe_boxes, describe_camera
 from vidgen.inference.street.annotation_objects import Candidates, Tracks, find_objects, instance_values
 from vidgen.inference.street.annotation_options import AnnotationOptions
 from vidgen.inference.street.stream import StreetFrame
@@ -44,6 +45,7 @@ FOLDERS = ("images", "labels", "instances", "depth", "flow", "flow_backward")
 _OBJECTS = "objects"
 _OUTLINED = "outlined"
 """Folders with the COCO annotations of each frame, with run lengths and with polygons, until they are joined."""
+_CAMERAS = "cameras"
 _NUM_LABELS = 256
 _FLOW_STEPS_PER_PIXEL, _FLOW_ZERO = 64, 2**15
 
@@ -55,6 +57,7 @@ class _State:
     tracks: Tracks
     num_frames: int = 0
     num_objects: int = 0
+    num_shots: int = 0
     segments: np.ndarray | None = None
 
 
@@ -73,7 +76,7 @@ class AnnotationWriter:
         self._options = options
         nearest = nearest_classes(class_names, CLASS_NAMES)
         self._to_cityscapes = np.array([nearest.get(label, 0) for label in range(_NUM_LABELS)], np.uint8)
-        for name in (*FOLDERS, _OBJECTS, _OUTLINED):
+        for name in (*FOLDERS, _OBJECTS, _OUTLINED, _CAMERAS):
             durable.operations.make_folder(folder / name)
 
     def write(self, frame: StreetFrame) -> None:
@@ -83,19 +86,24 @@ class AnnotationWriter:
         classes = given.labels if given else cv2.LUT(resize_labels(painting.labels, size), self._to_cityscapes)
         given_ids = given.instances if given else None
         backward = resized_flow(painting.flow, size)
-        found = find_objects(classes, resize_labels(painting.ids, size) if given_ids is None else given_ids)
+        plan, planned_ids = painting.drawing.plan, resize_labels(painting.ids, size)
+        found = find_objects(classes, planned_ids if given_ids is None else given_ids)
+        boxes = describe_boxes(plan, planned_ids, found)
         tracks = self.state.tracks.step(found, None if given_ids is None else backward, is_cut=painting.is_cut)
 
         instances, segments = classes.astype(np.uint16), classes.astype(np.int32)
         objects: list[dict[str, Any]] = []
-        for one, track, value in zip(found, tracks, instance_values(found), strict=True):
+        for one, track, box, value in zip(found, tracks, boxes, instance_values(found), strict=True):
             mask = one.area.in_frame(size)
             instances[mask] = value
             segments[mask] += _NUM_LABELS * track.by_motion
             ids = {"id": self.state.num_objects + len(objects) + 1, "image_id": index + 1, "category_id": one.label}
-            is_crowd = int(value == one.label)
-            objects.append({**ids, "track_id": track, "instance_value": value, "iscrowd": is_crowd, **describe_mask(mask)})
+            identity = {"track_id": track, "instance_value": value, "iscrowd": int(value == one.label)}
+            objects.append({**ids, **identity, **describe_mask(mask), "box_3d": box})
 
+        shot = self.state.num_shots + bool(painting.is_cut)
+        camera = {"file_name": self._file_name(index), "shot": shot, **describe_camera(plan, size)}
+        self._write_file(self._folder / _CAMERAS / str(index), json.dumps(camera).encode())
         self._write_png("images", index, frame.pixels)
         self._write_png("labels", index, classes)
         self._write_png("instances", index, instances)
@@ -109,7 +117,7 @@ class AnnotationWriter:
             forward, stays_visible = invert_flow(backward, was_visible)
             self._write_png("flow_backward", index, encode_flow(backward, was_visible))
             self._write_png("flow", index - 1, encode_flow(forward, stays_visible))
-        self.state = _State(self.state.tracks, index + 1, self.state.num_objects + len(objects), segments)
+        self.state = _State(self.state.tracks, index + 1, self.state.num_objects + len(objects), shot, segments)
 
     def publish(self, output: durable.Output) -> None:
         """Fill a claimed folder with all maps, `coco.json` and each format. Its own files stay, in case it is interrupted."""
@@ -119,6 +127,8 @@ class AnnotationWriter:
             for name in FOLDERS:
                 if any((self._folder / name).iterdir()):  # one frame has no flow
                     shutil.copytree(self._folder / name, temporary / name, copy_function=link_or_copy)
+            cameras = (self._folder / _CAMERAS / str(index) for index in range(self.state.num_frames))
+            write_lines(temporary / "cameras.jsonl", (file.read_text(encoding="ascii") for file in cameras))
             head = self._coco_head()
             write_lines(
                 temporary / "coco.json", coco_lines(head, (one for frame in self._frames(_OBJECTS) for one in frame.objects))

@@ -14,7 +14,7 @@ import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Annotated, Any, ClassVar, Literal, Self, get_args
+from typing import Annotated, Any, ClassVar, Literal, NamedTuple, Self, get_args
 
 import pydantic
 from pydantic.fields import FieldInfo
@@ -63,6 +63,14 @@ class Argument(Option):
     """
 
     is_one: bool = False
+
+
+class Item(NamedTuple):
+    """An input of a batch, the options that it alone has, and the path of its result within the output folder."""
+
+    where: str
+    options: Mapping[str, Any]
+    output: str
 
 
 _PLAIN = Option()
@@ -389,6 +397,14 @@ class ClipTask(Batch):
     @property
     def fills_folder(self) -> bool | None:
         """Whether `out` is a folder with a result for each clip; None if this requires several clips."""
+        return None
+
+    def for_inputs(self) -> Self:
+        """Return the same task with the options that its inputs imply."""
+        return self
+
+    def items(self) -> Iterable[Item] | None:
+        """List the work of a task that lays out its batch by itself; None if each clip gets a result."""
         return None
 
     def reads_label_maps(self) -> bool:

@@ -48,6 +48,7 @@ FLOORS = {
     "editing": 7,
     "looks": 7,
     "drives": 7,
+    "street_photos": 7,
     "model": 7,
     "nn": 7,
     "pages": 8,

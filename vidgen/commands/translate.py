@@ -31,6 +31,7 @@ from vidgen.tasks import (
     Count,
     Cut,
     ImageRate,
+    Item,
     Open,
     Option,
     Seed,
@@ -108,6 +109,11 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
     weather: Annotated[tuple[str, ...], pydantic.BeforeValidator(_split_commas), Option("KIND[:STRENGTH]")] = ()
     """For street models: sun, rain, fog, snow or none, with a strength such as fog:0.5. Several, such as rain,fog, give a video
     each."""
+    photos: Annotated[bool, Option(several="all")] = False
+    """For street models: INPUT is a data set of photos. Each keeps its name, size and folder, and annotations are carried over.
+    A range such as fog:0.2-0.8 draws a strength for each photo."""
+    random_weather: Annotated[bool, Option(several="all")] = False
+    """With --photos: draw one of the weathers for each photo, instead of making a data set for each weather."""
     annotations: Annotated[Path | None, Option("FOLDER", several="./")] = None
     """For street models: also write the frames with their labels, instances, depth, flow and coco.json."""
     annotation_format: Annotated[tuple[str, ...], pydantic.BeforeValidator(_split_commas), Option("FORMAT")] = ()
@@ -161,6 +167,8 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
     def unused(self) -> Unused:
         """What belongs to folders of frames, and to run folders."""
         yield from unused_rate(self.clip)
+        if not self.photos:
+            yield "without `photos`", ("random_weather",)
         if not self.model.is_dir():
             yield "unless the model is a run folder", ("checkpoint",)
 
@@ -188,6 +196,11 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
         from vidgen.commands.inputs import check_order
 
         check_order(self.model, self.clips)
+        if self.photos:
+            from vidgen.commands import translate_photos
+
+            translate_photos.check(self)
+            return
         if self.explain and self.side_by_side:
             raise ConfigError("`explain`: shows the input already", hint="leave out `side_by_side`")
         if self.explain and self.annotations is not None:
@@ -202,6 +215,21 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
 
             read = [file for where in self.clips for file in files_read(where)]
             durable.check_places([output_place(self.sheet, single=True)], inputs=read, overwrite=self.overwrite)
+
+    def for_inputs(self) -> Translate:
+        """Photos of several sizes cannot be a video, so they imply `photos`."""
+        from vidgen.commands.translate_photos import can_only_be_photos
+
+        if self.photos or not can_only_be_photos(self):
+            return self
+        log.info("%s: its photos differ in size, so they are treated one by one, as with `photos`", printable(self.clip))
+        return self.changed(photos=True)
+
+    def items(self) -> Iterable[Item] | None:
+        """List the photos of a data set."""
+        from vidgen.commands import translate_photos
+
+        return translate_photos.items(self) if self.photos else None
 
     def reads_label_maps(self) -> bool:
         """Whether the model does."""
@@ -218,6 +246,8 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
     @property
     def fills_folder(self) -> bool | None:
         """The weathers of one drive are a batch if they go to a folder, or to workers. Only this process can read a pipe."""
+        if self.photos:
+            return True
         if self.out is None or not self.weather or len(self.variants()) == 1 or any(map(is_standard_input, self.clips)):
             return None
         is_folder = self.out.endswith(("/", os.sep)) or not Path(self.out).suffix
@@ -228,6 +258,8 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
         from vidgen.jobs.clips import is_still_image, place_of
         from vidgen.media.frames import output_place, sidecar_place
 
+        if self.photos:
+            return [durable.Output(Path(self.output))]
         folders = [] if self.annotations is None else [durable.Output(self.annotations.expanduser(), "folder")]
         places = [output_place(self.output, single=is_still_image(place_of(self.clip))), sidecar_place(self.output), *folders]
         if self.sheet is not None and output_place(self.sheet, single=True).location in [place.location for place in places]:
@@ -238,6 +270,8 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
         """The result; details are in its JSON file."""
         from vidgen.commands.answers import written_video
 
+        if self.photos or any("photo" in one for one in result.get("results", ())):
+            return f"{printable(self.output)}\n{result['done']} images written, {result['done_before'] + result['skipped']} kept"
         if self.weather and result.get("results"):
             return "\n".join(written_video(one) or f"{printable(one['output'])} exists" for one in result["results"])
         return written_video(result)
@@ -260,6 +294,8 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
 
     def variants(self) -> list[tuple[str, dict[str, Any]]]:
         """A result for each style image, weather and sample."""
+        if self.photos:  # whose `items` have them
+            return [("", {})]
         classes, images = self._styles_given
         styles: list[Path | None] = [*images] or [None]
         results = []
@@ -298,10 +334,17 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
 
     def begin(self) -> Callable[[Translate, durable.Claim], dict[str, Any]]:
         """Load the model."""
-        return Translator(self)
+        from vidgen.commands.translate_photos import PhotoTranslator
+
+        return PhotoTranslator(Translator(self.changed(backend="torch")).model) if self.photos else Translator(self)
 
     def finish(self, tasks: Iterable[Translate]) -> None:
-        """Write the contact sheet."""
+        """Write the contact sheet, or the annotations of photos."""
+        if self.photos:
+            from vidgen.commands.translate_photos import carry_annotations, record_weathers
+
+            carry_annotations(self)
+            record_weathers(self, tasks)
         if self.sheet is not None:
             from vidgen.pages.sheets import Cell, write_sheet
 
@@ -443,6 +486,8 @@ class Translator:
         """Do the same for footage, which is labeled first."""
         from vidgen.drives import open_drive
 
+        if os.path.isdir(task.clip):
+            log.warning("%s: is read as one drive; for a data set of single photos, add `photos`", printable(task.clip))
         self._opened = _options_of_inputs(task), open_drive(task.clip, model=self.model, **self._opening(task))
         return self._opened[1]
 

@@ -36,6 +36,7 @@ def _run(task: Task) -> Result:
         task.warn_of_unused()
         with durable.claim(task.places(), inputs=task.reads(), overwrite=getattr(task, "overwrite", False)) as claim:
             return task.begin()(task, claim)
+    task = task.for_inputs()
     if (task.out is None or names_file(task.out)) and len(clips := _clips_in_folder(task)) == 1:
         task = task.changed(clips=clips[0])
     if task.out is None and task.fills_folder is None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import functools
 import importlib
+import itertools
 import json
 import os
 from collections.abc import Iterator, Mapping, Sequence
@@ -185,8 +186,9 @@ def find_sources(task: ClipTask) -> list[Source]:
         ConfigError: a list has an unknown key or a wrong option.
         InputError: a single input, or the list, cannot be read.
     """
-    sources: list[Source] = []
-    for where in task.clips:
+    items = task.items()
+    sources = [Source(*item) for item in itertools.islice(items or (), MAX_CLIPS + 1)]
+    for where in task.clips if items is None else ():
         try:
             sources += [Source(str(clip)) for clip in _without_results(list_clips(task, where), where, task.out)]
         except InputError as error:

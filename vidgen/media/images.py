@@ -51,6 +51,9 @@ _FORMATS = tuple(sorted({"GIF", *(kind.reader for kind in file_types.IMAGES.valu
 DPX_EXR_SUFFIXES = (".dpx", ".exr")
 """Frames from scanners and renderers, which only FFmpeg decodes."""
 _LABEL_FORMATS = ("PNG", "BMP", "TIFF", "PPM", "GIF")
+_PHOTO_QUALITY = 95
+_INVERSE_ORIENTATIONS = {6: 8, 8: 6}
+"""The other orientations of EXIF undo themselves."""
 _ORIENTATION_TAG = 0x0112
 _CAMERA_TAGS = {ExifTags.Base.Make, ExifTags.Base.DateTime, ExifTags.Base.Copyright, ExifTags.Base.GPSInfo}
 _MAX_ANIMATION_FRAMES = 100_000
@@ -470,6 +473,31 @@ def encode_jpeg(pixels: np.ndarray, quality: int = 85) -> bytes:
     """JPEG file content for uint8 [H,W,3]."""
     buffer = io.BytesIO()
     Image.fromarray(np.ascontiguousarray(pixels)).save(buffer, "JPEG", quality=quality)
+    return buffer.getvalue()
+
+
+def holds_numbers(path: Path) -> bool:
+    """Tell whether an image is stored as ids or depth are: it has a palette, or one channel of other than 8 bits."""
+    with _opened(path) as image:
+        return image.mode.startswith(("1", "P", "I", "F"))
+
+
+def encode_like(path: Path, pixels: np.ndarray) -> bytes:
+    """Encode upright pixels, uint8 [H,W,3], in the format and the orientation of an image; in gray if that is gray.
+
+    Some loaders obey the orientation of EXIF, and others ignore it. Both get what they got from the original.
+    """
+    with _opened(path) as original:
+        kind = "JPEG" if original.format == "MPO" else original.format
+        orientation = original.getexif().get(_ORIENTATION_TAG, 1)
+        image = Image.fromarray(pixels).convert("L" if original.mode == "L" else "RGB")
+    exif = Image.Exif()
+    if orientation != 1:
+        image.getexif()[_ORIENTATION_TAG] = _INVERSE_ORIENTATIONS.get(orientation, orientation)
+        ImageOps.exif_transpose(image, in_place=True)
+        exif[_ORIENTATION_TAG] = orientation
+    buffer = io.BytesIO()
+    image.save(buffer, kind, exif=exif, **({"quality": _PHOTO_QUALITY} if kind in ("JPEG", "WEBP") else {}))
     return buffer.getvalue()
 
 

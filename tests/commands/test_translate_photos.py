@@ -1,0 +1,131 @@
+"""A data set of photos gets weather, and trains as it is."""
+
+import json
+import shlex
+from pathlib import Path
+
+import cv2
+import numpy as np
+import pytest
+import yaml
+from PIL import ExifTags, Image
+
+from vidgen import cli
+from vidgen.commands.translate import Translate
+from vidgen.data.photo_sets import carry_annotations
+from vidgen.errors import OutputExistsError
+from vidgen.labeling.street import StreetLabeler, StreetLabels
+from vidgen.media import images
+from vidgen.media.images import encode_like
+
+SIZES = {"images/train/a.jpg": (96, 64), "images/train/b.v2.PNG": (51, 77), "images/val/a.jpg": (80, 48)}
+ANNOTATIONS = {"labels/train/a.txt": "0 .5 .5 .1 .1\n", "labels/val/a.txt": "", "coco.json": "{}", "Annotations/a.xml": "<a/>"}
+
+
+def photo(size):
+    return cv2.resize(np.random.default_rng(0).integers(60, 140, (6, 8, 3), np.uint8), size)
+
+
+def translate(line):
+    return cli.main(["translate", "street", *shlex.split(line)])
+
+
+@pytest.fixture(autouse=True)
+def labeled(tmp_path, monkeypatch):
+    """Write the data set, and list the photos that are labeled. To save time, each shows sky, houses and a road."""
+
+    def still(_, image):
+        seen.append(image)
+        classes = cv2.resize(np.uint8([[23], [11], [7], [7]]), image.shape[1::-1], interpolation=cv2.INTER_NEAREST)
+        return StreetLabels(classes, np.zeros(classes.shape, np.int32), np.ones(classes.shape, np.float32))
+
+    seen = []
+    monkeypatch.setattr(StreetLabeler, "__init__", lambda _: None)
+    monkeypatch.setattr(StreetLabeler, "still", still)
+    monkeypatch.chdir(tmp_path)
+    for name in (*SIZES, *ANNOTATIONS):
+        Path("set", name).parent.mkdir(parents=True, exist_ok=True)
+    for name, size in SIZES.items():
+        Image.fromarray(photo(size)).save(f"set/{name}")
+    for name, text in ANNOTATIONS.items():
+        Path("set", name).write_text(text)
+    images.write_png(Path("set/masks/a.png"), np.uint8(photo((96, 64))[..., 0] > 100))
+    return seen
+
+
+@pytest.mark.long
+def test_photos_keep_their_names_sizes_and_annotations_in_each_weather(labeled):
+    for _ in range(2):
+        assert translate("set --photos --weather fog,rain:0.5 -o out") == 0
+    assert len(labeled) == len(SIZES)
+    for copy in ("out/fog", "out/rain0_5"):
+        for name in SIZES:
+            with Image.open(f"set/{name}") as before, Image.open(f"{copy}/{name}") as after:
+                assert (after.size, after.format) == (before.size, before.format)
+                assert np.abs(np.array(after, int) - before).mean() > 10
+        for name in (*ANNOTATIONS, "masks/a.png"):
+            assert Path(copy, name).read_bytes() == Path("set", name).read_bytes()
+    assert json.loads(Path("out.json").read_text())["weathers"]["rain0_5/images/val/a.jpg"] == "rain:0.5"
+
+
+@pytest.mark.long
+def test_photos_of_two_sizes_need_no_option_and_a_damaged_one_stops_no_other():
+    Path("set/images/train/c.jpg").write_bytes(b"\xff\xd8")
+    assert translate("set/images/train --light night -o out") == 3
+    assert images.read_size(Path("out/b.v2.PNG")) == (77, 51)
+
+
+def test_the_draw_of_a_photo_depends_only_on_the_seed_and_its_name():
+    def drawn(seed):
+        task = Translate(model="street", clips="set", photos=True, weather="rain,fog:0.2-0.4", random_weather=True, seed=seed)
+        return {item.output: item.options["weather"][0] for item in task.items()}
+
+    few = drawn(1)
+    for number in range(30):
+        Path(f"set/{number}.jpg").hardlink_to("set/images/val/a.jpg")
+    assert few.items() < drawn(1).items() != drawn(2).items()
+    strengths = [float(text.removeprefix("fog:")) for text in drawn(1).values() if text != "rain"]
+    assert 5 < len(strengths) < 29
+    assert 0.2 <= min(strengths) < max(strengths) <= 0.4
+
+
+@pytest.mark.parametrize(("stated", "new"), [("../datasets/set", "out"), ("{}/set", "out"), ("'C:\\data\\images'", "out/images")])
+def test_no_path_leads_back_to_the_original_photos(tmp_path, stated, new):
+    Path("set/data.yaml").write_text(f"path: {stated.format(tmp_path)} # root\ntrain: train.txt\n")
+    Path("set/train.txt").write_text(f"{tmp_path}/set/images/a.jpg\n{tmp_path}/set2/b.jpg\n")
+    Path("set/labels/train.cache").write_text("stale")
+    carry_annotations(Path("set"), Path("out"), overwrite=False)
+    assert yaml.safe_load(Path("out/data.yaml").read_text()) == {"path": str(tmp_path / new), "train": "train.txt"}
+    assert Path("out/train.txt").read_text() == f"{tmp_path}/out/images/a.jpg\n{tmp_path}/set2/b.jpg\n"
+    assert not Path("out/labels/train.cache").exists()
+    Path("out/coco.json").write_text("edited")
+    with pytest.raises(OutputExistsError):
+        carry_annotations(Path("set"), Path("out"), overwrite=False)
+
+
+@pytest.mark.parametrize("orientation", range(1, 9))
+def test_a_photo_of_a_phone_is_stored_as_it_was_turned(orientation):
+    exif, before, after = Image.Exif(), Path("before.png"), Path("after.png")
+    exif[ExifTags.Base.Orientation] = orientation
+    Image.fromarray(photo((30, 20))).save(before, exif=exif)
+    after.write_bytes(encode_like(before, images.read_image(before)))
+    assert np.array_equal(Image.open(after), photo((30, 20)))
+    assert np.array_equal(images.read_image(after), images.read_image(before))
+
+
+@pytest.mark.parametrize(
+    ("line", "message"),
+    [
+        ("set -o out", "would stay as they are"),
+        ("set --weather fog -o set/foggy", "overlaps"),
+        ("set --weather fog -o out.mp4", "needs one folder"),
+        ("set --weather fog:0.5-2 -o out", "from 0 to 1"),
+        ("set --weather fog --annotations truth -o out", "cannot be used with"),
+        ("set/labels --weather fog -o out", "expected a folder with photos"),
+        ("set/masks --weather fog -o out", "but no photo"),
+    ],
+)
+def test_what_cannot_work_is_refused(capsys, line, message):
+    assert translate(f"{line} --photos") == 2
+    assert message in capsys.readouterr().err
+    assert not Path("out").exists()

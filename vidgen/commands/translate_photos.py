@@ -1,0 +1,189 @@
+"""`vidgen translate street FOLDER --photos`: a batch with a result for each photo, in a copy of the data set."""
+
+from __future__ import annotations
+
+import logging
+import os
+import random
+import re
+from collections.abc import Iterable, Iterator
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Protocol
+
+import vidgen
+from vidgen import durable
+from vidgen.data import photo_sets
+from vidgen.errors import ConfigError, InputError, printable
+from vidgen.imaging.areas import flat_share
+from vidgen.imaging.bars import within_bars
+from vidgen.imaging.weather import NO_WEATHER, Weather
+from vidgen.jobs.clips import names_file
+from vidgen.media import images
+from vidgen.media.frames import sidecar_place
+from vidgen.media.label_colors import is_shaded
+from vidgen.tasks import Compute, Item, Workers
+from vidgen.types import DaylightName
+
+if TYPE_CHECKING:
+    from vidgen.inference.model import Model
+    from vidgen.street_photos import StreetPhoto
+
+log = logging.getLogger(__name__)
+
+_OPTIONS = {
+    *("model", "clips", "out", "photos", "weather", "random_weather", "light", "like", "seed", "num_samples"),
+    *("overwrite", "skip_existing", "shard", "checkpoint", "pretrained", "open"),
+    *Compute.model_fields,
+    *Workers.model_fields,
+}
+"""The other options of `Translate` are for videos and label maps."""
+_RANGE = re.compile(r"(\w+):([\d.]+)-([\d.]+)")
+_MIN_FLAT_SHARE = 0.8
+"""In a mask, at least this share of the pixels equals its neighbor."""
+
+
+class PhotoTask(Protocol):
+    """The part of the command `Translate` that concerns photos."""
+
+    clips: tuple[str, ...]
+    out: str | None
+    weather: tuple[str, ...]
+    random_weather: bool
+    light: DaylightName | None
+    like: tuple[str, ...]
+    seed: int
+    num_samples: int
+    overwrite: bool
+
+    @property
+    def clip(self) -> str: ...
+
+    @property
+    def output(self) -> str: ...
+
+    def stored(self) -> dict[str, Any]: ...
+
+
+def check(task: PhotoTask) -> None:
+    """Check the options of a task with `photos`."""
+    if others := sorted(task.stored().keys() - _OPTIONS):
+        raise ConfigError(f"`{others[0]}`: cannot be used with `photos`")
+    if not (task.weather or task.light):
+        raise ConfigError("`photos`: would stay as they are", hint="choose a `weather` or a `light`")
+    if len(task.clips) != 1 or task.out is None or names_file(task.out):
+        raise ConfigError("`photos`: needs one folder as input, and another as `out`")
+    root, out = (Path(place).expanduser().resolve() for place in (task.clip, task.out))
+    if out.is_relative_to(root) or root.is_relative_to(out):
+        raise ConfigError(f"`out` {printable(task.out)}: overlaps the folder of the photos", hint="choose a folder beside it")
+    for weather in task.weather:
+        _with_drawn_strength(weather, random.Random(0))
+
+
+def can_only_be_photos(task: PhotoTask) -> bool:
+    """Tell whether a task asks for weather on a folder of photos that differ in size."""
+    try:
+        check(task)
+        folder = Path(task.clip).expanduser()
+        if not (folder.is_dir() and photo_sets.has_several_sizes(folder)):
+            return False
+        return is_shaded(images.read_image(photo_sets.list_photos(folder)[0]))
+    except (ConfigError, InputError):  # reported when it is read as a video
+        return False
+
+
+def items(task: PhotoTask) -> Iterator[Item]:
+    """Yield each photo for each copy of the data set. What is drawn for it depends only on the seed and on its own name."""
+    root, copies = Path(task.clip).expanduser(), _copies(task)
+    photos = photo_sets.list_photos(root)
+    if all(map(_is_map, photos)):
+        raise InputError(f"{printable(task.clip)}: holds label maps or masks, but no photo", hint="leave out `photos`")
+    for photo in photos:
+        name = photo.relative_to(root)
+        for folder, (weathers, seed) in copies.items():
+            lots = random.Random(os.fsencode(f"{seed} {name.as_posix()}"))
+            options = {"seed": lots.getrandbits(32), "weather": [_with_drawn_strength(lots.choice(weathers), lots)]}
+            yield Item(str(photo), options, str(folder / name))
+
+
+def carry_annotations(task: PhotoTask) -> None:
+    """Complete each copy of the data set."""
+    root = Path(task.clip).expanduser()
+    for folder in _copies(task):
+        out = Path(task.output, folder).expanduser()
+        if count := photo_sets.carry_annotations(root, out, overwrite=task.overwrite):
+            log.info("%s: %d annotation files were carried over", printable(out), count)
+        else:
+            log.info("%s: has no annotation files; to carry some over, give the folder that holds them too", printable(root))
+
+
+def record_weathers(task: PhotoTask, of_photos: Iterable[PhotoTask]) -> None:
+    """Write the weather of each photo beside the result, so that a detector can be scored by weather."""
+    out, record = Path(task.output).expanduser(), sidecar_place(task.output)
+    weathers = {Path(one.output).relative_to(out).as_posix(): one.weather[0] for one in of_photos}
+    durable.check_places([record], overwrite=task.overwrite)
+    details = {"vidgen": vidgen.__version__, "input": task.clip, "light": task.light, "seed": task.seed, "weathers": weathers}
+    durable.write_json(record.path, details)
+
+
+def _copies(task: PhotoTask) -> dict[str, tuple[tuple[str, ...], int]]:
+    """Map the subfolder of each copy of the data set to the weathers that it draws from, and to its seed."""
+    weathers = task.weather or (NO_WEATHER,)
+    choices = [weathers] if task.random_weather else [(weather,) for weather in dict.fromkeys(weathers)]
+    copies = {}
+    for choice in choices:
+        for sample in range(task.num_samples):
+            marks = [choice[0].replace(":", "").replace(".", "_")] if len(choices) > 1 else []
+            marks += [str(sample + 1)] if task.num_samples > 1 else []
+            copies["-".join(marks)] = choice, task.seed + sample
+    return copies
+
+
+def _with_drawn_strength(text: str, lots: random.Random) -> str:
+    """Replace a range of strengths, as in fog:0.2-0.8, by one of them."""
+    if (span := _RANGE.fullmatch(text)) is None:
+        return text if text == NO_WEATHER else str(Weather.parse(text))
+    low, high = (Weather.parse(f"{span[1]}:{end}") for end in (span[2], span[3]))
+    return str(Weather(low.kind, round(lots.uniform(low.strength, high.strength), 2)))
+
+
+def _is_map(file: Path) -> bool:
+    """Tell whether an image is an annotation, such as a mask or a depth map. A damaged one fails when its turn comes."""
+    try:
+        if images.holds_numbers(file):
+            return True
+        pixels = images.read_image(file)
+    except InputError:
+        return False
+    return not is_shaded(pixels) and flat_share(pixels[within_bars(pixels.max(axis=2))]) > _MIN_FLAT_SHARE
+
+
+class PhotoTranslator:
+    """Writes the result of one photo after the other. Consecutive results of a photo share its labels."""
+
+    def __init__(self, model: Model) -> None:
+        from vidgen.labeling.street import StreetLabeler
+        from vidgen.looks import street_model
+
+        self._model = street_model(model, "photos")
+        self._labeler = StreetLabeler()
+        self._last: tuple[Path, StreetPhoto] | None = None
+
+    def __call__(self, task: PhotoTask, claim: durable.Claim) -> dict[str, Any]:
+        """Write a photo in its weather. A mask is copied."""
+        file, (weather,) = Path(task.clip), task.weather
+        if (weather == NO_WEATHER and not task.light and not task.like) or _is_map(file):
+            durable.write_bytes(Path(task.output), file.read_bytes())
+            return {"output": task.output, "photo": task.clip, "copied": True}
+        pixels = self._labeled(file).relit(self._model, weather=weather, light=task.light, seed=task.seed)
+        durable.write_bytes(Path(task.output), images.encode_like(file, pixels))
+        return {"output": task.output, "photo": task.clip, "weather": weather, "light": task.light, "seed": task.seed}
+
+    def _labeled(self, file: Path) -> StreetPhoto:
+        from vidgen.labeling.street import shows_street
+        from vidgen.street_photos import StreetPhoto
+
+        if self._last is None or self._last[0] != file:
+            self._last = file, StreetPhoto.labeled(images.read_image(file), self._labeler)
+            if not shows_street(self._last[1].labels):
+                log.warning("%s: no road is seen, so distances are a guess", printable(file))
+        return self._last[1]

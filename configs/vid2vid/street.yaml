@@ -1,9 +1,9 @@
 # vidgen train configs/vid2vid/street.yaml --set data.root=datasets/cityscapes --devices 8
 # The published 512x256 street recipe. Not trained here: the authors report days on 8 GPUs for the whole series; its generator has
 # 1.6 GB of weights. Data: images/, labels/ (Cityscapes ids) and instances/ (16-bit ids), each with a folder of frames per sequence.
+# NVIDIA's train_B/, train_A/ and train_inst/ are read as well.
 model:
   kind: vid2vid
-  use_instances: true
   generator:
     base_channels: 128
     num_downsamplings: 3

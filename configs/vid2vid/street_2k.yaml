@@ -3,7 +3,6 @@
 # Not trained here: needs GPUs with at least 24 GB.
 model:
   kind: vid2vid
-  use_instances: true
   generator:
     base_channels: 128
     num_downsamplings: 3

@@ -64,12 +64,16 @@ class CheckConfiguration(Task):
 
         settings = run_settings.load_run_config(self.file, list(self.set))
         if not self.settings_only:
-            from vidgen.training.train import problems  # which needs torch
+            from vidgen.training import preflight
 
-            found = problems(settings)
+            found = preflight.find_problems(settings)
+            names_other_files = settings.train.init is not None or settings.train.flow != run_settings.FlowSettings()
+            if not (found and preflight.lacks_files(settings)) or names_other_files:
+                from vidgen.training.train import problems  # which needs torch
+
+                found += problems(settings)
             if found:
-                hint = next((problem.hint for problem in found if problem.hint), None)
-                raise ConfigError("\n".join(map(str, found)), hint=hint)
+                raise preflight.joined(found)
         return {"file": str(self.file), "valid": True, "model": settings.model.kind, "data": str(settings.data.root)}
 
 

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Annotated, Any, ClassVar
 from pydantic import Field
 
 from vidgen import durable
+from vidgen.config import find as find_configuration
 from vidgen.errors import ConfigError, OutputError, printable
 from vidgen.system.platforms import quoted
 from vidgen.tasks import Argument, Compute, Count, Duration, Option, Overwrite, Sets, Unused
@@ -76,7 +77,8 @@ class Train(Compute):
         from vidgen.commands.inputs import check_training
 
         if not self.street:
-            return check_training(self.config)
+            check_training(self.config)
+            return self._check_configuration()
         if self.config is None:
             raise ConfigError("`street`: needs a drive, or a folder of photos of streets")
         if self.dry_run:
@@ -87,6 +89,12 @@ class Train(Compute):
                 f"`{for_training[0]}`: has no effect, since `street` alone trains no network", hint="add `time_limit` 10m"
             )
         return None
+
+    def _check_configuration(self) -> None:
+        if self.config is not None and find_configuration(self.config).suffix in (".yaml", ".yml") and not self.config.is_dir():
+            from vidgen.training.preflight import check_configuration
+
+            check_configuration(self.config, self.set)
 
     @property
     def _only_keeps_look(self) -> bool:

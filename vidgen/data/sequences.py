@@ -36,6 +36,12 @@ from vidgen.media.places import LABELS_MARK, is_generated
 log = logging.getLogger(__name__)
 
 _NUM_COMPARED = 50
+_FOLDER_KEYS = {
+    "target": "data.target",
+    "labels": "data.condition.labels.folder",
+    "instances": "data.condition.instances",
+    "sketch": "data.condition.sketch.folder",
+}
 _ONE_SIZE = "matching frames must have equal sizes"
 
 
@@ -387,7 +393,7 @@ def paths_of(settings: DataSettings, role: FileInput) -> dict[str, Path]:
         present = [child.name for child in names_of.list_folder(root)]
         raise InputError(
             f"{where}: no such folder or file; {root} contains {names_of.few(present)}",
-            hint="set data.target and data.condition to these names",
+            hint=f"set {_FOLDER_KEYS.get(role.name, 'data.condition.pictures')} to the name of the folder",
         )
     if settings.pairs != "sequences":
         found = find_stills(where, pattern, kind=role.reading)

@@ -88,6 +88,28 @@ def recognize(frames: Sequence[Frame]) -> str | None:
     return ranked.best if ranked.best and not ranked.rivals else None
 
 
+def likelier_table(frames: Sequence[Frame], stated: str, where: str) -> str | None:
+    """Name the included table whose ids some maps clearly have instead of a stated one's. A mere doubt gives a warning."""
+    ranked = _rank_tables_of_ids(frames, {})
+    own = ranked.readings.get(stated)
+    if own is None:
+        return None
+    if ranked.best is not None:
+        best = ranked.readings[ranked.best]
+        if _is_good_enough(own, best) or own.disagreement(best) <= _SLIGHT:
+            return None
+        if not ranked.rivals:
+            return ranked.best
+    why = own.objection or "its classes have unusual places and sizes"
+    log.warning("%s: read as %s, but then %s; if they are other ids, set another table", where, stated, why)
+    return None
+
+
+def _is_good_enough(own: Reading, best: Reading) -> bool:
+    """Whether an expected table stands, although another may make a more plausible street."""
+    return not own.objection and own.evidence + _OWN_NATS + _CLEAR_NATS > best.evidence
+
+
 def can_read(table: LabelTable, frames: Iterable[Frame]) -> bool:
     """Whether a table has every value of some label maps."""
     try:
@@ -331,7 +353,7 @@ class LabelReader:
                 log.warning("%s: read as the model's own ids, but then %s; if they are other ids, set a label encoding", where, why)
             return None
         best = ranked.readings[ranked.best]
-        if fits and own is not None and not own.objection and own.evidence + _OWN_NATS + _CLEAR_NATS > best.evidence:
+        if fits and own is not None and _is_good_enough(own, best):
             if own.evidence + _OWN_NATS < best.evidence and own.disagreement(best) > _SLIGHT:
                 other = f"if they are those of the table {ranked.best}, set that label encoding"
                 log.warning("%s: read as the model's own ids; %s", where, other)

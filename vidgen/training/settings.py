@@ -15,6 +15,7 @@ from pydantic import BeforeValidator, Field, create_model
 
 from vidgen import config, translators
 from vidgen.config import Settings
+from vidgen.data.nvidia import with_nvidia_folders
 from vidgen.data.settings import DataSettings
 from vidgen.networks.feature_maps import LITE0
 from vidgen.types import OptimizerName
@@ -140,7 +141,8 @@ def load_run_config(path: Path, sets: list[str]) -> RunSettings:
         ConfigError: it has errors; the message names the place of each.
     """
     settings: RunSettings = config.load(path, run_schema(), sets, is_stored=(path.parent / "checkpoints").is_dir())
-    return settings.with_data_root(_data_root(settings.data, path.parent))
+    settings = settings.with_data_root(_data_root(settings.data, path.parent))
+    return settings.model_copy(update={"data": with_nvidia_folders(settings.data)})
 
 
 def _data_root(data: DataSettings, folder: Path) -> Path:

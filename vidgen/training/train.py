@@ -35,7 +35,7 @@ from vidgen.progress import duration
 from vidgen.runtime import Precision, Runtime
 from vidgen.system.platforms import quoted
 from vidgen.system.threads import in_order
-from vidgen.training import parallel, recipes, run
+from vidgen.training import parallel, preflight, recipes, run
 from vidgen.training import settings as run_settings
 from vidgen.training.deadline import preparing_within
 from vidgen.training.driver import Driver
@@ -179,17 +179,25 @@ def train(
         run_under_torchrun(devices, hosts, rendezvous, restarts, threads, patience)
         return _ended(folder, requeue)
     runtime = Runtime.choose(device, settings.train.precision, threads)
-    sequences = find_sequences(settings.data)
-    settings = settings.model_copy(update={"data": find_classes(settings.data, sequences)})
-    table = find_table(settings.data, sequences)
-    if recipe is not None and is_new and not dry_run and parallel.rank() == 0:
-        _explain(recipe, settings)
-    seed = settings.train.seed
-    size = Clips(settings.data, sequences, table, seed=seed, size_multiple=1, flow=None).size
-    if table and getattr(settings.model, "num_labels", 0) not in (0, table.num_classes) and not is_new and folder.has_checkpoint:
-        check_same_classes(read_card(folder.path)[0].table, table, folder.path)
-    settings = run.follow_data(settings, table, size)
-    loaded = _pretrained(settings, runtime)
+    with preflight.reporting_all(settings):
+        sequences = find_sequences(settings.data)
+        settings = settings.model_copy(update={"data": find_classes(settings.data, sequences)})
+        table = find_table(settings.data, sequences)
+        if recipe is None and is_new:
+            preflight.check_label_table(settings, sequences, table)
+        if recipe is not None and is_new and not dry_run and parallel.rank() == 0:
+            _explain(recipe, settings)
+        seed = settings.train.seed
+        size = Clips(settings.data, sequences, table, seed=seed, size_multiple=1, flow=None).size
+        if (
+            table
+            and getattr(settings.model, "num_labels", 0) not in (0, table.num_classes)
+            and not is_new
+            and folder.has_checkpoint
+        ):
+            check_same_classes(read_card(folder.path)[0].table, table, folder.path)
+        settings = run.follow_data(settings, table, size)
+        loaded = _pretrained(settings, runtime)
     torch.manual_seed(settings.train.seed)
     if dry_run:
         translator = _shapes_of(settings, loaded)
@@ -270,8 +278,7 @@ def _check_before_processes(settings: RunSettings, device: str, devices: int, ho
         raise ConfigError(f"`devices` {devices}: this machine has {torch.cuda.device_count()} GPUs")
     if kind == "mps" and device != "auto":
         raise ConfigError(f"`device` {device}: several processes cannot train together on Apple's GPUs", hint="use `device` cpu")
-    for fault in problems(settings):
-        raise fault
+    preflight.raise_all(problems(settings))
 
 
 def problems(settings: RunSettings) -> list[VidgenError]:

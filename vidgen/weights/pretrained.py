@@ -25,6 +25,7 @@ from vidgen.types import Pretrained
 from vidgen.weights import hub, lite0
 from vidgen.weights.devices import on_device
 from vidgen.weights.files import load_into
+from vidgen.weights.required_files import VGG19_FILE, missing_file
 from vidgen.weights.state_dicts import read_state_dict
 
 
@@ -139,8 +140,8 @@ CATALOG: dict[str, Entry] = {
     RESNET18: Entry(
         load_resnet18, "the state dict of ResNet-18", published=_published_resnet18, sha256=hub.RESNET18.checksums[hub.WEIGHTS]
     ),
-    "vgg19": Entry(load_vgg19, "the state dict of torchvision.models.vgg19 (vgg19-dcbb9e9d.pth)"),
-    "vgg19_fc1": Entry(load_vgg19_fc1, "the state dict of torchvision.models.vgg19 (vgg19-dcbb9e9d.pth)"),
+    "vgg19": Entry(load_vgg19, VGG19_FILE),
+    "vgg19_fc1": Entry(load_vgg19_fc1, VGG19_FILE),
 }
 
 
@@ -163,13 +164,8 @@ def load(declared: Iterable[Pretrained], files: Mapping[str, Path]) -> Loaded:
             networks[item.name] = copy.deepcopy(entry.published())
             hashes[item.name] = entry.sha256
             continue
-        if path is None:
-            raise ConfigError(
-                f"{item.because}: needs {item.name}, but train.pretrained.{item.name} is not set",
-                hint=f"give {entry.about}, or set {item.because} to 0",
-            )
-        if not path.is_file():
-            raise CheckpointError(f"train.pretrained.{item.name}: {path}: no such file; expected {entry.about}")
+        if path is None or not path.is_file():
+            raise missing_file(item, path, entry.about)
         networks[item.name] = entry.load(path, None)
         hashes[item.name] = _identity(item.name, path)
     unknown = files.keys() - CATALOG.keys()

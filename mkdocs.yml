@@ -57,6 +57,8 @@ nav:
       - Install: install.md
       - Tutorial: tutorial.md
       - The studio: recipes/studio.md
+      - Use vidgen from PyTorch: pytorch.md
+      - Coming from vid2vid: migrating.md
   - Streets:
       - Streets from label maps: recipes/streets.md
       - A drive from nothing: recipes/drives.md

@@ -29,6 +29,7 @@ from tests.conftest import REPOSITORY
 from tests.labeling.test_words import boxes, detector, film  # noqa: F401
 from tests.networks.test_hed import line_detector
 from tests.study_people import answers_to, confused, prefers, study_in
+from tests.training.test_preflight import write_nvidia_layout
 from vidgen import cli, durable
 from vidgen.cli.options import Command
 from vidgen.commands import demo_street
@@ -59,6 +60,8 @@ SUBSTITUTIONS = (
     (r"car:136,87,160,109", "car:7,20,30,40"),
     (r"^(vidgen train drive.mp4.*)", r"\1 --set data.width=64 --set data.height=32"),
     (r"^(vidgen train vid2vid/.*)", r"\1 " + " ".join(f"--set '{text}'" for text in SMALL_MODEL)),
+    (r"^(vidgen train \w+/street .*)", r"\1 --set data.width=96 data.height=48 model.generator.base_channels=4"),
+    (r"--method singan --time-limit 2s", "--method singan --max-size 28 --dry-run"),
     (r"^(vidgen train vid2vid/camvid_small .*)", r"\1 --set train.init=null"),  # what it starts from is larger
     (r"^(vidgen models import .*)", r"\1 --label-table 7 --foreground 1"),
     (r"^(vidgen train (?!.*--resume).*)", r"\1 --steps 2"),
@@ -396,6 +399,11 @@ def _write_inputs_of(page: str) -> None:
     for name, source in copies.get(page, {}).items():
         Path(name).parent.mkdir(parents=True, exist_ok=True)
         shutil.copy(source, name)
+    if page == "migrating":
+        write_nvidia_layout(Path("datasets/Cityscapes"), splits=("train", "test"))
+        for old, new in (("A", "label"), ("B", "img"), ("inst", "inst")):
+            shutil.copytree(f"datasets/Cityscapes/train_{old}/seq0", f"datasets/stills/train_{new}")
+        _write_published(REPOSITORY / "tests/fixtures/parity")
     if page == "drawings":
         shutil.rmtree("painted")  # it writes a folder of this name
         torch.save(line_detector().state_dict(), "network-bsds500.pytorch")

@@ -21,6 +21,7 @@ import vidgen
 from flow.errors import FlowError
 from vidgen.cli.help import option_headings, suggest_line
 from vidgen.cli.libraries import opencv_fault
+from vidgen.cli.originals import equivalents
 from vidgen.cli.screen import Log, Screen, global_options
 from vidgen.cli.table import ACTIVITIES, HEADINGS, Row, Table
 from vidgen.commands.answers import summarize
@@ -203,6 +204,11 @@ def _run(arguments: list[str], screen: Screen) -> int:
     except click.exceptions.NoArgsIsHelpError as error:
         click.echo(error.format_message(), err=True)
         return error.exit_code
+    except click.NoSuchOption as error:
+        if hint := _hint_on_original_flags(error, arguments):
+            error.possibilities = None  # similar spellings mean something else
+        screen.show_error(error.format_message(), hint=hint or _usage_hint(error))
+        return error.exit_code
     except click.ClickException as error:
         screen.show_error(error.format_message(), hint=_usage_hint(error))
         return error.exit_code
@@ -240,6 +246,20 @@ def _hint_for(error: VidgenError | FlowError) -> str | None:
     if isinstance(error, DamagedVideoError) and error.hint is None:
         return "with --allow-truncated, animate and evaluate use the available frames"
     return error.hint
+
+
+def _hint_on_original_flags(error: click.NoSuchOption, arguments: Sequence[str]) -> str | None:
+    if error.ctx is None or error.ctx.parent is not error.ctx.find_root():
+        return None
+    command = error.ctx.command
+    found = equivalents(command.name or "", arguments, [flag for parameter in command.params for flag in parameter.opts])
+    if error.option_name not in found:
+        return None
+    lines = ["the flags of vid2vid, pix2pixHD and SinGAN have these equivalents:"]
+    lines += [f"{flag}: {answer}" for flag, answer in found.items()]
+    if command.name == "train" and "--input_name" not in found:
+        lines.append("start from a published recipe: vidgen train vid2vid/street, or vidgen train pix2pixhd/street")
+    return "\n".join(lines)
 
 
 def _usage_hint(error: click.ClickException) -> str | None:

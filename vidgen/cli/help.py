@@ -40,14 +40,18 @@ _SHARED_GROUPS = {"Speed and hardware": "device precision threads backend compil
 
 _SUGGESTIONS = {
     "street drive": "translate street LABELS -o street.mp4",
-    "upscale enlarge": "super-resolve PHOTO -o large.png",
-    "loop cinemagraph": "animate PHOTO_OR_CLIP --loop",
+    "upscale enlarge sr": "super-resolve PHOTO -o large.png",
+    "loop cinemagraph animation": "animate PHOTO_OR_CLIP --loop",
     "blur anonymize": "edit CLIP --blur faces",
     "remove erase": "edit CLIP --remove OBJECT",
     "segment track": "label CLIP --find OBJECT",
     "rank check measure": "evaluate VIDEO...",
     "restyle stylize": "keyframes CLIP PAINTED_FRAME",
-    "singan": "sample PHOTO --method singan -o samples.png",
+    "test inference predict": "translate MODEL LABELS -o result.mp4",
+    "harmonization": "harmonize PASTED --image PHOTO -o result.png",
+    "editing": "edit-image PHOTO EDITED -o result.png",
+    "paint2image": "paint PAINTING --image PHOTO -o result.png",
+    "singan main_train random_samples": "sample PHOTO --method singan -o samples.png",
     "vid2vid pix2pixhd pix2pix": "config list",
 }
 """By the words that people try as commands."""
@@ -64,4 +68,6 @@ def option_headings(command: str) -> dict[str, str]:
 
 def suggest_line(word: str) -> str | None:
     """Find the command line that does what a mistaken command asks for."""
-    return next((f"vidgen {line}" for words, line in _SUGGESTIONS.items() if word.lower() in words.split()), None)
+    return next(
+        (f"vidgen {line}" for words, line in _SUGGESTIONS.items() if word.lower().removesuffix(".py") in words.split()), None
+    )

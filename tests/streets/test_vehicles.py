@@ -19,6 +19,7 @@ from vidgen.streets.drawing.lamps import vehicle_glow
 from vidgen.streets.drawing.rasterizer import FAR_M, Triangles, corner_table
 from vidgen.streets.library import fleet
 from vidgen.streets.planning.bodies import candidates_by_label
+from vidgen.streets.planning.collisions import clear_of
 from vidgen.streets.planning.detection import detect, silhouette_of
 from vidgen.streets.planning.hood import Hood, hood_in
 from vidgen.streets.planning.occlusion import near_to_far
@@ -384,3 +385,15 @@ def test_a_near_car_stays_when_one_instance_map_cuts_it_into_bands():
     _, ids = video[3]
     ids *= (1 + np.arange(HEIGHT, dtype=np.uint8) // 20)[:, None]
     assert all(1 in [one.identity for one in plan.vehicles] for plan in plans(video, has_instances=True))
+
+
+@pytest.mark.long
+def test_a_car_that_the_labels_show_for_six_frames_is_never_drawn():
+    video = [street((2, 20 - time / 4), *[(-4, 15)] * (5 <= time < 11)) for time in range(20)]
+    assert [len(plan.vehicles) for plan in plans(video)] == [1] * 20
+
+
+@pytest.mark.parametrize(("place", "expected"), [((0, 11), (0, 13.9)), ((2, 11), (2, 11)), ((0, 16), (0, 16))])
+def test_a_car_that_stands_in_another_moves_back(place, expected):
+    first, second = (Vehicle(1, CAR, SHAPES["hatchback"], np.ones(3), pose(*where)) for where in ((0, 10), place))
+    assert clear_of(second, [first]).pose.position_m[::2] == pytest.approx(expected, abs=0.05)

@@ -12,15 +12,13 @@ import numpy as np
 from vidgen.imaging.masks import Component
 from vidgen.imaging.run_lengths import RunLengths
 from vidgen.streets.planning.instances import Instance, instances_in, shift, sparse_components
-from vidgen.streets.planning.tangents import IN_FRONT, UNDIVIDED, foot_rows
+from vidgen.streets.planning.tangents import BORDER, IN_FRONT, UNDIVIDED, foot_rows
 from vidgen.streets.roles import OBJECTS, classes_in, where_class, where_role
 
 MIN_PIXELS = 12
 _MAX_WIDTH_PX = 512
 _MAX_OCCLUDER = 0.06
 """Frame widths of poles and people behind which an area goes on."""
-_BORDER = 0.01
-"""Frame widths at each side that may be unlabeled, as in Cityscapes. A vehicle that ends there goes on beyond the frame."""
 
 
 @dataclass(frozen=True)
@@ -55,7 +53,7 @@ class Detections:
         roles = cv2.LUT(self.labels, self.roles_by_label)
         feet_px = foot_rows(roles)
         feet_px[where_role(roles, *OBJECTS) | _with_holes_filled(self.vehicles) | self.hood] = IN_FRONT
-        border_px = math.ceil(_BORDER * roles.shape[1])
+        border_px = math.ceil(BORDER * roles.shape[1])
         feet_px[:, :border_px] = feet_px[:, -border_px:] = IN_FRONT
         feet_px[self.vehicles] = UNDIVIDED
         for area in self.instances:  # of two that are abreast, either may hide the other

@@ -22,6 +22,8 @@ ENDS = 1
 IN_FRONT = 32_000
 UNDIVIDED = 32_001
 """Foot rows of what hides any vehicle, and of vehicles between which the labels show no border."""
+BORDER = 0.01
+"""Frame widths at each side that may be unlabeled, as in Cityscapes. A vehicle that ends there goes on beyond the frame."""
 _ABREAST = 0.08
 """Share of a vehicle's height by which the foot of an occluder must lie below its own."""
 _UNDIVIDED_SLACK = 0.5
@@ -67,6 +69,11 @@ class Tangents:
     def is_clear(self) -> bool:
         """Whether most of the vehicle's outline is in view."""
         return self.free_share > _CLEAR_SHARE
+
+    @property
+    def is_cut(self) -> bool:
+        """Whether the left or the right edge of the frame cuts the vehicle off."""
+        return bool(min(self.box[0], 1 - self.box[2]) <= BORDER + self.pixel)
 
     @property
     def quality(self) -> float:

@@ -28,7 +28,7 @@ from vidgen.streets.planning.pinhole import Pose
 from vidgen.streets.planning.tangents import Tangents, tangents_of
 from vidgen.streets.planning.track import GOOD_COST, MIN_OBSERVATIONS, VehicleTrack, Viewpoint
 
-_MAX_HIDDEN_S = 2.7
+MAX_HIDDEN_S = 2.7
 _MAX_TRACKS = 80
 _MAX_BIRTHS = 24
 """Tried in one frame. Both bound the time that noise can take."""
@@ -102,7 +102,7 @@ class VehicleTracker:
         self.tracks = [
             track
             for track in self.tracks
-            if track.num_misses <= MIN_OBSERVATIONS and viewpoint.time_s - track.last.viewpoint.time_s <= _MAX_HIDDEN_S
+            if track.num_misses <= MIN_OBSERVATIONS and viewpoint.time_s - track.last.viewpoint.time_s <= MAX_HIDDEN_S
         ]
 
     def _follow_instances(self) -> None:

@@ -1,4 +1,8 @@
-"""Decides which vehicles a frame shows, and how: a track gets its body when it first appears, and a pose in every frame."""
+"""Decides which vehicles a frame shows, and how: a track gets its body when it first appears, and a pose in every frame.
+
+The look-ahead tells whether a track is a vehicle or a slip of the labels. A vehicle enters as soon as the labels have room for it,
+which is mostly while it is still hidden, and it stays until it is hidden again or the labels leave no room.
+"""
 
 from __future__ import annotations
 
@@ -13,26 +17,22 @@ from vidgen.imaging.association import shared_pixels
 from vidgen.imaging.masks import Component, overlap
 from vidgen.streets.planning.bodies import Candidates, choose_body
 from vidgen.streets.planning.clock import frames_in
-from vidgen.streets.planning.detection import Detections, silhouette_of
+from vidgen.streets.planning.collisions import clear_of
+from vidgen.streets.planning.detection import MIN_PIXELS, Detections, silhouette_of
 from vidgen.streets.planning.instances import Instance
 from vidgen.streets.planning.key_frames import MAX_INTERVAL_S, MIN_IOU, KeyFrame, turn_between, vehicles_between
 from vidgen.streets.planning.occlusion import near_to_far
 from vidgen.streets.planning.pinhole import Pose
 from vidgen.streets.planning.plan import Vehicle
 from vidgen.streets.planning.track import MIN_OBSERVATIONS, Observation, VehicleTrack, Viewpoint
-from vidgen.streets.planning.tracker import VehicleTracker
+from vidgen.streets.planning.tracker import MAX_HIDDEN_S, VehicleTracker
 from vidgen.streets.planning.trajectory import Axes, smooth_axes, smooth_position
 
 _PAST_OBSERVATIONS = 14
-_LEAD_S = 1.2
-"""For how long a vehicle is drawn before it is first told apart, where the labels have room for it."""
-_GAP_S = 0.45
-"""For how long it is drawn after it is seen, where it is hidden; and through a gap, even in plain view."""
-_MIN_GAIN = 0.05
-"""Share of its silhouette that a guessed vehicle must explain alone, and at least a third of what it spills."""
-_MAX_EXPOSED = 0.2
-_MAX_SPILL = 0.55
-"""Share of a silhouette that may lie on the background: of a hidden vehicle, and of one that is seen."""
+_CONFIRMATION_S = 0.6
+"""A track that is seen for less time is a slip of the labels. One that is missing for less time goes on, even in plain view."""
+_MAX_SPILL = 0.3
+"""A vehicle that is not seen must leave if this share of its silhouette lies on the background. It may enter with half of it."""
 _ONCOMING_ODDS = ((1.0, 2.6), (-2.2, 1.8))
 """The log odds that a vehicle faces the camera, by meters toward the oncoming side."""
 _CLEAR_MOTION = 3.0
@@ -56,11 +56,13 @@ class _Shown:
     Attributes:
         heading: the last one, in the world.
         has_moved: whether its motion has told its front.
+        is_present: whether the last key frame has it.
     """
 
     vehicle: Vehicle
     heading: float | None = None
     has_moved: bool = False
+    is_present: bool = False
 
 
 class Traffic:
@@ -131,7 +133,9 @@ class Traffic:
         return replace(self._last_plan[1], number=viewpoint.number)
 
     def _vehicles_in(self, found: Detections, viewpoint: Viewpoint) -> KeyFrame:
-        shown = {track: one or self._settle(track) for track, one in self._tracks.items() if self._is_due(track, viewpoint.time_s)}
+        shown = {
+            track: one or self._settle(track) for track, one in self._tracks.items() if one or self._is_confirmed(track, viewpoint)
+        }
         self._tracks.update(shown)
         axes = {track: smooth_axes(track.observations) for track in shown}
         for track, one in shown.items():
@@ -142,13 +146,21 @@ class Traffic:
         vehicles = {
             track: replace(one.vehicle, pose=self._pose(track, one, axes[track], viewpoint)) for track, one in shown.items()
         }
-        poses = {one.identity: one.pose for one in vehicles.values()}
-        return KeyFrame(viewpoint.number, _far_to_near(vehicles, found, viewpoint), poses)
+        for track, one in shown.items():
+            one.is_present = _is_present(
+                track, vehicles[track], found, viewpoint, was_present=one.is_present or viewpoint.number == 0
+            )
+        present = _kept_apart({track: vehicles[track] for track in shown if shown[track].is_present}, viewpoint)
+        in_order, hidden = _far_to_near(present, found, viewpoint)
+        for track in hidden:
+            shown[track].is_present = track.last.viewpoint.number >= viewpoint.number
+        return KeyFrame(viewpoint.number, in_order, {one.identity: one.pose for one in (vehicles | present).values()})
 
     def _forget_before(self, time_s: float) -> None:
-        for track in list(self._tracks):
+        for track, shown in list(self._tracks.items()):
             num_past = sum(one.viewpoint.time_s < time_s for one in track.observations)
-            if track.last.viewpoint.time_s < time_s - _GAP_S and track not in self._tracker.tracks:
+            is_over = track.last.viewpoint.time_s < time_s - _CONFIRMATION_S and track not in self._tracker.tracks
+            if is_over and not (shown and shown.is_present):
                 del self._tracks[track]
             del track.observations[: max(0, num_past - _PAST_OBSERVATIONS)]
 
@@ -156,13 +168,20 @@ class Traffic:
         """Whether it has only just been seen, and may be a scrap of another vehicle's outline."""
         return self._lacks_instances and track.observations[0].viewpoint.number == self._latest > 0
 
-    def _is_due(self, track: VehicleTrack, time_s: float) -> bool:
-        if self._is_tentative(track):
+    def _is_confirmed(self, track: VehicleTrack, now: Viewpoint) -> bool:
+        """Tell whether a track is a vehicle. If the look-ahead is too short to tell, one that is seen up to its end counts."""
+        numbers = np.array([one.viewpoint.number for one in track.observations])
+        if self._is_tentative(track) or numbers[-1] < now.number:
             return False
-        is_flicker = len(track.observations) < MIN_OBSERVATIONS and track.last.viewpoint.number < self._latest
-        is_flicker &= track.observations[0].viewpoint.number > 0
-        lead_s = _GAP_S if track.instance else _LEAD_S
-        return not is_flicker and any(-_GAP_S <= one.viewpoint.time_s - time_s <= lead_s for one in track.observations)
+        steps = np.diff(numbers)
+        is_unbroken = steps <= frames_in(MAX_INTERVAL_S, now.interval_s)
+        if numbers[0] <= now.number and numbers[-1] == self._latest and is_unbroken.all():
+            return True
+        if _has_instances(track) and len(numbers) >= MIN_OBSERVATIONS:
+            return True
+        if numbers[0] == 0 and (is_unbroken[: MIN_OBSERVATIONS - 1].sum() == MIN_OBSERVATIONS - 1 or track.last.tangents.is_cut):
+            return True  # most of its time may lie before the shot
+        return bool(steps[is_unbroken].sum() >= frames_in(_CONFIRMATION_S, now.interval_s))
 
     def _settle(self, track: VehicleTrack) -> _Shown:
         identity = next(self._identities)
@@ -220,17 +239,38 @@ def _on_the_road(track: VehicleTrack, axes: Axes) -> tuple[float, float]:
     return float(x_m - lane_m), float(np.cos(axes.headings[step] - nearest.viewpoint.pose.heading - road_heading))
 
 
-def _is_in_view(track: VehicleTrack, silhouette: Component, found: Detections, unexplained: np.ndarray, time_s: float) -> bool:
-    """Whether the labels call for a vehicle. A mere guess has to cover some of them that better known vehicles leave over."""
-    times = np.array([one.viewpoint.time_s - time_s for one in track.observations])
-    gap_s = times[times >= 0].min(initial=np.inf) - times[times <= 0].max(initial=-np.inf)
-    if _is_reliable(track) and gap_s <= _GAP_S:
+def _is_present(track: VehicleTrack, vehicle: Vehicle, found: Detections, now: Viewpoint, *, was_present: bool) -> bool:
+    """Decide whether a key frame has a vehicle."""
+    times = np.array([one.viewpoint.time_s - now.time_s for one in track.observations])
+    since_s, until_s = -times[times <= 0].max(initial=-np.inf), times[times >= 0].min(initial=np.inf)
+    if since_s + until_s <= _CONFIRMATION_S or (was_present and until_s <= MAX_INTERVAL_S):
         return True
-    spill = found.exposed_share(silhouette, on_vehicles=False)  # other instances there may be scraps of its own
-    if _has_instances(track):
-        return 0 in times and spill < _MAX_SPILL
-    gain = np.count_nonzero(unexplained[silhouette.window] & silhouette.mask) / max(1, silhouette.num_pixels)
-    return bool(gain > max(_MIN_GAIN, spill / 3))
+    spill = found.exposed_share(_silhouette(vehicle, found, now), on_vehicles=since_s > _CONFIRMATION_S)
+    if was_present:
+        return bool(spill < _MAX_SPILL and min(since_s, until_s) < MAX_HIDDEN_S)
+    return bool(spill < _MAX_SPILL / 2 and until_s < MAX_HIDDEN_S)
+
+
+def _silhouette(vehicle: Vehicle, found: Detections, now: Viewpoint) -> Component:
+    size = found.labels.shape
+    return silhouette_of(now.pinhole.polygon_px(vehicle.hull_m, size[1]), size)
+
+
+def _nearest_observation(track: VehicleTrack, now: Viewpoint) -> Observation:
+    return min(track.observations, key=lambda one: abs(one.viewpoint.number - now.number))
+
+
+def _kept_apart(vehicles: dict[VehicleTrack, Vehicle], now: Viewpoint) -> dict[VehicleTrack, Vehicle]:
+    """Move vehicles back until none stands in another. Those that are seen keep their places first, and of these the nearest."""
+
+    def rank(track: VehicleTrack) -> tuple[bool, float]:
+        is_guess = not track.observations[0].viewpoint.number <= now.number <= track.last.viewpoint.number
+        return is_guess, float(np.linalg.norm(vehicles[track].pose.position_m))
+
+    placed: dict[VehicleTrack, Vehicle] = {}
+    for track in sorted(vehicles, key=rank):
+        placed[track] = clear_of(vehicles[track], list(placed.values()))
+    return placed
 
 
 def _is_reliable(track: VehicleTrack) -> bool:
@@ -244,21 +284,21 @@ def _has_instances(track: VehicleTrack) -> bool:
     return 2 * sum(isinstance(area, Instance) for area in areas) > len(areas)
 
 
-def _far_to_near(vehicles: dict[VehicleTrack, Vehicle], found: Detections, viewpoint: Viewpoint) -> tuple[Vehicle, ...]:
-    """Order the vehicles to draw: first those that instances hide, and then those in view, as the labels show them."""
-    size = found.labels.shape
-    unexplained = found.vehicles.copy()
-    hidden, seen, silhouettes, areas, is_outlined = [], [], [], [], []
-    for track in sorted(vehicles, key=lambda track: -track.evidence):
-        silhouette = silhouette_of(viewpoint.pinhole.polygon_px(vehicles[track].hull_m, size[1]), size)
-        if _is_in_view(track, silhouette, found, unexplained, viewpoint.time_s):
-            unexplained[silhouette.window] &= ~silhouette.mask
-            seen.append(vehicles[track])
-            is_outlined.append(_has_instances(track))
-            silhouettes.append(silhouette)
-            areas.append(min(track.observations, key=lambda one: abs(one.viewpoint.number - viewpoint.number)).tangents.area)
-        elif _has_instances(track) and found.exposed_share(silhouette) < _MAX_EXPOSED:
-            hidden.append(vehicles[track])
-    shown_px = shared_pixels(areas, silhouettes) * np.outer(is_outlined, is_outlined)
-    order = near_to_far([one.shape.hull_m * one.scale for one in seen], [one.pose for one in seen], shown_px)
-    return (*sorted(hidden, key=lambda one: -one.pose.position_m[2]), *(seen[index] for index in reversed(order)))
+def _far_to_near(
+    vehicles: dict[VehicleTrack, Vehicle], found: Detections, now: Viewpoint
+) -> tuple[tuple[Vehicle, ...], list[VehicleTrack]]:
+    """Order vehicles as their places and their instances show them. Also returns the tracks that nearer ones hide."""
+    tracks, bodies = list(vehicles), list(vehicles.values())
+    silhouettes = [_silhouette(one, found, now) for one in bodies]
+    nearest = [_nearest_observation(track, now) for track in tracks]
+    is_outlined = list(map(_has_instances, tracks))
+    is_seen = [_has_instances(track) and one.viewpoint.number == now.number for track, one in zip(tracks, nearest, strict=True)]
+    shown_px = shared_pixels([one.tangents.area for one in nearest], silhouettes) * np.outer(is_seen, is_outlined)
+    order = near_to_far([one.shape.hull_m * one.scale for one in bodies], [one.pose for one in bodies], shown_px)
+    is_free, hidden = np.ones(found.labels.shape, bool), []
+    for index in order:
+        silhouette = silhouettes[index]
+        if np.count_nonzero(is_free[silhouette.window] & silhouette.mask) < MIN_PIXELS:
+            hidden.append(tracks[index])
+        is_free[silhouette.window] &= ~silhouette.mask
+    return tuple(bodies[index] for index in reversed(order)), hidden

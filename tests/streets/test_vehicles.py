@@ -9,6 +9,7 @@ import numpy as np
 import pytest
 
 from tests.street_scenes import BUILDING, CAR, CLASSES, MARKING, PAVEMENT, ROAD, TREE, gray_photo, library_of
+from vidgen.data.drives import TABLE, Drive
 from vidgen.imaging.masks import overlap
 from vidgen.imaging.motion import warp
 from vidgen.streets.canvas import Canvas
@@ -397,3 +398,11 @@ def test_a_car_that_the_labels_show_for_six_frames_is_never_drawn():
 def test_a_car_that_stands_in_another_moves_back(place, expected):
     first, second = (Vehicle(1, CAR, SHAPES["hatchback"], np.ones(3), pose(*where)) for where in ((0, 10), place))
     assert clear_of(second, [first]).pose.position_m[::2] == pytest.approx(expected, abs=0.05)
+
+
+@pytest.mark.long
+def test_cars_that_the_edge_cuts_off_get_common_models():
+    frames = [next(Drive(seed, size=(256, 512)).frames(1)) for seed in (2, 4, 8, 11)]
+    nearest = [Planner(TABLE.names, fleet.shapes()).push(frame.labels, frame.instances).vehicles[-1] for frame in frames]
+    assert min(one.shape.share for one in nearest) > 0.1
+    assert len({one.shape for one in nearest}) > 1

@@ -47,7 +47,11 @@ def choose_body(
     ranked = sorted(observations, key=lambda one: -one.tangents.quality)
     views = ranked[:: max(1, len(ranked) // (2 * _NUM_VIEWS))][:_NUM_VIEWS]
     priors = {shape: cost - (_VARIETY * random.gumbel() if random else 0) for shape, cost in candidates.items()}
-    shape = _best_shape(priors, views[0], len(views))
+    if views[0].tangents.is_cut or not views[0].tangents.is_clear:  # a part of a vehicle never shows that it is short
+        min_length_m = next(iter(candidates)).size_m[2] * (1 - _MAX_DEVIATIONS * _CAR_SPREAD[2])
+        priors = {shape: cost for shape, cost in priors.items() if shape.size_m[2] > min_length_m}
+    weight = sum(one.tangents.free_share**2 if one.tangents.is_cut else 1 for one in views)
+    shape = _best_shape(priors, views[0], weight)
     spread = _CAR_SPREAD if shape.kind == "car" else _OTHER_SPREAD
     return shape, _fit_scale(shape.hull_m, spread, views, *_place(shape.hull_m, views)[1:])
 

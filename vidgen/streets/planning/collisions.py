@@ -14,17 +14,30 @@ _CORE = 0.9
 """Corners are round, so only this share of a vehicle's width and length counts."""
 
 
-def clear_of(vehicle: Vehicle, others: Sequence[Vehicle]) -> Vehicle:
-    """Move a vehicle away from the camera, to the first place at which it stands in none of some others."""
+def clear_of(vehicle: Vehicle, others: Sequence[Vehicle], *, may_approach: bool = False) -> Vehicle:
+    """Move a vehicle away from the camera, to the first place at which it stands in none of some others.
+
+    Args:
+        may_approach: move it toward the camera instead, if that way is shorter.
+    """
     if not others:
         return vehicle
     position_m = vehicle.pose.position_m
     away = rotation_by(float(np.arctan2(*position_m[::2])))[:, 2]
+    blocked_m = _blocked_ways(vehicle, others, away[::2])
+    way_m = _first_free(blocked_m)
+    if may_approach:
+        way_m = min(way_m, -_first_free(-blocked_m[:, ::-1]), key=abs)
+    return replace(vehicle, pose=Pose(position_m + way_m * away, vehicle.pose.heading))
+
+
+def _first_free(blocked_m: np.ndarray) -> float:
+    """Return the shortest way forward that ends in none of some spans [N,2]."""
     way_m = 0.0
-    for entry_m, exit_m in sorted(_blocked_ways(vehicle, others, away[::2]).tolist()):
+    for entry_m, exit_m in sorted(blocked_m.tolist()):
         if entry_m < way_m < exit_m:
             way_m = exit_m
-    return replace(vehicle, pose=Pose(position_m + way_m * away, vehicle.pose.heading))
+    return way_m
 
 
 def _blocked_ways(vehicle: Vehicle, others: Sequence[Vehicle], direction: np.ndarray) -> np.ndarray:

@@ -186,7 +186,9 @@ class Traffic:
     def _settle(self, track: VehicleTrack) -> _Shown:
         identity = next(self._identities)
         label = statistics.mode(one.label for one in track.observations)
-        random = np.random.default_rng([self._seed % 2**64, identity])
+        # Where chance decides the model, the identity alone would begin every drive with the same car.
+        first = track.observations[0].tangents
+        random = np.random.default_rng([self._seed % 2**64, identity, first.area.num_pixels * first.is_cut])
         shape, scale = choose_body(track.observations, self._candidates[label], random)
         track.reshape(shape, scale)
         if shape.kind != self._kinds[label]:  # many tables call all vehicles cars
@@ -261,15 +263,16 @@ def _nearest_observation(track: VehicleTrack, now: Viewpoint) -> Observation:
 
 
 def _kept_apart(vehicles: dict[VehicleTrack, Vehicle], now: Viewpoint) -> dict[VehicleTrack, Vehicle]:
-    """Move vehicles back until none stands in another. Those that are seen keep their places first, and of these the nearest."""
+    """Move vehicles until none stands in another. The nearest keep their places first, unless these are only a guess."""
+    is_cut = {track: _nearest_observation(track, now).tangents.is_cut for track in vehicles}
 
-    def rank(track: VehicleTrack) -> tuple[bool, float]:
-        is_guess = not track.observations[0].viewpoint.number <= now.number <= track.last.viewpoint.number
-        return is_guess, float(np.linalg.norm(vehicles[track].pose.position_m))
+    def rank(track: VehicleTrack) -> tuple[bool, bool, float]:
+        is_unseen = not track.observations[0].viewpoint.number <= now.number <= track.last.viewpoint.number
+        return is_unseen, is_cut[track], float(np.linalg.norm(vehicles[track].pose.position_m))
 
     placed: dict[VehicleTrack, Vehicle] = {}
     for track in sorted(vehicles, key=rank):
-        placed[track] = clear_of(vehicles[track], list(placed.values()))
+        placed[track] = clear_of(vehicles[track], list(placed.values()), may_approach=is_cut[track])
     return placed
 
 

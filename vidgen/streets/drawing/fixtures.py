@@ -19,7 +19,7 @@ from vidgen.streets.drawing.views import split_alpha
 from vidgen.streets.library.retrieval import Retrieval
 from vidgen.streets.planning.plan import Plan
 from vidgen.streets.planning.world.fixtures import MEMORY_S, Fixture
-from vidgen.streets.roles import Role
+from vidgen.streets.roles import Role, where_role
 from vidgen.streets.textures import Texture
 
 _OVERHANG = 0.15
@@ -79,6 +79,8 @@ class FixturePainter:
             pixels = cv2.addWeighted(pixels, share, _render(look.fading, box_px, mask.shape), 1 - share, 0)
         colors, alpha = split_alpha(pixels)
         alpha *= fixture.opacity * (overhang_px - distance_to(mask, rough=True)).clip(0, 1)
+        if self._retrieval.library.roles[fixture.label] == Role.SIGN:  # it may be missing because traffic hides it
+            alpha[where_role(plan.geometry.roles[window], Role.TRAFFIC)] = 0
         glow = lens_glow(colors) if self._for_lighting and self._castings[fixture.label].is_signal else None
         flow, order = _flow_of(fixture, window, plan), (Tier.SIGNS, window[0].stop)
         return ObjectLayer(fixture.label, window, colors, alpha, flow, order, depth_m=fixture.depth_m, glow=glow)

@@ -1,18 +1,22 @@
 """Poles, trunks, signs and traffic lights: each is followed through the look-ahead, and gets a place and a size.
 
 Its place is the point that best explains where the frames show it. Odometry is not exact to a pixel, so a frame draws it where its
-own labels and those of its neighbors in time put it, and it can never leave them.
+own labels and those of its neighbors in time put it. The look-ahead settles whether a sign exists, and its class and its plates.
+Frames whose labels miss it, or a part of it, then change none of these.
 """
 
 from __future__ import annotations
 
+import statistics
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
+import cv2
 import numpy as np
 
 from vidgen.imaging.association import associate, box_overlaps
 from vidgen.imaging.masks import Component
+from vidgen.streets.coordinates import scaling
 from vidgen.streets.planning.clock import frames_in
 from vidgen.streets.planning.world.plates import Plate, moment_box, plates_of
 from vidgen.streets.planning.world.profiles import DEPTHS_M, robust
@@ -21,7 +25,7 @@ from vidgen.streets.planning.world.view import View
 from vidgen.streets.planning.world.walls import REVIEW_S
 
 MEMORY_S = 0.5
-"""How long a fixture may be hidden."""
+"""How long a fixture may be hidden. A sign that is seen for less time is a slip of the labels."""
 _SMOOTHING_S = 0.12
 _SLACK = 0.008
 """Frame widths by which a fixture may lie beside its predicted place."""
@@ -32,7 +36,9 @@ _FOOT_SPREAD = 0.2
 _SETTLED = 3
 """Sightings after which a fixture is known to be one, and roughly where."""
 _MAX_DISTORTION = 1.6
-"""If its proportions change by more, it was partly hidden or has come apart, and its plates are found anew."""
+"""Labels whose proportions differ by more from those of a sign show only a part of it, or more than it."""
+_DISTORTED_WEIGHT = 1e-3
+_NUM_AVERAGED = 5
 
 Views = Mapping[int, View]
 
@@ -42,7 +48,7 @@ class Fixture:
     """A thing that stands still, in one frame.
 
     Attributes:
-        area: its labels.
+        area: its labels, or those of a nearby frame if this one misses it.
         box: where it is drawn, as positions, with `previous_box` in the frame before; None if it is new.
         point_m: its middle in the world.
         plates: none for a pole or a trunk.
@@ -65,6 +71,8 @@ class _Followed:
     """The sightings of a fixture by their frames, and what has been decided about it."""
 
     identity: int
+    label: int
+    is_post: bool
     sightings: dict[int, Sighting] = field(default_factory=dict)
     point_m: np.ndarray = field(default_factory=lambda: np.zeros(3))
     num_sightings: int = 0
@@ -94,26 +102,47 @@ class _Followed:
         weights = np.exp(4 * (costs.min() - costs))
         self.point_m = weights @ points_m / weights.sum()
 
-    def steady_box(self, number: int, around: Sequence[int], views: Views) -> np.ndarray:
-        """Average the boxes of the frames around one, as far as they agree with its own."""
-        boxes = np.array([self.box_from(other, number, views) for other in around if other in self.sightings])
-        weights = np.square(box_overlaps(self.sightings[number].box, boxes)[0]) + 1e-9
-        return weights @ boxes / weights.sum()
+    def is_confirmed(self, number: int, latest: int, min_sightings: int) -> bool:
+        """Tell whether it is a sign. If the shot or the look-ahead cuts its time short, it need only be seen without a gap."""
+        last = max(self.sightings)
+        is_cut_short = last == latest or (number == 0 and (last >= _SETTLED or self.sightings[last].is_cut.any()))
+        is_unbroken = all(other in self.sightings for other in range(number, last))
+        return bool(self.plates) or self.num_sightings >= min_sightings or bool(is_cut_short and is_unbroken)
 
-    def shape(self, number: int, box: np.ndarray, views: Views) -> None:
-        """Take its plates from the largest sighting of the present proportions, unless it has some that fit."""
-        tolerance = np.log(_MAX_DISTORTION)
-        is_vague = self.sightings[number].is_cut.any() or size_of(box).max() < 3 * _SLACK  # its proportions say nothing
-        if abs(_log_aspect(box) - self.log_aspect) < tolerance or (self.plates and is_vague):
+    def steady_box(self, number: int, views: Views, interval_s: float) -> np.ndarray:
+        """Average its boxes in the nearest frames that show it in its own proportions."""
+        numbers = np.array(list(self.sightings))
+        weights = 1 / (1 + np.square((numbers - number) * interval_s / _SMOOTHING_S)) ** 2
+        weights *= np.where(self._distortions() < 1, 1, _DISTORTED_WEIGHT)
+        best = weights.argsort()[-_NUM_AVERAGED:]
+        return weights[best] @ np.array([self.box_from(other, number, views) for other in numbers[best]]) / weights[best].sum()
+
+    def area_in(self, number: int, box: np.ndarray) -> Component:
+        """Return its labels in a frame. If there are none, those of the nearest frame are moved into its box."""
+        if number in self.sightings:
+            return self.sightings[number].area
+        source = self.sightings[min(self.sightings, key=lambda other: abs(other - number))]
+        factors, width = size_of(box) / size_of(source.box), source.size[1]
+        corner_px = width * box[:2] + factors * (source.area.box[:2] - width * source.box[:2])
+        moved = cv2.warpAffine(source.area.mask.view(np.uint8), scaling(factors, corner_px)[:2], source.size[::-1])
+        return Component.of(moved.view(bool))
+
+    def settle(self, views: Views) -> None:
+        """Choose its class, and take its plates from a large and typical sighting. They last while any sighting agrees."""
+        whole = [number for number, sighting in self.sightings.items() if not sighting.is_cut.any()]
+        if self.plates and (not whole or self._distortions().min() < 1):
             return
-        whole = {other: sighting.area.num_pixels for other, sighting in self.sightings.items() if not sighting.is_cut.any()}
-        changes = {other: abs(_log_aspect(self.sightings[other].box) - _log_aspect(box)) for other in whole}
-        alike = {other: whole[other] for other in whole if is_vague or changes[other] < tolerance / 2}
-        best = max(alike, key=alike.__getitem__, default=number)
-        sighting, view = self.sightings[best], views[best]
+        numbers = sorted(whole or self.sightings, key=lambda number: self.sightings[number].area.num_pixels)
+        larger = sorted(numbers[len(numbers) // 2 :], key=lambda number: self.sightings[number].log_aspect)
+        sighting, view = self.sightings[larger[len(larger) // 2]], views[larger[len(larger) // 2]]
         width_m = size_of(sighting.box)[0] * view.project(self.point_m)[1] / view.pinhole.focal_length
         self.plates = plates_of(sighting.area.mask, width_m / size_of(moment_box(sighting.area.mask))[0])
-        self.log_aspect = _log_aspect(sighting.box if alike else box)
+        self.log_aspect = sighting.log_aspect
+        self.label = statistics.mode(one.label for one in self.sightings.values())
+
+    def _distortions(self) -> np.ndarray:
+        """Return how far the proportions of each sighting are from those of its plates, where 1 is `_MAX_DISTORTION`."""
+        return np.abs([one.log_aspect - self.log_aspect for one in self.sightings.values()]) / np.log(_MAX_DISTORTION)
 
 
 class Fixtures:
@@ -129,21 +158,22 @@ class Fixtures:
         since = number - frames_in(MEMORY_S, self._interval_s)
         recent = [(one, last) for one in self._followed if (last := max(one.sightings)) >= since]
         predicted = np.reshape([one.box_from(last, number, views) for one, last in recent], (-1, 4))
-        labels = np.array([one.sightings[last].label for one, last in recent])
+        is_post = np.array([one.is_post for one, _ in recent], bool)
         is_known = np.array([last == number - 1 and one.num_sightings >= _SETTLED for one, last in recent], bool)
-        signs = [one for one in sightings if not one.is_post]
-        sightings = [one for one in sightings if one.is_post]
-        for label in sorted({one.label for one in signs}):
-            sightings += regroup([one for one in signs if one.label == label], predicted[is_known & (labels == label)])
+        signs = regroup([one for one in sightings if not one.is_post], predicted[is_known & ~is_post])
+        sightings = [*(one for one in sightings if one.is_post), *signs]
 
+        # The class of a sign may waver. A fixture that is well known comes before a scrap that has split off from it.
         overlaps = box_overlaps(_with_slack(predicted), _with_slack(np.reshape([one.box for one in sightings], (-1, 4))))
-        overlaps *= np.equal.outer(labels, [one.label for one in sightings])
+        are_signs = np.outer(~is_post, [not one.is_post for one in sightings])
+        overlaps *= np.where(np.equal.outer([one.label for one, _ in recent], [one.label for one in sightings]), 1, are_signs / 2)
+        overlaps *= np.array([one.num_sightings / (one.num_sightings + _SETTLED) for one, _ in recent])[:, None]
         for sighting, index in zip(sightings, associate(overlaps).previous, strict=True):
             if index is None:
-                self._followed.append(_Followed(next(self._identities)))
+                self._followed.append(_Followed(next(self._identities), sighting.label, sighting.is_post))
             followed = self._followed[-1] if index is None else recent[index][0]
             followed.sightings[number] = sighting if index is None else _completed(sighting, size_of(predicted[index]))
-            if followed.num_sightings < _SETTLED or followed.num_sightings % frames_in(REVIEW_S / 2, self._interval_s) == 0:
+            if followed.num_sightings < _SETTLED or followed.num_sightings % frames_in(REVIEW_S, self._interval_s) == 0:
                 followed.locate(views)
             followed.num_sightings += 1
 
@@ -154,20 +184,31 @@ class Fixtures:
         fixtures = []
         for followed in self._followed:
             previous_box, followed.drawn_box = followed.drawn_box, None
-            if sighting := followed.sightings.get(number):
-                box = sighting.box
-                if not sighting.is_post:
-                    box = followed.drawn_box = followed.steady_box(number, around, views)
-                    followed.shape(number, box, views)
+            if outline := self._outline(followed, number, views):
+                area, followed.drawn_box = outline
                 depth_m = float(views[number].project(followed.point_m)[1].clip(DEPTHS_M[0]))
-                opacity = min(1.0, 2 * sum(other in followed.sightings for other in around) / len(around))
-                identity, point_m, plates = followed.identity, followed.point_m, followed.plates
+                lifetime = followed.sightings if followed.is_post else range(min(followed.sightings), max(followed.sightings) + 1)
+                opacity = min(1.0, 2 * sum(other in lifetime for other in around) / len(around))
+                boxes = followed.drawn_box, None if followed.is_post else previous_box
                 fixtures.append(
-                    Fixture(identity, sighting.label, sighting.area, box, previous_box, point_m, depth_m, plates, opacity)
+                    Fixture(followed.identity, followed.label, area, *boxes, followed.point_m, depth_m, followed.plates, opacity)
                 )
             followed.sightings.pop(number - frames_in(MEMORY_S, self._interval_s), None)
         self._followed = [one for one in self._followed if one.sightings]
         return fixtures
+
+    def _outline(self, followed: _Followed, number: int, views: Views) -> tuple[Component, np.ndarray] | None:
+        """Return the area and the box of a fixture, or None if a frame does not show it."""
+        if followed.is_post:
+            sighting = followed.sightings.get(number)
+            return None if sighting is None else (sighting.area, sighting.box)
+        is_alive = min(followed.sightings) <= number <= max(followed.sightings)
+        if not is_alive or not followed.is_confirmed(number, max(views), frames_in(MEMORY_S, self._interval_s)):
+            return None
+        followed.settle(views)
+        box = followed.steady_box(number, views, self._interval_s)
+        area = followed.area_in(number, box)
+        return (area, box) if area.num_pixels else None
 
 
 def _completed(sighting: Sighting, size: np.ndarray) -> Sighting:
@@ -181,8 +222,3 @@ def _completed(sighting: Sighting, size: np.ndarray) -> Sighting:
 def _with_slack(boxes: np.ndarray) -> np.ndarray:
     """Widen boxes [N,4]. Large things are near, where an error of their depth moves them most."""
     return boxes + np.outer(_SLACK + size_of(boxes.T).min(axis=0) / 2, (-1, -1, 1, 1))
-
-
-def _log_aspect(box: np.ndarray) -> float:
-    width, height = size_of(box) + _SLACK / 2
-    return float(np.log(width / height))

@@ -50,6 +50,12 @@ class Sighting:
         """Which of its sides lie on the edge of the frame, bool [4]."""
         return np.abs(self.area.box - (0, 0, *self.size[::-1])) <= 1
 
+    @functools.cached_property
+    def log_aspect(self) -> float:
+        """The logarithm of its width over its height. Both get a pixel on each side, since specks have no proportions."""
+        width, height = size_of(self.box) + 2 / self.size[1]
+        return float(np.log(width / height))
+
     def divide(self, boxes: np.ndarray) -> list[Sighting]:
         """Share it among the known signs [N,4] that have come to touch in it."""
         middles, sizes = middle_of(boxes.T).T, size_of(boxes.T).T
@@ -73,7 +79,7 @@ def regroup(sightings: Sequence[Sighting], boxes: np.ndarray) -> list[Sighting]:
 
 
 def _joined(parts: list[Sighting]) -> Sighting:
-    first = parts[0]
+    first = max(parts, key=lambda part: part.area.num_pixels)
     if len(parts) == 1:
         return first
     area = Component.of(union((part.area.in_frame(first.size) for part in parts), first.size))

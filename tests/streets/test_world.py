@@ -17,8 +17,9 @@ from vidgen.imaging.sharpness import fine_contrast
 from vidgen.streets.camera import CameraStep, Rotation
 from vidgen.streets.canvas import Canvas
 from vidgen.streets.coordinates import grid
+from vidgen.streets.drawing.geometry import SceneryGeometry
 from vidgen.streets.drawing.walls import floors_of
-from vidgen.streets.library import town
+from vidgen.streets.library import fleet, town
 from vidgen.streets.library.library_file import Cutout, Photo
 from vidgen.streets.library.rectification import pieces_in, rectify
 from vidgen.streets.library.retrieval import Retrieval
@@ -26,11 +27,12 @@ from vidgen.streets.library.shading import shaded_house, shaded_leaves
 from vidgen.streets.planning.egomotion import Geometry
 from vidgen.streets.planning.pinhole import Pinhole
 from vidgen.streets.planning.plan import Plan
+from vidgen.streets.planning.planner import Planner
 from vidgen.streets.planning.world.course import course_of
 from vidgen.streets.planning.world.curbs import Curb
 from vidgen.streets.planning.world.fronts import cheapest_path
 from vidgen.streets.planning.world.plates import plates_of
-from vidgen.streets.planning.world.sight import Legend
+from vidgen.streets.planning.world.sight import Legend, trunks_in
 from vidgen.streets.planning.world.stretches import pave
 from vidgen.streets.planning.world.survey import Survey
 from vidgen.streets.planning.world.view import View, above, direction_of
@@ -305,3 +307,31 @@ def test_the_map_is_forgotten_behind_the_camera():
     worlds = [plan.world for plan in plans_of(itertools.repeat(street(), 120), step_m=3)]
     sizes = [len(world.markings) + len(world.stretches) + len(world.panels[BUILDING]) for world in worlds]
     assert max(sizes[80:]) <= 1.2 * max(sizes[30:70])
+
+
+def test_a_sign_keeps_its_face_and_its_size_while_its_labels_waver():
+    video = [street(sign_m=0 if number in (4, 5) else 1.5) for number in range(14)]
+    for labels in video[8:10]:
+        labels[:76][labels[:76] == SIGN] = BUILDING  # its upper half
+    signs = [sign for plan in plans_of(video, look_ahead=10) for sign in plan.world.fixtures]
+    assert [sign.plates for sign in signs] == [signs[0].plates] * 14
+    assert np.ptp([sign.box for sign in signs], axis=0).max() < 0.005
+
+
+def test_a_sign_that_the_labels_show_for_a_moment_is_never_drawn():
+    plans = plans_of([street(sign_m=1.5 * (3 <= number < 6)) for number in range(14)], look_ahead=10)
+    assert not any(plan.world.fixtures for plan in plans)
+
+
+def test_foliage_between_two_poles_is_no_trunk():
+    foliage, poles = np.zeros((2, *SIZE), bool)
+    foliage[40:120, 100:200] = foliage[40:120, 250:255] = poles[:, 140:143] = poles[:, 148:151] = True
+    assert [trunk.box[0] for trunk in trunks_in(foliage & ~poles, PINHOLE.horizon, poles)] == [250]
+
+
+def test_a_grass_bank_neither_lifts_the_horizon_nor_lies_beyond_it():
+    names = (*NAMES, "terrain")
+    labels = np.where((street() == BUILDING) & (X > 0) & (Y > -X / 4), np.uint8(len(NAMES)), street())
+    plan = Planner(names, fleet.shapes()).push(labels)
+    assert plan.pinhole.horizon == pytest.approx(PINHOLE.horizon, abs=0.015)
+    assert SceneryGeometry(plan, Legend(names)).depth_m[85, 310] < 60

@@ -22,6 +22,8 @@ from vidgen.streets.roles import Role, where_class, where_role
 
 MAX_DISTANCE_M = 200.0
 _HOOD_M = 1.5
+_BANK_M = 5.0
+"""Terrain that rises above the horizon is taken to end this high above the camera."""
 _FORESHORTENING = 5.0
 """Learned texels of the ground are this many times as long as wide, or they would alias a few meters ahead."""
 
@@ -37,6 +39,7 @@ class SceneryGeometry:
     def __init__(self, plan: Plan, legend: Legend) -> None:
         self._world, given = plan.world, plan.geometry.labels
         self._kinds = legend.kinds
+        self._is_terrain = legend.is_terrain
         hidden = where_class(given, ~legend.is_scenery) | specks_on_the_hood(where_class(given, legend.is_raised))
         for fixture in plan.world.fixtures:
             hidden[fixture.area.window] |= fixture.area.mask
@@ -62,7 +65,14 @@ class SceneryGeometry:
         """The depth along the camera's axis, float32 [H,W], up to `MAX_DISTANCE_M`."""
         depth_m = 1 / np.maximum(self._rasterize(self.frame.labels.shape)[..., 2], 1 / MAX_DISTANCE_M)
         depth_m[where_role(self.frame.roles, Role.HOOD)] = _HOOD_M
-        return depth_m
+        terrain = where_class(self.frame.labels, self._is_terrain)
+        return np.minimum(depth_m, self._crests_m(terrain), out=depth_m, where=terrain)
+
+    def _crests_m(self, terrain: np.ndarray) -> np.ndarray:
+        """Return the depth at which terrain ends in each column. A bank that rises steeply is near, and a low hill is far."""
+        pinhole, width = self._world.view.pinhole, terrain.shape[1]
+        rise = terrain[: max(0, int(pinhole.horizon * width))].sum(axis=0) / (width * pinhole.focal_length)
+        return _BANK_M / np.maximum(rise, _BANK_M / MAX_DISTANCE_M)
 
     @functools.cached_property
     def coordinates(self) -> np.ndarray:

@@ -13,6 +13,7 @@ from collections.abc import Iterator
 import cv2
 import numpy as np
 
+from vidgen.imaging.areas import box_of
 from vidgen.imaging.masks import blurred
 from vidgen.streets.coordinates import scaling
 from vidgen.streets.drawing.decals import Decals, draw_curbs
@@ -30,6 +31,8 @@ _BANDS = 0.012 * 1.3 ** np.arange(32)
 """Frame widths below the horizon. Nearer to it, the ground has no texture."""
 _SECTORS = np.array([-np.inf, -1.6, 1.6, np.inf])
 """Camera heights to the side."""
+_HILLS_M = np.array([20.0, 80.0])
+"""On a hill, a frame width spans so much grass: across it, and up its slope."""
 _PAINT_GAIN = 1.8
 _SHEEN = 0.3
 """How much brighter the ground is at a grazing angle, at which it mirrors the sky."""
@@ -95,6 +98,7 @@ class GroundPainter:
             into_texture_px = scaling(town.GROUND_TEXELS_PER_M, corner_px) @ stretch.from_frame(view) @ scaling(1 / mask.shape[1])
             for window in _blocks(mask, view):
                 cv2.copyTo(town.ground(name).view(into_texture_px, window), mask[window].view(np.uint8), gain[window])
+        _draw_hills(gain, materials == SurfaceKind.GRASS.value, view)
         return gain
 
     def _choose(self, material: str, stretch: Stretch) -> tuple[str, np.ndarray]:
@@ -102,6 +106,15 @@ class GroundPainter:
         random = np.random.default_rng([self._seed, stretch.number])
         name = str(random.choice(town.names(material)))
         return name, random.random(2) * town.ground(name).size_px
+
+
+def _draw_hills(gain: np.ndarray, grass: np.ndarray, view: View) -> None:
+    """Give a texture to the grass beyond the flat ground. Like the sky, it only turns with the camera."""
+    width = grass.shape[1]
+    if window := box_of(grass[: max(1, int((view.horizon + _BANDS[0]) * width))]):
+        into_angles = scaling(1 / width, np.array([view.pose.heading * view.pinhole.focal_length, -view.horizon]))
+        pixels = town.ground(town.names("grass")[0]).view(scaling(town.GROUND_TEXELS_PER_M * _HILLS_M) @ into_angles, window)
+        cv2.copyTo(pixels, grass[window].view(np.uint8), gain[window])
 
 
 def _blocks(mask: np.ndarray, view: View) -> Iterator[Window]:

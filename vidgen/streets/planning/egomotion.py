@@ -24,7 +24,7 @@ from vidgen.streets.planning.clock import DEFAULT_FPS, retention
 from vidgen.streets.planning.depth import Stixels, disparity_of, stixels_of, vanishing_point
 from vidgen.streets.planning.measured_depth import GroundPlane, fit_ground, measure_stixels
 from vidgen.streets.planning.odometry import Odometry
-from vidgen.streets.roles import OBJECTS, Role, has_geometry, roles_of
+from vidgen.streets.roles import OBJECTS, Role, has_geometry, roles_of, where_role
 
 _FITTING_WIDTH_PX = 320
 """Motion is fitted at this width; poles are still a pixel or two wide."""
@@ -102,9 +102,13 @@ class EgoMotion:
         fps: label maps a second.
         is_centered: whether the car heads for the frame's middle column, wherever the road leads. That gives the truer flow, but
             networks that read the camera's flow have learned from the other.
+        is_hilly: the classes of ground that may rise above the horizon, bool [256].
     """
 
-    def __init__(self, roles: np.ndarray, fps: float = DEFAULT_FPS, *, is_centered: bool = False) -> None:
+    def __init__(
+        self, roles: np.ndarray, fps: float = DEFAULT_FPS, *, is_centered: bool = False, is_hilly: np.ndarray | None = None
+    ) -> None:
+        self._level_roles = roles if is_hilly is None else np.where(is_hilly, np.uint8(Role.FOLIAGE), roles)
         self._is_centered = is_centered
         self._roles = roles
         self._interval_s = 1 / float(fps)
@@ -128,9 +132,12 @@ class EgoMotion:
         labels = cleaned(labels, self._roles)
         previous = self._outlines
         now = self._outlines = Outlines(_reduced(labels), self._roles)
+        level_roles = cv2.LUT(now.labels, self._level_roles)
+        if not where_role(level_roles, Role.GROUND).any():  # off the road
+            level_roles = now.roles
         if depth_m is not None:
-            self._plane = fit_ground(resize_labels(depth_m, now.roles.shape), now.roles == Role.GROUND) or self._plane
-        self._follow_horizon(now.roles)
+            self._plane = fit_ground(resize_labels(depth_m, now.roles.shape), level_roles == Role.GROUND) or self._plane
+        self._follow_horizon(level_roles)
         stixels = stixels_of(now.labels, self._roles, self._camera.horizon)
         if depth_m is not None and self._plane is not None:
             stixels = measure_stixels(stixels, now.labels, depth_m, self._plane)

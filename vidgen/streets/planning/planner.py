@@ -86,7 +86,7 @@ class Planner:
         self._is_asphalt = self._is_bare_ground & is_kind_of(class_names, "road")
         self._figure_detector = FigureDetector(class_names)
         self._legend = Legend(class_names)
-        self._motion = EgoMotion(self._roles, fps, is_centered=True)
+        self._motion = EgoMotion(self._roles, fps, is_centered=True, is_hilly=self._legend.is_terrain)
         self._hood = Hood()
         self._identities = itertools.count(1)
         self._shots: deque[_Shot] = deque()

@@ -52,10 +52,11 @@ class Legend:
         self.is_paint = is_kind_of(class_names, "lane marking")
         self.is_road = is_kind_of(class_names, "road") & (self.roles == Role.GROUND)
         self.is_raised = ~self.is_road & (self.roles == Role.GROUND)
+        self.is_terrain = self.is_raised & is_kind_of(class_names, "terrain")
         self.is_scenery = ~np.isin(self.roles, OBJECTS) & ~self.is_paint
         kinds = {
             SurfaceKind.ASPHALT: self.is_road,
-            SurfaceKind.GRASS: self.is_raised & is_kind_of(class_names, "terrain"),
+            SurfaceKind.GRASS: self.is_terrain,
             SurfaceKind.PAVING: self.is_raised,
             SurfaceKind.WALL: self.roles == Role.WALL,
             SurfaceKind.FOLIAGE: self.roles == Role.FOLIAGE,
@@ -86,7 +87,7 @@ class Legend:
                 min_pixels = max(4, round((_MIN_FIXTURE * width) ** 2))
                 areas += [(label, area) for area in sparse_components(frame.labels == label, min_pixels)]
             elif self.roles[label] == Role.FOLIAGE:
-                for trunk in trunks_in(frame.labels == label, frame.camera.horizon):
+                for trunk in trunks_in(frame.labels == label, frame.camera.horizon, where_role(frame.roles, Role.POLE, Role.SIGN)):
                     hidden[trunk.window] |= trunk.mask
                     areas.append((label, trunk))
         largest = sorted(areas, key=lambda pair: -pair[1].mask.size)[:_MAX_FIXTURES]
@@ -105,10 +106,15 @@ class Legend:
         return np.full_like(labels, self.is_road.argmax()) if hidden.all() else nearest_filled(labels, known=~hidden)
 
 
-def trunks_in(foliage: np.ndarray, horizon: float) -> list[Component]:
-    """Find the tall and narrow parts of a mask that reach down to the ground. Label maps call trunks foliage."""
+def trunks_in(foliage: np.ndarray, horizon: float, posts: np.ndarray | None = None) -> list[Component]:
+    """Find the tall and narrow parts of a mask that reach down to the ground. Label maps call trunks foliage.
+
+    Args:
+        posts: the mask of poles and signs. Foliage may go on behind them, so they make no part of it narrow.
+    """
     side_px = max(3, round(_TRUNK * foliage.shape[1])) | 1
-    narrow = cv2.morphologyEx(foliage.view(np.uint8), cv2.MORPH_TOPHAT, np.ones((1, side_px), np.uint8))
+    possible = foliage if posts is None else foliage | posts
+    narrow = cv2.morphologyEx(possible.view(np.uint8), cv2.MORPH_TOPHAT, np.ones((1, side_px), np.uint8)) & foliage
     tall = cv2.morphologyEx(narrow, cv2.MORPH_OPEN, np.ones((side_px, 1), np.uint8)).view(bool)
     return [area for area in sparse_components(tall) if area.box[3] > horizon * foliage.shape[1]]
 

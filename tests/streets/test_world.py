@@ -33,6 +33,7 @@ from vidgen.streets.planning.world.curbs import Curb
 from vidgen.streets.planning.world.fronts import cheapest_path
 from vidgen.streets.planning.world.plates import plates_of
 from vidgen.streets.planning.world.sight import Legend, trunks_in
+from vidgen.streets.planning.world.skyline import Skyline, with_steady_skyline
 from vidgen.streets.planning.world.stretches import pave
 from vidgen.streets.planning.world.survey import Survey
 from vidgen.streets.planning.world.view import View, above, direction_of
@@ -335,3 +336,22 @@ def test_a_grass_bank_neither_lifts_the_horizon_nor_lies_beyond_it():
     plan = Planner(names, fleet.shapes()).push(labels)
     assert plan.pinhole.horizon == pytest.approx(PINHOLE.horizon, abs=0.015)
     assert SceneryGeometry(plan, Legend(names)).depth_m[85, 310] < 60
+
+
+def skies_of(plans):
+    skyline = Skyline(LEGEND.roles, plans[0].interval_s)
+    frames = [(plan.geometry, replace(plan.world, skyline=skyline.step(plan.geometry, plan.world))) for plan in plans]
+    return np.array([with_steady_skyline(*frame, LEGEND.roles).labels == SKY for frame in frames])
+
+
+def test_a_trembling_roofline_comes_to_rest():
+    eaves_m = EAVES_M + np.random.default_rng(0).normal(0, 0.2, 16)
+    video = np.array([street(end_m=50, eaves_m=height_m) for height_m in eaves_m])
+    assert np.diff(skies_of(plans_of(video, fps=25)), axis=0).sum() < 0.5 * np.diff(video == SKY, axis=0).sum()
+
+
+def test_a_clean_roofline_is_followed_within_a_pixel():
+    plans = drive(end_m=50)
+    drawn, given = skies_of(plans)[-1], plans[-1].geometry.labels == SKY
+    assert (grown(given, -1) <= drawn).all()
+    assert (drawn <= grown(given, 1)).all()

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import cv2
 import numpy as np
 
@@ -15,6 +17,7 @@ from vidgen.streets.drawing.scenery import Scenery
 from vidgen.streets.drawing.vehicles import Vehicles
 from vidgen.streets.library.retrieval import Retrieval
 from vidgen.streets.planning.plan import Plan
+from vidgen.streets.planning.world.skyline import with_steady_skyline
 from vidgen.streets.roles import Role, where_class, where_role
 
 
@@ -35,6 +38,7 @@ class Painter:
 
     def draw(self, plan: Plan) -> Drawing:
         """Draw the next frame."""
+        plan = replace(plan, geometry=with_steady_skyline(plan.geometry, plan.world, self._legend.roles))
         geometry = SceneryGeometry(plan, self._legend)
         image, shown, surfaces = self._scenery.paint(plan, geometry)
         cast_shadows(image, where_role(geometry.frame.roles, Role.GROUND), plan)

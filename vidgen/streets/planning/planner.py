@@ -31,6 +31,7 @@ from vidgen.streets.planning.road import Road
 from vidgen.streets.planning.track import Viewpoint
 from vidgen.streets.planning.traffic import Traffic
 from vidgen.streets.planning.world.sight import Legend, Sight
+from vidgen.streets.planning.world.skyline import Skyline
 from vidgen.streets.planning.world.survey import SPEED_LEAD_S, Survey
 from vidgen.streets.roles import OBJECTS, Role, is_kind_of, roles_of, where_class
 
@@ -158,6 +159,7 @@ class _Shot:
         self._traffic = Traffic(candidates, seed, identities)
         self._crowd = Crowd(identities)
         self._survey = Survey(legend, interval_s)
+        self._skyline = Skyline(legend.roles, interval_s)
         self._viewpoints: deque[Viewpoint] = deque()
         self._numbers = itertools.count()
         self._camera = Pose(np.zeros(3), 0.0)
@@ -180,6 +182,8 @@ class _Shot:
         keeps_left = self._traffic.keeps_left
         figures = self._crowd.plan(viewpoint, keeps_left)
         world = self._survey.plan(keeps_left=keeps_left)
+        if frame.depth_m is None:  # a simulator has exact labels
+            world = replace(world, skyline=self._skyline.step(geometry, world))
         depth_m = None if frame.depth_m is None else frame.depth_m.astype(np.float32)
         return Plan(geometry, viewpoint.pinhole, world, vehicles, figures, keeps_left, drives_on, depth_m, self._interval_s)
 

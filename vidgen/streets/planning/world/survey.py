@@ -41,6 +41,7 @@ class World:
     Attributes:
         scenery: see `Sight`.
         panels: those of each class, in the order in which they are drawn.
+        skyline: the class of each pixel where the remembered skyline differs from that of the labels, and else `NO_CLASS`.
     """
 
     view: View
@@ -51,6 +52,7 @@ class World:
     markings: list[Marking]
     panels: dict[int, list[Panel]]
     fixtures: list[Fixture]
+    skyline: RunLengths | None = None
 
 
 @dataclass(frozen=True)

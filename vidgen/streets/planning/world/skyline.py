@@ -1,0 +1,90 @@
+"""Keeps rooflines and crowns on their walls, where each label map would cut them out anew.
+
+How often each spot has been sky is carried from frame to frame on the plane of the wall below it. A spot is drawn as what it has
+mostly been, but never far from what its own labels say.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import cv2
+import numpy as np
+
+from vidgen.imaging.areas import box_of
+from vidgen.imaging.conditions import resize_labels
+from vidgen.imaging.masks import blurred
+from vidgen.imaging.run_lengths import RunLengths
+from vidgen.streets.coordinates import grid, sample
+from vidgen.streets.planning.clock import retention
+from vidgen.streets.planning.egomotion import Geometry
+from vidgen.streets.planning.world.survey import World
+from vidgen.streets.roles import NO_CLASS, Role, where_class, where_role
+
+_MEMORY_S = 0.12
+_MIN_DISPUTE = 0.05
+"""The past disputes the labels where it changes the share of sky by this much."""
+_REACH = 0.01
+"""The skyline stays within this many frame widths of that of the labels."""
+_WIDTH_PX = 256
+_BLUR_PX = 0.6
+"""The shares are kept on a map of that width, and blurred by this deviation."""
+
+
+class Skyline:
+    """The border of the sky in one shot."""
+
+    def __init__(self, roles: np.ndarray, interval_s: float) -> None:
+        self._roles = roles
+        self._kept = retention(interval_s, _MEMORY_S)
+        self._openness: np.ndarray | None = None
+
+    def step(self, frame: Geometry, world: World) -> RunLengths | None:
+        """Return the corrections to the labels of the next frame; see `World`."""
+        height, width = frame.labels.shape
+        scenery = world.scenery.decode()
+        size = _WIDTH_PX, max(1, round(_WIDTH_PX * height / width))
+        sky = where_class(scenery, self._roles == Role.SKY)
+        seen = blurred(cv2.resize(sky.astype(np.float32), size, interpolation=cv2.INTER_AREA), _BLUR_PX)
+        before, self._openness = self._openness, seen
+        if before is None or not sky.any():
+            return None
+        nearness = _nearness(cv2.resize(scenery, size, interpolation=cv2.INTER_NEAREST), world, width)
+        earlier = cv2.perspectiveTransform(cv2.merge([grid(*seen.shape), nearness]), world.view.into(world.previous_view))
+        was_in_frame = cv2.inRange(earlier, (0, 0), (1, height / width)) > 0
+        self._openness = seen + self._kept * was_in_frame.astype(np.float32) * (sample(before, earlier) - seen)
+
+        # Where the past agrees with the labels, they keep all their detail.
+        is_disputed = cv2.dilate(cv2.absdiff(self._openness, seen), np.ones((3, 3), np.uint8)) > _MIN_DISPUTE
+        is_disputed = resize_labels(is_disputed.view(np.uint8), (height, width)).view(bool)
+        if (window := box_of(is_disputed)) is None:
+            return None
+        is_open = cv2.resize(self._openness, (width, height))[window] > 0.5
+        corrections, square = np.full_like(frame.labels, NO_CLASS), np.ones((1 + 2 * round(_REACH * width),) * 2, np.uint8)
+        sky, upright = where_role(frame.roles[window], Role.SKY), where_role(frame.roles[window], Role.WALL, Role.FOLIAGE)
+        for wrong, source in ((upright & is_open, sky), (sky & ~is_open, upright)):
+            beside = cv2.dilate((frame.labels[window] + 1) * source, square)  # 0 stands for no class within reach
+            cv2.copyTo(beside - 1, beside * (wrong & is_disputed[window]), corrections[window])
+        return RunLengths(corrections)
+
+
+def with_steady_skyline(frame: Geometry, world: World, roles: np.ndarray) -> Geometry:
+    """Correct the labels of a frame that will be drawn. Footage has its own skyline, and keeps its labels."""
+    if world.skyline is None:
+        return frame
+    corrections = world.skyline.decode()
+    labels = cv2.copyTo(corrections, (corrections != NO_CLASS).view(np.uint8), frame.labels.copy())
+    return replace(frame, labels=labels, roles=cv2.LUT(labels, roles))
+
+
+def _nearness(scenery: np.ndarray, world: World, width_px: int) -> np.ndarray:
+    """Return 1 / depth of the walls of a small label map, continued a little into the sky."""
+    nearness, x = np.zeros(scenery.shape, np.float32), grid(*scenery.shape)[0, :, 0]
+    for label, panels in world.panels.items():
+        by_column = np.zeros_like(x)
+        for panel in panels[::-1]:
+            columns = slice(*x.searchsorted([panel.columns.start / width_px, panel.columns.stop / width_px]))
+            by_column[columns] = 1 / panel.wall.front.intersect(world.view, x[columns])[0]
+        np.copyto(nearness, by_column, where=scenery == label)
+    beside = cv2.dilate(nearness, np.ones((1 + 4 * round(_REACH * _WIDTH_PX),) * 2, np.uint8))
+    return np.where(nearness > 0, nearness, beside)

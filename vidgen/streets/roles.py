@@ -35,6 +35,8 @@ STANDING = (*PASSED, Role.POLE, Role.SIGN)
 OBJECTS = (Role.POLE, Role.SIGN, Role.TRAFFIC)
 UPRIGHT = (Role.WALL, Role.FOLIAGE, *OBJECTS)
 
+_MAX_COMPARISONS = 4
+"""Comparing a map with up to so many classes is faster than looking its pixels up."""
 _ROLES = {
     **dict.fromkeys(("road", "sidewalk", "terrain"), Role.GROUND),
     **dict.fromkeys(("car", "person", "dynamic"), Role.TRAFFIC),
@@ -76,6 +78,9 @@ def has_geometry(names: Sequence[str]) -> bool:
 
 def where_class(labels: np.ndarray, is_wanted: np.ndarray) -> np.ndarray:
     """Return the mask of some classes, given as bool [256], in a map uint8."""
+    wanted = np.flatnonzero(is_wanted).tolist()
+    if 0 < len(wanted) <= _MAX_COMPARISONS:
+        return functools.reduce(np.logical_or, (labels == label for label in wanted))
     return cv2.LUT(labels, is_wanted.view(np.uint8)).view(bool)
 
 
@@ -86,4 +91,6 @@ def where_role(roles: np.ndarray, *wanted: Role) -> np.ndarray:
 
 def classes_in(labels: np.ndarray) -> list[int]:
     """The ids in a label map, uint8."""
-    return np.flatnonzero(cv2.calcHist([labels], [0], None, [256], [0, 256])).tolist()
+    flat = labels.ravel()
+    starts_of_runs = np.append(flat[:1], flat[1:][flat[1:] != flat[:-1]])
+    return np.flatnonzero(np.bincount(starts_of_runs)).tolist()

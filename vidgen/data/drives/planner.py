@@ -45,7 +45,7 @@ _SHOWN = (
     *("road", "sidewalk", "terrain", "sky", "building", "wall", "fence", "guard rail", "vegetation"),
     *("pole", "traffic sign", "traffic light", "car", "truck", "bus", "person", "rider", "bicycle"),
 )
-_DETAIL_M = 100.0
+_DETAIL_M = 80.0
 """Farther away, neither a curb nor the direction of paving can be made out."""
 _GREEN_LEAD_S = 2.0
 """Traffic lights turn green this long before the camera moves."""
@@ -110,14 +110,15 @@ class DrivePlanner:
         depth_m = runs.depth_m(replace(shown, offsets=np.where(shown.triangles == NOTHING, grass_nearness, shown.offsets)))
         walls = runs.areas(_owners(surfaces, around.wall_starts))
         posts = runs.areas(_owners(shown, around.post_starts))
-        visible = [users[index] for index in np.unique(_owners(shown, _starts([around.solid], bodies))) if index != NOTHING]
+        by_user = _owners(shown, _starts([around.solid], bodies))
+        visible = [users[index] for index in np.flatnonzero(np.bincount(by_user[by_user != NOTHING]))]
 
         world = World(
             view,
             previous_view,
             RunLengths(labels_of(surfaces)),
             _stretches_near(around.stretches, view),
-            [curb for curb in around.curbs if np.linalg.norm(curb.line_m - view.place_m, axis=1).min() < _DETAIL_M],
+            [curb for curb in around.curbs if _shows_detail(view, curb.line_m)],
             markings=[],
             panels=_panels([(around.walls[index], area) for index, area in walls.items()], view),
             fixtures=[_fixture(around.posts[index], area, view) for index, area in posts.items()],
@@ -194,7 +195,8 @@ def _starts(before: Sequence[Solid], solids: Sequence[Solid]) -> np.ndarray:
 
 def _owners(hits: Hits, starts: np.ndarray) -> np.ndarray:
     """Return which of some consecutive solids each run shows, or `NOTHING`."""
-    return np.where(hits.triangles < starts[-1], starts.searchsorted(hits.triangles, side="right") - 1, NOTHING)
+    by_triangle = np.r_[np.full(starts[0], NOTHING), np.arange(len(starts) - 1).repeat(np.diff(starts)), NOTHING]
+    return by_triangle.take(hits.triangles, mode="clip")
 
 
 def _size_of(user: RoadUser) -> np.ndarray:
@@ -211,6 +213,12 @@ def _step_between(before: View, now: View) -> CameraStep:
     way_m = float((now.place_m - before.place_m) @ direction_of(now.pose.heading))
     turn = Rotation(yaw=(now.pose.heading - before.pose.heading) * pinhole.focal_length, pitch=before.horizon - now.horizon)
     return CameraStep(np.array([0.5, now.horizon]), way_m / (pinhole.focal_length * pinhole.height_m), turn)
+
+
+def _shows_detail(view: View, places_m: np.ndarray) -> bool:
+    """Tell whether any of some places lies near enough in front of a camera."""
+    ahead_m = (places_m - view.place_m) @ direction_of(view.pose.heading)
+    return bool(((ahead_m > 0) & (ahead_m < _DETAIL_M)).any())
 
 
 def _stretches_near(stretches: Sequence[Stretch], view: View) -> tuple[Stretch, ...]:

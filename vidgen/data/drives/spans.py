@@ -75,11 +75,13 @@ class Runs:
     def areas(self, owners: np.ndarray) -> dict[int, Component]:
         """Return the pixels of each owner, given the owner of each run or `NOTHING`."""
         runs = np.flatnonzero(owners != NOTHING)
-        runs = runs[owners[runs].argsort()]
+        owners = owners.astype(np.int16)
+        runs = runs[owners[runs].argsort(kind="stable")]
         present, firsts = np.unique(owners[runs], return_index=True)
-        corners = np.minimum.reduceat(np.column_stack([self.columns, self.rows])[runs], firsts)
-        far_corners = np.maximum.reduceat(np.column_stack([self.columns + self.lengths, self.rows + 1])[runs], firsts)
-        by_pixel = self.to_map(owners.astype(np.int16))
+        starts = np.column_stack([self.columns[runs], self.rows[runs]])
+        stops = np.column_stack([starts[:, 0] + self.lengths[runs], starts[:, 1] + 1])
+        corners, far_corners = np.minimum.reduceat(starts, firsts), np.maximum.reduceat(stops, firsts)
+        by_pixel = self.to_map(owners)
         boxes = zip(present.tolist(), np.hstack([corners, far_corners]), strict=True)
         return {owner: Component(box, by_pixel[box[1] : box[3], box[0] : box[2]] == owner) for owner, box in boxes}
 

@@ -132,5 +132,5 @@ def window_in(mask: np.ndarray, columns: slice) -> Window | None:
 
 def motion_of(positions: np.ndarray, nearness: np.ndarray, world: World) -> np.ndarray:
     """Return the frame widths from positions [h,w,2] to where they were, given 1 / depth as float32 [h,w]."""
-    before = cv2.perspectiveTransform(cv2.merge([positions, nearness]), world.view.into(world.previous_view))
+    before = cv2.perspectiveTransform(cv2.merge([positions, nearness]), world.into_previous)
     return (before - positions).clip(-1, 1)

@@ -31,6 +31,8 @@ _HAZE_LEVEL = 1.9
 _EAVES_M = 0.45
 _FRINGE_M = 1.2
 """How far the twigs of a plant reach over the one behind it."""
+_SPECK_PIXELS = 32
+"""A wall whose box has fewer pixels gets the mean color of its picture."""
 _STRIP_PX = 160
 """A wall that recedes is looked up in strips of this width, each at its own resolution."""
 
@@ -48,6 +50,7 @@ class _Skin:
     num_floors: int | None
     into_texture_px: np.ndarray
     grade: np.ndarray
+    mean: np.ndarray
     unseen_s: float = 0.0
 
 
@@ -75,10 +78,14 @@ class WallPainter:
         width, unowned = mask.shape[1], _unowned(mask, panels)
         for panel in panels:
             skin = self._skins[panel.wall.identity]
-            texture = self._library.catalog.texture(skin.picture, skin.num_floors)
-            into_texture_px = skin.into_texture_px @ panel.wall.from_frame(view) @ scaling(1 / width)
             clearness = np.exp(-panel.depth_m / _VISIBILITY_M)
             grade = clearness * skin.grade + (1 - clearness) * np.outer(self._haze, (0, 0, 0, 1))
+            if panel.area is not None and panel.area.mask.size < _SPECK_PIXELS:
+                window, own = _pixels_of(panel, mask, unowned)
+                image[window][own] = (grade @ [*skin.mean, 1]).clip(0, 255)
+                continue
+            texture = self._library.catalog.texture(skin.picture, skin.num_floors)
+            into_texture_px = skin.into_texture_px @ panel.wall.from_frame(view) @ scaling(1 / width)
             for window, own in _strips(mask, panel, unowned):
                 _lay(image[window], cv2.transform(texture.view(into_texture_px, window), grade), own, panel.opacity)
             if panel.area is not None or self._library.legend.build_of(panel.wall.label) != PLANTS:
@@ -117,7 +124,7 @@ class WallPainter:
         left_px = -lot_m * texels_per_m[0] if build == HOUSES else self._retrieval.random.uniform(0, 2 * width_px)
 
         into_texture_px = scaling(texels_per_m, np.array([left_px, height_px]))
-        return _Skin(picture, num_floors, into_texture_px, self._grade(wall.label, picture, texture.mean))
+        return _Skin(picture, num_floors, into_texture_px, self._grade(wall.label, picture, texture.mean), texture.mean)
 
     def _grade(self, label: int, picture: Picture, mean: np.ndarray) -> np.ndarray:
         """Return the affine map [3,4] that brings a picture into the video's light. Footage also gives leaves its season."""
@@ -155,14 +162,18 @@ def _unowned(mask: np.ndarray, panels: Sequence[Panel]) -> np.ndarray:
     return unowned
 
 
+def _pixels_of(panel: Panel, mask: np.ndarray, unowned: np.ndarray) -> tuple[Window, np.ndarray]:
+    """Return a window around a panel, and the pixels in it that the panel covers."""
+    if panel.area is None:
+        return (slice(0, len(mask)), panel.columns), mask[:, panel.columns]
+    window, own = with_margin(panel.area, 1 + int(RIM * mask.shape[1]), mask.shape)
+    return window, own | unowned[window]
+
+
 def _strips(mask: np.ndarray, panel: Panel, unowned: np.ndarray) -> Iterator[tuple[Window, np.ndarray]]:
     """Yield the windows in which a panel is drawn, each with its pixels there."""
-    if panel.area is None:
-        top, columns, own = 0, panel.columns, mask[:, panel.columns]
-    else:
-        (rows, columns), own = with_margin(panel.area, 1 + int(RIM * mask.shape[1]), mask.shape)
-        top, own = rows.start, own | unowned[rows, columns]
-    left, width = columns.start, own.shape[1]
+    (rows, columns), own = _pixels_of(panel, mask, unowned)
+    top, left, width = rows.start, columns.start, own.shape[1]
     for span in itertools.pairwise([0, *range(_STRIP_PX - left % _STRIP_PX, width, _STRIP_PX), width]):
         if part := window_in(own, slice(*span)):
             yield np.s_[top + part[0].start : top + part[0].stop, left + part[1].start : left + part[1].stop], own[part]

@@ -118,7 +118,7 @@ def _rendered_texture(name: str, num_floors: int | None) -> Texture:
 
 
 def _house(pixels: np.ndarray) -> Texture:
-    return Texture(pixels, mirrors=(False, True))
+    return Texture(pixels, mirrors=(False, True), num_levels=_NUM_SHARED_LEVELS // 2)
 
 
 def _leaves(pixels: np.ndarray) -> Texture:

@@ -133,9 +133,7 @@ class Traffic:
         return replace(self._last_plan[1], number=viewpoint.number)
 
     def _vehicles_in(self, found: Detections, viewpoint: Viewpoint) -> KeyFrame:
-        shown = {
-            track: one or self._settle(track) for track, one in self._tracks.items() if one or self._is_confirmed(track, viewpoint)
-        }
+        shown = {track: one or self._settle(track) for track, one in self._tracks.items() if self._is_due(track, viewpoint)}
         self._tracks.update(shown)
         axes = {track: smooth_axes(track.observations) for track in shown}
         for track, one in shown.items():
@@ -168,10 +166,17 @@ class Traffic:
         """Whether it has only just been seen, and may be a scrap of another vehicle's outline."""
         return self._lacks_instances and track.observations[0].viewpoint.number == self._latest > 0
 
+    def _is_due(self, track: VehicleTrack, now: Viewpoint) -> bool:
+        """Tell whether a track needs a pose: it is a vehicle, and it is present or will be seen again."""
+        shown, will_be_seen = self._tracks[track], track.last.viewpoint.number >= now.number
+        if shown is None:
+            return will_be_seen and self._is_confirmed(track, now)
+        return will_be_seen or shown.is_present
+
     def _is_confirmed(self, track: VehicleTrack, now: Viewpoint) -> bool:
         """Tell whether a track is a vehicle. If the look-ahead is too short to tell, one that is seen up to its end counts."""
         numbers = np.array([one.viewpoint.number for one in track.observations])
-        if self._is_tentative(track) or numbers[-1] < now.number:
+        if self._is_tentative(track):
             return False
         steps = np.diff(numbers)
         is_unbroken = steps <= frames_in(MAX_INTERVAL_S, now.interval_s)

@@ -50,7 +50,7 @@ class Skyline:
         if before is None or not sky.any():
             return None
         nearness = _nearness(cv2.resize(scenery, size, interpolation=cv2.INTER_NEAREST), world, width)
-        earlier = cv2.perspectiveTransform(cv2.merge([grid(*seen.shape), nearness]), world.view.into(world.previous_view))
+        earlier = cv2.perspectiveTransform(cv2.merge([grid(*seen.shape), nearness]), world.into_previous)
         was_in_frame = cv2.inRange(earlier, (0, 0), (1, height / width)) > 0
         self._openness = seen + self._kept * was_in_frame.astype(np.float32) * (sample(before, earlier) - seen)
 

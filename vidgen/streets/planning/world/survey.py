@@ -6,6 +6,7 @@ walls, curbs, course -> stretches, markings -> World      once the look-ahead is
 
 from __future__ import annotations
 
+import functools
 import itertools
 from collections import deque
 from dataclasses import dataclass, replace
@@ -53,6 +54,11 @@ class World:
     panels: dict[int, list[Panel]]
     fixtures: list[Fixture]
     skyline: RunLengths | None = None
+
+    @functools.cached_property
+    def into_previous(self) -> np.ndarray:
+        """The projection [3,4] from (x, y, 1 / depth, 1) to positions in the previous frame."""
+        return self.view.into(self.previous_view)
 
 
 @dataclass(frozen=True)

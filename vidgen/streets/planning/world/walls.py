@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 
+import cv2
 import numpy as np
 
 from vidgen.imaging.masks import Component
@@ -59,8 +60,8 @@ class Wall:
 
     def from_frame(self, view: View) -> np.ndarray:
         """Return the matrix from a position to (meters along its front, meters down from its foot, 1) over the depth."""
-        (x, z), (along_x, along_z) = self.front.origin_m, self.front.direction
-        return np.linalg.inv(view.matrix @ [[along_x, 0, x], [0, 1, 0], [along_z, 0, z], [0, 0, 1]])
+        (x, z), (normal_x, normal_z) = self.front.origin_m.tolist(), self.front.normal.tolist()
+        return cv2.invert(view.matrix @ [[normal_z, 0, x], [0, 1, 0], [-normal_x, 0, z], [0, 0, 1]])[1]
 
 
 @dataclass(frozen=True)
@@ -197,6 +198,8 @@ def _cast(entries: list[_Entry], view: View, x: np.ndarray) -> tuple[np.ndarray,
 
 
 def _panels_of(entries: list[_Entry], view: View, x: np.ndarray, is_needed: np.ndarray) -> list[tuple[_Entry, Panel]]:
+    if not entries:
+        return []
     hits, depths_m = _cast(entries, view, x)
     shown = [
         (entries[hit], Panel(entries[hit].wall, slice(start, stop), float(depths_m[start:stop].mean())))

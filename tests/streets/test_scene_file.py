@@ -1,6 +1,5 @@
 """Known facts replace guesses: the scene file of a generated drive, and a stated camera."""
 
-import io
 import json
 import shutil
 from contextlib import closing
@@ -15,9 +14,10 @@ from vidgen.data.drives import Drive
 from vidgen.data.drives.scene_file import scene_beside
 from vidgen.errors import ConfigError, InputError
 from vidgen.inference.model import Options
-from vidgen.inference.street import snapshots
+from vidgen.inference.street.planner_process import PlannerProcess
 from vidgen.inference.street.scene_planner import ScenePlanner
 from vidgen.media.frames import open_source
+from vidgen.streets.library import fleet
 
 STORED = Path(__file__).parents[1] / "fixtures" / "stored" / "scene"
 DRIVE = Drive(seed=5, size=(64, 128), fps=10, height_m=2)
@@ -104,8 +104,8 @@ def test_an_impossible_camera_is_refused(street, stated):
 
 
 @pytest.mark.long
-def test_a_restored_planner_goes_on_with_the_same_plans(street):
+def test_another_process_goes_on_with_the_same_plans(street):
     planner, maps = ScenePlanner(DRIVE, 3, street.library), (np.zeros(DRIVE.size, np.uint8), None, None)
     assert planner.push(*maps).geometry.is_cut
-    restored = snapshots.load(io.BytesIO(b"".join(snapshots.dump(planner))))
-    assert np.array_equal(restored.push(*maps).depth_m, planner.push(*maps).depth_m)
+    with closing(PlannerProcess(planner, fleet.shapes())) as process:
+        assert np.array_equal(process.push(*maps).depth_m, planner.push(*maps).depth_m)

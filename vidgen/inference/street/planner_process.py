@@ -12,16 +12,18 @@ import sys
 from collections.abc import Iterator
 from contextlib import suppress
 from io import BufferedIOBase
-from typing import IO, Any, cast
+from typing import IO, TYPE_CHECKING, Any, cast
 
 import numpy as np
 
 from vidgen.errors import VidgenError
 from vidgen.inference.street import snapshots
 from vidgen.streets.planning.plan import Plan, Shape
-from vidgen.streets.planning.planner import Planner
 from vidgen.system import cpus, heap, platforms
 from vidgen.system.answers import open_answers, skip_to_answers
+
+if TYPE_CHECKING:
+    from vidgen.streets.canvas import PlannerLike
 
 
 class PlannerProcess:
@@ -31,10 +33,10 @@ class PlannerProcess:
         shapes: those of the planner. Its plans refer to these very objects.
     """
 
-    def __init__(self, planner: Planner, shapes: tuple[Shape, ...]) -> None:
+    def __init__(self, planner: PlannerLike, shapes: tuple[Shape, ...]) -> None:
         self._shapes = shapes
         # It imports what this process would. Ctrl-C does not reach it: it ends with its input, so also after a kill.
-        program = f"import sys; sys.path[:] = sys.argv[1:]; import {__name__} as own; own.serve()"
+        program = f"import sys; sys.path[:] = sys.argv[1:]; import {type(planner).__module__}, {__name__} as own; own.serve()"
         self._process = subprocess.Popen(
             [sys.executable, "-c", program, *sys.path],
             stdin=subprocess.PIPE,
@@ -56,7 +58,7 @@ class PlannerProcess:
         while plan := self._call("finish"):
             yield plan
 
-    def copy(self) -> Planner:
+    def copy(self) -> PlannerLike:
         """Return the planner as it is now."""
         return self._call("copy")
 

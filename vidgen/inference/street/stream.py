@@ -130,7 +130,8 @@ class StreetStream:
             yield from map(self._generate, paintings)
 
     def _read(self, start: int) -> Iterator[tuple[_Waiting, StreetMaps]]:
-        further = {name: source for name, source in self.inputs.further.items() if name != FRAMES}
+        is_estimated = isinstance(self.session.canvas.planning.planner, Planner)
+        further = {name: source for name, source in self.inputs.further.items() if name != FRAMES and is_estimated}
         for main, *others in together([self.inputs.main, *further.values()], start):
             maps = self.session.read_maps({self.session.main_input: main, **dict(zip(further, others, strict=True))})
             yield _Waiting(main.pts, main.duration, RunLengths(maps.labels)), maps
@@ -147,7 +148,7 @@ class StreetStream:
         num_read = start + canvas.planning.num_waiting
         upcoming = self._upcoming = self._upcoming or prefetch(partial(self._read, num_read), _FRAMES_AHEAD)
         planner = canvas.planning.planner
-        if self._process is None and isinstance(planner, Planner) and _is_worth_a_process(self.num_frames - start):
+        if self._process is None and _is_worth_a_process(self.num_frames - start):
             self._process = PlannerProcess(planner, fleet.shapes())
         num_plans = 0
         while num_plans != length and (planned := canvas.planning.next_plan(upcoming, self._process)):

@@ -25,6 +25,7 @@ import numpy as np
 from corrupt import CHEATS, CONVERSIONS, FAULTS, HARMLESS, PACKAGINGS, Fault, Frames, dither, morph
 from motion_table import motion_rows
 from object_tables import real_rows, swap_rows
+from pop_ins import NUM_FRAMES, POP_FRAME, cutouts, plantings
 from ratings import REAL, RatedClip, agreement, plain_scores, read_ratings
 from rich.console import Console
 from rich.progress import track
@@ -55,7 +56,7 @@ FRESH = ["video/cars.mp4", "roads/town"]
 """Ordinary footage that chose no setting; the beginning of every third clip is measured."""
 TIMING = {"frozen", "repeated_frames", "dropped_frames"}
 """Faults that many ordinary clips really have."""
-TABLES = ("people", "pairs", "ordinary", "packaging", "cheats", "faults", "harmless", "objects", "motion")
+TABLES = ("people", "pairs", "ordinary", "packaging", "cheats", "faults", "pops", "harmless", "objects", "motion")
 SHORT_FRAMES = 20
 """Of fresh clips, and of flickering ones that are changed."""
 NUM_DISAGREEMENTS = 5
@@ -103,6 +104,8 @@ def main(
         makers["objects"] = lambda: _object_tables(data, half)
     if (data / "cityscapes_drives").is_dir() and (data / "camvid").is_dir():
         makers["motion"] = lambda: _motion_table(data)
+    if (data / "davis").is_dir():
+        makers["pops"] = lambda: _pop_table(paths, cutouts(data / "davis"), height)
     if (data / "rated").is_dir():
         makers["people"] = lambda: _people_tables(read_ratings(data / "rated"))
     try:
@@ -244,6 +247,18 @@ def _fault_table(clips: dict[str, Frames], identity: bool) -> Iterator[str]:
             yield _fault_row(fault, clips)
             if fault.apply is morph and identity:
                 yield _fault_row(fault._replace(kind="identity_change"), clips)
+
+
+def _pop_table(paths: Sequence[Path], objects: Sequence[np.ndarray], height: int) -> Iterator[str]:
+    """Count the planted objects that are reported in the very frame in which they appear or vanish."""
+    found = []
+    for seed, path in enumerate(paths):
+        reports = [_encoded(clip, 20) for clip in plantings(_beginning(path, NUM_FRAMES, height), objects, seed)]
+        found.append([("popping", POP_FRAME) in {(each.kind, each.worst_frame) for each in report.findings} for report in reports])
+        click.echo(f"{path}: {found[-1]}", err=True)
+    yield _heading("an object of 1 % of the frame", "found at the right time")
+    for name, hits in zip(("appears", "vanishes"), np.hsplit(np.array(found), 2), strict=True):
+        yield _line(name, f"{hits.sum()} of {hits.size}")
 
 
 def _harmless_table(paths: list[Path], clips: dict[str, Frames], identity: bool) -> Iterator[str]:

@@ -31,6 +31,12 @@ def exposure(frames: Frames, percent: float) -> Frames:
     return _stacked(frame * (1 + percent / 100 * draw) for frame, draw in zip(frames, _normal(0, len(frames)), strict=True))
 
 
+def bands(frames: Frames, percent: float) -> Frames:
+    """Four bands of light roll by, one in 16 frames, %"""
+    phases = 2 * np.pi * np.linspace(0, 4, frames.shape[1], dtype=np.float32)[:, None, None]
+    return _stacked(frame * (1 + percent / 100 * np.sin(phases + 2 * np.pi * index / 16)) for index, frame in enumerate(frames))
+
+
 def tint(frames: Frames, levels: float) -> Frames:
     """Random white balance in each frame, levels"""
     return _stacked(frame + levels * _normal(index, 1) * np.float32([1, -0.3, -1]) for index, frame in enumerate(frames))
@@ -161,6 +167,7 @@ class Fault(NamedTuple):
 FAULTS = (
     Fault(exposure, "brightness_flicker", (1, 3, 8)),
     Fault(blotches, "brightness_flicker", (2, 4, 8)),
+    Fault(bands, "rolling_bands", (3, 6, 12)),
     Fault(tint, "color_flicker", (1.5, 4, 10)),
     Fault(noise, "boiling", (3, 6, 12)),
     Fault(wobble, "boiling", (0.15, 0.3, 0.6)),

@@ -46,6 +46,13 @@ def test_a_plain_fault_is_named_and_nothing_else(fault: corrupt.Fault):
 
 
 @pytest.mark.long
+def test_bands_are_found_in_an_upright_video_but_not_if_they_lie_on_the_scene():
+    assert kinds(np.rot90(corrupt.bands(pan(), 6), axes=(1, 2))) == ["rolling_bands"]
+    striped = corrupt.bands(PHOTO[None], 12)[0]
+    assert kinds([striped[3 * step : 3 * step + 176, :320] for step in range(14)]) == []
+
+
+@pytest.mark.long
 def test_a_steady_video_is_compared_with_its_source():
     frames = pan(8)
     assert answer(inspect(frames, source=frames))[1] == "It moves like the source."

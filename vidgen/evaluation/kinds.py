@@ -60,6 +60,13 @@ KINDS = {
     "color_flicker": FaultKind(
         "color flicker", "Color flickers {where} by {amount:.1f} levels of 255", _LEVELS, _half_at(4), remedy="deflicker"
     ),
+    "rolling_bands": FaultKind(
+        "rolling bands",
+        "Light and dark bands roll {where}: they change its brightness by {amount:.1%} in each frame",
+        "share of the brightness",
+        _half_at(0.04),
+        lowers_steadiness=False,
+    ),
     "boiling": FaultKind(
         "boiling texture",
         "Texture boils {where}: {amount:.1f} levels of 255 are new in each frame",

@@ -113,7 +113,7 @@ class ShotJudge:
         """What all detectors see in the steps that are kept."""
         seen = list(detectors.flicker(changes))
         flickers = np.any([(each.heat > 0).mean(axis=(1, 2)) > detectors.WIDE_AREA for each in seen], axis=0)
-        seen += [*detectors.texture(changes), detectors.warping(changes)]
+        seen += [*detectors.texture(changes), detectors.warping(changes), detectors.rolling_bands(changes, flickers)]
         seen += detectors.jumps(changes, np.gradient(frames) == 1, flickers)
         if expected := [step.expected for step in self._steps if step.expected is not None]:
             flow, classes = map(np.stack, zip(*expected, strict=True))

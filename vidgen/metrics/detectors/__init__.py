@@ -4,6 +4,7 @@ Levels are gray levels of 255, pixels are those of `vidgen.metrics.changes`, spe
 the frame. Each file has the rules for one family of faults, and their numbers. tools/sensitivity.py measures the rules.
 """
 
+from vidgen.metrics.detectors.banding import rolling_bands
 from vidgen.metrics.detectors.cues import has_texture, trusted_flow
 from vidgen.metrics.detectors.drifting import appearance, drift
 from vidgen.metrics.detectors.evidence import WIDE_AREA, Evidence
@@ -35,6 +36,7 @@ __all__ = [
     "keeps_layout",
     "motion",
     "overlaps_little",
+    "rolling_bands",
     "texture",
     "trusted_flow",
     "unsettled_end",

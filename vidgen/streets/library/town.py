@@ -23,7 +23,8 @@ NUM_UPPER_FLOORS = 3
 NEUTRAL = 128
 _STAIN_M = (0.1, 0.2)
 """Stains on asphalt are noise that is blurred by these deviations, across the road and along it."""
-_STAIN_CONTRAST = 0.03
+_STAIN_CONTRAST = 0.018
+"""Stronger stains show a fast road's motion better, but look less like real asphalt."""
 _FOLDER = Path(__file__).with_name("textures")
 
 

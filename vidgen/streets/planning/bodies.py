@@ -11,7 +11,7 @@ from vidgen.streets.planning import fitting
 from vidgen.streets.planning.least_squares import Belief
 from vidgen.streets.planning.pinhole import rotation_by
 from vidgen.streets.planning.plan import Shape
-from vidgen.streets.planning.track import Observation
+from vidgen.streets.planning.track import SIMILAR_SIZE, Observation
 
 Candidates = dict[Shape, float]
 """The shapes that a class may have with the cost of each, the most common first."""
@@ -50,8 +50,10 @@ def choose_body(
     if views[0].tangents.is_cut or not views[0].tangents.is_clear:  # a part of a vehicle never shows that it is short
         min_length_m = next(iter(candidates)).size_m[2] * (1 - _MAX_DEVIATIONS * _CAR_SPREAD[2])
         priors = {shape: cost for shape, cost in priors.items() if shape.size_m[2] > min_length_m}
-    weight = sum(one.tangents.free_share**2 if one.tangents.is_cut else 1 for one in views)
-    shape = _best_shape(priors, views[0], weight)
+    shape = _best_shape(priors, views[0], len(views))
+    if views[0].tangents.is_cut:  # it tells a van from a car, but not one car from another
+        alike = [other for other in priors if np.abs(other.size_m / shape.size_m - 1).max() < SIMILAR_SIZE]
+        shape = min(alike, key=priors.__getitem__)
     spread = _CAR_SPREAD if shape.kind == "car" else _OTHER_SPREAD
     return shape, _fit_scale(shape.hull_m, spread, views, *_place(shape.hull_m, views)[1:])
 

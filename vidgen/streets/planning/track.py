@@ -36,7 +36,7 @@ _SKID_SPEED = 1.5
 """Meters a second at which a vehicle may seem to move sideways."""
 _ROW_WEIGHT = 2.0
 """Where borders are guessed, the road's direction counts so many times: two cars in a row look like one that stands askew."""
-_SIMILAR_SIZE = 0.15
+SIMILAR_SIZE = 0.15
 """Share by which a body may grow or shrink and still keep its path."""
 ODOMETRY_ERROR = 0.3
 """Share of the camera's own way and turn by which something that stands may seem to move."""
@@ -187,7 +187,7 @@ class VehicleTrack:
         """Take another body. If its size differs, fit it from the clearest silhouette back to the first, and on to the last."""
         growth = np.ptp(shape.hull_m * scale, axis=0) / np.ptp(self.hull_m, axis=0)
         self.shape, self.scale = shape, scale
-        if len(self.observations) > 1 and np.abs(growth - 1).max() < _SIMILAR_SIZE:
+        if len(self.observations) > 1 and np.abs(growth - 1).max() < SIMILAR_SIZE:
             return
         seen = self.observations
         clearest = int(np.argmax([one.tangents.quality for one in seen]))

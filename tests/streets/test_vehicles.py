@@ -394,7 +394,7 @@ def test_a_car_that_the_labels_show_for_six_frames_is_never_drawn():
     assert [len(plan.vehicles) for plan in plans(video)] == [1] * 20
 
 
-@pytest.mark.parametrize(("place", "expected"), [((0, 11), (0, 13.9)), ((2, 11), (2, 11)), ((0, 16), (0, 16))])
+@pytest.mark.parametrize(("place", "expected"), [((0, 11), (0, 14.15)), ((2, 11), (2, 11)), ((0, 16), (0, 16))])
 def test_a_car_that_stands_in_another_moves_back(place, expected):
     first, second = (Vehicle(1, CAR, SHAPES["hatchback"], np.ones(3), pose(*where)) for where in ((0, 10), place))
     assert clear_of(second, [first]).pose.position_m[::2] == pytest.approx(expected, abs=0.05)

@@ -6,6 +6,13 @@ import math
 
 DEFAULT_FPS = 15.0
 """Of label maps whose rate is not known."""
+_SLIP_S, _MAX_SLIP_FRAMES = 0.5, 7
+"""A segmenter rarely keeps up a mistake for this long, or for so many frames."""
+
+
+def frames_to_confirm(interval_s: float) -> int:
+    """Count the frames for which the labels must show a thing, so that it is no slip."""
+    return min(frames_in(_SLIP_S, interval_s), _MAX_SLIP_FRAMES)
 
 
 def retention(interval_s: float, memory_s: float) -> float:

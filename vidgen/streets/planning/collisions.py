@@ -10,15 +10,15 @@ import numpy as np
 from vidgen.streets.planning.pinhole import Pose, rotation_by
 from vidgen.streets.planning.plan import Vehicle
 
-_CORE = 0.9
-"""Corners are round, so only this share of a vehicle's width and length counts."""
+_MIRRORS_M = 0.1
+"""Mirrors and round corners leave about this much free at each side of a vehicle's box."""
 
 
 def clear_of(vehicle: Vehicle, others: Sequence[Vehicle], *, may_approach: bool = False) -> Vehicle:
     """Move a vehicle away from the camera, to the first place at which it stands in none of some others.
 
     Args:
-        may_approach: move it toward the camera instead, if that way is shorter.
+        may_approach: move it toward the camera instead, if that way is short.
     """
     if not others:
         return vehicle
@@ -26,8 +26,9 @@ def clear_of(vehicle: Vehicle, others: Sequence[Vehicle], *, may_approach: bool 
     away = rotation_by(float(np.arctan2(*position_m[::2])))[:, 2]
     blocked_m = _blocked_ways(vehicle, others, away[::2])
     way_m = _first_free(blocked_m)
-    if may_approach:
-        way_m = min(way_m, -_first_free(-blocked_m[:, ::-1]), key=abs)
+    back_m = _first_free(-blocked_m[:, ::-1])
+    if may_approach and back_m < min(way_m, vehicle.shape.size_m[2] / 3):  # with more, it would loom where no label is
+        way_m = -back_m
     return replace(vehicle, pose=Pose(position_m + way_m * away, vehicle.pose.heading))
 
 
@@ -47,7 +48,7 @@ def _blocked_ways(vehicle: Vehicle, others: Sequence[Vehicle], direction: np.nda
     """
     everyone, pairs = [vehicle, *others], [(0, 1 + index) for index in range(len(others))]
     axes = rotation_by(np.array([one.pose.heading for one in everyone]))[:, ::2, ::2].swapaxes(1, 2)[pairs].reshape(-1, 4, 2)
-    halves_m = _CORE / 2 * np.array([(one.shape.size_m * one.scale)[::2] for one in everyone])[pairs].reshape(-1, 4)
+    halves_m = np.array([(one.shape.size_m * one.scale)[::2] / 2 - _MIRRORS_M for one in everyone])[pairs].reshape(-1, 4)
     reaches_m = np.einsum("nab,nb->na", np.abs(axes @ axes.swapaxes(1, 2)), halves_m)
     offsets_m = np.einsum("nac,nc->na", axes, [(one.pose.position_m - vehicle.pose.position_m)[::2] for one in others])
     rates = axes @ direction + 1e-9

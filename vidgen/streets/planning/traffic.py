@@ -16,7 +16,7 @@ import numpy as np
 from vidgen.imaging.association import shared_pixels
 from vidgen.imaging.masks import Component, overlap
 from vidgen.streets.planning.bodies import Candidates, choose_body
-from vidgen.streets.planning.clock import frames_in
+from vidgen.streets.planning.clock import frames_in, frames_to_confirm
 from vidgen.streets.planning.collisions import clear_of
 from vidgen.streets.planning.detection import MIN_PIXELS, Detections, silhouette_of
 from vidgen.streets.planning.instances import Instance
@@ -29,8 +29,8 @@ from vidgen.streets.planning.tracker import MAX_HIDDEN_S, VehicleTracker
 from vidgen.streets.planning.trajectory import Axes, smooth_axes, smooth_position
 
 _PAST_OBSERVATIONS = 14
-_CONFIRMATION_S = 0.6
-"""A track that is seen for less time is a slip of the labels. One that is missing for less time goes on, even in plain view."""
+_GAP_S = 0.6
+"""A vehicle that is missing for less time goes on, even in plain view."""
 _MAX_SPILL = 0.3
 """A vehicle that is not seen must leave if this share of its silhouette lies on the background. It may enter with half of it."""
 _ONCOMING_ODDS = ((1.0, 2.6), (-2.2, 1.8))
@@ -157,7 +157,7 @@ class Traffic:
     def _forget_before(self, time_s: float) -> None:
         for track, shown in list(self._tracks.items()):
             num_past = sum(one.viewpoint.time_s < time_s for one in track.observations)
-            is_over = track.last.viewpoint.time_s < time_s - _CONFIRMATION_S and track not in self._tracker.tracks
+            is_over = track.last.viewpoint.time_s < time_s - _GAP_S and track not in self._tracker.tracks
             if is_over and not (shown and shown.is_present):
                 del self._tracks[track]
             del track.observations[: max(0, num_past - _PAST_OBSERVATIONS)]
@@ -180,13 +180,14 @@ class Traffic:
             return False
         steps = np.diff(numbers)
         is_unbroken = steps <= frames_in(MAX_INTERVAL_S, now.interval_s)
-        if numbers[0] <= now.number and numbers[-1] == self._latest and is_unbroken.all():
+        ends_out_of_sight = numbers[-1] == self._latest or (track.last.tangents.is_cut and len(numbers) >= MIN_OBSERVATIONS)
+        if numbers[0] <= now.number and ends_out_of_sight and is_unbroken.all():
             return True
         if _has_instances(track) and len(numbers) >= MIN_OBSERVATIONS:
             return True
         if numbers[0] == 0 and (is_unbroken[: MIN_OBSERVATIONS - 1].sum() == MIN_OBSERVATIONS - 1 or track.last.tangents.is_cut):
             return True  # most of its time may lie before the shot
-        return bool(steps[is_unbroken].sum() >= frames_in(_CONFIRMATION_S, now.interval_s))
+        return bool(steps[is_unbroken].sum() >= frames_to_confirm(now.interval_s))
 
     def _settle(self, track: VehicleTrack) -> _Shown:
         identity = next(self._identities)
@@ -250,9 +251,10 @@ def _is_present(track: VehicleTrack, vehicle: Vehicle, found: Detections, now: V
     """Decide whether a key frame has a vehicle."""
     times = np.array([one.viewpoint.time_s - now.time_s for one in track.observations])
     since_s, until_s = -times[times <= 0].max(initial=-np.inf), times[times >= 0].min(initial=np.inf)
-    if since_s + until_s <= _CONFIRMATION_S or (was_present and until_s <= MAX_INTERVAL_S):
-        return True
-    spill = found.exposed_share(_silhouette(vehicle, found, now), on_vehicles=since_s > _CONFIRMATION_S)
+    spill = found.exposed_share(_silhouette(vehicle, found, now), on_vehicles=since_s > _GAP_S)
+    if since_s + until_s <= _GAP_S or (was_present and until_s <= MAX_INTERVAL_S):
+        is_misplaced = _nearest_observation(track, now).tangents.is_cut and spill > 2 * _MAX_SPILL
+        return not is_misplaced
     if was_present:
         return bool(spill < _MAX_SPILL and min(since_s, until_s) < MAX_HIDDEN_S)
     return bool(spill < _MAX_SPILL / 2 and until_s < MAX_HIDDEN_S)
@@ -277,7 +279,11 @@ def _kept_apart(vehicles: dict[VehicleTrack, Vehicle], now: Viewpoint) -> dict[V
 
     placed: dict[VehicleTrack, Vehicle] = {}
     for track in sorted(vehicles, key=rank):
-        placed[track] = clear_of(vehicles[track], list(placed.values()), may_approach=is_cut[track])
+        placed[track] = clear_of(
+            vehicles[track],
+            list(placed.values()),
+            may_approach=is_cut[track] and track.observations[0].viewpoint.number <= now.number,
+        )
     return placed
 
 

@@ -17,7 +17,7 @@ import numpy as np
 from vidgen.imaging.association import associate, box_overlaps
 from vidgen.imaging.masks import Component
 from vidgen.streets.coordinates import scaling
-from vidgen.streets.planning.clock import frames_in
+from vidgen.streets.planning.clock import frames_in, frames_to_confirm
 from vidgen.streets.planning.world.plates import Plate, moment_box, plates_of
 from vidgen.streets.planning.world.profiles import DEPTHS_M, robust
 from vidgen.streets.planning.world.sightings import Sighting, middle_of, regroup, size_of
@@ -25,7 +25,7 @@ from vidgen.streets.planning.world.view import View
 from vidgen.streets.planning.world.walls import REVIEW_S
 
 MEMORY_S = 0.5
-"""How long a fixture may be hidden. A sign that is seen for less time is a slip of the labels."""
+"""How long a fixture may be hidden."""
 _SMOOTHING_S = 0.12
 _SLACK = 0.008
 """Frame widths by which a fixture may lie beside its predicted place."""
@@ -203,7 +203,7 @@ class Fixtures:
             sighting = followed.sightings.get(number)
             return None if sighting is None else (sighting.area, sighting.box)
         is_alive = min(followed.sightings) <= number <= max(followed.sightings)
-        if not is_alive or not followed.is_confirmed(number, max(views), frames_in(MEMORY_S, self._interval_s)):
+        if not is_alive or not followed.is_confirmed(number, max(views), frames_to_confirm(self._interval_s)):
             return None
         followed.settle(views)
         box = followed.steady_box(number, views, self._interval_s)

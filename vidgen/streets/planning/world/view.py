@@ -26,8 +26,8 @@ class View:
         """Return that of a first frame."""
         return cls(pinhole, Pose(np.zeros(3), 0.0))
 
-    def advance(self, step: CameraStep, pinhole: Pinhole, interval_s: float | None = None) -> View:
-        """Return the view of the next frame. The interval has no effect, since the pinhole has already settled."""
+    def advance(self, step: CameraStep, pinhole: Pinhole) -> View:
+        """Return the view of the next frame."""
         return View(pinhole, pinhole.advance(self.pose, step))
 
     @property

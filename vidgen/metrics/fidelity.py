@@ -12,6 +12,7 @@ import torch
 from torch import Tensor
 from torch.nn import functional as F
 
+from vidgen.imaging.bars import within_bars
 from vidgen.metrics import quality
 from vidgen.metrics.score import Score
 from vidgen.metrics.temporal import Columns, Frames, Meter, mean_decibels, mean_score
@@ -21,7 +22,6 @@ CHANGE_SCORES = ("tpsnr", "tssim")
 
 _MIN_SHIFTED_FRAMES = 5
 _SHIFTED_SHARE = 0.9
-_BLACK = 20 / 255
 _MIN_BARS = 0.02
 
 
@@ -93,7 +93,7 @@ class AlignmentMeter(Meter):
 
     _past: deque[tuple[Tensor, Tensor]] = field(default_factory=lambda: deque(maxlen=2))
     _errors: list[tuple[float, ...]] = field(default_factory=list)
-    _brightest: tuple[np.ndarray, np.ndarray] | None = None
+    _brightest: Tensor | None = None
 
     @torch.inference_mode()
     def add(self, frames: Frames) -> dict[str, float]:
@@ -108,9 +108,7 @@ class AlignmentMeter(Meter):
                 self._errors.append(tuple((one - other).square().mean().item() for one, other in pairs))
         self._past.append((output, target))
         both = torch.maximum(frames.output, frames.target)[0].amax(dim=0)
-        lines = both.amax(dim=1).numpy(), both.amax(dim=0).numpy()
-        before = self._brightest or lines
-        self._brightest = np.maximum(before[0], lines[0]), np.maximum(before[1], lines[1])
+        self._brightest = both if self._brightest is None else torch.maximum(self._brightest, both)
         return {}
 
     def remarks(self) -> list[str]:
@@ -137,12 +135,8 @@ class AlignmentMeter(Meter):
     def _bars(self) -> str | None:
         if self._brightest is None:
             return None
-        inside = [np.flatnonzero(line >= _BLACK) for line in self._brightest]
-        if not all(len(places) for places in inside):
-            return None
-        share = 1 - math.prod(
-            (places[-1] - places[0] + 1) / len(line) for places, line in zip(inside, self._brightest, strict=True)
-        )
+        levels = (self._brightest * 255).round().byte().numpy()
+        share = 1 - levels[within_bars(levels)].size / levels.size
         if share < _MIN_BARS:
             return None
         return f"black bars fill {share:.0%} of the image and always match: fidelity and warping errors look better than they are"

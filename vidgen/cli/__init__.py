@@ -205,9 +205,9 @@ def _run(arguments: list[str], screen: Screen) -> int:
         click.echo(error.format_message(), err=True)
         return error.exit_code
     except click.NoSuchOption as error:
-        if hint := _hint_on_original_flags(error, arguments):
-            error.possibilities = None  # similar spellings mean something else
-        screen.show_error(error.format_message(), hint=hint or _usage_hint(error))
+        hint = _hint_on_original_flags(error, arguments)
+        message = error.message if hint else error.format_message()  # the latter suggests similar spellings
+        screen.show_error(message, hint=hint or _usage_hint(error))
         return error.exit_code
     except click.ClickException as error:
         screen.show_error(error.format_message(), hint=_usage_hint(error))

@@ -30,6 +30,6 @@ def with_nvidia_folders(data: DataSettings) -> DataSettings:
         log.warning("%s: has no train_inst, so the model gets no instance maps", paths.display(data.root))
     condition = data.condition.model_copy(update={"labels": labels, "instances": instances})
     if (target, condition) != (data.target, data.condition):
-        folders = filter(None, (labels and labels.folder, target, instances))
+        folders = filter(None, (labels.folder if labels else None, target, instances))
         log.info("%s: has NVIDIA's layout; reading %s", paths.display(data.root), ", ".join(folders))
     return data.model_copy(update={"target": target, "condition": condition})

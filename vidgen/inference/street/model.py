@@ -32,6 +32,7 @@ from vidgen.inference.street.resuming import Checkpoints, write_street
 from vidgen.inference.street.scene_planner import ScenePlanner
 from vidgen.inference.street.session import DEPTH, INSTANCES, StreetSession
 from vidgen.inference.street.stream import StreetFrame, StreetStream
+from vidgen.media.arrays import RECOGNIZED
 from vidgen.media.depth import open_depth
 from vidgen.media.frames import FOLDER_FRAME_RATE, FrameSource
 from vidgen.streets.canvas import Canvas
@@ -121,7 +122,7 @@ class StreetModel(Model):
         if own is not None and main.has_clock and not own.has_clock:
             own = open_frames(main.frame_rate)
         if depth is not None and not isinstance(depth, FrameSource):
-            depth = open_depth(depth, start=start, end=end, frame_rate=main.frame_rate)
+            depth = open_depth(RECOGNIZED.depth_maps(depth, DEPTH), start=start, end=end, frame_rate=main.frame_rate)
         further = dict(inputs.further)
         for name, noun, source in ((FRAMES, "frames", own), (DEPTH, "depth maps", depth)):
             if source is None:

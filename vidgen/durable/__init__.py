@@ -66,6 +66,7 @@ __all__ = [
     "overwrite_bytes",
     "part_path",
     "protecting",
+    "read_manifest",
     "remove_if_empty",
     "replacing",
     "replacing_output",

@@ -247,9 +247,12 @@ def command_for(name: str, kind: type[Task], run: Callable[[Task], Any], activit
 
     def fill_in(**values: Any) -> None:
         given = {word: value for word, value in values.items() if value is not None}
-        screen = click.get_current_context().ensure_object(Screen)
+        context = click.get_current_context()
+        screen = context.ensure_object(Screen)
         try:
             task = kind(**given)
+            # Click fills in the defaults, but a task may need to know what the user has set, as it does in Python.
+            task.model_fields_set.difference_update(option.name for option in parameters if not is_given(context, option))
             if not screen.json and sys.stdout.isatty():
                 task = task.for_terminal()
             screen.spell = functools.partial(as_typed, kind)

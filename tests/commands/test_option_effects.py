@@ -90,6 +90,7 @@ LINES = [
     "jobs retry batch",
 ]
 CUT_SHORT = {
+    "data drive": ["vidgen.data.rendered.writing.complete"],
     "data drive --fps": ["vidgen.data.drives.Drive.frames"],
     "flow train": ["flow.train.train_supervised", "flow.train.fine_tune"],
     "flow table": ["vidgen.evaluation.flow_table.table"],

@@ -17,10 +17,12 @@ from vidgen.errors import ConfigError
 from vidgen.media.frames import open_sink, output_place
 from vidgen.media.places import scene_path, table_path
 from vidgen.system.platforms import quoted
-from vidgen.tasks import Option, Overwrite, Seed, Task
+from vidgen.tasks import Option, Overwrite, Seed, Task, Unused
 
 _MAX_SECONDS = 24 * 3600
 _SIDES_PX = range(32, 4097)
+_PAIR_SIZE = "512x256"
+_MAX_DRIVES = 10_000
 
 
 def _checked_size(text: str) -> str:
@@ -28,6 +30,11 @@ def _checked_size(text: str) -> str:
     if not found or any(int(side) not in _SIDES_PX for side in found.groups()):
         raise ValueError(f"expected WIDTHxHEIGHT from {_SIDES_PX[0]} to {_SIDES_PX[-1]} pixels, such as 1024x512")
     return found[0]
+
+
+def _rows_and_columns(size: str) -> tuple[int, int]:
+    width, height = map(int, size.split("x"))
+    return height, width
 
 
 class GenerateDrive(Task):
@@ -39,7 +46,7 @@ class GenerateDrive(Task):
     examples = "vidgen data drive -o bends.mkv --road bends --seconds 1 --size 256x128"
 
     out: Annotated[Path, Option(also="-o")]
-    """Label maps to write: a .mkv file or a folder."""
+    """Label maps to write: a .mkv file or a folder. With --pairs, the folder of the data set."""
     instances: Annotated[Path | None, Option(reads=False)] = None
     """Instance maps to write.  [default: NAME.instances.mkv beside NAME.mkv]"""
     seconds: Annotated[float, Field(gt=0, le=_MAX_SECONDS)] = 10.0
@@ -60,6 +67,11 @@ class GenerateDrive(Task):
     """Frame size."""
     fps: Annotated[float, Field(ge=1, le=120)] = 25.0
     """Frame rate."""
+    pairs: Annotated[int | None, Field(ge=2, le=_MAX_DRIVES), Option("N")] = None
+    """Render a training set of N drives instead: frames, labels, instances, flow and occlusion. By default, each has 33 frames of
+    512x256, and its own road, traffic, camera, speed and frame rate. The same command resumes it."""
+    maps: Annotated[Path | None, Option("FOLDER")] = None
+    """With --pairs: also render a street for each video or folder of label maps in this folder."""
     seed: Seed = 0
     overwrite: Overwrite = False
 
@@ -72,31 +84,65 @@ class GenerateDrive(Task):
             )
         return self
 
+    def unused(self) -> Unused:
+        """The options of a single drive, or those of a data set."""
+        if self.pairs is None:
+            yield "without `pairs`", ("maps",)
+        else:
+            yield "with `pairs`", ("instances", "overwrite")
+
     def places(self) -> list[durable.Output]:
         """Both maps, the label table and the scene file."""
+        if self.pairs is not None:
+            return []
         maps = [output_place(place, kind="labels") for place in (self.out, self._instances())]
         return [*maps, durable.Output(table_path(self.out)), durable.Output(scene_path(self.out))]
 
     def run(self, claim: durable.Claim) -> dict[str, Any]:
+        """Write one drive, or a data set."""
+        return self._write_maps(claim) if self.pairs is None else self._write_pairs(self.pairs)
+
+    def _drive_fields(self) -> dict[str, Any]:
+        """Return the options that were given as the fields of a `Drive`, which has the same defaults."""
+        from vidgen.streets.planning.pinhole import focal_length_of
+
+        fields = self._given("road", "traffic", "side", "speed", "fps")
+        if self._given("camera_height"):
+            fields["height_m"] = self.camera_height
+        if self.fov is not None:
+            fields["focal_length"] = focal_length_of(self.fov)
+        return fields
+
+    def _given(self, *names: str) -> dict[str, Any]:
+        return self.model_dump(include=set(names), exclude_unset=True, exclude_none=True)
+
+    def _write_pairs(self, num_drives: int) -> dict[str, Any]:
+        """Render the drives that the data set lacks."""
+        from vidgen.data.rendered import files, writing
+        from vidgen.data.rendered.shots import GeneratedShot
+        from vidgen.inference.model import load
+
+        root, street = self.out.expanduser(), load("street", device="cpu")
+        assert street.table is not None
+        given = self._given("seconds", "road", "traffic", "side", "speed", "fov", "camera_height", "size", "fps")
+        options = {"seed": self.seed, "size": _PAIR_SIZE, **given}
+        size = _rows_and_columns(options["size"])
+        choose = partial(GeneratedShot.choose, self.seed, size=size, seconds=given.get("seconds"), fixed=self._drive_fields())
+        generated = {f"drive-{number:04}": choose(number) for number in range(num_drives)}
+        labeled = {} if self.maps is None else writing.labeled_shots(self.maps.expanduser(), street.table, size, self.seed)
+
+        # The folder itself is not claimed, since its finished drives are kept.
+        with durable.claim([root / files.DESCRIPTION], overwrite=True):
+            files.begin(root, options)
+            return {"root": str(self.out), **writing.complete(root, [generated, labeled], street.library, street.table)}
+
+    def _write_maps(self, claim: durable.Claim) -> dict[str, Any]:
         """Write the maps, a frame at a time."""
         from vidgen.data.drives import TABLE, Drive
         from vidgen.data.drives.scene_file import write_scene
-        from vidgen.streets.planning.pinhole import focal_length_of
 
-        width, height = map(int, self.size.split("x"))
         num_frames, rate = max(1, round(self.seconds * self.fps)), Fraction(self.fps).limit_denominator(1001)
-        focal_length = Drive.focal_length if self.fov is None else focal_length_of(self.fov)
-        generated = Drive(
-            self.seed,
-            self.road,
-            self.traffic,
-            self.side,
-            (height, width),
-            self.fps,
-            speed=self.speed,
-            height_m=self.camera_height,
-            focal_length=focal_length,
-        )
+        generated = Drive(self.seed, size=_rows_and_columns(self.size), **self._drive_fields())
         frames = generated.frames(num_frames)
         opened = partial(open_sink, time_base=1 / rate, frame_rate=rate, kind="labels", overwrite=self.overwrite, claim=claim)
         with opened(self.out) as labels, opened(self._instances()) as instances:
@@ -114,6 +160,11 @@ class GenerateDrive(Task):
 
     def to_text(self, result: Mapping[str, Any]) -> str:
         """What was written, and the command that makes a street of it."""
+        if self.pairs is not None:
+            return (
+                f"The data set has {result['frames']} frames. Of its drives, {result['train']} are for training and"
+                f" {result['val']} for validation. To train on it:\nvidgen train {quoted(self.out)} --time-limit 1h"
+            )
         rate = "" if self.out.suffix.lower() == ".mkv" else f" --fps {self.fps:g}"
         return (
             f"Wrote {result['frames']} frames. To make a video of them:\n"

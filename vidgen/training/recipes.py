@@ -12,6 +12,7 @@ from typing import Any
 
 from vidgen import config, file_types
 from vidgen.data.discovery import Found, discover
+from vidgen.data.rendered import files as rendered
 from vidgen.data.sequences import find_sequences, find_table
 from vidgen.errors import InputError
 from vidgen.media import paths
@@ -26,6 +27,7 @@ log = logging.getLogger(__name__)
 OF_LABELS, OF_EDGES, OF_STILLS = "vid2vid/one_clip_lean", "vid2vid/one_clip", "pix2pixhd/stills"
 """The included configurations to choose from."""
 OF_STREETS, OF_RETOUCHING = "vid2vid/street_enhancer", "sims/street"
+OF_RENDERED_DRIVES = "vid2vid/street_gan"
 _STREET_CANVASES = 96
 _STREET_STILL_EPOCHS = 2000
 """Single frames teach a look at half the cost, and the included generator knows motion already."""
@@ -43,6 +45,8 @@ MIN_FRAMES = 6
 
 _CROP_PIXELS, _MOST_PIXELS = 256 * 144, 480 * 272
 _SIDES = range(96, 801, 16)
+_TWO_SCALE_STEP = 32
+"""The sides of a compact generator with two scales are multiples of this."""
 _ROUNDING = 0.05
 """Change of the aspect that comes from rounding the sides."""
 _MANY_CLIPS = 4
@@ -154,6 +158,8 @@ def choose(where: str | Path, *, streets: bool = True) -> Recipe:
     """
     path = Path(paths.expanded(where))
     path = path if path.name not in ("", "..") else Path(os.path.abspath(path))
+    if rendered.options_of(path) is not None:
+        return _for_rendered_drives(path)
     found = discover(path)
     data, sequences = found.data, found.sequences
     sources = [sequence.target for sequence in sequences]
@@ -196,6 +202,16 @@ def choose(where: str | Path, *, streets: bool = True) -> Recipe:
     material = f"{paths.display(path)}: {frames}; the model reads {reads} ({configuration})"
     motion = ("its videos get their motion from the geometry of their label maps",) if configuration == OF_STREETS else ()
     return Recipe(_name_of(path), configuration, values, material, (*found.notes, *motion))
+
+
+def _for_rendered_drives(root: Path) -> Recipe:
+    """Choose the configuration for a data set of the street renderer, whose flow and occlusion are known."""
+    plain = Recipe(_name_of(root), OF_RENDERED_DRIVES, {"data.root": str(root)})
+    drives = find_sequences(plain.settings().data)
+    height, width = (max(2 * _TWO_SCALE_STEP, side - side % _TWO_SCALE_STEP) for side in drives[0].target.size)
+    frames = f"{sum(drive.num_frames for drive in drives)} rendered frames with their true flow"
+    material = f"{paths.display(root)}: {frames}; the model reads their label maps ({OF_RENDERED_DRIVES})"
+    return replace(plain, values={**plain.values, "data.width": width, "data.height": height}, material=material)
 
 
 def for_shots(root: Path, look: str) -> Recipe:

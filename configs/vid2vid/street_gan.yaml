@@ -1,0 +1,73 @@
+# vidgen train configs/vid2vid/street_gan.yaml --set data.root=data/drives -o runs/street_gan
+# vid2vid with all its parts, on the rendered streets of `vidgen data drive --pairs`: first at 256x128, then at 512x256.
+model:
+  kind: vid2vid
+  num_input_frames: 2
+  generator:
+    size: medium
+    ego_motion: true
+    num_scales: 2
+    max_generated: 0.3
+    foreground_labels: [8, 9, 10, 14, 15, 16, 17, 18]  # vehicles and people
+  # The image discriminator works on pretrained features, and the temporal one on warp errors. They replace the published ones.
+  discriminators: {patch: false, num_temporal_scales: 0}
+  features:
+    likeness_weight: 10
+    texture_weight: 2
+    detail_weight: 3
+    gan_weight: 1
+    head_strides: [4, 8, 16]
+    crop: [128, 256]
+    learning_rate_scale: 0.5
+  losses:
+    perceptual_weight: 0
+    gan_weight: 0
+    feature_matching_weight: 0
+    l1_weight: 4
+    unseen_share: 0.3
+    flow_weight: 1
+    flow_warp_weight: 0
+    warp_weight: 10
+    warp_error_gan_weight: 0.1
+  past: {from_nothing: 0.6, dropout: 0.05, teacher_forcing: true}
+  schedules:
+    # 256x128: single frames, then clips on the model's own past. A step makes one update for each frame of its clips.
+    - epochs: 820
+      decay_epochs: 40
+      frame_only_epochs: 800
+      warmup_epochs: 3
+      final_rate_share: 0.05
+      adversarial_from_epoch: 15
+      adversarial_ramp_epochs: 15
+      learning_rate: 1.5e-3
+      clip_frames: 16
+      max_clip_frames: 16
+      grow_every_epochs: 10000
+    # 512x256: only the fine scale learns.
+    - epochs: 30
+      decay_epochs: 40
+      finest_only_epochs: 70
+      final_rate_share: 0.05
+      learning_rate: 1.0e-3
+      clip_frames: 8
+      max_clip_frames: 8
+      grow_every_epochs: 10000
+data:
+  root: data/drives
+  target: train/images
+  flow: train/flow
+  occlusion: train/occlusion
+  condition:
+    labels: {folder: train/labels, table: labels.table.json}
+    instances: train/instances
+  validation: {target: val/images, labels: val/labels, instances: val/instances}
+  augment: {label_errors: 0.75}
+train:
+  optimizer: muon
+  steps_per_epoch: 10
+  batch_size: 4
+  micro_batch_size: 4
+  ema_decay: 0.998
+  max_grad_norm: 50
+  sample_every_steps: 500
+  checkpoint_every_steps: 25

@@ -1,0 +1,105 @@
+"""`vidgen data drive --pairs`: a rendered data set that training reads as it is."""
+
+import shutil
+from pathlib import Path
+
+import numpy as np
+import pytest
+
+import vidgen
+from flow.files import read_flow
+from vidgen import cli
+from vidgen.commands.drive import drive
+from vidgen.data.rendered import files
+from vidgen.data.rendered.pairs import Hood, Pair
+from vidgen.data.rendered.shots import GeneratedShot
+from vidgen.errors import OutputError
+from vidgen.imaging.motion import warp
+from vidgen.media import images
+
+OPTIONS = {"pairs": 2, "size": "128x64", "seconds": 0.4, "fps": 10, "road": "town", "speed": 8}
+
+
+@pytest.fixture(scope="module")
+def root(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("rendered") / "drives"
+    assert cli.main(["data", "drive", "-o", str(folder), *(f"--{name}={value}" for name, value in OPTIONS.items())]) == 0
+    return folder
+
+
+def contents(folder):
+    return {file.relative_to(folder): file.read_bytes() for file in folder.rglob("*.png")}
+
+
+def test_drives_vary_in_all_that_is_not_fixed():
+    drives = [GeneratedShot.choose(0, number, (64, 128), None, {"side": "left"}).drive for number in range(60)]
+    for field in ("road", "traffic", "fps", "speed", "height_m", "pitch", "focal_length"):
+        assert len({getattr(one, field) for one in drives}) >= 3, field
+    assert {one.side for one in drives} == {"left"}
+    assert all(one.speed is None for one in drives if one.road == "junctions")
+
+
+def test_a_hood_stands_still_and_hides_the_road():
+    size = (40, 80)
+    ones = np.ones(size, np.uint8)
+    reversing = Pair(np.zeros((*size, 3), np.uint8), ones, ones, np.full((*size, 2), (0, 2), np.float32), ones == 0)
+    pair = Hood(9, size, np.random.default_rng(0)).lay_over(reversing)
+    edge = (pair.labels[:, 40] == 9).argmax()
+    assert not pair.flow[edge:, 40].any()
+    assert np.flatnonzero(pair.is_occluded[:, 40]).tolist() == [edge - 2, edge - 1]
+
+
+def test_a_folder_with_other_files_or_options_is_left_alone(tmp_path):
+    (tmp_path / "notes.txt").write_text("mine")
+    with pytest.raises(OutputError, match="has other files"):
+        files.begin(tmp_path, {"seed": 0})
+    (tmp_path / "notes.txt").unlink()
+    files.begin(tmp_path, {"seed": 0})
+    with pytest.raises(OutputError, match="made with `seed` 0"):
+        files.begin(tmp_path, {"seed": 1})
+    with pytest.raises(OutputError, match="made without `road`"):
+        files.begin(tmp_path, {"seed": 0, "road": "town"})
+
+
+def test_a_stored_description_is_read():
+    assert files.options_of(Path(__file__).parents[1] / "fixtures/rendered") == {"seed": 0, "size": "512x256"}
+
+
+@pytest.mark.long
+def test_only_the_options_that_were_typed_are_fixed(root):
+    assert files.options_of(root).keys() == {"seed", *OPTIONS} - {"pairs"}
+
+
+@pytest.mark.long
+def test_the_flow_explains_a_frame_except_where_it_is_occluded(root):
+    before, now = (images.read_image(root / f"train/images/drive-0000/0000{number}.png").astype(np.float32) for number in (1, 2))
+    flow = read_flow(root / "train/flow/drive-0000/00002.png")[0].permute(1, 2, 0).contiguous().numpy()
+    is_occluded = images.read_labels(root / "train/occlusion/drive-0000/00002.png") > 0
+    error = np.abs(warp(before, flow) - now)
+    assert error[~is_occluded].mean() < 0.6 * np.abs(before - now)[~is_occluded].mean()
+    assert error[is_occluded].mean() > 2 * error[~is_occluded].mean()
+
+
+@pytest.mark.long
+def test_an_interrupted_data_set_is_completed_and_can_gain_real_maps(root, tmp_path):
+    copy = shutil.copytree(root, tmp_path / "drives")
+    shutil.rmtree(copy / "val/flow/drive-0001")
+    kept = copy / "train/images/drive-0000/00000.png"
+    written_at = kept.stat().st_mtime_ns
+    maps = shutil.copytree(root / "val/labels", tmp_path / "labels")
+    shutil.copy(root / files.TABLE_FILE, tmp_path)
+    assert drive(copy, maps=maps, **OPTIONS) == {"root": str(copy), "train": 2, "val": 1, "frames": 12}
+    assert contents(copy / "val") == contents(root / "val")
+    assert kept.stat().st_mtime_ns == written_at
+    given, drawn = (images.read_labels(path / "00001.png") for path in (maps / "drive-0001", copy / "train/labels/maps-drive-0001"))
+    assert (given == drawn).mean() > 0.8
+
+
+@pytest.mark.long
+def test_train_reads_it_as_it_is_through_both_scales(root, tmp_path):
+    short = "{epochs: 1, decay_epochs: 0, clip_frames: 3, finest_only_epochs: 1}"
+    sets = [f"model.schedules=[{short}, {short}]", "train.steps_per_epoch=1", "train.batch_size=1", "train.micro_batch_size=1"]
+    assert cli.main(["train", str(root), "-o", str(tmp_path / "run"), "--steps=2", *(f"--set={one}" for one in sets)]) == 0
+    model = vidgen.load(tmp_path / "run")
+    assert model.translator.num_active_scales == 2
+    assert np.shape(list(model.translate(root / "val/labels/drive-0001", table=model.table))) == (4, 64, 128, 3)

@@ -19,6 +19,7 @@ import numpy as np
 from vidgen.errors import VidgenError
 from vidgen.inference.street import snapshots
 from vidgen.streets.planning.plan import Plan, Shape
+from vidgen.streets.planning.planner import Planner
 from vidgen.system import cpus, heap, platforms
 from vidgen.system.answers import open_answers, skip_to_answers
 
@@ -33,7 +34,7 @@ class PlannerProcess:
         shapes: those of the planner. Its plans refer to these very objects.
     """
 
-    def __init__(self, planner: PlannerLike, shapes: tuple[Shape, ...]) -> None:
+    def __init__(self, planner: Planner | PlannerLike, shapes: tuple[Shape, ...]) -> None:
         self._shapes = shapes
         # It imports what this process would. Ctrl-C does not reach it: it ends with its input, so also after a kill.
         program = f"import sys; sys.path[:] = sys.argv[1:]; import {type(planner).__module__}, {__name__} as own; own.serve()"

@@ -167,26 +167,23 @@ class Traffic:
         return self._lacks_instances and track.observations[0].viewpoint.number == self._latest > 0
 
     def _is_due(self, track: VehicleTrack, now: Viewpoint) -> bool:
-        """Tell whether a track needs a pose: it is a vehicle, and it is present or will be seen again."""
-        shown, will_be_seen = self._tracks[track], track.last.viewpoint.number >= now.number
-        if shown is None:
-            return will_be_seen and self._is_confirmed(track, now)
-        return will_be_seen or shown.is_present
+        """Tell whether a track needs a pose. One that has left must be confirmed again, or it would blink."""
+        shown = self._tracks[track]
+        return (shown is not None and shown.is_present) or self._is_confirmed(track, now)
 
     def _is_confirmed(self, track: VehicleTrack, now: Viewpoint) -> bool:
-        """Tell whether a track is a vehicle. If the look-ahead is too short to tell, one that is seen up to its end counts."""
-        numbers = np.array([one.viewpoint.number for one in track.observations])
-        if self._is_tentative(track):
+        """Tell whether the labels show a vehicle from now on: for long enough, or until the frame or the look-ahead ends."""
+        numbers = [one.viewpoint.number for one in track.observations if one.viewpoint.number >= now.number]
+        if not numbers or self._is_tentative(track):
             return False
+        is_known = len(track.observations) >= MIN_OBSERVATIONS or now.number == 0
+        if is_known and _has_instances(track):
+            return True
         steps = np.diff(numbers)
         is_unbroken = steps <= frames_in(MAX_INTERVAL_S, now.interval_s)
-        ends_out_of_sight = numbers[-1] == self._latest or (track.last.tangents.is_cut and len(numbers) >= MIN_OBSERVATIONS)
-        if numbers[0] <= now.number and ends_out_of_sight and is_unbroken.all():
+        ends_out_of_sight = numbers[-1] == self._latest or (is_known and track.last.tangents.is_cut)
+        if numbers[0] == now.number and ends_out_of_sight and is_unbroken.all():
             return True
-        if _has_instances(track) and len(numbers) >= MIN_OBSERVATIONS:
-            return True
-        if numbers[0] == 0 and (is_unbroken[: MIN_OBSERVATIONS - 1].sum() == MIN_OBSERVATIONS - 1 or track.last.tangents.is_cut):
-            return True  # most of its time may lie before the shot
         return bool(steps[is_unbroken].sum() >= frames_to_confirm(now.interval_s))
 
     def _settle(self, track: VehicleTrack) -> _Shown:

@@ -63,11 +63,11 @@ def procedural_drives(seed: int) -> Iterator[KnownDrive]:
         for before, now in itertools.pairwise(replace(drive, seed=seed + number).frames(NUM_FRAMES + 1, FIRST_FRAME - 1)):
             headings = {identity: one.pose.heading - now.camera.heading for identity, one in now.objects.items()}
             labels = np.where(is_paint[now.labels], np.uint8(road), now.labels)
-            truths.append(Truth(labels, now.instances, _flow_between(before, now), now.depth_m, headings))
+            truths.append(Truth(labels, now.instances, flow_between(before, now), now.depth_m, headings))
         yield KnownDrive(TABLE.names, drive.fps, truths)
 
 
-def _flow_between(before: DriveFrame, now: DriveFrame) -> np.ndarray:
+def flow_between(before: DriveFrame, now: DriveFrame) -> np.ndarray:
     """Return that of everything that stands still."""
     positions = grid(*now.labels.shape)
     from_world = before.pinhole.matrix @ rotation_by(before.camera.heading).T

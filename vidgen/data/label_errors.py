@@ -70,7 +70,8 @@ class LabelErrors:
         """Give a part of one class the label of a relative or of a neighbor."""
         height, width = labels.shape
         center = self._random.integers((width, height))
-        radii = width * np.exp(self._random.uniform(*np.log(_PATCH_RADII), 2))
+        smallest, largest = np.log(_PATCH_RADII)
+        radii = width * np.exp(self._random.uniform(smallest, largest, 2))
         inside = _ellipse(labels.shape, center, radii)
         label = labels[center[1], center[0]]
         neighbors = np.setdiff1d(labels[inside], label)

@@ -481,7 +481,7 @@ class Report(_Part):
             return "\n".join([*lines, *notes])
         doubt = f"but it is not steady: {self.list_findings()}" if self.findings else "nothing speaks against it"
         verdict = [f"not ranked: {reason}" for reason in self.reasons] or [f"may be ranked: {doubt}"]
-        return "\n".join([*lines, *verdict, *notes])
+        return "\n".join([*lines, "", *verdict, *notes])
 
     def enforce(self, *, strict: bool = False) -> None:
         """Raise an error if a condition of `fail_if` or `fail_on_findings` holds.

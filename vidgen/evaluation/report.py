@@ -473,10 +473,12 @@ class Report(_Part):
             lines += ["", "ranking, best first", *aligned([(key, ", ".join(names)) for key, names in self.ranking.order.items()])]
             lines += [f"left out: {name}: {'; '.join(reasons)}" for name, reasons in self.ranking.left_out.items()]
         cuts = [f"cuts before frames {', '.join(map(str, self.cuts))}"] if self.cuts else []
-        lines += [*cuts, "", *self.method()]
+        lines += cuts
+        if method := self.method():
+            lines += ["", *method]
         notes = [f"note: {remark}" for remark in self.verdict.remarks]
         if not with_verdict:
-            return "\n".join(lines).rstrip()
+            return "\n".join(lines)
         if self.provenance.protocol is not None and "warp_error@1" not in self.metrics:  # the verdict is about that score
             return "\n".join([*lines, *notes])
         doubt = f"but it is not steady: {self.list_findings()}" if self.findings else "nothing speaks against it"

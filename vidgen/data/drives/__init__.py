@@ -13,12 +13,12 @@ import math
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 
-import cv2
 import numpy as np
 
 from vidgen.data.drives.road_users import DENSITIES, RoadUser, RoadUsers
 from vidgen.data.drives.roads import BLOCK_M, LAYOUTS, Route
 from vidgen.data.drives.solids import TABLE, Solid, join, render
+from vidgen.data.label_errors import trembling
 from vidgen.errors import InputError
 from vidgen.streets.coordinates import scaling
 from vidgen.streets.planning.pinhole import Pinhole, Pose, rotation_by
@@ -56,14 +56,7 @@ class DriveFrame:
 
     def trembling(self, deviation_px: float, random: np.random.Generator) -> DriveFrame:
         """Displace the outlines of labels and instances at random, as a segmenter does."""
-        height, width = self.labels.shape
-        shifts_px = random.normal(0, deviation_px, (1 + height // _TREMBLE_CELL_PX, 1 + width // _TREMBLE_CELL_PX, 2))
-        across_px, down_px = cv2.split(cv2.resize(shifts_px.astype(np.float32), (width, height)))
-        rows, columns = np.indices((height, width), np.float32)
-        labels, instances = (
-            cv2.remap(values, columns + across_px, rows + down_px, cv2.INTER_NEAREST, borderMode=cv2.BORDER_REPLICATE)
-            for values in (self.labels, self.instances)
-        )
+        labels, instances = trembling([self.labels, self.instances], deviation_px, _TREMBLE_CELL_PX, random)
         return replace(self, labels=labels, instances=instances)
 
 

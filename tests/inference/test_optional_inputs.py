@@ -1,10 +1,13 @@
 """A graph runs with and without its optional input, at any size."""
 
+import functools
+
 import numpy as np
 import pytest
 
 from vidgen.inference.backends.graphs import MAKERS, engine_version
-from vidgen.inference.optional_inputs import with_default
+from vidgen.inference.optional_inputs import add_default
+from vidgen.system.telemetry import import_openvino
 
 onnx = pytest.importorskip("onnx")
 onnxruntime = pytest.importorskip("onnxruntime")
@@ -13,13 +16,32 @@ GRAPH = """<ir_version: 9, opset_import: ["": 20]>
 step (int64[1,H,W] labels, float[1,3,H,W] surfaces) => (float[1,3,H,W] frame) { frame = Exp(surfaces) }"""
 
 
-def test_the_input_is_zero_unless_it_is_given(tmp_path):
-    file = tmp_path / "graph.onnx"
-    onnx.save(onnx.parser.parse_model(GRAPH), file)
-    file.write_bytes(with_default(file))
-    labels, surfaces = np.zeros((1, 4, 6), np.int64), np.ones((1, 3, 4, 6), np.float32)
-    assert np.array_equal(onnxruntime.InferenceSession(file).run(None, {"labels": labels})[0], np.exp(0 * surfaces))
-    for name in filter(engine_version, MAKERS):
-        engine = MAKERS[name](file, "fp32", 1, None)
-        assert len(engine.inputs) == 2
-        assert np.allclose(engine.run({"labels": labels, "surfaces": surfaces})["frame"], np.e)
+LABELS, SURFACES = np.zeros((1, 4, 6), np.int64), np.ones((1, 3, 4, 6), np.float32)
+
+
+@pytest.fixture
+def file(tmp_path):
+    path = tmp_path / "graph.onnx"
+    onnx.save(onnx.parser.parse_model(GRAPH), path)
+    add_default(path)
+    return path
+
+
+@pytest.mark.parametrize("name", MAKERS)
+def test_a_users_program_may_give_the_input_or_leave_it_out(file, name):
+    if not engine_version(name):
+        pytest.skip(f"{name} is not installed")
+    if name == "openvino":
+        run = import_openvino().Core().compile_model(file, "CPU", {"INFERENCE_PRECISION_HINT": "f32"})
+    else:
+        run = functools.partial(onnxruntime.InferenceSession(file).run, None)
+    np.testing.assert_allclose(run({"labels": LABELS})[0], np.exp(0 * SURFACES), rtol=1e-5)
+    np.testing.assert_allclose(run({"labels": LABELS, "surfaces": SURFACES})[0], np.exp(SURFACES), rtol=1e-5)
+    assert len(MAKERS[name](file, "fp32", 1, None).inputs) == 2
+
+
+def test_without_the_default_its_shapes_can_be_inferred(file):
+    model = onnx.load(file)
+    onnx.checker.check_model(model)
+    model.graph.ClearField("sparse_initializer")
+    onnx.checker.check_model(model, full_check=True)

@@ -35,7 +35,7 @@ from vidgen.inference.graph import (
     probe_inputs,
     with_time,
 )
-from vidgen.inference.optional_inputs import OPTIONAL, with_default
+from vidgen.inference.optional_inputs import OPTIONAL, add_default
 from vidgen.inference.quantization import quantize
 from vidgen.networks import noise
 from vidgen.system.telemetry import import_openvino
@@ -210,10 +210,11 @@ def export(
             program.save(str(draft))
             if precision == "int8":
                 card = quantize(draft, real)
+            if any(port.name == OPTIONAL for port in card.inputs):
+                add_default(draft)
             if form == "openvino":
                 return _write_openvino(draft, card, path)
-            has_optional = any(port.name == OPTIONAL for port in card.inputs)
-            durable.write_bytes(path, with_default(draft) if has_optional else draft.read_bytes())
+            durable.write_bytes(path, draft.read_bytes())
             return Exported(card, {"graph": path})
 
 

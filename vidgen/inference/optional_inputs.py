@@ -1,6 +1,8 @@
-"""Makes inputs of an ONNX graph optional, so that programs which do not know them keep working.
+"""Makes an input of an ONNX graph optional, so that programs which do not know it keep working.
 
-In ONNX, an input that has an initializer may be left out. The default is one pixel of zeros, which the graph expands to the frame.
+The graph pads the input with zeros to the size of the frame. If a program leaves it out, ONNX Runtime takes its initializer, which
+is one pixel of zeros, and OpenVINO takes an empty tensor. The initializer is sparse, since OpenVINO ignores that kind. It would
+turn an input with a dense one into a constant, which no program could feed.
 """
 
 from __future__ import annotations
@@ -9,39 +11,39 @@ from pathlib import Path
 
 import numpy as np
 
+from vidgen import durable
+
 OPTIONAL = "surfaces"
-_SIZE, _EXPANDED = f"{OPTIONAL}_size", f"{OPTIONAL}_expanded"
 _SIZED_LIKE = "labels"
 
 
-def with_default(path: Path) -> bytes:
-    """Return the content of a graph in which `OPTIONAL` is zero unless it is given."""
+def add_default(path: Path) -> None:
+    """Change the graph in a file so that `OPTIONAL` is zero unless it is given."""
     import onnx
+    from onnx.helper import make_node, make_sparse_tensor
+    from onnx.numpy_helper import from_array
 
     model = onnx.load(path)
     graph = model.graph
     port = next(port for port in graph.input if port.name == OPTIONAL)
     _, channels, height, width = port.type.tensor_type.shape.dim
     height.dim_param, width.dim_param = f"{OPTIONAL}_height", f"{OPTIONAL}_width"
-    graph.initializer.append(onnx.numpy_helper.from_array(np.zeros((1, channels.dim_value, 1, 1), np.float32), OPTIONAL))
+    values, indices = from_array(np.zeros(1, np.float32), OPTIONAL), from_array(np.zeros(1, np.int64))
+    graph.sparse_initializer.append(make_sparse_tensor(values, indices, (1, channels.dim_value, 1, 1)))
 
+    wanted, given, missing, zeros, pads, padded = (
+        f"{OPTIONAL}_{name}" for name in ("wanted", "given", "missing", "zeros", "pads", "padded")
+    )
     for node in graph.node:
-        node.input[:] = [_EXPANDED if name == OPTIONAL else name for name in node.input]
-    graph.node.insert(0, onnx.helper.make_node("Shape", [_SIZED_LIKE], [_SIZE]))
-    graph.node.insert(1, onnx.helper.make_node("Expand", [OPTIONAL, _SIZE], [_EXPANDED]))
-    return model.SerializeToString()
-
-
-def has_default(path: Path) -> bool:
-    """Tell whether a file is a result of `with_default`."""
-    return _EXPANDED.encode() in path.read_bytes()
-
-
-def without_default(path: Path) -> bytes:
-    """Return the content of a graph that requires `OPTIONAL`. OpenVINO would take its default for a constant."""
-    import onnx
-
-    model = onnx.load(path)
-    for default in [tensor for tensor in model.graph.initializer if tensor.name == OPTIONAL]:
-        model.graph.initializer.remove(default)
-    return model.SerializeToString()
+        node.input[:] = [padded if name == OPTIONAL else name for name in node.input]
+    padding = [
+        make_node("Shape", [_SIZED_LIKE], [wanted], start=-2),
+        make_node("Shape", [OPTIONAL], [given], start=-2),
+        make_node("Sub", [wanted, given], [missing]),
+        make_node("Constant", [], [zeros], value_ints=[0] * 6),  # before all four axes, and after the first two
+        make_node("Concat", [zeros, missing], [pads], axis=0),
+        make_node("Pad", [OPTIONAL, pads], [padded]),
+    ]
+    for index, node in enumerate(padding):
+        graph.node.insert(index, node)
+    durable.write_bytes(path, model.SerializeToString())

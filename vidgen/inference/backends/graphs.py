@@ -14,7 +14,6 @@ import numpy as np
 
 from vidgen.errors import CheckpointError, ConfigError, InputError, MissingExtraError, install_hint
 from vidgen.inference.graph import STATE_PREFIX, GraphCard, draw_noise, read_card
-from vidgen.inference.optional_inputs import has_default, without_default
 from vidgen.system import cpus
 from vidgen.system.telemetry import import_openvino
 
@@ -83,9 +82,7 @@ class OpenVino:
         if cache is not None:
             settings["CACHE_DIR"] = str(cache)
         try:
-            compiled = core.compile_model(
-                core.read_model(without_default(path)) if has_default(path) else str(path), "CPU", settings
-            )
+            compiled = core.compile_model(str(path), "CPU", settings)
         except RuntimeError as error:
             raise CheckpointError(f"{path}: OpenVINO cannot load it ({_first_line(error)})") from error
         self.inputs = [

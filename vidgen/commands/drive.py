@@ -72,6 +72,8 @@ class GenerateDrive(Task):
     512x256, and its own road, traffic, camera, speed and frame rate. The same command resumes it."""
     maps: Annotated[Path | None, Option("FOLDER")] = None
     """With --pairs: also render a street for each video or folder of label maps in this folder."""
+    plain_facades: bool = False
+    """With --pairs: give all houses one of three similar facades, which a small network learns sooner."""
     seed: Seed = 0
     overwrite: Overwrite = False
 
@@ -87,7 +89,7 @@ class GenerateDrive(Task):
     def unused(self) -> Unused:
         """The options of a single drive, or those of a data set."""
         if self.pairs is None:
-            yield "without `pairs`", ("maps",)
+            yield "without `pairs`", ("maps", "plain_facades")
         else:
             yield "with `pairs`", ("instances", "overwrite")
 
@@ -119,13 +121,15 @@ class GenerateDrive(Task):
     def _write_pairs(self, num_drives: int) -> dict[str, Any]:
         """Render the drives that the data set lacks."""
         from vidgen.data.rendered import files, writing
+        from vidgen.data.rendered.facades import with_plain_facades
         from vidgen.data.rendered.shots import GeneratedShot
         from vidgen.inference.model import load
 
         root, street = self.out.expanduser(), load("street", device="cpu")
         assert street.table is not None
         given = self._given("seconds", "road", "traffic", "side", "speed", "fov", "camera_height", "size", "fps")
-        options = {"seed": self.seed, "size": _PAIR_SIZE, **given}
+        options = {"seed": self.seed, "size": _PAIR_SIZE, "plain_facades": self.plain_facades, **given}
+        library = with_plain_facades(street.library) if self.plain_facades else street.library
         size = _rows_and_columns(options["size"])
         choose = partial(GeneratedShot.choose, self.seed, size=size, seconds=given.get("seconds"), fixed=self._drive_fields())
         generated = {f"drive-{number:04}": choose(number) for number in range(num_drives)}
@@ -134,7 +138,7 @@ class GenerateDrive(Task):
         # The folder itself is not claimed, since its finished drives are kept.
         with durable.claim([root / files.DESCRIPTION], overwrite=True):
             files.begin(root, options)
-            return {"root": str(self.out), **writing.complete(root, [generated, labeled], street.library, street.table)}
+            return {"root": str(self.out), **writing.complete(root, [generated, labeled], library, street.table)}
 
     def _write_maps(self, claim: durable.Claim) -> dict[str, Any]:
         """Write the maps, a frame at a time."""

@@ -67,12 +67,12 @@ class GenerateDrive(Task):
     """Frame size."""
     fps: Annotated[float, Field(ge=1, le=120)] = 25.0
     """Frame rate."""
-    pairs: Annotated[int | None, Field(ge=2, le=_MAX_DRIVES), Option("N")] = None
+    pairs: Annotated[int | None, Field(ge=2, le=_MAX_DRIVES), Option("N", several="never")] = None
     """Render a training set of N drives instead: frames, labels, instances, flow and occlusion. By default, each has 33 frames of
     512x256, and its own road, traffic, camera, speed and frame rate. The same command resumes it."""
-    maps: Annotated[Path | None, Option("FOLDER")] = None
+    maps: Annotated[Path | None, Option("FOLDER", several="never")] = None
     """With --pairs: also render a street for each video or folder of label maps in this folder."""
-    plain_facades: bool = False
+    plain_facades: Annotated[bool, Option(several="never")] = False
     """With --pairs: give all houses one of three similar facades, which a small network learns sooner."""
     seed: Seed = 0
     overwrite: Overwrite = False

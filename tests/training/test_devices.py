@@ -31,8 +31,10 @@ CONTINUED = [*INSTANCES, "--first-frame", "images/street/000.png"]  # untrained 
 STYLED = [*IMAGES, "--style", "images/street/000.png"]
 SKETCHES = ["sketches/street", "--class", "street"]
 CROPS = ["data.crop_width=32", "data.crop_height=32"]
-STREET = ["data.condition.labels={table: cityscapes}"]
+TABLE = "data.condition.labels={table: street}"
+STREET = [TABLE, "model.generator.foreground_labels=[7]"]
 PUBLISHED = [
+    TABLE,
     "data.condition.instances=labels",
     "model.generator.base_channels=8",
     "model.generator.num_blocks=2",
@@ -43,14 +45,17 @@ PUBLISHED = [
 SKETCHY = ["data.target=images", "data.exclude=[]", "data.sources={sketches: {sketches: sketches}}"]
 SHORT = "epochs: 1, decay_epochs: 0, clip_frames: 3, max_clip_frames: 3, window_frames: 2, max_window_frames: 2"
 SCALES = ["model.generator.num_scales=2", f"model.schedules=[{{{SHORT}}}, {{{SHORT}, finest_only_epochs: 1}}]"]
+UNRENDERED = ["data.target=images", "data.condition.labels.folder=labels", "data.condition.instances=labels"]
+UNRENDERED += ["data.flow=null", "data.occlusion=null", "data.validation=null"]
 NARROW = ["model.generator.base_channels=4", "model.generator.mid_channels=64", "data.width=256", "data.height=256"]
 RECIPES = {
     "vid2vid/camvid_lean": ([*STREET, *CROPS, "data.frames=0:12", "data.held_out=12:14"], LABELS),
     "vid2vid/camvid_full": ([*STREET, *CROPS], LABELS),
-    "vid2vid/street_2k": ([*PUBLISHED, *SCALES, "model.discriminators.num_scales=2"], CONTINUED),
+    "vid2vid/street_2k": ([*PUBLISHED, *STREET, *SCALES, "model.discriminators.num_scales=2"], CONTINUED),
+    "vid2vid/street_gan": ([*STREET, *SCALES, *UNRENDERED, "model.generator.size=small"], LABELS),
     "vid2vid/street_canvas": (
         [
-            "data.condition.labels={table: cityscapes}",
+            *STREET,
             "data.condition.canvas.num_photos=2",
             "data.width=64",
             "data.height=64",
@@ -71,7 +76,7 @@ RECIPES = {
     ),
     "sims/street": (["data.condition.labels={table: street}", "data.condition.canvas.num_pairs=2", *CROPS], LABELS),
     "pix2pixhd/street_2048": (PUBLISHED, INSTANCES),
-    "pix2pixhd/cityscapes_small": (["data.condition.instances=labels"], INSTANCES),
+    "pix2pixhd/cityscapes_small": ([TABLE, "data.condition.instances=labels"], INSTANCES),
     "pix2pix/camvid_edges_small": ([], IMAGES),
     "pix2pix/camvid_edges_small_published": (["data.frames=0:12", "data.held_out=12:14"], IMAGES),
     "cut/unpaired": (

@@ -1,7 +1,7 @@
 # `make demo` and `make test` set everything up by themselves; `make demo TORCH=cpu` does so without the CUDA libraries.
 # Without make: sh tools/bootstrap && .venv/bin/vidgen demo --overwrite
 .DEFAULT_GOAL := help
-.PHONY: help demo test test-long test-promises test-slow test-browser test-gpu test-pyav test-lowest fuzz mutants kill lint docs bench export-table clean
+.PHONY: help demo test test-long test-promises test-slow test-browser test-gpu test-pyav test-lowest fuzz mutants kill lint lint-here lint-windows docs bench export-table clean
 export TORCH
 # Rewriting the assertions of all tests takes each process 20 seconds, unless pytest may keep the result.
 test test-long test-promises test-slow test-browser test-gpu: export PYTHONDONTWRITEBYTECODE =
@@ -49,10 +49,14 @@ mutants: .venv/.ready ## change lines one by one, and see whether a test notices
 kill: .venv/.ready ## end trainings, translations and evaluations at random moments, RUNS=100 times
 	.venv/bin/python tools/kill.py --runs $(or $(RUNS),100)
 
-lint: .venv/.ready ## check style and types
+lint: lint-here lint-windows ## check style and types
+
+lint-here: .venv/.ready
 	.venv/bin/ruff check .
 	.venv/bin/ruff format --check .
 	.venv/bin/mypy
+
+lint-windows: .venv/.ready
 	.venv/bin/mypy --platform win32 --cache-dir .mypy_cache/win32
 
 docs: .venv/.ready ## build the documentation in site/

@@ -99,6 +99,15 @@ def test_every_window_of_every_clip_has_random_numbers_of_its_own_that_the_seed_
     assert not set(drawn(6)) & set(first)
 
 
+@pytest.mark.parametrize(("accumulate", "num_updates"), [(True, 2), (False, 4)])
+def test_micro_batches_make_updates_together_or_in_turns(accumulate, num_updates):
+    translator = Numbers()
+    trainer = _trainer(translator, num_steps=1, accumulate=accumulate, ema_decay=0.5)
+    trainer.run(lambda step: [_group(0, -100.0), _group(1, -100.0)], Records())
+    assert translator.generator.value.item() == pytest.approx(1 - 0.1 * num_updates, abs=1e-3)
+    assert trainer.ema.n_averaged == num_updates
+
+
 def test_the_average_is_there_where_one_is_asked_for_and_comes_back_as_it_was() -> None:
     assert _trainer(Numbers()).ema_tensors() is None
     trainer = _trainer(Numbers(), ema_decay=0.5)

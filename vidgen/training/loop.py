@@ -7,6 +7,7 @@ and step. So a run that was killed and resumed from any checkpoint is the same r
 from __future__ import annotations
 
 import hashlib
+import itertools
 import math
 import time
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
@@ -22,7 +23,7 @@ from vidgen.errors import CheckpointError, ConfigError, TrainingError, is_out_of
 from vidgen.networks.optimizers import uncompiled
 from vidgen.runtime import Runtime
 from vidgen.training import parallel
-from vidgen.training.muon import Muon
+from vidgen.training.muon import MOMENTUM, Muon
 from vidgen.translators.base import Networks, Translator
 from vidgen.types import Batch, Losses, OptimizerName, Output, Phase, Stage, Step
 from vidgen.weights import checkpoints
@@ -51,6 +52,8 @@ class LoopSettings:
     max_nonfinite_steps: int
     max_steps: int | None
     optimizer: OptimizerName = "adam"
+    muon_momentum: float = MOMENTUM
+    accumulate: bool = True
 
 
 @dataclass(frozen=True)
@@ -147,7 +150,7 @@ class Trainer:
                 optimizers[phase.name] = self.optimizers[phase.name]
             else:
                 kind = self.settings.optimizer if phase.name == "generator" else "adam"
-                optimizers[phase.name] = _optimizer(phase, stage.learning_rate, kind)
+                optimizers[phase.name] = _optimizer(phase, stage.learning_rate, kind, self.settings.muon_momentum)
             self._learning[phase.name] = learning
         self.optimizers = optimizers
         learners = {parameter for phase in self._phases for parameter in phase.parameters()}
@@ -215,10 +218,13 @@ class Trainer:
         totals: dict[str, list[Tensor]] = {}
         accuracies: dict[str, list[Tensor]] = {}
         skipped = 0
-        for window in range(len(windows[0])):
+        num_together = len(moved) if self.settings.accumulate else 1
+        updates = list(itertools.product(range(len(windows[0])), range(0, len(moved), num_together)))
+        for number, (window, first) in enumerate(updates, start=1):
             leads = True  # whether the first phase, which the average follows, learns from this window
-            for group, (indices, _) in enumerate(moved):
-                last = group == len(moved) - 1
+            for group in range(first, first + num_together):
+                indices, _ = moved[group]
+                last = group == first + num_together - 1
                 torch.manual_seed(seed_of(self.settings.seed, self.progress.step, window, indices.start))
                 batch = windows[group][window]
                 with self.runtime.autocast():
@@ -233,7 +239,7 @@ class Trainer:
                         if repeat:
                             with self.runtime.autocast():
                                 seen = self.translator.next_output(phase, step, batch, seen)
-                        losses = self._backward(phase, step, batch, seen, reduce=last, share=1 / len(moved))
+                        losses = self._backward(phase, step, batch, seen, reduce=last, share=1 / num_together)
                         for name, value in losses.items():
                             totals.setdefault(name, []).append(value.detach())
                         if last and not self._update(phase):
@@ -245,7 +251,7 @@ class Trainer:
             if self.ema is not None and leads:
                 self.ema.update_parameters(self.translator.generator)
             if self.on_window is not None:
-                self.on_window(window + 1, len(windows[0]))
+                self.on_window(number, len(updates))
         return StepRecord(
             step=self.progress.step + 1,
             total_steps=self.total_steps,
@@ -356,7 +362,7 @@ def _swap(pairs: Iterable[tuple[nn.Parameter, nn.Parameter]]) -> None:
         one.data, other.data = other.data, one.data
 
 
-def _optimizer(phase: Phase, rate: float, kind: OptimizerName) -> torch.optim.Optimizer:
+def _optimizer(phase: Phase, rate: float, kind: OptimizerName, muon_momentum: float) -> torch.optim.Optimizer:
     """Adam, fused, or Muon; with one group of parameters per module of the phase if their learning rates differ."""
     options = phase.optimizer
     groups: Any = phase.parameters()
@@ -365,7 +371,7 @@ def _optimizer(phase: Phase, rate: float, kind: OptimizerName) -> torch.optim.Op
     if kind == "muon":
         if options.weight_decay:
             raise ConfigError("train.optimizer: muon has no weight decay, which this model needs")
-        return uncompiled(Muon)(groups, rate, options.betas)
+        return uncompiled(Muon)(groups, rate, options.betas, muon_momentum)
     if options.weight_decay:
         return uncompiled(torch.optim.AdamW)(groups, lr=rate, betas=options.betas, weight_decay=options.weight_decay, fused=True)
     return uncompiled(torch.optim.Adam)(groups, lr=rate, betas=options.betas, fused=True)

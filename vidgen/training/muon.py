@@ -56,10 +56,11 @@ class Muon(torch.optim.Optimizer):
         parameters: parameters, or groups of them.
         lr: learning rate for both.
         betas: of Adam.
+        momentum: of the kernels.
     """
 
-    def __init__(self, parameters: Iterable[Any], lr: float, betas: tuple[float, float]) -> None:
-        super().__init__(parameters, {"lr": lr, "betas": betas})
+    def __init__(self, parameters: Iterable[Any], lr: float, betas: tuple[float, float], momentum: float = MOMENTUM) -> None:
+        super().__init__(parameters, {"lr": lr, "betas": betas, "momentum": momentum})
 
     @torch.no_grad()
     def step(self, closure: Callable[[], float] | None = None) -> None:  # type: ignore[override]
@@ -75,17 +76,17 @@ class Muon(torch.optim.Optimizer):
                 if parameter.grad is None:
                     continue
                 if is_kernel(parameter):
-                    self._orthogonal_step(parameter, group["lr"])
+                    self._orthogonal_step(parameter, group["lr"], group["momentum"])
                 else:
                     self._adam_step(parameter, group["lr"], group["betas"])
 
-    def _orthogonal_step(self, kernel: Tensor, rate: float) -> None:
+    def _orthogonal_step(self, kernel: Tensor, rate: float, momentum: float) -> None:
         state, gradient = self.state[kernel], kernel.grad
         assert gradient is not None
         if not state:
             state["exp_avg"] = torch.zeros_like(kernel)
-        average = state["exp_avg"].lerp_(gradient, 1 - MOMENTUM)
-        ahead = gradient.lerp(average, MOMENTUM).permute(0, 2, 3, 1)  # the order of columns is free, and this one needs no copy
+        average = state["exp_avg"].lerp_(gradient, 1 - momentum)
+        ahead = gradient.lerp(average, momentum).permute(0, 2, 3, 1)  # the order of columns is free, and this one needs no copy
         step = orthogonalized(ahead.flatten(1).contiguous())
         kernel.permute(0, 2, 3, 1).sub_(step.reshape(ahead.shape), alpha=rate * STEP_SIZE * max(step.shape) ** 0.5)
 

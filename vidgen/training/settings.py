@@ -69,6 +69,9 @@ class TrainSettings(Settings):
     """Clips per training step, over all processes."""
     micro_batch_size: Annotated[int, Field(ge=1)] = 1
     """Clips that go through the network together; more need more memory."""
+    accumulate: bool = True
+    """Add up the gradients of all micro-batches for one update. Otherwise, the micro-batches take turns and each makes its own
+    updates, so that consecutive updates on long clips see different scenes."""
     steps_per_epoch: Annotated[int, Field(ge=1)] | None = None
     """Number of steps in the unit that schedules count in; by default, one pass over the sequences."""
     init: str | None = None
@@ -87,6 +90,8 @@ class TrainSettings(Settings):
     optimizer: OptimizerName = "adam"
     """Optimizer of the generator. muon trains convolution kernels with orthogonalized momentum, and everything else with Adam; it
     improves painting by style, and makes no difference for label maps and edges. Discriminators always use Adam."""
+    muon_momentum: Annotated[float, Field(ge=0, lt=1)] = 0.95
+    """Momentum of muon. A generator that mostly learns from its discriminator follows it more closely with less."""
     max_grad_norm: Annotated[float, Field(gt=0)] | None = None
     """Maximum gradient norm per phase."""
     max_nonfinite_steps: Annotated[int, Field(ge=0)] = 5

@@ -451,6 +451,8 @@ def _loop_settings(settings: RunSettings) -> LoopSettings:
         max_nonfinite_steps=train.max_nonfinite_steps,
         max_steps=train.max_steps,
         optimizer=train.optimizer,
+        muon_momentum=train.muon_momentum,
+        accumulate=train.accumulate,
     )
 
 

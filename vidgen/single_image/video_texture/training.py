@@ -169,7 +169,9 @@ class _Training:
         torch.manual_seed(train.seed)
         translator = run.build(settings)
         runtime.prepare(translator)
-        loop = LoopSettings(train.seed, None, train.max_grad_norm, train.max_nonfinite_steps, None, train.optimizer)
+        loop = LoopSettings(
+            train.seed, None, train.max_grad_norm, train.max_nonfinite_steps, None, train.optimizer, train.muon_momentum
+        )
         self.trainer = Trainer(translator, run.stages(settings), loop, {}, runtime)
         clip = runtime.place(Window.around(footage.moving, settings.model).reduce_clip(footage.frames)[None])
         self.trainer.calibrate([Batch(Condition(frames=clip[:, :, :0]), clip)])

@@ -429,16 +429,8 @@ class CompactGenerator(SequentialGenerator):
         """Draw the frame from its condition, with the warped past as a hint, and the fine detail that the past has lost."""
         traveled = prior.anchor.flow.detach() if self.moving_noise and prior and prior.anchor else None
         modulations = self._modulations(present, noise_shift, place, traveled)
-        seen = modulations[-1]
-        hints: list[Tensor] = []
-        if self.hint is not None:
-            if self.num_drawing_channels:
-                hints = self.hint(self.embedding.present_extras(condition)[:, : self.num_drawing_channels])
-            elif prior is not None:
-                hints = self.hint(prior.hint[:, :3])
-            else:
-                raise ValueError("this generator needs past frames (zeros and raw_only where there are none)")
-            seen = beside(seen, hints[-1])
+        hints, modulations = self._encode(condition, prior, modulations)
+        seen = beside(modulations[-1], hints[-1]) if hints else modulations[-1]
         features = self.trunk(Sum(self.start(seen)), modulations)
         if hints:
             features = features.plus(self.hint_to_trunk, hints[1])
@@ -448,6 +440,18 @@ class CompactGenerator(SequentialGenerator):
         pixels = (present, noise) if prior is None else (present, noise, prior.hint)
         raw, repair = self.tail(features, modulations, pixels, hints[0] if hints else None)
         return _Drawn(raw, repair, features, modulations, pixels)
+
+    def _encode(
+        self, condition: Tensor | LabelWindow, prior: WarpedPast | None, modulations: list[Tensor]
+    ) -> tuple[list[Tensor], list[Tensor]]:
+        """Return the levels of the `Hint`, if there is one, and the modulations of the decoder."""
+        if self.hint is None:
+            return [], modulations
+        if self.num_drawing_channels:
+            return self.hint(self.embedding.present_extras(condition)[:, : self.num_drawing_channels]), modulations
+        if prior is None:
+            raise ValueError("this generator needs past frames (zeros and raw_only where there are none)")
+        return self.hint(prior.hint[:, :3]), modulations
 
     def _blend(self, drawn: _Drawn, prior: WarpedPast, raw_only: Tensor | None) -> tuple[Tensor, Tensor, Anchor | None]:
         """The frame: the past where it can be trusted, and what is drawn elsewhere. Then the drawn share, and the next anchor."""

@@ -5,6 +5,9 @@
 An approaching camera magnifies the past, so every frame has to add detail to it. The decoder sees the warped past where that is
 visible, and its share of `max_generated` sharpens it. The losses on frames do not reach the flow, which they would pull toward
 standing still.
+
+One encoder reads both the labels and the warped past, and modulates every block of the decoder. So the decoder knows the whole
+outline of a car, and completes the windows that are there instead of drawing others over them.
 """
 
 from __future__ import annotations
@@ -12,7 +15,8 @@ from __future__ import annotations
 from typing import Any
 
 import torch
-from torch import Tensor
+from torch import Tensor, nn
+from torch.nn import functional as F
 
 from flow.warp import in_frame
 from vidgen.networks.compact import CompactGenerator, WarpedPast, draw_noise_shift, with_known
@@ -22,6 +26,9 @@ from vidgen.networks.guidance import reduced_flow
 from vidgen.networks.sequential import Composition, FrameInputs, Motion
 from vidgen.networks.warps import warp_bicubic
 
+_PAST_GAIN = 3.0
+"""Brings the contrast of a frame to the scale of the labels' features."""
+
 
 class DrivingGenerator(CompactGenerator):
     """A `CompactGenerator` whose flow and mask come from an `EgoFlowBranch`. It takes the same arguments; call `compose`."""
@@ -29,6 +36,8 @@ class DrivingGenerator(CompactGenerator):
     def __init__(self, num_labels: int, num_extras: int, **shape: Any) -> None:
         super().__init__(num_labels, num_extras, **{**shape, "use_flow": False})
         self.ego_flow = EgoFlowBranch(num_labels, num_extras, self.num_condition_frames)
+        assert self.hint is not None
+        self.skips = nn.ModuleList(nn.Conv2d(channels, self.hint.channels[0], 1) for channels in self.hint.channels)
 
     @property
     def per_class_parameters(self) -> tuple[str, ...]:
@@ -43,9 +52,20 @@ class DrivingGenerator(CompactGenerator):
 
         present = self.embedding.present_for_kernels(condition)
         drawn = self._draw(condition, present, prior, inputs.noise_shift or draw_noise_shift(), inputs.place, with_features=True)
+        drawn = drawn._replace(raw=_without_grid(drawn.raw))
         frame, mask, _ = self._blend(drawn, prior, inputs.raw_only)
         frame, raw = self._add_foreground(drawn, frame, window.foreground_mask())
         return Composition(frame, raw, prior.flow, mask, drawn.features.start, warped=prior.frame, motion=motion)
+
+    def _encode(
+        self, condition: Tensor | LabelWindow, prior: WarpedPast | None, modulations: list[Tensor]
+    ) -> tuple[list[Tensor], list[Tensor]]:
+        assert self.hint is not None
+        assert prior is not None
+        of_tails, of_trunk = modulations[: self.branch_level - 1], modulations[self.branch_level - 1 :]
+        hints = self.hint(_PAST_GAIN * prior.hint[:, :3], plus=of_trunk[0])
+        joined = [modulation + skip(hint) for modulation, skip, hint in zip(of_trunk, self.skips, hints[1:], strict=True)]
+        return hints, [*of_tails, *joined]
 
     def _follow(self, condition: Tensor | LabelWindow, inputs: FrameInputs) -> tuple[WarpedPast, Motion]:
         """Predict the motion, and warp the previous frame along it."""
@@ -61,3 +81,10 @@ class DrivingGenerator(CompactGenerator):
             visibility = visibility * ~inputs.raw_only
         warped = warp_bicubic(inputs.past[:, -3:].float(), flow)
         return WarpedPast(warped, with_known(warped, visibility.detach()), flow, logit, visibility), Motion(learned_flow, logit)
+
+
+def _without_grid(image: Tensor) -> Tensor:
+    """Remove patterns that repeat every two pixels from [N,3,H,W]. A sub-pixel layer draws them, and they stick to the screen."""
+    notch = image.new_tensor([-1, 4, 10, 4, -1]) / 16
+    kernel = (notch[:, None] * notch).expand(3, 1, -1, -1)
+    return F.conv2d(F.pad(image, (2, 2, 2, 2), mode="reflect"), kernel, groups=3)

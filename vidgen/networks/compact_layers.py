@@ -182,8 +182,9 @@ class Hint(nn.Module):
         self.first = nn.Conv2d(in_channels * self.stride**2, self.channels[0], 3, padding=1)
         self.downs = nn.ModuleList(nn.Conv2d(a, b, 3, 2, 1) for a, b in itertools.pairwise(self.channels))
 
-    def forward(self, image: Tensor) -> list[Tensor]:
-        levels = [convolved(self.first, space_to_depth(image, self.stride), slope=0)]
+    def forward(self, image: Tensor, plus: Tensor | None = None) -> list[Tensor]:
+        """`plus` is added to the features of the branching level."""
+        levels = [convolved(self.first, space_to_depth(image, self.stride), plus=plus, slope=0)]
         for layer in self.downs:
             levels.append(convolved(layer, levels[-1], slope=0))
         return [image if self.fine is None else self.fine(space_to_depth(image, 2)), *levels]

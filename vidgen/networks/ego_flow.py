@@ -39,7 +39,7 @@ _CELL_PX = 4
 _EMBEDDING_CHANNELS = 8
 _CLASS_DISTANCE = (2 * _EMBEDDING_CHANNELS) ** 0.5
 """The expected distance between the embeddings of two classes."""
-_SCENE_WIDTHS = (24, 40, 56, 64)
+_SCENE_WIDTHS = (24, 40, 64)
 _OBJECT_WIDTHS = (24, 32, 48)
 _BLURS = (2, 2, 1, 1, 0, 0)
 """How often the maps are blurred for each Gauss-Newton step. Blurred outlines find each other from farther away."""
@@ -76,12 +76,13 @@ class _Scene(NamedTuple):
 
 
 class _UNet(nn.Module):
-    """A small U-Net whose coarsest level also sees the mean of the whole frame."""
+    """A small U-Net whose coarsest level sees far, and also sees the mean of the whole frame."""
 
     def __init__(self, in_channels: int, widths: Sequence[int], out_channels: int) -> None:
         super().__init__()
         self.stem = nn.Conv2d(in_channels, widths[0], 3, padding=1)
         self.downs = nn.ModuleList(nn.Conv2d(fine, coarse, 3, 2, 1) for fine, coarse in itertools.pairwise(widths))
+        self.wide = nn.Conv2d(widths[-1], widths[-1], 3, padding=2, dilation=2)
         self.context = nn.Conv2d(widths[-1], widths[-1], 1)
         self.ups = nn.ModuleList(nn.Conv2d(coarse, fine, 3, padding=1) for coarse, fine in itertools.pairwise(widths[::-1]))
         self.mix = nn.Conv2d(widths[0], widths[0], 3, padding=1)
@@ -97,10 +98,10 @@ class _UNet(nn.Module):
         for layer in self.downs:
             levels.append(convolved(layer, levels[-1], slope=SLOPE))
         x = levels.pop()
+        x = x + F.leaky_relu(self.wide(x), SLOPE)
         x = x + self.context(x.mean((2, 3), keepdim=True))
         for layer in self.ups:
-            skip = levels.pop()
-            x = F.leaky_relu(skip + F.interpolate(layer(x), size=skip.shape[-2:], mode="bilinear"), SLOPE)
+            x = F.leaky_relu(levels.pop() + enlarged(layer(x)), SLOPE)
         x = convolved(self.mix, x, slope=SLOPE)
         return planar(self.head(x).float()), x
 

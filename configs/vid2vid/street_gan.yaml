@@ -13,9 +13,9 @@ model:
   discriminators: {patch: false, num_temporal_scales: 0}
   features:
     likeness_weight: 10
-    texture_weight: 2
-    detail_weight: 3
-    gan_weight: 1
+    texture_weight: 0
+    detail_weight: 1
+    gan_weight: 1.5
     head_strides: [4, 8, 16]
     crop: [128, 256]
     learning_rate_scale: 0.5
@@ -24,7 +24,8 @@ model:
     gan_weight: 0
     feature_matching_weight: 0
     l1_weight: 4
-    unseen_share: 0.3
+    unseen_share: 0.15
+    foreground_factor: 3
     flow_weight: 1
     flow_warp_weight: 0
     warp_weight: 10
@@ -35,10 +36,10 @@ model:
     - epochs: 820
       decay_epochs: 40
       frame_only_epochs: 800
-      warmup_epochs: 3
+      warmup_epochs: 1
       final_rate_share: 0.05
-      adversarial_from_epoch: 15
-      adversarial_ramp_epochs: 15
+      adversarial_from_epoch: 3
+      adversarial_ramp_epochs: 3
       learning_rate: 1.5e-3
       clip_frames: 16
       max_clip_frames: 16
@@ -64,9 +65,11 @@ data:
   augment: {label_errors: 0.75}
 train:
   optimizer: muon
-  steps_per_epoch: 10
-  batch_size: 4
+  muon_momentum: 0.6
+  steps_per_epoch: 5
+  batch_size: 16
   micro_batch_size: 4
+  accumulate: false
   ema_decay: 0.998
   max_grad_norm: 50
   sample_every_steps: 500

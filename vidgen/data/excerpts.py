@@ -102,7 +102,7 @@ def _scenes(sequence: Sequence, first: int, stop: int, size: Size) -> list[Seque
     steps = progress.follow(sequence.frames(first, stop), f"reading {sequence.target.name}", stop - first)
     for by_role in steps:
         for name, frame in by_role.items():
-            kept.setdefault(name, []).append(_reduced(frame, size))
+            kept.setdefault(name, []).append(_reduced(frame, size, is_map=name in ("labels", "instances")))
     cuts = find_cuts([frame.pixels for frame in kept["target"]])
     bounds = [0, *cuts, stop - first]
     return [_kept(sequence, kept, start, end) for start, end in itertools.pairwise(bounds)]
@@ -125,10 +125,10 @@ def _parts(scene: Sequence) -> Iterator[Sequence]:
         yield replace(scene, first=start, num_frames=stop - start)
 
 
-def _reduced(frame: Frame, size: Size) -> Frame:
+def _reduced(frame: Frame, size: Size, *, is_map: bool) -> Frame:
+    """Scale a frame down. The colors of a map are never mixed, since they stand for classes or objects."""
     height, width = frame.pixels.shape[:2]
     if height * width <= size[0] * size[1]:
         return frame
-    is_still_image = frame.pixels.ndim == 3
-    pixels = resize_image(frame.pixels, size) if is_still_image else resize_labels(frame.pixels, size)
+    pixels = resize_labels(frame.pixels, size) if is_map else resize_image(frame.pixels, size)
     return replace(frame, pixels=np.ascontiguousarray(pixels))

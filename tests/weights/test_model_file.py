@@ -220,6 +220,16 @@ def test_two_classes_never_start_from_the_same_vector() -> None:
     assert (grass - tree).norm() > tree.norm() / 2
 
 
+def test_the_outlines_of_instances_keep_their_weights_with_another_table():
+    card, weights, path = model_file.read_card(Path("street-world"))
+    table = LabelTable(("tree",), ((0, 0, 0),), (0,))
+    mine = ModelCard(card.model.model_copy(update={"num_labels": 1}), card.condition, table, card.size)
+    model_file.start_from(translator := mine.build(), mine, weights, path)
+    assert torch.equal(
+        translator.generator[0].embedding.weight[:, -1], weights.tensors["generator.0.embedding.weight"][:, -1].float()
+    )
+
+
 @pytest.mark.long
 def test_averaged_weights_load_in_their_checkpoint_and_a_copy_says_what_it_lacks(tmp_path: Path) -> None:
     settings = tiny.write_config(tmp_path, tiny.write_data(tmp_path / "data"))

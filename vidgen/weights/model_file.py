@@ -268,6 +268,9 @@ def start_from(translator: Translator[Any], card: ModelCard, weights: Weights, w
             source, start = weights.tensors[name], own[name].clone()
             if source.shape[0] == start.shape[0] and source.shape[2:] == start.shape[2:]:
                 start[:, list(pairs)] = source[:, list(pairs.values())].to(start)
+                further, own_further = source[:, len(theirs.names) :], start[:, len(card.table.names) :]
+                if further.shape == own_further.shape:  # such as the outlines of instances
+                    own_further.copy_(further)
                 # Classes that start alike stay alike, and the network learns to tell them apart by their place instead.
                 for index in _twins(pairs, card.table.names, theirs.names):
                     start[:, index] = 0.5 * start[:, index] + 0.75**0.5 * own[name][:, index]

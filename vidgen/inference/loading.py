@@ -125,11 +125,12 @@ def _of_weights(
     fill(translator, found, file)
     runtime.prepare(translator)
     runtime.prepare_for_use(translator)
+    height, width = (side // translator.size_divisor for side in card.size)
     facts = Facts(
         card.kind,
         config.from_data(card.condition, ConditionSettings, str(file)),
         card.table,
-        card.size,
+        (height, width),
         translator.size_multiple,
         translator.num_past_frames,
         translator.style_regions,

@@ -234,12 +234,14 @@ class Recorder:
     def _write_samples(self, clips: Clips, record: StepRecord, trainer: Trainer) -> None:
         """Write a sheet (the parts of the last frame, then condition, result and ground truth by column) and a short video."""
         translator = trainer.translator
-        if trainer.stages[record.stage].size_divisor > 1:
+        divisor = translator.size_divisor
+        if trainer.stages[record.stage].size_divisor != divisor:
             return
         generator_state = torch.random.get_rng_state()
         translator.eval()
         frames: list[tuple[np.ndarray, ...]] = []
-        for batch in sample_batches(clips, self._settings.sample_frames, translator.num_past_frames):
+        for whole in sample_batches(clips, self._settings.sample_frames, translator.num_past_frames):
+            batch = whole.map(lambda values: values[..., ::divisor, ::divisor] if values.ndim > 3 else values)
             with torch.no_grad(), trainer.runtime.autocast():
                 placed = batch.map(trainer.runtime.place)
                 condition = in_use(placed.window_condition, self.card.inputs, placed.window_target)

@@ -73,6 +73,11 @@ class Translator(nn.Module, ABC, Generic[CarryT]):
         """Whether it stores real frames of the training size, which new frames have to line up with."""
         return False
 
+    @property
+    def size_divisor(self) -> int:
+        """The factor by which its frames are smaller than those of its data set, because a finer scale has yet to be trained."""
+        return 1
+
     # -- use ------------------------------------------------------------------------------------------------------------
 
     @abstractmethod

@@ -204,6 +204,11 @@ class Vid2Vid(Translator[Vid2VidCarry]):
         return int(self.active_scales)
 
     @property
+    def size_divisor(self) -> int:
+        shape = self.config.generator
+        return int(2 ** (shape.num_scales - self.num_active_scales)) if shape.ego_motion else 1
+
+    @property
     def _scales(self) -> list[SequentialGenerator]:
         return cast(list[SequentialGenerator], list(self.generator))
 

@@ -13,10 +13,13 @@ from vidgen.commands.drive import drive
 from vidgen.data.rendered import files
 from vidgen.data.rendered.pairs import Hood, Pair
 from vidgen.data.rendered.shots import GeneratedShot
-from vidgen.errors import OutputError
+from vidgen.data.street import Street
+from vidgen.errors import InputError, OutputError
 from vidgen.imaging.motion import warp
 from vidgen.media import images
+from vidgen.media.labels import named
 
+BUILDING = 1
 OPTIONS = {"pairs": 2, "size": "128x64", "seconds": 0.4, "fps": 10, "road": "town", "speed": 8}
 
 
@@ -67,7 +70,7 @@ def test_a_stored_description_is_read():
 
 @pytest.mark.long
 def test_only_the_options_that_were_typed_are_fixed(root):
-    assert files.options_of(root).keys() == {"seed", *OPTIONS} - {"pairs"}
+    assert files.options_of(root).keys() == {"seed", "plain_facades", *OPTIONS} - {"pairs"}
 
 
 @pytest.mark.long
@@ -96,10 +99,36 @@ def test_an_interrupted_data_set_is_completed_and_can_gain_real_maps(root, tmp_p
 
 
 @pytest.mark.long
-def test_train_reads_it_as_it_is_through_both_scales(root, tmp_path):
+def test_plain_facades_change_the_houses_but_not_the_drive(root, tmp_path):
+    drive(tmp_path, **OPTIONS | {"seconds": 0.2}, plain_facades=True)
+    labels = [images.read_labels(folder / "train/labels/drive-0000/00000.png") for folder in (root, tmp_path)]
+    varied, plain = (images.read_image(folder / "train/images/drive-0000/00000.png").astype(int) for folder in (root, tmp_path))
+    assert (labels[0] == labels[1]).mean() > 0.98
+    assert np.abs(varied - plain)[labels[0] == BUILDING].mean() > 5
+
+
+@pytest.mark.long
+def test_train_reads_it_as_it_is_through_both_scales_and_the_model_is_fine_tuned_on_another_table(root, tmp_path):
     short = "{epochs: 1, decay_epochs: 0, clip_frames: 3, finest_only_epochs: 1}"
     sets = [f"model.schedules=[{short}, {short}]", "train.steps_per_epoch=1", "train.batch_size=1", "train.micro_batch_size=1"]
-    assert cli.main(["train", str(root), "-o", str(tmp_path / "run"), "--steps=2", *(f"--set={one}" for one in sets)]) == 0
+    command = ["train", str(root), "-o", str(tmp_path / "run"), *(f"--set={one}" for one in sets)]
+    assert cli.main([*command, "--steps=1"]) == 0
+    assert vidgen.load(tmp_path / "run").working_size((64, 128)) == (32, 64)
+    assert (tmp_path / "run/samples/step-0000001.png").is_file()
+    assert cli.main([*command, "--steps=2"]) == 0
     model = vidgen.load(tmp_path / "run")
     assert model.translator.num_active_scales == 2
     assert np.shape(list(model.translate(root / "val/labels/drive-0001", table=model.table))) == (4, 64, 128, 3)
+
+    clip = tmp_path / "clip"
+    for number, frame in enumerate(Street(0, 96, 144).frames(6)):
+        images.write_png(clip / f"images/{number}.png", frame.image)
+        images.write_png(clip / f"labels/{number}.png", named("street").colorize(frame.labels))
+    vidgen.train(clip, tmp_path / "tuned", init=tmp_path / "run", sets=sets)
+    tuned = vidgen.load(tmp_path / "tuned")
+    assert tuned.trained_size == (64, 96)
+    assert tuned.card.model.generator.ego_motion
+    assert "car" in [tuned.table.names[label] for label in tuned.card.model.generator.foreground_labels]
+    shutil.rmtree(clip / "labels")
+    with pytest.raises(InputError, match="has no label maps"):
+        vidgen.train(clip, tmp_path / "unlabeled", init=tmp_path / "run")

@@ -19,7 +19,7 @@ from vidgen.media import paths
 from vidgen.media.frames import FrameSource
 from vidgen.media.labels import LabelTable
 from vidgen.scene.footage import MAX_GROUP
-from vidgen.streets.roles import OBJECTS, role_of
+from vidgen.streets.roles import OBJECTS, Role, role_of
 from vidgen.training.settings import RunSettings, run_schema
 
 log = logging.getLogger(__name__)
@@ -27,7 +27,7 @@ log = logging.getLogger(__name__)
 OF_LABELS, OF_EDGES, OF_STILLS = "vid2vid/one_clip_lean", "vid2vid/one_clip", "pix2pixhd/stills"
 """The included configurations to choose from."""
 OF_STREETS, OF_RETOUCHING = "vid2vid/street_enhancer", "sims/street"
-OF_RENDERED_DRIVES = "vid2vid/street_gan"
+OF_RENDERED_DRIVES, OF_FILMED_DRIVES = "vid2vid/street_gan", "vid2vid/street_gan_tuning"
 _STREET_CANVASES = 96
 _STREET_STILL_EPOCHS = 2000
 """Single frames teach a look at half the cost, and the included generator knows motion already."""
@@ -214,6 +214,47 @@ def _for_rendered_drives(root: Path) -> Recipe:
     return replace(plain, values={**plain.values, "data.width": width, "data.height": height}, material=material)
 
 
+def for_driving_model(where: Path, rows: int, generator: Mapping[str, Any]) -> Recipe:
+    """Choose the configuration that fine-tunes a model with `ego_motion` on labeled drives.
+
+    Args:
+        rows, generator: the height at which that model was trained, and the settings of its generator.
+
+    Raises:
+        InputError: there are no label maps, or no consecutive frames.
+    """
+    usual = choose(where, streets=False)
+    if usual.configuration == OF_EDGES:
+        raise InputError(
+            f"{paths.display(where)}: has no label maps, which the initial model reads",
+            hint="make them first: vidgen label CLIP --street",
+        )
+    if usual.configuration != OF_LABELS:
+        raise InputError(f"{paths.display(where)}: has single photos, but the initial model learns from consecutive frames")
+    data = usual.settings().data
+    sequences = find_sequences(data)
+    table = find_table(data, sequences)
+    assert table is not None
+    shown_height, shown_width = sequences[0].target.size
+    values = {key: value for key, value in usual.values.items() if key.startswith("data.") and not key.startswith("data.crop")}
+    values |= {f"model.generator.{key}": value for key, value in generator.items()}
+    values |= {
+        "model.generator.foreground_labels": _labels_of(table, Role.TRAFFIC),
+        "data.condition.instances": values["data.condition.labels.folder"],
+        "data.width": _TWO_SCALE_STEP * max(2, round(rows * shown_width / shown_height / _TWO_SCALE_STEP)),
+        "data.height": rows,
+    }
+    if validation := values["data.validation"]:
+        values["data.validation"] = {**validation, "instances": validation["labels"]}
+    return replace(
+        usual, configuration=OF_FILMED_DRIVES, values=values, material=usual.material.replace(OF_LABELS, OF_FILMED_DRIVES)
+    )
+
+
+def _labels_of(table: LabelTable, *roles: Role) -> list[int]:
+    return [label for label, name in enumerate(table.names) if role_of(name) in roles]
+
+
 def for_shots(root: Path, look: str) -> Recipe:
     """Choose the configuration that fine-tunes the included street on labeled shots, whose folder holds the model `look`."""
     plain = Recipe(root.name, OF_STREETS, {"data.root": str(root), "data.width": None, "data.height": None})
@@ -231,7 +272,7 @@ def _fine_tuning(table: LabelTable | None, library: str) -> dict[str, Any]:
     """Return the changes that make the included street's configuration a short training that starts from it."""
     assert table is not None
     return {
-        "model.generator.foreground_labels": [label for label, name in enumerate(table.names) if role_of(name) in OBJECTS],
+        "model.generator.foreground_labels": _labels_of(table, *OBJECTS),
         "data.condition.canvas.library": library,
         "data.condition.canvas.num_pairs": _STREET_CANVASES,
         "data.condition.canvas.num_drills": 0,

@@ -130,9 +130,7 @@ def train(
     if config is not None and (config / run.CONFIG).is_file():
         out, config = out or config, config / run.CONFIG
     elif config is not None and recipes.is_material(config):
-        recipe = _recipe(config)
-        if recipe.configuration == recipes.OF_STREETS:
-            recipe = _street_recipe(recipe, config, sets, init)
+        recipe = _suited(_recipe(config), config, sets, init)
     folder = Folder(out if out is not None else Path("runs") / (recipe.name if recipe is not None else Path(str(config)).stem))
     if not dry_run:
         folder.check()
@@ -338,12 +336,18 @@ def _recipe(material: Path) -> Recipe:
         raise PhotosError(str(error), hint="for a photo, no training is needed: vidgen animate PHOTO") from error
 
 
-def _street_recipe(recipe: Recipe, material: Path, sets: Sequence[str], init: Path | None) -> Recipe:
-    """Return the recipe for a data set of streets, unless the user's settings or initial weights ask for another kind of model."""
+def _suited(recipe: Recipe, material: Path, sets: Sequence[str], init: Path | None) -> Recipe:
+    """Return the recipe that the material suggests, unless the user's settings or initial weights ask for another kind of model."""
     values = {key.strip(): value.strip() for key, _, value in (assignment.partition("=") for assignment in sets)}
     parts = {key.split(".")[1] for key in values if key.startswith("model.")}
     start = init or values.get("train.init", "null")
-    initial = None if start == "null" else read_card(Path(start))[0].model
+    card = None if start == "null" else _card_of(Path(start))
+    initial = None if card is None else card.model
+    is_driving = isinstance(initial, vid2vid.Config) and initial.generator.ego_motion
+    if card is not None and is_driving and recipe.configuration != recipes.OF_RENDERED_DRIVES:
+        return recipes.for_driving_model(material, card.size[0], card.model.generator.model_dump(mode="json"))
+    if recipe.configuration != recipes.OF_STREETS:
+        return recipe
     if isinstance(initial, vid2vid.Config) and initial.generator.kind == "enhancer":
         return recipe
     if isinstance(initial, sims.Config) or values.get("model.kind") == "sims" or parts - vid2vid.Config.model_fields.keys():
@@ -351,6 +355,14 @@ def _street_recipe(recipe: Recipe, material: Path, sets: Sequence[str], init: Pa
     if initial is not None or parts - sims.Config.model_fields.keys():
         return recipes.choose(material, streets=False)
     return recipe
+
+
+def _card_of(weights: Path) -> ModelCard | None:
+    """Read the card of initial weights if possible. A run that resumes no longer needs them, and a new one reports them later."""
+    try:
+        return read_card(weights)[0]
+    except CheckpointError:
+        return None
 
 
 def _needs_full_generator(settings: RunSettings, folder: Folder | None, init: Path | None) -> bool:

@@ -93,6 +93,7 @@ nav:
       - Configuration: configuration.md
       - Video formats and color: footage.md
       - Label formats and data sets: labels.md
+      - Benchmarks: benchmarks.md
       - Reliability: reliability.md
       - Glossary: glossary.md
   - Project:

@@ -201,3 +201,9 @@ def test_any_label_map_can_be_lit(kind, only, size):
         painting = [canvas.step(np.full(size, only)) for _ in range(2)][-1]
     assert painting.finish(painting.image).shape == (*size, 3)
     assert painting.depth_m.min() > 0
+
+
+@pytest.mark.parametrize("kind", KINDS)
+def test_a_weather_fades_to_the_unlit_drawing(kind):
+    planning = {"labels": street(left=TREE), "vehicles": car(0, 12)}
+    assert np.abs(image(f"{kind}:0.001", **planning) - image(**planning)).max() <= 2

@@ -41,6 +41,7 @@ class Surfaces:
         clouds: the brightness of the sky relative to its mean, float32, at a reduced size.
         asphalt: the mean color of the road, [3] in 0..255.
         is_road: bool [H,W].
+        sky_colors: what was taken out of a drawn image with the sky, uint8 [H,W,3].
     """
 
     material: np.ndarray
@@ -48,6 +49,7 @@ class Surfaces:
     clouds: np.ndarray
     asphalt: np.ndarray
     is_road: np.ndarray
+    sky_colors: np.ndarray | None = None
 
 
 @dataclass(frozen=True)
@@ -71,6 +73,13 @@ class Drawing:
     def scenery(self) -> Geometry:
         """The frame without its objects."""
         return self.geometry.frame
+
+    @property
+    def original(self) -> np.ndarray:
+        """The image with its own sky, as it looks without lighting."""
+        if self.surfaces is None or self.surfaces.sky_colors is None:
+            return self.image
+        return cv2.add(self.image, cv2.convertScaleAbs(self.surfaces.sky_colors * self.scenery_alpha[..., None]))
 
     @functools.cached_property
     def depth_m(self) -> np.ndarray:

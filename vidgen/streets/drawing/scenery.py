@@ -63,25 +63,28 @@ class Scenery:
         rim_alpha = crowns.rim_alpha(leaves)
         surfaces = None
         if self._for_lighting:
-            sky_alpha, clouds = self._take_sky(image, behind_crowns)
+            sky_colors, sky_alpha, clouds = self._take_sky(image, behind_crowns)
             sky_alpha[crowns.rim] *= 1 - rim_alpha
             crowns.lay_over(material, materials.of_leaves(leaves, self._color_of(self._library.roles == Role.FOLIAGE)), rim_alpha)
             material[..., materials.UP][where_role(frame.roles, Role.GROUND)] = 255
             soften_skyline(sky_alpha, sky)
+            sky_colors[crowns.rim] = sky_colors[crowns.rim] * (1 - rim_alpha[:, None])
+            soften_skyline(sky_colors, sky)
             surfaces = Surfaces(
-                material, sky_alpha, clouds, self._color_of(self._is_road), where_class(frame.labels, self._is_road)
+                material, sky_alpha, clouds, self._color_of(self._is_road), where_class(frame.labels, self._is_road), sky_colors
             )
         crowns.lay_over(image, leaves, rim_alpha)
         soften_skyline(image, sky)
         return image, shown, surfaces
 
-    def _take_sky(self, image: np.ndarray, labels: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
-        """Blacken the sky of an image; returns its alpha, and its clouds."""
+    def _take_sky(self, image: np.ndarray, labels: np.ndarray) -> tuple[np.ndarray, np.ndarray, np.ndarray]:
+        """Blacken the sky of an image; returns its colors, its alpha, and its clouds."""
         is_sky = self._library.roles == Role.SKY
         sky, cells = where_class(labels, is_sky), np.s_[::_CLOUD_PX, ::_CLOUD_PX]
         brightness = cv2.cvtColor(image[cells], cv2.COLOR_RGB2GRAY) / max(1, self._color_of(is_sky).mean())
-        cv2.copyTo(np.zeros_like(image), sky.view(np.uint8), image)
-        return sky.astype(np.float32), 1 + interpolated(brightness - 1, sky[cells])
+        colors = cv2.copyTo(image, sky.view(np.uint8))
+        image -= colors
+        return colors, sky.astype(np.float32), 1 + interpolated(brightness - 1, sky[cells])
 
     def _color_of(self, is_wanted: np.ndarray) -> np.ndarray:
         """Return the mean color of the first of some classes, bool [256]."""

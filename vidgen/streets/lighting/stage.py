@@ -31,7 +31,7 @@ from vidgen.streets.planning.plan import Plan
 
 _NO_WEATHER = Weather("sun", 0.0)
 _FULLY_RELIT = 0.5
-"""Below this strength of a weather, footage keeps more and more of its own sky, exposure and colors."""
+"""Below this strength of a weather, a street keeps more and more of its own sky, exposure and colors."""
 _LUMA = np.array([0.299, 0.587, 0.114])
 _MIN_ASPHALT = 20
 """Levels of 255. Brightening darker footage further would show only its noise."""
@@ -96,7 +96,7 @@ class Lighting:
             wet(radiance, scene, rain)
         self._add_air(radiance, scene, halo)
         image = _develop(radiance)
-        if isinstance(drawing, FilmedDrawing) and self._relit_share < 1:
+        if self._relit_share < 1:
             image = cv2.addWeighted(image, self._relit_share, drawing.original, 1 - self._relit_share, 0)
         return image, self._falling(scene)
 

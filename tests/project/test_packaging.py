@@ -76,6 +76,14 @@ def test_a_flow_py_in_the_working_folder_does_not_reach_child_processes(tmp_path
     assert "vid2vid/street" in job.result
 
 
+def test_what_a_start_up_script_prints_does_not_hide_a_childs_result(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    (tmp_path / "sitecustomize.py").write_text("import atexit; print('[INFO] {ready', end=''); atexit.register(print, '{done}')")
+    monkeypatch.setenv("PYTHONPATH", str(tmp_path), prepend=os.pathsep)
+    job = Job("list")
+    job.call(["config", "list"])
+    assert "vid2vid/street" in job.result
+
+
 def test_the_console_script_gives_the_version() -> None:
     script = Path(sys.executable).with_name("vidgen")
     for line in ([script], [sys.executable, "-m", "vidgen"]):

@@ -12,7 +12,7 @@ import threading
 import time
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Literal
@@ -104,8 +104,7 @@ class Job:
                     elif line.strip():
                         self.lines.append(line.strip())
             output.seek(0)
-            with suppress(ValueError):
-                self.result = json.load(output)
+            self.result = _result_in(output.read().decode(errors="replace")) or self.result
         if self.is_stopping:
             raise Stopped
         if process.returncode:
@@ -187,3 +186,15 @@ class Jobs:
             job.error, job.state = describe_failure(error, self._folder), "failed"
         finally:
             job.draft = None
+
+
+def _result_in(text: str) -> dict[str, Any]:
+    """Return the last JSON object in a command's output. Libraries and start-up scripts may print before and after it."""
+    result: dict[str, Any] = {}
+    end = 0
+    while (start := text.find("{", end)) >= 0:
+        try:
+            result, end = json.JSONDecoder().raw_decode(text, start)
+        except ValueError:
+            end = start + 1
+    return result

@@ -95,6 +95,8 @@ def test_an_option_that_writes_is_no_input() -> None:
         "evaluate drives/a.mp4 --annotations truth --csv truth/coco.json",
         "report drives/a.mp4 -o drives/a.mp4",
         "data preview data -o data/images/clip0/000.png",
+        "data check data --config vid2vid/street --set data.condition.labels.table=truth/coco.json --write-labels truth/coco.json",
+        "data check data --config vid2vid/street --set data.condition.labels.table=../list.txt --write-labels list.txt",
         "study score answers --csv answers/anna.json",
     ],
 )

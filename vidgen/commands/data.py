@@ -40,6 +40,15 @@ class Checked(Task):
         if self.config is None:
             yield "without `config`", ("set",)
 
+    def reads(self) -> list[Path]:
+        """List the label tables that the configuration or `set` names."""
+        if self.config is None:
+            return []
+        settings = _configured(self.root, self.config, self.set)
+        parts = [settings, *(source_settings(settings, source) for source in settings.sources.values())]
+        tables = [part.condition.labels.table for part in parts if part.condition.labels is not None]
+        return [file for table in filter(None, tables) for file in (Path(table), self.root / table) if file.is_file()]
+
 
 class CheckData(Checked):
     """Check a data set by reading every file as in training.
@@ -186,7 +195,7 @@ class PackData(Checked):
 
     def reads(self) -> list[Path]:
         """The data set."""
-        return [self.root]
+        return [self.root, *super().reads()]
 
     def run(self, claim: durable.Claim) -> dict[str, Any]:
         """Write shards with an index; see `vidgen.data.shards`.

@@ -129,3 +129,17 @@ def test_what_cannot_work_is_refused(capsys, line, message):
     assert translate(f"{line} --photos") == 2
     assert message in capsys.readouterr().err
     assert not Path("out").exists()
+
+
+def test_files_that_are_not_carried_over_are_named(caplog):
+    for name in ("metadata.jsonl", "boxes.mat"):
+        Path("set", name).write_text("{}")
+    carry_annotations(Path("set"), Path("out"), overwrite=False)
+    assert Path("out/metadata.jsonl").exists()
+    assert "are not carried over: .mat" in caplog.text
+
+
+@pytest.mark.long
+def test_at_strength_0_a_photo_is_not_compressed_again():
+    assert translate("set --photos --weather fog:0 -o out") == 0
+    assert all(Path("out", name).read_bytes() == Path("set", name).read_bytes() for name in SIZES)

@@ -171,7 +171,8 @@ class PhotoTranslator:
     def __call__(self, task: PhotoTask, claim: durable.Claim) -> dict[str, Any]:
         """Write a photo in its weather. A mask is copied."""
         file, (weather,) = Path(task.clip), task.weather
-        if (weather == NO_WEATHER and not task.light and not task.like) or _is_map(file):
+        is_clear = weather == NO_WEATHER or not Weather.parse(weather).strength
+        if (is_clear and not task.light and not task.like) or _is_map(file):
             durable.write_bytes(Path(task.output), file.read_bytes())
             return {"output": task.output, "photo": task.clip, "copied": True}
         pixels = self._labeled(file).relit(self._model, weather=weather, light=task.light, seed=task.seed)

@@ -6,6 +6,7 @@ Photos keep their names and sizes, so annotations need no parser: only the paths
 from __future__ import annotations
 
 import json
+import logging
 import os
 import re
 from collections.abc import Iterator
@@ -15,7 +16,9 @@ from vidgen import durable, progress
 from vidgen.errors import InputError
 from vidgen.media import images, paths
 
-_ANNOTATIONS = (".txt", ".json", ".xml", ".yaml", ".yml", ".csv", ".data", ".names", ".pbtxt", ".md", "")
+log = logging.getLogger(__name__)
+
+_ANNOTATIONS = (".txt", ".json", ".jsonl", ".xml", ".yaml", ".yml", ".csv", ".data", ".names", ".pbtxt", ".md", "")
 """Suffixes of the files that are carried over. Caches and archives are not, since they may hold the original pixels."""
 _MAX_FILE_BYTES = 4 << 30
 _YOLO_ROOT = re.compile(rb"""(?m)^path:[ \t]*["']?([^"'#\r\n]*)["']?""")
@@ -47,7 +50,10 @@ def carry_annotations(root: Path, out: Path, *, overwrite: bool) -> int:
     Raises:
         OutputError: another file is in the way.
     """
-    files = [file for file in _files_below(root) if file.suffix.lower() in _ANNOTATIONS]
+    others = [file for file in _files_below(root) if not images.is_image(file)]
+    files = [file for file in others if file.suffix.lower() in _ANNOTATIONS]
+    if left_out := {file.suffix.lower() for file in others}.difference(_ANNOTATIONS):
+        log.warning("%s: files of these types are not carried over: %s", paths.display(root), paths.few(sorted(left_out)))
     for file in progress.follow(files, "copying annotations", len(files)):
         target = out / file.relative_to(root)
         content = _with_moved_paths(paths.read_bounded(file, _MAX_FILE_BYTES) if file.stat().st_size else b"", root, out)

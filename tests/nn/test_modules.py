@@ -41,8 +41,10 @@ def test_a_frozen_generator_passes_gradients_to_its_input() -> None:
     assert frames.grad.abs().sum() > 0
 
 
-def test_a_saved_generator_is_a_model_that_draws_the_same(tmp_path: Path) -> None:
-    generator, file = nn.SequentialGenerator(4, size="small").eval(), tmp_path / "model.safetensors"
+@pytest.mark.parametrize("network", [TINY, {"size": "small"}], ids=["published", "compact"])
+def test_a_saved_generator_is_a_model_that_draws_the_same(network: dict, tmp_path: Path) -> None:
+    torch.manual_seed(0)
+    generator, file = nn.SequentialGenerator(4, **network).eval(), tmp_path / "model.safetensors"
     generator.save(file, size=(32, 48))
     expected = generator(LABELS)[0].frames
     torch.testing.assert_close(nn.SequentialGenerator.from_pretrained(file)(LABELS)[0].frames, expected)

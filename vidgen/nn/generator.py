@@ -25,6 +25,8 @@ from vidgen.weights.files import load_into, pack
 from vidgen.weights.model_file import ModelCard, read_card
 
 _RGB = 3
+_LAYOUT = torch.channels_last
+"""`vidgen.load` has this layout. Another one rounds differently, which the paper's norms amplify while the past is empty."""
 
 
 class SequentialGenerator(nn.Module):
@@ -52,7 +54,8 @@ class SequentialGenerator(nn.Module):
             "use_instances": use_instances,
             "generator": generator,
         }
-        self.translator = vid2vid.build(config.from_data(values, vid2vid.Config, type(self).__name__).for_use())
+        translator = vid2vid.build(config.from_data(values, vid2vid.Config, type(self).__name__).for_use())
+        self.translator = translator.to(memory_format=_LAYOUT)
         self._card: ModelCard | None = None
 
     @classmethod
@@ -74,7 +77,7 @@ class SequentialGenerator(nn.Module):
 
         generator = cls.__new__(cls)  # the constructor would build a second network
         nn.Module.__init__(generator)
-        generator.translator = translator
+        generator.translator = translator.to(memory_format=_LAYOUT)
         generator._card = card
         return generator.eval()
 

@@ -169,6 +169,8 @@ class CompactGenerator(SequentialGenerator):
 
     noise: Tensor
     adam_betas = ADAM_BETAS
+    foreground_narrowing = 2
+    """The factor by which the tail of the foreground is narrower than that of the background."""
 
     def __init__(
         self,
@@ -234,7 +236,8 @@ class CompactGenerator(SequentialGenerator):
         tail = LeanTail if lean else Tail
         self.tail = tail(widths, num_blocks, self.branch_level, modulation_channels, pixel_channels)
         if use_foreground:
-            narrow = [widths[level] if level >= self.branch_level else widths[level] // 2 for level in range(len(widths))]
+            divisor = self.foreground_narrowing
+            narrow = [widths[level] if level >= self.branch_level else widths[level] // divisor for level in range(len(widths))]
             self.foreground_tail = tail(narrow, num_blocks, self.branch_level, modulation_channels, pixel_channels)
         if self.use_flow:
             self.flow_branch = FlowBranch(embedding_channels * num_condition_frames, 3 * num_past_frames, self.branch_level, lean)
@@ -335,6 +338,7 @@ class CompactGenerator(SequentialGenerator):
             return frame, drawn.raw
         assert mask is not None
         foreground, _ = self.foreground_tail(drawn.features, drawn.modulations, drawn.pixels, None)
+        foreground = self._finished(foreground)
         return foreground * mask + frame * (1 - mask), foreground * mask + drawn.raw * (1 - mask)
 
     def _warp_past(
@@ -439,7 +443,11 @@ class CompactGenerator(SequentialGenerator):
         noise = self._noise(present.extras if isinstance(present, Unembedded) else present, 0, noise_shift, traveled)
         pixels = (present, noise) if prior is None else (present, noise, prior.hint)
         raw, repair = self.tail(features, modulations, pixels, hints[0] if hints else None)
-        return _Drawn(raw, repair, features, modulations, pixels)
+        return _Drawn(self._finished(raw), repair, features, modulations, pixels)
+
+    def _finished(self, image: Tensor) -> Tensor:
+        """Return the image of a tail as it is used."""
+        return image
 
     def _encode(
         self, condition: Tensor | LabelWindow, prior: WarpedPast | None, modulations: list[Tensor]

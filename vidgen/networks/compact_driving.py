@@ -21,6 +21,7 @@ from torch.nn import functional as F
 from flow.warp import in_frame
 from vidgen.networks.compact import CompactGenerator, WarpedPast, draw_noise_shift, with_known
 from vidgen.networks.compact_embedding import LabelWindow, condition_of
+from vidgen.networks.compact_layers import LeanTail
 from vidgen.networks.ego_flow import EgoFlowBranch
 from vidgen.networks.guidance import reduced_flow
 from vidgen.networks.sequential import Composition, FrameInputs, Motion
@@ -28,16 +29,23 @@ from vidgen.networks.warps import warp_bicubic
 
 _PAST_GAIN = 3.0
 """Brings the contrast of a frame to the scale of the labels' features."""
+_STREET_BIAS = -1.8
+"""Starts the frames as dark as asphalt. Otherwise the layers supply that offset, and lose it where they are padded with zeros."""
 
 
 class DrivingGenerator(CompactGenerator):
     """A `CompactGenerator` whose flow and mask come from an `EgoFlowBranch`. It takes the same arguments; call `compose`."""
+
+    foreground_narrowing = 1
 
     def __init__(self, num_labels: int, num_extras: int, **shape: Any) -> None:
         super().__init__(num_labels, num_extras, **{**shape, "use_flow": False})
         self.ego_flow = EgoFlowBranch(num_labels, num_extras, self.num_condition_frames)
         assert self.hint is not None
         self.skips = nn.ModuleList(nn.Conv2d(channels, self.hint.channels[0], 1) for channels in self.hint.channels)
+        for tail in self.modules():
+            if isinstance(tail, LeanTail) and tail.head.bias is not None:
+                nn.init.constant_(tail.head.bias, _STREET_BIAS)
 
     @property
     def per_class_parameters(self) -> tuple[str, ...]:
@@ -52,7 +60,6 @@ class DrivingGenerator(CompactGenerator):
 
         present = self.embedding.present_for_kernels(condition)
         drawn = self._draw(condition, present, prior, inputs.noise_shift or draw_noise_shift(), inputs.place, with_features=True)
-        drawn = drawn._replace(raw=_without_grid(drawn.raw))
         frame, mask, _ = self._blend(drawn, prior, inputs.raw_only)
         frame, raw = self._add_foreground(drawn, frame, window.foreground_mask())
         return Composition(frame, raw, prior.flow, mask, drawn.features.start, warped=prior.frame, motion=motion)
@@ -66,6 +73,9 @@ class DrivingGenerator(CompactGenerator):
         hints = self.hint(_PAST_GAIN * prior.hint[:, :3], plus=of_trunk[0])
         joined = [modulation + skip(hint) for modulation, skip, hint in zip(of_trunk, self.skips, hints[1:], strict=True)]
         return hints, [*of_tails, *joined]
+
+    def _finished(self, image: Tensor) -> Tensor:
+        return _without_grid(image)
 
     def _follow(self, condition: Tensor | LabelWindow, inputs: FrameInputs) -> tuple[WarpedPast, Motion]:
         """Predict the motion, and warp the previous frame along it."""

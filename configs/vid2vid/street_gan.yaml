@@ -1,5 +1,6 @@
 # vidgen train configs/vid2vid/street_gan.yaml --set data.root=data/drives -o runs/street_gan
-# vid2vid with all its parts, on the rendered streets of `vidgen data drive --pairs`: first at 256x128, then at 512x256.
+# vid2vid with all its parts, on the rendered streets of `vidgen data drive --pairs 180 --plain-facades`: first at 256x128,
+# then at 512x256.
 model:
   kind: vid2vid
   num_input_frames: 2
@@ -12,11 +13,12 @@ model:
   # The image discriminator works on pretrained features, and the temporal one on warp errors. They replace the published ones.
   discriminators: {patch: false, num_temporal_scales: 0}
   features:
-    likeness_weight: 10
-    texture_weight: 0
-    detail_weight: 1
+    likeness_weight: 8
+    texture_weight: 1.5
+    detail_weight: 2
     gan_weight: 1.5
     head_strides: [4, 8, 16]
+    balance_classes: true
     crop: [128, 256]
     learning_rate_scale: 0.5
   losses:
@@ -24,18 +26,17 @@ model:
     gan_weight: 0
     feature_matching_weight: 0
     l1_weight: 4
-    unseen_share: 0.15
-    foreground_factor: 3
+    unseen_share: 0.25
     flow_weight: 1
     flow_warp_weight: 0
     warp_weight: 10
     warp_error_gan_weight: 0.1
   past: {from_nothing: 0.6, dropout: 0.05, teacher_forcing: true}
   schedules:
-    # 256x128: single frames, then clips on the model's own past. A step makes one update for each frame of its clips.
-    - epochs: 820
-      decay_epochs: 40
-      frame_only_epochs: 800
+    # 256x128: single frames, then clips on the model's own past. A step makes one update for each frame of each micro-batch.
+    - epochs: 355
+      decay_epochs: 22
+      frame_only_epochs: 350
       warmup_epochs: 1
       final_rate_share: 0.05
       adversarial_from_epoch: 3
@@ -45,9 +46,9 @@ model:
       max_clip_frames: 16
       grow_every_epochs: 10000
     # 512x256: only the fine scale learns.
-    - epochs: 30
-      decay_epochs: 40
-      finest_only_epochs: 70
+    - epochs: 6
+      decay_epochs: 10
+      finest_only_epochs: 16
       final_rate_share: 0.05
       learning_rate: 1.0e-3
       clip_frames: 8
@@ -65,12 +66,12 @@ data:
   augment: {label_errors: 0.75}
 train:
   optimizer: muon
-  muon_momentum: 0.6
+  muon_momentum: 0.85
   steps_per_epoch: 5
   batch_size: 16
   micro_batch_size: 4
   accumulate: false
   ema_decay: 0.998
   max_grad_norm: 50
-  sample_every_steps: 500
+  sample_every_steps: 100
   checkpoint_every_steps: 25

@@ -12,6 +12,7 @@ model:
     detail_weight: 3
     gan_weight: 0.5
     head_strides: [4, 8, 16]
+    balance_classes: true
     crop: [128, 256]
     learning_rate_scale: 0.5
   losses:
@@ -19,7 +20,6 @@ model:
     gan_weight: 0
     feature_matching_weight: 0
     l1_weight: 4
-    foreground_factor: 2
     flow_weight: 1
     flow_warp_weight: 0
     warp_weight: 5

@@ -198,3 +198,10 @@ def test_hinge_losses_by_hand() -> None:
     fake, real = [torch.tensor([-2.0, 0.5]), torch.tensor([0.0])], [torch.tensor([2.0, 0.0]), torch.tensor([-1.0])]
     assert features.hinge_generator(fake).item() == pytest.approx((0.75 + 0.0) / 2)
     assert features.hinge_discriminator(fake, real).item() == pytest.approx((0.75 + 1.0) / 2 + (0.5 + 2.0) / 2)
+
+
+def test_rare_classes_count_more_in_a_balanced_loss():
+    labels = torch.tensor([0, 0, 0, 0, 1]).view(1, 1, 1, 5)
+    weights = features.balancing_weights(labels, 3)
+    assert weights.flatten().tolist() == pytest.approx([5 / 6] * 4 + [10 / 6])
+    assert float(features.hinge_generator([-labels.float()], weights)) == pytest.approx(1 / 3)

@@ -16,6 +16,7 @@ from vidgen.networks.feature_discriminators import (
     PixelDiscriminator,
     SegmentationDiscriminator,
     Variation,
+    balancing_weights,
     detail_loss,
     feature_loss,
     hinge_discriminator,
@@ -69,6 +70,9 @@ class _Compared:
     num_frames: int
     """Consecutive frames of each clip."""
     pixel_weights: Tensor | None = None
+    """The weight of each pixel in the feature loss."""
+    balance: Tensor | None = None
+    """The weight of each pixel in the adversarial losses."""
 
     def detach(self) -> _Compared:
         """The same without gradients to the generator."""
@@ -90,6 +94,7 @@ class FeatureAdversary(nn.Module):
         head_strides: strides of the features with a discriminator head.
         max_shift: largest random shift in pixels per update, equal for both; it keeps strided features from imprinting their grid.
         crop: (height, width) of the random part of larger frames that the backbone sees.
+        balances_classes: let the pixels of rare classes count more in the feature loss and for the discriminator of frames.
 
     Buffers:
         calibrated: whether the statistics of the training frames are known.
@@ -108,11 +113,13 @@ class FeatureAdversary(nn.Module):
         head_strides: tuple[int, ...] = (4, 8),
         max_shift: int = 8,
         crop: tuple[int, int] | None = None,
+        balances_classes: bool = False,
     ) -> None:
         super().__init__()
         self.weights, self.max_shift, self.num_labels = weights, max_shift, num_labels
         self.network = network
         self.crop = crop
+        self.balances_classes = balances_classes and num_labels > 0
         self._shapes = FEATURE_MAPS[network]
         self._num_likeness_maps = self._shapes.count_to(_LIKENESS_STRIDE)
         self.statistics = FeatureStatistics(self._shapes.channels)
@@ -212,7 +219,7 @@ class FeatureAdversary(nn.Module):
         (logits,) = self._logits(compared, compared.fake)
         if isinstance(self.discriminator, SegmentationDiscriminator):
             return self._naming_loss(logits, compared, real=True)
-        return hinge_generator(logits)
+        return hinge_generator(logits, compared.balance)
 
     def _discriminator_loss(self, compared: _Compared) -> tuple[Tensor, Tensor]:
         """Return the loss and the accuracy."""
@@ -220,7 +227,7 @@ class FeatureAdversary(nn.Module):
         if isinstance(self.discriminator, SegmentationDiscriminator):
             loss = self._naming_loss(fake, compared, real=False) + self._naming_loss(real, compared, real=True)
             return loss, accuracy([fake[0].argmax(1)], [real[0].argmax(1)])  # class 0 is "generated"
-        return hinge_discriminator(fake, real), accuracy(fake, real)
+        return hinge_discriminator(fake, real, compared.balance), accuracy(fake, real)
 
     def _logits(self, compared: _Compared, *sides: _Side) -> list[list[Tensor]]:
         """Logits of each side, per head."""
@@ -278,7 +285,11 @@ class FeatureAdversary(nn.Module):
         moved = shift(condition[part], variation.down, variation.right)
         if pixel_weights is not None:
             pixel_weights = shift(pixel_weights[part], variation.down, variation.right)
-        return _Compared(_Side(seen_fake, features), _Side(seen_real, truth), moved, output.frames.shape[1], pixel_weights)
+        balance = None
+        if self.balances_classes:
+            balance = balancing_weights(moved[:, :1].long(), self.num_labels)
+            pixel_weights = balance if pixel_weights is None else balance * pixel_weights
+        return _Compared(_Side(seen_fake, features), _Side(seen_real, truth), moved, output.frames.shape[1], pixel_weights, balance)
 
     def _draw_crop(self, frames: Tensor) -> tuple[slice, ...]:
         """Return the index of a random crop of frames [N,C,H,W]. Crops that stick out are pushed back, so edges are seen too."""

@@ -30,6 +30,8 @@ Features = list[Tensor]
 """Feature maps of a batch of frames, [N,C,h,w] each, shallow to deep."""
 
 _SLOPE = 0.2
+_MAX_BALANCE = 2.5
+"""It keeps a few stray pixels of a class from dominating an update."""
 _LUMA = (0.299, 0.587, 0.114)
 
 
@@ -84,7 +86,7 @@ def feature_loss(fake: Features, real: Features, weights: Sequence[float] | None
 def weighted_feature_loss(fake: Features, real: Features, pixel_weights: Tensor) -> Tensor:
     """Compute `feature_loss` with a weight for each pixel of the frames, [N,1,H,W]."""
     errors = [(ours - true.detach()).abs().mean(1, keepdim=True) for ours, true in zip(fake, real, strict=True)]
-    return torch.stack([(error * pooled_to(pixel_weights, (error.shape[2], error.shape[3]))).mean() for error in errors]).mean()
+    return torch.stack([_weighted_mean(error, pixel_weights) for error in errors]).mean()
 
 
 def texture_loss(fake: Features, real: Features, window: int = 8) -> Tensor:
@@ -359,13 +361,27 @@ def segmentation_adversarial(logits: Tensor, labels: Tensor, *, real: bool, num_
     return loss / max(1, int((small >= 0).sum()))
 
 
-def hinge_generator(logits: Iterable[Tensor]) -> Tensor:
+def balancing_weights(labels: Tensor, num_labels: int) -> Tensor:
+    """Weigh each pixel of some label maps by the root of its class's inverse frequency. The mean weight is 1."""
+    of_classes = class_weights(labels, num_labels).sqrt().clamp(max=_MAX_BALANCE)
+    weights = torch.where(labels < 0, 1.0, of_classes[labels.clamp(min=0)])
+    return weights / weights.mean()
+
+
+def _weighted_mean(values: Tensor, pixel_weights: Tensor | None) -> Tensor:
+    """Average a map [N,1,h,w] with the weights [N,1,H,W] of the pixels that it covers."""
+    if pixel_weights is None:
+        return values.mean()
+    return (values * pooled_to(pixel_weights, (values.shape[2], values.shape[3]))).mean()
+
+
+def hinge_generator(logits: Iterable[Tensor], pixel_weights: Tensor | None = None) -> Tensor:
     """Hinge loss of the generator: the negative logits, averaged over positions and heads."""
-    return torch.stack([-values.float().mean() for values in logits]).mean()
+    return torch.stack([-_weighted_mean(values.float(), pixel_weights) for values in logits]).mean()
 
 
-def hinge_discriminator(fake: Iterable[Tensor], real: Iterable[Tensor]) -> Tensor:
+def hinge_discriminator(fake: Iterable[Tensor], real: Iterable[Tensor], pixel_weights: Tensor | None = None) -> Tensor:
     """Hinge loss of the discriminator: relu(1 + fake) + relu(1 - real), averaged over positions and heads."""
-    terms = [F.relu(1 + values.float()).mean() for values in fake]
-    others = [F.relu(1 - values.float()).mean() for values in real]
+    terms = [_weighted_mean(F.relu(1 + values.float()), pixel_weights) for values in fake]
+    others = [_weighted_mean(F.relu(1 - values.float()), pixel_weights) for values in real]
     return torch.stack(terms).mean() + torch.stack(others).mean()

@@ -152,6 +152,8 @@ class FeatureSettings(OnFeatures):
     """Strides of the features with a discriminator head: 4, 8, 16, 32."""
     max_shift: Annotated[int, Field(ge=0)] = 8
     """Random shift in pixels before the feature network, new in every update, to avoid imprinting its grid."""
+    balance_classes: bool = False
+    """With label maps: let the pixels of rare classes, such as cars and signs, count more in the feature loss and the GAN loss."""
     crop: tuple[Annotated[int, Field(ge=32)], Annotated[int, Field(ge=32)]] | None = None
     """Height and width of a random part of the frames that the feature network sees, to save time; by default it sees all."""
     learning_rate_scale: Annotated[float, Field(gt=0)] = 0.8
@@ -195,6 +197,7 @@ def feature_adversary(
         head_strides=chosen.head_strides,
         max_shift=chosen.max_shift,
         crop=chosen.crop,
+        balances_classes=chosen.balance_classes,
     )
 
 

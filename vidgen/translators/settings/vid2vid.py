@@ -169,8 +169,6 @@ class LossWeights(Settings):
     unseen_share: Annotated[float, Field(ge=0, le=1)] = 1.0
     """With `past.teacher_forcing`: factor on the L1 and feature losses of background that the real first frame did not show. Its
     texture cannot be predicted, so these losses blur it."""
-    foreground_factor: Weight = 1.0
-    """With `past.teacher_forcing`: factor on the same losses of the foreground, which covers few pixels but is looked at most."""
 
 
 class PastCorruption(Settings):

@@ -85,8 +85,8 @@ class VideoLosses:
         if "real_surfaces" not in output.extras or labels is None:
             return None
         is_foreground = torch.isin(labels, labels.new_tensor(self.config.generator.foreground_labels)).unsqueeze(2)
-        of_background = output.extras["real_surfaces"].clamp(min=self.config.losses.unseen_share)
-        return fold_time(of_background.masked_fill(is_foreground, self.config.losses.foreground_factor))
+        predictable = torch.maximum(output.extras["real_surfaces"], is_foreground.float())
+        return fold_time(predictable).clamp(min=self.config.losses.unseen_share)
 
     def _motion_losses(self, step: Step, batch: Batch, output: Output, motion: Motion) -> Losses:
         """Compute the losses of a flow branch that learns apart from the frames.

@@ -24,7 +24,7 @@ from vidgen.scene.footage import Footage
 from vidgen.training import recipes
 from vidgen.training.recipes import choose, work_size
 from vidgen.training.settings import load_run_config
-from vidgen.training.train import _street_recipe
+from vidgen.training.train import _suited
 
 
 def pictures(count: int, height: int = 48, width: int = 96, seed: int = 0) -> list[np.ndarray]:
@@ -224,7 +224,7 @@ def test_the_batch_grows_with_the_micro_batch_unless_both_are_set(tmp_path: Path
 )
 def test_settings_of_sims_choose_it_for_streets(sets: list[str], kind: str) -> None:
     recipe = recipes.Recipe("streets", recipes.OF_STREETS, {})
-    assert _street_recipe(recipe, Path(), sets, None).settings(sets).model.kind == kind
+    assert _suited(recipe, Path(), sets, None).settings(sets).model.kind == kind
 
 
 def test_a_resumed_recipe_keeps_its_stored_settings_but_not_its_length(tmp_path: Path) -> None:

@@ -8,6 +8,7 @@ import pty
 import subprocess
 import sys
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
@@ -15,7 +16,9 @@ from tests import tiny
 from tests.conftest import REPOSITORY
 from vidgen import progress
 from vidgen.cli import progress as displays
+from vidgen.cli.screen import Log
 from vidgen.commands.data import check
+from vidgen.media import label_recognition
 
 
 def test_a_loop_without_a_screen_gives_its_items_and_says_nothing(capsys: pytest.CaptureFixture[str]) -> None:
@@ -35,6 +38,12 @@ def test_a_loop_without_a_screen_gives_its_items_and_says_nothing(capsys: pytest
 )
 def test_a_line_says_count_rate_and_time_left(done: int, total: int | None, seconds: float, text: str) -> None:
     assert progress.line("reading", done, total, seconds) == text
+
+
+def test_a_slow_start_does_not_count_for_the_time_left(monkeypatch):
+    monkeypatch.setattr(progress, "time", SimpleNamespace(monotonic=iter([0, 0, 13, 14, 36]).__next__))
+    pace = progress.Pace(24)
+    assert [pace.seconds_left(done) for done in (0, 1, 2, 24)] == [None, None, 22, 0]
 
 
 def test_a_log_gets_lines_only_as_often_as_they_are_due(
@@ -73,3 +82,10 @@ def test_a_terminal_shows_a_bar_unless_it_is_to_be_quiet(tmp_path: Path, quiet: 
     os.close(screen)
     assert (b"reading clip0" in shown) != quiet
     assert b"faults: none" in done.stdout
+
+
+def test_the_mapping_of_classes_is_shown_once_but_other_notes_are_repeated(capsys):
+    handler = Log()
+    for name, text in [(label_recognition.log.name, "read as camvid"), ("vidgen.training", "saved")] * 2:
+        handler.emit(logging.makeLogRecord({"name": name, "levelno": logging.INFO, "msg": text}))
+    assert capsys.readouterr().err.splitlines() == ["read as camvid", "saved", "saved"]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import AbstractContextManager, ExitStack, contextmanager
 from contextvars import ContextVar
@@ -75,6 +76,34 @@ def follow(items: Iterable[Item], what: str, total: int | None = None) -> Iterat
         for count, item in enumerate(items, 1):
             yield item
             update(count)
+
+
+class Pace:
+    """Times the items of a task. The first ones also wait for networks to load and for a look-ahead, so they do not count."""
+
+    def __init__(self, total: int | None) -> None:
+        self._total = total
+        self._started = time.monotonic()
+        self._num_first = 0
+        self._first_seconds = 0.0
+
+    def seconds_for(self, done: int) -> float:
+        """Note that some items are done, and return how long they would have taken without starting up."""
+        seconds = time.monotonic() - self._started
+        if not self._num_first:
+            self._num_first, self._first_seconds = done, seconds
+        if done <= self._num_first:
+            return seconds
+        return (seconds - self._first_seconds) * done / (done - self._num_first)
+
+    def seconds_left(self, done: int) -> float | None:
+        """Note that some items are done, and estimate the time for the rest; None if it is too early to tell."""
+        seconds = self.seconds_for(done)
+        if done == self._total:
+            return 0.0
+        if self._total is None or not self._num_first < done < self._total:
+            return None
+        return seconds * (self._total - done) / done
 
 
 def line(what: str, done: int, total: int | None, seconds: float) -> str:

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
-from vidgen.progress import Display, Update, line
+from vidgen.progress import Display, Pace, Update, line
 
 if TYPE_CHECKING:
     from rich.progress import Progress
@@ -36,14 +36,14 @@ class Lines:
 
     @contextmanager
     def task(self, what: str, total: int | None) -> Iterator[Update]:
-        started = time.monotonic()
-        due = started + SECONDS_BETWEEN_LINES
+        pace = Pace(total)
+        due = time.monotonic() + SECONDS_BETWEEN_LINES
 
         def update(done: int) -> None:
             nonlocal due
-            now = time.monotonic()
+            now, seconds = time.monotonic(), pace.seconds_for(done)
             if now >= due:
-                log.info("%s", line(what, done, total, now - started))
+                log.info("%s", line(what, done, total, seconds))
                 due = now + SECONDS_BETWEEN_LINES
 
         yield update
@@ -54,16 +54,15 @@ class Messages:
 
     @contextmanager
     def task(self, what: str, total: int | None) -> Iterator[Update]:
-        started = time.monotonic()
-        due = started
+        pace = Pace(total)
+        due = time.monotonic()
 
         def update(done: int) -> None:
             nonlocal due
-            now = time.monotonic()
+            now, left = time.monotonic(), pace.seconds_left(done)
             if now < due and done != total:
                 return
             due = now + SECONDS_BETWEEN_MESSAGES
-            left = (now - started) * (total - done) / done if total is not None and done else None
             state = {"what": what, "done": done, "total": total, "seconds_left": None if left is None else round(left, 1)}
             print(json.dumps({"progress": state}), file=sys.stderr, flush=True)
 
@@ -88,12 +87,12 @@ class Bars:
         if self._bars is None:
             self._bars = _new_bars()
             self._bars.start()
-        bars, started = self._bars, time.monotonic()
+        bars, pace = self._bars, Pace(total)
         number = bars.add_task(escape(what), total=total, rate="")
         self._num_tasks += 1
 
         def update(done: int) -> None:
-            rate = done / max(1e-9, time.monotonic() - started)
+            rate = done / max(1e-9, pace.seconds_for(done))
             bars.update(number, completed=done, rate=f"{rate:.1f}/s")
 
         try:

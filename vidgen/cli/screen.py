@@ -68,14 +68,17 @@ class Log(logging.Handler):
     def __init__(self, screen: Screen | None = None) -> None:
         super().__init__()
         self._screen = screen or Screen()
-        self._warnings: deque[str] = deque(maxlen=1000)
+        self._shown: deque[str] = deque(maxlen=1000)
 
     def emit(self, record: logging.LogRecord) -> None:
-        """Write a record; warnings and errors include their level. A warning appears once, however often its file is opened."""
-        if record.levelno == logging.WARNING:
-            if record.getMessage() in self._warnings:
+        """Write a record; warnings and errors include their level.
+
+        A warning, or a note on how label maps are read, appears once, however often its file is opened.
+        """
+        if record.levelno == logging.WARNING or record.name == "vidgen.media.label_recognition":
+            if record.getMessage() in self._shown:
                 return
-            self._warnings.append(record.getMessage())
+            self._shown.append(record.getMessage())
         prefix = "" if record.levelno <= logging.INFO else f"{record.levelname.lower()}: "
         click.echo(prefix + printable_lines(self._screen.spell(self.format(record))), err=True)
 

@@ -19,7 +19,7 @@ from typing import Any, Literal
 
 from vidgen import durable, progress
 from vidgen.errors import InputError, VidgenError
-from vidgen.progress import Update
+from vidgen.progress import Pace, Update
 from vidgen.studio.projects import describe_failure
 from vidgen.system import platforms
 from vidgen.system.shadowing import variables_for_child
@@ -73,13 +73,12 @@ class Job:
     @contextmanager
     def task(self, what: str, total: int | None) -> Iterator[Update]:
         """Follow work in this process; an update raises `Stopped` once the user has stopped the job."""
-        started = time.monotonic()
+        pace = Pace(total)
 
         def update(done: int) -> None:
             if self.is_stopping:
                 raise Stopped
-            left = (time.monotonic() - started) * (total - done) / done if total and done else None
-            self.progress = {"what": what, "done": done, "total": total, "seconds_left": left}
+            self.progress = {"what": what, "done": done, "total": total, "seconds_left": pace.seconds_left(done)}
 
         update(0)
         try:

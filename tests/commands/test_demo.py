@@ -42,7 +42,7 @@ def test_the_demo_shows_the_three_jobs_without_training(tmp_path: Path) -> None:
     page = (tmp_path / "demo" / "index.html").read_text(encoding="utf-8")
     assert page.count("<video src=") == 5
     assert "vidgen studio" in page
-    assert re.search(r"frame 15 steady\?</h2>\s*<p>(?!Steady)", page)
+    assert re.search(r"frame 15 was brightened, steady\?</h2>\s*<p>(?!Steady)", page)
     assert re.findall(r"the (street|photo) steady\?</h2>\s*<p>Steady", page) == ["street", "photo"]
     demo.check_place(tmp_path / "demo", overwrite=True)
 

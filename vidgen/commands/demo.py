@@ -5,6 +5,7 @@ from __future__ import annotations
 import logging
 import os
 import time
+from collections.abc import Mapping
 from importlib.resources import files
 from pathlib import Path
 from typing import Annotated, Any
@@ -12,7 +13,7 @@ from typing import Annotated, Any
 import numpy as np
 
 import vidgen
-from vidgen import durable
+from vidgen import durable, progress
 from vidgen.commands.functions import call
 from vidgen.errors import OutputError, OutputExistsError, printable
 from vidgen.media.frames import open_source
@@ -83,6 +84,10 @@ class Demo(Task):
     def check(self) -> None:
         """Check that the folder is free."""
         check_place(self.out, self.overwrite)
+
+    def to_text(self, result: Mapping[str, Any]) -> str:
+        """Say where the results are."""
+        return f"The demo took {progress.duration(result['seconds'])}. Open {result['page']} in a browser to see the results."
 
     def run(self, claim: durable.Claim) -> dict[str, Any]:
         """Create the demo; `index.html` shows it."""

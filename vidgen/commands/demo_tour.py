@@ -57,15 +57,20 @@ def tour(out: Path, seed: int, max_video_bytes: float) -> None:
     log.info("2 of 3: animating a photo")
     vidgen.animate(_EXAMPLES / "lake.jpg", steering=Steering(mask=_EXAMPLES / "lake-mask.png")).save(lake, overwrite=True)
 
-    log.info("3 of 3: measuring both, and a copy with a fault")
+    log.info("3 of 3: measuring both, and a test copy of the street in which one frame is too bright")
     _write(flash, _with_a_flash(sun))
     measure = partial(evaluate, consistency=False)  # or it would take much longer where DINOv2 is already downloaded
     answers = {
         "the street": answer(measure(sun, source=maps)),
-        f"a copy with a flash in frame {NUM_FRAMES // 2}": answer(measure(flash)),
+        f"the test copy, in which frame {NUM_FRAMES // 2} was brightened,": answer(measure(flash)),
         "the photo": answer(measure(lake)),
     }
-    street = {"in the sun": sun, "on a rainy night, with its boxes": rain, "label maps": maps, "a copy with a flash": flash}
+    street = {
+        "in the sun": sun,
+        "on a rainy night, with bounding boxes": rain,
+        "label maps": maps,
+        "test: one frame brightened": flash,
+    }
     _write_page(out / "index.html", {"main": street, "photo": {"the photo": lake}}, answers, max_video_bytes)
 
 

@@ -153,6 +153,7 @@ def test_a_folder_of_maps_becomes_a_street_in_any_light_and_is_checked(user: Use
     user.click("#steady")
     user.sees("conclusion.textContent", "check")
     assert "in 8 frames" in user.text("#conclusion")
+    assert " --source " in user.text("#command")
 
 
 def test_a_drive_is_recognized_and_becomes_its_segmentation_video(user: User, tmp_path: Path, real_weights: None) -> None:
@@ -303,7 +304,8 @@ def test_wrong_files_are_named_and_markup_stays_text(user: User, tmp_path: Path)
 
 
 def test_a_generated_drive_opens_as_a_street(user: User) -> None:
-    user.click("#commands button:last-child")
+    user.page.wait("!generate.hidden && generate.getBoundingClientRect().bottom < innerHeight")
+    user.click("#generate")
     assert not user.page.ask("!!document.querySelector('#form [type=file]')")
     user.type("#form [name=size]", "12")
     user.page.wait("document.querySelector('#form .bad').textContent.includes('WIDTHxHEIGHT')")

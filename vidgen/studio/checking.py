@@ -20,7 +20,7 @@ from vidgen.studio.edits import Document
 from vidgen.studio.jobs import Job
 from vidgen.studio.projects import Project
 from vidgen.studio.reels import Reel, find_reel, reels_of
-from vidgen.studio.results import run_command, shell_line
+from vidgen.studio.results import option, run_command, shell_line
 from vidgen.studio.state import Studio
 
 _STRIDES = (1,)
@@ -42,7 +42,7 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
         project = studio.projects.get(name)
         reels = reels_of(project)
         reports = Standings.of({reel: report for reel in reels if (report := _stored(project, reel)) is not None}).reports
-        videos = [{"id": reel, **_described(report, reels[reel])} for reel, report in reports.items()]
+        videos = [{"id": reel, **_described(report, reels[reel], _label_maps(reels, reel))} for reel, report in reports.items()]
         if len(reports) < 2:
             return {"videos": videos, "ranking": None}
         titles = [reels[reel].title for reel in reports]
@@ -95,22 +95,33 @@ def _stored(project: Project, reel: str) -> Report | None:
 def _check(project: Project, videos: dict[str, Path]) -> None:
     """Evaluate those videos that have no scores, and all whose stored scores would not compare with the new ones."""
     due = {reel: path for reel, path in videos.items() if _stored(project, reel) is None}
-    for reel, found in reels_of(project).items():
+    reels = reels_of(project)
+    for reel, found in reels.items():
         report = _stored(project, reel)
         if report is not None and report.inspection is not None and report.inspection.formulas != FORMULAS:
             due[reel] = found.path
     for reel, path in progress.follow(due.items(), "checking", len(due)):
-        evaluate(path, strides=_STRIDES, findings=True).save(_report_path(project, reel))
+        evaluate(path, source=_label_maps(reels, reel), strides=_STRIDES, findings=True).save(_report_path(project, reel))
 
 
-def _described(report: Report, reel: Reel) -> dict[str, Any]:
+def _label_maps(reels: dict[str, Reel], name: str) -> Path | None:
+    """Return the label maps that a street was made from, cut to its length; None for any other video."""
+    result = reels[name].result
+    maps = reels.get(result.record.before or "") if result is not None and result.record.kind == "street" else None
+    if maps is None or maps.kind == "pictures":
+        return None
+    num_frames = reels[name].num_frames
+    return maps.path if maps.num_frames == num_frames else Path(f"{maps.path}[0:{num_frames}]")
+
+
+def _described(report: Report, reel: Reel, label_maps: Path | None) -> dict[str, Any]:
     conclusion, *details = answer(report) or ["Cannot tell."]
     return {
         "steadiness": report.steadiness,
         "conclusion": conclusion,
         "notes": [] if report.findings else details,
         "findings": [_finding(finding) for finding in sorted(report.findings, key=lambda finding: finding.start)],
-        "command": shell_line(["evaluate", reel.path]),
+        "command": shell_line(["evaluate", reel.path, *(option("source", label_maps) if label_maps else ())]),
     }
 
 

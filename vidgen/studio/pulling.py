@@ -41,7 +41,7 @@ class Pulling:
     def poses(self, index: int, time: float) -> list[str]:
         """The frame at a share of the loop, while one body is pulled from one side to the other; as data URIs."""
         if not 0 <= index < len(self._renderer.bodies):
-            raise InputError(f"the preview has no thing {index}")
+            raise InputError(f"the preview has no object with the number {index}")
         body = self._renderer.bodies[index]
         poses = []
         with self._lock:

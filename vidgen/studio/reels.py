@@ -40,6 +40,11 @@ class Reel:
     kind: str = "pictures"
     result: SavedResult | None = None
 
+    @property
+    def num_frames(self) -> int:
+        """The length of the video."""
+        return int(_facts(self.path, self.kind, version_of(self.path))["frames"])
+
 
 def reels_of(project: Project) -> dict[str, Reel]:
     """By name: what the user gave, and then the results."""

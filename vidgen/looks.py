@@ -81,7 +81,9 @@ def street_model(model: Model | None, option: str) -> StreetModel:
     """Return the street model that an option needs; by default the included one."""
     model = model or Model.load(shipped()[STREET])
     if not isinstance(model, StreetModel):
-        raise ConfigError(f"`{option}`: is for street models, and {model.path} is none", hint="use the included model: street")
+        raise ConfigError(
+            f"`{option}`: is for street models, but {model.path} is another kind of model", hint="use the included model: street"
+        )
     return model
 
 

@@ -17,4 +17,4 @@ def test_only_a_discriminator_that_never_learned_gets_a_warning(caplog):
     for step in range(700):
         monitor.add({"blind_one": 0.3 + 0.4 * (step % 2), "beaten_one": 0.9 if step < 50 else 0.52})
     assert caplog.messages == ["the blind one is still at chance after 300 steps, so it teaches the generator nothing"]
-    assert monitor.describe() == "blind one 50 % right, beaten one 52 % right"
+    assert monitor.describe() == "blind one accuracy 50 %, beaten one accuracy 52 %"

@@ -92,7 +92,7 @@ class Animate(Shaped, OneImage, ClipTask):
     fps: Annotated[float, Field(ge=1, le=120)] | None = None
     """Frame rate for a still image, or for the loop of a clip.  [default: 24, or 12 with a --method, or the clip's]"""
     loop: bool = False
-    """Make it loop seamlessly; without a --method, a photo always does, and a clip keeps its own frames."""
+    """Make the result loop seamlessly. Without --method, photos loop by default, and a clip is looped from its original frames."""
     method: Literal["auto", "patch", "fast", "consingan", "singan"] = "auto"
     """auto: only what can move; patch: nearest patches; fast: train for minutes; consingan, singan: GANs, slower."""
     like: Annotated[Source | None, Option("CLIP")] = None

@@ -154,5 +154,5 @@ def choose_shots(sequences: Listed[Sequence], num_frames: int) -> list[Sequence]
 def _library_of(model: Path) -> Library:
     card, weights, file = read_card(model)
     if card.table is None or "library.content" not in weights.tensors:
-        raise ConfigError(f"data.condition.canvas.library: {model} is no street model")
+        raise ConfigError(f"data.condition.canvas.library: {model} is not a street model")
     return Library(weights.tensors["library.content"].numpy().tobytes(), card.table.names, str(file))

@@ -390,11 +390,11 @@ class Model:
             if name not in _STREET_KEYWORDS:
                 raise TypeError(f"unexpected keyword argument {name!r}")
             if value is not None:
-                raise ConfigError(f"`{name}`: is for street models, and {self.path} is none")
+                raise ConfigError(f"`{name}`: is for street models, but {self.path} is another kind of model")
 
     def with_library(self, library: Any) -> Model:
         """See `StreetModel.with_library`; any other model raises a `ConfigError`."""
-        raise ConfigError(f"{self.path}: is no street model")
+        raise ConfigError(f"{self.path}: is not a street model")
 
     def with_backend(self, backend: Backend) -> Self:
         """This model with another way to compute its steps."""

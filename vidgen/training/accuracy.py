@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+import re
 import statistics
 from collections import defaultdict, deque
 from collections.abc import Mapping
@@ -39,9 +40,9 @@ class AccuracyMonitor:
                 )
 
     def describe(self) -> str:
-        """Return text such as "image discriminator 83 % right"; empty if no discriminator has played."""
-        return ", ".join(f"{_title(name)} {100 * statistics.fmean(recent):.0f} % right" for name, recent in self._recent.items())
+        """Return text such as "image discriminator accuracy 83 %"; empty if no discriminator has played."""
+        return ", ".join(f"{_title(name)} accuracy {100 * statistics.fmean(recent):.0f} %" for name, recent in self._recent.items())
 
 
 def _title(name: str) -> str:
-    return name.replace("_", " ")
+    return re.sub(r"_(\d+)$", r" (scale \1)", name).replace("_", " ")

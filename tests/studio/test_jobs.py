@@ -308,6 +308,9 @@ def test_the_command_of_a_street_makes_it(client: Client, folder: Path) -> None:
     with zipfile.ZipFile(folder / name / "films" / reel["companions"][0]) as archive:
         assert archive.read("labels/00002.png") == Path("annotations/labels/00002.png").read_bytes()
     assert "holds label maps" in client.send("POST", f"/{name}/checks", {"videos": ["clip"]}).json["error"]
+    finish(client, name, f"deflicker?video={reel['id']}", {})
+    checks = client.get(f"/{name}/checks").json["videos"]
+    assert [shlex.split(check["command"])[-2:] for check in checks] == [["--source", f"{folder / name / 'clip.mkv'}[0:3]"]] * 2
 
 
 @pytest.mark.long

@@ -153,7 +153,6 @@ def test_a_folder_of_maps_becomes_a_street_in_any_light_and_is_checked(user: Use
     user.click("#steady")
     user.sees("conclusion.textContent", "check")
     assert "in 8 frames" in user.text("#conclusion")
-    assert " --source " in user.text("#command")
 
 
 def test_a_drive_is_recognized_and_becomes_its_segmentation_video(user: User, tmp_path: Path, real_weights: None) -> None:

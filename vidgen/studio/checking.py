@@ -106,8 +106,10 @@ def _check(project: Project, videos: dict[str, Path]) -> None:
 
 def _label_maps(reels: dict[str, Reel], name: str) -> Path | None:
     """Return the label maps that a street was made from, cut to its length; None for any other video."""
-    result = reels[name].result
-    maps = reels.get(result.record.before or "") if result is not None and result.record.kind == "street" else None
+    maps = reels.get(name)
+    for kind in ("steadied", "street"):  # a street may have been deflickered
+        if maps is not None and maps.result is not None and maps.result.record.kind == kind:
+            maps = reels.get(maps.result.record.before or "")
     if maps is None or maps.kind == "pictures":
         return None
     num_frames = reels[name].num_frames

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import itertools
 import tracemalloc
 from typing import get_args
 
@@ -100,8 +101,9 @@ def test_texture_moves_with_its_surface(label, cobbles):
 
 @pytest.mark.long
 def test_the_flow_of_a_painting_leads_into_the_one_before(cobbles):
-    *_, before, now = map(Canvas(library()).step, maps())
-    moved, still = (np.abs(image.astype(int) - now.image).mean() for image in (warp(before.image, now.flow), before.image))
+    pairs = list(itertools.pairwise(map(Canvas(library()).step, maps())))
+    moved = sum(cv2.absdiff(warp(before.image, now.flow), now.image).mean() for before, now in pairs)
+    still = sum(cv2.absdiff(before.image, now.image).mean() for before, now in pairs)
     assert moved < 0.5 * still
 
 

@@ -6,6 +6,7 @@ Source: Hoiem, Efros and Hebert, "Putting Objects in Perspective", CVPR 2006, fo
 
 from __future__ import annotations
 
+import statistics
 from collections import deque
 from collections.abc import Sequence
 from dataclasses import astuple, dataclass, replace
@@ -88,12 +89,14 @@ class Calibration:
         usual_shapes = {label: next(iter(shapes)) for label, shapes in candidates.items()}
         self._cars = {label: shape for label, shape in usual_shapes.items() if shape.kind == "car"}
         self._samples: deque[CarSample] = deque(maxlen=_NUM_SAMPLES)
+        self._sways = deque([0.0], maxlen=frames_in(2 * _SETTLING_S, interval_s))  # of the horizon, in the latest frames
         self._num_frames = self._num_new = 0
         self._guess = self._estimate = Pinhole(1, 0.5)
         self._pinhole: Pinhole | None = None
 
-    def add(self, found: Detections, road_x: float, horizon: float) -> None:
-        """Take the clearest cars of the next frame, and the horizon that its ground suggests."""
+    def add(self, found: Detections, road_x: float, horizon: float, pitch: float = 0.0) -> None:
+        """Take the clearest cars of the next frame, the horizon that its ground suggests, and how far it has pitched."""
+        self._sways.append(self._kept * self._sways[-1] - pitch)
         self._guess = self._stated.imposed_on(Pinhole(len(found.labels) / found.labels.shape[1], horizon))
         if self._num_frames % self._frames_per_sample == 0:
             areas = sorted(found.instances or found.areas_in(found.undivided), key=lambda area: -area.num_pixels)
@@ -115,9 +118,10 @@ class Calibration:
         elif 2 * self._num_new >= len(self._samples):
             self._estimate = calibrate(self._samples, next(iter(self._cars.values())).hull_m, self._guess, self._stated)
             self._num_new = 0
-        wanted = self._estimate
+        # The estimate is the mean horizon of many frames, so the camera must sway around it, and not away from it.
+        wanted = replace(self._estimate, horizon=self._estimate.horizon - statistics.fmean(self._sways))
         if plane is not None:
-            wanted = self._stated.imposed_on(fit_pinhole(wanted, plane, self._stated.focal_length))
+            wanted = self._stated.imposed_on(fit_pinhole(self._estimate, plane, self._stated.focal_length))
         pairs = zip(astuple(self._pinhole or wanted), astuple(wanted), strict=True)
         settled = Pinhole(*(new + self._kept * (old - new) for old, new in pairs))
         self._pinhole = replace(settled, horizon=float(settled.horizon - pitch if plane is None else plane.horizon))

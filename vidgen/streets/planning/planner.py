@@ -113,7 +113,7 @@ class Planner:
         figures = self._figure_detector.detect(geometry.labels, geometry.roles, instances)
         sight = self._legend.read(geometry)
         road_x = shot.road.vanishing_x
-        shot.calibration.add(found, road_x, geometry.camera.horizon)
+        shot.calibration.add(found, road_x, geometry.camera.horizon, geometry.camera.rotation.pitch)
         shot.frames.append(_Frame(PackedGeometry(geometry), figures, PackedDetections(found), road_x, sight, depth_m))
         return self._next_plan() if self._num_waiting > self._look_ahead else None
 

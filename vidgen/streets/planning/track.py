@@ -27,6 +27,8 @@ _FRAME_INDEPENDENCE = 0.6
 """Consecutive silhouettes err alike, so each counts as this much of a measurement."""
 _FIRST_SPEEDS = np.array([5.0, 0.0, 10.0])
 """The deviation of a new vehicle's velocity in its own axes, in meters a second."""
+_FIRST_SPEEDS_IN_A_ROW = np.array([1.0, 0.0, 4.0])
+"""The same where its borders are guessed. They wander, and it would slide sideways from one car of the row to the next."""
 _SPEED_CHANGES = np.array([0.5, 0.0, 1.0])
 """The deviation by which that changes in a second."""
 _JITTER_M = 0.12
@@ -172,7 +174,8 @@ class VehicleTrack:
         pose = Pose(fit.positions_m[best].copy(), headings[best])
 
         world_m, scatter = viewpoint.pose.place(pose.position_m), into_world @ np.linalg.inv(fit.information[best]) @ into_world.T
-        filtered = _correct(*prior, world_m, scatter) if prior else _begin(world_m, velocity, scatter, HEADINGS[best])
+        speeds = rotation_by(HEADINGS[best]) * (_FIRST_SPEEDS_IN_A_ROW if tangents.is_guessed else _FIRST_SPEEDS)
+        filtered = _correct(*prior, world_m, scatter) if prior else _begin(world_m, velocity, scatter, speeds)
         planes, noise_m = planes_of(tangents, pinhole), noise_of(hull_m, tangents, pinhole, pose.position_m)
         self.observations.append(
             Observation(viewpoint, tangents, label, planes, noise_m, costs, belief / belief.sum(), pose, *filtered)
@@ -208,11 +211,10 @@ def _skidding_costs(last: Observation) -> np.ndarray:
     return 2 * np.log1p(np.square(last.state[3::2] @ across) / variances / 2)
 
 
-def _begin(world_m: np.ndarray, velocity: np.ndarray, scatter: np.ndarray, heading: float) -> tuple[np.ndarray, np.ndarray]:
-    """Return the state and the covariance of a vehicle whose velocity is a guess, and least sure along its axis."""
-    speeds_m = rotation_by(heading) * _FIRST_SPEEDS
+def _begin(world_m: np.ndarray, velocity: np.ndarray, scatter: np.ndarray, speeds: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+    """Return the state and the covariance of a vehicle whose velocity is a guess, with the deviations [3,3] along its axes."""
     covariance = np.zeros((6, 6))
-    covariance[:3, :3], covariance[3:, 3:] = scatter, speeds_m @ speeds_m.T
+    covariance[:3, :3], covariance[3:, 3:] = scatter, speeds @ speeds.T
     return np.append(world_m, velocity), covariance
 
 

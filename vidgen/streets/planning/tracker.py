@@ -98,12 +98,14 @@ class VehicleTracker:
                     self._reconsider_body(track)
             elif found.exposed_share(silhouette) > 0.5:
                 track.num_misses += 1
+        self.tracks = list(filter(self._may_return, self.tracks))
         self._previous_number = viewpoint.number
-        self.tracks = [
-            track
-            for track in self.tracks
-            if track.num_misses <= MIN_OBSERVATIONS and viewpoint.time_s - track.last.viewpoint.time_s <= MAX_HIDDEN_S
-        ]
+
+    def _may_return(self, track: VehicleTrack) -> bool:
+        """Tell whether a track is kept. A scrap of an outline has no known velocity, and would coast onto another vehicle."""
+        if track.instance is None and len(track.observations) < MIN_OBSERVATIONS:
+            return self._is_seen(track) or self._was_seen(track)
+        return track.num_misses <= MIN_OBSERVATIONS and self._viewpoint.time_s - track.last.viewpoint.time_s <= MAX_HIDDEN_S
 
     def _follow_instances(self) -> None:
         """Let each instance continue or begin a track, the nearest first."""

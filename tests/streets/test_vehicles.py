@@ -20,6 +20,7 @@ from vidgen.streets.drawing.lamps import vehicle_glow
 from vidgen.streets.drawing.rasterizer import FAR_M, Triangles, corner_table
 from vidgen.streets.library import fleet
 from vidgen.streets.planning.bodies import candidates_by_label
+from vidgen.streets.planning.calibration import Calibration
 from vidgen.streets.planning.collisions import clear_of
 from vidgen.streets.planning.detection import detect, silhouette_of
 from vidgen.streets.planning.hood import Hood, hood_in
@@ -62,6 +63,10 @@ def plans(video, look_ahead=30, has_instances=False, fps=15):
 
 def paintings(video, look_ahead=30):
     return list(Canvas(library_of([gray_photo()]), look_ahead=look_ahead).stream(video))
+
+
+def detections_of(labels):
+    return detect(labels, None, np.zeros_like(labels, bool), roles_of(CLASSES), np.arange(256) == CAR)
 
 
 def error_degrees(vehicle, degrees):
@@ -406,3 +411,31 @@ def test_cars_that_the_edge_cuts_off_get_common_models():
     nearest = [Planner(TABLE.names, fleet.shapes()).push(frame.labels, frame.instances).vehicles[-1] for frame in frames]
     assert min(one.shape.share for one in nearest) > 0.1
     assert len({one.shape for one in nearest}) > 1
+
+
+def test_a_camera_that_starts_on_a_bump_sways_around_its_calibrated_horizon():
+    calibration, pitches = Calibration({}, 1 / 25), [0.0, -0.01, *[0.0] * 28]
+    for pitch in pitches:
+        calibration.add(detections_of(street()[0]), 0.5, CAMERA.horizon, pitch)
+    horizons = [calibration.next_pinhole(pitch).horizon for pitch in pitches]
+    assert horizons[1] - horizons[0] == pytest.approx(0.01)
+    assert np.mean(horizons) == pytest.approx(CAMERA.horizon, abs=0.001)
+
+
+def test_a_scrap_without_an_instance_is_not_expected_to_return():
+    tracker, counts = VehicleTracker(candidates_by_label(CLASSES, fleet.shapes())), []
+    for number, (labels, _) in enumerate([street((0, 20)), street(), street()]):
+        tracker.step(detections_of(labels), Viewpoint(number, CAMERA, Pose(np.zeros(3), 0.0), 0.0))
+        counts.append(len(tracker.tracks))
+    assert counts == [1, 1, 0]
+
+
+def test_a_blot_that_comes_and_goes_at_the_edge_is_no_vehicle():
+    video = [street(*[(5, 8 + time)] * (2 <= time < 5)) for time in range(8)]
+    assert not any(plan.vehicles for plan in plans(video))
+
+
+def test_a_car_at_the_edge_stays_in_front_of_one_that_seems_to_stand_in_it():
+    (plan,) = plans([street((3.2, 10.6), (3.2, 8.4))], has_instances=True)
+    first, second = sorted(plan.vehicles, key=lambda one: one.identity)
+    assert first.pose.position_m[2] < second.pose.position_m[2] - 3

@@ -14,21 +14,13 @@ _MIRRORS_M = 0.1
 """Mirrors and round corners leave about this much free at each side of a vehicle's box."""
 
 
-def clear_of(vehicle: Vehicle, others: Sequence[Vehicle], *, may_approach: bool = False) -> Vehicle:
-    """Move a vehicle away from the camera, to the first place at which it stands in none of some others.
-
-    Args:
-        may_approach: move it toward the camera instead, if that way is short.
-    """
+def clear_of(vehicle: Vehicle, others: Sequence[Vehicle]) -> Vehicle:
+    """Move a vehicle away from the camera, to the first place at which it stands in none of some others."""
     if not others:
         return vehicle
     position_m = vehicle.pose.position_m
     away = rotation_by(float(np.arctan2(*position_m[::2])))[:, 2]
-    blocked_m = _blocked_ways(vehicle, others, away[::2])
-    way_m = _first_free(blocked_m)
-    back_m = _first_free(-blocked_m[:, ::-1])
-    if may_approach and back_m < min(way_m, vehicle.shape.size_m[2] / 3):  # with more, it would loom where no label is
-        way_m = -back_m
+    way_m = _first_free(_blocked_ways(vehicle, others, away[::2]))
     return replace(vehicle, pose=Pose(position_m + way_m * away, vehicle.pose.heading))
 
 

@@ -181,7 +181,7 @@ class Traffic:
             return True
         steps = np.diff(numbers)
         is_unbroken = steps <= frames_in(MAX_INTERVAL_S, now.interval_s)
-        ends_out_of_sight = numbers[-1] == self._latest or (is_known and track.last.tangents.is_cut)
+        ends_out_of_sight = numbers[-1] == self._latest or (is_known and _drives_out(track))
         if numbers[0] == now.number and ends_out_of_sight and is_unbroken.all():
             return True
         return bool(steps[is_unbroken].sum() >= frames_to_confirm(now.interval_s))
@@ -267,21 +267,22 @@ def _nearest_observation(track: VehicleTrack, now: Viewpoint) -> Observation:
 
 
 def _kept_apart(vehicles: dict[VehicleTrack, Vehicle], now: Viewpoint) -> dict[VehicleTrack, Vehicle]:
-    """Move vehicles until none stands in another. The nearest keep their places first, unless these are only a guess."""
-    is_cut = {track: _nearest_observation(track, now).tangents.is_cut for track in vehicles}
+    """Move vehicles until none stands in another. The nearest of those in sight keep their places, so that no two swap."""
 
-    def rank(track: VehicleTrack) -> tuple[bool, bool, float]:
+    def rank(track: VehicleTrack) -> tuple[bool, float]:
         is_unseen = not track.observations[0].viewpoint.number <= now.number <= track.last.viewpoint.number
-        return is_unseen, is_cut[track], float(np.linalg.norm(vehicles[track].pose.position_m))
+        return is_unseen, float(np.linalg.norm(vehicles[track].pose.position_m))
 
     placed: dict[VehicleTrack, Vehicle] = {}
     for track in sorted(vehicles, key=rank):
-        placed[track] = clear_of(
-            vehicles[track],
-            list(placed.values()),
-            may_approach=is_cut[track] and track.observations[0].viewpoint.number <= now.number,
-        )
+        placed[track] = clear_of(vehicles[track], list(placed.values()))
     return placed
+
+
+def _drives_out(track: VehicleTrack) -> bool:
+    """Whether it ends at the edge of the frame, and is more than a blot that came and went there."""
+    first = track.observations[0]
+    return track.last.tangents.is_cut and (first.viewpoint.number == 0 or not first.tangents.is_cut)
 
 
 def _is_reliable(track: VehicleTrack) -> bool:

@@ -10,7 +10,7 @@ import cv2
 import numpy as np
 import pytest
 
-from tests.street_scenes import BUILDING, CLASSES, PAVEMENT, ROAD, SKY, gray_photo, library_of
+from tests.street_scenes import BUILDING, CLASSES, PAVEMENT, ROAD, SKY, TREE, gray_photo, library_of
 from vidgen.imaging.masks import blurred, grown, overlap
 from vidgen.imaging.motion import warp
 from vidgen.imaging.sharpness import fine_contrast
@@ -338,20 +338,28 @@ def test_a_grass_bank_neither_lifts_the_horizon_nor_lies_beyond_it():
     assert SceneryGeometry(plan, Legend(names)).depth_m[85, 310] < 60
 
 
-def skies_of(plans):
+def steady_masks(plans, label=SKY):
     skyline = Skyline(LEGEND.roles, plans[0].interval_s)
     frames = [(plan.geometry, replace(plan.world, skyline=skyline.step(plan.geometry, plan.world))) for plan in plans]
-    return np.array([with_steady_skyline(*frame, LEGEND.roles).labels == SKY for frame in frames])
+    return np.array([with_steady_skyline(*frame, LEGEND.roles).labels == label for frame in frames])
 
 
 def test_a_trembling_roofline_comes_to_rest():
     eaves_m = EAVES_M + np.random.default_rng(0).normal(0, 0.2, 16)
     video = np.array([street(end_m=50, eaves_m=height_m) for height_m in eaves_m])
-    assert np.diff(skies_of(plans_of(video, fps=25)), axis=0).sum() < 0.5 * np.diff(video == SKY, axis=0).sum()
+    assert np.diff(steady_masks(plans_of(video, fps=25)), axis=0).sum() < 0.5 * np.diff(video == SKY, axis=0).sum()
 
 
 def test_a_clean_roofline_is_followed_within_a_pixel():
     plans = drive(end_m=50)
-    drawn, given = skies_of(plans)[-1], plans[-1].geometry.labels == SKY
+    drawn, given = steady_masks(plans)[-1], plans[-1].geometry.labels == SKY
     assert (grown(given, -1) <= drawn).all()
     assert (drawn <= grown(given, 1)).all()
+
+
+def test_a_crown_that_trembles_before_a_house_comes_to_rest():
+    video = np.array([street(end_m=20)] * 8)
+    for number, labels in enumerate(video):
+        labels[40:124, 100 : 200 + 2 * (number % 2)] = TREE
+    drawn = steady_masks(plans_of(video, fps=25), TREE)
+    assert np.diff(drawn, axis=0).sum() < 0.5 * np.diff(video == TREE, axis=0).sum()

@@ -78,23 +78,24 @@ def depth_costs(x: np.ndarray, sights: Sights, usual_height_m: float) -> np.ndar
     shown_x = (np.flatnonzero(profile.is_shown) + 0.5) / NUM_COLUMNS
     if not len(shown_x):
         return np.tile(np.log(FAR_M / DEPTHS_M), (len(x), 1))
-    x = shown_x[np.abs(x[:, None] - shown_x).argmin(axis=1)]
+    x, by_column = np.unique(shown_x[np.abs(x[:, None] - shown_x).argmin(axis=1)], return_inverse=True)
     now = profile.at(x[:, None])
     places_m = view.place_m + view.rays_by_column(x)[:, None] * DEPTHS_M[:, None]
     heights_m = heights_at(x[:, None], DEPTHS_M, view, profile)
     too_high = np.log(heights_m / usual_height_m).clip(min=-_MAX_LOWNESS) / _HEIGHT_SPREAD
     of_height = np.square(np.where(now.is_skyline, too_high, too_high.clip(min=0))) / 2
 
+    feet_m, tops_m = above(places_m), above(places_m, heights_m)
     total, count = np.zeros_like(of_height), np.zeros_like(of_height)
     for later_view, later_profile in sights:
-        feet, depths_m = later_view.project(above(places_m))
-        tops, _ = later_view.project(above(places_m, heights_m))
+        feet, depths_m = later_view.project(feet_m)
+        tops, _ = later_view.project(tops_m)
         later = later_profile.at(feet[..., 0])
         of_foot = _foot_costs(feet[..., 1], view.pinhole.focal_length * view.pinhole.height_m / depths_m, later)
         top_errors = (tops[..., 1] - later.top) / (_OUTLINE_NOISE + _UNEVENNESS * np.abs(later.top - view.horizon))
         total += later.is_shown * (of_foot + now.is_skyline * later.is_skyline * robust(top_errors))
         count += later.is_shown
-    return total / count.clip(min=1) + of_height
+    return (total / count.clip(min=1) + of_height)[by_column]
 
 
 def heights_at(x: np.ndarray, depths_m: np.ndarray, view: View, profile: Profile) -> np.ndarray:

@@ -25,7 +25,8 @@ from vidgen.streets.planning.world.walls import LOT_M, MEMORY_S, Panel, Wall
 _OWN_COLOR = 0.5
 """How far a picture keeps its own mean color; the rest is that of its class in the video."""
 _MAX_FLOORS = 14
-_VISIBILITY_M = 2500.0
+_VISIBILITY_M, _PLANT_VISIBILITY_M = 2500.0, 650.0
+"""Over these distances, haze leaves 1 / e of a color. Dark woods pale first; on houses, as much would show as steps."""
 _HAZE_LEVEL = 1.9
 """The brightness of haze, against the road's."""
 _EAVES_M = 0.45
@@ -78,7 +79,8 @@ class WallPainter:
         width, unowned = mask.shape[1], _unowned(mask, panels)
         for panel in panels:
             skin = self._skins[panel.wall.identity]
-            clearness = np.exp(-panel.depth_m / _VISIBILITY_M)
+            is_plant = self._library.legend.build_of(panel.wall.label) == PLANTS
+            clearness = np.exp(-panel.depth_m / (_PLANT_VISIBILITY_M if is_plant else _VISIBILITY_M))
             grade = clearness * skin.grade + (1 - clearness) * np.outer(self._haze, (0, 0, 0, 1))
             if panel.area is not None and panel.area.mask.size < _SPECK_PIXELS:
                 window, own = _pixels_of(panel, mask, unowned)
@@ -88,7 +90,7 @@ class WallPainter:
             into_texture_px = skin.into_texture_px @ panel.wall.from_frame(view) @ scaling(1 / width)
             for window, own in _strips(mask, panel, unowned):
                 _lay(image[window], cv2.transform(texture.view(into_texture_px, window), grade), own, panel.opacity)
-            if panel.area is not None or self._library.legend.build_of(panel.wall.label) != PLANTS:
+            if panel.area is not None or not is_plant:
                 continue
             for window, reach in _fringes(mask, panel, view):  # bright leaves are in front, and reach farthest
                 leaves = texture.view(into_texture_px, window)

@@ -3,7 +3,8 @@
     python tools/pack_street.py data/library runs/street -o vidgen/weights/shipped/street.safetensors
 
 The library is the result of tools/street_library, and the run one of configs/vid2vid/street_enhancer.yaml. Only the run's
-generator is taken. An earlier result in place of the library keeps its own, for a new generator.
+generator is taken. An earlier result in place of the library keeps its own, for a new generator. The model skips its learned
+textures and its learned flow, which add nothing measurable.
 """
 
 from __future__ import annotations
@@ -70,7 +71,7 @@ def main() -> None:
     trained, weights, file = read_card(options.run)
     in_front = {standard_name(trained.table.names[label]) for label in trained.model.generator.foreground_labels}
     foreground = tuple(label for label, name in enumerate(TABLE.names) if standard_name(name) in in_front)
-    generator = trained.model.generator.model_copy(update={"foreground_labels": foreground})
+    generator = trained.model.generator.model_copy(update={"foreground_labels": foreground, "plain": True})
     model = trained.model.model_copy(update={"num_labels": TABLE.num_classes, "generator": generator}).for_use()
     card = replace(trained, model=model, table=TABLE)
     torch.manual_seed(0)  # for pixels without a class, whose vector is not taken over

@@ -27,6 +27,8 @@ from vidgen.inference.session import Session
 from vidgen.media.frames import open_source
 from vidgen.media.images import write_png
 from vidgen.system.telemetry import import_openvino
+from vidgen.weights import files
+from vidgen.weights.checkpoints import shipped
 
 REPOSITORY = Path(__file__).resolve().parents[2]
 ENGINES = [name for name in ("onnxruntime", "openvino") if engine_version(name)]
@@ -573,10 +575,15 @@ def test_a_network_that_cannot_be_compiled_runs_as_it_is_and_that_is_said(tmp_pa
 
 @needs_export
 @pytest.mark.slow
-def test_an_exported_street_runs_with_and_without_its_surfaces(tmp_path: Path) -> None:
+@pytest.mark.parametrize("is_plain", [True, False])
+def test_an_exported_street_runs_with_and_without_its_surfaces(tmp_path: Path, is_plain: bool) -> None:
     onnxruntime = pytest.importorskip("onnxruntime")
     file, size = tmp_path / "street.onnx", (64, 96)
-    export(Path("street"), file)
+    weights, source = files.read_weights(shipped()["street"]), tmp_path / "street.safetensors"
+    model = json.loads(weights.metadata["model"])
+    model["generator"]["plain"] = is_plain
+    source.write_bytes(files.pack(weights.tensors, {**weights.metadata, "model": json.dumps(model)}))
+    export(source, file)
     card, session = read_card(file), onnxruntime.InferenceSession(file)
     feeds = {**probe_inputs(card.inputs, size, 0), **{port.name: port.zeros(size) for port in card.states}}
     of_0_3 = ("labels", "frames", "camera_flow", "past_labels", "past_frames", "generated_0", "num_frames")
@@ -586,7 +593,7 @@ def test_an_exported_street_runs_with_and_without_its_surfaces(tmp_path: Path) -
         for further in ({}, {"surfaces": 0 * ground}, {"surfaces": ground})
     )
     assert np.array_equal(without, blank)
-    assert np.abs(textured - blank).max() > 5e-3
+    assert (np.abs(textured - blank).max() > 5e-3) != is_plain
     for engine in ENGINES:
         arrays = with_time(card.inputs, {port.name: feeds[port.name] for port in card.inputs} | {"surfaces": ground}, size)
         frame, _ = GraphBackend(file, engine, precision="fp32").step(arrays, None, 0)  # type: ignore[arg-type]

@@ -67,3 +67,15 @@ def test_grain_is_found_on_a_surface_and_a_skyline_gives_no_halo():
     assert (grain_of(grain - 0.5) - grain).std() < grain.std() / 5
     skyline = torch.where(torch.arange(32)[:, None] < 14, 0.8, -0.6).expand(1, 3, 32, 32)
     assert grain_of(skyline).abs().max() < 0.03
+
+
+def test_a_plain_enhancer_draws_as_one_whose_textures_and_learned_flow_are_zero():
+    enhancer = Enhancer(2, width=1, num_levels=3, use_foreground=False, use_textures=True, is_plain=True)
+    planes = torch.rand(1, 2, 4, 32, 32, generator=torch.Generator().manual_seed(0))
+    inputs = FrameInputs(ConditionWindow(planes, 2, True), planes[:, 0, 1:], camera_flow=planes[:, 0, :2], surfaces=surfaces())
+    torch.nn.init.ones_(enhancer.read_textures.bias)
+    plain = enhancer.compose(inputs)
+    enhancer.is_plain = False
+    torch.nn.init.zeros_(enhancer.textures.texels)
+    torch.testing.assert_close(plain.raw, enhancer.compose(inputs).raw)
+    assert plain.flow.equal(inputs.camera_flow)

@@ -72,12 +72,23 @@ class Enhancer(SequentialGenerator):
         num_levels: number of halvings; each one doubles how far the network sees.
         use_foreground: draw the foreground classes with a branch of their own.
         use_textures: draw with `NeuralTextures`.
+        is_plain: skip the learned textures and the learned flow. It keeps their weights, from which fine-tuning can start.
     """
 
     adam_betas = ADAM_BETAS
 
-    def __init__(self, num_labels: int, *, width: float, num_levels: int, use_foreground: bool, use_textures: bool = False) -> None:
+    def __init__(
+        self,
+        num_labels: int,
+        *,
+        width: float,
+        num_levels: int,
+        use_foreground: bool,
+        use_textures: bool = False,
+        is_plain: bool = False,
+    ) -> None:
         super().__init__()
+        self.is_plain = is_plain
         self.size_multiple = max(2 ** (num_levels + use_textures), _FLOW_STRIDE)
         widths = [max(8, round(channels * width / 8) * 8) for channels in _WIDTHS[:num_levels]]
         self.stem = nn.Conv2d(3, widths[0], 4, 2, 1, padding_mode="reflect")
@@ -110,16 +121,19 @@ class Enhancer(SequentialGenerator):
         half = inputs.window.subsampled(2)
         is_foreground = half.foreground_mask()
         surfaces = None if inputs.surfaces is None else inputs.surfaces[..., ::2, ::2].float().contiguous()
-        raw = self._draw(canvas, half.labels[:, -1].long(), is_foreground, surfaces)
+        colors = _halve(canvas)
+        raw = self._draw(canvas, colors, half.labels[:, -1].long(), is_foreground, surfaces)
         if raw_only is not None and not torch.compiler.is_compiling() and not raw_only.is_meta and raw_only.all():
             return Composition(raw, raw, canvas_flow, torch.ones_like(raw[:, :1]), warped=past)
 
         # What the canvas's flow leaves unexplained tells the rest of the motion.
-        brightness = _brightness(_halve(canvas))
+        brightness = _brightness(colors)
         brightness_before = _halve(warp_bilinear(_brightness(previous_canvas), canvas_flow))
         half_flow = _halve(canvas_flow) / 2
         new_class = 1 - same_class(half.labels, half_flow)
-        flow = canvas_flow + _enlarge(2 * self.flow_head(torch.cat([brightness, new_class], dim=1), brightness_before), 2)
+        flow = canvas_flow
+        if not self.is_plain:
+            flow = flow + _enlarge(2 * self.flow_head(torch.cat([brightness, new_class], dim=1), brightness_before), 2)
         warped = warp_bicubic(past, flow)
 
         # Where the past disagrees with the new drawing, either a label has trembled or something has come into view.
@@ -143,9 +157,10 @@ class Enhancer(SequentialGenerator):
         frame = torch.lerp(warped, raw, mask if self.textures is None else mask.detach())
         return Composition(frame, raw, flow, mask, warped=warped)
 
-    def _draw(self, canvas: Tensor, labels: Tensor, is_foreground: Tensor | None, surfaces: Tensor | None) -> Tensor:
-        """Enhance a canvas [N,3,H,W], given its labels [N,h,w], foreground [N,1,h,w] and surfaces [N,3,h,w] at half the size."""
-        colors = _halve(canvas)
+    def _draw(
+        self, canvas: Tensor, colors: Tensor, labels: Tensor, is_foreground: Tensor | None, surfaces: Tensor | None
+    ) -> Tensor:
+        """Enhance a canvas [N,3,H,W], given its colors and surfaces [N,3,h,w], labels and foreground at half the size."""
         if self.textures is None:
             shift, detail_gains = self._relight(canvas, colors, labels, is_foreground)
         else:
@@ -166,14 +181,17 @@ class Enhancer(SequentialGenerator):
         """Do the same with textures, which may replace some grain. They bring the detail, so the U-Net gets half the size."""
         assert self.textures is not None
         surfaces = torch.zeros_like(colors) if surfaces is None else surfaces
-        textures = self.textures(surfaces)
-        features = self._features(colors, labels[:, ::2, ::2], beside(_halve(textures)))
+        textures = None if self.is_plain else self.textures(surfaces)
+        shown = colors.new_zeros(1, NUM_CHANNELS, 1, 1) if textures is None else beside(_halve(textures))
+        features = self._features(colors, labels[:, ::2, ::2], shown)
         coefficients = _enlarge(self._coefficients(features, None if is_foreground is None else _halve(is_foreground)), 2)
         is_below_sky = surfaces[:, 2:] != SurfaceKind.SKY.value  # or it would copy the halo that cameras add to the skyline
         light, grain_gain, detail_gains = (coefficients * is_below_sky).split([1, 1, 2], dim=1)
 
-        gates = _enlarge(_MIN_GATE + torch.sigmoid(self.gates(features).float()), 2)
-        shading = _MAX_SHADING * light + _TEXTURE_CONTRAST * (gates * textures).sum(1, keepdim=True)
+        shading = _MAX_SHADING * light
+        if textures is not None:
+            gates = _enlarge(_MIN_GATE + torch.sigmoid(self.gates(features).float()), 2)
+            shading = shading + _TEXTURE_CONTRAST * (gates * textures).sum(1, keepdim=True)
         return torch.addcmul(_MAX_GRAIN_GAIN * grain_gain * grain_of(colors), colors + 1, shading), detail_gains
 
     def _coefficients(self, features: Tensor, is_foreground: Tensor | None) -> Tensor:

@@ -566,7 +566,7 @@ def _light_generator(config: Config) -> CompactGenerator | Enhancer | CanvasGene
     if shape.kind == "compact":
         return _compact(config)
     use_foreground = bool(shape.foreground_labels)
-    network = partial(Enhancer, use_textures=shape.textures) if shape.kind == "enhancer" else CanvasGenerator
+    network = partial(Enhancer, use_textures=shape.textures, is_plain=shape.plain) if shape.kind == "enhancer" else CanvasGenerator
     return network(config.num_labels, width=shape.width, num_levels=shape.num_levels, use_foreground=use_foreground)
 
 

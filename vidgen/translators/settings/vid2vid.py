@@ -40,6 +40,8 @@ class Generator(Settings):
     textures: bool = False
     """Enhancer: draw with learned textures that lie on ground, walls and foliage, and leave the sky alone. Its occlusion mask then
     learns only from `data.condition.canvas.num_drills`."""
+    plain: bool = False
+    """Enhancer: skip the learned textures and the learned flow, which is faster. Their weights stay in the model."""
     lean: bool = False
     """Compact generator: fewer layers at the fine levels, and none at full size. Frames take about half the time.
     max_generated is then the exact share, not a limit."""
@@ -255,6 +257,8 @@ class Config(ConditionalConfig):
             raise ValueError("generator.kind: compact has one scale; set num_levels for larger frames")
         if self.generator.textures and self.generator.kind != "enhancer":
             raise ValueError("generator.textures: needs generator.kind: enhancer")
+        if self.generator.plain and self.generator.kind != "enhancer":
+            raise ValueError("generator.plain: needs generator.kind: enhancer")
         if self.generator.reads_canvas:
             self._check_canvas_generator()
         return self

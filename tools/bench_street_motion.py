@@ -99,7 +99,7 @@ def main() -> None:
     """Print a table for the estimated streets, one for those from the truth, and one for the other version."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--drive", nargs=2, action="append", default=[], metavar=("FOLDER", "FPS"))
-    parser.add_argument("--seed", type=int, default=300, help="of the first drive; the rules were tuned on 0, and one on 300")
+    parser.add_argument("--seed", type=int, default=400, help="of the first drive; the rules were tuned on 0 and 300")
     parser.add_argument("--before", type=Path, metavar="CHECKOUT", help="a table for another version of vidgen")
     parser.add_argument("--is-before", action="store_true", help=argparse.SUPPRESS)
     options = parser.parse_args()

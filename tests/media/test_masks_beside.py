@@ -61,7 +61,7 @@ def test_a_folder_of_both_is_a_clip_of_its_photos_or_of_its_masks(tmp_path: Path
 
 def test_shards_are_not_packed_without_the_masks(tmp_path: Path) -> None:
     fill(tmp_path / "data", "{}.png", "{}_mask.png")
-    with pytest.raises(InputError, match="holds photos and their masks, which shards keep apart"):
+    with pytest.raises(InputError, match="holds photos and their masks, but shards need separate folders"):
         pack(tmp_path / "data", tmp_path / "shards")
 
 

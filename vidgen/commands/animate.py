@@ -70,8 +70,8 @@ def _factor(text: str) -> tuple[str, float]:
 class Animate(Shaped, OneImage, ClipTask):
     """Animate a still image, loop a clip, or learn one (SinGAN).
 
-    In a photo, sky and water flow, plants and laundry sway and flames flicker in a loop; if none would show, the camera moves.
-    A clip becomes a loop of its own frames, or new video of any length.
+    In a photo, sky and water flow, plants and laundry sway and flames flicker in a loop. If the photo has none of these, the camera
+    moves. A clip becomes a loop of its own frames, or new video of any length.
     """
 
     examples = (
@@ -94,23 +94,25 @@ class Animate(Shaped, OneImage, ClipTask):
     loop: bool = False
     """Make the result loop seamlessly. Without --method, photos loop by default, and a clip is looped from its original frames."""
     method: Literal["auto", "patch", "fast", "consingan", "singan"] = "auto"
-    """auto: only what can move; patch: nearest patches; fast: train for minutes; consingan, singan: GANs, slower."""
+    """auto moves only the regions that can move. patch recombines patches of the source. fast trains a small model for a few
+    minutes. consingan and singan train those GANs, which takes longer."""
     like: Annotated[Source | None, Option("CLIP")] = None
-    """Move the photo's fire, water or smoke as in this clip, or in that of a --run."""
+    """Move the photo's fire, water or smoke as in this clip. A folder saved with --run works too."""
     weather: Annotated[str | None, Option("KIND[:STRENGTH]")] = None
     """Let rain or snow fall, with a strength from 0 to 1, such as snow:0.3."""
     vary: Literal["motion", "texture", "layout"] = "motion"
-    """For a clip: keep its scene (motion), also redraw cloth and solid things (texture), or rearrange it (layout)."""
+    """What varies in a clip. motion keeps the scene, texture also regenerates cloth and solid objects, and layout rearranges the
+    scene."""
     only: tuple[Literal["sky", "water", "smoke", "fire", "plants", "cloth", "lightning"], ...] = ()
     """Move only this; can be repeated."""
     camera: Literal["auto", "push", "pan", "orbit", "none"] = "auto"
-    """Move the camera, with parallax; auto: if nothing else would visibly move."""
+    """Move the camera, with parallax. With auto, it moves only if nothing else would visibly move."""
     depth: Annotated[Path | None, Option("IMAGE", several="each")] = None
     """Depth map for the camera: gray, floats or a color map."""
     click: Annotated[tuple[Annotated[str, AfterValidator(lambda text: _click(text) and text)], ...], Option("[HOW:]X,Y")] = ()
     """Move what is at X,Y; HOW is sway, flow, flicker or still. Can be repeated."""
     find: Annotated[tuple[Annotated[str, AfterValidator(lambda text: _word(text) and text)], ...], Option("[HOW:]WORD")] = ()
-    """Move what a word names, such as sway:curtain. Can be repeated."""
+    """Find an object by its name and move it, such as sway:curtain. Can be repeated."""
     arrow: Annotated[tuple[Annotated[str, AfterValidator(lambda text: _arrow(text) and text)], ...], Option("X,Y:DX,DY")] = ()
     """Move what is at X,Y by DX,DY pixels per frame; can be repeated."""
     mask: Annotated[Path | None, Option("IMAGE", several="each")] = None
@@ -118,7 +120,7 @@ class Animate(Shaped, OneImage, ClipTask):
     freeze: Annotated[Path | None, Option("IMAGE", several="each")] = None
     """Mask of what stays still, with any method."""
     save_mask: Annotated[Path | None, Option("IMAGE", several=".png")] = None
-    """Also write what moves (.png), to correct it and pass it as --mask."""
+    """Also write the mask of the moving regions (.png), which you can correct and pass as --mask."""
     direction: Annotated[Annotated[str, AfterValidator(lambda text: _pair(text) and text)] | None, Option("X,Y")] = None
     """One direction for all that moves: pixels per frame to the right and down."""
     flow: Annotated[Path | None, Option("FILE", several="each")] = None
@@ -136,7 +138,7 @@ class Animate(Shaped, OneImage, ClipTask):
     motion_of: Annotated[
         tuple[Annotated[str, AfterValidator(lambda text: _factor(text) and text)], ...], Option("WHAT:FACTOR")
     ] = ()
-    """Speed of one thing that --only names, such as sky:0.5; can be repeated."""
+    """Speed of one kind of region (see --only), such as sky:0.5; can be repeated."""
     score: bool = False
     """Measure motion, sharpness and border artifacts."""
     quality: VideoQuality = "good"

@@ -223,7 +223,7 @@ class PackData(Checked):
             maps, folder = found_part.sequences[0].labels, part.condition.labels and part.condition.labels.folder
             if folder == part.target and maps is not None and maps.paths != found_part.sequences[0].target.paths:
                 raise InputError(
-                    f"{paths.display(part.root / part.target)}: holds photos and their masks, which shards keep apart",
+                    f"{paths.display(part.root / part.target)}: holds photos and their masks, but shards need separate folders",
                     hint="move the masks to a folder of their own",
                 )
             for role in (FileInput("target", "picture", part.target), *part.condition.file_inputs):

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 class Deflicker(Cut, ClipTask):
     """Steady the brightness, color and texture of a video.
 
-    Removes pumping light, and flicker from filters or image models that change each frame separately. Cuts, sound and sharpness are
+    Removes pulsing light, and flicker from filters or image models that change each frame separately. Cuts, sound and sharpness are
     preserved.
     """
 

@@ -32,5 +32,5 @@ class Download(Task):
     def _networks(self) -> list[hub.Network[Any]]:
         known = hub.NETWORKS | {network.repository: network for network in hub.NETWORKS.values()}
         if unknown := [name for name in self.names if name not in known]:
-            raise ConfigError(f"{unknown[0]!r} is no pretrained network; expected {' or '.join(hub.NETWORKS)}")
+            raise ConfigError(f"{unknown[0]!r} is not a known pretrained network; expected {' or '.join(hub.NETWORKS)}")
         return [known[name] for name in self.names or hub.NETWORKS]

@@ -70,9 +70,9 @@ class _Former(Conditioning, Styles):
 class Edit(EditOptions, EffectOptions, Compute, _Former):
     """Remove, move, blur or cut out the objects of a clip.
 
-    An OBJECT is a few English words: 'tennis player' is one, 'people' and 'all red cars' are every one. It is found and tracked,
-    and its label maps are kept next to the clip. A class of the maps that 'vidgen label' has put there comes first. LABELS
-    are other maps or masks; an OBJECT is then a class of these, or ids of the instance maps. Join several as in horse+rider.
+    An OBJECT is a few English words: 'tennis player' selects one object, while 'people' and 'all red cars' select every match.
+    It is found and tracked, and its label maps are kept next to the clip. If 'vidgen label' has saved a class of that name there,
+    that class is used. With LABELS, your own maps or masks, an OBJECT is a class or an instance id. Join several as in horse+rider.
 
     Shadows go with their objects. Everything else keeps the clip's pixels, size, rate, sound and bit depth. Without edits, the
     classes are listed. Edits are repeatable. @TIME after a value, in seconds or like 45f, makes it a keyframe, with smooth changes
@@ -93,7 +93,7 @@ class Edit(EditOptions, EffectOptions, Compute, _Former):
     """The edited video.  [default: next to the clip]"""
     open_: Open = False
     preview: bool = False
-    """Only write a picture of what the objects select, with rulers; nothing is tracked."""
+    """Only write a picture of the selected objects, with rulers; nothing is tracked."""
     grow: Annotated[float, pydantic.Field(ge=-100, le=100), Option("PIXELS")] = 0
     """Widen the masks, if traces of an object stay behind; negative values trim a moved object."""
     feather: Annotated[float, pydantic.Field(ge=0, le=100), Option("PIXELS")] = 0

@@ -1,4 +1,4 @@
-"""`vidgen keyframes`: a whole clip in the look of a few frames that were painted over."""
+"""`vidgen keyframes`: a whole clip in the style of a few frames that were painted over."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ class Keyframes(Cut, Compute, ClipTask):
     """Give a whole clip the look of a few frames that you painted over.
 
     STYLED are frames of the clip, restyled by hand or by any program. Each is placed by its edges, and by the frame number in
-    its name. The look is also saved as a small model for 'vidgen translate' and 'vidgen live'.
+    its name. The style is also saved as a small model for 'vidgen translate' and 'vidgen live'.
     """
 
     examples = "vidgen keyframes clip.mp4 styled/3.png\nvidgen keyframes clip.mp4 styled/ -o painted.mp4 --time-limit 5m"

@@ -91,7 +91,7 @@ class Label(Cut, ClipTask):
     """Label maps: a folder of PNG files, or .mkv. Also writes PATH.table.json (label table) and PATH.head.safetensors. [default:
     next to the clip, where 'vidgen train' finds them]"""
     find: Annotated[tuple[str, ...], Option("WORDS")] = ()
-    """An object by its English name: 'dog' is one, 'dogs' and 'all red cars' are every one; repeatable."""
+    """Find an object by its English name. 'dog' selects one, while 'dogs' and 'all red cars' select every match; repeatable."""
     preview: Annotated[bool, Option(several="never")] = False
     """Only write a picture of the first outlines next to the clip, with rulers for clicks; nothing is tracked."""
     click: Annotated[tuple[str, ...], Option("NAME:X,Y@TIME", several="never")] = ()
@@ -124,7 +124,7 @@ class Label(Cut, ClipTask):
     count: Annotated[str | None, Option("CLASSES")] = None
     """Classes with separate objects in the instance maps. [default: all]"""
     weights: Path | None = None
-    """File of EfficientNet-Lite0, for a head on its features in place of those of ResNet-18."""
+    """Weights file of EfficientNet-Lite0, to use its features instead of ResNet-18's."""
     teacher: Annotated[Path | None, Option("DINOV2")] = None
     """Folder or file of DINOv2, in place of the downloaded one; chooses that method for painted frames."""
     fps: ImageRate = None

@@ -36,7 +36,7 @@ def deflicker(
 
     exposure = measure_exposure(colors())
     if len(exposure.scenes) < 2:
-        raise InputError(f"{source.name}: holds one frame; flicker shows from one frame to the next")
+        raise InputError(f"{source.name}: holds one frame; removing flicker needs at least two")
     frames = progress.follow(steadied(native, exposure, strength, boiling), f"deflickering {source.name}", len(exposure.scenes))
     write_native(source, frames, out, has_alpha=has_alpha, **options)
     return exposure

@@ -282,7 +282,7 @@ def lay_out(task: ClipTask, sources: Sequence[Source]) -> list[tuple[str, str]]:
         if source.output is not None:
             name = os.path.normpath(source.output)
             if os.path.isabs(name) or name.split(os.sep)[0] == ".." or name == ".":
-                raise InputError(f"{paths.display(source.output)}: is to lie in the output folder", hint="give a path inside it")
+                raise InputError(f"{paths.display(source.output)}: must be inside the output folder", hint="give a path inside it")
             name += "/" if source.output.endswith(("/", os.sep)) else ""
         else:
             name = stem_of(place, identity.lstrip("/")) + task.suffix(picture=is_still_image(place))

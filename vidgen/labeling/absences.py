@@ -32,4 +32,4 @@ class Absences:
         for name, error in self.errors.items():
             if not has_others:
                 raise error
-            log.warning("%s: %s; check that there is none", name, error)
+            log.warning("%s: %s; check that the clip really does not show it", name, error)

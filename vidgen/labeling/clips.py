@@ -164,7 +164,7 @@ class Labeling:
             OutputError: they exist, or cannot be written.
         """
         if path is None and not self.source.paths:
-            raise InputError(f"{self.source.name}: is in no file, so nothing can lie beside it", hint="give a path")
+            raise InputError(f"{self.source.name}: is not a file, so its label maps cannot be saved next to it", hint="give a path")
         clip = self.source.paths[0] if len(self.source.paths) == 1 else self.source.paths[0].parent
         out = labels_beside(clip) if path is None else path
         with durable.claim(

@@ -245,7 +245,7 @@ def open_condition(
         return ConditionVideo(source, settings, None)
     if points is not None and weights is not None:
         raise InputError(
-            f"{settings.kind}: points were given, so that none need be found", hint="give either `points` or `weights`"
+            f"{settings.kind}: points were given, so they do not have to be detected", hint="give either `points` or `weights`"
         )
     if weights is not None:
         return ConditionVideo(source, settings, find_people(settings, weights))

@@ -88,7 +88,7 @@ def _parsed(text: str, form: str, source: FrameSource) -> tuple[str, int, list[f
     if max(numbers) <= 1 and any(number % 1 for number in numbers):
         raise InputError(f"{text}: expected pixels of the frame, which is {width}x{height}, not fractions of it")
     if name == BACKGROUND:
-        raise InputError(f"{text}: {BACKGROUND} is the name of what lies around the objects")
+        raise InputError(f"{text}: {BACKGROUND} is a reserved name for everything that is not an object")
     return name or Prompt.name, index_at(time, source) if has_time else 0, numbers
 
 

@@ -84,7 +84,9 @@ class Query:
         if not any(map(str.isalpha, "".join(words))) or set(text) & set(_FORBIDDEN):
             raise ConfigError(f"{text!r}: expected the name of one kind of object in English, such as 'dog' or 'all red cars'")
         if words == [BACKGROUND]:
-            raise ConfigError(f"{text}: is the name of what lies around the objects", hint="name the objects in front of it")
+            raise ConfigError(
+                f"{text}: is a reserved name for everything that is not an object", hint="name the objects in front of it"
+            )
         count, words = _split_count(words)
         places, words = _split_places(words)
         noun = _index_of_noun(words)

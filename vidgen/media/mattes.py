@@ -29,7 +29,7 @@ _MAX_GRAY_SHARE = 0.2
 
 
 def open_masks(where: str | Path, clip: FrameSource) -> FrameSource:
-    """The masks of a clip as label maps. One image holds for all of its frames.
+    """The masks of a clip as label maps. One image is applied to all of its frames.
 
     Raises:
         InputError: they cannot be read, or are in a lossy format and not black and white.

@@ -174,7 +174,7 @@ def _learned_variation(clip: FrameSource, walk: Walk, options: SingleImageOption
         frames = retiming.composite(frames)
         order = "forward and back" if retiming.seam is None else "in a loop"
         description = f"{solids[moving].mean():.0%} of what moves keeps its shape, so it plays {order} with new timing"
-        log.info("%s: a model would tear cloth and solid things; `vary` texture lets it draw them anyway", clip.name)
+        log.info("%s: a model would distort cloth and solid objects; `vary` texture lets it draw them anyway", clip.name)
     framing = _framing(walk.shape, moving)
     original = [framing.of(frame) for frame in footage.frames]
     return Animation(map(framing.of, frames), clip.frame_rate, original, num_frames, method=options.method, description=description)

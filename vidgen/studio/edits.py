@@ -128,7 +128,7 @@ class Edits(Document):
         if (background := self.backdrop(project)) is None:
             return edit
         if not (subjects := editor.scene.layout.subjects):
-            raise InputError("no tracked object stands before the background")
+            raise InputError("no tracked object is in front of the background")
         kept = Selection.union([*edit.objects, Selection(tuple(subjects))])
         return replace(edit, backdrop=Backdrop(kept, open_backdrop(str(background), editor.timing)))
 

@@ -189,7 +189,7 @@ def _media(uploads: Sequence[Upload]) -> tuple[list[Upload], list[Upload]]:
 def _copy_frames(stills: Sequence[Upload], folder: Path) -> None:
     folders = sorted({one.folder for one in stills})
     if len(folders) > 1:
-        raise InputError(f"the images lie in {len(folders)} folders, such as {folders[-1]}; drop the folder of one clip")
+        raise InputError(f"the images are in {len(folders)} folders, such as {folders[-1]}; drop the folder of one clip")
     folder.mkdir(parents=True)
     for one, name in zip(stills, _distinct_names(stills), strict=True):
         copy_file(one.path, folder / name)

@@ -45,7 +45,7 @@ def follow_data(settings: RunSettings, table: LabelTable | None, size: tuple[int
         raise ConfigError(f"data.unpaired: {settings.model.kind} needs pairs; the configuration cut/unpaired does not")
     condition = settings.data.condition
     if condition.canvas is not None and settings.model.kind not in ("sims", "vid2vid"):
-        raise ConfigError(f"data.condition.canvas: {settings.model.kind} reads none; vid2vid/street_enhancer does")
+        raise ConfigError(f"data.condition.canvas: {settings.model.kind} does not read a canvas; vid2vid/street_enhancer does")
     if condition.camera_flow and settings.model.kind != "vid2vid":
         raise ConfigError(f"data.condition.camera_flow: {settings.model.kind} does not warp earlier frames; vid2vid does")
     has_library = condition.canvas is not None and condition.canvas.library is not None
@@ -106,7 +106,6 @@ def ending_in_time(settings: RunSettings, clips: Clips | None) -> RunSettings:
 
 
 # -- the folder ----------------------------------------------------------------------------------------------------------
-
 
 _SAMPLE = re.compile(r"step-[0-9]{7,18}\.(png|mp4)")
 _EVENTS = re.compile(r"events\.out\.tfevents\..*")

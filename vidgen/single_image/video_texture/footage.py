@@ -120,7 +120,9 @@ def read_footage(clip: FrameSource, size: Size) -> Footage:
     rows, columns = inside_black_bars(frames)
     picture = frames[:, rows, columns]
     if not stabilize(picture) and is_pan(picture):
-        log.warning("%s: the whole picture travels, as in a pan, so solid things will melt; a fixed camera works best", clip.name)
+        log.warning(
+            "%s: the whole picture moves, as in a pan, so solid objects will be distorted; a fixed camera works best", clip.name
+        )
     moving = np.zeros(size, bool)
     moving[rows, columns] = moving_mask(picture)
     if not moving.any():

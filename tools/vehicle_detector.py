@@ -40,6 +40,8 @@ OBJECT_SHARE = 0.75
 BATCH_SIZE, LEARNING_RATE, BOX_WEIGHT, AVERAGE_DECAY, DROPOUT = 8, 6e-3, 4.0, 0.99, 0.1
 STEPS_PER_CHECK, PATIENCE, MIN_GAIN = 200, 2, 0.5
 """Training ends when so many checks have not raised the validation AP by this much."""
+MIN_CHECKS = 12
+"""The validation AP is noisy, and an early dip would end some trainings long before others."""
 CENTERS = CELL_PX * (torch.cartesian_prod(*(torch.arange(side // CELL_PX) for side in SIZE)).flip(1) + 0.5)
 
 
@@ -172,7 +174,7 @@ def train(examples: Sequence[Example], validation: Sequence[Example], seed: int)
     average = swa_utils.AveragedModel(detector, multi_avg_fn=swa_utils.get_ema_multi_avg_fn(AVERAGE_DECAY), use_buffers=True).eval()
     optimizer = torch.optim.AdamW(detector.parameters(), LEARNING_RATE, weight_decay=0.1, fused=True)
     history: list[float] = []
-    while len(history) <= PATIENCE or max(history[-PATIENCE:]) > max(history[:-PATIENCE]) + MIN_GAIN:
+    while len(history) < MIN_CHECKS or max(history[-PATIENCE:]) > max(history[:-PATIENCE]) + MIN_GAIN:
         for _ in range(STEPS_PER_CHECK):
             optimizer.zero_grad()
             detector.loss([one.crop(lots) for one in lots.sample(examples, BATCH_SIZE)]).backward()

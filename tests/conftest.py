@@ -22,6 +22,7 @@ os.environ.setdefault(
     "HUB_OF_USER", json.dumps({name: os.environ.get(name) for name in ("HF_HUB_OFFLINE", "HF_HUB_CACHE", "VIDGEN_PRETRAINED")})
 )
 os.environ.update(HF_HUB_OFFLINE="1", HF_HUB_CACHE=str(Path(__file__).with_name("no-cache")), VIDGEN_PRETRAINED="")
+os.environ["TORCH_HOME"] = os.environ["HF_HUB_CACHE"]
 os.environ["VIDGEN_FEATURE_NETWORK"] = "efficientnet_lite0"  # which needs no download; `real_weights` restores the default
 
 import cv2

@@ -10,6 +10,7 @@ from pathlib import Path
 
 import numpy as np
 import pytest
+import torch
 
 import vidgen
 from vidgen.cli import main
@@ -18,6 +19,7 @@ from vidgen.errors import ConfigError, InputError
 from vidgen.media.images import write_png
 from vidgen.media.label_names import nearest_classes
 from vidgen.media.labels import named
+from vidgen.networks.features import Vgg19Features
 from vidgen.nn import ClipDataset
 from vidgen.training.preflight import find_problems
 from vidgen.training.settings import load_run_config
@@ -83,3 +85,15 @@ def test_all_problems_are_reported_at_once(tmp_path: Path, capsys: pytest.Captur
 def test_a_missing_folder_names_its_key(tmp_path: Path) -> None:
     hints = [problem.hint for problem in find_problems(load_run_config(RECIPE, [f"data.root={tmp_path}", *SMALL]))]
     assert [hint.split()[1] for hint in hints] == ["data.target", "data.condition.labels.folder", "data.condition.instances"]
+
+
+@pytest.mark.long
+def test_the_recipe_finds_vgg19_where_torchvision_keeps_it(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("TORCH_HOME", str(tmp_path / "torch"))
+    file = Path(torch.hub.get_dir(), "checkpoints", "vgg19-dcbb9e9d.pth")
+    file.parent.mkdir(parents=True)
+    torch.save(Vgg19Features().state_dict(), file)
+    command = ["config", "check", str(RECIPE), "--set", write_nvidia_layout(tmp_path / "data"), *SMALL[1:]]
+    assert main(command) == 0
+    file.unlink()
+    assert main(command) == 2

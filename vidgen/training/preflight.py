@@ -18,7 +18,7 @@ from vidgen.media.label_names import is_street, nearest_classes
 from vidgen.media.label_recognition import likelier_table
 from vidgen.media.sampling import spread_over
 from vidgen.training.settings import RunSettings, load_run_config
-from vidgen.weights.required_files import VGG19_FILE, VGG19_NETWORKS, missing_file
+from vidgen.weights.required_files import VGG19_FILE, VGG19_NETWORKS, located, missing_file
 
 _NUM_SAMPLED_MAPS = 12
 
@@ -119,7 +119,7 @@ def reporting_all(settings: RunSettings) -> Iterator[None]:
 def _missing_weights(settings: RunSettings) -> list[VidgenError]:
     found = []
     for network in translators.declared(settings.model.kind).pretrained(settings.model):
-        path = settings.train.pretrained.get(network.name)
+        path = located(settings.train.pretrained.get(network.name))
         if network.name in VGG19_NETWORKS and (path is None or not os.path.isfile(path)):
             found.append(missing_file(network, path, VGG19_FILE))
     return found

@@ -25,7 +25,7 @@ from vidgen.types import Pretrained
 from vidgen.weights import hub, lite0
 from vidgen.weights.devices import on_device
 from vidgen.weights.files import load_into
-from vidgen.weights.required_files import VGG19_FILE, missing_file
+from vidgen.weights.required_files import VGG19_FILE, located, missing_file
 from vidgen.weights.state_dicts import read_state_dict
 
 
@@ -159,7 +159,7 @@ def load(declared: Iterable[Pretrained], files: Mapping[str, Path]) -> Loaded:
     hashes: dict[str, str] = {}
     for item in declared:
         entry = CATALOG[item.name]
-        path = files.get(item.name)
+        path = located(files.get(item.name))
         if path is None and entry.published and entry.sha256:
             networks[item.name] = copy.deepcopy(entry.published())
             hashes[item.name] = entry.sha256

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from pathlib import Path
 
 from vidgen.errors import CheckpointError, ConfigError, VidgenError
@@ -9,7 +10,17 @@ from vidgen.types import Pretrained
 
 VGG19_NETWORKS = ("vgg19", "vgg19_fc1")
 VGG19_FILE = "the state dict of torchvision.models.vgg19 (vgg19-dcbb9e9d.pth)"
-_VGG19_ADDRESS = "https://download.pytorch.org/models/vgg19-dcbb9e9d.pth"
+_VGG19_NAME = "vgg19-dcbb9e9d.pth"
+_VGG19_ADDRESS = f"https://download.pytorch.org/models/{_VGG19_NAME}"
+
+
+def located(path: Path | None) -> Path | None:
+    """Return a path, or torchvision's copy if it names the published VGG-19 and is absent. NVIDIA's code leaves that copy."""
+    if path is None or path.name != _VGG19_NAME or os.path.isfile(path):
+        return path
+    home = os.environ.get("TORCH_HOME") or os.path.join(os.environ.get("XDG_CACHE_HOME", "~/.cache"), "torch")
+    cached = Path(os.path.expanduser(home), "hub", "checkpoints", _VGG19_NAME)
+    return cached if os.path.isfile(cached) else path
 
 
 def missing_file(network: Pretrained, path: Path | None, about: str) -> VidgenError:

@@ -89,7 +89,7 @@ class Evaluate(ClipTask):
     target: Annotated[Source | None, Option("INPUT", several="each")] = None
     """Ground truth: the paired real video."""
     instances: Annotated[Source | None, Option("INPUT", several="each")] = None
-    """Instance maps or masks, to check that each object keeps its look."""
+    """Instance maps or masks, to check that each object keeps its appearance."""
     annotations: Annotated[Path | None, Option("FOLDER", several="never", contents=("coco.json",))] = None
     """Take the objects from the annotations that were written with a street."""
     open_: Annotated[bool, Option(several="never")] = False
@@ -97,7 +97,7 @@ class Evaluate(ClipTask):
     table: Annotated[bool, Option(several="never")] = False
     """Print all scores after the answer."""
     consistency: bool | None = None
-    """Measure whether things stay themselves; downloads DINOv2 once.  [default: if it is on this machine]"""
+    """Measure whether objects keep their identity; downloads DINOv2 once.  [default: if it is on this machine]"""
     rank_by: Literal["steadiness", "consistency"] = "steadiness"
     """Rank several videos by this score."""
     identity: bool = False
@@ -272,7 +272,10 @@ class Evaluate(ClipTask):
 
         for name in self.belongings():
             if is_set(getattr(self, name)):
-                raise ConfigError(f"`{name}`: holds several clips, but ranked videos share one", hint="use -o to pair them by name")
+                raise ConfigError(
+                    f"`{name}`: holds several clips, but ranked videos must all use the same clip",
+                    hint="use -o to pair them by name",
+                )
         if self.per_frame is not None:
             raise ConfigError("`per_frame`: takes the values of one video", hint="with -o instead, the JSON of each video has them")
         places = [*self.clips, *others.values()]

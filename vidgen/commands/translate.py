@@ -101,7 +101,7 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
     [default: next to the input; for a run folder, in its results/]"""
     open_: Open = False
     like: Annotated[tuple[Source, ...], Option("DRIVE", several="all")] = ()
-    """For street models: take the town, weather and light of this drive, or folder of photos; repeatable."""
+    """For street models: copy the buildings, weather and light of this drive, or folder of photos; repeatable."""
     frames: Annotated[Source | None, Option("DRIVE", several="each")] = None
     """For street models: keep this filmed or rendered drive, which the label maps show, and change its weather, light and look."""
     light: DaylightName | None = None
@@ -111,19 +111,19 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
     each."""
     photos: Annotated[bool, Option(several="all")] = False
     """For street models: INPUT is a data set of photos. Each keeps its name, size and folder, and annotations are carried over.
-    A range such as fog:0.2-0.8 draws a strength for each photo."""
+    A range such as fog:0.2-0.8 picks a random strength for each photo."""
     random_weather: Annotated[bool, Option(several="all")] = False
-    """With --photos: draw one of the weathers for each photo, instead of making a data set for each weather."""
+    """With --photos: pick a random weather for each photo, instead of making a data set for each weather."""
     annotations: Annotated[Path | None, Option("FOLDER", several="./")] = None
     """For street models: also write the frames with their labels, instances, depth, flow and coco.json."""
     annotation_format: Annotated[tuple[str, ...], pydantic.BeforeValidator(_split_commas), Option("FORMAT")] = ()
     """Also write the annotations as yolo, mot, cityscapes or coco (with polygons), or as several, such as yolo,mot."""
     min_box_size: Annotated[Count | None, Option("PIXELS")] = None
-    """Leave boxes out of those formats if their longer side is shorter.  [default: 10]"""
+    """With --annotation-format: leave out boxes whose longer side has fewer pixels than this.  [default: 10]"""
     depth: Annotated[Source | None, Option("INPUT", several="each")] = None
     """For street models: a simulator's depth maps, in place of the estimate."""
     depth_encoding: Annotated[str | None, Option("UNIT")] = None
-    """What their numbers are: m, cm, mm, km, kitti, carla, carla-gray, carla-log, relative, or meters per unit. For distances along
+    """Unit of the depth maps: m, cm, mm, km, kitti, carla, carla-gray, carla-log, relative, or meters per unit. For distances along
     the rays, add the field of view, as in m-ray:90.  [default: auto]"""
     look_ahead: Annotated[float | None, pydantic.Field(ge=0), Option("SECONDS")] = None
     """For street models: how far to read ahead, to plan the camera and the vehicles.  [default: 2]"""

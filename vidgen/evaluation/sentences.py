@@ -19,9 +19,9 @@ _BLURRED_SHARE = 0.8
 _WIDE_AREA, _WIDE_DEVIATION = 0.6, 0.22
 """Shares of the frame and of its sides, from which a fault is all over it. An even spread has a deviation of 0.29."""
 _PLACES = (("top left", "top", "top right"), ("left", "center", "right"), ("bottom left", "bottom", "bottom right"))
-_ESTIMATED = "against anything but the estimate of the camera that also draws streets"
-_OUTLINES_UNCHECKED = f"motion {_ESTIMATED}, since too few outlines move"
-_BETWEEN_OUTLINES_UNCHECKED = f"motion along outlines, such as the speed of the road, {_ESTIMATED}"
+_ESTIMATED = "was only compared with vidgen's own estimate of the camera"
+_OUTLINES_UNCHECKED = f"the motion, which {_ESTIMATED}, since too few outlines move"
+_BETWEEN_OUTLINES_UNCHECKED = f"motion that the labels do not show, such as the speed of the road, which {_ESTIMATED}"
 
 
 def answer(report: Report) -> list[str]:

@@ -20,8 +20,8 @@ from pathlib import Path
 import cv2
 import numpy as np
 import torch
-from bench_streets import LOOK_STRIDE, TABLE, Drive, drives_in, look_of, read_drive, show
-from street_scores import Measured, grading_curves, look_distance, look_tokens, objects_found
+from bench_streets import TABLE, Drive, drives_in, look_of, read_drive, show, stills_of
+from street_scores import Measured, estimated_flows, graded_look_tokens, look_distance, look_tokens, objects_found
 
 import vidgen
 from flow.files import read_flow
@@ -86,15 +86,12 @@ def draw(model: vidgen.Model, classes: np.ndarray) -> np.ndarray:
 
 def graded_look(frames: list[np.ndarray], real: list[np.ndarray], real_look: torch.Tensor) -> float:
     """Return the look distance of some frames after they got the color histograms of the real ones."""
-    curves = grading_curves(frames, real)
-    return look_distance(look_tokens(cv2.LUT(frame, curves) for frame in frames), real_look)
+    return look_distance(graded_look_tokens(frames, real), real_look)
 
 
 def motion_scores(frames: np.ndarray, truth: RenderedDrive) -> dict[str, float]:
     """Compare the motion that DIS sees in a video with the true motion."""
-    search = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_MEDIUM)
-    grays = [cv2.cvtColor(frame, cv2.COLOR_RGB2GRAY) for frame in frames]
-    seen = np.stack([search.calc(now, before, None) for before, now in itertools.pairwise(grays)])
+    seen = estimated_flows(frames)
     along, whole = (np.einsum("...c,...c", flows, truth.flows) for flows in (seen, truth.flows))
     moves = ~truth.is_occluded & (whole > MIN_MOTION_PX**2)
     masks = {name: moves & is_kind_of(TABLE.names, kind)[truth.drive.classes[1:]] for name, kind in FOLLOWED.items()}
@@ -128,7 +125,7 @@ class Benchmark:
         self._options = options
         self.real = [at_size(drive) for drive in drives_in(options.real)] if options.real else []
         self.rendered = list(itertools.islice(rendered_drives(options.rendered), options.drives)) if options.rendered else []
-        self._real_stills = _stills(drive.real.frames for drive in self.real)
+        self._real_stills = stills_of(drive.real.frames for drive in self.real)
 
     @functools.cached_property
     def _real_look(self) -> torch.Tensor:
@@ -149,7 +146,7 @@ class Benchmark:
         videos = [self.video(name, model, drive) for drive in self.real]
         seconds = (time.process_time() - started) / sum(map(len, videos))
         pairs = [(Measured(video), drive.real) for video, drive in zip(videos, self.real, strict=True)]
-        scores = {"graded look": graded_look(_stills(videos), self._real_stills, self._real_look)}
+        scores = {"graded look": graded_look(stills_of(videos), self._real_stills, self._real_look)}
         if self._options.objects:
             scores["objects"] = np.nanmean([objects_found(*pair) for pair in pairs])
         scores["warping"] = np.mean([ours.warping_error / real.warping_error for ours, real in pairs])
@@ -184,10 +181,6 @@ class Benchmark:
     def _keep_sheet(self, name: str, frames: np.ndarray) -> None:
         if self._options.sheets:
             images.write_png(self._options.sheets / f"{name}.png", sheet(frames))
-
-
-def _stills(videos: Iterable[np.ndarray]) -> list[np.ndarray]:
-    return [frame for video in videos for frame in video[::-LOOK_STRIDE]]
 
 
 def _mean(values: np.ndarray) -> float:

@@ -32,6 +32,7 @@ import torch
 from street_scores import (
     ABOVE_THE_HOOD,
     Measured,
+    graded_look_tokens,
     grading_curves,
     look_distance,
     look_tokens,
@@ -245,16 +246,19 @@ def show(variant: str, drive: str, scores: dict[str, float]) -> None:
     print(variant, drive, *(f"{name} {value:.3f}" for name, value in scores.items()), sep=" | ", flush=True)
 
 
+def stills_of(videos: Iterable[np.ndarray]) -> list[np.ndarray]:
+    """Return the frames by which the look of some videos is measured."""
+    return [frame for video in videos for frame in video[::-LOOK_STRIDE]]
+
+
 def look_of(videos: Iterable[np.ndarray]) -> torch.Tensor:
     """Return the `look_tokens` of some frames of each video, counted from its end."""
-    return look_tokens(frame for video in videos for frame in video[::-LOOK_STRIDE])
+    return look_tokens(stills_of(videos))
 
 
 def graded_look_of(results: list[Result], drives: list[Drive]) -> torch.Tensor:
     """Return the same after a plain grade, which gives all results together the color histograms of the real frames."""
-    ours = [frame for frames, *_ in results for frame in frames[::-LOOK_STRIDE]]
-    curves = grading_curves(ours, (frame for drive in drives for frame in drive.real.frames[::-LOOK_STRIDE]))
-    return look_tokens(cv2.LUT(frame, curves) for frame in ours)
+    return graded_look_tokens(stills_of(frames for frames, *_ in results), stills_of(drive.real.frames for drive in drives))
 
 
 def main() -> None:

@@ -55,9 +55,7 @@ class Measured:
     @functools.cached_property
     def flows(self) -> np.ndarray:
         """From each frame into the previous one, by DIS."""
-        search = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_MEDIUM)
-        grays = [cv2.cvtColor(frame, cv2.COLOR_RGB2GRAY) for frame in self.small]
-        return np.stack([search.calc(now, before, None) for before, now in itertools.pairwise(grays)])
+        return estimated_flows(self.small)
 
     @functools.cached_property
     def warping_error(self) -> float:
@@ -95,6 +93,13 @@ class Measured:
     def detections(self) -> list[Detections]:
         """DETR's objects."""
         return [detect(frame) for frame in self.frames[DETECTION_STRIDE - 1 :: DETECTION_STRIDE]]
+
+
+def estimated_flows(frames: Iterable[np.ndarray]) -> np.ndarray:
+    """Return the flow that DIS finds from each frame into the previous one, [T-1,H,W,2]."""
+    search = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_MEDIUM)
+    grays = [cv2.cvtColor(frame, cv2.COLOR_RGB2GRAY) for frame in frames]
+    return np.stack([search.calc(now, before, None) for before, now in itertools.pairwise(grays)])
 
 
 def motion_scores(result: Measured, real: Measured, classes: np.ndarray, class_names: Sequence[str]) -> dict[str, float]:
@@ -155,6 +160,12 @@ def grading_curves(frames: Iterable[np.ndarray], photos: Iterable[np.ndarray]) -
         counts = np.bincount(own, minlength=256)
         curves.append(np.quantile(wanted, (counts.cumsum() - counts / 2) / len(own)))
     return np.rint(np.stack(curves, axis=1)[None]).astype(np.uint8)
+
+
+def graded_look_tokens(frames: Sequence[np.ndarray], real: Iterable[np.ndarray]) -> torch.Tensor:
+    """Return the `look_tokens` of some frames after they got the color histograms of the real ones."""
+    curves = grading_curves(frames, real)
+    return look_tokens(cv2.LUT(frame, curves) for frame in frames)
 
 
 def objects_found(result: Measured, real: Measured) -> float:

@@ -35,7 +35,7 @@ from vidgen.tasks import (
 
 
 class Keyframes(Cut, Compute, ClipTask):
-    """Give a whole clip the look of a few frames that you painted over.
+    """Give a whole clip the style of a few frames that you painted over.
 
     STYLED are frames of the clip, restyled by hand or by any program. Each is placed by its edges, and by the frame number in
     its name. The style is also saved as a small model for 'vidgen translate' and 'vidgen live'.

@@ -47,7 +47,7 @@ HEADINGS: Mapping[str, Mapping[str, Row | Table]] = {
     "Edit a clip": {
         "label": Row("label:Label", "Label a whole clip from a name, a click, a box or a painted frame."),
         "edit": Row("edit_clip:Edit", "Remove, move, blur or cut out the objects of a clip."),
-        "keyframes": Row("keyframes:Keyframes", "Give a whole clip the look of a few frames that you painted over."),
+        "keyframes": Row("keyframes:Keyframes", "Give a whole clip the style of a few frames that you painted over."),
         "deflicker": Row("deflicker:Deflicker", "Steady the brightness, color and texture of a video."),
     },
     "Work with one image": {

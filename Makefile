@@ -44,10 +44,10 @@ fuzz: .venv/.ready ## give damaged files to every reader, for SECONDS=60
 	.venv/bin/python -m tests.fuzz --seconds $(or $(SECONDS),60)
 
 mutants: .venv/.ready ## change lines one by one, and see whether a test notices; ROOMS="flow/warp.py ..."
-	.venv/bin/python tools/mutants.py $(ROOMS)
+	.venv/bin/python tools/stress/mutants.py $(ROOMS)
 
 kill: .venv/.ready ## end trainings, translations and evaluations at random moments, RUNS=100 times
-	.venv/bin/python tools/kill.py --runs $(or $(RUNS),100)
+	.venv/bin/python tools/stress/kill.py --runs $(or $(RUNS),100)
 
 lint: lint-here lint-windows ## check style and types
 
@@ -63,10 +63,10 @@ docs: .venv/.ready ## build the documentation in site/
 	NO_MKDOCS_2_WARNING=1 .venv/bin/mkdocs build --strict --quiet
 
 bench: .venv/.ready ## measure speed and memory
-	.venv/bin/python tools/bench.py
+	.venv/bin/python tools/benchmarks/bench.py
 
 export-table: .venv/.ready ## export every translator, and compare it in every engine
-	.venv/bin/python tools/export_table.py --markdown
+	.venv/bin/python tools/stress/export_table.py --markdown
 
 clean: ## remove caches and build products, not .venv
 	rm -rf build dist site *.egg-info .pytest_cache .mypy_cache .ruff_cache .hypothesis

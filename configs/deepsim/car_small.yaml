@@ -2,7 +2,7 @@
 # One photo and its painted labels at 256x128: 480 steps, 2 minutes on one core with AVX512-BF16. On twelve unseen elastic
 # deformations of the pair, SSIM is 0.809 and the patch distance 44.4. Without splines (data.augment.thin_plate=0), they are 0.680
 # and 49.6: that model memorizes the photo (SSIM 0.912 on it, 0.838 with splines) and blurs moved parts. To compare both: python
-# tools/deepsim.py data/deepsim_car. car_small_published.yaml is the published recipe at the same size and time: 0.699 and 50.9.
+# tools/benchmarks/deepsim.py data/deepsim_car. car_small_published.yaml is the published recipe at the same size and time: 0.699 and 50.9.
 model:
   kind: pix2pixhd
   generator: {kind: compact}

@@ -2,7 +2,7 @@
 # One photo and its painted labels at 256x128, by the published recipe: 500 steps, 2 minutes on one core with AVX512-BF16. On twelve
 # unseen elastic deformations of the pair, SSIM is 0.699 and the patch distance 50.9. Without splines (data.augment.thin_plate=0),
 # they are 0.496 and 64.0: that model memorizes the photo (SSIM 0.965 on it, 0.729 with splines) and smears moved parts. With
-# splines, images are still soft after so few steps. To compare both: python tools/deepsim.py data/deepsim_car
+# splines, images are still soft after so few steps. To compare both: python tools/benchmarks/deepsim.py data/deepsim_car
 model:
   kind: pix2pixhd
   generator: {base_channels: 32, num_downsamplings: 3, num_blocks: 4}

@@ -1,5 +1,5 @@
 # vidgen train configs/sketchygan/things_small.yaml --set data.root=data/things -o out/things
-# The paper's masked residual units at 64x64, small enough for a CPU. python tools/street_classes.py data/things creates five classes
+# The paper's masked residual units at 64x64, small enough for a CPU. python tools/building/street_classes.py data/things creates five classes
 # with sketches. With diversity_weight 30, noise changes more but leaves visible blocks; with 2, it changes almost nothing.
 model:
   kind: sketchygan

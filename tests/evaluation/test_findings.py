@@ -16,7 +16,7 @@ import pytest
 import skimage.data
 
 from tests.evaluation.test_measure import save, save_video
-from tools import corrupt
+from tools.benchmarks import corrupt
 from vidgen.cli import main
 from vidgen.commands.evaluate import Evaluate
 from vidgen.evaluation import Report, answer, evaluate, inspection, read_reports, shots

@@ -11,7 +11,7 @@ from PIL import Image
 
 from tests.evaluation.test_findings import inspect, kinds, pan
 from tests.media_clips import write_clip
-from tools import corrupt
+from tools.benchmarks import corrupt
 from vidgen.evaluation import answer
 from vidgen.media.frames import open_source
 

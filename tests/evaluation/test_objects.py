@@ -11,7 +11,7 @@ import pytest
 
 from tests.evaluation.test_findings import inspect, pan
 from tests.metrics.test_packaging import saved
-from tools import corrupt
+from tools.benchmarks import corrupt
 from vidgen.cli import main
 from vidgen.errors import ConfigError, InputError
 from vidgen.evaluation import Report, answer, read_reports

@@ -8,7 +8,7 @@ import pytest
 
 from tests.evaluation.test_findings import inspect, pan
 from tests.metrics.test_packaging import saved
-from tools import corrupt
+from tools.benchmarks import corrupt
 from vidgen.evaluation import scanning
 from vidgen.media.frames import MappedSource, open_source
 from vidgen.metrics import packaging

@@ -7,7 +7,7 @@ import pytest
 import skimage.data
 
 from tests.evaluation.test_findings import inspect, pan
-from tools import corrupt
+from tools.benchmarks import corrupt
 from vidgen.evaluation import answer
 from vidgen.evaluation.severity import graded
 from vidgen.evaluation.standings import Standings

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from tests.conftest import REPOSITORY
-from tools.batches import SPOILERS, simulate, trial, write_clips
+from tools.stress.batches import SPOILERS, simulate, trial, write_clips
 from vidgen import cli
 from vidgen.commands import jobs
 from vidgen.commands.condition import condition_each
@@ -135,6 +135,6 @@ def test_a_simulated_batch_is_no_faster_than_its_parts() -> None:
 
 
 def test_the_trial_is_a_tool_of_its_own() -> None:
-    command = [sys.executable, "tools/batches.py", "simulate", "--clips", "100", "--workers", "4"]
+    command = [sys.executable, "tools/stress/batches.py", "simulate", "--clips", "100", "--workers", "4"]
     done = subprocess.run(command, cwd=REPOSITORY, capture_output=True, text=True, check=True, timeout=300)
     assert json.loads(done.stdout)["clips"] == 100

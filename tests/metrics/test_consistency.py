@@ -12,7 +12,7 @@ import skimage.data
 
 from tests.evaluation.test_findings import PHOTO, inspect, pan
 from tests.metrics.test_packaging import saved
-from tools import corrupt
+from tools.benchmarks import corrupt
 from vidgen.cli import main
 from vidgen.errors import ConfigError
 from vidgen.evaluation import answer, evaluate

@@ -9,7 +9,7 @@ import numpy as np
 import pytest
 
 from tests.evaluation.test_findings import inspect, kinds, pan
-from tools import corrupt
+from tools.benchmarks import corrupt
 from vidgen.metrics.outlines import OutlineMeter
 
 

@@ -11,7 +11,7 @@ import pytest
 import skimage.data
 
 from tests.evaluation.test_findings import inspect, pan
-from tools import corrupt
+from tools.benchmarks import corrupt
 from vidgen.evaluation.inspection import Inspector
 from vidgen.evaluation.standings import MIN_DIFFERENCE
 from vidgen.media.frames import open_sink

@@ -65,7 +65,7 @@ def test_one_photo_per_class_is_enough_to_train_and_gives_its_palette(tmp_path):
 
 
 def test_the_included_model_draws_white_daisies_and_yellow_sunflowers():
-    from tools.flowers import sketch
+    from tools.building.flowers import sketch
 
     model, drawing = vidgen.load("flowers"), sketch("sunflowers", 0)
     daisy, sunflower, other = (

@@ -18,7 +18,7 @@ import torch
 from click.testing import CliRunner
 
 from tests.conftest import REPOSITORY
-from tools import bench_busy, bench_footage
+from tools.benchmarks import bench_busy, bench_footage
 from vidgen import runtime
 from vidgen.system import control_groups, cpus, spinning, tuning
 from vidgen.training.estimate import available_megabytes

@@ -9,7 +9,7 @@ import pytest
 import skimage.data
 from click.testing import CliRunner
 
-from tools.fusion_pairs import by_night_and_day, defocused, main, sharper, through_aperture, to_linear, to_pixels
+from tools.building.fusion_pairs import by_night_and_day, defocused, main, sharper, through_aperture, to_linear, to_pixels
 from vidgen.media.images import read_image, write_png
 
 RED, GREEN = (200, 20, 20), (20, 160, 20)

@@ -12,7 +12,7 @@ import pytest
 
 from tests.conftest import REPOSITORY
 from tests.fuzz.mutations import mutated
-from tools.mutants import ROOMS, mutants_of
+from tools.stress.mutants import ROOMS, mutants_of
 
 
 @pytest.mark.long
@@ -48,7 +48,7 @@ def test_damage_is_the_same_for_the_same_seed_and_differs_otherwise() -> None:
 
 @pytest.mark.slow
 def test_jobs_that_are_ended_at_random_moments_end_with_the_same_bits() -> None:
-    command = [sys.executable, "tools/kill.py", "--runs", "6", "--job", "translate"]
+    command = [sys.executable, "tools/stress/kill.py", "--runs", "6", "--job", "translate"]
     done = subprocess.run(command, cwd=REPOSITORY, capture_output=True, text=True, timeout=900, check=False)
     assert done.returncode == 0, done.stderr
     assert json.loads(done.stdout.splitlines()[-1])["failures"] == 0

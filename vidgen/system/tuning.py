@@ -10,7 +10,7 @@ from vidgen.system import cpus, heap
 _WAITING = ("OMP_WAIT_POLICY", "GOMP_SPINCOUNT", "KMP_BLOCKTIME")
 _SPINS = ("KMP_BLOCKTIME", "200us") if sys.platform == "win32" else ("GOMP_SPINCOUNT", "5000")
 """Spinning for at most a fifth of a millisecond, which covers the gaps between parallel parts of a network on an idle machine.
-GNU OpenMP's default is 300,000 spins, and Intel's 200 ms; `tools/bench_busy.py` measures the cost."""
+GNU OpenMP's default is 300,000 spins, and Intel's 200 ms; `tools/benchmarks/bench_busy.py` measures the cost."""
 _OTHER_SPINS = {
     "OPENBLAS_THREAD_TIMEOUT": "16",
     "OPENCV_THREAD_POOL_ACTIVE_WAIT_WORKER": "100",

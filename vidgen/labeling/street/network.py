@@ -126,7 +126,7 @@ class StreetHead(nn.Module):
 
     @classmethod
     def load(cls, file: Path = HEAD_FILE) -> StreetHead:
-        """The head that comes with vidgen, or another result of `tools/street_head.py`."""
+        """The head that comes with vidgen, or another result of `tools/building/street_head.py`."""
         with torch.random.fork_rng(devices=[]):
             head = cls()
         head.load_state_dict(load_file(file))

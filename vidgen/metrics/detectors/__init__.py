@@ -1,7 +1,7 @@
 """Rules that tell the faults of a video from what real footage does, given the `Changes` [T,h,w] of one shot.
 
 Levels are gray levels of 255, pixels are those of `vidgen.metrics.changes`, speeds are pixels per frame, and areas are shares of
-the frame. Each file has the rules for one family of faults, and their numbers. tools/sensitivity.py measures the rules.
+the frame. Each file has the rules for one family of faults, and their numbers. tools/benchmarks/sensitivity.py measures the rules.
 """
 
 from vidgen.metrics.detectors.banding import rolling_bands

@@ -1,0 +1,108 @@
+"""Measure the speed and the memory of the model `street`, beside another version of vidgen. The machine should be idle.
+
+    python tools/benchmarks/bench_street_speed.py data/cityscapes_drives --before CHECKOUT
+
+The folder has labels/ and instances/, each with a folder for each drive. The drives are joined into one video, and translated with
+the process settings of the command line; loading the model is not counted. The generator is timed apart, on one thread.
+"""
+
+from __future__ import annotations
+
+import argparse
+import os
+import statistics
+import subprocess
+import sys
+import tempfile
+import time
+from contextlib import suppress
+from pathlib import Path
+from typing import Any
+from unittest.mock import patch
+
+import vidgen
+from vidgen.system.tuning import tune_process
+
+_WARM_UP_FRAMES, _GENERATOR_FRAMES = 2, 8
+_KINDS = ("labels", "instances")
+
+
+def join_drives(root: Path, folder: Path) -> None:
+    """Link the frames of all drives into one sequence."""
+    for kind in _KINDS:
+        (folder / kind).mkdir()
+        for number, file in enumerate(sorted((root / kind).rglob("*.png"))):
+            (folder / kind / f"{number:06}.png").symlink_to(file.resolve())
+
+
+def generator_seconds(labels: Path) -> float:
+    """Return the median CPU time that the generator takes for a frame."""
+    from vidgen.inference.backends.pytorch import TorchBackend  # only after `tune_process`
+
+    step, times = TorchBackend.step, []
+
+    def timed_step(*arguments: Any) -> Any:
+        started = time.thread_time()
+        result = step(*arguments)
+        times.append(time.thread_time() - started)
+        return result
+
+    with patch.object(TorchBackend, "step", timed_step):
+        list(vidgen.Model.load("street", threads=1).translate(f"{labels}[0:{_GENERATOR_FRAMES}]"))
+    return statistics.median(times)
+
+
+def cpu_seconds_so_far() -> float:
+    """Return those of this process, and of the children that have ended."""
+    times = os.times()
+    return times.user + times.system + times.children_user + times.children_system
+
+
+def peak_mib_so_far() -> float:
+    """Add up the peak memory of this process and of its children (Linux)."""
+    peaks_kib = []
+    for file in Path("/proc").glob("[0-9]*/status"):
+        with suppress(OSError, KeyError):  # it has just ended
+            status = dict(line.split(":", 1) for line in file.read_text().splitlines())
+            if os.getpid() in (int(status["Pid"]), int(status["PPid"])):
+                peaks_kib.append(int(status["VmHWM"].split()[0]))
+    return sum(peaks_kib) / 1024
+
+
+def measure(folder: Path) -> str:
+    """Return the cells of a row, for the version of vidgen that this process has imported."""
+    tune_process()
+    model = vidgen.load("street")
+    labels, instances = (folder / kind for kind in _KINDS)
+    list(model.translate(f"{labels}[0:{_WARM_UP_FRAMES}]"))
+    num_frames = len(list(labels.iterdir()))
+    started, cpu_started = time.perf_counter(), cpu_seconds_so_far()
+    for number, _ in enumerate(model.translate(labels, instances=instances), 1):
+        if number == num_frames:
+            peak_mib = peak_mib_so_far()
+    seconds = (time.perf_counter() - started) / num_frames
+    cpu_seconds = (cpu_seconds_so_far() - cpu_started) / num_frames
+    return f"{seconds:.3f} | {cpu_seconds:.3f} | {generator_seconds(labels):.3f} | {peak_mib:.0f}"
+
+
+def main() -> None:
+    """Print the table. Each row is measured by a process of its own."""
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("drives", type=Path)
+    parser.add_argument("--before", type=Path, metavar="CHECKOUT", help="a row for another version of vidgen")
+    parser.add_argument("--row", help=argparse.SUPPRESS)
+    options = parser.parse_args()
+    if options.row:
+        print(f"| {options.row} | {measure(options.drives)} |")
+        return
+    checkouts = {"now": Path(__file__).resolve().parents[2]} | ({"before": options.before} if options.before else {})
+    print("| version | s a frame | CPU s | of the generator | peak MiB |\n|---|---|---|---|---|", flush=True)
+    with tempfile.TemporaryDirectory() as folder:
+        join_drives(options.drives, Path(folder))
+        for name, checkout in checkouts.items():
+            environment = os.environ | {"PYTHONPATH": str(checkout.resolve())}
+            subprocess.run([sys.executable, __file__, folder, "--row", name], env=environment, check=True)
+
+
+if __name__ == "__main__":
+    main()

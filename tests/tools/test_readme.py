@@ -15,3 +15,9 @@ def test_the_readme_has_one_row_for_each_tool() -> None:
     tools = [path.name for path in loose] + [path.name for group in GROUPS for path in (TOOLS / group).glob("*.py")]
     rows = re.findall(r"(?m)^\| `(?:\.\./)?([\w.-]+)/?` \|", (TOOLS / "README.md").read_text(encoding="utf-8"))
     assert sorted(rows) == sorted(tools)
+
+
+def test_the_paths_of_earlier_releases_lead_to_their_tools() -> None:
+    links = [path for path in TOOLS.iterdir() if path.is_symlink()]
+    assert TOOLS / "bench.py" in links
+    assert all(link.resolve(strict=True).name == link.name for link in links)

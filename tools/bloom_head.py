@@ -1,0 +1,1 @@
+building/bloom_head.py

@@ -1,0 +1,1 @@
+building/collages.py

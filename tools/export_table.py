@@ -1,0 +1,1 @@
+stress/export_table.py

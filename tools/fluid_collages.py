@@ -1,0 +1,1 @@
+building/fluid_collages.py

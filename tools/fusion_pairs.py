@@ -1,0 +1,1 @@
+building/fusion_pairs.py

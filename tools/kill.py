@@ -1,0 +1,1 @@
+stress/kill.py

@@ -1,0 +1,1 @@
+building/label_roads.py

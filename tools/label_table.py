@@ -1,0 +1,1 @@
+benchmarks/label_table.py

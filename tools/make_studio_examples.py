@@ -1,0 +1,1 @@
+building/make_studio_examples.py

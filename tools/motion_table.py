@@ -1,0 +1,1 @@
+benchmarks/motion_table.py

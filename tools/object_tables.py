@@ -1,0 +1,1 @@
+benchmarks/object_tables.py

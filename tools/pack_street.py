@@ -1,0 +1,1 @@
+building/pack_street.py

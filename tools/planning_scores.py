@@ -1,0 +1,1 @@
+benchmarks/planning_scores.py

@@ -1,0 +1,1 @@
+building/record_studio.py

@@ -1,0 +1,1 @@
+stress/same_training.py

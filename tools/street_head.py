@@ -1,0 +1,1 @@
+building/street_head.py

@@ -1,0 +1,1 @@
+building/street_lessons.py

@@ -1,0 +1,1 @@
+benchmarks/street_pictures.py

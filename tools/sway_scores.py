@@ -1,0 +1,1 @@
+benchmarks/sway_scores.py

@@ -1,1 +1,1 @@
-"""Training data of `sims` and of the `canvas` generator, kept so that stored runs resume. Nothing new builds on it."""
+"""Training data of `sims`, of the `canvas` generator and of `street-world`, which stored runs need. Nothing new builds on it."""

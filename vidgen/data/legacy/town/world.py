@@ -9,8 +9,8 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from vidgen.data.street import things
-from vidgen.data.street.polygons import (
+from vidgen.data.legacy.town import things
+from vidgen.data.legacy.town.polygons import (
     BUILDING_LAYER,
     OBJECT_LAYER,
     Builder,
@@ -18,8 +18,8 @@ from vidgen.data.street.polygons import (
     Sun,
     join,
 )
-from vidgen.data.street.textures import Array, Color
-from vidgen.data.street.things import CAR, PEDESTRIAN, SKY, House, Thing
+from vidgen.data.legacy.town.textures import Array, Color
+from vidgen.data.legacy.town.things import CAR, PEDESTRIAN, SKY, House, Thing
 
 _CHUNK_LENGTH = 48.0
 _NUM_CHUNKS = 6

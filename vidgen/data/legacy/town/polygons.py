@@ -13,8 +13,8 @@ import cv2
 import numpy as np
 from numpy.typing import ArrayLike
 
-from vidgen.data.street import textures
-from vidgen.data.street.textures import Array
+from vidgen.data.legacy.town import textures
+from vidgen.data.legacy.town.textures import Array
 
 SURFACE = np.dtype(
     [

@@ -13,10 +13,10 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
-from vidgen.data.street import textures, things
-from vidgen.data.street.polygons import MARKING_LAYER, Mesh, cross
-from vidgen.data.street.textures import Array
-from vidgen.data.street.world import Scene
+from vidgen.data.legacy.town import textures, things
+from vidgen.data.legacy.town.polygons import MARKING_LAYER, Mesh, cross
+from vidgen.data.legacy.town.textures import Array
+from vidgen.data.legacy.town.world import Scene
 
 _NEAR = 0.4
 _SMALLEST = 0.15

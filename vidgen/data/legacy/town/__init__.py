@@ -12,10 +12,10 @@ from pathlib import Path
 
 import numpy as np
 
-from vidgen.data.street import rendering
-from vidgen.data.street.textures import Array
-from vidgen.data.street.things import CLASSES
-from vidgen.data.street.world import World
+from vidgen.data.legacy.town import rendering
+from vidgen.data.legacy.town.textures import Array
+from vidgen.data.legacy.town.things import CLASSES
+from vidgen.data.legacy.town.world import World
 from vidgen.media import images
 
 __all__ = ["CLASSES", "Street", "StreetFrame", "write_clip"]

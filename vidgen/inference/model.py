@@ -10,7 +10,7 @@ import logging
 import time
 from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
 from contextlib import nullcontext
-from dataclasses import dataclass, fields, replace
+from dataclasses import replace
 from fractions import Fraction
 from functools import partial
 from pathlib import Path
@@ -31,11 +31,12 @@ from vidgen.inference.backends.graphs import TITLES, GraphBackend
 from vidgen.inference.facts import Facts
 from vidgen.inference.inputs import Inputs, Video, check_further, only_frame, open_input, read_first_frames
 from vidgen.inference.loading import Prefer, TorchParts, load_parts
+from vidgen.inference.options import OPTION_KEYWORDS, Options, refuse_options
 from vidgen.inference.session import UNEDITED, Arrays, Backend, Session, WorkSize, fit, image_array, regions, working_size
 from vidgen.inference.streaming import Destination, LayOut, Translated, generate, reporting, write_frames
 from vidgen.inference.street.annotation_options import AnnotationOptions
 from vidgen.inference.styles import ObjectFeatures, StyleAssignment, object_features
-from vidgen.media.arrays import UNIT_RANGE, ArrayFormat, ValueRange, is_in_memory, to_tensor
+from vidgen.media.arrays import UNIT_RANGE, ArrayFormat, ValueRange, to_tensor
 from vidgen.media.frames import (
     FOLDER_FRAME_RATE,
     Frame,
@@ -62,62 +63,8 @@ if TYPE_CHECKING:
 log = logging.getLogger(__name__)
 
 __all__ = ["Inputs", "Model", "Options", "Translated", "Translation", "load"]
-Inputs.__module__ = Translated.__module__ = __name__  # their public home, for help() and for pickles
-
-
-@dataclass(frozen=True)
-class Options:
-    """How a video is translated; see `Model.session`.
-
-    Attributes:
-        smoothing: 0..1, blend weight of the warped previous output, for image models; see `TemporalSmoother`.
-        class_name: what the video shows, for models of several classes.
-        inverted: whether sketches are light on dark.
-        use_footage: whether to take texture from the real frames that the model keeps, if it keeps any.
-        light: of a street: day, overcast, dusk or night; by default that of its photos.
-        look_ahead_seconds: how far a street is planned ahead; 2 by default. With 0, the frames equal those of a session.
-        weather: of a street: sun, rain, fog or snow, perhaps with a strength from 0 to 1, as in "fog:0.5".
-        depth_encoding: of depth maps: m, cm, mm, km, kitti, carla, carla-gray, carla-log, relative, or meters per unit;
-            as "m-ray:90" for distances along the rays of that field of view. By default it is recognized.
-        fov: the horizontal field of view of a street's camera, from 10 to 150 degrees. By default it is estimated.
-        camera_height: its height above the road, from 0.3 to 25 meters. By default it is estimated.
-    """
-
-    seed: int = 0
-    table: LabelTable | None = None
-    work_size: WorkSize = "auto"
-    smoothing: float = 0.0
-    style: StyleAssignment | None = None
-    class_name: str | None = None
-    inverted: bool = False
-    use_footage: bool = True
-    light: str | None = None
-    look_ahead_seconds: float | None = None
-    weather: str | None = None
-    depth_encoding: str | None = None
-    fov: float | None = None
-    camera_height: float | None = None
-
-
-_STREET_KEYWORDS = (
-    "frames",
-    "depth",
-    "depth_encoding",
-    "light",
-    "weather",
-    "look_ahead",
-    "fps",
-    "annotations",
-    "fov",
-    "camera_height",
-)
-_OPTION_KEYWORDS = {
-    **{field.name: field.name for field in fields(Options) if field.name != "inverted"},  # that one is a keyword of `Model.open`
-    "look_ahead": "look_ahead_seconds",
-    "steady": "smoothing",
-    "look": "style",
-}
-"""The keywords of `Model.translate` that set an option; the last two are those of 0.1."""
+# This module is their public home, for help() and for pickles.
+Inputs.__module__ = Options.__module__ = Translated.__module__ = __name__
 
 
 class Model:
@@ -274,7 +221,7 @@ class Model:
         keep_plans: bool = False,
         layout: str | None = None,
         value_range: ValueRange | None = None,
-        **for_streets: Any,
+        **specific: Any,
     ) -> Inputs:
         """Open the inputs of a video.
 
@@ -288,15 +235,15 @@ class Model:
             frame_rate: for folders of frames, which have none; 25 by default.
             unedited: the label maps that the input was edited from. A model that keeps its clip tells from them which frame each
                 map shows, however much was changed.
-            keep_plans: has an effect only on streets.
+            keep_plans: has an effect only on models that plan their scene.
             layout: the order of the axes of a tensor or an array, such as "TCHW", if its shape is ambiguous.
             value_range: the values of black and white in frames that are not uint8, such as (-1, 1). Floats in 0..1 need none.
-            for_streets: see `StreetModel.open`.
+            specific: the keywords that a subclass adds.
 
         Raises:
             InputError: something is missing, unreadable, or of another length.
         """
-        self._refuse_street_options(**for_streets)
+        refuse_options(self.path, **specific)
         first, *others = self.inputs or (FileInput("pictures", "picture", None),)
         rate = frame_rate or FOLDER_FRAME_RATE
         arrays = ArrayFormat(layout, value_range)
@@ -338,7 +285,7 @@ class Model:
         class_name: str | None = None,
         inverted: bool = False,
         use_footage: bool = True,
-        **for_streets: Any,
+        **specific: Any,
     ) -> Session:
         """Start a video with inputs of `size` (height, width): one frame in, one frame out.
 
@@ -350,7 +297,7 @@ class Model:
             class_name: what the video shows, for models of several classes.
             inverted: whether sketches are light on dark.
             use_footage: whether to take texture from the real frames that the model keeps, if it keeps any.
-            for_streets: see `StreetModel.session`.
+            specific: the keywords that a subclass adds.
 
         Raises:
             ConfigError: an option does not apply to the model.
@@ -360,7 +307,7 @@ class Model:
             raise ConfigError(
                 f"{self.path}: a graph lacks the photos that streets are made of", hint="use the model it was exported from"
             )
-        self._refuse_street_options(**for_streets)
+        refuse_options(self.path, **specific)
         return Session(
             self,
             self.backend,
@@ -385,13 +332,6 @@ class Model:
             reader.inspect(inputs.main)
         return reader
 
-    def _refuse_street_options(self, **given: Any) -> None:
-        for name, value in given.items():
-            if name not in _STREET_KEYWORDS:
-                raise TypeError(f"unexpected keyword argument {name!r}")
-            if value is not None:
-                raise ConfigError(f"`{name}`: is for street models, but {self.path} is another kind of model")
-
     def with_library(self, library: Any) -> Model:
         """See `StreetModel.with_library`; any other model raises a `ConfigError`."""
         raise ConfigError(f"{self.path}: is not a street model")
@@ -411,7 +351,7 @@ class Model:
         """
         options = options or Options()
         self._check_smoothing(options)
-        self._refuse_street_options(look_ahead=options.look_ahead_seconds or None)
+        refuse_options(self.path, look_ahead=options.look_ahead_seconds or None)
         chosen = {name: value for name, value in vars(options).items() if name not in ("smoothing", "look_ahead_seconds")}
         chosen["table"] = self._label_reader(options.table, inputs)
         yield from generate(self.session(inputs.main.size, **chosen), inputs, self.preview, options.smoothing)
@@ -422,7 +362,7 @@ class Model:
 
     def _write(self, inputs: Inputs, options: Options, destination: Destination) -> tuple[int, int]:
         """Save a video; returns the number of its frames, and of those that an interrupted run had made."""
-        self._refuse_street_options(annotations=destination.annotations)
+        refuse_options(self.path, annotations=destination.annotations)
         with destination.sink as sink, reporting(sink.name, inputs.main.num_frames, destination.report) as update:
             frames = self.stream(inputs, options)
             return write_frames(frames, sink, lay_out=destination.lay_out, report=update, listeners=[destination.on_frame]), 0
@@ -499,13 +439,9 @@ class Model:
         Example:
             >>> vidgen.load("street").translate("labels.mkv", weather="rain", light="dusk").save("rain.mp4")  # doctest: +SKIP
         """
-        given = {option: opening.pop(keyword) for keyword, option in _OPTION_KEYWORDS.items() if keyword in opening}
+        given = {option: opening.pop(keyword) for keyword, option in OPTION_KEYWORDS.items() if keyword in opening}
         if isinstance(video, Inputs) and opening:
             log.warning("%s: is open already, so these keywords have no effect: %s", video.main.name, ", ".join(opening))
-        arrays = ArrayFormat(opening.get("layout"), opening.get("value_range"))
-        for name, read in (("frames", arrays.pictures), ("depth", arrays.depth_maps)):
-            if is_in_memory(opening.get(name)):
-                opening[name] = read(opening[name], name)
         inputs = video if isinstance(video, Inputs) else self.open(video, **opening)
         return Translation(self, inputs, replace(options or Options(), **given))
 

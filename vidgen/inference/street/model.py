@@ -32,7 +32,7 @@ from vidgen.inference.street.resuming import Checkpoints, write_street
 from vidgen.inference.street.scene_planner import ScenePlanner
 from vidgen.inference.street.session import DEPTH, INSTANCES, StreetSession
 from vidgen.inference.street.stream import StreetFrame, StreetStream
-from vidgen.media.arrays import RECOGNIZED
+from vidgen.media.arrays import ArrayFormat, is_in_memory
 from vidgen.media.depth import open_depth
 from vidgen.media.frames import FOLDER_FRAME_RATE, FrameSource
 from vidgen.streets.canvas import Canvas
@@ -102,13 +102,16 @@ class StreetModel(Model):
         """Open the label maps of a drive. Keywords are those of `Model.open`; `instances` tell touching objects apart.
 
         Args:
-            frames: the filmed or rendered drive that the maps show. It is kept, and gets the weather, the light, and the look of a
+            frames: the filmed or rendered drive that the maps show. It is kept, and gets the weather, the light, and the style of a
                 model that has footage of its own.
             depth: a simulator's depth maps, which replace the estimate.
             keep_plans: plan the drive only once, however often these inputs are translated.
         """
         if first_frames is not None:
             log.warning("`first_frame`: the first frame is not used, since a street cannot continue a picture")
+        arrays = ArrayFormat(opening.get("layout"), opening.get("value_range"))
+        if is_in_memory(frames):
+            frames = arrays.pictures(frames, FRAMES)
 
         def open_frames(rate: Fraction) -> FrameSource | None:
             if frames is None or isinstance(frames, FrameSource):
@@ -122,7 +125,7 @@ class StreetModel(Model):
         if own is not None and main.has_clock and not own.has_clock:
             own = open_frames(main.frame_rate)
         if depth is not None and not isinstance(depth, FrameSource):
-            depth = open_depth(RECOGNIZED.depth_maps(depth, DEPTH), start=start, end=end, frame_rate=main.frame_rate)
+            depth = open_depth(arrays.depth_maps(depth, DEPTH), start=start, end=end, frame_rate=main.frame_rate)
         further = dict(inputs.further)
         for name, noun, source in ((FRAMES, "frames", own), (DEPTH, "depth maps", depth)):
             if source is None:

@@ -1,0 +1,84 @@
+"""The options of a translation, and which models take them."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, fields
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from vidgen.errors import ConfigError
+from vidgen.inference.session import WorkSize
+from vidgen.inference.styles import StyleAssignment
+from vidgen.media.labels import LabelTable
+
+if TYPE_CHECKING:
+    pass
+
+
+@dataclass(frozen=True)
+class Options:
+    """How a video is translated; see `Model.session`.
+
+    Attributes:
+        smoothing: 0..1, blend weight of the warped previous output, for image models; see `TemporalSmoother`.
+        class_name: what the video shows, for models of several classes.
+        inverted: whether sketches are light on dark.
+        use_footage: whether to take texture from the real frames that the model keeps, if it keeps any.
+        light: of a street: day, overcast, dusk or night; by default that of its photos.
+        look_ahead_seconds: how far a street is planned ahead; 2 by default. With 0, the frames equal those of a session.
+        weather: of a street: sun, rain, fog or snow, perhaps with a strength from 0 to 1, as in "fog:0.5".
+        depth_encoding: of depth maps: m, cm, mm, km, kitti, carla, carla-gray, carla-log, relative, or meters per unit;
+            as "m-ray:90" for distances along the rays of that field of view. By default it is recognized.
+        fov: the horizontal field of view of a street's camera, from 10 to 150 degrees. By default it is estimated.
+        camera_height: its height above the road, from 0.3 to 25 meters. By default it is estimated.
+    """
+
+    seed: int = 0
+    table: LabelTable | None = None
+    work_size: WorkSize = "auto"
+    smoothing: float = 0.0
+    style: StyleAssignment | None = None
+    class_name: str | None = None
+    inverted: bool = False
+    use_footage: bool = True
+    light: str | None = None
+    look_ahead_seconds: float | None = None
+    weather: str | None = None
+    depth_encoding: str | None = None
+    fov: float | None = None
+    camera_height: float | None = None
+
+
+_STREET_KEYWORDS = (
+    "frames",
+    "depth",
+    "depth_encoding",
+    "light",
+    "weather",
+    "look_ahead",
+    "fps",
+    "annotations",
+    "fov",
+    "camera_height",
+)
+OPTION_KEYWORDS = {
+    **{field.name: field.name for field in fields(Options) if field.name != "inverted"},  # that one is a keyword of `Model.open`
+    "look_ahead": "look_ahead_seconds",
+    "steady": "smoothing",
+    "look": "style",
+}
+"""The keywords of `Model.translate` that set an option; the last two are those of 0.1."""
+
+
+def refuse_options(model: Path, **given: Any) -> None:
+    """Explain why a model does not take the keywords that it has left over. Those that are None are ignored.
+
+    Raises:
+        ConfigError: one belongs to another kind of model.
+        TypeError: no model takes it.
+    """
+    for name, value in given.items():
+        if name not in _STREET_KEYWORDS:
+            raise TypeError(f"unexpected keyword argument {name!r}")
+        if value is not None:
+            raise ConfigError(f"`{name}`: is for street models, but {model} is another kind of model")

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any, NamedTuple, Protocol, TypeVar
 
 import cv2
@@ -173,15 +173,26 @@ class Canvas:
 
     def draw(self, plan: Plan, filmed: Filmed | None = None) -> PaintedCanvas:
         """Paint the next planned frame, or light the drive's own."""
-        is_cut = plan.geometry.is_cut
-        if is_cut:
+        if plan.geometry.is_cut:
             self._start_shot(plan)
-        drawing = self._painter.draw(plan) if filmed is None else self._footage.draw(plan, filmed)
-        unlit = drawing.image if filmed is None else filmed.frame
+        return self._paint(plan) if filmed is None else self._relight(plan, filmed)
+
+    def _paint(self, plan: Plan) -> PaintedCanvas:
+        drawing = self._painter.draw(plan)
+        return self._light(plan, drawing, drawing.image)
+
+    def _relight(self, plan: Plan, filmed: Filmed) -> PaintedCanvas:
+        """Light a filmed frame, and give it the colors of the user's photos if the library has any."""
+        canvas = self._light(plan, self._footage.draw(plan, filmed), filmed.frame)
+        has_photos_of_user = self.library.is_fallback_photo.any()
+        if not has_photos_of_user:
+            return canvas
+        graded = self._grade.step(plan, canvas.image) if self._lighting is None else self._grade.white_balanced(canvas.image)
+        return replace(canvas, image=graded)
+
+    def _light(self, plan: Plan, drawing: Drawing | FilmedDrawing, unlit: np.ndarray) -> PaintedCanvas:
         image, falling = (unlit, None) if self._lighting is None else self._lighting.step(drawing)
-        if filmed is not None and self.library.is_fallback_photo.any():  # the others are a user's
-            image = self._grade.step(plan, image) if self._lighting is None else self._grade.white_balanced(image)
-        return PaintedCanvas(image, drawing.labels, drawing.flow, is_cut, drawing.ids, drawing, falling)
+        return PaintedCanvas(image, drawing.labels, drawing.flow, plan.geometry.is_cut, drawing.ids, drawing, falling)
 
     def _start_shot(self, first: Plan) -> None:
         self._retrieval = self._retrieval or Retrieval(self.library, first.geometry, self._seed, self._own)

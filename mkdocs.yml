@@ -61,7 +61,7 @@ nav:
       - Coming from vid2vid: migrating.md
   - Streets:
       - Streets from label maps: recipes/streets.md
-      - A drive from nothing: recipes/drives.md
+      - Generate a drive: recipes/drives.md
       - Weather and ground truth: recipes/weather.md
       - Your own drive in any weather: recipes/own-drive.md
       - Train on your footage: recipes/street-training.md
@@ -72,7 +72,7 @@ nav:
       - Resample, enlarge and blend: recipes/single-images.md
   - Measuring:
       - Measure a video: recipes/measuring.md
-      - Accuracy of the findings: sensitivity.md
+      - How far to trust an evaluation: sensitivity.md
       - Perceptual studies: recipes/study.md
       - Optical flow: flow.md
   - Editing:

@@ -1,4 +1,4 @@
-"""Count how often `vidgen evaluate` is right; prints the tables of docs/sensitivity.md.
+"""Count how often `vidgen evaluate` is right; prints the tables on evaluation in docs/benchmarks.md.
 
     python tools/benchmarks/sensitivity.py DATA
     python tools/benchmarks/sensitivity.py DATA --table pairs --table ordinary

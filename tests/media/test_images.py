@@ -149,7 +149,7 @@ def test_embedded_color_profiles_are_converted_to_srgb_and_said_once(tmp_path, c
         path = save(tmp_path / f"{copy}{name}", pixels, icc_profile=profile_with(b"GRBs"), **options)
         assert np.abs(images.read_image(path).astype(int) - (20, 60, 220)).max() < 8
     assert [message for message in caplog.messages if "sRGB" in message] == [
-        f"{tmp_path}: colors are converted from GRBs built-in to sRGB"
+        f"{tmp_path}: images in this folder are converted from GRBs built-in to sRGB"
     ]
 
 

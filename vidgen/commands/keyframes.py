@@ -82,7 +82,7 @@ class Keyframes(Cut, Compute, ClipTask):
 
     def to_text(self, result: Mapping[str, Any]) -> str | None:
         """The video and the model."""
-        return f"{answers.written_video(result)}\nthe look as a model: {printable(result['model'])}" if "model" in result else None
+        return f"{answers.written_video(result)}\nthe style as a model: {printable(result['model'])}" if "model" in result else None
 
     def run(self, claim: durable.Claim) -> dict[str, Any]:
         """Learn the look, then draw the clip in it.

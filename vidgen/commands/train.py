@@ -150,7 +150,7 @@ class Train(Compute):
 
         if self._only_keeps_look:
             model = Path(result["model"])
-            return f"{printable(model)}\nthe look of {result['stills']} stills\nuse it: vidgen translate {quoted(model)} LABELS"
+            return f"{printable(model)}\nthe style of {result['stills']} stills\nuse it: vidgen translate {quoted(model)} LABELS"
         return answers.plan(result) if "stages" in result else answers.run(result)
 
 

@@ -172,7 +172,7 @@ class Inspector:
         kept = 100 * (1 - self._share_of(self.faults.num_stalled_frames()))
         if kept < (self._consistency.score(edits, 0).value or 0):
             return "it is partly frozen or blank"
-        return f"things change their look, most at {self.times[self._consistency.worst_frame(edits)]:.1f} s"
+        return f"objects change their appearance, most at {self.times[self._consistency.worst_frame(edits)]:.1f} s"
 
     def motion(self) -> float:
         """After `finish`: the mean speed of the fastest cells, in percent of the picture's shorter side per second."""

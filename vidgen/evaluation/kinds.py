@@ -121,10 +121,10 @@ KINDS = {
         min_frames=1,
     ),
     "broken_frames": FaultKind(
-        "broken frames", "The image breaks: no neighbor matches {frames}", "frames", _always(1), is_event=True, min_frames=1
+        "broken frames", "The video shows an unrelated image for {frames}", "frames", _always(1), is_event=True, min_frames=1
     ),
     "blank_frames": FaultKind(
-        "blank frames", "The image is gone: it has one color for {frames}", "frames", _always(1), min_frames=1
+        "blank frames", "The video is blank for {frames}", "frames", _always(1), min_frames=1
     ),
     "unsettled_start": FaultKind(
         "unsettled start",
@@ -141,8 +141,8 @@ KINDS = {
         min_frames=1,
     ),
     "look_jump": FaultKind(
-        "jumping look",
-        "The look jumps at {frames}, by {amount:.0f} levels of 255",
+        "jump in light or texture",
+        "Light or texture changes abruptly in {frames}, by {amount:.0f} levels of 255",
         _LEVELS,
         _half_at(16),
         is_event=True,

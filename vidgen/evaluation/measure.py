@@ -257,8 +257,8 @@ def _without_feature_metrics(chosen: frozenset[str], error: MissingLite0Error, *
     needy = {name for name in chosen if METRICS[name].weights == LITE0}
     if needy == chosen or (needy and are_named):
         raise error
-    level = logging.WARNING if needy else logging.INFO  # a loop that scores many clips gets all the metrics that it has named
-    log.log(level, "left out %s: %s; to get it, %s", ", ".join(sorted(needy)) or "the check of textures", error, error.hint)
+    if needy:
+        log.warning("left out %s: %s; to get it, %s", ", ".join(sorted(needy)), error, error.hint)
     return chosen - needy
 
 

@@ -152,7 +152,7 @@ class FollowedObject(_Part):
     start: NonNegativeFloat
     end: NonNegativeFloat
     num_frames: PositiveInt = Field(description="in which it is large enough to be judged")
-    changes: list[NonNegativeFloat] = Field(description="the times of its findings; empty if it keeps its look")
+    changes: list[NonNegativeFloat] = Field(description="the times of its findings; empty if it keeps its appearance")
 
 
 class Finding(_Part):

@@ -81,7 +81,7 @@ def sentence(finding: Finding, num_others: int = 0) -> str:
 
 
 def _object_sentence(finding: Finding, num_others: int) -> str:
-    how = "its look" if finding.colors is None else "from {} to {}".format(*finding.colors)
+    how = "its appearance" if finding.colors is None else "from {} to {}".format(*finding.colors)
     what = KINDS[OBJECT_CHANGE].sentence.format(object=f"{finding.label} {finding.object_id}".capitalize(), how=how)
     others = f"; {num_others} more like it" if num_others else ""
     return printable(f"{what} at {_time(finding.worst)} ({finding.severity}{others}).")
@@ -92,7 +92,7 @@ def _kept_looks(report: Report) -> list[str]:
         return []
     if not report.objects:
         return ["The maps show no object that is large enough to be followed."]
-    return [f"Objects that keep their look: {sum(not one.changes for one in report.objects)} of {len(report.objects)}."]
+    return [f"Objects that keep their appearance: {sum(not one.changes for one in report.objects)} of {len(report.objects)}."]
 
 
 def _conclusion(report: Report, inspection: Inspection) -> str:

@@ -62,7 +62,7 @@ class Outliner:
         Raises:
             CheckpointError: the download failed.
         """
-        instead = "following objects by their look and motion instead, which is less accurate"
+        instead = "following objects by their appearance and motion instead, which is less accurate"
         return cls(hub.load_if_available(hub.SAM, otherwise=instead))
 
     def embed(self, pixels: np.ndarray) -> Embedding:

@@ -552,7 +552,7 @@ def _too_short(needed: int, length: int) -> str:
 def verdict(scores: dict[str, Score]) -> list[str]:
     """Reasons why this video should not be ranked by its warping error; empty if there are none."""
     if "warp_error@1" not in scores:
-        return ["its warping error was not measured: there is neither a source nor a target, or the chosen metrics leave it out"]
+        return ["its warping error was not measured, which needs the metric warp_error and a source or a target"]
     reasons = []
 
     def value(key: str) -> float:

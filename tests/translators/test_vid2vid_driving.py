@@ -72,6 +72,14 @@ def test_maps_without_outlines_give_no_motion_of_the_camera():
     assert ego_flow._fit_camera(scene, flat, flat).abs().max() < 1e-3
 
 
+@torch.no_grad()
+def test_nothing_of_the_past_is_kept_across_a_cut():
+    labels = panning().condition.labels
+    labels[:, 2:] = labels[:, 2:].flip(2)
+    output, _ = build().eval().translate(Condition(labels=labels, instances=labels))
+    assert [bool((mask == 1).all()) for mask in output.mask[0]] == [True, False, True, False]
+
+
 def test_the_coarse_scale_sees_the_maps_that_it_was_trained_on():
     def window(labels):
         return ConditionWindow(

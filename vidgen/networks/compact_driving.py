@@ -31,6 +31,8 @@ _PAST_GAIN = 3.0
 """Brings the contrast of a frame to the scale of the labels' features."""
 _STREET_BIAS = -1.8
 """Starts the frames as dark as asphalt. Otherwise the layers supply that offset, and lose it where they are padded with zeros."""
+_MIN_AGREEMENT = 0.65
+"""Less agreement of the labels along the flow means a cut. Within drives it is over 0.7, and between unrelated ones under 0.6."""
 
 
 class DrivingGenerator(CompactGenerator):
@@ -85,8 +87,10 @@ class DrivingGenerator(CompactGenerator):
         if inputs.forcing is not None:
             flow = torch.where(inputs.forcing.applies, reduced_flow(inputs.forcing.flow, 2**inputs.num_halvings), flow)
 
-        logit = torch.lerp(logits[:, :1], logits[:, 1:], self.agreement(condition, flow))
-        visibility = torch.sigmoid(logit) * in_frame(flow)
+        agreement = self.agreement(condition, flow)
+        logit = torch.lerp(logits[:, :1], logits[:, 1:], agreement)
+        is_same_shot = agreement.mean((2, 3), keepdim=True) > _MIN_AGREEMENT
+        visibility = torch.sigmoid(logit) * in_frame(flow) * is_same_shot
         if inputs.raw_only is not None:
             visibility = visibility * ~inputs.raw_only
         warped = warp_bicubic(inputs.past[:, -3:].float(), flow)

@@ -369,8 +369,8 @@ class Vid2Vid(Translator[Vid2VidCarry]):
             before = _with_noise(shown[scale], training).flatten(1, 2) if shown else None
             coarse = generated[-1] if generated else None
             learning = (parameter.requires_grad for parameter in network.parameters())
-            needs_gradients = coarse is not None or inputs.window.planes.requires_grad or any(learning)
-            with torch.set_grad_enabled(torch.is_grad_enabled() and needs_gradients):
+            passes_gradients = coarse is not None or inputs.window.planes.requires_grad
+            with torch.set_grad_enabled(torch.is_grad_enabled() and (passes_gradients or any(learning))):
                 generated.append(network.compose(replace(inputs, past=before, coarse=coarse, num_halvings=num_scales - 1 - scale)))
         return generated[-1], [self._append(frames, generated[scale].frame, begins) for scale, frames in enumerate(past)]
 

@@ -635,7 +635,9 @@ def _mention_profile(folder: Path, profile: bytes) -> None:
 @lru_cache(maxsize=64)
 def _mention_conversion(folder: Path, description: str) -> None:
     """Log it once for each name, since equal profiles may differ in the time of their creation."""
-    log.info("%s: images in this folder are converted from %s to sRGB", paths.display(folder), description or "their embedded profile")
+    log.info(
+        "%s: images in this folder are converted from %s to sRGB", paths.display(folder), description or "their embedded profile"
+    )
 
 
 def _load(path: Path, image: Image.Image) -> None:

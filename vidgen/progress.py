@@ -13,6 +13,8 @@ from vidgen.errors import printable
 Item = TypeVar("Item")
 Update = Callable[[int], None]
 """Called with the number of finished items."""
+ONCE = {"once": True}
+"""The `extra` of a log message that a command shows only once, although several videos are made from the input that it is about."""
 
 
 class Display(Protocol):

@@ -73,9 +73,9 @@ class Log(logging.Handler):
     def emit(self, record: logging.LogRecord) -> None:
         """Write a record; warnings and errors include their level.
 
-        A warning, or a note on how label maps are read, appears once, however often its file is opened.
+        A warning, or a note that is marked with `progress.ONCE`, appears once, however often its file is opened.
         """
-        if record.levelno == logging.WARNING or record.name == "vidgen.media.label_recognition":
+        if record.levelno == logging.WARNING or getattr(record, "once", False):
             if record.getMessage() in self._shown:
                 return
             self._shown.append(record.getMessage())

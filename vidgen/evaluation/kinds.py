@@ -123,9 +123,7 @@ KINDS = {
     "broken_frames": FaultKind(
         "broken frames", "The video shows an unrelated image for {frames}", "frames", _always(1), is_event=True, min_frames=1
     ),
-    "blank_frames": FaultKind(
-        "blank frames", "The video is blank for {frames}", "frames", _always(1), min_frames=1
-    ),
+    "blank_frames": FaultKind("blank frames", "The video is blank for {frames}", "frames", _always(1), min_frames=1),
     "unsettled_start": FaultKind(
         "unsettled start",
         "The start differs from the rest in light or color, by {amount:.0f} levels of 255",

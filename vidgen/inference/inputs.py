@@ -18,6 +18,7 @@ from vidgen.media.arrays import RECOGNIZED, ArrayFormat, InMemory
 from vidgen.media.frames import FOLDER_FRAME_RATE, Frame, FrameSource, open_source
 from vidgen.media.label_restoration import open_label_maps
 from vidgen.media.labels import LabelTable
+from vidgen.progress import ONCE
 
 if TYPE_CHECKING:
     from vidgen.data.drives.scene_file import SceneFile
@@ -94,7 +95,11 @@ def check_further(inputs: Sequence[FileInput], main: str, named: Mapping[str, An
         raise InputError(f"{main}: this model has no further input {unknown}; {reads}")
     missing = next((item for item in inputs[1:] if item.name not in named), None)
     if missing is not None and missing.kind == "instances" and inputs[0].kind == "labels":
-        log.info("%s: without instance maps, each connected area of a class counts as one object, except in panoptic maps", main)
+        log.info(
+            "%s: without instance maps, each connected area of a class counts as one object, except in panoptic maps",
+            main,
+            extra=ONCE,
+        )
     elif missing is not None:
         raise InputError(f"{main}: this model also needs {missing.description}", hint=f"`further` {missing.name}=PATH")
 

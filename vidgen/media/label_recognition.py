@@ -24,6 +24,7 @@ from vidgen.media.label_names import UNLABELED, is_street, nearest_classes
 from vidgen.media.labels import IGNORED, LabelTable
 from vidgen.media.panoptic import split_panoptic
 from vidgen.media.places import table_path
+from vidgen.progress import ONCE
 
 log = logging.getLogger(__name__)
 
@@ -358,7 +359,7 @@ class LabelReader:
                 other = f"if they are those of the table {ranked.best}, set that label encoding"
                 log.warning("%s: read as the model's own ids; %s", where, other)
             else:
-                log.info("%s: read as the model's own ids", where)
+                log.info("%s: read as the model's own ids", where, extra=ONCE)
             return None
         if ranked.best == OWN_TABLE:
             return None
@@ -380,7 +381,7 @@ class LabelReader:
         own, table = self._own, choice.table
         if table.names == own.names:
             if self._stated is not None and choice.name != _GIVEN and table.values != own.values:
-                log.info("%s: read as %s", where, choice.name)
+                log.info("%s: read as %s", where, choice.name, extra=ONCE)
             return None
         pairs = nearest_classes(table.names, own.names)
         if self._stated is not None and _is_positional(self._stated, own, pairs):
@@ -398,7 +399,7 @@ class LabelReader:
         classes = np.array([*(pairs.get(index, rest) for index in range(table.num_classes)), rest])
         targets = (*own.names, "no class")
         changes = _renamings({table.names[index]: targets[classes[index]] for index in seen})
-        log.info("%s: read as %s and mapped to the model's classes by name%s", where, choice.name, changes)
+        log.info("%s: read as %s and mapped to the model's classes by name%s", where, choice.name, changes, extra=ONCE)
         return classes
 
 

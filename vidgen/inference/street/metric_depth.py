@@ -19,6 +19,7 @@ from vidgen.imaging.conditions import resize_labels
 from vidgen.imaging.masks import nearest_filled
 from vidgen.media import depth, paths
 from vidgen.media.frames import Frame
+from vidgen.progress import ONCE
 from vidgen.streets.planning.measured_depth import fit_ground, fit_view_degrees, ray_lengths
 from vidgen.streets.roles import Role, where_role
 
@@ -211,7 +212,7 @@ class DepthReader:
             InputError: they are no depth, or their encoding is in doubt.
         """
         if self._stated in (None, _KITTI) and files and depth.is_own_kitti(files[0]):
-            log.info("%s: read as depth (%s), as vidgen wrote it", paths.display(files[0]), _KITTI.name)
+            log.info("%s: read as depth (%s), as vidgen wrote it", paths.display(files[0]), _KITTI.name, extra=ONCE)
             self._encoding = _KITTI
             return
         frame, roles = max(samples, key=lambda sample: np.count_nonzero(where_role(sample[1], Role.GROUND)))
@@ -228,7 +229,9 @@ class DepthReader:
         self._encoding = self._only_one(frame, roads) if roads else self._despite_the_road(frame, upright)
 
         nearest_m = np.percentile(self.read(frame, roles), 1, method="nearest")
-        log.info("%s: read as depth (%s); the nearest things are %.1f m away", frame.name, self._encoding.name, nearest_m)
+        log.info(
+            "%s: read as depth (%s); the nearest things are %.1f m away", frame.name, self._encoding.name, nearest_m, extra=ONCE
+        )
         self._warn_of_rays(frame, turned if self._is_upside_down else upright, self._encoding)
         if self._encoding.unit == "carla-gray":
             log.warning("%s: has steps of 3.9 m, which show in fog; CARLA's raw and logarithmic depth are finer", frame.name)

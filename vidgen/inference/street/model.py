@@ -35,6 +35,7 @@ from vidgen.inference.street.stream import StreetFrame, StreetStream
 from vidgen.media.arrays import ArrayFormat, is_in_memory
 from vidgen.media.depth import open_depth
 from vidgen.media.frames import FOLDER_FRAME_RATE, FrameSource
+from vidgen.progress import ONCE
 from vidgen.streets.canvas import Canvas
 from vidgen.streets.library import Library
 from vidgen.streets.lighting.daylight import DAYLIGHTS
@@ -179,12 +180,17 @@ class StreetModel(Model):
             session.inspect_frames(inputs)
         table = None if options.table is None else json.dumps(options.table.to_dict())
         if scene := self._scene_in_use(inputs, options):
-            log.info("%s: taking the true camera, traffic and depth from this scene file", scene.path.name)
+            log.info("%s: taking the true camera, traffic and depth from this scene file", scene.path.name, extra=ONCE)
             session.canvas.planning.planner = ScenePlanner(
                 replace(scene.drive, size=session.work_size), scene.start, session.library
             )
         elif inputs.scene is not None:
-            log.info("%s: this scene file is not used, since %s", inputs.scene.path.name, self._objection_to_scene(inputs, options))
+            log.info(
+                "%s: this scene file is not used, since %s",
+                inputs.scene.path.name,
+                self._objection_to_scene(inputs, options),
+                extra=ONCE,
+            )
         camera = options.fov, options.camera_height
         plan_key = self._whole_library, session.work_size, look_ahead, table, options.depth_encoding, camera, scene
         return StreetStream(session, inputs, self.preview, plan_key, options.smoothing)

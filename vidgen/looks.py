@@ -138,7 +138,7 @@ def _keep(place: Path, content: bytes) -> None:
         durable.write_bytes(place, content)
         drop_oldest(place.parent.glob("[!.]*.safetensors"))
     except (OutputError, OSError) as error:
-        log.warning("this look is not kept for the next time: %s", error)
+        log.warning("this style cannot be cached: %s", error)
 
 
 def _photos(clips: list[Path], table: LabelTable) -> Iterator[Photo]:

@@ -196,7 +196,7 @@ def _has_labels(clip: Path) -> bool:
         hint = f"label this clip; or, if it shows the same, delete {paths.display(sidecar_path(maps))}"
         raise InputError(f"{paths.display(maps)}: was made for other footage than {paths.display(clip)}", hint=hint)
     if report.is_cache:
-        log.warning("learning from %s, which an edit has kept; delete it to learn without labels", paths.display(maps))
+        log.warning("learning from %s, the label maps of an earlier edit; delete it to learn without labels", paths.display(maps))
     return True
 
 

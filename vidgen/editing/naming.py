@@ -122,7 +122,7 @@ def _warn_of_gaps(kept: KeptMaps, obscured: Sequence[str]) -> None:
         if class_named(name, list(map(str, outlined))) is not None and names_identifier(name):
             log.warning("%s: the outlines in %s may leave parts uncovered; label the clip again", name, kept.labels)
         elif kept.classes and class_named(name, kept.report.boxes) is not None and kept.may_skip_frames(kept.main_file):
-            log.warning("%s: the search behind %s skipped frames; label the clip again", name, kept.labels)
+            log.warning("%s: the detection that made %s skipped frames; label the clip again", name, kept.labels)
 
 
 def unknown_names(names: Sequence[str], known: Sequence[str]) -> list[str]:

@@ -41,7 +41,9 @@ def continued(task: ClipTask, folder: Path) -> ClipTask:
     then = task.model_copy(update=defaults)
     if names_for(then, ledger.read(folder).jobs) is None:
         return task
-    log.info("continuing the batch as it began, with %s", " and ".join(f"{name} {value}" for name, value in defaults.items()))
+    log.info(
+        "continuing the batch with its original settings: %s", " and ".join(f"{name} {value}" for name, value in defaults.items())
+    )
     return then
 
 
@@ -54,7 +56,7 @@ def for_videos(task: ClipTask, folder: Path) -> dict[str, Any]:
     latest = next((start for start in reversed(ledger.read(folder).jobs) if start["job"] == job), None)
     if latest is None or not (latest.get("for_videos") or str(latest.get("vidgen")).startswith("0.2.")):
         return {}
-    log.info("continuing the batch as it began, with method patch for clips")
+    log.info("continuing the batch with its original settings: method patch for clips")
     return {"method": "patch"}
 
 

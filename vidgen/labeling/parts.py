@@ -1,4 +1,4 @@
-"""Cuts: where a clip changes to another scene, so that nothing is followed across them."""
+"""Cuts: where a clip changes to another scene, so that objects are not tracked across cuts."""
 
 from __future__ import annotations
 
@@ -29,5 +29,5 @@ def find_parts(source: FrameSource) -> list[range]:
     cuts = find_cuts(frames())
     if cuts:
         names = ", ".join(frame_label(source, cut) for cut in cuts)
-        log.info("%s: cuts before frame %s; nothing is followed across them", source.name, names)
+        log.info("%s: cuts before frame %s; objects are not tracked across cuts", source.name, names)
     return [range(start, stop) for start, stop in itertools.pairwise([0, *cuts, num_frames])]

@@ -367,7 +367,9 @@ class LabelReader:
             if ranked.rivals:
                 log.warning("%s: read as the model's own ids; if they are other ids, set a label encoding", where)
                 return None
-            log.warning("%s: its few classes fit %s best; for the model's own, set the label encoding ids", where, ranked.best)
+            log.warning(
+                "%s: its few classes fit %s best; if they are the model's own ids, set the label encoding ids", where, ranked.best
+            )
         if ranked.rivals:
             names = [name if name != OWN_TABLE else "ids" for name in (ranked.best, *ranked.rivals)]
             raise InputError(

@@ -212,7 +212,7 @@ class StreetModel(Model):
 
     def _start(self, size: Size, options: Options, fps: float, look_ahead: int, inputs: Inputs | None = None) -> StreetSession:
         if not options.use_footage:
-            raise ConfigError(f"{self.path}: a street model cannot do without its footage, since its canvas is made of it")
+            raise ConfigError(f"{self.path}: a street model cannot do without its footage, which holds its textures")
         if options.light is not None and options.light not in DAYLIGHTS:
             raise ConfigError(f"`light` {options.light}: expected one of {', '.join(DAYLIGHTS)}")
         if not 0 < fps < math.inf:

@@ -1,4 +1,4 @@
-"""Write the examples of the studio's start page, and the README's street. The model `street` draws them.
+"""Write the examples of the studio's start page. The model `street` draws them.
 
 python tools/building/make_studio_examples.py  # all of them, into vidgen/data/examples
 python tools/building/make_studio_examples.py --only covers
@@ -15,13 +15,11 @@ from typing import Any
 
 import cv2
 import numpy as np
-from PIL import Image
 
 import vidgen
 from vidgen import durable
 from vidgen.data.street import Street, StreetFrame
 from vidgen.imaging.conditions import resize_image
-from vidgen.imaging.panels import grid
 from vidgen.inference.model import Translation
 from vidgen.labeling.writing import overlay
 from vidgen.media import images, labels
@@ -41,8 +39,6 @@ FLICKER_FRAMES, FLICKER_GAIN = range(3, 22), 0.07
 BOILING_FRAMES, BOILING_AREA, BOILING_LEVELS = range(27, 46), np.s_[0:170, 0:400], 12
 GRAIN_PIXELS = 4
 FIRST_INSTANCE = 1000
-README_PICTURE = Path(__file__).resolve().parents[2] / "docs" / "street.webp"
-README_WEATHERS = (("sun", "day"), ("rain", "dusk"), ("snow", "overcast"))
 
 
 def write(path: Path, frames: Iterable[np.ndarray], kind: FrameKind = "pictures", rate: int = RATE) -> None:
@@ -132,20 +128,9 @@ def covers(folder: Path) -> None:
         durable.write_bytes(folder / f"{name}-cover.jpg", images.encode_jpeg(resize_image(pixels, COVER_SIZE), 82))
 
 
-def readme(folder: Path) -> None:
-    """The label maps of the example, and its drive in three weathers."""
-    model = vidgen.load("street")
-    drive = model.open(folder / "street.mkv", instances=folder / "street.instances.mkv", keep_plans=True)
-    videos = [[labels.named("street").colorize(frame.pixels) for frame in drive.main]]
-    videos += [list(model.translate(drive, weather=weather, light=light)) for weather, light in README_WEATHERS]
-    moments = list(zip(*videos, strict=True))[::2]
-    first, *rest = (Image.fromarray(grid([resize_image(panel, COVER_SIZE) for panel in panels], 2)) for panels in moments)
-    first.save(README_PICTURE, save_all=True, append_images=rest, duration=2000 // RATE, loop=0, quality=55)
-
-
 def main(arguments: Sequence[str] | None = None) -> None:
     """Write them."""
-    parts = {part.__name__: part for part in (street, clip, flicker, covers, readme)}
+    parts = {part.__name__: part for part in (street, clip, flicker, covers)}
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--only", choices=parts, help="write only this part")
     parser.add_argument("-o", "--out", type=Path, default=Path(vidgen.__file__).parent / "data" / "examples", help="folder")

@@ -1,0 +1,84 @@
+"""Make the three pictures at the top of the README by running the commands under them.
+
+    make demo
+    python tools/building/readme_pictures.py
+
+The picture of the report needs Chromium.
+"""
+
+from __future__ import annotations
+
+import argparse
+import re
+import shlex
+import subprocess
+import sys
+import tempfile
+from collections.abc import Sequence
+from pathlib import Path
+
+import numpy as np
+from PIL import Image
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
+
+from tests import chromium
+from vidgen.imaging.panels import grid
+from vidgen.media.frames import open_source
+
+REPOSITORY = Path(__file__).resolve().parents[2]
+WINDOW = (1100, 720)
+QUALITY = 55
+
+
+def save_animation(frames: Sequence[np.ndarray], fps: float, width: int, picture: Path) -> None:
+    """Write frames as an animated WebP file of a given width."""
+    height = round(width * frames[0].shape[0] / frames[0].shape[1])
+    first, *rest = (Image.fromarray(frame).resize((width, height), Image.Resampling.LANCZOS) for frame in frames)
+    # Every frame is a key frame, since the encoder would leave stale blocks on a road that changes only slightly.
+    first.save(picture, save_all=True, append_images=rest, duration=round(1000 / fps), loop=0, quality=QUALITY, kmax=1)
+
+
+def street(folder: Path, picture: Path) -> None:
+    """Show the label maps beside the three weathers."""
+    files = ["demo/segmentation.mkv", "street-sun.mp4", "street-rain.mp4", "street-snow.mp4"]
+    videos = [open_source(folder / file) for file in files]
+    frames = [grid([frame.pixels for frame in moment], 2) for moment in zip(*videos, strict=True)]
+    save_animation(frames, float(videos[0].frame_rate), 896, picture)
+
+
+def photo(folder: Path, picture: Path) -> None:
+    """Show every other frame of the loop."""
+    video = open_source(folder / "lake.mp4")
+    save_animation([frame.pixels for frame in video][::2], float(video.frame_rate) / 2, 640, picture)
+
+
+def findings(folder: Path, picture: Path) -> None:
+    """Show the first screen of the report."""
+    with chromium.browser(folder / "browser") as page:
+        page.open((folder / "report.html").as_uri(), width=WINDOW[0], height=WINDOW[1])
+        page.wait("document.querySelector('video').readyState >= 2")
+        page.screenshot(folder / "report.png", whole=False)
+    Image.open(folder / "report.png").save(picture)
+
+
+def main() -> None:
+    """Run the commands in a temporary folder, and replace the pictures in docs/."""
+    makers = {maker.__name__: maker for maker in (street, photo, findings)}
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--only", nargs="+", choices=makers, default=list(makers))
+    parser.add_argument("--demo", type=Path, default=REPOSITORY / "demo", help="the folder that `vidgen demo` wrote")
+    options = parser.parse_args()
+    readme = (REPOSITORY / "README.md").read_text(encoding="utf-8")
+    commands = dict(zip(makers, re.findall(r"\| `(vidgen [^`]+)`", readme), strict=True))
+    for name in options.only:
+        with tempfile.TemporaryDirectory() as scratch:
+            folder = Path(scratch)
+            (folder / "demo").symlink_to(options.demo.resolve())
+            (folder / "vidgen").symlink_to(REPOSITORY / "vidgen")
+            subprocess.run([sys.executable, "-P", "-m", *shlex.split(commands[name])], cwd=folder, check=True)
+            makers[name](folder, REPOSITORY / "docs" / f"{name}.webp")
+
+
+if __name__ == "__main__":
+    main()

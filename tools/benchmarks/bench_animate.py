@@ -18,12 +18,15 @@ filmed water. Boxes and clicks are model-labelled. Motion is DIS optical flow.
 
 OUT gets a sheet for each photo. That of a close-up has the two frames that differ most, above how far the loop and the clip move.
 The others have what is meant to move, what did change, a row and a column through the loop, and crops at four times.
+
+`subject_scores.py` describes the tables on pointing at subjects and on driving into streets.
 """
 
 from __future__ import annotations
 
 import argparse
 import itertools
+import json
 import os
 import subprocess
 import sys
@@ -38,6 +41,7 @@ import numpy as np
 
 sys.path.append(str(Path(__file__).resolve().parents[1] / "building"))
 
+import subject_scores
 import sway_scores
 from fluid_head import label, points
 from sway_scores import correlation, displacements, flow
@@ -85,6 +89,7 @@ LANDSCAPES = {
 MARGIN = 16
 """Pixels next to what moves that are not measured: optical flow spills over outlines."""
 NUM_FLOWS = 3
+SUBJECT_ROWS = "subjects.json"
 CLIP_STEP = 4
 PLAIN_LEVELS = 6
 PANEL_PIXELS, CROP_PIXELS = 330, 170
@@ -266,6 +271,11 @@ def draw_loops(options: argparse.Namespace) -> None:
                 images.write_png(file := options.draw_into / f"{group.title}-{path.stem}.png", photo)
                 loop = replace(loop, seconds=command_seconds(file, options.method, options.out / options.draw_into.name))
             np.savez(options.draw_into / f"{path.name}.npz", **vars(loop))
+    rows = []
+    for path in subject_scores.find(options.folders, options.photo):
+        print(f"steering {path.name} ({options.draw_into.name})", file=sys.stderr)
+        rows += subject_scores.measure(path, options.out / options.draw_into.name)
+    (options.draw_into / SUBJECT_ROWS).write_text(json.dumps(rows), encoding="utf-8")
 
 
 def read_loop(file: Path) -> Loop:
@@ -297,6 +307,20 @@ def print_table(group: Group, files: Sequence[Path], versions: Sequence[Path], o
     print_row(f"mean of {len(rows)}", np.ma.masked_invalid(rows).mean(0).filled(np.nan))
 
 
+def print_subject_tables(versions: Sequence[Path]) -> None:
+    """Print what `subject_scores` has measured for each version."""
+    stored = [json.loads((version / SUBJECT_ROWS).read_text(encoding="utf-8")) for version in versions]
+    for title, columns in {table: list(figures) for table, _, figures, _ in stored[-1]}.items():
+        print(f"\n| {' | '.join([title, *columns, 'says'])} |\n|{'---|' * (len(columns) + 2)}")
+        rows = []
+        for loops in zip(*stored, strict=True):
+            table, name, _, says = loops[-1]
+            if table == title:
+                rows.append([list(figures.values()) for _, _, figures, _ in loops])
+                print_row(name, rows[-1], says)
+        print_row(f"mean of {len(rows)}", np.mean(rows, 0))
+
+
 def compare(options: argparse.Namespace, scratch: Path) -> None:
     """Draw with each version in a process of its own, and measure all with this one."""
     checkouts = {"before": options.before, "now": Path(__file__).resolve().parents[2]}
@@ -309,6 +333,7 @@ def compare(options: argparse.Namespace, scratch: Path) -> None:
     for group in GROUPS:
         if files := group.files(options):
             print_table(group, files, list(versions), options.out)
+    print_subject_tables(list(versions))
 
 
 def main() -> None:
@@ -317,7 +342,8 @@ def main() -> None:
     parser.add_argument("out", type=Path)
     parser.add_argument("folders", type=Path, nargs="+")
     parser.add_argument("--before", type=Path, metavar="CHECKOUT", help="measure another version of vidgen too")
-    parser.add_argument("--photo", action="append", metavar="NAME", choices=[name for group in GROUPS for name in group.names])
+    names = [*(name for group in GROUPS for name in group.names), *subject_scores.SUBJECTS, *subject_scores.DRIVES]
+    parser.add_argument("--photo", action="append", metavar="NAME", choices=names)
     parser.add_argument("--method", default="auto")
     parser.add_argument("--step", type=int, help="draw only every so many frames; each group has a default")
     parser.add_argument("--command", action="store_true", help="time the whole command, and keep its video")
@@ -325,7 +351,7 @@ def main() -> None:
     options = parser.parse_args()
     if options.before and not (options.before / "vidgen").is_dir():
         parser.error(f"{options.before} is no checkout of vidgen")
-    if not any(group.files(options) for group in GROUPS):
+    if not any(group.files(options) for group in GROUPS) and not subject_scores.find(options.folders, options.photo):
         parser.error("the folders have none of the photos")
     if options.draw_into:
         draw_loops(options)

@@ -7,6 +7,7 @@ import sys
 from collections.abc import Sequence
 from pathlib import Path
 
+import cv2
 import numpy as np
 
 sys.path.append(str(Path(__file__).resolve().parents[1] / "building"))
@@ -65,8 +66,13 @@ def bending(moves: np.ndarray, corners: str) -> float:
     return float((inside - rigid).std() / rigid.std()) if rigid.std() > STILL_PIXELS else np.nan
 
 
+def most_different(frames: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+    """Return the two frames that differ most."""
+    return max(itertools.combinations(frames, 2), key=lambda pair: cv2.norm(*pair, cv2.NORM_L1))
+
+
 def sheet(frames: np.ndarray, swings: Sequence[np.ndarray]) -> np.ndarray:
     """The two frames that differ most, at full size, above some maps."""
-    pair = max(itertools.combinations(frames, 2), key=lambda pair: np.abs(pair[0][::4].astype(np.int16) - pair[1][::4]).mean())
+    pair = most_different(frames)
     levels = [255 * (swing / max(STILL_PIXELS, np.percentile(swing, 99.5))).clip(max=1) for swing in swings]
     return contact_sheet([*pair, *(np.dstack([level.astype(np.uint8)] * 3) for level in levels)], num_columns=2)

@@ -17,7 +17,7 @@ from vidgen.imaging.masks import components, distance_to, nearest_filled
 from vidgen.single_image.cinemagraph.bodies import away_from_pole
 from vidgen.single_image.cinemagraph.grids import coordinates, extent, gradient, grid_size, smoothed
 from vidgen.single_image.cinemagraph.parallax import CameraMove
-from vidgen.single_image.cinemagraph.regions import RegionKind, resize_regions
+from vidgen.single_image.cinemagraph.regions import KINDS, RegionKind, resize_regions
 from vidgen.single_image.images import resize_mask, size_text
 
 LAYERS = (
@@ -31,37 +31,6 @@ LAYERS = (
 """Kinds that flow into one another."""
 FLUIDS = [RegionKind.LAKE, *(kind for layer in LAYERS for kind in layer)]
 """Kinds that can be given a direction. A lake only flows then."""
-_SPEEDS = {
-    RegionKind.SKY: 0.6,
-    RegionKind.SEA: 1.2,
-    RegionKind.RIVER: 2.0,
-    RegionKind.FALL: 5.0,
-    RegionKind.FOUNTAIN: 7.0,
-    RegionKind.SMOKE: 2.2,
-    RegionKind.FIRE: 7.0,
-    RegionKind.PAINTED: 1.5,
-}
-"""In the foreground, in thousandths of the extent per frame: about pixels per frame at 1280x720."""
-_PHRASES = {
-    RegionKind.SKY: "sky drifts",
-    RegionKind.SMOKE: "smoke drifts",
-    RegionKind.FALL: "water falls",
-    RegionKind.RIVER: "water flows",
-    RegionKind.SEA: "waves roll",
-    RegionKind.PAINTED: "the painted part flows",
-}
-"""Of kinds that have a direction."""
-_PHRASES_IN_PLACE = {
-    RegionKind.LAKE: "water ripples",
-    RegionKind.FOUNTAIN: "a fountain plays",
-    RegionKind.FIRE: "flames flicker",
-    RegionKind.LIGHT: "light flickers",
-    RegionKind.FOLIAGE: "plants sway",
-    RegionKind.PLANT: "plants sway",
-    RegionKind.CLOTH: "cloth waves",
-    RegionKind.DRAPE: "cloth waves",
-    RegionKind.PENDANT: "hanging things swing",
-}
 _MIN_CROSSING = 16
 """Frames that crossing the photo takes at least; faster motion only flickers."""
 _GUIDANCE = 6.0
@@ -137,18 +106,22 @@ class PhotoMotion:
     @property
     def description(self) -> str:
         """One line, such as "sky drifts right, water falls; the rest is still"."""
-        parts = []
-        for kind, phrase in _PHRASES.items():
-            if (mask := self.regions == kind).any():
-                dx, dy = cv2.mean(self.velocity, mask.view(np.uint8))[:2]
-                way = ("right", "down", "left", "up")[round(2 * math.atan2(dy, dx) / math.pi)]
-                parts.append(phrase if (kind, way) == (RegionKind.FALL, "down") else f"{phrase} {way}")
-        parts += dict.fromkeys(phrase for kind, phrase in _PHRASES_IN_PLACE.items() if (self.regions == kind).any())
+        present = [kind for kind in KINDS if kind != RegionKind.STILL and (self.regions == kind).any()]
+        parts = list(dict.fromkeys(map(self._phrase, present)))
         if self.camera is not None:
             return ", ".join([*parts, self.camera.description])
         if not self.regions.any():
             return "the photo is still"
         return ", ".join(parts) + ("" if self.regions.all() else "; the rest is still")
+
+    def _phrase(self, kind: RegionKind) -> str:
+        way = _way(*cv2.mean(self.velocity, (self.regions == kind).view(np.uint8))[:2])
+        names_way = KINDS[kind].has_direction and (kind, way) != (RegionKind.FALL, "down")
+        return f"{KINDS[kind].phrase} {way}" if names_way else KINDS[kind].phrase
+
+
+def _way(dx: float, dy: float) -> str:
+    return ("right", "down", "left", "up")[round(2 * math.atan2(dy, dx) / math.pi)]
 
 
 def estimate_motion(photo: np.ndarray, regions: np.ndarray, arrows: Sequence[Arrow] = (), speed: float = 1.0) -> PhotoMotion:
@@ -170,7 +143,7 @@ def estimate_motion(photo: np.ndarray, regions: np.ndarray, arrows: Sequence[Arr
     def field_of(kind: RegionKind, body: np.ndarray) -> np.ndarray:
         if kind in steered:
             return along_arrows(steered[kind], body, size)
-        return _natural(kind, body, kinds, streaks, wind) * (_SPEEDS[kind] * extent(size) / 1000)
+        return _natural(kind, body, kinds, streaks, wind) * (KINDS[kind].speed * extent(size) / 1000)
 
     velocity = np.zeros((*size, 2), np.float32)
     for layer in LAYERS:

@@ -6,6 +6,7 @@ import math
 from collections.abc import Sequence
 from enum import IntEnum
 from pathlib import Path
+from typing import NamedTuple
 
 import cv2
 import numpy as np
@@ -43,22 +44,54 @@ class RegionKind(IntEnum):
     PENDANT = 15
 
 
+class Traits(NamedTuple):
+    """One row of the table of kinds.
+
+    Attributes:
+        color: its color in saved masks. None is a primary color, with which people paint masks that mean no kind.
+        words: the words by which a user chooses it.
+        phrase: how a description names its motion.
+        speed: how fast it flows in the foreground, in thousandths of the extent per frame. That is about pixels at 1280x720.
+        has_direction: whether the description adds which way it flows.
+        is_body: whether each connected area moves as one.
+        catches_eye: whether its motion shows however small it is.
+    """
+
+    color: str
+    words: tuple[str, ...] = ()
+    phrase: str = ""
+    speed: float = 0.0
+    has_direction: bool = False
+    is_body: bool = False
+    catches_eye: bool = False
+
+
+KINDS = {
+    RegionKind.STILL: Traits("000000"),
+    RegionKind.SKY: Traits("87ceeb", ("sky",), "sky drifts", 0.6, has_direction=True),
+    RegionKind.SMOKE: Traits("ff8c00", ("smoke",), "smoke drifts", 2.2, has_direction=True, catches_eye=True),
+    RegionKind.FALL: Traits("da70d6", ("water",), "water falls", 5.0, has_direction=True, catches_eye=True),
+    RegionKind.RIVER: Traits("32cd32", ("water",), "water flows", 2.0, has_direction=True),
+    RegionKind.SEA: Traits("4169e1", ("water",), "waves roll", 1.2, has_direction=True),
+    RegionKind.PAINTED: Traits("ffffff", (), "the painted part flows", 1.5, has_direction=True),
+    RegionKind.LAKE: Traits("20b2aa", ("water",), "water ripples"),
+    RegionKind.FOUNTAIN: Traits("9370db", ("water",), "a fountain plays", 7.0, catches_eye=True),
+    RegionKind.FIRE: Traits("dc143c", ("smoke", "fire"), "flames flicker", 7.0, catches_eye=True),
+    RegionKind.LIGHT: Traits("f0e68c", ("lightning",), "light flickers", catches_eye=True),
+    RegionKind.FOLIAGE: Traits("9acd32", ("plants",), "plants sway"),
+    RegionKind.PLANT: Traits("2e8b57", ("plants",), "plants sway", is_body=True, catches_eye=True),
+    RegionKind.CLOTH: Traits("ff69b4", ("cloth",), "cloth waves", is_body=True, catches_eye=True),
+    RegionKind.DRAPE: Traits("ffb6c1", ("cloth",), "cloth waves", is_body=True, catches_eye=True),
+    RegionKind.PENDANT: Traits("cd853f", ("cloth",), "hanging things swing", is_body=True, catches_eye=True),
+}
+"""The table of all kinds, in the order in which a description names them."""
 SUBSTANCES = {
-    "sky": [RegionKind.SKY],
-    "water": [RegionKind.LAKE, RegionKind.SEA, RegionKind.RIVER, RegionKind.FALL, RegionKind.FOUNTAIN],
-    "smoke": [RegionKind.SMOKE, RegionKind.FIRE],
-    "fire": [RegionKind.FIRE],
-    "plants": [RegionKind.FOLIAGE, RegionKind.PLANT],
-    "cloth": [RegionKind.CLOTH, RegionKind.DRAPE, RegionKind.PENDANT],
-    "lightning": [RegionKind.LIGHT],
+    word: [kind for kind in RegionKind if word in KINDS[kind].words] for traits in KINDS.values() for word in traits.words
 }
 """The kinds that a user means by each word."""
-BODIES = [RegionKind.PLANT, RegionKind.CLOTH, RegionKind.DRAPE, RegionKind.PENDANT]
-EYE_CATCHING = [RegionKind.SMOKE, RegionKind.FIRE, RegionKind.LIGHT, RegionKind.FOUNTAIN, RegionKind.FALL, *BODIES]
-"""Kinds whose motion shows however small they are."""
-_PALETTE = "000000 87ceeb 20b2aa 4169e1 32cd32 da70d6 ff8c00 ffffff dc143c 9370db 9acd32 ff69b4 2e8b57 f0e68c ffb6c1 cd853f"
-_COLORS = np.frombuffer(bytes.fromhex(_PALETTE), np.uint8).reshape(-1, 3)
-"""Of each kind in saved masks. None is a primary color, with which people paint masks that mean no kind."""
+BODIES = [kind for kind in KINDS if KINDS[kind].is_body]
+EYE_CATCHING = [kind for kind in RegionKind if KINDS[kind].catches_eye]
+_COLORS = np.array([list(bytes.fromhex(KINDS[kind].color)) for kind in RegionKind], np.uint8)
 _CUT_SHARE = 0.15
 """Of a plant. Taking away less only corrects its outline."""
 _SEAM_EXTENTS = 0.002

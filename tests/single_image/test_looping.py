@@ -166,6 +166,17 @@ def test_a_cinemagraph_loops_its_part_whatever_passes_elsewhere(pendulum_above_p
     assert areas.min() >= 0.95 * (frames[0][:48, :, 0] > 200).sum()  # the ball is whole, wherever it swings
 
 
+@pytest.mark.parametrize("level", [0, 255])
+def test_a_cinemagraph_leaves_out_a_fade_at_its_start(level):
+    frames = pendulum(40, period=24)
+    faded = [np.uint8(level + (frame - float(level)) * min(1, index / 6)) for index, frame in enumerate(frames)]
+    moving = np.zeros((48, 96), bool)
+    moving[10:] = True
+    played = np.array(list(vidgen.animate(faded, loop=True, steering=vidgen.Steering(mask=moving)).frames))
+    assert (played[:, :10] == GROUND[:10]).all()
+    assert np.abs(played[:, 40:].astype(int) - GROUND[40:]).max() <= 2
+
+
 def test_a_clip_that_is_all_frozen_is_refused(pendulum_above_passer_by):
     with pytest.raises(InputError, match="all of it is frozen"):
         vidgen.animate(pendulum_above_passer_by[1], loop=True, steering=vidgen.Steering(freeze=np.ones((96, 96), bool)))

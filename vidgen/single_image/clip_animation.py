@@ -57,7 +57,7 @@ def animate_clip(
     if is_plain_loop(walk, options):
         animation = loop_clip(clip, part, _framing(walk.shape, part.mask), walk.num_frames, rate)
     else:
-        animation = _variation(clip, walk, options, part.mask)
+        animation = _variation(clip, walk, options, part)
     if is_masked:
         animation = replace(animation, regions=part.mask * np.uint8(RegionKind.PAINTED))
     if clip.audio is not None:
@@ -119,16 +119,16 @@ def is_plain_loop(walk: Walk, options: SingleImageOptions) -> bool:
     return options.method == "auto" and walk.loop and walk.vary == "motion"
 
 
-def _variation(clip: FrameSource, walk: Walk, options: SingleImageOptions, moving: np.ndarray) -> Animation:
-    if not moving.all() and walk.shape != Shape():
+def _variation(clip: FrameSource, walk: Walk, options: SingleImageOptions, part: MovingPart) -> Animation:
+    if not part.mask.all() and walk.shape != Shape():
         raise ConfigError("`size` and `aspect`: with masks, a variation keeps the shape of its clip")
     if not clip.color.is_plain:
         log.warning("%s: a variation has 8-bit sRGB; `loop` without a `method` keeps the clip's colors", clip.name)
     if clip.has_variable_rate():
         log.warning("%s: a variation has a constant rate; `loop` without a `method` keeps the clip's frame times", clip.name)
     animation = (_learned_variation if options.trains else _patch_variation)(clip, walk, options)
-    still = animation.original[0]
-    return replace(animation, frames=over_still(animation.frames, still, resize_labels(moving, still.shape[:2])))
+    still = animation.original[min(part.still_index, len(animation.original) - 1)]
+    return replace(animation, frames=over_still(animation.frames, still, resize_labels(part.mask, still.shape[:2])))
 
 
 def _patch_variation(clip: FrameSource, walk: Walk, options: SingleImageOptions) -> Animation:

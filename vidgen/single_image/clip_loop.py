@@ -51,9 +51,9 @@ def loop_clip(clip: FrameSource, part: MovingPart, framing: Framing, num_frames:
         InputError: the clip has one frame.
     """
     moving = resize_labels(part.mask[framing.window], framing.size)
-    small, durations = _read_small(clip, _Preparation(clip, part, framing), moving)
+    small, durations = _read_small(clip, _Preparation(clip, part, framing), moving, part.still_index)
     num_own_frames = max(1, round(num_frames * clip.frame_rate / rate)) if num_frames and rate else num_frames
-    order = _choose_order(small, float(clip.frame_rate), num_own_frames)
+    order = _choose_order(small, float(clip.frame_rate), num_own_frames, part.still_index)
 
     timing = Timing(clip.time_base, [durations[order.seam.source(index)] for index in order.indices])
     indices = order.indices
@@ -61,15 +61,17 @@ def loop_clip(clip: FrameSource, part: MovingPart, framing: Framing, num_frames:
         indices = [indices[place] for place in timing.sample(num_frames or max(1, round(timing.seconds * rate)))]
     is_uneven = not rate and _are_uneven(durations, clip.time_base)
 
+    numbers = range(part.still_index, part.still_index + len(durations))
+
     def play(source: FrameSource, block_frames: int) -> Iterator[np.ndarray]:
-        frames = _SeekableFrames(source, len(durations), _Preparation(source, part, framing), block_frames)
+        frames = _SeekableFrames(source, numbers, _Preparation(source, part, framing), block_frames)
         yield from over_still((order.seam.frame(frames, index) for index in indices), frames[0], moving)
 
     native = None if clip.color.is_plain else NativeFrames(clip.color, play(clip.native(), _NATIVE_BLOCK_FRAMES))
     return Animation(
         play(clip, _BLOCK_FRAMES) if native is None else native.shown(),
         timing.mean_rate if is_uneven else rate or clip.frame_rate,
-        _SeekableFrames(clip, len(durations), _Preparation(clip, part, framing), _BLOCK_FRAMES),
+        _SeekableFrames(clip, numbers, _Preparation(clip, part, framing), _BLOCK_FRAMES),
         len(indices),
         method="loop",
         description=order.description,
@@ -78,10 +80,10 @@ def loop_clip(clip: FrameSource, part: MovingPart, framing: Framing, num_frames:
     )
 
 
-def _read_small(clip: FrameSource, prepare: _Preparation, moving: np.ndarray) -> tuple[list[np.ndarray], list[int]]:
-    """Return the moving part of each frame at the size for analysis, and its duration in the clip's time base."""
+def _read_small(clip: FrameSource, prepare: _Preparation, moving: np.ndarray, start: int) -> tuple[list[np.ndarray], list[int]]:
+    """Return the moving part of each frame from `start` on at the size for analysis, and its duration in the clip's time base."""
     small, starts = [], []
-    for index, frame in enumerate(first_frames(clip, MAX_LOOP_FRAMES)):
+    for index, frame in itertools.islice(enumerate(first_frames(clip, MAX_LOOP_FRAMES)), start, None):
         small.append(looping.for_analysis(prepare(index, frame.pixels)))
         starts.append(frame.pts)
     if len(small) < 2:
@@ -93,12 +95,13 @@ def _read_small(clip: FrameSource, prepare: _Preparation, moving: np.ndarray) ->
     return cropped, [*durations, frame.duration or durations[-1]]
 
 
-def _choose_order(small: Sequence[np.ndarray], frame_rate: float, num_frames: int | None) -> _Order:
+def _choose_order(small: Sequence[np.ndarray], frame_rate: float, num_frames: int | None, start: int) -> _Order:
     if seam := looping.own_seam(small, num_frames):
         return _Order(seam, seam.indices(num_frames or seam.period), "the clip is a loop already")
     if seam := looping.find_seam(small, frame_rate, num_frames):
         joint = f"along the flow over {seam.overlap} frames" if seam.overlap else "by a cut"
-        return _Order(seam, seam.indices(num_frames or seam.period), f"frames {seam.start} to {seam.stop - 1} loop, joined {joint}")
+        description = f"frames {start + seam.start} to {start + seam.stop - 1} loop, joined {joint}"
+        return _Order(seam, seam.indices(num_frames or seam.period), description)
     reason = "no two moments match well enough for a seam"
     if seam := looping.own_seam(small):
         reason = f"its loop of {seam.period} frames does not fit into `num_frames`"
@@ -120,13 +123,13 @@ class _Preparation:
 
     def __call__(self, index: int, pixels: np.ndarray) -> np.ndarray:
         pixels = self._resized(pixels)
-        if index and self._part.sways:
-            pixels = warp_over(self._first, pixels, self._part.sways[index])
+        if index != self._part.still_index and self._part.sways:
+            pixels = warp_over(self._still, pixels, self._part.sways[index])
         return self._framing.of(pixels)
 
     @functools.cached_property
-    def _first(self) -> np.ndarray:
-        return self._resized(self._clip.read(0, 1)[0].pixels)
+    def _still(self) -> np.ndarray:
+        return self._resized(self._clip.read(self._part.still_index, self._part.still_index + 1)[0].pixels)
 
     def _resized(self, pixels: np.ndarray) -> np.ndarray:
         if pixels.shape[2] == 4:
@@ -135,14 +138,14 @@ class _Preparation:
 
 
 class _SeekableFrames(Sequence[np.ndarray]):
-    """The first frames of a clip in any order, with only a few in memory."""
+    """A range of the frames of a clip in any order, with only a few in memory."""
 
-    def __init__(self, clip: FrameSource, length: int, prepare: _Preparation, block_frames: int) -> None:
+    def __init__(self, clip: FrameSource, numbers: range, prepare: _Preparation, block_frames: int) -> None:
         def read_block(start: int) -> list[np.ndarray]:
-            frames = clip.read(start, min(start + block_frames, length))
+            frames = clip.read(start, min(start + block_frames, numbers.stop))
             return [prepare(index, frame.pixels) for index, frame in enumerate(frames, start)]
 
-        self._indices, self._block_frames = range(length), block_frames
+        self._indices, self._block_frames = numbers, block_frames
         self._block = functools.lru_cache(maxsize=2)(read_block)
 
     def __len__(self) -> int:

@@ -1,4 +1,7 @@
-"""Makes a cinemagraph of a clip: one part moves, and the rest is its first frame, to which masks and clicks refer."""
+"""Makes a cinemagraph of a clip: one part moves, and the rest is frozen.
+
+The frozen frame is the first one, or the first after a fade. Masks and clicks refer to it.
+"""
 
 from __future__ import annotations
 
@@ -26,6 +29,8 @@ log = logging.getLogger(__name__)
 
 _REACHED_SHARE = 0.25
 """Each warp softens the outline, and too wide a part does less harm than a thing that is cut off."""
+_FADED_CONTRAST, _FULL_CONTRAST = 0.7, 0.97
+"""A fade begins below the first share of the clip's usual contrast, and ends at the second."""
 _FEATHER_SIDES = 0.015
 """Share of the shorter side over which motion fades in."""
 
@@ -36,11 +41,13 @@ class MovingPart:
 
     Attributes:
         mask: bool [H,W].
-        sways: the camera's motion [3,3] from the first frame to each; none if it stands.
+        sways: the camera's motion [3,3] from the frozen frame to each; none if it stands.
+        still_index: the number of the frozen frame.
     """
 
     mask: np.ndarray
     sways: Sequence[np.ndarray] = ()
+    still_index: int = 0
 
 
 def find_moving_part(clip: FrameSource, steering: Steering, size: Size, max_frames: int) -> MovingPart:
@@ -49,15 +56,24 @@ def find_moving_part(clip: FrameSource, steering: Steering, size: Size, max_fram
     Raises:
         InputError: a mask cannot be read, a word is not found, or nothing is left to move.
     """
-    first = InputImage(clip.read(0, 1)[0].pixels, name=clip.name)
     grays = [analysis_gray(frame.pixels) for frame in itertools.islice(clip, max_frames)]
-    mask = resize_labels(_steered_mask(first, grays, steering), size)
+    if start := end_of_fade(grays):
+        log.info("%s: fades in, so frame %d is frozen instead of the first", clip.name, start)
+    still = InputImage(clip.read(start, start + 1)[0].pixels, name=clip.name)
+    mask = resize_labels(_steered_mask(still, grays[start:], steering), size)
     if not mask.any():
         raise InputError(f"{clip.name}: nothing moves: all of it is frozen")
-    sways = fit_sways(grays, 0, ~resize_labels(mask, grays[0].shape[:2]), size)
+    sways = fit_sways(grays, start, ~resize_labels(mask, grays[0].shape[:2]), size)
     if sways is None and is_pan(grays):
         log.warning("%s: the camera travels, so what moves will slide against what is frozen", clip.name)
-    return MovingPart(mask, sways or ())
+    return MovingPart(mask, sways or (), start)
+
+
+def end_of_fade(grays: Sequence[np.ndarray]) -> int:
+    """Return the number of the first frame after a fade from black, white or any other color; 0 without a fade."""
+    contrasts = np.array([gray.std() for gray in grays])
+    usual = np.median(contrasts)
+    return int(np.argmax(contrasts >= _FULL_CONTRAST * usual)) if contrasts[0] < _FADED_CONTRAST * usual else 0
 
 
 def _steered_mask(first: InputImage, grays: Sequence[np.ndarray], steering: Steering) -> np.ndarray:

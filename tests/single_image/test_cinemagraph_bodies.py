@@ -214,7 +214,7 @@ def test_the_detector_is_not_downloaded_unasked(monkeypatch, prompts, caplog):
     monkeypatch.setattr("vidgen.weights.hub.fetch", lambda network: pytest.fail(f"fetched {network.name}"))
     with caplog.at_level("INFO", "vidgen"):
         assert not PhotoContents(PHOTO).regions.any()
-    assert "name it with `find`" in caplog.text
+    assert not caplog.text  # the head cannot tell a lantern from a mug, so a hint would be a guess
 
 
 def test_without_further_downloads_a_bloom_sways_as_foliage(monkeypatch, caplog):

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import logging
 from functools import cached_property
 from typing import NamedTuple
 
@@ -21,8 +20,6 @@ from vidgen.single_image.cinemagraph.regions import RegionKind, add_bodies
 from vidgen.single_image.cinemagraph.rigid import contrast, focus
 from vidgen.single_image.images import resize_mask
 from vidgen.weights import hub
-
-log = logging.getLogger(__name__)
 
 _SALIENCE_BLUR_PATCHES = 0.7
 _SALIENT_PERCENTILE = 97
@@ -75,10 +72,7 @@ class LooseThings:
         """Laundry, lanterns and the like; none without SAM, or without OWL-ViT, which is too large to download on a guess."""
         if np.average(self._probability("thing", "cloth"), weights=self._salience**2) < _MIN_THING_SHARE:
             return []
-        if not hub.is_downloaded(hub.OWL_VIT):
-            log.info("if something here hangs and should swing, name it with `find`; that downloads OWL-ViT (613 MB) once")
-            return []
-        if not self._outliner.is_available:
+        if not hub.is_downloaded(hub.OWL_VIT) or not self._outliner.is_available:
             return []
         things = self._outlined(self._finder.hanging())
         return self._stilled_by_people([thing for thing in things if self._salience[thing.mask].mean() > _MIN_SALIENCE])

@@ -235,7 +235,11 @@ def apply_pointers(
     try:
         return pointed(regions, contents, _checked_pointers(steering, original), np.divide(photo.size, original.size)[::-1])
     except OfflineError as error:
-        raise NothingFoundError(f"{photo.name}: cannot outline what is pointed at ({error})", hint=_PAINT_HINT) from error
+        raise NothingFoundError(f"{photo.name}: cannot outline what is pointed at ({error})", hint=_offline_hint(error)) from error
+
+
+def _offline_hint(error: OfflineError) -> str:
+    return f"{_PAINT_HINT}; or {error.hint}" if error.hint else _PAINT_HINT
 
 
 def _found(photo: InputImage, contents: PhotoContents) -> np.ndarray:
@@ -244,7 +248,7 @@ def _found(photo: InputImage, contents: PhotoContents) -> np.ndarray:
     try:
         return contents.regions
     except OfflineError as error:
-        raise NothingFoundError(f"{photo.name}: cannot look for sky and water ({error})", hint=_PAINT_HINT) from error
+        raise NothingFoundError(f"{photo.name}: cannot look for sky and water ({error})", hint=_offline_hint(error)) from error
 
 
 def shows_motion(photo: np.ndarray, regions: np.ndarray, min_area: float = _MIN_VISIBLE_AREA) -> bool:

@@ -69,6 +69,7 @@ BESIDE = {
     ("runtime", "networks"),
     ("single_image", "training"),  # whose loop it uses
     ("single_image", "inference"),
+    ("single_image", "labeling"),  # whose labels give a street photo its depth
 }
 """Who may import whom on the same floor."""
 FRONT_DOOR = "vidgen"

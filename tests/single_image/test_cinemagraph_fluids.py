@@ -17,13 +17,14 @@ from tests.commands.test_images import run
 from vidgen import cli
 from vidgen.media import images
 from vidgen.media.frames import open_source
+from vidgen.single_image.cinemagraph.camera_choice import shows_motion
 from vidgen.single_image.cinemagraph.contents import find_regions
 from vidgen.single_image.cinemagraph.detection import refined
 from vidgen.single_image.cinemagraph.head import CLASSES
 from vidgen.single_image.cinemagraph.motion import FLUIDS, Arrow, estimate_motion
 from vidgen.single_image.cinemagraph.regions import RegionKind, read_regions, to_colors, within
 from vidgen.single_image.cinemagraph.rendering import render_loop
-from vidgen.single_image.cinemagraph.steering import Steering, largest_side, shows_motion
+from vidgen.single_image.cinemagraph.steering import Steering, largest_side
 from vidgen.single_image.clips import loop_gap
 
 EXAMPLES = Path(vidgen.__file__).parent / "data" / "examples"
@@ -178,11 +179,11 @@ def test_a_flow_file_moves_only_what_it_knows(tmp_path):
         ("--camera push --method patch", "the method patch moves the whole image"),
         ("--freeze mask.png --size 64x64 --method patch", "keeps the shape"),
         ("--camera none", "cannot look for sky and water"),
-        ("--click dance:5,5", "expected sway, flow, flicker or still"),
+        ("--click dance:5,5", "expected sway, flow, flicker, rock, breathe, steam, smoke or still"),
         ("--click sway:5", "expected X,Y or HOW:X,Y"),
         ("--click sway:500,5", "500,5: is outside the image"),
         ("--mask kinds.png --click sway:5,5", "cannot outline what is pointed at"),
-        ("--find sway:", "expected sway, flow, flicker or still"),
+        ("--find sway:", "expected sway, flow, flicker, rock, breathe, steam, smoke or still"),
         ("--depth small.png", "32x32 is not the shape of its image"),
         ("--depth kinds.png", "has colors"),
         ("--depth mask.png --camera none", "only used by a camera that moves"),

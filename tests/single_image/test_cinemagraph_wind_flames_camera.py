@@ -395,7 +395,7 @@ def test_every_kind_survives_a_saved_mask_and_shows_in_the_map():
 def test_a_portrait_gets_a_camera_and_its_face_keeps_its_shape(real_weights):
     animation = vidgen.animate(skimage.data.astronaut(), num_frames=8)
     frames = list(animation.frames)
-    assert animation.motion.camera.layers.main_card.mask[70:150, 190:260].all()
+    assert animation.motion.camera.layers.subject[70:150, 190:260].all()
     assert max(unlikeness(frames[0], frame, np.s_[70:150, 190:260]) for frame in frames[1:]) < 2
 
 

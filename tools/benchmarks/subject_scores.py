@@ -48,6 +48,13 @@ SUBJECTS = {
     "sports_car": ("arrow", 25, 45, 75, 70),
     "steam_locomotive": ("smoke", 39, 19, 45, 25),
     "teapot": ("steam", 60, 42, 80, 68),
+    # These six were set aside until the design was complete.
+    "canoe": ("arrow", 26, 52, 58, 60),
+    "dutch_oven": ("steam", 30, 40, 70, 70),
+    "goose": ("breathe", 42, 43, 62, 57),
+    "persian_cat": ("breathe", 30, 75, 70, 95),
+    "speedboat": ("arrow", 30, 52, 60, 66),
+    "streetcar": ("arrow", 25, 48, 65, 66),
 }
 """What is asked of each subject, and a box on it in percent. The request points at the middle of the box."""
 DRIVES = ("aachen0", "aachen2", "aachen4")

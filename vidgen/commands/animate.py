@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from vidgen.single_image.options import Purpose, SingleImageOptions, Walk
     from vidgen.single_image.results import Plan
 
-_MOVEMENTS = ("sway", "flow", "flicker", "still")
+_MOVEMENTS = ("sway", "flow", "flicker", "rock", "breathe", "steam", "smoke", "still")
 _OF_WALKS = ("start_scale", "alpha", "beta")
 _MAX_FRAMES = 2000
 """Without a trained model; the patch method holds all frames in memory."""
@@ -70,7 +70,7 @@ def _factor(text: str) -> tuple[str, float]:
 class Animate(Shaped, OneImage, ClipTask):
     """Animate a still image, loop a clip, or learn one (SinGAN).
 
-    In a photo, sky and water flow, plants and laundry sway and flames flicker in a loop. If the photo has none of these, the camera
+    In a photo, sky and water flow, boats rock, plants sway and flames flicker in a loop. If little would move, the camera
     moves. A clip becomes a loop of its own frames, or new video of any length.
     """
 
@@ -103,18 +103,18 @@ class Animate(Shaped, OneImage, ClipTask):
     vary: Literal["motion", "texture", "layout"] = "motion"
     """What varies in a clip. motion keeps the scene, texture also regenerates cloth and solid objects, and layout rearranges the
     scene."""
-    only: tuple[Literal["sky", "water", "smoke", "fire", "plants", "cloth", "lightning"], ...] = ()
+    only: tuple[Literal["sky", "water", "smoke", "fire", "plants", "cloth", "lightning", "boats"], ...] = ()
     """Move only this; can be repeated."""
-    camera: Literal["auto", "push", "pan", "orbit", "none"] = "auto"
-    """Move the camera, with parallax. With auto, it moves only if nothing else would visibly move."""
+    camera: Literal["auto", "push", "pan", "orbit", "drive", "none"] = "auto"
+    """Move the camera, with parallax. Use drive for a photo of a street. With auto, it moves only if little else would."""
     depth: Annotated[Path | None, Option("IMAGE", several="each")] = None
     """Depth map for the camera: gray, floats or a color map."""
     click: Annotated[tuple[Annotated[str, AfterValidator(lambda text: _click(text) and text)], ...], Option("[HOW:]X,Y")] = ()
-    """Move what is at X,Y; HOW is sway, flow, flicker or still. Can be repeated."""
+    """Move what is at X,Y; HOW is sway, flow, flicker, rock, breathe, steam, smoke or still. Can be repeated."""
     find: Annotated[tuple[Annotated[str, AfterValidator(lambda text: _word(text) and text)], ...], Option("[HOW:]WORD")] = ()
-    """Find an object by its name and move it, such as sway:curtain. Can be repeated."""
+    """Find an object by its name and move it, such as lanterns, steam:cup or breathe:dog. Can be repeated."""
     arrow: Annotated[tuple[Annotated[str, AfterValidator(lambda text: _arrow(text) and text)], ...], Option("X,Y:DX,DY")] = ()
-    """Move what is at X,Y by DX,DY pixels per frame; can be repeated."""
+    """Move what is at X,Y by DX,DY pixels per frame. Sky and water flow, and an object travels. Can be repeated."""
     mask: Annotated[Path | None, Option("IMAGE", several="each")] = None
     """Mask of what moves, instead of what is found."""
     freeze: Annotated[Path | None, Option("IMAGE", several="each")] = None

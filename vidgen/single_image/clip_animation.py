@@ -90,7 +90,9 @@ def animate_like(
         ConfigError: the options do not fit.
     """
     if steering.needs_flow or walk.motion != 1 or walk.needs_noise:
-        raise ConfigError("`like`: the clip decides how things move, so speed, direction, walk and camera cannot be set")
+        raise ConfigError(
+            "`like`: the clip decides how things move, so the kind of motion, speed, direction, walk and camera cannot be set"
+        )
     photo = image.downscaled(options.max_side or largest_side(image.size))
     options = replace(options, method="fast" if options.method == "auto" else options.method, max_side=None)
     run = Path(like) if file_types.is_model(Path(like)) else None

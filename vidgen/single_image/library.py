@@ -28,6 +28,7 @@ from vidgen.single_image.cache import run_folder
 from vidgen.single_image.cinemagraph import rendering
 from vidgen.single_image.cinemagraph.contents import PhotoContents
 from vidgen.single_image.cinemagraph.framing import Framing, frame_around, largest_crop
+from vidgen.single_image.cinemagraph.pointing import ADDED_MOVEMENTS
 from vidgen.single_image.cinemagraph.regions import resize_regions
 from vidgen.single_image.cinemagraph.steering import Steering, largest_side, steered_motion, steered_regions
 from vidgen.single_image.clip_animation import animate_clip, animate_like, plan_clip
@@ -126,6 +127,8 @@ def _animate(
     rate = Fraction(frame_rate or 0).limit_denominator(1001)
     if isinstance(source, ArraySource) or is_clip(source):
         name = source.name if isinstance(source, ArraySource) else str(source)
+        if added := [movement for _, movement in steering.pointers if movement in ADDED_MOVEMENTS]:
+            raise ConfigError(f"{name} is a clip; only things in a still image can be made to {added[0]}")
         if steering.needs_flow:
             raise ConfigError(f"{name} is a clip; only still images take an `arrow`, `direction`, `flow`, `camera` or `depth`")
         if like is not None:

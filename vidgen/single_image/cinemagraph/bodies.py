@@ -12,7 +12,7 @@ import cv2
 import numpy as np
 
 from vidgen.imaging.masks import Component, components, grown
-from vidgen.single_image.cinemagraph.grids import extent
+from vidgen.single_image.cinemagraph.grids import convex_hull, extent
 from vidgen.single_image.cinemagraph.regions import BODIES, RegionKind, seam_pixels
 from vidgen.single_image.cinemagraph.rigid import straight_edges
 
@@ -30,7 +30,7 @@ _CORD_EXTENTS = 0.03
 """The length of a small lantern's cord. A thing that is several times as large hangs right from its hook."""
 _END_SHARE = 0.1
 """Of a body's height: the part at which it is held."""
-_PLANT_RADIANS = 0.035
+_RADIANS = {RegionKind.PLANT: 0.035, RegionKind.FLOATING: 0.035}
 _HANGING_RADIANS = 0.08
 _MAX_SWING_EXTENTS = 0.011
 """Root mean squares in a breeze: of a small body's angle, and of the way of a large one's far end."""
@@ -80,6 +80,8 @@ def find_bodies(regions: np.ndarray) -> list[Body]:
         places = (np.argwhere(area.mask)[:, ::-1] + area.box[:2]) @ (1, 1j)
         if kind == RegionKind.PLANT:
             hold = _root(places, area, is_green)
+        elif kind == RegionKind.FLOATING:
+            hold = complex(places.real.mean(), np.median(waterline(area)))
         else:
             hold = _hook(places, extent(regions.shape))
         bodies.append(_body(kind, area, places, hold, extent(regions.shape)))
@@ -90,7 +92,7 @@ def _body(kind: RegionKind, area: Component, places: np.ndarray, hold: complex, 
     distances = abs(places - hold)
     length = float(distances.max()) + 1
     length_extents = length / pixels_per_extent
-    radians = _PLANT_RADIANS if kind == RegionKind.PLANT else _HANGING_RADIANS
+    radians = _RADIANS.get(kind, _HANGING_RADIANS)
     return Body(
         kind,
         area,
@@ -101,6 +103,11 @@ def _body(kind: RegionKind, area: Component, places: np.ndarray, hold: complex, 
         radians=1 / math.hypot(1 / radians, length_extents / _MAX_SWING_EXTENTS),
         period_frames=math.hypot(_MIN_PERIOD_FRAMES, _PERIOD_FRAMES * math.sqrt(length_extents)),
     )
+
+
+def waterline(area: Component) -> np.ndarray:
+    """Return the first row of the photo below the convex hull of a thing, for each of its columns."""
+    return area.box[3] - convex_hull(area.mask)[::-1].argmax(0)
 
 
 def _solidity(area: Component) -> float:

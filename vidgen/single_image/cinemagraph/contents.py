@@ -13,7 +13,8 @@ import cv2
 import numpy as np
 
 from vidgen.imaging.areas import connected_to
-from vidgen.imaging.masks import blurred, components, distance_to, grown, union, without_small
+from vidgen.imaging.masks import Component, blurred, components, distance_to, grown, union, without_small
+from vidgen.labeling.street import StreetLabeler, StreetLabels
 from vidgen.single_image.cinemagraph import head
 from vidgen.single_image.cinemagraph.detection import refined
 from vidgen.single_image.cinemagraph.grids import extent, sampled
@@ -22,8 +23,16 @@ from vidgen.single_image.cinemagraph.lights import blaze_in, bolts_in, is_like_a
 from vidgen.single_image.cinemagraph.loose_things import LooseThings
 from vidgen.single_image.cinemagraph.naming import Finder
 from vidgen.single_image.cinemagraph.outlining import Outliner
-from vidgen.single_image.cinemagraph.regions import EYE_CATCHING, RegionKind, bodies_under, resize_regions
+from vidgen.single_image.cinemagraph.regions import (
+    BODIES,
+    EYE_CATCHING,
+    RegionKind,
+    bodies_under,
+    resize_regions,
+    seam_pixels,
+)
 from vidgen.single_image.cinemagraph.rigid import contrast, straight_edges
+from vidgen.single_image.cinemagraph.solids import Solids
 from vidgen.single_image.images import resize_mask
 
 _SOLIDS = ("still", "ground", "being", "thing", "lettering", "cloth", "plant")
@@ -101,7 +110,7 @@ class PhotoContents:
         """The `RegionKind` of each pixel, uint8 [H,W]."""
         if (self.photo == self.photo[0, 0]).all():  # the head would take it for sky
             return np.zeros(self.size, np.uint8)
-        regions = refined(self._recognized.probabilities, self.photo)
+        regions = self._fluids.copy()
         if (bolts := self._bolts()).any():
             regions[np.isin(regions, (RegionKind.SKY, RegionKind.SMOKE))] = RegionKind.STILL  # bolts do not drift
             regions[bolts] = RegionKind.LIGHT
@@ -111,9 +120,21 @@ class PhotoContents:
         if regions.any():
             regions[self.protected] = RegionKind.STILL
         self.loose_things.draw(self.loose_things.plants() + self.loose_things.hanging(), regions)
+        self._unpin(regions)
         for cloth in self._cloths():
             regions[cloth | bodies_under(regions, cloth)] = RegionKind.CLOTH
+        for thing in self.solids.floating:
+            regions[thing | bodies_under(regions, thing)] = RegionKind.FLOATING  # with a sail that was taken for a flag
         return regions
+
+    @cached_property
+    def _fluids(self) -> np.ndarray:
+        return refined(self._recognized.probabilities, self.photo)
+
+    @cached_property
+    def solids(self) -> Solids:
+        """Looks for whole things."""
+        return Solids(self.probability, self._fluids, self.outliner, self.finder)
 
     @cached_property
     def is_level(self) -> np.ndarray:
@@ -138,6 +159,30 @@ class PhotoContents:
         num_cut_out = (union(subjects, self.size) & is_being).sum()
         misses_the_people = self.is_portrait and num_cut_out < is_being.sum() / 2
         return [] if misses_the_people else subjects
+
+    @cached_property
+    def main_subject(self) -> np.ndarray | None:
+        """The largest person, animal or thing, whether or not it can be cut out."""
+        probability = self.probability("being", "thing")
+        parts = components(probability > LIKELY, round(_MIN_SUBJECT_AREA * self._area))
+        if not parts:
+            return None
+        rough = max(parts, key=lambda part: part.num_pixels).in_frame(self.size)
+        outline = connected_to(rough, union(self.subjects, self.size))
+        if not outline.any() and self.outliner.is_available:
+            suspected = connected_to(rough, (probability > SUSPECTED) & grown(rough, 2 * self._patch_pixels))
+            outline = self.outliner.whole_in(Component.of(suspected).box)
+        return outline if outline[rough].mean() > LIKELY else rough
+
+    @property
+    def salience(self) -> np.ndarray:
+        """1 on what the photo is about, and 0 on its backdrop; float32 [H,W]."""
+        return resize_mask(self.loose_things.salience, self.size)
+
+    @cached_property
+    def street_labels(self) -> StreetLabels:
+        """The labels that the photo has if it shows a street. This also needs ResNet-18."""
+        return StreetLabeler().still(self.photo)
 
     @property
     def is_portrait(self) -> bool:
@@ -179,6 +224,15 @@ class PhotoContents:
         ring = (distance > _RING_PATCHES[0]) & (distance < _RING_PATCHES[1])
         is_left = self.probability("being", "lettering")[ring] > LIKELY
         return not ring.any() or bool(is_left.mean() > _MAX_CUT_SHARE)
+
+    def _unpin(self, regions: np.ndarray) -> None:
+        """Let what grows among swaying leaves sway too."""
+        things = self.loose_things.among_leaves(regions)
+        for mask, _ in things:
+            island = resize_regions(grown(mask, 1).view(np.uint8), self.size) > 0
+            is_seam = grown(np.isin(regions, BODIES), seam_pixels(self.size))
+            regions[island & ~is_seam & (self.probability("being", "lettering") < CERTAIN)] = RegionKind.FOLIAGE
+        self.loose_things.draw([thing for thing in things if thing.kind in BODIES], regions)
 
     def _cloths(self) -> list[np.ndarray]:
         """Flags. One that a person wears or stands before stays still."""

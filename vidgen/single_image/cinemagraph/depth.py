@@ -21,9 +21,10 @@ from vidgen.errors import InputError
 from vidgen.imaging.areas import rows_of
 from vidgen.imaging.conditions import resize_labels
 from vidgen.imaging.interpolation import interpolated
-from vidgen.imaging.masks import components, grown, nearest_filled, union
+from vidgen.imaging.masks import components, distance_to, grown, nearest_filled, union
 from vidgen.media import depth, paths
-from vidgen.single_image.cinemagraph.grids import extent, grid_size, odd_side, smoothed, touched_cells
+from vidgen.single_image.cinemagraph.corridor import Corridor
+from vidgen.single_image.cinemagraph.grids import convex_hull, extent, grid_size, odd_side, smoothed, smoothstep, touched_cells
 from vidgen.single_image.images import Size, resize_mask, size_text
 
 log = logging.getLogger(__name__)
@@ -38,6 +39,8 @@ _CUT_OFF_HEIGHTS = 0.02
 """A subject that ends this near to the bottom of the photo goes on below it."""
 _EDGE_EXTENTS = 0.008
 """Near things in a depth map are widened by this, so that it is the background that stretches at their edges."""
+_UNCUT_DISPARITY, _PLATEAU_EXTENTS, _SLOPE_EXTENTS = 0.3, 0.03, 0.3
+"""The height of the plateau under an uncut subject, its margin and its slope keep lines nearly straight."""
 _ASPECT_TOLERANCE = 0.02
 _DEPTH_PERCENTILES = (1, 99)
 _MIN_NEAREST_SHARE = 0.2
@@ -58,10 +61,14 @@ class DepthLayers:
     Attributes:
         background: the disparity behind the cards, float32 [h,w] on a coarse grid.
         cards: from far to near.
+        subject: what must stay in the frame, bool [H,W]; by default the main card.
+        corridor: the street that the background was taken from, if it was.
     """
 
     background: np.ndarray
     cards: Sequence[Card] = ()
+    subject: np.ndarray | None = None
+    corridor: Corridor | None = None
 
     @classmethod
     def flat(cls, size: tuple[int, ...]) -> DepthLayers:
@@ -94,6 +101,19 @@ def estimate_layers(subjects: Sequence[np.ndarray], is_level: np.ndarray, protec
     of_rows = ((np.arange(height + 1, dtype=np.float32) - horizon) / rows_per_disparity).clip(0)
     cards = [Card(subject, float(of_rows[foot])) for subject, foot in zip(subjects, feet, strict=True)]
     return DepthLayers(resize_mask(of_rows[:-1, None], grid_size(is_level.shape, CELLS)), _far_to_near(cards))
+
+
+def uncut_layers(rigid: np.ndarray) -> DepthLayers:
+    """Return one surface with little depth, for subjects whose outlines are in doubt. They lie on a plateau with gentle slopes."""
+    cells = touched_cells(rigid, grid_size(rigid.shape, CELLS))
+    beyond_extents = distance_to(convex_hull(cells)) / extent(cells.shape) - _PLATEAU_EXTENTS
+    return DepthLayers(_UNCUT_DISPARITY * smoothstep(1 - beyond_extents / _SLOPE_EXTENTS))
+
+
+def layers_of_street(corridor: Corridor) -> DepthLayers:
+    """Return the depth of a street as one surface."""
+    disparity = corridor.disparity(grid_size(corridor.hood.shape, CELLS))
+    return DepthLayers(disparity * (_MAX_DISPARITY / disparity.max()), corridor=corridor)
 
 
 def layers_of_map(disparity: np.ndarray, subjects: Sequence[np.ndarray], protected: np.ndarray) -> DepthLayers:

@@ -35,6 +35,35 @@ def touched_cells(mask: np.ndarray, grid: Size) -> np.ndarray:
     return resize_mask(mask.astype(np.float32), grid) > 0
 
 
+def convex_hull(mask: np.ndarray) -> np.ndarray:
+    """Return the smallest convex mask that contains a mask."""
+    hull = np.zeros(mask.shape, np.uint8)
+    if mask.any():
+        cv2.fillConvexPoly(hull, cv2.convexHull(cv2.findNonZero(mask.astype(np.uint8))), 1)
+    return hull.view(bool)
+
+
+def box_mask(box: np.ndarray, size: tuple[int, ...]) -> np.ndarray:
+    """Return the mask of a box (left, top, right, bottom) in pixels, which may reach beyond the photo."""
+    left, top, right, bottom = np.rint(box).astype(int).clip(0).tolist()
+    mask = np.zeros(size[:2], bool)
+    mask[top:bottom, left:right] = True
+    return mask
+
+
+def window_around(box: np.ndarray, margin_pixels: float, size: tuple[int, ...]) -> tuple[slice, slice]:
+    """Return the rows and columns of a box (left, top, right, bottom) with a margin, as far as they are in the photo."""
+    left, top = np.floor(box[:2] - margin_pixels).astype(int).clip(0).tolist()
+    right, bottom = np.ceil(box[2:] + margin_pixels).astype(int).clip(0, size[1::-1]).tolist()
+    return slice(top, bottom), slice(left, right)
+
+
+def smoothstep(values: np.ndarray) -> np.ndarray:
+    """Rise from 0 to 1 without a kink while the values do."""
+    clipped = np.clip(values, 0, 1)
+    return clipped * clipped * (3 - 2 * clipped)
+
+
 def coordinates(size: tuple[int, ...]) -> np.ndarray:
     """(x, y) of each pixel, float32 [H,W,2]."""
     return np.dstack(np.meshgrid(np.arange(size[1], dtype=np.float32), np.arange(size[0], dtype=np.float32)))

@@ -9,14 +9,14 @@ import cv2
 import numpy as np
 
 from vidgen.imaging.areas import connected_to
-from vidgen.imaging.masks import blurred, components, grown, share_by_component, union, without_small
+from vidgen.imaging.masks import blurred, components, grown, overlap, share_by_component, union, without_small
 from vidgen.single_image.cinemagraph import head
 from vidgen.single_image.cinemagraph.grids import extent
 from vidgen.single_image.cinemagraph.head import CERTAIN, LIKELY, SUSPECTED
 from vidgen.single_image.cinemagraph.naming import Finder, Match
 from vidgen.single_image.cinemagraph.outlining import Outliner, numbered
 from vidgen.single_image.cinemagraph.plants import PlantMaps, find_plants
-from vidgen.single_image.cinemagraph.regions import RegionKind, add_bodies
+from vidgen.single_image.cinemagraph.regions import OPEN_WATER, RegionKind, add_bodies, resize_regions
 from vidgen.single_image.cinemagraph.rigid import contrast, focus
 from vidgen.single_image.images import resize_mask
 from vidgen.weights import hub
@@ -30,6 +30,10 @@ _MIN_PLANT_AREA = 0.008
 """Share of the photo, from which SAM is asked."""
 _MIN_THING_SHARE = 0.1
 """Of what is salient, which must be man-made for OWL-ViT to be asked."""
+_MIN_NEARNESS = 0.15
+"""The second head sees at least this much of a near plant in a fruit, and less in a stone or a toy."""
+_MAX_PROTECTED_SHARE = 0.1
+"""The first head takes no more than this share of a fruit for an animal or for lettering."""
 _MIN_BOX_SHARE = 0.3
 """Of its box, which a hanging thing fills."""
 _MIN_PERSON_AREA = 0.006
@@ -65,17 +69,40 @@ class LooseThings:
             return []
         in_focus = resize_mask(focus(self._photo, is_near_plant), self._grid)
         contrasts = resize_mask(contrast(self._photo), self._grid) / 255
-        masks = find_plants(self._outliner, PlantMaps(plant, bloom, near, self._salience, in_focus, contrasts))
+        masks = find_plants(self._outliner, PlantMaps(plant, bloom, near, self.salience, in_focus, contrasts))
         return self._stilled_by_people([Thing(mask, RegionKind.PLANT) for mask in masks])
 
     def hanging(self) -> list[Thing]:
         """Laundry, lanterns and the like; none without SAM, or without OWL-ViT, which is too large to download on a guess."""
-        if np.average(self._probability("thing", "cloth"), weights=self._salience**2) < _MIN_THING_SHARE:
+        if np.average(self._probability("thing", "cloth"), weights=self.salience**2) < _MIN_THING_SHARE:
             return []
         if not hub.is_downloaded(hub.OWL_VIT) or not self._outliner.is_available:
             return []
         things = self._outlined(self._finder.hanging())
-        return self._stilled_by_people([thing for thing in things if self._salience[thing.mask].mean() > _MIN_SALIENCE])
+        return self._stilled_by_people([thing for thing in things if self.salience[thing.mask].mean() > _MIN_SALIENCE])
+
+    def among_leaves(self, regions: np.ndarray) -> list[Thing]:
+        """Return the fruit and the large leaves that were not recognized, and would stay pinned among leaves seen from near by."""
+        kinds = resize_regions(regions, self._grid)
+        near = resize_mask(self._recognition.near, self._grid)
+        is_leafy = np.isin(kinds, (RegionKind.FOLIAGE, RegionKind.PLANT))
+        things = []
+        for island in components(np.isin(kinds, (RegionKind.STILL, *OPEN_WATER)), round(_MIN_PLANT_AREA * kinds.size)):
+            mask = island.in_frame(self._grid)
+            if island.num_pixels > np.count_nonzero(is_leafy):  # it is the background of the leaves
+                continue
+            ring = grown(mask, 2 * self._patch_cells) & ~mask
+            if (is_leafy * near)[ring].mean() < LIKELY or near[mask].mean() < _MIN_NEARNESS:
+                continue
+            if (self._probability("being", "lettering")[mask] > LIKELY).mean() > _MAX_PROTECTED_SHARE:
+                continue
+            things.append(Thing(mask, RegionKind.FOLIAGE))
+            hangs = island.box[3] < len(mask) and self._probability("thing", "being")[mask].mean() > SUSPECTED
+            if hangs and self._outliner.is_available:
+                outline, score = self._outliner.in_box(island.box / np.tile(self._grid[::-1], 2))
+                if score > CERTAIN and overlap(outline, mask) > LIKELY:
+                    things.append(Thing(outline, RegionKind.PENDANT))
+        return things
 
     def named(self, name: str) -> list[Thing]:
         """All things of an English name, if they hang. Raises `OfflineError` if a network is missing."""
@@ -101,7 +128,7 @@ class LooseThings:
         return resize_mask(head.probability_of(self._recognition.probabilities, *names), self._grid)
 
     @cached_property
-    def _salience(self) -> np.ndarray:
+    def salience(self) -> np.ndarray:
         """1 on what the photo is about, and 0 on its backdrop."""
         cosines = resize_mask(blurred(self._recognition.salience, _SALIENCE_BLUR_PATCHES), self._grid)
         return (1 - (np.percentile(cosines, _SALIENT_PERCENTILE) - cosines) / _SALIENCE_RANGE).clip(0, 1)

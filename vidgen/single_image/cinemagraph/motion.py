@@ -16,6 +16,7 @@ from vidgen.imaging.conditions import resize_image
 from vidgen.imaging.masks import components, distance_to, nearest_filled
 from vidgen.single_image.cinemagraph.bodies import away_from_pole
 from vidgen.single_image.cinemagraph.grids import coordinates, extent, gradient, grid_size, smoothed
+from vidgen.single_image.cinemagraph.journeys import Journey
 from vidgen.single_image.cinemagraph.parallax import CameraMove
 from vidgen.single_image.cinemagraph.regions import KINDS, RegionKind, resize_regions
 from vidgen.single_image.images import resize_mask, size_text
@@ -89,6 +90,8 @@ class PhotoMotion:
         camera: None if it stands.
         frozen: what keeps the pixels of the photo whatever passes over it, bool [H,W]; or None.
         factors: on the strength, for each kind.
+        journeys: the solid things that travel, from far to near.
+        notes: sentences about requests that could not be followed as they were given.
     """
 
     regions: np.ndarray
@@ -98,6 +101,8 @@ class PhotoMotion:
     camera: CameraMove | None = None
     frozen: np.ndarray | None = None
     factors: tuple[float, ...] = (1.0,) * len(RegionKind)
+    journeys: Sequence[Journey] = ()
+    notes: Sequence[str] = ()
 
     def strength_of(self, kind: RegionKind) -> float:
         """The strength with which one kind moves."""
@@ -108,9 +113,10 @@ class PhotoMotion:
         """One line, such as "sky drifts right, water falls; the rest is still"."""
         present = [kind for kind in KINDS if kind != RegionKind.STILL and (self.regions == kind).any()]
         parts = list(dict.fromkeys(map(self._phrase, present)))
+        parts += [f"an object travels {_way(*journey.velocity)}" for journey in self.journeys]
         if self.camera is not None:
             return ", ".join([*parts, self.camera.description])
-        if not self.regions.any():
+        if not parts:
             return "the photo is still"
         return ", ".join(parts) + ("" if self.regions.all() else "; the rest is still")
 

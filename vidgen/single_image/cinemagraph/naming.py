@@ -26,6 +26,8 @@ _HANGING = {
     "hanging fruit": RegionKind.PENDANT,
 }
 _BEINGS = ("person", "human face", "animal")
+_DISHES = ("teapot", "jug")
+_HEADS = ("human face", "animal head")
 _RIGID = ("street lamp", "lamp", "candle", "furniture", "window", "machine", "picture frame", "sign", "tool", "flower")
 """Names that compete with those of hanging things."""
 _MIN_LEAD = 2
@@ -64,11 +66,17 @@ class Finder:
         self._photo = photo
         self._recognize = recognize
 
+    def fetch(self) -> bool:
+        """Download the detector if necessary. If that fails, warn and return False."""
+        otherwise = "objects are found less reliably"
+        return hub.is_downloaded(hub.OWL_VIT) or hub.find(hub.OWL_VIT, otherwise=otherwise) is not None
+
     def hanging(self) -> list[Match]:
-        """Laundry, curtains, lanterns and the like, but not what somebody wears or carries."""
+        """Laundry, curtains, lanterns and the like, but not what somebody wears or carries, nor the handle of a pot."""
         hanging, rigid, being = (self._scores(names).max(1) for names in (list(_HANGING), _RIGID, _BEINGS))
         people = self._boxes[(being > MIN_SCORE) & (_MIN_LEAD * being > hanging)]
-        is_worn = (_shares_inside(self._boxes, people) > _INSIDE_SHARE).any(1)
+        dishes = self._boxes[self._scores(_DISHES).max(1) > np.maximum(MIN_SCORE, hanging / _MIN_LEAD)]
+        is_worn = (_shares_inside(self._boxes, np.vstack([people, dishes])) > _INSIDE_SHARE).any(1)
         rival = np.maximum(rigid, being)
         scores = hanging * (hanging > rival) * ~is_worn
         is_clear = scores > _MIN_LEAD * rival
@@ -89,6 +97,32 @@ class Finder:
         """The boxes, in pixels, of the few things that fit an English name best."""
         found = hub.load(hub.OWL_VIT).select(self._candidates, self._photo.shape[:2], [name])[:_MAX_OTHER_MATCHES]
         return [one.box for one in found if one.score >= _PEER_SCORE * found[0].score]
+
+    def boxes_of(self, names: Sequence[str], min_score: float = _CROWD_SCORE) -> list[np.ndarray]:
+        """Return the boxes in pixels of the single things that fit any of some names, the best first."""
+        scores = self._scores(names).max(1)
+        indices = np.flatnonzero(scores > min_score)
+        return list(self._pixel_boxes[indices[single_things(self._boxes[indices], scores[indices])]])
+
+    def best_of(self, names: Sequence[str]) -> list[np.ndarray]:
+        """Return those of `boxes_of` that fit about as well as the best one."""
+        return self.boxes_of(names, max(_CROWD_SCORE, _PEER_SCORE * self._scores(names).max()))[:_MAX_OTHER_MATCHES]
+
+    def box_at(self, point: Sequence[float], names: Sequence[str]) -> np.ndarray | None:
+        """Return the box in pixels around a pixel (x, y) that fits one of some names best, if any does."""
+        boxes = self._pixel_boxes
+        scores = self._scores(names).max(1) * ((boxes[:, :2] <= point) & (boxes[:, 2:] >= point)).all(1)
+        return boxes[scores.argmax()] if scores.max() > _FAINT_SCORE else None
+
+    def heads_in(self, box: np.ndarray) -> np.ndarray:
+        """Return the boxes [N,4] of the likeliest head in the box of a person or an animal, and of all clear faces; in pixels."""
+        scores = self._scores(_HEADS).max(1)
+        own = scores * (_shares_inside(self._pixel_boxes, box[None])[:, 0] > _INSIDE_SHARE)
+        return self._pixel_boxes[(scores > MIN_SCORE) | ((own == own.max()) & (own > 0))]
+
+    @property
+    def _pixel_boxes(self) -> np.ndarray:
+        return self._boxes * np.tile(self._photo.shape[1::-1], 2)
 
     @cached_property
     def _features(self) -> np.ndarray:

@@ -14,6 +14,8 @@ from collections.abc import Mapping
 import cv2
 import numpy as np
 
+_DISSOLVE_SHARE = 1 / 6
+
 
 class Oscillation:
     """A looping value, from the amplitudes A_k of any one shape by their periods in frames. Periods are rounded to fit the loop."""
@@ -27,6 +29,11 @@ class Oscillation:
         """The value at a share of the loop, float32."""
         angles = math.tau * self._num_periods * time
         return np.tensordot(np.concatenate([np.cos(angles), np.sin(angles)]).astype(np.float32), self._parts, 1)
+
+
+def dissolve_at(time: float) -> float:
+    """Return how much of its start a one-way motion shows at a share of the loop. It dissolves into that at the end."""
+    return max(0.0, 1 - (1 - time) / _DISSOLVE_SHARE)
 
 
 def random_amplitudes(size: tuple[int, ...], cells: float, random: np.random.Generator) -> np.ndarray:

@@ -14,14 +14,16 @@ import numpy as np
 
 from vidgen.imaging.areas import connected_to
 from vidgen.imaging.conditions import resize_image
-from vidgen.imaging.masks import Component, blurred, depth_inside, grown, nearest_filled, overlap, without_small
+from vidgen.imaging.masks import Component, blurred, depth_inside, distance_to, grown, nearest_filled, overlap, without_small
 from vidgen.single_image.cinemagraph.detection import snapped
-from vidgen.single_image.cinemagraph.grids import extent, grid_size, smoothed
+from vidgen.single_image.cinemagraph.grids import box_mask, extent, grid_size, smoothed, window_around
 from vidgen.single_image.cinemagraph.head import PATCH_EXTENTS
 from vidgen.single_image.cinemagraph.regions import resize_regions
 from vidgen.single_image.images import resize_mask
 from vidgen.weights import hub, sam
 
+_CONTEXT_SHARE = 0.25
+"""A crop shows this share of a thing's length on each side of it."""
 _NUM_POINTS = 4
 _POINT_DEPTH_PATCHES = 1.5
 """How far inside a rough mask they lie, if it is wide enough."""
@@ -40,6 +42,8 @@ _MIN_STABILITY = 0.7
 """The IoU of a mask with itself when its threshold moves by one logit either way."""
 _MIN_SCORE = 0.85
 """The overlap that SAM must expect with the true outline."""
+_MAX_DISPUTED = 0.015
+"""At most this share of a trusted outline is far from a second one."""
 _MIN_COVERED = 0.85
 """Of what the head is sure of, which must be inside an outline."""
 _MIN_SUSPECTED = 0.75
@@ -99,6 +103,21 @@ class Outliner:
         (proposal,) = self._proposals([(left, top, sam.TOP_LEFT), (right, bottom, sam.BOTTOM_RIGHT)])
         return Outline(_mask_of(proposal, self.grid), proposal.score)
 
+    def whole_in(self, box: np.ndarray) -> np.ndarray:
+        """Return the mask of all of the thing in a box of pixels. Points on SAM's first answer make it close the gaps in that."""
+        mask = self.at(box=box.tolist()).mask
+        if mask.any():
+            mask = mask | self.at(self._spread_over(mask), box.tolist()).mask
+        return mask & grown(box_mask(box, mask.shape), self._patch_pixels)
+
+    def closely_in(self, box: np.ndarray) -> np.ndarray:
+        """Run `whole_in` on a crop around the box. That takes another second, and outlines a small thing much better."""
+        rows, columns = window_around(box, _CONTEXT_SHARE * max(box[2:] - box[:2]) + 1, self._photo.shape)
+        mask = np.zeros(self._photo.shape[:2], bool)
+        crop = Outliner(np.ascontiguousarray(self._photo[rows, columns]))
+        mask[rows, columns] = crop.whole_in(box - np.tile((columns.start, rows.start), 2))
+        return mask
+
     def _proposals(self, prompts: Sequence[tuple[float, float, int]]) -> list[sam.Proposal]:
         return hub.load(hub.SAM).outline(self._embedding, prompts)
 
@@ -116,6 +135,13 @@ class Outliner:
             if score >= _MIN_SCORE and covers and (mask & near).sum() > _MIN_SUSPECTED * mask.sum():
                 return self._fitted(mask) | grown(core, -self._patch_pixels / 2)
         return None
+
+    def confirms(self, mask: np.ndarray) -> bool:
+        """Tell whether SAM draws nearly the same outline when it is given only the box of a mask."""
+        second = self.at(box=Component.of(mask).box.tolist()).mask
+        own, other = (one & grown(~one, 1) for one in (mask, second))
+        is_disputed = distance_to(other)[own] > self._patch_pixels / 2
+        return bool(own.any() and is_disputed.mean() < _MAX_DISPUTED)
 
     def _fitted(self, mask: np.ndarray) -> np.ndarray:
         """A mask with the pixels beside it that have its colors, and not those of its surroundings; SAM's grid is coarse."""

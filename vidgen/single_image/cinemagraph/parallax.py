@@ -26,7 +26,7 @@ from vidgen.single_image.cinemagraph.depth import DepthLayers
 from vidgen.single_image.cinemagraph.grids import coordinates, doubled, extent, sampled, sampled_sharply
 from vidgen.single_image.images import resize_mask
 
-CameraPath = Literal["push", "pan", "orbit"]
+CameraPath = Literal["push", "pan", "orbit", "drive"]
 
 _PUSH_FORWARD, _PUSH_ZOOM = 0.06, 0.045
 """At the nearest point of a push: the share of the way to the subject, and the gain in focal length."""
@@ -46,8 +46,14 @@ _NUM_POSES = 24
 """That are tried to find the margin."""
 _CLEAR_PIXELS = 3
 """Around a card, so that its edge can be interpolated."""
-_EYE_LEVEL = 0.15
-"""The camera looks at this share of a subject's height from its top."""
+_MIN_ROOM_SHARE = 0.01
+"""The frame may always lose this share on each side, so that the camera can move at all."""
+_CUT_OFF_SHARE = 0.4
+"""A subject goes on beyond an edge that it touches along this share of its side."""
+_SPARE_SHARES = np.array([[0.15, 0.03], [0.15, 0.3]])
+"""The frame may then lose these shares of its sides. It may lose least at the top, where heads are."""
+_REDUCTION, _NUM_REDUCTIONS = 0.85, 20
+"""A move that would crop the subject is weakened in these steps."""
 
 
 @dataclass(frozen=True)
@@ -61,7 +67,8 @@ class CameraMove:
     def description(self) -> str:
         """Such as "the camera pushes in"."""
         around = "the camera orbits the subject" if self.layers.cards else "the camera orbits"
-        return {"push": "the camera pushes in", "pan": "the camera pans", "orbit": around}[self.path]
+        phrases = {"push": "the camera pushes in", "pan": "the camera pans", "drive": "the camera drives down the street"}
+        return phrases.get(self.path, around)
 
 
 class Pose(NamedTuple):
@@ -81,12 +88,29 @@ def pose_on(path: CameraPath, time: float, pivot: float, strength: float, pixels
     """The pose at a share of the loop. An orbit keeps things of the disparity `pivot` in their place."""
     sideways = strength * math.sin(math.tau * time) * pixels_per_extent
     inward = strength * (1 - math.cos(math.tau * time)) / 2
+    head_start = _HEAD_START * min(1, strength)
     if path == "push":
         return Pose(np.zeros(2), _PUSH_FORWARD * inward, np.zeros(2), 1 + _PUSH_ZOOM * inward)
     if path == "pan":
-        return Pose(np.array([_PAN_EXTENTS * sideways, 0]), _HEAD_START, np.array([-_PAN_TURN_EXTENTS * sideways, 0]), 1)
+        return Pose(np.array([_PAN_EXTENTS * sideways, 0]), head_start, np.array([-_PAN_TURN_EXTENTS * sideways, 0]), 1)
     shift = _ORBIT_EXTENTS * (sideways, strength * math.cos(math.tau * time) * pixels_per_extent)
-    return Pose(shift, _HEAD_START + _ORBIT_FORWARD * inward, shift * pivot, 1)
+    return Pose(shift, head_start + _ORBIT_FORWARD * inward, shift * pivot, 1)
+
+
+def _room_around(subject: np.ndarray) -> np.ndarray:
+    """Return the pixels [[left, top], [right, bottom]] that a frame may lose around a subject."""
+    sides = np.array(subject.shape[::-1])
+    box = Component.of(subject).box
+    room = np.array([box[:2], sides - box[2:]])
+    contact = np.array([[subject[:, edge].sum(), subject[edge].sum()] for edge in (0, -1)])
+    is_cut_off = contact > _CUT_OFF_SHARE * (box[2:] - box[:2])[::-1]
+    return np.where(is_cut_off, _SPARE_SHARES * sides, np.maximum(room, _MIN_ROOM_SHARE * sides))
+
+
+def _fixed_point(subject: np.ndarray) -> np.ndarray:
+    """Return the pixel (x, y) into which a camera can zoom farthest before it crops a subject."""
+    before, after = _room_around(subject)
+    return before / (before + after) * np.subtract(subject.shape[::-1], 1)
 
 
 class Parallax:
@@ -104,20 +128,22 @@ class Parallax:
         self._center = (np.array(size[::-1]) - 1) / 2
         self._pivot = float(layers.background.max()) / 2 or 1.0
         if (main := layers.main_card) is not None:
-            left, top, right, bottom = Component.of(main.mask).box
-            self._center = np.array([(left + right) / 2, top + _EYE_LEVEL * (bottom - top)])
             self._pivot = main.disparity
+        subject = main.mask if layers.subject is None and main is not None else layers.subject
+        if subject is not None:
+            self._center = _fixed_point(subject)
+            if main is None:
+                self._pivot = 1.0  # with little parallax, an orbit would not show if it kept the subject in its place
         self._places = coordinates(size)
         self._cells_per_pixel = np.divide(layers.background.shape, size)[::-1]
         self._cells = (coordinates(layers.background.shape) + 0.5) / self._cells_per_pixel - 0.5
 
-        disparities = [float(layers.background.min()), float(layers.background.max()), *(card.disparity for card in layers.cards)]
-        self._margin_zoom = 1.0
-        self._margin_shift = np.zeros(2)
-        corners = np.array([(0, 0), size[::-1]]) - 0.5 - self._center
-        poses = [self._pose(index / _NUM_POSES) for index in range(_NUM_POSES)]
-        offsets = np.array([[pose.source(corners, disparity) - corners for disparity in disparities] for pose in poses])
-        self._crop_to_photo(before=-offsets[:, :, 0].min((0, 1)), after=offsets[:, :, 1].max((0, 1)))
+        self._fit_margins()
+        for _ in range(_NUM_REDUCTIONS):
+            if subject is None or self._shows_all_of(subject):
+                break
+            self._strength *= _REDUCTION
+            self._fit_margins()
 
         hidden = union((card.mask for card in layers.cards), size)
         if frozen is not None:
@@ -125,6 +151,30 @@ class Parallax:
         plate = plate_behind(photo, hidden) if hidden.any() else photo
         self._uncovering = cv2.subtract(plate, photo, dtype=cv2.CV_16S)
         self._cards = [_CutOutCard(photo, matted(photo, plate, card.mask), card.disparity) for card in layers.cards]
+
+    def _poses(self) -> list[Pose]:
+        return [self._pose(index / _NUM_POSES) for index in range(_NUM_POSES)]
+
+    def _corners(self) -> np.ndarray:
+        return np.array([(0, 0), self._size[::-1]]) - 0.5 - self._center
+
+    def _fit_margins(self) -> None:
+        """Find how far the frames would look beyond the photo at the present strength, and crop that."""
+        layers = self._move.layers
+        disparities = [float(layers.background.min()), float(layers.background.max()), *(card.disparity for card in layers.cards)]
+        self._margin_zoom = 1.0
+        self._margin_shift = np.zeros(2)
+        corners = self._corners()
+        offsets = np.array([[pose.source(corners, disparity) - corners for disparity in disparities] for pose in self._poses()])
+        self._crop_to_photo(before=-offsets[:, :, 0].min((0, 1)), after=offsets[:, :, 1].max((0, 1)))
+
+    def _shows_all_of(self, subject: np.ndarray) -> bool:
+        """Tell whether a subject stays inside each edge of the frame that does not cut it off in the photo."""
+        corners = self._corners()
+        layers = self._move.layers
+        disparity = self._pivot if layers.cards else float(layers.background.max())
+        lost = np.max([(pose.source(corners, disparity) - corners) * [[1], [-1]] for pose in self._poses()], 0)
+        return bool((lost <= _room_around(subject)).all())
 
     def _crop_to_photo(self, before: np.ndarray, after: np.ndarray) -> None:
         """Zoom in by just enough that no frame looks beyond the photo, given by how many pixels (x, y) they would.

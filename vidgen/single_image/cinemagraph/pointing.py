@@ -10,13 +10,20 @@ import numpy as np
 
 from vidgen.errors import ConfigError, InputError
 from vidgen.imaging.areas import connected_to
+from vidgen.imaging.masks import Component
+from vidgen.single_image.cinemagraph.breathing import chest_of
 from vidgen.single_image.cinemagraph.contents import PhotoContents
+from vidgen.single_image.cinemagraph.head import LIKELY, SUSPECTED
+from vidgen.single_image.cinemagraph.plumes import mouth_of
 from vidgen.single_image.cinemagraph.regions import BODIES, RegionKind, bodies_under
+from vidgen.single_image.cinemagraph.solids import CHIMNEYS, VESSELS
 from vidgen.single_image.images import size_text
 
 log = logging.getLogger(__name__)
 
-Movement = Literal["auto", "sway", "flow", "flicker", "still"]
+Movement = Literal["auto", "sway", "flow", "flicker", "rock", "breathe", "steam", "smoke", "still"]
+ADDED_MOVEMENTS = ("rock", "breathe", "steam", "smoke")
+"""Only the loop of a photo can draw these."""
 
 _KINDS: dict[str, dict[str, RegionKind]] = {
     "sway": {"plant": RegionKind.PLANT, "cloth": RegionKind.CLOTH},
@@ -34,6 +41,8 @@ _KINDS: dict[str, dict[str, RegionKind]] = {
 """For each movement, what each class of the head becomes."""
 _KINDS["auto"] = {**_KINDS["sway"], **_KINDS["flow"], **_KINDS["flicker"], "lake": RegionKind.LAKE}
 _OTHERWISE = {"sway": RegionKind.CLOTH, "flow": RegionKind.PAINTED, "flicker": RegionKind.LIGHT}
+_VAPORS = {"steam": (RegionKind.STEAM_SOURCE, VESSELS), "smoke": (RegionKind.SMOKE_SOURCE, CHIMNEYS)}
+"""Each of these movements has a kind of source, and the names of things that it usually rises from."""
 _MIN_PROBABILITY = 0.15
 """Over an outline. It is low, since the user has already said that this moves."""
 _MAX_PENDANT_AREA = 0.1
@@ -63,7 +72,8 @@ def check_pointers(pointers: Sequence[Pointer], size: tuple[int, int]) -> None:
     """
     for pointer in pointers:
         if pointer.movement not in get_args(Movement):
-            raise ConfigError(f"{pointer}: unknown movement {pointer.movement!r}; expected sway, flow, flicker or still")
+            expected = f"{', '.join(get_args(Movement)[1:-1])} or still"
+            raise ConfigError(f"{pointer}: unknown movement {pointer.movement!r}; expected {expected}")
         if not isinstance(pointer.at, str) and not (0 <= pointer.at[0] < size[1] and 0 <= pointer.at[1] < size[0]):
             raise ConfigError(f"{pointer}: is outside the image of {size_text(size)}")
 
@@ -80,19 +90,84 @@ def pointed(regions: np.ndarray, contents: PhotoContents, pointers: Sequence[Poi
     """
     regions = regions.copy()
     for pointer in pointers:
-        may_hang = pointer.movement in ("auto", "sway")
-        if isinstance(pointer.at, str) and may_hang and (things := contents.loose_things.named(pointer.at)):
-            log.info("found %d of %r", len(things), pointer.at)
-            named = np.zeros_like(regions)
-            contents.loose_things.draw(things, named)
-            _replace_bodies(regions, named)
-        elif (body := _clicked_body(pointer, regions, scale)).any():
-            if not may_hang:
-                regions[body] = _kind(pointer, contents, body)
+        point = None if isinstance(pointer.at, str) else np.multiply(pointer.at, scale)
+        if pointer.movement in _VAPORS or (pointer.movement == "auto" and str(pointer.at).lower() in _VAPORS):
+            _add_vapor(regions, pointer, point, contents)
         else:
-            for outline in _outlines(pointer, contents, scale):
-                regions[outline | bodies_under(regions, outline)] = _kind(pointer, contents, outline)
+            _add_motion(regions, pointer, point, contents)
     return regions
+
+
+def _add_motion(regions: np.ndarray, pointer: Pointer, point: np.ndarray | None, contents: PhotoContents) -> None:
+    """Give a motion to what is named, or to what is at a pixel (x, y) of the photo."""
+    may_hang = pointer.movement in ("auto", "sway")
+    if isinstance(pointer.at, str) and may_hang and (things := contents.loose_things.named(pointer.at)):
+        named = np.zeros_like(regions)
+        contents.loose_things.draw(things, named)
+        if not (regions[named > 0] == RegionKind.FLOATING).any():
+            log.info("found %d of %r", len(things), pointer.at)
+            _replace_bodies(regions, named)
+            return
+    body = _clicked_body(point, regions)
+    if body.any() and may_hang:
+        return
+    refusals = []
+    outlines = [body] if body.any() else _outlines(pointer, point, contents)
+    for outline in outlines:
+        try:
+            _draw(regions, pointer, outline, contents)
+        except InputError as error:
+            refusals.append(error)
+    if len(refusals) == len(outlines):
+        raise refusals[0]
+    if refusals:
+        log.warning("%s (%d of the %d that were found)", refusals[0], len(refusals), len(outlines))
+
+
+def _draw(regions: np.ndarray, pointer: Pointer, outline: np.ndarray, contents: PhotoContents) -> None:
+    """Draw one thing into the regions. A part of a floating thing stands for all of it."""
+    is_floating = regions == RegionKind.FLOATING
+    if is_floating[outline].mean() > LIKELY:
+        if pointer.movement in ("auto", "sway", "rock"):
+            return
+        outline = outline | connected_to(outline, is_floating)
+    kind = _kind(pointer, contents, outline)
+    if kind == RegionKind.FLOATING:
+        outline = contents.solids.with_masts(outline)
+    if kind == RegionKind.CHEST:
+        chest = chest_of(outline, contents.finder.heads_in(Component.of(outline).box))
+        if not chest.any():
+            raise InputError(f"{pointer}: only a head is visible, and faces do not move", hint="move the `camera` instead")
+        regions[bodies_under(regions, outline)] = RegionKind.STILL
+        regions[chest & (outline | np.isin(regions, (RegionKind.STILL, RegionKind.FOLIAGE)))] = kind
+    else:
+        regions[outline | bodies_under(regions, outline)] = kind
+
+
+def _add_vapor(regions: np.ndarray, pointer: Pointer, point: np.ndarray | None, contents: PhotoContents) -> None:
+    """Add sources of steam or smoke. The bare word means that of the photo, or else all things that usually have some."""
+    word = str(pointer.at).lower()
+    kind, names = _VAPORS[word if pointer.movement == "auto" else pointer.movement]
+    if point is not None:
+        regions[mouth_of(_vessel_at(point, names, contents), point)] = kind
+    elif pointer.movement == "auto" and (own := contents.regions == RegionKind.SMOKE).any():
+        regions[own] = RegionKind.SMOKE
+    else:
+        boxes = contents.finder.best_of(names if word in _VAPORS else [word])
+        vessels = [vessel for vessel in map(contents.outliner.whole_in, boxes) if vessel.any()]
+        if not vessels:
+            vapor = word if pointer.movement == "auto" else pointer.movement
+            raise InputError(f"{pointer}: found nothing for {vapor} to rise from", hint=f"`click` on its source, as {vapor}:X,Y")
+        for vessel in vessels:
+            regions[mouth_of(vessel)] = kind
+
+
+def _vessel_at(point: np.ndarray, names: Sequence[str], contents: PhotoContents) -> np.ndarray:
+    """Return the mask of a thing of these names at a pixel. It is empty if there is none, or if a network is missing."""
+    box = contents.finder.box_at(point.tolist(), names) if contents.finder.fetch() else None
+    if box is None or not contents.outliner.is_available:
+        return np.zeros(contents.size, bool)
+    return contents.outliner.whole_in(box)
 
 
 def _replace_bodies(regions: np.ndarray, new: np.ndarray) -> None:
@@ -101,37 +176,62 @@ def _replace_bodies(regions: np.ndarray, new: np.ndarray) -> None:
     np.copyto(regions, new, where=new > 0)
 
 
-def _clicked_body(pointer: Pointer, regions: np.ndarray, scale: np.ndarray) -> np.ndarray:
+def _clicked_body(point: np.ndarray | None, regions: np.ndarray) -> np.ndarray:
     """The mask of a body that was already found; SAM might answer with one petal of it."""
     clicked = np.zeros(regions.shape, bool)
-    if not isinstance(pointer.at, str):
-        x, y = np.multiply(pointer.at, scale).astype(int)
+    if point is not None:
+        x, y = point.astype(int)
         clicked[y : y + 1, x : x + 1] = True
     return connected_to(clicked, np.isin(regions, BODIES))
 
 
-def _outlines(pointer: Pointer, contents: PhotoContents, scale: np.ndarray) -> list[np.ndarray]:
-    if isinstance(pointer.at, str):
-        outlines = [contents.outliner.at(box=box).mask for box in contents.finder.best_named(pointer.at)]
+def _outlines(pointer: Pointer, point: np.ndarray | None, contents: PhotoContents) -> list[np.ndarray]:
+    if point is None:
+        outlines = [contents.outliner.at(box=box).mask for box in contents.finder.best_named(str(pointer.at))]
         log.info("found %d of %r", len(outlines), pointer.at)
     else:
-        outlines = [contents.outliner.at([np.multiply(pointer.at, scale).tolist()]).mask]
+        outlines = [_clicked_outline(pointer.movement, point.tolist(), contents)]
     if not (outlines := [outline for outline in outlines if outline.any()]):
         raise InputError(f"{pointer}: found nothing", hint="`click` on it, or paint it and pass it as `mask`")
     return outlines
+
+
+def _clicked_outline(movement: Movement, point: list[float], contents: PhotoContents) -> np.ndarray:
+    """Return the whole thing at a pixel. Only a part of a thing may flow or flicker, such as its lamp."""
+    part = contents.outliner.at([point]).mask
+    if movement in ("flow", "flicker", "still"):
+        return part
+    if movement in ADDED_MOVEMENTS and contents.solids.may_be_at(point):
+        contents.finder.fetch()
+    if (box := contents.solids.box_at(point)) is None:
+        return part
+    whole = contents.outliner.whole_in(box)
+    return whole if movement in ADDED_MOVEMENTS or whole[int(point[1]), int(point[0])] else part
 
 
 def _kind(pointer: Pointer, contents: PhotoContents, outline: np.ndarray) -> RegionKind:
     """The likeliest kind that has the movement."""
     if pointer.movement == "still":
         return RegionKind.STILL
+    being, thing = (float(contents.probability(name)[outline].mean()) for name in ("being", "thing"))
+    if pointer.movement == "breathe":
+        if being < _MIN_PROBABILITY:
+            raise InputError(f"{pointer}: this is not a person or an animal, so it cannot breathe")
+        return RegionKind.CHEST
+    if pointer.movement in ("auto", "sway", "rock") and contents.solids.may_float(outline):
+        return RegionKind.FLOATING
+    if pointer.movement == "rock":
+        raise InputError(f"{pointer}: this is not an object with water below it, so it cannot rock")
     kinds = _KINDS[pointer.movement]
     likelihoods = {name: float(contents.probability(name)[outline].mean()) for name in kinds}
     likeliest = max(likelihoods, key=likelihoods.__getitem__)
     if likelihoods[likeliest] >= _MIN_PROBABILITY:
         return kinds[likeliest]
     if pointer.movement == "auto":
-        raise InputError(f"{pointer}: this seems to be rigid", hint="say how it moves: put sway:, flow: or flicker: before it")
-    if pointer.movement == "sway" and outline.mean() < _MAX_PENDANT_AREA:
+        if being > max(thing, SUSPECTED):
+            return RegionKind.CHEST
+        hint = "move it with an `arrow`, or say how it moves: put sway:, steam:, flow: or flicker: before it"
+        raise InputError(f"{pointer}: this seems to be rigid", hint=hint)
+    if pointer.movement == "sway" and (outline.mean() < _MAX_PENDANT_AREA or being + thing > LIKELY):
         return RegionKind.PENDANT
     return _OTHERWISE[pointer.movement]

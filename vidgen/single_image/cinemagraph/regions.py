@@ -23,7 +23,8 @@ class RegionKind(IntEnum):
 
     SMOKE includes steam. PAINTED is whatever a user marks that was not recognized. FOLIAGE sways in its place. A PLANT, the CLOTH
     of a flag, a DRAPE such as laundry, and a PENDANT such as a lantern are bodies: each connected area is cut out, and swings
-    before what is behind it. A LIGHT, such as lightning, flickers and keeps its shape.
+    before what is behind it. A LIGHT, such as lightning, flickers and keeps its shape. A FLOATING body rocks, and a CHEST
+    breathes. Steam or smoke that the photo does not have rises from each STEAM_SOURCE and SMOKE_SOURCE.
     """
 
     STILL = 0
@@ -42,6 +43,10 @@ class RegionKind(IntEnum):
     LIGHT = 13
     DRAPE = 14
     PENDANT = 15
+    FLOATING = 16
+    CHEST = 17
+    STEAM_SOURCE = 18
+    SMOKE_SOURCE = 19
 
 
 class Traits(NamedTuple):
@@ -83,6 +88,10 @@ KINDS = {
     RegionKind.CLOTH: Traits("ff69b4", ("cloth",), "cloth waves", is_body=True, catches_eye=True),
     RegionKind.DRAPE: Traits("ffb6c1", ("cloth",), "cloth waves", is_body=True, catches_eye=True),
     RegionKind.PENDANT: Traits("cd853f", ("cloth",), "hanging things swing", is_body=True, catches_eye=True),
+    RegionKind.FLOATING: Traits("ffd700", ("boats",), "floating things rock", is_body=True, catches_eye=True),
+    RegionKind.CHEST: Traits("fa8072", ("breath",), "the subject breathes", catches_eye=True),
+    RegionKind.STEAM_SOURCE: Traits("afeeee", ("smoke",), "steam rises", catches_eye=True),
+    RegionKind.SMOKE_SOURCE: Traits("8b4513", ("smoke",), "smoke rises", catches_eye=True),
 }
 """The table of all kinds, in the order in which a description names them."""
 SUBSTANCES = {
@@ -91,6 +100,8 @@ SUBSTANCES = {
 """The kinds that a user means by each word."""
 BODIES = [kind for kind in KINDS if KINDS[kind].is_body]
 EYE_CATCHING = [kind for kind in RegionKind if KINDS[kind].catches_eye]
+OPEN_WATER = [RegionKind.LAKE, RegionKind.SEA, RegionKind.RIVER]
+SOURCES = [RegionKind.STEAM_SOURCE, RegionKind.SMOKE_SOURCE]
 _COLORS = np.array([list(bytes.fromhex(KINDS[kind].color)) for kind in RegionKind], np.uint8)
 _CUT_SHARE = 0.15
 """Of a plant. Taking away less only corrects its outline."""
@@ -106,12 +117,15 @@ def within(found: np.ndarray, mask: np.ndarray) -> np.ndarray:
         return mask * np.uint8(RegionKind.PAINTED)
     is_new = connected_to(distance_to(known) > _TOUCH_UP_EXTENTS * extent(mask.shape), mask & ~known)
     kinds = nearest_filled(restricted(found, mask), known) * mask
-    kinds[np.isin(kinds, BODIES) & (kinds != RegionKind.CLOTH) & ~known] = RegionKind.FOLIAGE  # a wall must not swing along
+    takes_paint = np.isin(kinds, (RegionKind.CLOTH, RegionKind.FLOATING))
+    kinds[np.isin(kinds, BODIES) & ~takes_paint & ~known] = RegionKind.FOLIAGE  # a wall must not swing along
     return np.where(is_new, np.uint8(RegionKind.PAINTED), kinds)
 
 
 def restricted(regions: np.ndarray, mask: np.ndarray) -> np.ndarray:
-    """The regions inside a mask. A plant that it cuts through would tear there, so that bends as foliage."""
+    """The regions inside a mask. A plant that it cuts through would tear there, so that bends as foliage; such a boat stands."""
+    floats = regions == RegionKind.FLOATING
+    mask = mask & ~connected_to(share_by_component(floats, ~mask) > _CUT_SHARE, floats)
     is_cut = share_by_component(regions == RegionKind.PLANT, ~mask) > _CUT_SHARE
     return np.where(is_cut, np.uint8(RegionKind.FOLIAGE), regions) * mask
 

@@ -1,4 +1,4 @@
-"""Draw a seamless loop from a photo and its motion, in this order: fluids, foliage, bodies, flames, light, and the camera."""
+"""Draw a seamless loop from a photo and its motion, layer by layer, and show it through the camera."""
 
 from __future__ import annotations
 
@@ -9,23 +9,30 @@ from typing import Protocol
 import cv2
 import numpy as np
 
-from vidgen.imaging.masks import nearest_filled
-from vidgen.single_image.cinemagraph.bodies import find_bodies
+from vidgen.imaging.masks import Component, components, nearest_filled
+from vidgen.single_image.cinemagraph.bodies import Body, find_bodies
+from vidgen.single_image.cinemagraph.breathing import Breathing
+from vidgen.single_image.cinemagraph.corridor import Drive
 from vidgen.single_image.cinemagraph.cutouts import Layers
 from vidgen.single_image.cinemagraph.flames import Flames, Flicker
 from vidgen.single_image.cinemagraph.fluids import fluid_layers
 from vidgen.single_image.cinemagraph.foliage import Foliage
 from vidgen.single_image.cinemagraph.grids import extent
+from vidgen.single_image.cinemagraph.journeys import Traveler, plate_without
 from vidgen.single_image.cinemagraph.motion import PhotoMotion
 from vidgen.single_image.cinemagraph.parallax import Parallax
-from vidgen.single_image.cinemagraph.regions import RegionKind, to_colors
+from vidgen.single_image.cinemagraph.plumes import Plume
+from vidgen.single_image.cinemagraph.regions import SOURCES, RegionKind, to_colors
 from vidgen.single_image.cinemagraph.rigid import focus
+from vidgen.single_image.cinemagraph.rocking import Rocking
 from vidgen.single_image.cinemagraph.swaying import Swinging, Waving, is_cloth, reach_pixels
 from vidgen.single_image.cinemagraph.wind import Wind
 
 FRAME_RATE, NUM_FRAMES = 24, 72
 
 _OUTLINE_EXTENTS = 0.003
+_MAX_AREAS = 24
+"""Of a mask with more chests or sources of steam, the smallest are left out."""
 
 
 class _Layer(Protocol):
@@ -46,7 +53,7 @@ class LoopRenderer:
     """The layers of a loop.
 
     Attributes:
-        bodies: those that swing, from back to front.
+        bodies: those that swing or rock, from back to front.
     """
 
     def __init__(self, photo: np.ndarray, motion: PhotoMotion, num_frames: int, seed: int = 0) -> None:
@@ -54,14 +61,29 @@ class LoopRenderer:
         wind = Wind(motion.wind, num_frames, random.spawn(1)[0])
         self._photo = photo
         self._frozen = motion.frozen
-        self._plate, behind, self.bodies = _taken_apart(photo, motion, wind)
+        scene = plate_without(photo, motion.journeys)
+        sources = [(area, kind) for kind in SOURCES for area in _largest(motion.regions == kind)]
+        is_source = np.isin(motion.regions, SOURCES)
+        motion = _continued(motion, is_source) if sources else motion
+        bodies = find_bodies(motion.regions)
+        self._plate, behind, swinging = _taken_apart(
+            scene, motion, [one for one in bodies if one.kind != RegionKind.FLOATING], wind
+        )
+        rocking = [
+            Rocking(one, motion.regions, wind, motion.strength_of(one.kind)) for one in bodies if one.kind == RegionKind.FLOATING
+        ]
+        chests = _largest(motion.regions == RegionKind.CHEST)
+        self.bodies: list[Swinging | Waving | Rocking] = [*swinging, *rocking]
         self._layers: list[_Layer] = [
             *fluid_layers(self._plate, behind, num_frames, random),
-            *_foliage(photo, self._plate, behind, self.bodies, wind),
+            *_foliage(scene, self._plate, behind, swinging, wind),
             *self.bodies,
-            *_lights(photo, motion, num_frames, random),
+            *(Breathing(chest, photo.shape, num_frames, motion.strength_of(RegionKind.CHEST)) for chest in chests),
+            *(Traveler(photo, scene, journey, num_frames) for journey in motion.journeys),
+            *_lights(scene, motion, num_frames, random),
+            *(Plume(scene, area, kind, wind, motion.strength_of(kind)) for area, kind in sources),
         ]
-        self._camera = None if motion.camera is None else Parallax(photo, motion.camera, motion.strength, motion.frozen)
+        self._camera = _camera(photo, motion)
 
     def frame(self, time: float) -> np.ndarray:
         """The frame at a share of the loop."""
@@ -76,17 +98,36 @@ class LoopRenderer:
 
 
 def motion_map(photo: np.ndarray, motion: PhotoMotion) -> np.ndarray:
-    """What will move, as an image: the photo with each region in its color, and an outline around each of the camera's subjects."""
+    """What will move, as an image: the photo with each region in its color, and an outline around each thing that is cut out."""
     image = np.where(motion.regions[..., None] > 0, photo // 2 + to_colors(motion.regions) // 2, photo)
-    for card in () if motion.camera is None else motion.camera.layers.cards:
-        outlines, _ = cv2.findContours(card.mask.astype(np.uint8), cv2.RETR_LIST, cv2.CHAIN_APPROX_NONE)
+    cards = () if motion.camera is None else motion.camera.layers.cards
+    for mask in [card.mask for card in cards] + [journey.mask for journey in motion.journeys]:
+        outlines, _ = cv2.findContours(mask.astype(np.uint8), cv2.RETR_LIST, cv2.CHAIN_APPROX_NONE)
         cv2.drawContours(image, outlines, -1, (255, 255, 0), max(1, round(_OUTLINE_EXTENTS * extent(photo.shape))))
     return image
 
 
-def _taken_apart(photo: np.ndarray, motion: PhotoMotion, wind: Wind) -> tuple[np.ndarray, PhotoMotion, list[Swinging | Waving]]:
+def _camera(photo: np.ndarray, motion: PhotoMotion) -> Parallax | Drive | None:
+    if (move := motion.camera) is None:
+        return None
+    if move.path == "drive" and move.layers.corridor is not None:
+        return Drive(photo, move.layers.corridor, motion.strength, motion.frozen)
+    return Parallax(photo, move, motion.strength, motion.frozen)
+
+
+def _largest(mask: np.ndarray) -> list[Component]:
+    return sorted(components(mask), key=lambda area: -area.num_pixels)[:_MAX_AREAS]
+
+
+def _continued(motion: PhotoMotion, hidden: np.ndarray) -> PhotoMotion:
+    """Return the motion as it goes on behind a mask."""
+    return replace(motion, regions=nearest_filled(motion.regions, ~hidden), velocity=nearest_filled(motion.velocity, ~hidden))
+
+
+def _taken_apart(
+    photo: np.ndarray, motion: PhotoMotion, bodies: list[Body], wind: Wind
+) -> tuple[np.ndarray, PhotoMotion, list[Swinging | Waving]]:
     """The photo and its motion as they go on behind the bodies, and those."""
-    bodies = find_bodies(motion.regions)
     if not bodies:
         return photo, motion, []
     layers = Layers(photo, [body.area for body in bodies])
@@ -95,8 +136,7 @@ def _taken_apart(photo: np.ndarray, motion: PhotoMotion, wind: Wind) -> tuple[np
         strength = motion.strength_of(body.kind)
         cut_out = layers.cut_out(index, strength * reach_pixels(body, photo.shape))
         moving.append((Waving if is_cloth(body) else Swinging)(photo, body, cut_out, wind, strength))
-    regions, velocity = (nearest_filled(values, ~layers.is_filled) for values in (motion.regions, motion.velocity))
-    return layers.plate, replace(motion, regions=regions, velocity=velocity), moving
+    return layers.plate, _continued(motion, layers.is_filled), moving
 
 
 def _foliage(

@@ -7,23 +7,22 @@ import math
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import Literal, get_args
+from typing import get_args
 
 import numpy as np
 
 from flow.files import read_flow
 from vidgen.errors import ConfigError, InputError
-from vidgen.imaging.masks import grown, union
 from vidgen.media import paths
 from vidgen.media.masks import read_mask
+from vidgen.single_image.cinemagraph.arrows import Directions, read_arrows
+from vidgen.single_image.cinemagraph.camera_choice import CameraChoice, camera_move, drive_into, needs_camera
 from vidgen.single_image.cinemagraph.contents import PhotoContents
-from vidgen.single_image.cinemagraph.depth import DepthLayers, estimate_layers, layers_of_map, read_disparity
+from vidgen.single_image.cinemagraph.depth import read_disparity
 from vidgen.single_image.cinemagraph.grids import extent
 from vidgen.single_image.cinemagraph.motion import FLUIDS, Arrow, PhotoMotion, check_arrows, check_speed, estimate_motion
-from vidgen.single_image.cinemagraph.parallax import CameraMove, CameraPath
-from vidgen.single_image.cinemagraph.pointing import Pointer, check_pointers, pointed
+from vidgen.single_image.cinemagraph.pointing import ADDED_MOVEMENTS, Pointer, check_pointers, pointed
 from vidgen.single_image.cinemagraph.regions import (
-    EYE_CATCHING,
     SUBSTANCES,
     RegionKind,
     read_regions,
@@ -41,16 +40,8 @@ _LARGEST = (2160, 4096)
 """4K: players refuse a longer side or more pixels."""
 _MIN_EXTENT = 96
 """Pixels; in a smaller photo, outlines are guesses."""
-_VISIBLE_LEVELS, _VISIBLE_FOLIAGE_LEVELS = 6, 40
-"""The `contrast` from which motion shows. Swaying covers a much shorter way than drifting."""
-_OUTLINE_EXTENTS = 0.012
-"""So near to its outline, the contrast in a region is that of what stands beside it."""
-_MIN_VISIBLE_AREA, _MIN_AREA_IN_PORTRAIT = 0.05, 0.3
-"""Shares of the photo. In a portrait, the viewer looks at the face."""
 _MAX_FACTOR = 10
 _PAINT_HINT = "paint what moves, and pass it as `mask`"
-
-CameraChoice = Literal["auto", "push", "pan", "orbit", "none"]
 
 
 class NothingFoundError(InputError):
@@ -62,14 +53,15 @@ class Steering:
     """Corrections to what moves in a photo, and how. Masks are files or arrays as large as the photo.
 
     Attributes:
-        only: which of "sky", "water", "smoke", "fire", "plants", "cloth" and "lightning" move; all by default.
+        only: which of "sky", "water", "smoke", "fire", "plants", "cloth", "boats" and "lightning" move; all by default.
         mask: what moves, instead of what is found. It may be empty if a `camera` is chosen.
         freeze: what stays still, with every method.
-        arrows: (x, y, dx, dy) each: what is at this pixel moves by so many pixels per frame, to the right and down.
+        arrows: (x, y, dx, dy) each: what is at this pixel moves by so many pixels per frame, to the right and down. Sky and
+            water flow that way, and a solid object travels as a whole.
         velocity: for everything that moves, instead of arrows: (dx, dy) in pixels per frame, or a flow file.
         pointers: (where, movement) each, in addition to what is found. Where is a pixel (x, y) or a word, such as "flag"; the
-            movement is "sway", "flow", "flicker", "still", or "auto" for what suits it.
-        camera: "push", "pan", "orbit" or "none". With "auto", it moves if nothing else visibly does, or if there is a depth map.
+            movement is "sway", "flow", "flicker", "rock", "breathe", "steam", "smoke", "still", or "auto" for what suits it.
+        camera: "push", "pan", "orbit", "drive" or "none". With "auto", it moves if little else does, or if there is a depth map.
         depth: a depth map of the photo's shape, instead of the layers that are found.
         strengths: a factor from 0 to 10 on the motion of some of the things that `only` names, such as {"sky": 0.5}.
 
@@ -96,10 +88,14 @@ class Steering:
                 raise ConfigError(f"a strength of {factor:g} for {name!r}: expected {expected}")
         if self.arrows and self.velocity is not None:
             raise ConfigError("arrows and a velocity: give one of them")
-        if self.velocity is not None and any(movement in ("sway", "flicker") for _, movement in self.pointers):
-            raise ConfigError("a velocity moves only what flows, so nothing can sway or flicker", hint="steer with `arrow` instead")
+        if self.velocity is not None and any(movement not in ("auto", "flow", "still") for _, movement in self.pointers):
+            raise ConfigError(
+                "a velocity moves only what flows, so nothing can sway or move otherwise", hint="steer with `arrow` instead"
+            )
         if self.camera not in get_args(CameraChoice):
             raise ConfigError(f"`camera` {self.camera!r}: expected one of {', '.join(get_args(CameraChoice))}")
+        if self.depth is not None and self.camera == "drive":
+            raise ConfigError("`depth`: is not used by `camera` drive, which finds the depth of the street itself")
         if self.depth is not None and self.camera == "none":
             raise ConfigError("`depth`: is only used by a camera that moves, but `camera` is none")
 
@@ -107,7 +103,8 @@ class Steering:
     def needs_flow(self) -> bool:
         """Whether no other method can follow it."""
         moves_camera = self.depth is not None or self.camera not in ("auto", "none")
-        return bool(self.arrows or self.strengths) or self.velocity is not None or moves_camera
+        adds_motion = any(movement in ADDED_MOVEMENTS for _, movement in self.pointers)
+        return bool(self.arrows or self.strengths) or adds_motion or self.velocity is not None or moves_camera
 
     @property
     def chooses_regions(self) -> bool:
@@ -154,6 +151,8 @@ def steered_motion(
     except NothingFoundError as error:
         if is_directed or steering.chooses_regions or (steering.camera == "none" and not may_stand):
             raise
+        if steering.camera == "drive":
+            raise NothingFoundError(str(error), hint="let the camera push in instead") from error
         log.warning("%s; only the %s moves", error, "weather" if may_stand else "camera")
         regions = np.zeros(photo.size, np.uint8)
         is_recognized = False
@@ -162,25 +161,36 @@ def steered_motion(
 
     if steering.velocity is not None:
         motion = _with_velocity(regions, steering.velocity, original.size, scale, speed)
-    elif steering.arrows and not np.isin(regions, FLUIDS).any():
-        raise NothingFoundError(f"{photo.name}: found no sky, water or smoke for an arrow to steer", hint=_PAINT_HINT)
-    elif regions.any():
-        arrows = [Arrow(*(arrow * np.tile(scale, 2))) for arrow in steering.arrows]
-        motion = estimate_motion(photo.pixels, regions, arrows, speed)
     else:
-        motion = PhotoMotion(regions, np.zeros((*photo.size, 2), np.float32), speed)
+        arrows = [Arrow(*arrow) for arrow in steering.arrows]
+        motion = _with_arrows(photo, read_arrows(arrows, scale, speed, regions, contents, frozen), speed)
 
+    motion = replace(motion, frozen=frozen)
     camera = None
-    if _wants_camera(steering, contents, motion.regions, may_stand=may_stand):
-        layers = _layers(contents if is_recognized else None, photo.size, disparity, frozen)
-        camera = CameraMove(_path(steering.camera, photo.pixels, layers), layers)
+    if steering.camera == "drive":
+        camera = drive_into(contents, photo.name)
+    elif _wants_camera(steering, contents, motion, may_stand=may_stand):
+        camera = camera_move(steering.camera, photo.pixels, contents if is_recognized else None, motion, disparity)
         if not contrast(photo.pixels).any():
             log.warning("%s: is of one color, so no motion will show", photo.name)
-    stands = (camera is None and not motion.regions.any()) or (frozen is not None and frozen.all())
+    stands = (camera is None and not motion.regions.any() and not motion.journeys) or (frozen is not None and frozen.all())
     if stands and not may_stand:
         hint = "move the `camera`, or `click` on what should move" if frozen is None else None
         raise NothingFoundError(f"{photo.name}: nothing moves: all of it is rigid or frozen", hint=hint)
-    return replace(_with_strengths(motion, steering.strengths), camera=camera, frozen=frozen)
+    return replace(_with_strengths(motion, steering.strengths), camera=camera)
+
+
+def _with_arrows(photo: InputImage, directions: Directions, speed: float) -> PhotoMotion:
+    """Return the natural motion of the regions, as the arrows change it."""
+    regions, arrows, journeys, reasons = directions
+    if arrows and not np.isin(regions, FLUIDS).any():
+        raise NothingFoundError(f"{reasons[0]}; found no sky, water or smoke for an arrow to steer", hint=_PAINT_HINT)
+    notes = [f"{reason}; it steers the nearest sky, water or smoke instead" for reason in reasons]
+    for note in notes:
+        log.warning("%s", note)
+    if not regions.any():
+        return PhotoMotion(regions, np.zeros((*photo.size, 2), np.float32), speed, journeys=journeys)
+    return replace(estimate_motion(photo.pixels, regions, arrows, speed), journeys=journeys, notes=notes)
 
 
 def _with_strengths(motion: PhotoMotion, strengths: Mapping[str, float]) -> PhotoMotion:
@@ -203,8 +213,8 @@ def steered_regions(
     """
     _checked_pointers(steering, original)  # before any network runs
     if steering.mask is not None:
-        moves_camera = steering.camera not in ("auto", "none")
-        regions = resize_regions(read_regions(steering.mask, original.pixels, allow_empty=moves_camera or may_stand), photo.size)
+        may_be_empty = steering.camera not in ("auto", "none") or may_stand or bool(steering.arrows or steering.pointers)
+        regions = resize_regions(read_regions(steering.mask, original.pixels, allow_empty=may_be_empty), photo.size)
         needs_kinds = steering.only or (not steering.arrows and steering.velocity is None)
         if needs_kinds and np.isin(regions, (RegionKind.STILL, RegionKind.PAINTED)).all():
             try:
@@ -214,7 +224,7 @@ def steered_regions(
     elif isinstance(steering.velocity, Path | str) and not steering.chooses_regions:
         regions = np.full(photo.size, RegionKind.PAINTED, np.uint8)
     else:
-        regions = _found(photo, contents)
+        regions = _found_if_needed(photo, steering, contents)
     if steering.only:
         regions = regions * np.isin(regions, [kind for name in steering.only for kind in SUBSTANCES[name]])
         if not regions.any():
@@ -238,6 +248,18 @@ def apply_pointers(
         raise NothingFoundError(f"{photo.name}: cannot outline what is pointed at ({error})", hint=_offline_hint(error)) from error
 
 
+def _found_if_needed(photo: InputImage, steering: Steering, contents: PhotoContents) -> np.ndarray:
+    """Return what is found. Steam and smoke can rise from a click without any network."""
+    try:
+        return _found(photo, contents)
+    except NothingFoundError as error:
+        movements = {movement for _, movement in steering.pointers}
+        if steering.only or not movements or not movements <= {"steam", "smoke"}:
+            raise
+        log.warning("%s; only the added steam or smoke moves", error)
+        return np.zeros(photo.size, np.uint8)
+
+
 def _offline_hint(error: OfflineError) -> str:
     return f"{_PAINT_HINT}; or {error.hint}" if error.hint else _PAINT_HINT
 
@@ -251,24 +273,14 @@ def _found(photo: InputImage, contents: PhotoContents) -> np.ndarray:
         raise NothingFoundError(f"{photo.name}: cannot look for sky and water ({error})", hint=_offline_hint(error)) from error
 
 
-def shows_motion(photo: np.ndarray, regions: np.ndarray, min_area: float = _MIN_VISIBLE_AREA) -> bool:
-    """Whether a viewer would notice that these regions move. A clear sky or a blurred hedge looks the same wherever it goes."""
-    if np.isin(regions, EYE_CATCHING).any():
-        return True
-    least_levels = np.where(regions == RegionKind.FOLIAGE, _VISIBLE_FOLIAGE_LEVELS, _VISIBLE_LEVELS)
-    is_inside = grown(regions > 0, -_OUTLINE_EXTENTS * extent(regions.shape))
-    return bool((is_inside & (contrast(photo) > least_levels)).mean() > min_area)
-
-
-def _wants_camera(steering: Steering, contents: PhotoContents, regions: np.ndarray, *, may_stand: bool) -> bool:
+def _wants_camera(steering: Steering, contents: PhotoContents, motion: PhotoMotion, *, may_stand: bool) -> bool:
     if steering.camera != "auto" or steering.depth is not None:
         return steering.camera != "none"
     if may_stand:
         return False
     only_stills = not steering.only and steering.mask is None and all(movement == "still" for _, movement in steering.pointers)
-    min_area = _MIN_AREA_IN_PORTRAIT if contents.is_portrait else _MIN_VISIBLE_AREA
     is_directed = bool(steering.arrows) or steering.velocity is not None
-    return only_stills and not is_directed and not shows_motion(contents.photo, regions, min_area)
+    return only_stills and not is_directed and needs_camera(contents, motion)
 
 
 def _sky_and_ground(contents: PhotoContents) -> list[np.ndarray]:
@@ -277,31 +289,6 @@ def _sky_and_ground(contents: PhotoContents) -> list[np.ndarray]:
         return [contents.probability(*names) > 0.5 for names in (["sky"], ["ground", "lake", "sea", "river"])]
     except OfflineError:
         return [np.zeros(contents.size, bool)] * 2
-
-
-def _layers(contents: PhotoContents | None, size: Size, disparity: np.ndarray | None, frozen: np.ndarray | None) -> DepthLayers:
-    """Without DINOv2 nothing is known about people, so the photo stays in one piece, unless the user gives its depth."""
-    subjects: list[np.ndarray] = []
-    protected = np.zeros(size, bool)
-    try:
-        if contents is not None:
-            subjects = [subject for subject in contents.subjects if frozen is None or not (subject & frozen).any()]
-            protected = contents.protected
-            if disparity is None:
-                return estimate_layers(subjects, contents.is_level, protected)
-    except OfflineError as error:
-        log.warning("%s; no subject is cut out", error)
-    return DepthLayers.flat(size) if disparity is None else layers_of_map(disparity, subjects, protected)
-
-
-def _path(choice: CameraChoice, photo: np.ndarray, layers: DepthLayers) -> CameraPath:
-    """An orbit shows depth best, but needs a subject, and something to see behind it."""
-    if choice in ("push", "pan", "orbit"):
-        return choice
-    if not layers.cards:
-        return "push"
-    is_background = ~union((card.mask for card in layers.cards), photo.shape)
-    return "orbit" if shows_motion(photo, is_background * np.uint8(RegionKind.PAINTED)) else "push"
 
 
 def _with_velocity(

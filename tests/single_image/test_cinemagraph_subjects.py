@@ -1,0 +1,278 @@
+"""The subject of a photo moves: it rocks, travels, steams or breathes, and the camera neither tears nor crops it."""
+
+from __future__ import annotations
+
+import numpy as np
+import pytest
+import skimage.data
+
+import vidgen
+from tests.single_image.test_cinemagraph_bodies import detecting, with_red
+from tests.single_image.test_cinemagraph_fluids import PHOTO, SIZE, flows
+from tests.single_image.test_cinemagraph_wind_flames_camera import NOTHING, box, filmed, loop, recognizing
+from vidgen.errors import ConfigError, InputError
+from vidgen.imaging.masks import Component, components, overlap
+from vidgen.labeling.street import TABLE, StreetLabels
+from vidgen.single_image.cinemagraph import head
+from vidgen.single_image.cinemagraph.contents import PhotoContents
+from vidgen.single_image.cinemagraph.corridor import Corridor, Drive
+from vidgen.single_image.cinemagraph.depth import estimate_layers
+from vidgen.single_image.cinemagraph.grids import box_mask
+from vidgen.single_image.cinemagraph.journeys import Journey, Traveler
+from vidgen.single_image.cinemagraph.outlining import Outline, Outliner
+from vidgen.single_image.cinemagraph.plumes import mouth_of
+from vidgen.single_image.cinemagraph.regions import RegionKind, to_colors
+from vidgen.single_image.cinemagraph.steering import Steering
+from vidgen.single_image.clips import loop_gap
+
+BOAT = box((90, 110), (80, 160)) | box((30, 90), (116, 124))
+THING = box((60, 120), (100, 140))
+THING_PATCHES = np.s_[6:12, 10:14]
+ROWS, COLUMNS = np.indices(SIZE)
+STREET = np.where(abs(COLUMNS - 120) < 3 * (ROWS - 70), TABLE.names.index("road"), TABLE.names.index("building")).astype(np.uint8)
+
+
+def outlining_red(monkeypatch):
+    """Stands in for SAM, which outlines all that is red in a box, and only a small part around a point."""
+
+    def at(self, points=(), box=None):
+        corners = np.tile(points[0], 2) + np.array([-5, -5, 5, 5]) if box is None else np.add(box, [-2, -2, 2, 2])
+        return Outline((self._photo[..., 0] == 255) & box_mask(corners, self._photo.shape), 0.95)
+
+    monkeypatch.setattr(Outliner, "is_available", True)
+    monkeypatch.setattr(Outliner, "at", at)
+    monkeypatch.setattr(Outliner, "in_box", lambda self, shares: at(self, box=shares * np.tile(SIZE[::-1], 2)))
+    monkeypatch.setattr(Outliner, "readings", lambda *_: [])
+
+
+def boat_on(monkeypatch, surface):
+    """Return the photo of a red boat with a mast, which the networks see on a class of the head."""
+    recognizing(monkeypatch, sky=np.s_[:7], **{surface: np.s_[8:]}, thing=BOAT.reshape(16, 10, 24, 10).any((1, 3)))
+    outlining_red(monkeypatch)
+    photo = with_red(BOAT)
+    photo[70:80, :, 2] = 0  # the shore
+    return photo
+
+
+def thing_on_ground(monkeypatch, name="thing"):
+    recognizing(monkeypatch, sky=np.s_[:3], ground=np.s_[7:], **{name: THING_PATCHES})
+    outlining_red(monkeypatch)
+    return with_red(THING)
+
+
+def labeling(monkeypatch, classes):
+    monkeypatch.setattr(PhotoContents, "street_labels", StreetLabels(classes, np.zeros(SIZE, np.int32), np.ones(SIZE, np.float32)))
+
+
+def animated(photo, num_frames=12, **steering):
+    animation = vidgen.animate(photo, num_frames=num_frames, steering=Steering(**steering))
+    return np.stack(list(animation.frames)), animation.motion
+
+
+def red_column(frames, row):
+    red = frames[:, row, :, 0].astype(float)
+    return red @ np.arange(SIZE[1]) / red.sum(1)
+
+
+@pytest.mark.parametrize("pointers", [[], [((100, 100), "sway")]])
+def test_a_boat_rocks_about_its_waterline_with_a_straight_mast(monkeypatch, pointers):
+    photo = boat_on(monkeypatch, "lake")
+    frames, motion = animated(photo, pointers=pointers)
+    assert (motion.regions[BOAT] == RegionKind.FLOATING).all()
+    top, middle, foot = (red_column(frames, row) for row in (35, 60, 85))
+    assert np.ptp(top) > 1.5 * np.ptp(foot) > 1
+    assert middle == pytest.approx((top + foot) / 2, abs=0.2)
+    assert (frames[:, 74:76, :60] == photo[74:76, :60]).all()  # the shore
+
+
+def test_the_reflection_of_a_mast_leans_with_it():
+    photo = with_red(BOAT | box((130, 160), (116, 124)))
+    regions = np.where(BOAT, RegionKind.FLOATING, RegionKind.LAKE).astype(np.uint8)
+    frames = loop(photo, regions, factors=tuple(float(kind != RegionKind.LAKE) for kind in RegionKind))
+    assert np.ptp(red_column(frames, 150)) > 1
+    assert red_column(frames, 150) == pytest.approx(red_column(frames, 70), abs=0.2)
+    assert loop_gap(list(frames)) < 1.6
+
+
+def test_a_boat_on_land_does_not_rock(monkeypatch):
+    photo = boat_on(monkeypatch, "ground")
+    assert RegionKind.FLOATING not in PhotoContents(photo).regions
+    with pytest.raises(InputError, match="cannot rock"):
+        animated(photo, pointers=[((100, 100), "rock")])
+
+
+def test_a_boat_whose_hull_is_frozen_keeps_its_mast_still(monkeypatch):
+    _, motion = animated(boat_on(monkeypatch, "lake"), 1, freeze=box((90, 110), (80, 160)))
+    assert RegionKind.FLOATING not in motion.regions
+
+
+@pytest.mark.parametrize(("top", "floats"), [(10, True), (2, False)])
+def test_a_swimming_animal_rocks_and_a_wading_one_stands(monkeypatch, top, floats):
+    recognizing(monkeypatch, lake=np.s_[:], being=np.s_[top:12, 10:13])
+    outlining_red(monkeypatch)
+    assert (RegionKind.FLOATING in PhotoContents(with_red(box((10 * top, 120), (100, 130)))).regions) == floats
+
+
+def test_fifty_boats_all_stay_whole():
+    boats = (ROWS % 32 // 8 == 2) & (COLUMNS % 24 // 12 == 1)
+    frames = loop(with_red(boats), np.where(boats, RegionKind.FLOATING, RegionKind.LAKE).astype(np.uint8), 3)
+    for frame in frames:
+        assert [boat.num_pixels for boat in components(frame[..., 0] > 127)] == pytest.approx([96] * 50, rel=0.15)
+
+
+def test_an_arrow_moves_a_whole_thing_and_leaves_the_sky_its_speed(monkeypatch):
+    photo = thing_on_ground(monkeypatch)
+    frames, motion = animated(photo, 24, arrows=[(110, 70, -4, 0)])
+    assert motion.description == "sky drifts right, an object travels left; the rest is still"
+    assert overlap(frames[15, ..., 0] > 127, np.roll(THING, -60, 1)) > 0.97
+    assert frames[15][THING][:, 1].std() > PHOTO.std() / 2  # the fill has texture
+    assert frames[-1][THING][:, 0].mean() > 180  # it returns
+
+
+@pytest.mark.parametrize("down", [-5, 0.5])
+def test_a_traveler_grows_with_its_distance_below_the_horizon(down):
+    foot, scale = Traveler(PHOTO, PHOTO, Journey(THING, NOTHING, (1, down), horizon=70), 72).pose(0.8)
+    assert 0 < scale == pytest.approx((foot[1] - 70) / 50)
+    assert (foot[1] - 120) / (foot[0] - 120) == pytest.approx(down)
+
+
+def test_a_shadow_travels_with_its_thing(monkeypatch):
+    photo = thing_on_ground(monkeypatch)
+    photo[120:128, 100:140] //= 4
+    blue = animated(photo, arrows=[(110, 70, 10, 0)])[0][6, 124, :, 2]
+    assert blue[170:190].max() < 100 < 240 < blue[110:130].min()
+
+
+def test_an_arrow_that_cannot_move_what_it_is_on_says_so(monkeypatch, caplog):
+    photo = thing_on_ground(monkeypatch)
+    animated(photo, 1, arrows=[(239, 159, 1, 0)])
+    assert "`arrow` 239,159: is on the background" in caplog.text
+    with pytest.raises(InputError, match="has an arrow already"):
+        animated(photo, arrows=[(110, 70, 1, 0), (120, 90, -1, 0)])
+    recognizing(monkeypatch, thing=np.s_[6:12, :4])
+    with pytest.raises(InputError, match="left edge of the photo cuts this object off"):
+        animated(with_red(box((60, 120), (0, 40))), arrows=[(10, 70, 1, 0)])
+
+
+@pytest.mark.parametrize("movement", ["steam", "smoke"])
+def test_a_plume_rises_fades_and_loops_without_any_network(movement):
+    frames, motion = animated(np.zeros_like(PHOTO), 36, pointers=[((120, 140), movement)])
+    assert motion.description == f"{movement} rises; the rest is still"
+    assert frames[:, 143:].max() == frames[:, :50].max() == 0
+    assert frames[:, 120:130].mean() > 2 * frames[:, 65:75].mean()
+    assert flows(list(frames[:6]))[:, 110:130, 115:125, 1].mean() < -0.3
+    assert loop_gap(list(frames)) < 1.5
+
+
+@pytest.mark.parametrize("corner", [(0, 0), (239, 159)])
+def test_steam_from_a_corner_stays_near_it(corner):
+    frames, _ = animated(PHOTO, 2, pointers=[(corner, "steam")])
+    assert (frames[:, :, 60:180] == PHOTO[:, 60:180]).all()
+
+
+def test_steam_rises_from_the_top_of_a_mug_or_from_a_clicked_spout():
+    mug = THING | box((80, 84), (140, 170))
+    assert np.argwhere(mouth_of(mug, np.array([110, 110]))).mean(0) == pytest.approx((65, 120), abs=4)
+    assert np.argwhere(mouth_of(mug, np.array([168, 81]))).mean(0) == pytest.approx((81, 168), abs=1)
+
+
+def test_the_word_steam_finds_a_cup_and_a_saved_mask_gives_the_same_loop(monkeypatch):
+    photo = thing_on_ground(monkeypatch)
+    detecting(monkeypatch, {(100, 60, 140, 120): {"mug": 0.5}})
+    frames, motion = animated(photo, 3, pointers=[("steam", "auto")])
+    assert (motion.regions[60:70, 120] == RegionKind.STEAM_SOURCE).any()
+    assert np.array_equal(animated(photo, 3, mask=to_colors(motion.regions))[0], frames)
+    with pytest.raises(InputError, match="nothing for smoke to rise from"):
+        animated(photo, pointers=[("smoke", "auto")])
+
+
+def test_a_chest_breathes_while_the_face_keeps_its_pixels(monkeypatch):
+    photo = thing_on_ground(monkeypatch, "being")
+    detecting(monkeypatch, {(100, 60, 140, 120): {"person": 0.5}, (110, 60, 130, 78): {"human face": 0.3}})
+    frames, _ = animated(photo, pointers=[((120, 65), "breathe")])
+    assert (frames[:, 60:78, 110:130] == photo[60:78, 110:130]).all()
+    assert 0.5 < np.ptp(frames[:, 98, :, 0].sum(1) / 255) < 3
+    with pytest.raises(InputError, match="not a person or an animal"):
+        animated(thing_on_ground(monkeypatch), pointers=[((120, 65), "breathe")])
+
+
+def test_steam_is_not_silently_left_out_of_a_clip():
+    with pytest.raises(ConfigError, match="only things in a still image"):
+        animated([PHOTO] * 5, pointers=[((5, 5), "steam")])
+
+
+@pytest.mark.parametrize(
+    ("name", "kind"), [("thing", RegionKind.PENDANT), ("still", RegionKind.FOLIAGE), ("being", RegionKind.STILL)]
+)
+def test_a_fruit_or_a_large_leaf_sways_among_near_leaves_but_an_animal_does_not(monkeypatch, name, kind):
+    recognizing(monkeypatch, plant=np.s_[:], **{name: THING_PATCHES})
+    outlining_red(monkeypatch)
+    recognition = head.recognize(PHOTO)
+    near = np.ones_like(recognition.near)
+    near[THING_PATCHES] = 0.3
+    monkeypatch.setattr(head, "recognize", lambda _: recognition._replace(near=near))
+    assert PhotoContents(with_red(THING)).regions[90, 120] == kind
+
+
+def test_a_drive_moves_the_ground_as_a_pinhole_camera_sees_it_and_keeps_poles_straight():
+    corridor = Corridor.of(STREET)
+    assert np.multiply(corridor.vanishing_point, 240) == pytest.approx((120, 70), abs=3)
+    places = np.dstack([COLUMNS, ROWS, ROWS]).astype(np.uint8)
+    seen = Drive(places, corridor, 1).view(places, 0.5).astype(float)
+    horizon = 240 * corridor.vanishing_point[1]
+    before_m, after_m = (1.4 * 240 / (row - horizon) for row in (seen[150, 120, 1], 150))
+    assert before_m - after_m == pytest.approx(2, abs=0.15)
+    assert np.ptp(seen[:90, 220, 0]) == 0
+
+
+@pytest.mark.parametrize("strength", [1, 10])
+def test_a_drive_into_a_bend_neither_folds_nor_looks_beyond_the_photo(strength):
+    ramp = np.dstack([COLUMNS] * 3).astype(np.uint8)
+    seen = Drive(ramp, Corridor.of(np.roll(STREET, 50, 1)), strength).view(ramp, 0.8).astype(int)
+    assert np.diff(seen, axis=1).min() >= 0
+
+
+def test_all_camera_moves_use_the_depth_of_a_street_and_a_room_has_no_drive(monkeypatch):
+    recognizing(monkeypatch, ground=np.s_[8:])
+    labeling(monkeypatch, STREET)
+    assert animated(PHOTO, 1, camera="pan")[1].camera.layers.corridor is not None
+    snowy = vidgen.animate(PHOTO, steering=Steering(camera="drive"), weather="snow")
+    assert snowy.motion.description == "the camera drives down the street"
+    labeling(monkeypatch, np.zeros_like(STREET))
+    with pytest.raises(InputError, match="no street to drive into"):
+        animated(PHOTO, camera="drive")
+
+
+@pytest.mark.parametrize("path", ["push", "pan", "orbit"])
+def test_the_camera_does_not_crop_a_subject_near_the_edge(path):
+    subject = box((30, 156), (5, 100))
+    for frame in filmed(with_red(subject), path, estimate_layers([subject], NOTHING, subject)):
+        height, width = Component.of(frame[..., 0] > 127).mask.shape
+        assert height / width == pytest.approx(126 / 95, abs=0.015)
+
+
+def test_a_drawing_stays_flat(monkeypatch):
+    drawing = thing_on_ground(monkeypatch) * np.uint8([1, 0, 1])
+    layers = animated(drawing, 1, camera="orbit")[1].camera.layers
+    assert (len(layers.cards), layers.background.max()) == (0, 0)
+
+
+def test_a_subject_whose_outline_is_disputed_is_not_cut_out(monkeypatch):
+    photo = thing_on_ground(monkeypatch)
+    assert len(animated(photo, 1, camera="push")[1].camera.layers.cards) == 1
+    monkeypatch.setattr(PhotoContents, "subjects", [THING | box((40, 60), (130, 140))])
+    layers = animated(photo, 1, camera="push")[1].camera.layers
+    assert not layers.cards
+    assert np.ptp(layers.background[THING]) == 0 < layers.background.max() < 0.5
+
+
+@pytest.mark.parametrize(("side", "moves"), [(8, True), (40, False)])
+def test_a_tiny_flag_does_not_keep_the_camera_still(monkeypatch, side, moves):
+    monkeypatch.setattr(PhotoContents, "regions", box((20, 20 + side), (20, 20 + side)) * np.uint8(RegionKind.CLOTH))
+    assert (animated(PHOTO, 1)[1].camera is not None) == moves
+
+
+@pytest.mark.long
+def test_a_real_cup_steams_from_its_opening(real_weights):
+    regions = vidgen.animate(skimage.data.coffee(), steering=Steering(pointers=[("steam", "auto")])).motion.regions
+    assert np.argwhere(regions == RegionKind.STEAM_SOURCE).mean(0) == pytest.approx((110, 290), abs=40)

@@ -1,0 +1,142 @@
+"""Find solid things as wholes: the one that a user points at, and those that float.
+
+SAM answers a point with a part, such as a door or a sail. So it is given the box of the whole thing, which comes from OWL-ViT
+if that is on this machine, and otherwise from the head.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from functools import cached_property
+
+import numpy as np
+
+from vidgen.imaging.areas import connected_to
+from vidgen.imaging.masks import Component, closed, components, grown, share_by_component
+from vidgen.single_image.cinemagraph.bodies import waterline
+from vidgen.single_image.cinemagraph.grids import box_mask, extent
+from vidgen.single_image.cinemagraph.head import LIKELY, PATCH_EXTENTS, SUSPECTED
+from vidgen.single_image.cinemagraph.naming import Finder
+from vidgen.single_image.cinemagraph.outlining import Outliner
+from vidgen.single_image.cinemagraph.regions import OPEN_WATER, RegionKind
+from vidgen.weights import hub
+
+BEINGS = ("person", "animal", "bird", "dog", "cat", "horse")
+VESSELS = ("cup", "mug", "drinking glass", "bowl", "cooking pot", "frying pan", "teapot", "plate of food")
+CHIMNEYS = ("chimney", "smokestack")
+_FLOATING = ("boat", "sailboat", "ship", "buoy", "duck", "swan")
+_VEHICLES = ("car", "truck", "bus", "train", "tram", "airplane", "bicycle", "motorcycle", "balloon")
+WHOLES = (*BEINGS, *VESSELS, *_FLOATING, *_VEHICLES)
+
+_MIN_PROBABILITY = 0.15
+"""Where the head gives things and beings less than this, it sees scenery."""
+_MIN_FLOATING_AREA = 0.0015
+_MOORED_AREA = 0.02
+"""These are shares of the photo. From the second on, a boat rocks even if it lies right at a quay."""
+_MAX_FLOATING = 24
+_MIN_WET_SHARE = 0.6
+"""At least this share of the strip below a floating thing is water."""
+_MIN_BELLY = 0.5
+"""The lowest quarter of a swimming animal is at least so wide, relative to its height. One that wades has legs there."""
+
+
+class Solids:
+    """The solid things of one photo. All masks are bool [H,W].
+
+    Args:
+        probability: gives the map of some classes of the head.
+        fluids: the `RegionKind` of sky, water and smoke, uint8 [H,W].
+    """
+
+    def __init__(self, probability: Callable[..., np.ndarray], fluids: np.ndarray, outliner: Outliner, finder: Finder) -> None:
+        self._probability = probability
+        self._outliner = outliner
+        self._finder = finder
+        self._size = fluids.shape
+        self._is_solid = fluids == RegionKind.STILL
+        self._is_water = np.isin(fluids, OPEN_WATER)
+        self._patch_pixels = PATCH_EXTENTS * extent(self._size)
+        self._thing = probability("thing", "being")
+        self._is_scenery = probability("still", "ground") > np.maximum(self._thing, LIKELY)
+
+    def may_be_at(self, point: Sequence[float]) -> bool:
+        """Tell whether a pixel (x, y) may show a thing or a being, and not scenery."""
+        return bool(self._thing[int(point[1]), int(point[0])] > _MIN_PROBABILITY)
+
+    def box_at(self, point: Sequence[float]) -> np.ndarray | None:
+        """Return the box in pixels of the whole thing at a pixel (x, y), or None if that shows scenery."""
+        if not self.may_be_at(point):
+            return None
+        if hub.is_downloaded(hub.OWL_VIT) and (box := self._finder.box_at(point, WHOLES)) is not None:
+            return box
+        near = grown(box_mask(np.array([*point, *np.add(point, 1)]), self._size), self._patch_pixels)
+        rough = connected_to(near, self._thing > LIKELY)
+        return Component.of(rough).box if rough.any() else None
+
+    def with_riders(self, mask: np.ndarray) -> np.ndarray:
+        """Add the rider to a bicycle, a motorcycle or a horse, or the mount to its rider."""
+        if not hub.is_downloaded(hub.OWL_VIT):
+            return mask
+        for mount in self._finder.boxes_of(("bicycle", "motorcycle", "horse")):
+            for person in self._finder.boxes_of(("person",)):
+                sits = mount[0] < person[::2].mean() < mount[2] and person[1] < mount[1] < mount[1::2].mean() < person[3]
+                if sits and (box_mask(mount, self._size) | box_mask(person, self._size))[mask].mean() > 1 - SUSPECTED:
+                    return mask | self._outliner.closely_in(mount) | self._outliner.closely_in(person)
+        return mask
+
+    @cached_property
+    def floating(self) -> list[np.ndarray]:
+        """Boats, buoys and swimming animals. Each mask is generous, so that no part is left behind."""
+        found = []
+        if self._is_water.any():
+            for rough, box in sorted(self._on_water(), key=lambda one: -np.count_nonzero(one[0]))[:_MAX_FLOATING]:
+                outline = self._outliner.whole_in(box) if self._outliner.is_available else rough
+                outline = outline & ~self._is_scenery
+                if outline.any() and not self._wades(outline):
+                    found.append(self.with_masts(outline | (grown(rough, -self._patch_pixels / 3) & self._is_solid)))
+        return found
+
+    def _on_water(self) -> Iterator[tuple[np.ndarray, np.ndarray]]:
+        """Yield the rough mask and the box of each thing that has water below it. Boats that overlap rock as one."""
+        with_sails = self._thing + self._probability("cloth") > LIKELY
+        for part in components(with_sails, round(_MIN_FLOATING_AREA * self._thing.size)):
+            rough = part.in_frame(self._size)
+            spans_photo = part.mask.shape[1] == self._size[1]  # a quay, or a row of boats
+            is_flag = self._thing[rough].mean() < self._probability("cloth")[rough].mean()
+            if not spans_photo and not is_flag and self._is_afloat(rough):
+                yield rough, part.box
+
+    def _is_afloat(self, rough: np.ndarray) -> bool:
+        """Tell whether a thing has water below it. A small one needs water beside it too, or it may stand on the far bank."""
+        left, top, right, bottom = Component.of(rough).box
+        reach = 2 * self._patch_pixels
+        beside = box_mask(np.array([left - reach, top, right + reach, bottom - self._patch_pixels / 2]), self._size)
+        is_off_shore = rough.mean() > _MOORED_AREA or self._is_water[beside].sum() > self._patch_pixels**2 / 2
+        return bool(is_off_shore and self._wet_share(rough) > _MIN_WET_SHARE)
+
+    def may_float(self, mask: np.ndarray) -> bool:
+        """Tell whether what a user points at is a thing on water. This asks for less evidence than `floating` does."""
+        return bool(self._thing[mask].mean() > _MIN_PROBABILITY and self._wet_share(mask) > SUSPECTED)
+
+    def _wet_share(self, mask: np.ndarray) -> float:
+        """Return the share of a thing's width that has water just below it."""
+        area = Component.of(mask)
+        rows = waterline(area) + np.arange(round(self._patch_pixels) + 1)[:, None]
+        return float(self._is_water[rows.clip(max=len(mask) - 1), np.arange(*area.box[::2])].any(0).mean())
+
+    def _wades(self, mask: np.ndarray) -> bool:
+        widths = Component.of(mask).mask.sum(1)
+        is_being = self._probability("being")[mask].mean() > self._probability("thing")[mask].mean()
+        return bool(is_being and widths[-len(widths) // 4 :].mean() < _MIN_BELLY * len(widths))
+
+    def with_masts(self, mask: np.ndarray) -> np.ndarray:
+        """Return a thing in one piece, with what sticks out of it and has sky or water on both sides."""
+        left, _, right, bottom = Component.of(mask).box
+        window = np.s_[:bottom, max(0, left - round(self._patch_pixels)) : right + round(self._patch_pixels)]
+        is_solid = self._is_solid[window] | mask[window]
+        is_shore = np.logical_and.accumulate(is_solid, 1) | np.logical_and.accumulate(is_solid[:, ::-1], 1)[:, ::-1]
+        parts = np.zeros_like(mask)
+        parts[window] = is_solid & ~is_shore
+        whole = mask | (share_by_component(parts & ~mask & ~self._is_scenery, self._thing) > _MIN_PROBABILITY)
+        pieces = components(whole | closed(whole, self._patch_pixels / 3))
+        return max(pieces, key=lambda piece: np.count_nonzero(mask[piece.window] & piece.mask)).in_frame(self._size)

@@ -5,6 +5,7 @@ import pytest
 
 from tests.chromium import until
 from tests.single_image.test_cinemagraph_bodies import with_red
+from tests.single_image.test_cinemagraph_subjects import STREET, boat_on, labeling
 from tests.single_image.test_cinemagraph_wind_flames_camera import box
 from tests.studio import test_jobs_in_browser
 from tests.studio.test_page_in_browser import draw, shown
@@ -69,3 +70,32 @@ def test_painted_sway_its_strength_and_snow_are_saved(user, lantern):
 def test_a_complaint_names_no_parameter(user, lantern):
     draw(user.page, (0.8, 0.2), (0.95, 0.2))
     assert user.complaint().endswith("for an arrow to steer (click on what should move, or brush over it)")
+
+
+@pytest.fixture
+def boat(user, tmp_path, monkeypatch):
+    """Opens the photo of a red boat on a lake."""
+    images.write_png(tmp_path / "photo.png", boat_on(monkeypatch, "lake"))
+    user.drop(tmp_path / "photo.png")
+    user.sees("found.textContent.includes('floating things rock')", "animate")
+
+
+def test_a_dragged_boat_travels_with_its_mast_and_the_lake_does_not_flow(user, boat):
+    draw(user.page, (0.5, 0.62), (0.53, 0.62))
+    user.page.wait("import('/page/workspace.js').then(({ view }) => !!view.original)")
+    assert not (user.projects / "photo" / "arrows.json").exists()  # a short drag only rocks it
+    draw(user.page, (0.5, 0.62), (0.9, 0.62))
+    user.sees("found.textContent.includes('water ripples, an object travels right')", "animate")
+    user.click("#gifs button")
+    is_red = user.downloaded("photo-240.gif")[40, ..., 0] > 127
+    assert [is_red[row].argmax() for row in (50, 100)] == pytest.approx([116 + 40, 80 + 40], abs=3)
+
+
+def test_steam_is_added_by_a_click_and_a_lake_is_no_street(user, boat, monkeypatch):
+    labeling(monkeypatch, np.zeros_like(STREET))
+    user.click("#movement [value=steam]")
+    user.click("#canvas", 0.15)
+    user.sees("found.textContent.includes('steam rises')", "animate")
+    user.looks("photo-steam")
+    user.click("#path [value=drive]")
+    assert "found no street to drive into" in user.complaint()

@@ -82,7 +82,7 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
                 "window": plan.window(framing),
                 "things": pulling.describe(),
                 "gifs": loop_gifs.offers(pair, max(photo.size), max(plan.photo.original.size), plan.loop.num_frames),
-                "note": plan.note(),
+                "note": plan.note() or " ".join(f"{note.replace('`', '')}." for note in motion.notes) or None,
             }
 
     @app.get("/api/projects/{name}/loop/things/{index}")
@@ -271,7 +271,7 @@ class _Plan:
             sways = (painted == BRUSHES.index("sways")) & ~np.isin(regions, BODIES)
             regions = within(regions, (np.where(painted == UNKNOWN, regions, painted) > 0) & ~sways)
             regions[sways] = RegionKind.FOLIAGE
-        if not regions.any() and self.loop.camera in ("auto", "none") and not self.loop.weather:
+        if not regions.any() and self.loop.camera in ("auto", "none") and not (self.loop.weather or self._arrows()):
             raise NothingFoundError("nothing moves; switch something on, brush over what should move, or move the camera")
         return to_colors(resize_regions(regions, original.size))
 

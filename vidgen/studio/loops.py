@@ -6,12 +6,12 @@ from typing import Annotated, Literal
 
 from pydantic import Field
 
-from vidgen.single_image.cinemagraph.regions import SUBSTANCES, RegionKind
+from vidgen.single_image.cinemagraph.camera_choice import CameraChoice
+from vidgen.single_image.cinemagraph.regions import SOURCES, SUBSTANCES, RegionKind
 from vidgen.single_image.cinemagraph.rendering import NUM_FRAMES
-from vidgen.single_image.cinemagraph.steering import CameraChoice
 from vidgen.studio.edits import Document
 
-Group = Literal["sky", "water", "wind", "flames", "smoke", "light"]
+Group = Literal["sky", "water", "wind", "flames", "smoke", "light", "boats", "breath"]
 _SUBSTANCES: dict[Group, list[str]] = {
     "sky": ["sky"],
     "water": ["water"],
@@ -19,11 +19,13 @@ _SUBSTANCES: dict[Group, list[str]] = {
     "flames": ["fire"],
     "smoke": ["smoke"],
     "light": ["lightning"],
+    "boats": ["boats"],
+    "breath": ["breath"],
 }
 GROUPS = {group: [kind for name in names for kind in SUBSTANCES[name]] for group, names in _SUBSTANCES.items()}
-GROUPS["smoke"] = [RegionKind.SMOKE]
+GROUPS["smoke"] = [RegionKind.SMOKE, *SOURCES]
 """What one switch of the page stills."""
-Movement = Literal["sway", "flow", "flicker", "still"]
+Movement = Literal["sway", "flow", "flicker", "rock", "breathe", "steam", "smoke", "still"]
 BRUSHES = ("still", "moves", "sways")
 """What the ids of a photo's strokes mean."""
 _MAX_POINTERS = 50

@@ -11,6 +11,7 @@ import numpy as np
 from vidgen.errors import InputError
 from vidgen.media import images
 from vidgen.pages.templates import data_uri
+from vidgen.single_image.cinemagraph.regions import RegionKind
 from vidgen.single_image.cinemagraph.rendering import FRAME_RATE, LoopRenderer
 
 _MAX_PULL = 3.5
@@ -35,7 +36,8 @@ class Pulling:
             outline = (contour[:, 0] + area.box[:2] + 0.5) / self._sides
             way = _MAX_PULL * np.array([one.way.real, one.way.imag]) / self._sides
             period_s = one.body.period_frames / FRAME_RATE
-            described.append({"outline": outline.round(4).tolist(), "way": way.tolist(), "period_s": period_s})
+            floats = one.body.kind == RegionKind.FLOATING
+            described.append({"outline": outline.round(4).tolist(), "way": way.tolist(), "period_s": period_s, "floats": floats})
         return described
 
     def poses(self, index: int, time: float) -> list[str]:

@@ -14,8 +14,9 @@ import { offerWipe, setWipe } from "./wipe.js";
 import { chooseTool, isWorking, readMap, route, saver, state, view } from "./workspace.js";
 
 const BRUSHES = [{ name: "Stays still", color: [229, 72, 77] }, { name: "Moves", color: [47, 191, 113] }, { name: "Sways", color: [240, 180, 41] }];
-const GROUPS = { sky: "Sky", water: "Water", wind: "Wind", flames: "Flames", smoke: "Smoke and steam", light: "Light" };
+const GROUPS = { sky: "Sky", water: "Water", wind: "Wind", flames: "Flames", smoke: "Smoke and steam", light: "Light", boats: "Floating things", breath: "Breathing" };
 const HEAD = 12; // of an arrow, in pixels of the screen
+const MOORING = 0.1; // of the photo's width; a floating thing that is dragged farther gets an arrow
 let draft = null; // the latest answer of the server
 let photo = null;
 let movement = "sway";
@@ -141,6 +142,11 @@ const gesture = {
   },
   drag(place) {
     this.pull?.drag(place);
+    const { thing, start } = this.pull ?? {};
+    if (thing?.floats && Math.hypot(place.x - start.x, place.y - start.y) > MOORING * view.grid.width) {
+      this.pull.release();
+      Object.assign(this, { pull: null, ends: [start, place] });
+    }
     if (this.ends) this.ends[1] = place;
   },
   up() {
@@ -171,7 +177,7 @@ export const animate = {
     markChoice($("movement"), movement);
     setWipe(30);
     showStill();
-    if (!state.project.loop.like) say("Drag a thing to swing it, or sky and water to steer them. The preview is a draft: the saved video is sharper and smoother.");
+    if (!state.project.loop.like) say("Drag a flower to swing it, a boat or a car to move it, or sky and water to steer them. The preview is a draft: the saved video is sharper and smoother.");
   },
   show() {
     photo = view.photo;

@@ -27,6 +27,8 @@ _SIDEWAYS_SHARE = 0.2
 """A smaller component of an arrow is the unsteadiness of a hand."""
 _SHADOW_HEIGHTS, _SHADOW_LIGHT = 0.4, 0.75
 """A shadow lies within this distance of the foot of its thing, and has at most this share of the ground's light."""
+_CONTACT_HEIGHTS = 0.05
+"""Of a doubtful shadow, only what is this near to the thing goes along."""
 _MIN_HORIZON_HEIGHTS = 0.5
 """The horizon is taken to be at least so far above the foot of a thing, which limits how fast that grows."""
 _PART_LEVELS = 30
@@ -146,14 +148,20 @@ def _journey(mask: np.ndarray, velocity: np.ndarray, contents: PhotoContents) ->
         return Journey(mask, np.zeros_like(mask), tuple(velocity))
     far_row = np.percentile(np.nonzero(connected_to(below, is_level))[0], 1) - PATCH_EXTENTS * extent(mask.shape)
     horizon = min(far_row, bottom - _MIN_HORIZON_HEIGHTS * (bottom - top))
-    if contents.solids.may_float(mask):
-        is_dry = contents.probability("ground", "plant") > LIKELY
-        return Journey(mask, _reflection(mask) & ~mask & ~is_dry, tuple(velocity), horizon, floats=True)
+    is_glossy = contents.probability("lake", "sea", "river") > SUSPECTED  # a polished floor mirrors too
+    if contents.solids.may_float(mask) or is_glossy[below].mean() > SUSPECTED:
+        is_dry = (contents.probability("ground", "plant") > LIKELY) | (contents.probability("lettering") > SUSPECTED)
+        is_thing = (contents.probability("thing", "being") > LIKELY) | (contents.probability("lettering") > SUSPECTED)
+        patch_pixels = PATCH_EXTENTS * extent(mask.shape)
+        neighbors = grown(is_thing & ~grown(mask, 2 * patch_pixels), patch_pixels)
+        return Journey(mask, _reflection(mask) & ~mask & ~is_dry, tuple(velocity), horizon, floats=True, neighbors=neighbors)
     light = blurred(contents.photo.mean(2), 1)
     beside = box_mask(np.array([left - reach, bottom - reach, right + reach, bottom + reach]), mask.shape)
     is_dark = light < _SHADOW_LIGHT * np.median(light[below & is_level])
     may_be_shadow = is_dark & beside & (is_level | convex_hull(mask) | (below & mask.any(0)))
     shadow = connected_to(grown(mask, 2), may_be_shadow) & ~mask
+    if (contents.probability("still")[shadow] > LIKELY).any():  # it has run into a wall or a post
+        shadow &= grown(convex_hull(mask), _CONTACT_HEIGHTS * (bottom - top))
     return Journey(mask, shadow, tuple(velocity), horizon)
 
 

@@ -17,7 +17,7 @@ from vidgen.single_image.cinemagraph.oscillation import dissolve_at
 
 _RIM_EXTENTS = 0.008
 """So far outside an outline, colors may still belong to the thing."""
-_MIN_STRIP_SHARE = 0.1
+_MIN_STRIP_SHARE = 0.02
 """A strip that is narrower than this share of a hole would repeat too often in it."""
 _GRAIN_EXTENTS = 0.0015
 """Finer detail belongs to the ground, and not to a shadow on it."""
@@ -32,6 +32,7 @@ class Journey:
         velocity: the pixels (x, y) per frame with which its foot starts.
         horizon: the row at which things on its ground vanish, or None if it flies.
         floats: whether it is on water.
+        neighbors: other things and lettering, which must not be copied into the water that it uncovers; bool [H,W].
     """
 
     mask: np.ndarray
@@ -39,6 +40,7 @@ class Journey:
     velocity: tuple[float, float]
     horizon: float | None = None
     floats: bool = False
+    neighbors: np.ndarray | None = None
 
     @property
     def hole(self) -> np.ndarray:
@@ -50,8 +52,13 @@ def plate_without(photo: np.ndarray, journeys: Sequence[Journey]) -> np.ndarray:
     """Return the photo without the things that travel."""
     holes = union((journey.hole for journey in journeys), photo.shape)
     for journey in journeys:
-        filled = inpainted(photo, journey.hole, ~holes, textured=not journey.floats)
-        photo = _filled_along_rows(filled, journey.hole) if journey.floats else filled
+        hole = journey.hole
+        if journey.floats:
+            hidden = holes if journey.neighbors is None else holes | journey.neighbors
+            empty = inpainted(photo, hidden, ~hidden, textured=False)
+            photo = np.where(hole[..., None], _filled_along_rows(empty, hole), photo)
+        else:
+            photo = inpainted(photo, hole, ~holes)
     return photo
 
 

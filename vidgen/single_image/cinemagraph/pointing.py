@@ -155,7 +155,9 @@ def _add_vapor(regions: np.ndarray, pointer: Pointer, point: np.ndarray | None, 
     else:
         boxes = contents.finder.best_of(names if word in _VAPORS else [word])
         vessels = [vessel for vessel in map(contents.outliner.whole_in, boxes) if vessel.any()]
-        if not vessels:
+        if not vessels and pointer.movement == "auto" and contents.finder.best_of([word]):
+            _add_motion(regions, pointer, None, contents)  # the detector sees smoke that the head has missed
+        elif not vessels:
             vapor = word if pointer.movement == "auto" else pointer.movement
             raise InputError(f"{pointer}: found nothing for {vapor} to rise from", hint=f"`click` on its source, as {vapor}:X,Y")
         for vessel in vessels:

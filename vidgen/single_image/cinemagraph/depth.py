@@ -39,7 +39,7 @@ _CUT_OFF_HEIGHTS = 0.02
 """A subject that ends this near to the bottom of the photo goes on below it."""
 _EDGE_EXTENTS = 0.008
 """Near things in a depth map are widened by this, so that it is the background that stretches at their edges."""
-_UNCUT_DISPARITY, _PLATEAU_EXTENTS, _SLOPE_EXTENTS = 0.3, 0.03, 0.3
+_UNCUT_DISPARITY, _PLATEAU_EXTENTS, _SLOPE_EXTENTS = 0.3, 0.03, 0.6
 """The height of the plateau under an uncut subject, its margin and its slope keep lines nearly straight."""
 _ASPECT_TOLERANCE = 0.02
 _DEPTH_PERCENTILES = (1, 99)

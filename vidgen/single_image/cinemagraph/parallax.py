@@ -46,6 +46,8 @@ _NUM_POSES = 24
 """That are tried to find the margin."""
 _CLEAR_PIXELS = 3
 """Around a card, so that its edge can be interpolated."""
+_SAFETY_SHARE = 0.02
+"""This share of the sides is kept around a subject, whose outline may lack its toes."""
 _MIN_ROOM_SHARE = 0.01
 """The frame may always lose this share on each side, so that the camera can move at all."""
 _CUT_OFF_SHARE = 0.4
@@ -104,7 +106,7 @@ def _room_around(subject: np.ndarray) -> np.ndarray:
     room = np.array([box[:2], sides - box[2:]])
     contact = np.array([[subject[:, edge].sum(), subject[edge].sum()] for edge in (0, -1)])
     is_cut_off = contact > _CUT_OFF_SHARE * (box[2:] - box[:2])[::-1]
-    return np.where(is_cut_off, _SPARE_SHARES * sides, np.maximum(room, _MIN_ROOM_SHARE * sides))
+    return np.where(is_cut_off, _SPARE_SHARES * sides, np.maximum(room - _SAFETY_SHARE * sides, _MIN_ROOM_SHARE * sides))
 
 
 def _fixed_point(subject: np.ndarray) -> np.ndarray:

@@ -1,7 +1,7 @@
 """Floating things roll about their waterline and ride up and down, and their reflections follow.
 
 No outline holds every rope of a boat, so it is not cut out. The frame is warped instead: rigidly on the boat, and less and less
-around it. Sky and water take up that stretch over a long way, where nobody sees it. The shore does so within a few pixels.
+around it. Sky and water take up that stretch over a long way, where nobody sees it. The shore does so close to the boat.
 
 Source: Chuang et al., "Animating Pictures with Stochastic Motion Textures", SIGGRAPH 2005.
 """
@@ -28,12 +28,24 @@ _SHORT_WAVES, _SWELL = {72.0: 0.5, 36.0: 0.9}, {72.0: 1.0, 36.0: 0.25}
 """These are amplitudes by their periods in frames."""
 _YIELD_LENGTHS = 0.4
 """Sky and water go along with a thing up to this distance from it."""
-_SHORE_WAYS = 2.5
-"""The shore stands still from this multiple of the local motion on. With less, it would fold over."""
+_SHORE_WAYS = 6
+"""The shore stands still from this multiple of the local motion on. With less, its roofs would be kinked."""
+_CALM_BY_SHORE = ((0.1, 0.35), (1.0, 0.5))
+"""The more of the surroundings of a thing are shore, the less it rocks, since the shore would show the warp."""
 _ROPE_EXTENTS = 0.01
 """A still line of up to this half width is rigging, and not the shore."""
 _MAX_STRENGTH = 3
 _PULL_SHARE = 0.5
+
+
+def _openness(body: Body, regions: np.ndarray) -> float:
+    """Return the factor on the motion of a body, which is 1 if only sky and water are around it."""
+    reach_pixels = 2 * _ROPE_EXTENTS * extent(regions.shape) + 1
+    window = window_around(body.area.box, reach_pixels, regions.shape)
+    own = body.area.in_frame(regions.shape)[window]
+    around = regions[window][grown(own, reach_pixels) & ~own]
+    num_shore = np.isin(around, (RegionKind.STILL, RegionKind.FOLIAGE)).sum()
+    return float(np.interp(num_shore / max(1, around.size), *_CALM_BY_SHORE))
 
 
 class Rocking:
@@ -42,7 +54,7 @@ class Rocking:
     def __init__(self, body: Body, regions: np.ndarray, wind: Wind, strength: float) -> None:
         self.body = body
         self.pull = 0.0
-        radians = min(strength, _MAX_STRENGTH) * body.radians
+        radians = min(strength, _MAX_STRENGTH) * body.radians * _openness(body, regions)
         heave_pixels = _HEAVE * radians * body.length
         self.way = complex(radians * body.length)
         waves = _SHORT_WAVES if body.length < _SMALL_EXTENTS * extent(regions.shape) else _SWELL

@@ -9,13 +9,13 @@ from typing import Literal
 import numpy as np
 
 from vidgen.errors import InputError
-from vidgen.imaging.areas import flat_share
+from vidgen.imaging.areas import connected_to, flat_share
 from vidgen.imaging.masks import components, grown, union
 from vidgen.single_image.cinemagraph.contents import PhotoContents
 from vidgen.single_image.cinemagraph.corridor import Corridor, street_likelihood
 from vidgen.single_image.cinemagraph.depth import DepthLayers, estimate_layers, layers_of_map, layers_of_street, uncut_layers
 from vidgen.single_image.cinemagraph.grids import extent, grid_size
-from vidgen.single_image.cinemagraph.head import LIKELY
+from vidgen.single_image.cinemagraph.head import LIKELY, SUSPECTED
 from vidgen.single_image.cinemagraph.motion import PhotoMotion
 from vidgen.single_image.cinemagraph.parallax import CameraMove, CameraPath
 from vidgen.single_image.cinemagraph.regions import BODIES, EYE_CATCHING, RegionKind, resize_regions
@@ -122,6 +122,8 @@ def _layers(contents: PhotoContents, motion: PhotoMotion, disparity: np.ndarray 
         layers = estimate_layers(cards, contents.is_level, rigid)
     else:
         layers = uncut_layers(main | rigid)
+    if main is not None:  # an outline often lacks the feet or the tail
+        main = main | connected_to(main, contents.probability("being") > SUSPECTED)
     return replace(layers, subject=main)
 
 

@@ -46,13 +46,15 @@ _NUM_POSES = 24
 """That are tried to find the margin."""
 _CLEAR_PIXELS = 3
 """Around a card, so that its edge can be interpolated."""
+_INSET_SHARE = 0.2
+"""The camera aims at least this far inside the box of a card, which then grows over the place that it was cut from."""
 _SAFETY_SHARE = 0.02
 """This share of the sides is kept around a subject, whose outline may lack its toes."""
 _MIN_ROOM_SHARE = 0.01
 """The frame may always lose this share on each side, so that the camera can move at all."""
 _CUT_OFF_SHARE = 0.4
 """A subject goes on beyond an edge that it touches along this share of its side."""
-_SPARE_SHARES = np.array([[0.15, 0.03], [0.15, 0.3]])
+_SPARE_SHARES = np.array([[0.04, 0.03], [0.04, 0.3]])
 """The frame may then lose these shares of its sides. It may lose least at the top, where heads are."""
 _REDUCTION, _NUM_REDUCTIONS = 0.85, 20
 """A move that would crop the subject is weakened in these steps."""
@@ -136,6 +138,9 @@ class Parallax:
             self._center = _fixed_point(subject)
             if main is None:
                 self._pivot = 1.0  # with little parallax, an orbit would not show if it kept the subject in its place
+            else:
+                first, last = Component.of(main.mask).box.reshape(2, 2)
+                self._center = self._center.clip(first + _INSET_SHARE * (last - first), last - _INSET_SHARE * (last - first))
         self._places = coordinates(size)
         self._cells_per_pixel = np.divide(layers.background.shape, size)[::-1]
         self._cells = (coordinates(layers.background.shape) + 0.5) / self._cells_per_pixel - 0.5

@@ -240,7 +240,8 @@ class Group:
 
     def files(self, options: argparse.Namespace) -> list[Path]:
         """Those that were asked for and are in one of the folders."""
-        found = {path.stem: path for folder in options.folders[::-1] for path in folder.rglob("*" + self.suffix)}
+        paths = (path for folder in options.folders[::-1] for path in folder.rglob("*" + self.suffix))
+        found = {path.stem: path for path in paths if path.parent.name != "subjects"}  # some have the same names
         return [found[name] for name in self.names if name in found and name in (options.photo or self.names)]
 
 

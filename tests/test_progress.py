@@ -16,9 +16,7 @@ from tests import tiny
 from tests.conftest import REPOSITORY
 from vidgen import progress
 from vidgen.cli import progress as displays
-from vidgen.cli.screen import Log
 from vidgen.commands.data import check
-from vidgen.media import label_recognition
 
 
 def test_a_loop_without_a_screen_gives_its_items_and_says_nothing(capsys: pytest.CaptureFixture[str]) -> None:
@@ -82,10 +80,3 @@ def test_a_terminal_shows_a_bar_unless_it_is_to_be_quiet(tmp_path: Path, quiet: 
     os.close(screen)
     assert (b"reading clip0" in shown) != quiet
     assert b"faults: none" in done.stdout
-
-
-def test_the_mapping_of_classes_is_shown_once_but_other_notes_are_repeated(capsys):
-    handler = Log()
-    for name, text in [(label_recognition.log.name, "read as camvid"), ("vidgen.training", "saved")] * 2:
-        handler.emit(logging.makeLogRecord({"name": name, "levelno": logging.INFO, "msg": text}))
-    assert capsys.readouterr().err.splitlines() == ["read as camvid", "saved", "saved"]

@@ -64,6 +64,7 @@ def test_ids_that_the_model_also_has_are_not_misread_and_one_line_says_so(caplog
     (line,) = caplog.messages
     assert "read as carla_13" in line
     assert "vehicle -> car" in line
+    assert all(record.once for record in caplog.records)
 
 
 def test_odd_maps_keep_the_table_of_the_model_and_a_stray_id_is_an_error():

@@ -4,15 +4,12 @@ from __future__ import annotations
 
 from dataclasses import dataclass, fields
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from vidgen.errors import ConfigError
 from vidgen.inference.session import WorkSize
 from vidgen.inference.styles import StyleAssignment
 from vidgen.media.labels import LabelTable
-
-if TYPE_CHECKING:
-    pass
 
 
 @dataclass(frozen=True)

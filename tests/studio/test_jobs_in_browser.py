@@ -108,6 +108,7 @@ def user(chromium: Browser, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> 
     monkeypatch.setattr("tests.chromium.TIMEOUT_SECONDS", 300)
     found = User(chromium, tmp_path)
     chromium.complaints.clear()
+    chromium.dialogs.clear()
     with serving(found.projects, tasks=[GenerateDrive]) as address:
         chromium.open(address, width=WIDE[0], height=WIDE[1])
         chromium.call("Page.setDownloadBehavior", behavior="allow", downloadPath=str(found.downloads))

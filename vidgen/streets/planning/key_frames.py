@@ -1,4 +1,7 @@
-"""Vehicles are fitted only in key frames, and move evenly between them. Without a look-ahead, each frame is a key frame."""
+"""Vehicles are tracked only in key frames. They get a pose a few times a second, and move evenly in between.
+
+Without a look-ahead, each frame is a key frame and gets its own poses.
+"""
 
 from __future__ import annotations
 

@@ -296,6 +296,12 @@ def test_a_sign_never_outgrows_its_label_whatever_odometry_says():
         assert not ((painting.labels == SIGN) & ~grown(video[0] == SIGN, 4)).any()
 
 
+def test_a_sign_does_not_lag_behind_its_labels_when_odometry_misses_their_motion():
+    *_, plan = plans_of([np.roll(street(sign_m=1), 6 * number, axis=1) for number in range(8)], fps=25)
+    (sign,) = plan.world.fixtures
+    assert SIZE[1] * sign.box == pytest.approx(sign.area.box, abs=1.5)
+
+
 def test_signs_on_one_pole_are_told_apart():
     mask = np.zeros((44, 24), np.uint8)
     for row in (11, 31):

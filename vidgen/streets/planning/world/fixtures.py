@@ -110,12 +110,17 @@ class _Followed:
         return bool(self.plates) or self.num_sightings >= min_sightings or bool(is_cut_short and is_unbroken)
 
     def steady_box(self, number: int, views: Views, interval_s: float) -> np.ndarray:
-        """Average its boxes in the nearest frames that show it in its own proportions."""
+        """Average its boxes in the nearest frames that show it in its own proportions.
+
+        A wrong depth moves the boxes of other frames astray, so each counts only as far as it overlaps the best one.
+        """
         numbers = np.array(list(self.sightings))
         weights = 1 / (1 + np.square((numbers - number) * interval_s / _SMOOTHING_S)) ** 2
         weights *= np.where(self._distortions() < 1, 1, _DISTORTED_WEIGHT)
         best = weights.argsort()[-_NUM_AVERAGED:]
-        return weights[best] @ np.array([self.box_from(other, number, views) for other in numbers[best]]) / weights[best].sum()
+        boxes = np.array([self.box_from(other, number, views) for other in numbers[best]])
+        agreement = np.square(box_overlaps(boxes[-1], boxes)[0]) + 1e-9
+        return np.average(boxes, axis=0, weights=weights[best] * agreement)
 
     def area_in(self, number: int, box: np.ndarray) -> Component:
         """Return its labels in a frame. If there are none, those of the nearest frame are moved into its box."""

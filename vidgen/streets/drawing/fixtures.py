@@ -17,8 +17,9 @@ from vidgen.streets.drawing.solids import FURROWED, ROUND, solid, with_margin
 from vidgen.streets.drawing.trees import BARK
 from vidgen.streets.drawing.views import split_alpha
 from vidgen.streets.library.retrieval import Retrieval
+from vidgen.streets.planning.clock import SLIP_S
 from vidgen.streets.planning.plan import Plan
-from vidgen.streets.planning.world.fixtures import MEMORY_S, Fixture
+from vidgen.streets.planning.world.fixtures import Fixture
 from vidgen.streets.roles import Role, where_role
 from vidgen.streets.textures import Texture
 
@@ -52,7 +53,7 @@ class FixturePainter:
 
     def step(self, plan: Plan) -> list[ObjectLayer]:
         """Return the layers of the next frame, from back to front."""
-        self._looks = {identity: look for identity, look in self._looks.items() if look.unseen_s <= MEMORY_S}
+        self._looks = {identity: look for identity, look in self._looks.items() if look.unseen_s <= SLIP_S}
         for look in self._looks.values():
             look.age_s += plan.interval_s
             look.unseen_s += plan.interval_s

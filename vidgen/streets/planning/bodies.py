@@ -23,7 +23,6 @@ _CAR_SPREAD = np.array([0.05, 0.05, 0.07])
 _OTHER_SPREAD = np.array([0.08, 0.12, 0.2])
 """By which the width, height and length of real vehicles differ from those of their shape."""
 _MAX_DEVIATIONS = 2.5
-_NUM_STEPS = 3
 _VARIETY = 0.7
 
 
@@ -99,8 +98,8 @@ def _fit_scale(
     for number, view in enumerate(views):
         pinhole, foot = view.viewpoint.pinhole, 3 + 3 * number + 1
         means[foot] = pinhole.height_m
-        deviations[foot] = fitting.ground_noise_of(pinhole, abs(positions_m[number, 2])) * len(views) ** 0.5
-    for _ in range(_NUM_STEPS):
+        deviations[foot] = fitting.ground_noise_of(pinhole.height_m, abs(positions_m[number, 2])) * len(views) ** 0.5
+    for _ in range(fitting.NUM_REWEIGHTINGS):
         belief = Belief.around(means, deviations**-2)
         for number, view in enumerate(views):
             own_normals = view.planes @ rotation_by(headings[number])

@@ -6,13 +6,17 @@ import math
 
 DEFAULT_FPS = 15.0
 """Of label maps whose rate is not known."""
-_SLIP_S, _MAX_SLIP_FRAMES = 0.5, 7
-"""A segmenter rarely keeps up a mistake for this long, or for so many frames."""
+SLIP_S, _MAX_SLIP_FRAMES = 0.5, 7
+"""A segmenter rarely keeps up a mistake for this long, or for so many frames. A thing that it misses for less time goes on."""
+MIN_OBSERVATIONS = 3
+"""After these, the place and the velocity of a vehicle or a fixture are roughly known. One that ends with fewer was a flicker."""
+STEADYING_S = 0.12
+"""The outlines of labels tremble, so curbs, skylines and signs are averaged over this time."""
 
 
 def frames_to_confirm(interval_s: float) -> int:
     """Count the frames for which the labels must show a thing, so that it is no slip."""
-    return min(frames_in(_SLIP_S, interval_s), _MAX_SLIP_FRAMES)
+    return min(frames_in(SLIP_S, interval_s), _MAX_SLIP_FRAMES)
 
 
 def retention(interval_s: float, memory_s: float) -> float:

@@ -16,7 +16,8 @@ from vidgen.streets.planning.tangents import BORDER, IN_FRONT, UNDIVIDED, foot_r
 from vidgen.streets.roles import OBJECTS, classes_in, where_class, where_role
 
 MIN_PIXELS = 12
-_MAX_WIDTH_PX = 512
+MAX_WIDTH_PX = 512
+"""Vehicles and scenery are planned on maps of at most this width."""
 _MAX_OCCLUDER = 0.06
 """Frame widths of poles and people behind which an area goes on."""
 
@@ -109,7 +110,7 @@ def detect(
     labels: np.ndarray, ids: np.ndarray | None, hood: np.ndarray, roles_by_label: np.ndarray, is_vehicle: np.ndarray
 ) -> Detections:
     """Find the classes `is_vehicle`, bool [256], in maps [H,W] of labels and instances. The own hood hides them."""
-    factor = min(1, _MAX_WIDTH_PX / labels.shape[1])
+    factor = min(1, MAX_WIDTH_PX / labels.shape[1])
     size = round(factor * labels.shape[1]), max(1, round(factor * len(labels)))
 
     def reduce(values: np.ndarray) -> np.ndarray:

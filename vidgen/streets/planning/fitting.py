@@ -32,7 +32,7 @@ _SLOPE = 0.005
 """By which the ground under a vehicle differs from the plane: in heights of the camera, and per meter of distance."""
 _ROAD_SPREAD = np.radians(12)
 _CROSSING_COST = 2.5
-_NUM_STEPS = 3
+NUM_REWEIGHTINGS = 3
 _DAMPING = 0.1
 """Weights keep this share from step to step, so that a line that has just been met does not let go."""
 
@@ -68,9 +68,9 @@ def noise_of(hull_m: np.ndarray, tangents: Tangents, pinhole: Pinhole, position_
     )
 
 
-def ground_noise_of(pinhole: Pinhole, distance_m: float | np.ndarray) -> float | np.ndarray:
+def ground_noise_of(camera_height_m: float | np.ndarray, distance_m: float | np.ndarray) -> float | np.ndarray:
     """Return the deviation of a vehicle's foot from the ground plane in meters."""
-    return _UNEVENNESS * pinhole.height_m + _SLOPE * distance_m
+    return _UNEVENNESS * camera_height_m + _SLOPE * distance_m
 
 
 def weights_of(residuals_m: np.ndarray, sides: np.ndarray, noise_m: float | np.ndarray) -> np.ndarray:
@@ -122,7 +122,7 @@ def fit_positions(
     start_m = guess_position(hull_m, tangents, pinhole) if expected is None else expected[0]
     distance_m = float(np.linalg.norm(start_m))
     precision = np.eye(3) / (distance_m / 2 + 1) ** 2 if expected is None else np.linalg.inv(expected[1])
-    on_ground = np.array([0, is_grounded * ground_noise_of(pinhole, distance_m) ** -2, 0])
+    on_ground = np.array([0, is_grounded * ground_noise_of(pinhole.height_m, distance_m) ** -2, 0])
     prior = Belief(precision, precision @ start_m) + Belief.around(np.full(3, pinhole.height_m), on_ground)
 
     planes = planes_of(tangents, pinhole)
@@ -133,7 +133,7 @@ def fit_positions(
     covariance = np.linalg.inv(planes.T * weights @ planes + prior.information)
     positions_m = (prior.evidence - (weights * supports_m) @ planes) @ covariance
     residuals_m = positions_m @ planes.T + supports_m
-    for _ in range(_NUM_STEPS):
+    for _ in range(NUM_REWEIGHTINGS):
         weights = _DAMPING * weights + (1 - _DAMPING) * weights_of(residuals_m, tangents.sides, noise_m)
         information = (weights @ outer_products).reshape(-1, 3, 3) + prior.information
         evidence = prior.evidence - (weights * supports_m) @ planes

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field, replace
 
 import numpy as np
 
-from vidgen.streets.planning.clock import DEFAULT_FPS
+from vidgen.streets.planning.clock import DEFAULT_FPS, MIN_OBSERVATIONS
 from vidgen.streets.planning.fitting import HEADINGS, fit_positions, noise_of, planes_of, road_costs
 from vidgen.streets.planning.instances import Instance
 from vidgen.streets.planning.pinhole import Pinhole, Pose, rotation_by
@@ -44,8 +44,6 @@ ODOMETRY_ERROR = 0.3
 """Share of the camera's own way and turn by which something that stands may seem to move."""
 GOOD_COST = 4.0
 """Of a body that fits its silhouette. Fits that differ by less are about as good."""
-MIN_OBSERVATIONS = 3
-"""After these, a track knows its velocity. One that ends with fewer was a flicker of the labels."""
 _ROAD_SIGHT_M = 15.0
 """The direction of the road is measured at about this distance."""
 

@@ -16,7 +16,7 @@ import numpy as np
 from vidgen.imaging.association import shared_pixels
 from vidgen.imaging.masks import Component, overlap
 from vidgen.streets.planning.bodies import Candidates, choose_body
-from vidgen.streets.planning.clock import frames_in, frames_to_confirm
+from vidgen.streets.planning.clock import MIN_OBSERVATIONS, SLIP_S, frames_in, frames_to_confirm
 from vidgen.streets.planning.collisions import clear_of
 from vidgen.streets.planning.detection import MIN_PIXELS, Detections, silhouette_of
 from vidgen.streets.planning.instances import Instance
@@ -24,13 +24,11 @@ from vidgen.streets.planning.key_frames import MAX_INTERVAL_S, MIN_IOU, KeyFrame
 from vidgen.streets.planning.occlusion import near_to_far
 from vidgen.streets.planning.pinhole import Pose
 from vidgen.streets.planning.plan import Vehicle
-from vidgen.streets.planning.track import MIN_OBSERVATIONS, Observation, VehicleTrack, Viewpoint
+from vidgen.streets.planning.track import Observation, VehicleTrack, Viewpoint
 from vidgen.streets.planning.tracker import MAX_HIDDEN_S, VehicleTracker
 from vidgen.streets.planning.trajectory import Axes, smooth_axes, smooth_position
 
 _PAST_OBSERVATIONS = 14
-_GAP_S = 0.6
-"""A vehicle that is missing for less time goes on, even in plain view."""
 _MAX_SPILL = 0.3
 """A vehicle that is not seen must leave if this share of its silhouette lies on the background. It may enter with half of it."""
 _ONCOMING_ODDS = ((1.0, 2.6), (-2.2, 1.8))
@@ -165,7 +163,7 @@ class Traffic:
     def _forget_before(self, time_s: float) -> None:
         for track, shown in list(self._tracks.items()):
             num_past = sum(one.viewpoint.time_s < time_s for one in track.observations)
-            is_over = track.last.viewpoint.time_s < time_s - _GAP_S and track not in self._tracker.tracks
+            is_over = track.last.viewpoint.time_s < time_s - SLIP_S and track not in self._tracker.tracks
             if is_over and not (shown and shown.is_present):
                 del self._tracks[track]
             del track.observations[: max(0, num_past - _PAST_OBSERVATIONS)]
@@ -256,8 +254,8 @@ def _is_present(track: VehicleTrack, vehicle: Vehicle, found: Detections, now: V
     """Decide whether a key frame has a vehicle."""
     times = np.array([one.viewpoint.time_s - now.time_s for one in track.observations])
     since_s, until_s = -times[times <= 0].max(initial=-np.inf), times[times >= 0].min(initial=np.inf)
-    spill = found.exposed_share(_silhouette(vehicle, found, now), on_vehicles=since_s > _GAP_S)
-    if since_s + until_s <= _GAP_S or (was_present and until_s <= MAX_INTERVAL_S):
+    spill = found.exposed_share(_silhouette(vehicle, found, now), on_vehicles=since_s > SLIP_S)
+    if since_s + until_s <= SLIP_S or (was_present and until_s <= MAX_INTERVAL_S):
         is_misplaced = _nearest_observation(track, now).tangents.is_cut and spill > 2 * _MAX_SPILL
         return not is_misplaced
     if was_present:

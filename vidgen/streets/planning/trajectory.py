@@ -116,11 +116,11 @@ def smooth_position(observations: Sequence[Observation], headings: np.ndarray, h
     # Each position lies on the ground, roughly where it was tracked, and in line with its neighbors.
     distances_m = np.linalg.norm(positions_m, axis=1)
     means_m, precisions = positions_m.copy(), np.repeat((0.5 + distances_m[:, None] / 10) ** -2, 3, axis=1)
-    means_m[:, 1], precisions[:, 1] = now.pinhole.height_m, fitting.ground_noise_of(now.pinhole, distances_m) ** -2
+    means_m[:, 1], precisions[:, 1] = now.pinhole.height_m, fitting.ground_noise_of(now.pinhole.height_m, distances_m) ** -2
     prior = _acceleration_penalty(times, positions_m[np.abs(times).argmin()]) + np.diag(precisions.ravel())
 
     steps = np.arange(len(near))
-    for _ in range(3):
+    for _ in range(fitting.NUM_REWEIGHTINGS):
         residuals_m = (planes @ positions_m[..., None])[..., 0] + supports_m
         weighted = planes.swapaxes(1, 2) * fitting.weights_of(residuals_m, sides, noise_m)[:, None]
         information = prior.copy()

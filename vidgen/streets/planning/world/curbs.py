@@ -8,11 +8,10 @@ import cv2
 import numpy as np
 
 from vidgen.streets.coordinates import scaling, warped
-from vidgen.streets.planning.clock import retention
+from vidgen.streets.planning.clock import STEADYING_S, retention
 from vidgen.streets.planning.world.fronts import runs_of
 from vidgen.streets.planning.world.view import FAR_M, View
 
-_MEMORY_S = 0.1
 _SMOOTHING = (0.008, 0.045)
 """Frame widths along a curb over which it is averaged: far away, and near."""
 _SMOOTHING_M = 0.45
@@ -35,7 +34,7 @@ class Curbs:
         self._road_levels = is_road * np.uint8(255)
         self._is_raised = is_raised
         self._is_upright = (~is_road & ~is_raised).view(np.uint8)
-        self._kept = retention(interval_s, _MEMORY_S)
+        self._kept = retention(interval_s, STEADYING_S)
         self._last: tuple[View, np.ndarray] | None = None
 
     def step(self, scenery: np.ndarray, view: View) -> list[Curb]:

@@ -17,24 +17,19 @@ import numpy as np
 from vidgen.imaging.association import associate, box_overlaps
 from vidgen.imaging.masks import Component
 from vidgen.streets.coordinates import scaling
-from vidgen.streets.planning.clock import frames_in, frames_to_confirm
+from vidgen.streets.planning.clock import MIN_OBSERVATIONS, SLIP_S, STEADYING_S, frames_in, frames_to_confirm
 from vidgen.streets.planning.world.plates import Plate, moment_box, plates_of
 from vidgen.streets.planning.world.profiles import DEPTHS_M, robust
 from vidgen.streets.planning.world.sightings import Sighting, middle_of, regroup, size_of
 from vidgen.streets.planning.world.view import View
 from vidgen.streets.planning.world.walls import REVIEW_S
 
-MEMORY_S = 0.5
-"""How long a fixture may be hidden."""
-_SMOOTHING_S = 0.12
 _SLACK = 0.008
 """Frame widths by which a fixture may lie beside its predicted place."""
 _USUAL_SIGN_M = 0.65
 _SIZE_SPREAD = 0.45
 _FOOT_SPREAD = 0.2
 """The errors of the logarithm of a depth that the size of a sign gives, and a foot."""
-_SETTLED = 3
-"""Sightings after which a fixture is known to be one, and roughly where."""
 _MAX_DISTORTION = 1.6
 """Labels whose proportions differ by more from those of a sign show only a part of it, or more than it."""
 _DISTORTED_WEIGHT = 1e-3
@@ -105,7 +100,7 @@ class _Followed:
     def is_confirmed(self, number: int, latest: int, min_sightings: int) -> bool:
         """Tell whether it is a sign. If the shot or the look-ahead cuts its time short, it need only be seen without a gap."""
         last = max(self.sightings)
-        is_cut_short = last == latest or (number == 0 and (last >= _SETTLED or self.sightings[last].is_cut.any()))
+        is_cut_short = last == latest or (number == 0 and (last >= MIN_OBSERVATIONS or self.sightings[last].is_cut.any()))
         is_unbroken = all(other in self.sightings for other in range(number, last))
         return bool(self.plates) or self.num_sightings >= min_sightings or bool(is_cut_short and is_unbroken)
 
@@ -115,7 +110,7 @@ class _Followed:
         A wrong depth moves the boxes of other frames astray, so each counts only as far as it overlaps the best one.
         """
         numbers = np.array(list(self.sightings))
-        weights = 1 / (1 + np.square((numbers - number) * interval_s / _SMOOTHING_S)) ** 2
+        weights = 1 / (1 + np.square((numbers - number) * interval_s / STEADYING_S)) ** 2
         weights *= np.where(self._distortions() < 1, 1, _DISTORTED_WEIGHT)
         best = weights.argsort()[-_NUM_AVERAGED:]
         boxes = np.array([self.box_from(other, number, views) for other in numbers[best]])
@@ -160,11 +155,11 @@ class Fixtures:
 
     def observe(self, number: int, sightings: Sequence[Sighting], views: Views) -> None:
         """Take in the areas of the next frame."""
-        since = number - frames_in(MEMORY_S, self._interval_s)
+        since = number - frames_in(SLIP_S, self._interval_s)
         recent = [(one, last) for one in self._followed if (last := max(one.sightings)) >= since]
         predicted = np.reshape([one.box_from(last, number, views) for one, last in recent], (-1, 4))
         is_post = np.array([one.is_post for one, _ in recent], bool)
-        is_known = np.array([last == number - 1 and one.num_sightings >= _SETTLED for one, last in recent], bool)
+        is_known = np.array([last == number - 1 and one.num_sightings >= MIN_OBSERVATIONS for one, last in recent], bool)
         signs = regroup([one for one in sightings if not one.is_post], predicted[is_known & ~is_post])
         sightings = [*(one for one in sightings if one.is_post), *signs]
 
@@ -172,19 +167,19 @@ class Fixtures:
         overlaps = box_overlaps(_with_slack(predicted), _with_slack(np.reshape([one.box for one in sightings], (-1, 4))))
         are_signs = np.outer(~is_post, [not one.is_post for one in sightings])
         overlaps *= np.where(np.equal.outer([one.label for one, _ in recent], [one.label for one in sightings]), 1, are_signs / 2)
-        overlaps *= np.array([one.num_sightings / (one.num_sightings + _SETTLED) for one, _ in recent])[:, None]
+        overlaps *= np.array([one.num_sightings / (one.num_sightings + MIN_OBSERVATIONS) for one, _ in recent])[:, None]
         for sighting, index in zip(sightings, associate(overlaps).previous, strict=True):
             if index is None:
                 self._followed.append(_Followed(next(self._identities), sighting.label, sighting.is_post))
             followed = self._followed[-1] if index is None else recent[index][0]
             followed.sightings[number] = sighting if index is None else _completed(sighting, size_of(predicted[index]))
-            if followed.num_sightings < _SETTLED or followed.num_sightings % frames_in(REVIEW_S, self._interval_s) == 0:
+            if followed.num_sightings < MIN_OBSERVATIONS or followed.num_sightings % frames_in(REVIEW_S, self._interval_s) == 0:
                 followed.locate(views)
             followed.num_sightings += 1
 
     def plan(self, number: int, views: Views) -> list[Fixture]:
-        """Return those that a frame shows, and forget what lies `MEMORY_S` before it."""
-        reach = round(_SMOOTHING_S / self._interval_s)
+        """Return those that a frame shows, and forget what lies `SLIP_S` before it."""
+        reach = round(STEADYING_S / self._interval_s)
         around = [other for other in range(number - reach, number + reach + 1) if other in views]
         fixtures = []
         for followed in self._followed:
@@ -198,7 +193,7 @@ class Fixtures:
                 fixtures.append(
                     Fixture(followed.identity, followed.label, area, *boxes, followed.point_m, depth_m, followed.plates, opacity)
                 )
-            followed.sightings.pop(number - frames_in(MEMORY_S, self._interval_s), None)
+            followed.sightings.pop(number - frames_in(SLIP_S, self._interval_s), None)
         self._followed = [one for one in self._followed if one.sightings]
         return fixtures
 

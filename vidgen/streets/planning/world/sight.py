@@ -11,6 +11,7 @@ import numpy as np
 from vidgen.imaging.masks import Component, nearest_filled
 from vidgen.streets.camera import CameraStep
 from vidgen.streets.planning.cleaning import specks_on_the_hood
+from vidgen.streets.planning.detection import MAX_WIDTH_PX
 from vidgen.streets.planning.egomotion import Geometry
 from vidgen.streets.planning.instances import sparse_components
 from vidgen.streets.planning.world.fronts import BARRIERS, HOUSES, PLANTS, Build
@@ -19,7 +20,6 @@ from vidgen.streets.planning.world.sightings import Sighting
 from vidgen.streets.roles import OBJECTS, Role, classes_in, is_kind_of, roles_of, where_class, where_role
 from vidgen.types import SurfaceKind
 
-_SCENERY_WIDTH_PX = 512
 _MIN_FIXTURE = 0.003
 """Frame widths. A speck with less area than a square of this side is not drawn."""
 _MAX_FIXTURES = 200
@@ -100,7 +100,7 @@ class Legend:
         )
 
     def _behind(self, labels: np.ndarray, hidden: np.ndarray) -> np.ndarray:
-        stride = -(-labels.shape[1] // _SCENERY_WIDTH_PX)
+        stride = -(-labels.shape[1] // MAX_WIDTH_PX)
         labels = labels[::stride, ::stride].copy()
         hidden = hidden[::stride, ::stride] | specks_on_the_hood(where_class(labels, self.is_raised))
         return np.full_like(labels, self.is_road.argmax()) if hidden.all() else nearest_filled(labels, known=~hidden)

@@ -16,12 +16,11 @@ from vidgen.imaging.conditions import resize_labels
 from vidgen.imaging.masks import blurred
 from vidgen.imaging.run_lengths import RunLengths
 from vidgen.streets.coordinates import grid, sample
-from vidgen.streets.planning.clock import retention
+from vidgen.streets.planning.clock import STEADYING_S, retention
 from vidgen.streets.planning.egomotion import Geometry
 from vidgen.streets.planning.world.survey import World
 from vidgen.streets.roles import NO_CLASS, Role, where_class, where_role
 
-_MEMORY_S = 0.12
 _MIN_DISPUTE = 0.05
 """The past disputes the labels where it changes the share of sky or foliage by this much."""
 _REACH = 0.01
@@ -38,7 +37,7 @@ class Skyline:
 
     def __init__(self, roles: np.ndarray, interval_s: float) -> None:
         self._roles = roles
-        self._kept = retention(interval_s, _MEMORY_S)
+        self._kept = retention(interval_s, STEADYING_S)
         self._shares: np.ndarray | None = None
 
     def step(self, frame: Geometry, world: World) -> RunLengths | None:

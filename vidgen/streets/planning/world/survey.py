@@ -15,11 +15,11 @@ import cv2
 import numpy as np
 
 from vidgen.imaging.run_lengths import RunLengths
-from vidgen.streets.planning.clock import frames_in
+from vidgen.streets.planning.clock import SLIP_S, frames_in
 from vidgen.streets.planning.pinhole import Pinhole
 from vidgen.streets.planning.world.course import course_of
 from vidgen.streets.planning.world.curbs import Curb, Curbs
-from vidgen.streets.planning.world.fixtures import MEMORY_S, Fixture, Fixtures
+from vidgen.streets.planning.world.fixtures import Fixture, Fixtures
 from vidgen.streets.planning.world.markings import Marking, Markings
 from vidgen.streets.planning.world.sight import Legend, Sight
 from vidgen.streets.planning.world.stretches import Stretch, pave
@@ -113,7 +113,7 @@ class Survey:
             self._fixtures.plan(now.number, self._views),
         )
         self._waiting.popleft()
-        self._views.pop(now.number - frames_in(MEMORY_S, self._interval_s), None)
+        self._views.pop(now.number - frames_in(SLIP_S, self._interval_s), None)
         return world
 
     def _follow_camera(self) -> None:

@@ -22,7 +22,7 @@ FLOOR_M = 3.25
 NUM_UPPER_FLOORS = 3
 NEUTRAL = 128
 _STAIN_M = (0.1, 0.2)
-"""Stains on asphalt are noise that is blurred by these deviations, across the road and along it."""
+"""Stains on asphalt are the peaks of noise that is blurred by these deviations, across the road and along it."""
 _STAIN_CONTRAST = 0.018
 """Stronger stains show a fast road's motion better, but look less like real asphalt."""
 _FOLDER = Path(__file__).with_name("textures")
@@ -51,8 +51,9 @@ def _stained(asphalt: np.ndarray) -> np.ndarray:
     cells = [round(side / GROUND_TEXELS_PER_M / cell_m) for side in asphalt.shape]
     noise = np.random.default_rng(0).standard_normal(cells, np.float32)
     repeated = cv2.GaussianBlur(np.tile(noise, (3, 3)), (0, 0), sigmaX=_STAIN_M[0] / cell_m, sigmaY=_STAIN_M[1] / cell_m)
-    stains = repeated[cells[0] : 2 * cells[0], cells[1] : 2 * cells[1]]  # the middle tile has no seam
-    return cv2.multiply(asphalt, cv2.resize(1 + _STAIN_CONTRAST * stains / stains.std(), asphalt.shape[::-1]), dtype=cv2.CV_8U)
+    tile = repeated[cells[0] : 2 * cells[0], cells[1] : 2 * cells[1]]  # the middle tile has no seam
+    stains = np.maximum(tile - tile.std(), 0)  # most of the road stays clean
+    return cv2.multiply(asphalt, cv2.resize(1 - _STAIN_CONTRAST * stains / stains.std(), asphalt.shape[::-1]), dtype=cv2.CV_8U)
 
 
 def with_floors(house: np.ndarray, num_floors: int) -> np.ndarray:

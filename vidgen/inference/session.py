@@ -283,7 +283,7 @@ def image_array(image: np.ndarray, size: Size, multiple: int) -> np.ndarray:
 
 def flow_array(flow: np.ndarray, multiple: int) -> np.ndarray:
     """float32 [H,W,2] -> [2,h,w], padded to the multiple."""
-    return conditions.pad_to_multiple(np.stack(cv2.split(flow)), multiple)
+    return conditions.pad_to_multiple(flow.transpose(2, 0, 1).copy(), multiple)
 
 
 def working_size(

@@ -18,6 +18,7 @@ from vidgen.imaging.association import associate, box_overlaps
 from vidgen.imaging.masks import Component
 from vidgen.streets.coordinates import scaling
 from vidgen.streets.planning.clock import MIN_OBSERVATIONS, SLIP_S, STEADYING_S, frames_in, frames_to_confirm
+from vidgen.streets.planning.pinhole import NEAR_M
 from vidgen.streets.planning.world.plates import Plate, moment_box, plates_of
 from vidgen.streets.planning.world.profiles import DEPTHS_M, robust
 from vidgen.streets.planning.world.sightings import Sighting, middle_of, regroup, size_of
@@ -75,12 +76,6 @@ class _Followed:
     log_aspect: float = np.inf
     drawn_box: np.ndarray | None = None
 
-    def box_from(self, source: int, target: int, views: Views) -> np.ndarray:
-        """Move the box of one frame into another."""
-        view = views[source]
-        corners_m = view.eye_m + view.project(self.point_m)[1] * view.rays(self.sightings[source].box.reshape(2, 2))
-        return np.sort(views[target].project(corners_m)[0], axis=0).ravel()
-
     def locate(self, views: Views) -> None:
         """Search along its latest ray for the point that agrees with its earlier ones, its foot and its size."""
         numbers = [number for number, one in self.sightings.items() if not one.is_cut[::2].any()] or list(self.sightings)
@@ -113,7 +108,7 @@ class _Followed:
         weights = 1 / (1 + np.square((numbers - number) * interval_s / STEADYING_S)) ** 2
         weights *= np.where(self._distortions() < 1, 1, _DISTORTED_WEIGHT)
         best = weights.argsort()[-_NUM_AVERAGED:]
-        boxes = np.array([self.box_from(other, number, views) for other in numbers[best]])
+        boxes = _boxes_in(number, [(self, other) for other in numbers[best]], views)
         agreement = np.square(box_overlaps(boxes[-1], boxes)[0]) + 1e-9
         return np.average(boxes, axis=0, weights=weights[best] * agreement)
 
@@ -157,7 +152,7 @@ class Fixtures:
         """Take in the areas of the next frame."""
         since = number - frames_in(SLIP_S, self._interval_s)
         recent = [(one, last) for one in self._followed if (last := max(one.sightings)) >= since]
-        predicted = np.reshape([one.box_from(last, number, views) for one, last in recent], (-1, 4))
+        predicted = _boxes_in(number, recent, views)
         is_post = np.array([one.is_post for one, _ in recent], bool)
         is_known = np.array([last == number - 1 and one.num_sightings >= MIN_OBSERVATIONS for one, last in recent], bool)
         signs = regroup([one for one in sightings if not one.is_post], predicted[is_known & ~is_post])
@@ -209,6 +204,21 @@ class Fixtures:
         box = followed.steady_box(number, views, self._interval_s)
         area = followed.area_in(number, box)
         return (area, box) if area.num_pixels else None
+
+
+def _boxes_in(target: int, sources: Sequence[tuple[_Followed, int]], views: Views) -> np.ndarray:
+    """Move the boxes that fixtures have in some frames into another frame; returns [N,4]."""
+    if not sources:
+        return np.zeros((0, 4))
+    matrices = np.array([views[number].matrix for _, number in sources])
+    cameras, offsets = matrices[..., :3], matrices[..., 3:]
+    points_m = np.array([followed.point_m for followed, _ in sources])
+    depths_m = np.maximum((cameras @ points_m[..., None] + offsets)[:, 2:], NEAR_M)
+    corners = np.ones((len(sources), 3, 2))  # homogeneous positions, as columns
+    corners[:, :2] = [followed.sightings[number].box.reshape(2, 2).T for followed, number in sources]
+    corners_m = np.linalg.solve(cameras, depths_m * corners - offsets)
+    moved, _ = views[target].project(corners_m.swapaxes(1, 2))
+    return np.sort(moved, axis=1).reshape(-1, 4)
 
 
 def _completed(sighting: Sighting, size: np.ndarray) -> Sighting:

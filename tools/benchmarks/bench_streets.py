@@ -48,6 +48,7 @@ from vidgen.media import images, labels
 from vidgen.media.frames import open_source
 from vidgen.media.label_recognition import LabelReader
 from vidgen.media.sampling import spread_over
+from vidgen.networks.enhancer import Enhancer
 from vidgen.streets.roles import is_kind_of
 
 MAX_FRAMES = 60
@@ -72,6 +73,8 @@ ABLATIONS = {
     "no camera": _without("vidgen.streets.planning.odometry.Odometry.fit", lambda _, match, last: last),
     "no shading": _without("vidgen.streets.drawing.painter.cast_shadows", lambda *_: None),
 }
+SKIPPED_IF_PLAIN = ("no textures", "no learned flow")
+"""A plain generator, such as the included one, runs without these parts anyway."""
 EARLIER_NAMES = {"no network": "no generator", "no outline filter": "no mask"}
 
 
@@ -177,6 +180,11 @@ def without_fine_tuning(model: vidgen.Model) -> vidgen.Model:
     return other
 
 
+def has_plain_generator(model: vidgen.Model) -> bool:
+    """Tell whether a street model skips its learned textures and its learned flow."""
+    return any(isinstance(module, Enhancer) and module.is_plain for module in model.translator.modules())
+
+
 def variants(options: argparse.Namespace) -> dict[str, Callable[[list[Drive]], list[Result]]]:
     """The rows of the table."""
 
@@ -189,6 +197,9 @@ def variants(options: argparse.Namespace) -> dict[str, Callable[[list[Drive]], l
     first = next(iter(models.values()))
     rows = {Path(name).stem: partial(run, model, nullcontext) for name, model in models.items()}
     for name in () if options.ablate is None else options.ablate or ABLATIONS:
+        if name in SKIPPED_IF_PLAIN and has_plain_generator(first):
+            print(f"{name}: left out, since the generator of {options.model[0]} does not use this part", file=sys.stderr)
+            continue
         rows[name] = partial(run, first, ABLATIONS[EARLIER_NAMES.get(name, name)])
     if options.grade:
         rows["graded"] = lambda drives: grade(run(first, nullcontext, drives), options.grade)

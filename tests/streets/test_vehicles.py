@@ -200,6 +200,12 @@ def test_a_car_moves_evenly_through_key_frames_and_between_them():
     assert np.diff(places) == pytest.approx(0.3, abs=0.05)
 
 
+def test_a_fast_car_stays_on_its_labels_between_the_frames_that_pose_it():
+    places_m = 0.9 * np.arange(11) - 4.5
+    planned = plans([street((x, 18, 90)) for x in places_m], fps=25)
+    assert [one.pose.position_m[0] for plan in planned for one in plan.vehicles] == pytest.approx(places_m, abs=0.4)
+
+
 def test_only_a_car_that_is_passed_beside_the_lanes_is_parked():
     roles, hood = roles_of(CLASSES), np.zeros((HEIGHT, WIDTH), bool)
     traffic, frames = Traffic(candidates_by_label(CLASSES, fleet.shapes()), 0, itertools.count(1)), []

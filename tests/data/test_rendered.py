@@ -1,5 +1,6 @@
 """`vidgen data drive --pairs`: a rendered data set that training reads as it is."""
 
+import itertools
 import shutil
 from pathlib import Path
 
@@ -75,12 +76,17 @@ def test_only_the_options_that_were_typed_are_fixed(root):
 
 @pytest.mark.long
 def test_the_flow_explains_a_frame_except_where_it_is_occluded(root):
-    before, now = (images.read_image(root / f"train/images/drive-0000/0000{number}.png").astype(np.float32) for number in (1, 2))
-    flow = read_flow(root / "train/flow/drive-0000/00002.png")[0].permute(1, 2, 0).contiguous().numpy()
-    is_occluded = images.read_labels(root / "train/occlusion/drive-0000/00002.png") > 0
-    error = np.abs(warp(before, flow) - now)
-    assert error[~is_occluded].mean() < 0.6 * np.abs(before - now)[~is_occluded].mean()
-    assert error[is_occluded].mean() > 2 * error[~is_occluded].mean()
+    errors, changes = [], []
+    for (split, name), number in itertools.product([("train", "drive-0000"), ("val", "drive-0001")], (1, 2, 3)):
+        before, now = (images.read_image(root / f"{split}/images/{name}/{one:05}.png") for one in (number - 1, number))
+        before = before.astype(np.float32)
+        flow = read_flow(root / f"{split}/flow/{name}/{number:05}.png")[0].permute(1, 2, 0).contiguous().numpy()
+        is_occluded = images.read_labels(root / f"{split}/occlusion/{name}/{number:05}.png") > 0
+        error = np.abs(warp(before, flow) - now)
+        errors.append(error[~is_occluded].mean())
+        changes.append(np.abs(before - now)[~is_occluded].mean())
+        assert error[is_occluded].mean() > 2 * errors[-1]
+    assert sum(errors) < 0.46 * sum(changes)
 
 
 @pytest.mark.long

@@ -18,7 +18,7 @@ from vidgen.single_image.cinemagraph.contents import PhotoContents
 from vidgen.single_image.cinemagraph.corridor import Corridor, Drive
 from vidgen.single_image.cinemagraph.depth import estimate_layers
 from vidgen.single_image.cinemagraph.grids import box_mask
-from vidgen.single_image.cinemagraph.journeys import Journey, Traveler
+from vidgen.single_image.cinemagraph.journeys import Journey, Traveler, plate_without
 from vidgen.single_image.cinemagraph.outlining import Outline, Outliner
 from vidgen.single_image.cinemagraph.plumes import mouth_of
 from vidgen.single_image.cinemagraph.regions import RegionKind, to_colors
@@ -141,6 +141,41 @@ def test_a_shadow_travels_with_its_thing(monkeypatch):
     photo[120:128, 100:140] //= 4
     blue = animated(photo, arrows=[(110, 70, 10, 0)])[0][6, 124, :, 2]
     assert blue[170:190].max() < 100 < 240 < blue[110:130].min()
+
+
+@pytest.mark.parametrize(("left", "foot", "hides"), [(170, 140, True), (130, 140, True), (170, 100, False)])
+def test_a_traveler_stays_whole_and_passes_behind_only_a_post_that_stands_nearer(monkeypatch, left, foot, hides):
+    post = box((30, foot), (left, left + 6))
+    photo = thing_on_ground(monkeypatch)
+    photo[post] = 0
+    recognizing(monkeypatch, ground=np.s_[7:], still=np.s_[3 : foot // 10, left // 10], thing=THING_PATCHES)
+    monkeypatch.setattr(Outliner, "readings", lambda *_: [post])
+    way = left - 110
+    red = animated(photo, arrows=[(110, 70, way / 6, 0)])[0][6, 80, :, 0]
+    assert (red[left + 3] < 20) == hides
+    assert red[left + 9 : left + 27].min() > 230
+
+
+def test_the_shore_goes_on_behind_a_boat_and_no_other_boat_is_copied_there():
+    empty = np.dstack([0 * ROWS, 200 * (ROWS // 10 % 2), ROWS]).astype(np.uint8)
+    other = box((90, 110), (40, 60))
+    photo = np.where((BOAT | other)[..., None], np.uint8(255), empty)
+    plate = plate_without(photo, [Journey(BOAT, NOTHING, (1, 0), floats=True, neighbors=other)])
+    assert np.array_equal(plate[~other], empty[~other])
+    assert (plate[other] == 255).all()
+
+
+def test_a_rider_travels_with_the_horse(monkeypatch):
+    photo = thing_on_ground(monkeypatch)
+    detecting(monkeypatch, {(100, 85, 140, 120): {"horse": 0.5}, (110, 60, 130, 110): {"person": 0.4}})
+    (journey,) = animated(photo, 1, arrows=[(103, 115, 1, 0)])[1].journeys
+    assert journey.mask[62:118, 120].all()
+
+
+@pytest.mark.parametrize(("speed", "freeze", "reason"), [(0, None, "has no length"), (1, THING & (ROWS > 100), "partly frozen")])
+def test_an_object_that_is_held_does_not_travel(monkeypatch, caplog, speed, freeze, reason):
+    assert not animated(thing_on_ground(monkeypatch), 1, arrows=[(110, 70, speed, 0)], freeze=freeze)[1].journeys
+    assert reason in caplog.text
 
 
 def test_an_arrow_that_cannot_move_what_it_is_on_says_so(monkeypatch, caplog):

@@ -5,6 +5,8 @@ Lengths are in *extents*, so that they hold at any resolution. A grid is given b
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 import cv2
 import numpy as np
 
@@ -49,6 +51,12 @@ def box_mask(box: np.ndarray, size: tuple[int, ...]) -> np.ndarray:
     mask = np.zeros(size[:2], bool)
     mask[top:bottom, left:right] = True
     return mask
+
+
+def point_mask(point: Sequence[float] | np.ndarray, size: tuple[int, ...]) -> np.ndarray:
+    """Return the mask of one pixel (x, y)."""
+    corner = np.floor(point)
+    return box_mask(np.concatenate([corner, corner + 1]), size)
 
 
 def window_around(box: np.ndarray, margin_pixels: float, size: tuple[int, ...]) -> tuple[slice, slice]:

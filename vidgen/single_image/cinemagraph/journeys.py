@@ -10,17 +10,19 @@ import numpy as np
 
 from vidgen.imaging.interpolation import interpolated
 from vidgen.imaging.masks import Component, blurred, feathered, grown, union
-from vidgen.scene.inpainting import inpainted
-from vidgen.single_image.cinemagraph.cutouts import CutOut, add_over, matted
-from vidgen.single_image.cinemagraph.grids import extent, smoothstep, window_around
+from vidgen.scene.compositing import over
+from vidgen.single_image.cinemagraph.cutouts import CutOut, add_over
+from vidgen.single_image.cinemagraph.grids import convex_hull, extent, smoothstep, window_around
 from vidgen.single_image.cinemagraph.oscillation import dissolve_at
 
-_RIM_EXTENTS = 0.008
-"""So far outside an outline, colors may still belong to the thing."""
-_MIN_STRIP_SHARE = 0.02
-"""A strip that is narrower than this share of a hole would repeat too often in it."""
+_RIM_EXTENTS, _GLOW_EXTENTS = 0.008, 0.025
+"""So far outside an outline, colors may still belong to the thing. On plain sky and water, they show from farther away."""
+_BLEND_EXTENTS = 0.1
+"""The fills from the left and from the right are blended over at most this width."""
+_THIN_EXTENTS, _OPAQUE_LEVELS = 0.015, 40
+"""The outline of a part of up to this half width includes sky. So it is opaque only where it differs this much from the fill."""
 _GRAIN_EXTENTS = 0.0015
-"""Finer detail belongs to the ground, and not to a shadow on it."""
+"""Finer detail belongs to the ground, and not to a shadow on it. Outlines are this soft too."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -32,7 +34,8 @@ class Journey:
         velocity: the pixels (x, y) per frame with which its foot starts.
         horizon: the row at which things on its ground vanish, or None if it flies.
         floats: whether it is on water.
-        neighbors: other things and lettering, which must not be copied into the water that it uncovers; bool [H,W].
+        foreground: the things that it passes behind, bool [H,W].
+        neighbors: other things, which must not be copied into what it uncovers; bool [H,W].
     """
 
     mask: np.ndarray
@@ -40,41 +43,77 @@ class Journey:
     velocity: tuple[float, float]
     horizon: float | None = None
     floats: bool = False
+    foreground: np.ndarray | None = None
     neighbors: np.ndarray | None = None
 
     @property
     def hole(self) -> np.ndarray:
         """The mask of what must be filled behind it."""
-        return grown(self.mask | self.shadow, max(2, _RIM_EXTENTS * extent(self.mask.shape)))
+        rim_pixels = max(2, _RIM_EXTENTS * extent(self.mask.shape))
+        hole = grown(self.mask | self.shadow, rim_pixels)
+        if self.floats:
+            hole |= grown(self.mask, _GLOW_EXTENTS * extent(self.mask.shape))
+        return hole if self.foreground is None else hole & ~self.foreground
 
 
 def plate_without(photo: np.ndarray, journeys: Sequence[Journey]) -> np.ndarray:
     """Return the photo without the things that travel."""
-    holes = union((journey.hole for journey in journeys), photo.shape)
-    for journey in journeys:
-        hole = journey.hole
-        if journey.floats:
-            hidden = holes if journey.neighbors is None else holes | journey.neighbors
-            empty = inpainted(photo, hidden, ~hidden, textured=False)
-            photo = np.where(hole[..., None], _filled_along_rows(empty, hole), photo)
-        else:
-            photo = inpainted(photo, hole, ~holes)
-    return photo
-
-
-def _filled_along_rows(photo: np.ndarray, hole: np.ndarray) -> np.ndarray:
-    """Fill a hole with the strips to the left and right of it. Sky, shore and water lie in level bands, which this continues."""
-    left, _, right, _ = Component.of(hole).box.tolist()
-    width = hole.shape[1]
-    min_pixels = _MIN_STRIP_SHARE * (right - left)
-    sides = [(photo[:, :left], (0, width - left)), (photo[:, right:], (right, 0))]
-    copies = [np.pad(strip, ((0, 0), pad, (0, 0)), "symmetric") for strip, pad in sides if strip.shape[1] > min_pixels]
-    if not copies:
+    if not journeys:
         return photo
-    share = smoothstep(3 * (np.arange(width) - left) / (right - left) - 1)[:, None]
-    bands = (1 - share) * copies[0] + share * copies[-1]
-    matched = bands + interpolated(photo - bands, ~hole)
-    return np.where(hole[..., None], np.rint(matched).clip(0, 255).astype(np.uint8), photo)
+    holes = union((journey.hole for journey in journeys), photo.shape)
+    others = (mask for journey in journeys for mask in (journey.foreground, journey.neighbors) if mask is not None)
+    unusable = holes | grown(union(others, photo.shape), _RIM_EXTENTS * extent(photo.shape))
+    return np.where(holes[..., None], _mirrored_along_rows(photo, unusable), photo)
+
+
+def _mirrored_along_rows(photo: np.ndarray, hole: np.ndarray) -> np.ndarray:
+    """Fill each gap in a row with the mirror images of the strips beside it. That continues the bands of sky, shore and ground."""
+    filled = interpolated(photo, ~hole)
+    for row in np.flatnonzero(hole.any(1)):
+        changes = np.flatnonzero(np.diff(hole[row], prepend=False, append=False))
+        runs = np.split(filled[row], changes)  # strips and gaps take turns
+        for left, gap, right in zip(runs[:-1:2], runs[1::2], runs[2::2], strict=True):
+            _mirror_into(gap, left, right, _BLEND_EXTENTS * extent(hole.shape))
+    return np.rint(filled).astype(np.uint8)
+
+
+def _mirror_into(gap: np.ndarray, left: np.ndarray, right: np.ndarray, blend_pixels: float) -> None:
+    """Overwrite the pixels [N,3] of a gap with those on its sides. A short strip fills less of it, since it would repeat."""
+    length = len(gap)
+    images = []
+    if len(left):
+        images.append(np.pad(left, ((0, length), (0, 0)), "symmetric")[-length:])
+    if len(right):
+        images.append(np.pad(right, ((length, 0), (0, 0)), "symmetric")[:length])
+    if images:
+        num_left, num_right = min(len(left), length), min(len(right), length)
+        blend_pixels = min(blend_pixels, length)
+        blend_start = (length - blend_pixels) * num_left / (num_left + num_right)
+        share = smoothstep((np.arange(length) - blend_start) / blend_pixels)[:, None]
+        gap[:] = (1 - share) * images[0] + share * images[-1]
+
+
+def _cut_out(photo: np.ndarray, plate: np.ndarray, journey: Journey, window: tuple[slice, slice]) -> CutOut:
+    """Return a thing with a soft edge. What the foreground hides of it is filled with its own colors."""
+    seen = whole = journey.mask[window]
+    if journey.foreground is not None:
+        covered = grown(journey.foreground[window], _RIM_EXTENTS * extent(photo.shape)) & convex_hull(seen)
+        seen, whole = seen & ~covered, seen | covered
+    thin_pixels = _THIN_EXTENTS * extent(photo.shape)
+    is_thick = grown(grown(whole, -thin_pixels), 2 * thin_pixels)
+    differs = smoothstep(cv2.absdiff(photo[window], plate[window]).max(2) / _OPAQUE_LEVELS)
+    alpha = blurred(whole * np.maximum(is_thick, differs), _GRAIN_EXTENTS * extent(photo.shape))[..., None]
+    rgba = np.dstack([interpolated(photo[window], seen) * alpha, 255 * alpha])
+    return CutOut(np.rint(rgba).astype(np.uint8), window)
+
+
+def _shading(photo: np.ndarray, plate: np.ndarray, journey: Journey, window: tuple[slice, slice]) -> np.ndarray:
+    """Return the levels that the shadow or reflection of a thing adds to the ground, float32 [h,w,3]."""
+    difference = interpolated(photo[window].astype(np.float32) - plate[window], ~grown(journey.mask[window], 1))
+    difference = blurred(difference, _GRAIN_EXTENTS * extent(photo.shape))
+    if not journey.floats:
+        difference = difference.clip(max=0)  # a shadow only darkens
+    return difference * feathered(journey.shadow[window], _RIM_EXTENTS * extent(photo.shape))[..., None]
 
 
 class Traveler:
@@ -88,12 +127,9 @@ class Traveler:
 
         window = rows, columns = window_around(Component.of(journey.hole).box, 1, photo.shape)
         self._corner = np.array([columns.start, rows.start])
-        rgba = matted(photo, plate, journey.mask)[window].astype(np.float32)
-        rgba[..., :3] *= rgba[..., 3:] / 255
-        difference = interpolated(photo[window].astype(np.float32) - plate[window], ~grown(journey.mask[window], 1))
-        difference = blurred(difference, _GRAIN_EXTENTS * extent(photo.shape))
-        self._shading = difference * feathered(journey.shadow[window], _RIM_EXTENTS * extent(photo.shape))[..., None]
-        self._doubled = CutOut(np.rint(rgba).astype(np.uint8), window).doubled()
+        self._shading = _shading(photo, plate, journey, window)
+        self._doubled = _cut_out(photo, plate, journey, window).doubled()
+        self._cover = None if journey.foreground is None else blurred(journey.foreground, _GRAIN_EXTENTS * extent(photo.shape))
 
     def pose(self, time: float) -> tuple[np.ndarray, float]:
         """Return the place (x, y) of its foot and its scale. Its size is proportional to its distance below the horizon.
@@ -119,8 +155,11 @@ class Traveler:
         rows, columns = window_around(box, 1, frame.shape)
         if not (part := frame[rows, columns]).size:
             return
+        before = part.copy()
         x, y = corner - (columns.start, rows.start)
         shading = cv2.warpAffine(self._shading, np.array([[scale, 0, x], [0, scale, y]]), part.shape[1::-1])
         part[:] = cv2.add(part, shading, dtype=cv2.CV_8U)
         matrix = np.array([[scale / 2, 0, x - scale / 4], [0, scale / 2, y - scale / 4]])
         add_over(part, cv2.warpAffine(self._doubled, matrix, part.shape[1::-1]))
+        if self._cover is not None:
+            part[:] = over(part, before, self._cover[rows, columns])

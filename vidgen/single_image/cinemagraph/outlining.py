@@ -24,6 +24,8 @@ from vidgen.weights import hub, sam
 
 _CONTEXT_SHARE = 0.25
 """A crop shows this share of a thing's length on each side of it."""
+_CLOSE_SIDE = 2 * sam.SIDE
+"""SAM sees a crop at this size, at which it finds rails and antennas."""
 _NUM_POINTS = 4
 _POINT_DEPTH_PATCHES = 1.5
 """How far inside a rough mask they lie, if it is wide enough."""
@@ -64,8 +66,10 @@ class Outliner:
         grid: the (height, width) of rough masks, of which dozens take little memory.
     """
 
-    def __init__(self, photo: np.ndarray) -> None:
+    def __init__(self, photo: np.ndarray, side: int = sam.SIDE) -> None:
         self._photo = photo
+        self._side = side
+        self._close_outlines: dict[bytes, Component] = {}
         self._patch_pixels = PATCH_EXTENTS * extent(photo.shape)
         self.grid = grid_size(photo.shape, _ROUGH_CELLS)
 
@@ -76,7 +80,7 @@ class Outliner:
 
     @cached_property
     def _embedding(self) -> sam.Features:
-        return hub.load(hub.SAM).embed(self._photo)
+        return hub.load(hub.SAM).embed(self._photo, self._side)
 
     def at(self, points: Sequence[Sequence[float]] = (), box: Sequence[float] | None = None) -> Outline:
         """The best outline for points (x, y) on a thing, and its box (left, top, right, bottom), in pixels."""
@@ -110,13 +114,19 @@ class Outliner:
             mask = mask | self.at(self._spread_over(mask), box.tolist()).mask
         return mask & grown(box_mask(box, mask.shape), self._patch_pixels)
 
-    def closely_in(self, box: np.ndarray) -> np.ndarray:
-        """Run `whole_in` on a crop around the box. That takes another second, and outlines a small thing much better."""
-        rows, columns = window_around(box, _CONTEXT_SHARE * max(box[2:] - box[:2]) + 1, self._photo.shape)
-        mask = np.zeros(self._photo.shape[:2], bool)
-        crop = Outliner(np.ascontiguousarray(self._photo[rows, columns]))
-        mask[rows, columns] = crop.whole_in(box - np.tile((columns.start, rows.start), 2))
-        return mask
+    def closely_in(self, boxes: np.ndarray) -> np.ndarray:
+        """Return the mask of the things in some boxes [N,4], from an enlarged crop. That takes seconds, so it is remembered."""
+        key = boxes.tobytes()
+        if key not in self._close_outlines:
+            first, last = boxes[:, :2].min(0), boxes[:, 2:].max(0)
+            margin_pixels = _CONTEXT_SHARE * max(last - first) + 1
+            rows, columns = window_around(np.concatenate([first, last]), margin_pixels, self._photo.shape)
+            crop = Outliner(np.ascontiguousarray(self._photo[rows, columns]), _CLOSE_SIDE)
+            mask = np.zeros(self._photo.shape[:2], bool)
+            for box in boxes - np.tile((columns.start, rows.start), 2):
+                mask[rows, columns] |= crop.whole_in(box)
+            self._close_outlines[key] = Component.of(mask)
+        return self._close_outlines[key].in_frame(self._photo.shape)
 
     def _proposals(self, prompts: Sequence[tuple[float, float, int]]) -> list[sam.Proposal]:
         return hub.load(hub.SAM).outline(self._embedding, prompts)

@@ -13,6 +13,7 @@ from vidgen.imaging.areas import connected_to
 from vidgen.imaging.masks import Component
 from vidgen.single_image.cinemagraph.breathing import chest_of
 from vidgen.single_image.cinemagraph.contents import PhotoContents
+from vidgen.single_image.cinemagraph.grids import point_mask
 from vidgen.single_image.cinemagraph.head import LIKELY, SUSPECTED
 from vidgen.single_image.cinemagraph.plumes import mouth_of
 from vidgen.single_image.cinemagraph.regions import BODIES, RegionKind, bodies_under
@@ -147,18 +148,19 @@ def _draw(regions: np.ndarray, pointer: Pointer, outline: np.ndarray, contents: 
 def _add_vapor(regions: np.ndarray, pointer: Pointer, point: np.ndarray | None, contents: PhotoContents) -> None:
     """Add sources of steam or smoke. The bare word means that of the photo, or else all things that usually have some."""
     word = str(pointer.at).lower()
-    kind, names = _VAPORS[word if pointer.movement == "auto" else pointer.movement]
+    is_bare_word = pointer.movement == "auto"
+    vapor = word if is_bare_word else pointer.movement
+    kind, names = _VAPORS[vapor]
     if point is not None:
         regions[mouth_of(_vessel_at(point, names, contents), point)] = kind
-    elif pointer.movement == "auto" and (own := contents.regions == RegionKind.SMOKE).any():
+    elif is_bare_word and (own := contents.regions == RegionKind.SMOKE).any():
         regions[own] = RegionKind.SMOKE
     else:
         boxes = contents.finder.best_of(names if word in _VAPORS else [word])
         vessels = [vessel for vessel in map(contents.outliner.whole_in, boxes) if vessel.any()]
-        if not vessels and pointer.movement == "auto" and contents.finder.best_of([word]):
+        if not vessels and is_bare_word and contents.finder.best_of([word]):
             _add_motion(regions, pointer, None, contents)  # the detector sees smoke that the head has missed
         elif not vessels:
-            vapor = word if pointer.movement == "auto" else pointer.movement
             raise InputError(f"{pointer}: found nothing for {vapor} to rise from", hint=f"`click` on its source, as {vapor}:X,Y")
         for vessel in vessels:
             regions[mouth_of(vessel)] = kind
@@ -180,11 +182,9 @@ def _replace_bodies(regions: np.ndarray, new: np.ndarray) -> None:
 
 def _clicked_body(point: np.ndarray | None, regions: np.ndarray) -> np.ndarray:
     """The mask of a body that was already found; SAM might answer with one petal of it."""
-    clicked = np.zeros(regions.shape, bool)
-    if point is not None:
-        x, y = point.astype(int)
-        clicked[y : y + 1, x : x + 1] = True
-    return connected_to(clicked, np.isin(regions, BODIES))
+    if point is None:
+        return np.zeros(regions.shape, bool)
+    return connected_to(point_mask(point, regions.shape), np.isin(regions, BODIES))
 
 
 def _outlines(pointer: Pointer, point: np.ndarray | None, contents: PhotoContents) -> list[np.ndarray]:

@@ -6,15 +6,17 @@ if that is on this machine, and otherwise from the head.
 
 from __future__ import annotations
 
+import itertools
 from collections.abc import Callable, Iterator, Sequence
 from functools import cached_property
 
 import numpy as np
 
 from vidgen.imaging.areas import connected_to
+from vidgen.imaging.association import box_overlaps
 from vidgen.imaging.masks import Component, closed, components, grown, share_by_component
 from vidgen.single_image.cinemagraph.bodies import waterline
-from vidgen.single_image.cinemagraph.grids import box_mask, extent
+from vidgen.single_image.cinemagraph.grids import box_mask, extent, point_mask
 from vidgen.single_image.cinemagraph.head import LIKELY, PATCH_EXTENTS, SUSPECTED
 from vidgen.single_image.cinemagraph.naming import Finder
 from vidgen.single_image.cinemagraph.outlining import Outliner
@@ -26,6 +28,7 @@ VESSELS = ("cup", "mug", "drinking glass", "bowl", "cooking pot", "frying pan", 
 CHIMNEYS = ("chimney", "smokestack")
 _FLOATING = ("boat", "sailboat", "ship", "buoy", "duck", "swan")
 _VEHICLES = ("car", "truck", "bus", "train", "tram", "airplane", "bicycle", "motorcycle", "balloon")
+_MOUNTS = ("bicycle", "motorcycle", "horse")
 WHOLES = (*BEINGS, *VESSELS, *_FLOATING, *_VEHICLES)
 
 _MIN_PROBABILITY = 0.15
@@ -36,6 +39,8 @@ _MOORED_AREA = 0.02
 _MAX_FLOATING = 24
 _MIN_WET_SHARE = 0.6
 """At least this share of the strip below a floating thing is water."""
+_MAX_GAP_SHARE = 0.1
+"""A smaller gap in a floating thing is a window, or paint that looks like water."""
 _MIN_BELLY = 0.5
 """The lowest quarter of a swimming animal is at least so wide, relative to its height. One that wades has legs there."""
 
@@ -69,20 +74,44 @@ class Solids:
             return None
         if hub.is_downloaded(hub.OWL_VIT) and (box := self._finder.box_at(point, WHOLES)) is not None:
             return box
-        near = grown(box_mask(np.array([*point, *np.add(point, 1)]), self._size), self._patch_pixels)
+        near = grown(point_mask(point, self._size), self._patch_pixels)
         rough = connected_to(near, self._thing > LIKELY)
         return Component.of(rough).box if rough.any() else None
 
-    def with_riders(self, mask: np.ndarray) -> np.ndarray:
-        """Add the rider to a bicycle, a motorcycle or a horse, or the mount to its rider."""
-        if not hub.is_downloaded(hub.OWL_VIT):
-            return mask
-        for mount in self._finder.boxes_of(("bicycle", "motorcycle", "horse")):
-            for person in self._finder.boxes_of(("person",)):
-                sits = mount[0] < person[::2].mean() < mount[2] and person[1] < mount[1] < mount[1::2].mean() < person[3]
-                if sits and (box_mask(mount, self._size) | box_mask(person, self._size))[mask].mean() > 1 - SUSPECTED:
-                    return mask | self._outliner.closely_in(mount) | self._outliner.closely_in(person)
-        return mask
+    def outline_at(self, point: Sequence[float]) -> np.ndarray | None:
+        """Return the exact mask of the whole thing at a pixel (x, y), or None if that shows scenery."""
+        if self.may_be_at(point):
+            self._finder.fetch()
+        if (box := self.box_at(point)) is None:
+            return None
+        mask = self._outliner.closely_in(self._with_rider(box))
+        return mask if grown(mask, self._patch_pixels)[int(point[1]), int(point[0])] else None
+
+    def outline_of_floating(self, rough: np.ndarray) -> np.ndarray:
+        """Return the exact mask of a floating thing. Its box reaches up to the masthead, which the head misses before a shore."""
+        box = Component.of(rough).box.astype(float)
+        if hub.is_downloaded(hub.OWL_VIT):
+            for detected in self._finder.boxes_of(_FLOATING):
+                if box_overlaps(detected[None], box).item() > LIKELY:
+                    box[1] = min(box[1], detected[1])
+        mask = self._outliner.closely_in(box[None])
+
+        # SAM may add the houses behind a boat. The head takes a mast for scenery too, but that is thin.
+        backdrop = mask & self._is_scenery & ~rough
+        mast_pixels = self._patch_pixels / 2
+        houses = grown(grown(backdrop, -mast_pixels), 2 * mast_pixels) & ~rough
+        mask = connected_to(rough, mask & ~houses)
+        return mask if mask.any() else rough
+
+    def _with_rider(self, box: np.ndarray) -> np.ndarray:
+        """Return a box as [1,4], or with those of a rider and a mount if it is on one of them."""
+        if hub.is_downloaded(hub.OWL_VIT):
+            for mount, person in itertools.product(self._finder.boxes_of(_MOUNTS), self._finder.boxes_of(["person"])):
+                is_between_ends = mount[0] < person[::2].mean() < mount[2]
+                straddles = person[1] < mount[1] and mount[1::2].mean() < person[3]
+                if is_between_ends and straddles and box_overlaps(np.stack([mount, person]), box).max() > LIKELY:
+                    return np.stack([box, mount, person])
+        return box[None]
 
     @cached_property
     def floating(self) -> list[np.ndarray]:

@@ -184,7 +184,8 @@ def _with_arrows(photo: InputImage, directions: Directions, speed: float) -> Pho
     """Return the natural motion of the regions, as the arrows change it."""
     regions, arrows, journeys, reasons = directions
     if arrows and not np.isin(regions, FLUIDS).any():
-        raise NothingFoundError(f"{reasons[0]}; found no sky, water or smoke for an arrow to steer", hint=_PAINT_HINT)
+        problems = [*reasons[:1], "found no sky, water or smoke for an arrow to steer"]
+        raise NothingFoundError("; ".join(problems), hint=_PAINT_HINT)
     notes = [f"{reason}; it steers the nearest sky, water or smoke instead" for reason in reasons]
     for note in notes:
         log.warning("%s", note)

@@ -113,6 +113,12 @@ def test_a_swimming_animal_rocks_and_a_wading_one_stands(monkeypatch, top, float
     assert (RegionKind.FLOATING in PhotoContents(with_red(box((10 * top, 120), (100, 130)))).regions) == floats
 
 
+def test_a_sail_before_water_rocks_with_its_hull_even_if_it_is_not_recognized(monkeypatch):
+    recognizing(monkeypatch, lake=np.s_[:], plant=np.s_[2:10, 10:14], thing=np.s_[10:12, 8:16])
+    regions = PhotoContents(with_red(box((20, 100), (100, 140)) | box((100, 120), (80, 160)))).regions
+    assert (regions[25:115, 120] == RegionKind.FLOATING).all()
+
+
 def test_fifty_boats_all_stay_whole():
     boats = (ROWS % 32 // 8 == 2) & (COLUMNS % 24 // 12 == 1)
     frames = loop(with_red(boats), np.where(boats, RegionKind.FLOATING, RegionKind.LAKE).astype(np.uint8), 3)

@@ -14,7 +14,7 @@ import numpy as np
 
 from vidgen.imaging.areas import connected_to
 from vidgen.imaging.association import box_overlaps
-from vidgen.imaging.masks import Component, closed, components, grown, share_by_component
+from vidgen.imaging.masks import Component, closed, components, grown, share_by_component, without_small
 from vidgen.single_image.cinemagraph.bodies import waterline
 from vidgen.single_image.cinemagraph.grids import box_mask, extent, point_mask
 from vidgen.single_image.cinemagraph.head import LIKELY, PATCH_EXTENTS, SUSPECTED
@@ -116,24 +116,21 @@ class Solids:
     @cached_property
     def floating(self) -> list[np.ndarray]:
         """Boats, buoys and swimming animals. Each mask is generous, so that no part is left behind."""
-        found = []
-        if self._is_water.any():
-            for rough, box in sorted(self._on_water(), key=lambda one: -np.count_nonzero(one[0]))[:_MAX_FLOATING]:
-                outline = self._outliner.whole_in(box) if self._outliner.is_available else rough
-                outline = outline & ~self._is_scenery
-                if outline.any() and not self._wades(outline):
-                    found.append(self.with_masts(outline | (grown(rough, -self._patch_pixels / 3) & self._is_solid)))
-        return found
+        if not self._is_water.any():
+            return []
+        largest = sorted(self._on_water(), key=lambda part: -part.num_pixels)[:_MAX_FLOATING]
+        roughs = (part.in_frame(self._size) for part in largest)
+        return [self.with_masts(rough) for rough in roughs if not self._wades(rough)]
 
-    def _on_water(self) -> Iterator[tuple[np.ndarray, np.ndarray]]:
-        """Yield the rough mask and the box of each thing that has water below it. Boats that overlap rock as one."""
+    def _on_water(self) -> Iterator[Component]:
+        """Yield the rough area of each thing that has water below it. Boats that overlap rock as one."""
         with_sails = self._thing + self._probability("cloth") > LIKELY
         for part in components(with_sails, round(_MIN_FLOATING_AREA * self._thing.size)):
             rough = part.in_frame(self._size)
             spans_photo = part.mask.shape[1] == self._size[1]  # a quay, or a row of boats
             is_flag = self._thing[rough].mean() < self._probability("cloth")[rough].mean()
             if not spans_photo and not is_flag and self._is_afloat(rough):
-                yield rough, part.box
+                yield part
 
     def _is_afloat(self, rough: np.ndarray) -> bool:
         """Tell whether a thing has water below it. A small one needs water beside it too, or it may stand on the far bank."""
@@ -154,9 +151,13 @@ class Solids:
         return float(self._is_water[rows.clip(max=len(mask) - 1), np.arange(*area.box[::2])].any(0).mean())
 
     def _wades(self, mask: np.ndarray) -> bool:
+        """Tell whether a rough mask shows a person or an animal that stands in the water. Only SAM sees its legs."""
+        if self._probability("being")[mask].mean() <= self._probability("thing")[mask].mean():
+            return False
+        if self._outliner.is_available:
+            mask = self._outliner.whole_in(Component.of(mask).box)
         widths = Component.of(mask).mask.sum(1)
-        is_being = self._probability("being")[mask].mean() > self._probability("thing")[mask].mean()
-        return bool(is_being and widths[-len(widths) // 4 :].mean() < _MIN_BELLY * len(widths))
+        return not mask.any() or bool(widths[-len(widths) // 4 :].mean() < _MIN_BELLY * len(widths))
 
     def with_masts(self, mask: np.ndarray) -> np.ndarray:
         """Return a thing in one piece, with what sticks out of it and has sky or water on both sides."""
@@ -167,5 +168,15 @@ class Solids:
         parts = np.zeros_like(mask)
         parts[window] = is_solid & ~is_shore
         whole = mask | (share_by_component(parts & ~mask & ~self._is_scenery, self._thing) > _MIN_PROBABILITY)
+        whole[window] |= self._sails_over(whole[window], window)
+        whole = ~without_small(~whole, _MAX_GAP_SHARE * whole.sum())
         pieces = components(whole | closed(whole, self._patch_pixels / 3))
         return max(pieces, key=lambda piece: np.count_nonzero(mask[piece.window] & piece.mask)).in_frame(self._size)
+
+    def _sails_over(self, hull: np.ndarray, window: tuple[slice, slice]) -> np.ndarray:
+        """Return what rises from a hull and ends before water. It cannot be the shore, whatever the head takes it for."""
+        rows, columns = np.arange(len(hull))[:, None], np.arange(hull.shape[1])
+        is_unknown = self._is_solid[window] & ~hull & ~self._is_scenery[window]
+        row_above = np.maximum.accumulate(np.where(is_unknown, 0, rows))
+        row_below = np.minimum.accumulate(np.where(is_unknown, len(hull) - 1, rows)[::-1])[::-1]
+        return is_unknown & (self._is_water[window] | hull)[row_above, columns] & hull[row_below, columns]

@@ -205,6 +205,14 @@ def test_a_plume_rises_fades_and_loops_without_any_network(movement):
     assert loop_gap(list(frames)) < 1.5
 
 
+@pytest.mark.parametrize("level", [0, 150, 205, 255])
+def test_steam_shows_before_any_gray_beside_a_dark_area(level):
+    photo = np.full_like(PHOTO, level)
+    photo[:, :120] = 0
+    frames, _ = animated(photo, pointers=[((120, 140), "steam")])
+    assert np.ptp(frames[:, :, 122:], axis=0).max() > 20
+
+
 @pytest.mark.parametrize("corner", [(0, 0), (239, 159)])
 def test_steam_from_a_corner_stays_near_it(corner):
     frames, _ = animated(PHOTO, 2, pointers=[(corner, "steam")])

@@ -14,6 +14,7 @@ import cv2
 import numpy as np
 
 from vidgen.imaging.masks import Component, blurred, depth_inside, grown
+from vidgen.scene.compositing import over
 from vidgen.single_image.cinemagraph.grids import coordinates, extent, grid_size, sampled, smoothstep, window_around
 from vidgen.single_image.cinemagraph.regions import RegionKind
 from vidgen.single_image.cinemagraph.wind import Wind
@@ -28,7 +29,8 @@ class _Vapor(NamedTuple):
         spread, lean: how much wider it gets, and how far the wind takes it, for each unit that it rises.
         density: the optical depth of its wisps.
         haze: the density between the wisps, relative to theirs.
-        levels: its gray before a dark background, and before a bright one.
+        lit_level, shaded_level: the grays of its two sides. The first shows before a dark background, and the second before a
+            bright one.
     """
 
     height: float
@@ -36,21 +38,22 @@ class _Vapor(NamedTuple):
     lean: float
     density: float
     haze: float
-    levels: tuple[int, int]
+    lit_level: int
+    shaded_level: int
 
 
 _VAPORS = {
-    RegionKind.STEAM_SOURCE: _Vapor(height=2.4, spread=0.08, lean=0.08, density=0.55, haze=0.15, levels=(245, 175)),
-    RegionKind.SMOKE_SOURCE: _Vapor(height=3.6, spread=0.4, lean=0.35, density=0.8, haze=0.6, levels=(190, 90)),
+    RegionKind.STEAM_SOURCE: _Vapor(height=2.4, spread=0.08, lean=0.08, density=0.55, haze=0.15, lit_level=255, shaded_level=140),
+    RegionKind.SMOKE_SOURCE: _Vapor(height=3.6, spread=0.4, lean=0.35, density=0.8, haze=0.6, lit_level=180, shaded_level=70),
 }
-_BRIGHT_LEVELS = 35
-"""A background is bright unless it is this much darker than the plume."""
+_SHADE_WIDTHS = 0.12
+"""The shaded side of a wisp lies this far beside its lit side."""
 _WIDTH_EXTENTS = (0.12, 0.4)
 """The unit of length is the width of the mouth, within these limits."""
 _HEADROOM_SHARE = 0.7
 """It is also at most this share of the room above the mouth, so that the plume curls and thins inside the photo."""
-_MAX_GAIN = 2
-"""A plume is made up to this much denser before a background of nearly its own gray."""
+_MAX_GAIN = 3
+"""A plume is made up to this much denser before a background that gives it little contrast."""
 _CELLS = 240
 _TILE_CELLS, _TILE_WIDTHS, _TILE_FRAMES = 192, 2.0, 72
 """A tile has this resolution and size, and passes in this time."""
@@ -121,9 +124,9 @@ class Plume:
 
         weights = (abs(across) < self._radius) * self._density + 1e-9
         brightness = np.average(resize_mask(behind, up.shape).mean(2), weights=weights)
-        level = vapor.levels[int(brightness > vapor.levels[0] - _BRIGHT_LEVELS)]
-        self._color = np.full_like(behind, level)
-        self._density *= min(_MAX_GAIN, 255 / float(abs(level - brightness) + 1))
+        contrast = max(vapor.lit_level - brightness, brightness - vapor.shaded_level)
+        self._density *= min(_MAX_GAIN, 255 / float(contrast))
+        self._to_shade = np.array([[1, 0, _SHADE_WIDTHS * unit_pixels], [0, 1, 0]])
 
     def opacity(self, time: float) -> np.ndarray:
         """Return its opacity at a share of the loop, on a coarse grid over its window."""
@@ -142,8 +145,12 @@ class Plume:
     def draw(self, frame: np.ndarray, time: float) -> None:
         """Lay it over the frame at a share of the loop."""
         part = frame[self._window]
-        alpha = resize_mask(self.opacity(time), part.shape[:2])
-        part[:] = cv2.blendLinear(self._color, part, alpha, 1 - alpha)
+        lit = resize_mask(self.opacity(time), part.shape[:2])
+        shaded = cv2.warpAffine(lit, self._to_shade, part.shape[1::-1])
+        whiteness = np.minimum.reduce(cv2.split(part)).astype(np.float32)  # shading each channel alone would tint the plume
+        shade = shaded * (whiteness - self._vapor.shaded_level).clip(0)
+        lightened = over(part, np.maximum(part, self._vapor.lit_level), lit)
+        part[:] = cv2.subtract(lightened, cv2.merge([shade] * 3), dtype=cv2.CV_8U)
 
 
 def _tile(radii: tuple[float, float], random: np.random.Generator) -> np.ndarray:

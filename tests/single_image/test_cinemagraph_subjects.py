@@ -263,6 +263,15 @@ def test_a_fruit_or_a_large_leaf_sways_among_near_leaves_but_an_animal_does_not(
     assert PhotoContents(with_red(THING)).regions[90, 120] == kind
 
 
+def test_the_foot_of_a_wall_under_ivy_stands(monkeypatch):
+    recognizing(monkeypatch, plant=np.s_[:], still=np.s_[12:, 10:14])
+    outlining_red(monkeypatch)
+    recognition = head.recognize(PHOTO)
+    near = head.probability_of(recognition.probabilities, "plant").clip(0.3)
+    monkeypatch.setattr(head, "recognize", lambda _: recognition._replace(near=near))
+    assert PhotoContents(PHOTO).regions[150, 120] == RegionKind.STILL
+
+
 def test_a_drive_moves_the_ground_as_a_pinhole_camera_sees_it_and_keeps_poles_straight():
     corridor = Corridor.of(STREET)
     assert np.multiply(corridor.vanishing_point, 240) == pytest.approx((120, 70), abs=3)

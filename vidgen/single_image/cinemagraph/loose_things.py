@@ -92,12 +92,13 @@ class LooseThings:
             if island.num_pixels > np.count_nonzero(is_leafy):  # it is the background of the leaves
                 continue
             ring = grown(mask, 2 * self._patch_cells) & ~mask
-            if (is_leafy * near)[ring].mean() < LIKELY or near[mask].mean() < _MIN_NEARNESS:
+            stands = island.box[3] == len(mask)  # it may be the wall, the trunk or the pot that holds the leaves
+            if (is_leafy * near)[ring].mean() < LIKELY or near[mask].mean() < (LIKELY if stands else _MIN_NEARNESS):
                 continue
             if (self._probability("being", "lettering")[mask] > LIKELY).mean() > _MAX_PROTECTED_SHARE:
                 continue
             things.append(Thing(mask, RegionKind.FOLIAGE))
-            hangs = island.box[3] < len(mask) and self._probability("thing", "being")[mask].mean() > SUSPECTED
+            hangs = not stands and self._probability("thing", "being")[mask].mean() > SUSPECTED
             if hangs and self._outliner.is_available:
                 outline, score = self._outliner.in_box(island.box / np.tile(self._grid[::-1], 2))
                 if score > CERTAIN and overlap(outline, mask) > LIKELY:

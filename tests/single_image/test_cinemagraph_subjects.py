@@ -324,6 +324,13 @@ def test_a_subject_whose_outline_is_disputed_is_not_cut_out(monkeypatch):
     assert np.ptp(layers.background[THING]) == 0 < layers.background.max() < 0.5
 
 
+def test_a_rail_behind_an_uncut_subject_does_not_bend(monkeypatch):
+    photo = thing_on_ground(monkeypatch)
+    photo[20:26, 10:230] = 0
+    monkeypatch.setattr(PhotoContents, "subjects", [])
+    assert np.ptp(animated(photo, 1, camera="push")[1].camera.layers.background[23, 10:230]) == 0
+
+
 @pytest.mark.parametrize(("side", "moves"), [(8, True), (40, False)])
 def test_a_tiny_flag_does_not_keep_the_camera_still(monkeypatch, side, moves):
     monkeypatch.setattr(PhotoContents, "regions", box((20, 20 + side), (20, 20 + side)) * np.uint8(RegionKind.CLOTH))

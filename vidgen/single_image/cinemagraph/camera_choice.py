@@ -121,7 +121,7 @@ def _layers(contents: PhotoContents, motion: PhotoMotion, disparity: np.ndarray 
     elif main is None or union(cards, contents.size)[main].all():
         layers = estimate_layers(cards, contents.is_level, rigid)
     else:
-        layers = uncut_layers(main | rigid)
+        layers = uncut_layers(main | rigid | contents.poles)
     if main is not None:  # an outline often lacks the feet or the tail
         main = main | connected_to(main, contents.probability("being") > SUSPECTED)
     return replace(layers, subject=main)

@@ -262,15 +262,17 @@ class PhotoContents:
         # Take out what is rigid. The head suspects smooth petals of that too.
         rigid_around = self._around(head.probability_of(self._recognized.probabilities, *_RIGID))
         is_petal = (near > LIKELY) & (plant_around > rigid_around)
-        is_rigid = ((self.probability(*_RIGID) > SUSPECTED) & ~is_petal) | self._poles(near)
+        is_rigid = ((self.probability(*_RIGID) > SUSPECTED) & ~is_petal) | self.poles
         return foliage & ~grown(is_rigid, self._patch_pixels / 3)
 
     def _around(self, patches: np.ndarray) -> np.ndarray:
         """The mean of a map over the patches around each pixel."""
         return resize_mask(blurred(patches, 1), self.size)
 
-    def _poles(self, near: np.ndarray) -> np.ndarray:
+    @cached_property
+    def poles(self) -> np.ndarray:
         """Long straight edges, as thin lines; but not those of near plants, which are stems."""
+        near = self._around(self._recognized.near)
         lines = np.zeros(self.size, np.uint8)
         for start, end in straight_edges(self.photo, _POLE_EXTENTS * self._extent):
             if sampled(near, np.linspace(start, end, dtype=np.float32)[None]).mean() > LIKELY:

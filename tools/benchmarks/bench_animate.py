@@ -13,6 +13,7 @@ filmed water. Boxes and clicks are model-labelled. Motion is DIS optical flow.
     camera       whether it had to move
     bending      in a box on a bloom or a lantern: the flow that a shift and a turn leave, over that they explain
     bend         in boxes on faces and rigid things: pixels that the flow departs from one shift, turn and scale
+    aligned      the same after that motion is undone, since the flow errs by pixels on a plain or striped thing that moves
     direction    the cosine between the flow of our loop and that of the true one, weighted by the true speed
     rigid        mean motion of all but sky, water and plants, over that of sky and water, which SAM 2.1 outlines from the clicks
 
@@ -50,7 +51,7 @@ from vidgen.imaging.masks import distance_to
 from vidgen.media import images
 from vidgen.media.frames import open_source
 from vidgen.single_image import library
-from vidgen.single_image.cinemagraph.grids import coordinates, grid_size
+from vidgen.single_image.cinemagraph.grids import coordinates, grid_size, sampled
 from vidgen.single_image.cinemagraph.regions import RegionKind
 from vidgen.single_image.cinemagraph.rendering import motion_map, render_loop
 from vidgen.single_image.cinemagraph.rigid import contrast
@@ -89,6 +90,7 @@ LANDSCAPES = {
 MARGIN = 16
 """Pixels next to what moves that are not measured: optical flow spills over outlines."""
 NUM_FLOWS = 3
+NUM_ALIGNMENTS = 6
 SUBJECT_ROWS = "subjects.json"
 CLIP_STEP = 4
 PLAIN_LEVELS = 6
@@ -127,19 +129,23 @@ def flows(frames: np.ndarray, step: int = 1) -> np.ndarray:
     return np.stack([flow(frames[start], frames[start + 1]) / step for start in starts])
 
 
-def bend(frames: np.ndarray, box: np.ndarray) -> float:
+def bend(frames: np.ndarray, box: np.ndarray, num_alignments: int = 0) -> float:
     """The greatest root mean square, at some times, of what a similarity leaves of the flow in a box; weighted by contrast."""
     (left, top), (right, bottom) = box
     window = np.s_[max(0, top - 2 * MARGIN) : bottom + 2 * MARGIN, max(0, left - 2 * MARGIN) : right + 2 * MARGIN]
     inside = np.s_[top - window[0].start : bottom - window[0].start, left - window[1].start : right - window[1].start]
     first = frames[0][window]
-    x, y = coordinates(first[inside].shape).reshape(-1, 2).T
-    design = np.column_stack([x + 1j * y, np.ones_like(x)])
+    grid = coordinates(frames[0].shape)[window] @ (1, 1j)
+    design = np.column_stack([grid[inside].ravel(), np.ones(grid[inside].size)])
     weight = np.hypot(*np.gradient(first[inside].mean(2))).ravel()
     worst = 0.0
     for index in np.linspace(0, len(frames), NUM_FLOWS + 2)[1:-1].astype(int):
-        moves = flow(first, frames[index][window])[inside].reshape(-1, 2) @ (1, 1j)
-        similarity = np.linalg.lstsq(design * weight[:, None], moves * weight)[0]
+        places = grid
+        for _ in range(1 + num_alignments):
+            aligned = sampled(frames[index], np.dstack([places.real, places.imag]).astype(np.float32))
+            moves = flow(first, aligned)[inside].reshape(-1, 2) @ (1, 1j)
+            similarity = np.linalg.lstsq(design * weight[:, None], moves * weight)[0]
+            places = places + np.polyval(similarity, grid)
         worst = max(worst, np.average(np.abs(moves - design @ similarity) ** 2, weights=weight**2) ** 0.5)
     return worst
 
@@ -202,7 +208,11 @@ def measure_everyday(path: Path, loops: Sequence[Loop]) -> Measured:
     places = np.array([point[0], boxes[0].sum(0) // 2])
     for loop in loops:
         field = flows(loop.frames, loop.step).mean(0)
-        yield {"bend": max(bend(loop.frames, box) for box in boxes)}, sheet(loop, field, places)
+        figures = {
+            "bend": max(bend(loop.frames, box) for box in boxes),
+            "aligned": max(bend(loop.frames, box, NUM_ALIGNMENTS) for box in boxes),
+        }
+        yield figures, sheet(loop, field, places)
 
 
 def measure_river(path: Path, loops: Sequence[Loop]) -> Measured:

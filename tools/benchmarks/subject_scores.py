@@ -48,7 +48,6 @@ SUBJECTS = {
     "sports_car": ("arrow", 25, 45, 75, 70),
     "steam_locomotive": ("smoke", 39, 19, 45, 25),
     "teapot": ("steam", 60, 42, 80, 68),
-    # These six were set aside until the design was complete.
     "canoe": ("arrow", 26, 52, 58, 60),
     "dutch_oven": ("steam", 30, 40, 70, 70),
     "goose": ("breathe", 42, 43, 62, 57),

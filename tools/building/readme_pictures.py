@@ -23,20 +23,21 @@ from PIL import Image
 sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
 
 from tests import chromium
+from vidgen import durable
+from vidgen.imaging.conditions import resize_image
 from vidgen.imaging.panels import grid
+from vidgen.media import images
 from vidgen.media.frames import open_source
 
 REPOSITORY = Path(__file__).resolve().parents[2]
 WINDOW = (1100, 720)
-QUALITY = 55
 
 
 def save_animation(frames: Sequence[np.ndarray], fps: float, width: int, picture: Path) -> None:
     """Write frames as an animated WebP file of a given width."""
     height = round(width * frames[0].shape[0] / frames[0].shape[1])
-    first, *rest = (Image.fromarray(frame).resize((width, height), Image.Resampling.LANCZOS) for frame in frames)
-    # Every frame is a key frame, since the encoder would leave stale blocks on a road that changes only slightly.
-    first.save(picture, save_all=True, append_images=rest, duration=round(1000 / fps), loop=0, quality=QUALITY, kmax=1)
+    small = [resize_image(frame, (height, width)) for frame in frames]
+    durable.write_bytes(picture, images.encode_animation(small, [1 / fps] * len(small), ".webp", "draft", all_key_frames=True))
 
 
 def street(folder: Path, picture: Path) -> None:

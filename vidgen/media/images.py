@@ -526,19 +526,22 @@ def write_png(path: Path, pixels: np.ndarray) -> None:
     durable.write_bytes(path, encode_png(pixels))
 
 
-def encode_animation(frames: Sequence[np.ndarray], seconds: Sequence[float], suffix: str, quality: str = "good") -> bytes:
+def encode_animation(
+    frames: Sequence[np.ndarray], seconds: Sequence[float], suffix: str, quality: str = "good", *, all_key_frames: bool = False
+) -> bytes:
     """File content of an endlessly looping animation: .webp, or .apng, which is exact.
 
     Args:
         frames: uint8 [H,W,3] or [H,W,4], of one size.
         seconds: how long each is shown.
         quality: of a .webp: draft, good or lossless.
+        all_key_frames: store each frame of a .webp whole. Otherwise, stale blocks remain where frames change only slightly.
     """
     first, *rest = (Image.fromarray(np.ascontiguousarray(frame)) for frame in frames)
     milliseconds = [max(1, round(1000 * value)) for value in seconds]
     kind = "WEBP" if suffix == ".webp" else "PNG"
     options: dict[str, Any] = {**_WEBP_QUALITIES[quality], "method": 4} if kind == "WEBP" else {"default_image": False}
-    if any(np.array_equal(one, other) for one, other in itertools.pairwise(frames)):
+    if all_key_frames or any(np.array_equal(one, other) for one, other in itertools.pairwise(frames)):
         # Encoders merge equal images, which would change the number of frames.
         if kind == "WEBP":
             return _webp_of_whole_images([first, *rest], milliseconds, options)

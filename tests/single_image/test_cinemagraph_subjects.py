@@ -213,6 +213,12 @@ def test_steam_shows_before_any_gray_beside_a_dark_area(level):
     assert np.ptp(frames[:, :, 122:], axis=0).max() > 20
 
 
+def test_a_highlight_stays_bright_behind_steam():
+    photo = np.full_like(PHOTO, 120)
+    photo[128, 122] = 255
+    assert animated(photo, pointers=[((120, 140), "steam")])[0][:, 128, 122].min() > 250
+
+
 @pytest.mark.parametrize("corner", [(0, 0), (239, 159)])
 def test_steam_from_a_corner_stays_near_it(corner):
     frames, _ = animated(PHOTO, 2, pointers=[(corner, "steam")])

@@ -126,6 +126,10 @@ class Plume:
         brightness = np.average(resize_mask(behind, up.shape).mean(2), weights=weights)
         contrast = max(vapor.lit_level - brightness, brightness - vapor.shaded_level)
         self._density *= min(_MAX_GAIN, 255 / float(contrast))
+
+        # The shade follows the blurred background. If it followed each pixel, it would turn a highlight into a dark spot.
+        whiteness = blurred(resize_mask(behind, up.shape).min(2), _SHADE_WIDTHS * unit_pixels * len(up) / len(behind))
+        self._shade_levels = resize_mask((whiteness - vapor.shaded_level).clip(0), behind.shape[:2])
         self._to_shade = np.array([[1, 0, _SHADE_WIDTHS * unit_pixels], [0, 1, 0]])
 
     def opacity(self, time: float) -> np.ndarray:
@@ -147,8 +151,7 @@ class Plume:
         part = frame[self._window]
         lit = resize_mask(self.opacity(time), part.shape[:2])
         shaded = cv2.warpAffine(lit, self._to_shade, part.shape[1::-1])
-        whiteness = np.minimum.reduce(cv2.split(part)).astype(np.float32)  # shading each channel alone would tint the plume
-        shade = shaded * (whiteness - self._vapor.shaded_level).clip(0)
+        shade = shaded * self._shade_levels
         lightened = over(part, np.maximum(part, self._vapor.lit_level), lit)
         part[:] = cv2.subtract(lightened, cv2.merge([shade] * 3), dtype=cv2.CV_8U)
 

@@ -171,6 +171,12 @@ def test_the_shore_goes_on_behind_a_boat_and_no_other_boat_is_copied_there():
     assert (plate[other] == 255).all()
 
 
+def test_a_slim_traveler_of_the_color_of_its_background_is_opaque():
+    gray, frame = np.full_like(PHOTO, 100), np.zeros_like(PHOTO)
+    Traveler(gray, gray, Journey(box((60, 120), (100, 104)), NOTHING, (1, 0)), 20).draw(frame, 0.5)
+    assert frame[90, 112].min() > 90
+
+
 def test_a_rider_travels_with_the_horse(monkeypatch):
     photo = thing_on_ground(monkeypatch)
     detecting(monkeypatch, {(100, 85, 140, 120): {"horse": 0.5}, (110, 60, 130, 110): {"person": 0.4}})

@@ -20,7 +20,7 @@ _RIM_EXTENTS, _GLOW_EXTENTS = 0.008, 0.025
 _BLEND_EXTENTS = 0.1
 """The fills from the left and from the right are blended over at most this width."""
 _THIN_EXTENTS, _OPAQUE_LEVELS = 0.015, 40
-"""The outline of a part of up to this half width includes sky. So it is opaque only where it differs this much from the fill."""
+"""The outline of rigging of up to this half width includes sky. So it is opaque only where it differs this much from the fill."""
 _GRAIN_EXTENTS = 0.0015
 """Finer detail belongs to the ground, and not to a shadow on it. Outlines are this soft too."""
 
@@ -99,10 +99,13 @@ def _cut_out(photo: np.ndarray, plate: np.ndarray, journey: Journey, window: tup
     if journey.foreground is not None:
         covered = grown(journey.foreground[window], _RIM_EXTENTS * extent(photo.shape)) & convex_hull(seen)
         seen, whole = seen & ~covered, seen | covered
-    thin_pixels = _THIN_EXTENTS * extent(photo.shape)
-    is_thick = grown(grown(whole, -thin_pixels), 2 * thin_pixels)
-    differs = smoothstep(cv2.absdiff(photo[window], plate[window]).max(2) / _OPAQUE_LEVELS)
-    alpha = blurred(whole * np.maximum(is_thick, differs), _GRAIN_EXTENTS * extent(photo.shape))[..., None]
+    opacity = whole.astype(np.float32)
+    if journey.floats:
+        thin_pixels = _THIN_EXTENTS * extent(photo.shape)
+        is_thick = grown(grown(whole, -thin_pixels), 2 * thin_pixels)
+        differs = smoothstep(cv2.absdiff(photo[window], plate[window]).max(2) / _OPAQUE_LEVELS)
+        opacity *= np.maximum(is_thick, differs)
+    alpha = blurred(opacity, _GRAIN_EXTENTS * extent(photo.shape))[..., None]
     rgba = np.dstack([interpolated(photo[window], seen) * alpha, 255 * alpha])
     return CutOut(np.rint(rgba).astype(np.uint8), window)
 

@@ -18,6 +18,8 @@ from vidgen.streets.planning.track import AXES, ODOMETRY_ERROR, TURNS, Observati
 
 _MOTION_SPAN_S = 0.7
 """The time to each side over which motion is measured."""
+_DISTANCE_ERROR = 0.02
+_BEARING_ERROR = 0.008
 _POSITION_ERROR_M = 0.3
 _OVERCONFIDENCE = 2.5
 """Factor on the filter's covariance, which takes the errors of consecutive frames as independent."""
@@ -86,9 +88,10 @@ def motion_costs(observations: Sequence[Observation]) -> np.ndarray:
     last = times_s.searchsorted(times_s + _MOTION_SPAN_S).clip(max=len(times_s) - 1)
 
     sights_m = places_m - cameras_m
-    by_turn_m = ODOMETRY_ERROR * sights_m[:, ::-1] * (1, -1) * (turns[last] - turns[first])[:, None]
+    along_sight_m = sights_m * _DISTANCE_ERROR
+    across_sight_m = sights_m[:, ::-1] * (1, -1) * (_BEARING_ERROR + ODOMETRY_ERROR * np.abs(turns[last] - turns[first]))[..., None]
     by_speed_m = ODOMETRY_ERROR * (cameras_m[last] - cameras_m[first])
-    errors_m = np.stack([by_turn_m, by_speed_m], axis=-1)
+    errors_m = np.stack([along_sight_m[first], along_sight_m[last], across_sight_m, by_speed_m], axis=-1)
     of_tracking = _OVERCONFIDENCE * (scatters[first] + scatters[last]) + _POSITION_ERROR_M**2 * np.eye(2)
     precisions = np.linalg.inv(errors_m @ errors_m.swapaxes(-1, -2) + of_tracking)
 

@@ -10,6 +10,7 @@ import pytest
 import vidgen
 from flow.files import read_flow
 from vidgen import cli
+from vidgen.commands import data
 from vidgen.commands.drive import drive
 from vidgen.data.rendered import files
 from vidgen.data.rendered.pairs import Hood, Pair
@@ -87,6 +88,28 @@ def test_the_flow_explains_a_frame_except_where_it_is_occluded(root):
         changes.append(np.abs(before - now)[~is_occluded].mean())
         assert error[is_occluded].mean() > 2 * errors[-1]
     assert sum(errors) < 0.46 * sum(changes)
+
+
+@pytest.mark.long
+def test_it_is_checked_and_previewed_but_not_packed_without_its_flow(root, tmp_path):
+    for part in data.check(root)["parts"]:
+        assert part["faults"] == []
+        assert "road" in part["roles"][1]["classes"]
+        assert not [note for note in part["notes"] if "not used" in note]
+    assert cli.main(["data", "preview", str(root), "-o", str(tmp_path / "sheet.png")]) == 0
+    with pytest.raises(InputError, match="shards cannot hold"):
+        data.pack(root, tmp_path / "shards")
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("kind", ["flow", "occlusion"])
+def test_the_check_finds_damaged_and_missing_ground_truth(root, tmp_path, kind):
+    copy = shutil.copytree(root, tmp_path / "drives")
+    (copy / f"train/{kind}/drive-0000/00002.png").write_bytes(b"damaged")
+    (copy / f"val/{kind}/drive-0001/00002.png").unlink()
+    (damaged,), (missing,) = (part["faults"] for part in data.check(copy)["parts"])
+    assert "00002.png" in damaged
+    assert f"contains 2 {kind} files; 4 frames need 3" in missing
 
 
 @pytest.mark.long

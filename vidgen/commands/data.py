@@ -205,7 +205,7 @@ class PackData(Checked):
         """
         if self.config is None:
             found = inspection.guess(self.root)
-            if len(found) > 1:
+            if len(found) > 1 and found[0].flow is None:
                 names = ", ".join(str(part.root) for part in found)
                 apart = len({part.root for part in found}) > 1
                 hint = f"pack each separately: {names}" if apart else "select the folders with a configuration"
@@ -215,6 +215,10 @@ class PackData(Checked):
             settings = _configured(self.root, self.config, self.set)
         if shards.is_packed(self.root):
             raise InputError(f"{paths.display(self.root)}: already packed")
+        if settings.flow is not None:
+            raise InputError(
+                f"{paths.display(self.root)}: has ground-truth flow, which shards cannot hold", hint="train on the folder as it is"
+            )
         roles: dict[str, dict[str, str | Path]] = {}
         for part in (settings, *(source_settings(settings, source) for source in settings.sources.values())):
             found_part = survey(part)

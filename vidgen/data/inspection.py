@@ -13,9 +13,11 @@ from typing import Literal
 
 import numpy as np
 
+from flow.errors import FlowError
 from vidgen import file_types, progress
 from vidgen.data import shards
 from vidgen.data.layouts import CLASS_LISTS, SPLITS, STREETS, one_camera, read_split, split_of, table_of, words_of
+from vidgen.data.rendered import files as rendered
 from vidgen.data.sequences import Sequence, find_table, survey
 from vidgen.data.settings import ConditionSettings, DataSettings, FileInput, LabelSettings, source_settings
 from vidgen.data.stills import match_names
@@ -96,6 +98,8 @@ def guess(root: Path, *, skip: str | None = None) -> list[DataSettings]:
         raise InputError(f"{paths.display(root)}: is a run folder; expected the folder of a data set")
     if shards.is_packed(root):
         return [DataSettings.model_validate({"root": root, **shards.at(root).settings})]
+    if root.name in SPLITS and rendered.options_of(root.parent) is not None:
+        return [_rendered_split(root)]
     entries = [entry for entry in paths.list_folder(root) if skip is None or split_of(entry.name) != skip]
     folders = [entry for entry in entries if entry.is_dir()]
     roles = {_kind_by_name(folder.name) for folder in folders}
@@ -128,6 +132,12 @@ def guess(root: Path, *, skip: str | None = None) -> list[DataSettings]:
     if inner:
         return [_settings_of(root, [f"{name}/{split}" for name in by_split[None]]) for split in inner if split_of(split) != skip]
     return [_settings_of(root, names) for names in by_split.values()]
+
+
+def _rendered_split(folder: Path) -> DataSettings:
+    """Return the settings for one split of `vidgen data drive --pairs`."""
+    condition = ConditionSettings(labels=LabelSettings(table=f"../{rendered.TABLE_FILE}"), instances="instances")
+    return DataSettings(root=folder, target="images", condition=condition, flow="flow", occlusion="occlusion")
 
 
 def _common_splits(folders: Listed[Path]) -> list[str]:
@@ -319,6 +329,8 @@ def inspect(settings: DataSettings, *, is_guess: bool) -> Inspection:
         without_table = _in_words(error)
     for sequence in found.sequences:
         _read(sequence, result)
+        if settings.flow is not None:
+            _read_flow(sequence, result)
     for source in unpaired_maps:
         _read_maps(source, result)
     if without_table is not None and not (is_guess and result.faults):  # only a consequence of unreadable files
@@ -352,7 +364,7 @@ def _readable(source: FrameSource) -> Iterator[Frame]:
             yield source.read(index, index + 1)[0]
 
 
-def _in_words(error: VidgenError) -> str:
+def _in_words(error: VidgenError | FlowError) -> str:
     return f"{error} ({error.hint})" if error.hint else str(error)
 
 
@@ -376,6 +388,20 @@ def roles_of(
 
 def _files_of(role: RoleReport) -> list[tuple[Path, ...]]:
     return [source.paths for source in role.sources]
+
+
+def _read_flow(sequence: Sequence, result: Inspection) -> None:
+    """Read the ground-truth flow and occlusion of a sequence, up to the first fault."""
+    from vidgen.data.reference_flow import FlowFiles  # imports torch
+
+    name, length, size = sequence.name, sequence.target.count(), sequence.target.size
+    try:
+        files = FlowFiles.of_data(result.settings, {name: length})
+        for number in progress.follow(range(1, length), f"reading the flow of {name}", length - 1):
+            files.between(name, number, number - 1, size)
+            files.visibility(name, number, number - 1, size)
+    except (VidgenError, FlowError) as error:
+        result.faults.append(_in_words(error))
 
 
 def _read(sequence: Sequence, result: Inspection) -> None:
@@ -432,7 +458,8 @@ def _count(frame: Frame, result: Inspection) -> None:
 
 def _notes_on_folders(settings: DataSettings) -> Iterator[str]:
     root = settings.root
-    read = {name.partition("/")[0] for name in (settings.target, *(item.folder or "" for item in settings.condition.file_inputs))}
+    used = (settings.target, settings.flow, settings.occlusion, *(item.folder for item in settings.condition.file_inputs))
+    read = {name.partition("/")[0] for name in used if name}
     own = split_of(settings.target)
     for entry in paths.list_folder(root):
         if not entry.is_dir() or entry.name in read or (own != split_of(entry.name) is not None):
@@ -526,4 +553,5 @@ def described(settings: DataSettings) -> list[str]:
         lines.append(f"data.condition.pictures=[{', '.join(condition.pictures)}]")
     if condition.instances is not None:
         lines.append(f"data.condition.instances={condition.instances}")
+    lines += [f"data.{key}={folder}" for key, folder in (("flow", settings.flow), ("occlusion", settings.occlusion)) if folder]
     return lines

@@ -17,6 +17,7 @@ from torch.nn import functional as F
 from flow.files import SUFFIXES, read_flow
 from flow.warp import compose, resize_flow, warp
 from vidgen import durable
+from vidgen.data.settings import DataSettings
 from vidgen.errors import ConfigError, InputError, OutputError
 from vidgen.media import images
 from vidgen.media.paths import display, list_folder
@@ -106,6 +107,13 @@ class FlowFiles:
     ) -> None:
         self._files = _files_of_steps(root, num_frames, key, "flow")
         self._masks = None if occlusion is None else _files_of_steps(occlusion, num_frames, "data.occlusion", "occlusion")
+
+    @classmethod
+    def of_data(cls, data: DataSettings, num_frames: Mapping[str, int]) -> FlowFiles:
+        """Open the ground truth that `data.flow` and `data.occlusion` name."""
+        assert data.flow is not None
+        occlusion = None if data.occlusion is None else data.root / data.occlusion
+        return cls(data.root / data.flow, num_frames, occlusion=occlusion, key="data.flow")
 
     def visibility(self, sequence: str, later: int, earlier: int, size: tuple[int, int]) -> Tensor | None:
         """Return the share of each pixel of frame `later` that was visible since frame `earlier`, [1,1,H,W]; None without masks."""

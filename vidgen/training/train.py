@@ -428,8 +428,7 @@ def _reference_flow(whole: RunSettings, engine: Engine, sequences: Sequence[Clip
     """
     data, settings = whole.data, whole.train.flow
     if data.flow is not None:
-        occlusion = None if data.occlusion is None else data.root / data.occlusion
-        return FlowFiles(data.root / data.flow, _lengths(sequences), occlusion=occlusion, key="data.flow")
+        return FlowFiles.of_data(data, _lengths(sequences))
     if settings.engine == "folder":
         if settings.weights is None:
             raise ConfigError("train.flow: engine folder needs train.flow.weights, a folder of flow files for each sequence")

@@ -33,6 +33,8 @@ def test_a_sheet_ends_with_the_frame_and_shows_when_the_past_is_used(model):
         assert sheets.shape[1] > 3 * HEIGHT
     else:
         assert masks[-1].mean() < 220
+        first_row = sheets[:, : sheets.shape[1] // 2]
+        assert np.array_equal(first_row[1:, -HEIGHT:, WIDTH : 2 * WIDTH], plain[:-1])
 
 
 def test_a_sheet_is_not_put_beside_its_input(capsys):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import deque
+from collections.abc import Iterator
 from typing import Any
 
 import cv2
@@ -30,7 +31,8 @@ _MAX_PANEL_WIDTH = 960
 class Explanation(Translation):
     """Each frame is a sheet: input, canvas, flow, warped past, occlusion mask, foreground, background, and the result.
 
-    A street has a row above these: its map, depth and surfaces, and what the generator added to its canvas.
+    A model without a canvas shows the previous frame in its place. A street has a row above these: its map, depth and surfaces, and
+    what the generator added to its canvas.
 
     Raises:
         ConfigError: the model is no vid2vid or does not run on torch, or first frames are given.
@@ -45,11 +47,20 @@ class Explanation(Translation):
             raise ConfigError("`explain`: cannot be used with `frames`, since they are not drawn")
         super().__init__(model, inputs, options)
 
+    def panels(self) -> Iterator[dict[str, np.ndarray]]:
+        """Yield the panels of each frame by name, all in one size and without captions."""
+        backend = _ExplainingBackend(self.model)
+        for frame in self.model.with_backend(backend).stream(self.inputs, self.options):
+            yield self._panels(frame, backend.parts.popleft())
+
     def _prepare(self, *, side_by_side: bool) -> tuple[Model, LayOut]:
         backend = _ExplainingBackend(self.model)
         return self.model.with_backend(backend), lambda frame: self._sheet(frame, backend.parts.popleft())
 
     def _sheet(self, frame: Translated, parts: dict[str, np.ndarray]) -> np.ndarray:
+        return grid([add_caption(image, name) for name, image in self._panels(frame, parts).items()], _NUM_COLUMNS)
+
+    def _panels(self, frame: Translated, parts: dict[str, np.ndarray]) -> dict[str, np.ndarray]:
         height, width = self.model.working_size(self.inputs.main.size, self.options.work_size)
         scale = min(1.0, _MAX_PANEL_WIDTH / width)
         panel_size = round(scale * height), round(scale * width)
@@ -57,7 +68,7 @@ class Explanation(Translation):
         panels = {"input": frame.preview(), **unpadded, "frame": frame.pixels}
         if isinstance(frame, StreetFrame):
             panels = self._street_panels(frame, unpadded["frame"], panel_size) | panels
-        return grid([add_caption(resize_image(image, panel_size), name) for name, image in panels.items()], _NUM_COLUMNS)
+        return {name: resize_image(image, panel_size) for name, image in panels.items()}
 
     def _street_panels(self, frame: StreetFrame, generated: np.ndarray, size: tuple[int, int]) -> dict[str, np.ndarray]:
         assert self.model.table is not None
@@ -76,8 +87,13 @@ class _ExplainingBackend(TorchBackend):
     def __init__(self, model: Model) -> None:
         super().__init__(model.translator, model.runtime)
         self.parts: deque[dict[str, np.ndarray]] = deque()
+        self._previous: np.ndarray | None = None
 
     def _translated(self, condition: Condition, state: Any) -> tuple[Any, Any]:
         output, state = super()._translated(condition, state)
-        self.parts.append({name: to_pixels(image)[0] for name, image in self.translator.explain(condition, output).items()})
+        parts = {name: to_pixels(image)[0] for name, image in self.translator.explain(condition, output).items()}
+        if (black := parts.pop("no canvas", None)) is not None:
+            parts = {"previous frame": black if self._previous is None else self._previous, **parts}
+        self._previous = parts["frame"]
+        self.parts.append(parts)
         return output, state

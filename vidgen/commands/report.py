@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import os
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
 
@@ -38,6 +38,12 @@ class Report(Task):
     overwrite: Overwrite = False
     threads: Threads = None
     open_: Open = False
+
+    def to_text(self, result: Mapping[str, Any]) -> str:
+        """Name the page, and anything that it could not show."""
+        shown = ", ".join(map(printable, [*result["outputs"], *result["runs"]]))
+        summary = f"Open it in a browser to see the report on {shown} ({result['megabytes']} MB)."
+        return "\n".join([printable(result["page"]), summary, *map(printable, result["notes"])])
 
     def run(self, claim: durable.Claim) -> dict[str, Any]:
         """Write the page and list anything that could not be shown.

@@ -331,10 +331,12 @@ class Vid2Vid(Translator[Vid2VidCarry]):
             compositions.append(generated)
             anchor, begins = generated.anchor, None
 
+        # Without teacher forcing, the two flows are equal, but only that of the motion passes gradients.
+        flows = [step.motion.flow if training is None and step.motion is not None else step.flow for step in compositions]
         output = Output(
             frames=_along_time([step.frame for step in compositions]),
             raw=_stacked([step.raw for step in compositions]) if compositions[0].flow is not None else None,
-            flow=_stacked([step.flow for step in compositions]),
+            flow=_stacked(flows),
             mask=_stacked([step.mask for step in compositions]),
             previous=_stacked(previous),
             history=carry.history,

@@ -130,3 +130,12 @@ def test_every_weight_of_both_scales_learns():
 def test_settings_that_it_cannot_follow_are_refused(change):
     with pytest.raises(ValidationError, match="ego_motion"):
         build(**change)
+
+
+@torch.no_grad()
+def test_the_fine_scale_cannot_draw_stripes_that_repeat_every_two_pixels():
+    model, condition = build(num_scales=2).eval(), panning(1).condition
+    plain = model.translate(condition, None)[0].frames
+    stripes = torch.tensor([0.1, -0.1]).repeat(6)[:, None, None]
+    model.generator[1].head.register_forward_hook(lambda layer, inputs, output: output + stripes)
+    torch.testing.assert_close(model.translate(condition, None)[0].frames, plain, atol=1e-4, rtol=0)

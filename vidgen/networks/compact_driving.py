@@ -16,12 +16,11 @@ from typing import Any
 
 import torch
 from torch import Tensor, nn
-from torch.nn import functional as F
 
 from flow.warp import in_frame
 from vidgen.networks.compact import CompactGenerator, WarpedPast, draw_noise_shift, with_known
 from vidgen.networks.compact_embedding import LabelWindow, condition_of
-from vidgen.networks.compact_layers import LeanTail
+from vidgen.networks.compact_layers import LeanTail, without_grid
 from vidgen.networks.ego_flow import EgoFlowBranch
 from vidgen.networks.guidance import reduced_flow
 from vidgen.networks.sequential import Composition, FrameInputs, Motion
@@ -77,7 +76,7 @@ class DrivingGenerator(CompactGenerator):
         return hints, [*of_tails, *joined]
 
     def _finished(self, image: Tensor) -> Tensor:
-        return _without_grid(image)
+        return without_grid(image)
 
     def _follow(self, condition: Tensor | LabelWindow, inputs: FrameInputs) -> tuple[WarpedPast, Motion]:
         """Predict the motion, and warp the previous frame along it."""
@@ -95,10 +94,3 @@ class DrivingGenerator(CompactGenerator):
             visibility = visibility * ~inputs.raw_only
         warped = warp_bicubic(inputs.past[:, -3:].float(), flow)
         return WarpedPast(warped, with_known(warped, visibility.detach()), flow, logit, visibility), Motion(learned_flow, logit)
-
-
-def _without_grid(image: Tensor) -> Tensor:
-    """Remove patterns that repeat every two pixels from [N,3,H,W]. A sub-pixel layer draws them, and they stick to the screen."""
-    notch = image.new_tensor([-1, 4, 10, 4, -1]) / 16
-    kernel = (notch[:, None] * notch).expand(3, 1, -1, -1)
-    return F.conv2d(F.pad(image, (2, 2, 2, 2), mode="reflect"), kernel, groups=3)

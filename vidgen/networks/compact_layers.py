@@ -277,3 +277,10 @@ def _evenly_spaced(count: int, like: Tensor) -> Tensor:
     if torch.compiler.is_exporting():  # exported graphs know a range of any length, but linspace only of a fixed one
         return torch.arange(count, device=like.device, dtype=torch.float32).mul(2 / (count - 1)).sub(1).to(like.dtype)
     return torch.linspace(-1, 1, count, device=like.device, dtype=like.dtype)
+
+
+def without_grid(image: Tensor) -> Tensor:
+    """Remove patterns that repeat every two pixels from [N,3,H,W]. A sub-pixel layer draws them, and they stick to the screen."""
+    notch = image.new_tensor([-1, 4, 10, 4, -1]) / 16
+    kernel = (notch[:, None] * notch).expand(3, 1, -1, -1)
+    return F.conv2d(F.pad(image, (2, 2, 2, 2), mode="reflect"), kernel, groups=3)

@@ -16,7 +16,7 @@ from torch.nn import functional as F
 
 from vidgen.networks.compact import ADAM_BETAS, NOISE_SIDE, draw_noise_shift, tiled_noise
 from vidgen.networks.compact_embedding import Embedding, condition_of
-from vidgen.networks.compact_layers import SLOPE, enlarged, pixels_of
+from vidgen.networks.compact_layers import SLOPE, enlarged, pixels_of, without_grid
 from vidgen.networks.fast_convolution import convolved
 from vidgen.networks.layers import beside
 from vidgen.networks.sequential import Composition, FrameInputs, Motion, SequentialGenerator
@@ -95,7 +95,7 @@ class LocalCompactGenerator(SequentialGenerator):
         x = F.leaky_relu(x + F.interpolate(context, size=x.shape[-2:], mode="bilinear"), SLOPE)
         x = self.up(convolved(self.middle, x, slope=SLOPE))
         x = convolved(self.mix, F.leaky_relu(fine + enlarged(x), SLOPE), slope=SLOPE)
-        return pixels_of(self.head(x).float())
+        return without_grid(pixels_of(self.head(x).float()))
 
 
 def _finest_octave(image: Tensor) -> Tensor:

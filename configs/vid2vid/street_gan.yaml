@@ -8,7 +8,7 @@ model:
     size: medium
     ego_motion: true
     num_scales: 2
-    max_generated: 0.3
+    max_generated: 0.25
     foreground_labels: [8, 9, 10, 14, 15, 16, 17, 18]  # vehicles and people
   # The image discriminator works on pretrained features, and the temporal one on warp errors. They replace the published ones.
   discriminators: {patch: false, num_temporal_scales: 0}
@@ -34,9 +34,9 @@ model:
   past: {from_nothing: 0.6, dropout: 0.05, teacher_forcing: true}
   schedules:
     # 256x128: single frames, then clips on the model's own past. A step makes one update for each frame of each micro-batch.
-    - epochs: 355
-      decay_epochs: 22
-      frame_only_epochs: 350
+    - epochs: 321
+      decay_epochs: 0
+      frame_only_epochs: 317
       warmup_epochs: 1
       final_rate_share: 0.05
       adversarial_from_epoch: 3
@@ -46,9 +46,9 @@ model:
       max_clip_frames: 16
       grow_every_epochs: 10000
     # 512x256: only the fine scale learns.
-    - epochs: 6
-      decay_epochs: 10
-      finest_only_epochs: 16
+    - epochs: 1
+      decay_epochs: 1
+      finest_only_epochs: 2
       final_rate_share: 0.05
       learning_rate: 1.0e-3
       clip_frames: 8

@@ -1,10 +1,10 @@
-# vidgen train configs/vid2vid/street_gan_tuning.yaml --set data.root=data/my_drive --init runs/street_gan -o runs/mine
-# Fine-tunes a model of vid2vid/street_gan on your own labeled drive. `vidgen train DATA --init MODEL` chooses it, and also
+# vidgen train configs/vid2vid/street_gan_tuning.yaml --set data.root=data/my_drive --init street-gan -o runs/mine
+# Fine-tunes street-gan, or a model like it, on your own labeled drive. `vidgen train DATA --init MODEL` chooses it, and also
 # sets the size and the foreground classes.
 model:
   kind: vid2vid
   num_input_frames: 2
-  generator: {kind: compact, lean: true, width: 0.8, ego_motion: true, num_scales: 2, max_generated: 0.3}
+  generator: {kind: compact, lean: true, width: 0.8, ego_motion: true, num_scales: 2, max_generated: 0.25}
   discriminators: {patch: false, num_temporal_scales: 0}
   features:
     likeness_weight: 10

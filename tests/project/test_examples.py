@@ -53,7 +53,15 @@ LONG = tuple(
     )
 )
 NEED_DOWNLOADS = re.compile(r"^vidgen label .*--street")
+SHORT_STAGE = "{epochs: 1, decay_epochs: 0, clip_frames: 2}"
+SHORT_RUN = (
+    f"--set 'model.schedules=[{SHORT_STAGE}, {SHORT_STAGE}]' train.steps_per_epoch=1 train.batch_size=1 train.micro_batch_size=1"
+)
 SUBSTITUTIONS = (
+    (r"--pairs \d+", "--pairs 2 --size 128x64 --seconds 0.6 --fps 10"),
+    (r"^(vidgen train (data/drives|my_drive) .*?)( --time-limit \S+)?$", rf"\1 {SHORT_RUN}"),
+    (r"=0:70 (.*)=70:80", r"=0:7 \1=7:9 data.width=128 data.height=64"),
+    (r"--resume --steps \d+", "--resume --steps 3"),
     (r"--time-limit \d+[hm]", "--time-limit 2s"),
     (r"^(vidgen demo --street(?!.*--time-limit).*)", r"\1 --time-limit 2s"),
     (r"car:410,220", "car:40,40"),
@@ -399,6 +407,10 @@ def _write_inputs_of(page: str) -> None:
     for name, source in copies.get(page, {}).items():
         Path(name).parent.mkdir(parents=True, exist_ok=True)
         shutil.copy(source, name)
+    if page == "training":
+        for number, frame in enumerate(Street(1, HEIGHT, WIDTH, FPS, 0.1).frames(9)):
+            images.write_png(Path(f"my_drive/images/{number}.png"), frame.image)
+            images.write_png(Path(f"my_drive/labels/{number}.png"), labels.named("street").colorize(frame.labels))
     if page == "migrating":
         write_nvidia_layout(Path("datasets/Cityscapes"), splits=("train", "test"))
         for old, new in (("A", "label"), ("B", "img"), ("inst", "inst")):
@@ -421,10 +433,9 @@ def test_the_commands_of_a_page_can_be_typed_in_order(
     capsys: pytest.CaptureFixture[str],
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    if not commands_of(page)[0].startswith("vidgen demo"):  # which makes all that the page needs
+    if page.stem != "training":  # which makes all that the page needs
         shutil.copytree(workshop, tmp_path, dirs_exist_ok=True)
     monkeypatch.chdir(tmp_path)
-    _shrink_demo(monkeypatch)
     _write_inputs_of(page.stem)
     provide_downloads(commands_of(page), request)
     for line in commands_of(page):

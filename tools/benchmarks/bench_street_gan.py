@@ -144,8 +144,10 @@ class Benchmark:
         """Compare with the filmed frames."""
         draw(model, self.real[0].classes[:2])  # kernels are compiled on first use
         started = time.process_time()
-        videos = [self.video(name, model, drive) for drive in self.real]
+        videos = [draw(model, drive.classes) for drive in self.real]
         seconds = (time.process_time() - started) / sum(map(len, videos))
+        for drive, video in zip(self.real, videos, strict=True):
+            self._keep_sheet(f"{drive.name} {name}", video)
         pairs = [(Measured(video), drive.real) for video, drive in zip(videos, self.real, strict=True)]
         scores = {"graded look": graded_look(stills_of(videos), self._real_stills, self._real_look)}
         if self._options.objects:

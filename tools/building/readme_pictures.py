@@ -1,4 +1,4 @@
-"""Make the three pictures at the top of the README by running the commands under them.
+"""Make the pictures of results in the README by running the commands under them.
 
     make demo
     python tools/building/readme_pictures.py
@@ -63,15 +63,22 @@ def findings(folder: Path, picture: Path) -> None:
     Image.open(folder / "report.png").save(picture)
 
 
+def network(folder: Path, picture: Path) -> None:
+    """Show the parts from which vid2vid makes its frames."""
+    video = open_source(folder / "parts.mp4")
+    save_animation([frame.pixels for frame in video], float(video.frame_rate), 1280, picture)
+
+
 def main() -> None:
     """Run the commands in a temporary folder, and replace the pictures in docs/."""
-    makers = {maker.__name__: maker for maker in (street, photo, findings)}
+    makers = {maker.__name__: maker for maker in (street, photo, findings, network)}
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--only", nargs="+", choices=makers, default=list(makers))
     parser.add_argument("--demo", type=Path, default=REPOSITORY / "demo", help="the folder that `vidgen demo` wrote")
     options = parser.parse_args()
     readme = (REPOSITORY / "README.md").read_text(encoding="utf-8")
-    commands = dict(zip(makers, re.findall(r"\| `(vidgen [^`]+)`", readme), strict=True))
+    in_table, explaining = re.findall(r"\| `(vidgen [^`]+)`", readme), re.findall(r"(?m)^vidgen .*--explain.*", readme)
+    commands = dict(zip(makers, in_table + explaining, strict=True))
     for name in options.only:
         with tempfile.TemporaryDirectory() as scratch:
             folder = Path(scratch)

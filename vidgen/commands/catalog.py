@@ -15,6 +15,7 @@ _PAPER = re.compile(r".*?\b(19|20)[0-9]{2}\b")
 _TRANSLATORS = Path(vidgen.__file__).parent / "translators"
 _FIRST = (
     "street",
+    "street-gan",
     "street-world",
     "vid2vid/street_enhancer",
     "vid2vid/one_clip_lean",

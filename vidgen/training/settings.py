@@ -75,7 +75,7 @@ class TrainSettings(Settings):
     steps_per_epoch: Annotated[int, Field(ge=1)] | None = None
     """Number of steps in the unit that schedules count in; by default, one pass over the sequences."""
     init: str | None = None
-    """Start from the weights of this model: a run folder, a weights file, or a model that comes with vidgen, such as street-world.
+    """Start from the weights of this model: a run folder, a weights file, or a model that comes with vidgen, such as street-gan.
     Classes start from those of the same name, or from similar ones."""
     stretch: Annotated[float, Field(gt=0)] = 1.0
     """Factor for the length of every stage of the schedule; a time limit sets it."""

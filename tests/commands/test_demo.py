@@ -40,7 +40,7 @@ def test_the_demo_films_a_clip_anew_from_one_painted_frame(tmp_path: Path, monke
 def test_the_demo_shows_the_three_jobs_without_training(tmp_path: Path) -> None:
     assert cli.main(["demo", "-o", str(tmp_path / "demo")]) == 0
     page = (tmp_path / "demo" / "index.html").read_text(encoding="utf-8")
-    assert page.count("<video src=") == 5
+    assert page.count("<video src=") == 11
     assert "vidgen studio" in page
     assert re.search(r"frame 15 was brightened, steady\?</h2>\s*<p>(?!Steady)", page)
     assert re.findall(r"the (street|photo) steady\?</h2>\s*<p>Steady", page) == ["street", "photo"]

@@ -52,6 +52,7 @@ _OTHERS = {CLIP, PAINTED, "LICENSE", "drive.paint", "again.mp4", "again.mp4.json
 _OF_TOUR = {
     *("instances.mkv", "segmentation.mkv", "segmentation.mkv.table.json", "segmentation.mkv.scene.json"),
     *("translated.mp4", "translated.mp4.json", "rain.mp4", "flash.mp4", "lake.mp4"),
+    *(f"vid2vid-{part}.mp4" for part in ("frame", "flow", "warped-past", "occlusion-mask", "foreground", "background")),
 }
 WRITTEN = _OTHERS | _OF_TOUR | _OF_LABELS | _OF_EDITS
 """The files in the folder of a demo."""

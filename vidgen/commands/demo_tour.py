@@ -1,4 +1,4 @@
-"""The quick demo: a street in two weathers, a photo that moves, and a fault that is found. It trains and downloads nothing."""
+"""The quick demo: a rendered and a generated street, a photo that moves, and a fault that is found. Nothing is trained."""
 
 from __future__ import annotations
 
@@ -15,6 +15,7 @@ import vidgen
 from vidgen import durable, progress
 from vidgen.commands.drive import drive
 from vidgen.evaluation import answer, evaluate
+from vidgen.inference.explanation import Explanation
 from vidgen.inference.model import Options
 from vidgen.inference.street.model import STREET, StreetModel
 from vidgen.inference.street.stream import StreetFrame
@@ -28,6 +29,8 @@ HEIGHT = 384
 FPS = 15
 NUM_FRAMES = 30
 _FIRST_DRIVE = 13
+_NETWORK = "street-gan"
+_NETWORK_PARTS = ("frame", "foreground", "background", "flow", "warped past", "occlusion mask")
 _FLASH_GAIN = 1.3
 _BOX_COLOR = (255, 214, 10)
 _MIN_BOX_PX = 14
@@ -36,6 +39,7 @@ _COMMANDS = """\
 vidgen studio
 vidgen data drive -o drive.mkv --road junctions
 vidgen translate street drive.mkv --instances drive.instances.mkv --weather snow --annotations truth -o snow.mp4
+vidgen translate street-gan drive.mkv --explain -o parts.mp4
 vidgen animate photo.jpg --loop
 vidgen evaluate snow.mp4 --source drive.mkv"""
 
@@ -44,7 +48,7 @@ def tour(out: Path, seed: int, max_video_bytes: float) -> None:
     """Write the videos and `index.html` into a folder, replacing those of an earlier demo."""
     maps, instances = out / "segmentation.mkv", out / "instances.mkv"
     sun, rain, lake, flash = (out / f"{name}.mp4" for name in ("translated", "rain", "lake", "flash"))
-    log.info("1 of 3: making a drive, and translating it in two weathers")
+    log.info("1 of 3: making a drive, and translating it with the models street and street-gan")
     size = f"{2 * HEIGHT}x{HEIGHT}"
     drive(maps, instances=instances, seconds=NUM_FRAMES / FPS, fps=FPS, size=size, seed=_FIRST_DRIVE + seed, overwrite=True)
     model = vidgen.load(STREET, backend="torch")
@@ -53,6 +57,7 @@ def tour(out: Path, seed: int, max_video_bytes: float) -> None:
     with progress.task(f"writing {sun.name}", NUM_FRAMES) as report:
         model.translate(inputs, seed=seed, weather="sun").save(sun, overwrite=True, report=report)
     _write(rain, map(_with_boxes, model.stream(inputs, Options(seed=seed, weather="rain", light="night"))))
+    network = _write_network_parts(out, maps, instances)
 
     log.info("2 of 3: animating a photo")
     vidgen.animate(_EXAMPLES / "lake.jpg", steering=Steering(mask=_EXAMPLES / "lake-mask.png")).save(lake, overwrite=True)
@@ -71,7 +76,18 @@ def tour(out: Path, seed: int, max_video_bytes: float) -> None:
         "label maps": maps,
         "test: one frame brightened": flash,
     }
-    _write_page(out / "index.html", {"main": street, "photo": {"the photo": lake}}, answers, max_video_bytes)
+    _write_page(out / "index.html", {"main": street, "network": network, "photo": {"the photo": lake}}, answers, max_video_bytes)
+
+
+def _write_network_parts(out: Path, maps: Path, instances: Path) -> dict[str, Path]:
+    """Let vid2vid draw the drive, and return a video of each of its parts by name."""
+    model = vidgen.load(_NETWORK, backend="torch")
+    explanation = Explanation(model, model.open(maps, instances=instances), Options())
+    frames = list(progress.follow(explanation.panels(), f"drawing with {_NETWORK}", NUM_FRAMES))
+    videos = {part: out / f"vid2vid-{part.replace(' ', '-')}.mp4" for part in _NETWORK_PARTS}
+    for part, path in videos.items():
+        _write(path, (panels[part] for panels in frames))
+    return videos
 
 
 def _write(path: Path, frames: Iterable[np.ndarray]) -> None:
@@ -110,6 +126,7 @@ def _write_page(path: Path, groups: dict[str, dict[str, Path]], answers: dict[st
         intro="All of this was just made on your machine. To try it with the mouse, run 'vidgen studio'.",
         answers=answers,
         videos=videos["main"],
+        network=videos["network"],
         photo=videos["photo"],
         payload={"players": timing},
         scores=[],

@@ -87,13 +87,9 @@ class _ExplainingBackend(TorchBackend):
     def __init__(self, model: Model) -> None:
         super().__init__(model.translator, model.runtime)
         self.parts: deque[dict[str, np.ndarray]] = deque()
-        self._previous: np.ndarray | None = None
 
     def _translated(self, condition: Condition, state: Any) -> tuple[Any, Any]:
         output, state = super()._translated(condition, state)
         parts = {name: to_pixels(image)[0] for name, image in self.translator.explain(condition, output).items()}
-        if (black := parts.pop("no canvas", None)) is not None:
-            parts = {"previous frame": black if self._previous is None else self._previous, **parts}
-        self._previous = parts["frame"]
         self.parts.append(parts)
         return output, state

@@ -18,8 +18,10 @@ def explain_frame(output: Output, canvas: Tensor | None, foreground_mask: Tensor
     frame = output.frames[:, -1].float()
     drawn = frame if output.raw is None else output.raw[:, -1].float()
     black = torch.full_like(frame, -1.0)
+    previous = None if output.previous is None else output.previous[:, -1]
+    source = {"previous frame": previous} if canvas is None else {"canvas": canvas}
     parts = {
-        "canvas": canvas,
+        **source,
         "flow": None if output.flow is None else _flow_colors(output.flow[:, -1]),
         "warped past": None if output.warped is None else output.warped[:, -1],
         "occlusion mask": None if output.mask is None else (2 * output.mask[:, -1] - 1).expand_as(frame),

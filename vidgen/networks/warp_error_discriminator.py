@@ -13,12 +13,13 @@ frames before they judge them.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 import torch
 from torch import Tensor, nn
 from torch.nn.utils.parametrizations import spectral_norm
 
 from flow.warp import in_frame
-from vidgen.networks.encoding import fold_time
 from vidgen.networks.light import SLOPE
 from vidgen.networks.warps import warp_bicubic
 
@@ -28,17 +29,18 @@ _GAIN = 8.0
 _CHANNELS = 16
 
 
-def warp_errors(frames: Tensor, flows: Tensor, scale: Tensor | float = 1.0) -> Tensor:
+def warp_errors(frames: Tensor | Sequence[Tensor], flows: Tensor, scale: Tensor | float = 1.0) -> Tensor:
     """Compute the discriminator's input, [B,3*(T-1),H,W] in -1..1. It is zero where the flow leaves the frame.
 
     Args:
-        frames: [B,T,3,H,W] in -1..1.
+        frames: [B,T,3,H,W] in -1..1, or T frames [B,3,H,W]. Separate frames save the backward pass of the detached ones.
         flows: [B,T-1,2,H,W], pixels, of each frame after the first into the one before.
         scale: a factor on the errors, [B,1,1,1].
     """
-    before, now, flow = fold_time(frames[:, :-1].float()), fold_time(frames[:, 1:].float()), fold_time(flows)
-    errors = (now - warp_bicubic(before, flow)) * in_frame(flow)
-    return torch.tanh(_GAIN * scale * errors.unflatten(0, (len(frames), -1)).flatten(1, 2))
+    separate = frames.unbind(1) if isinstance(frames, Tensor) else frames
+    steps = zip(separate[:-1], separate[1:], flows.unbind(1), strict=True)
+    errors = [(now.float() - warp_bicubic(before.float(), flow)) * in_frame(flow) for before, now, flow in steps]
+    return torch.tanh(_GAIN * scale * torch.cat(errors, dim=1))
 
 
 class WarpErrorDiscriminator(nn.Sequential):

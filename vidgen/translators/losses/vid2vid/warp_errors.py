@@ -63,5 +63,6 @@ def _generated_errors(batch: Batch, output: Output) -> Tensor:
     """Follow the flow of a drive's generator or of the canvases if there is one, and otherwise that of the footage."""
     assert batch.flow is not None
     flows = output.extras.get("followed_flows", batch.condition.tensors.get("canvas_flow", batch.flow)[:, : batch.stop])
-    frames = output.frames if output.history is None else torch.cat([output.history, output.frames], dim=1)
-    return warp_errors(frames[:, -NUM_FRAMES:], flows[:, 1 - NUM_FRAMES :])
+    earlier = () if output.history is None else output.history.unbind(1)
+    frames = [*earlier, *output.frames.unbind(1)]
+    return warp_errors(frames[-NUM_FRAMES:], flows[:, 1 - NUM_FRAMES :])

@@ -1,6 +1,6 @@
 # vidgen train configs/vid2vid/street_gan.yaml --set data.root=data/drives -o runs/street_gan
 # vid2vid with all its parts, on the rendered streets of `vidgen data drive --pairs 180 --plain-facades`: first at 256x128,
-# then at 512x256.
+# then briefly at 512x256. Continue with vid2vid/street_gan_detail for sharper frames.
 model:
   kind: vid2vid
   num_input_frames: 2
@@ -34,11 +34,11 @@ model:
   past: {from_nothing: 0.6, dropout: 0.05, teacher_forcing: true}
   schedules:
     # 256x128: single frames, then clips on the model's own past. A step makes one update for each frame of each micro-batch.
-    - epochs: 321
-      decay_epochs: 0
-      frame_only_epochs: 317
+    - epochs: 345
+      decay_epochs: 3
+      frame_only_epochs: 341
       warmup_epochs: 1
-      final_rate_share: 0.05
+      final_rate_share: 0.5
       adversarial_from_epoch: 3
       adversarial_ramp_epochs: 3
       learning_rate: 1.5e-3

@@ -139,3 +139,32 @@ def test_the_fine_scale_cannot_draw_stripes_that_repeat_every_two_pixels():
     stripes = torch.tensor([0.1, -0.1]).repeat(6)[:, None, None]
     model.generator[1].head.register_forward_hook(lambda layer, inputs, output: output + stripes)
     torch.testing.assert_close(model.translate(condition, None)[0].frames, plain, atol=1e-4, rtol=0)
+
+
+@pytest.mark.parametrize("finest_only_epochs", [0, 1])
+def test_real_frames_stand_in_for_the_coarse_scale_only_while_it_does_not_learn(finest_only_epochs):
+    schedule = vid2vid.Schedule(finest_only_epochs=finest_only_epochs)
+    model = vid2vid.build(build(2).config.model_copy(update={"real_coarse_frames": True, "schedules": (schedule,)}))
+    batch = panning()
+    output, losses = rolled_out(model, batch)
+    sum(losses.values()).backward()
+    coarse, fine = model.generator
+    assert all(weight.grad is not None for weight in fine.parameters())
+    assert all(weight.grad is None for weight in coarse.parameters()) == bool(finest_only_epochs)
+    errors = (output.frames - batch.target).abs().mean((0, 2, 3, 4))
+    assert (errors[-1] < 0.06 and errors.argmin() == 3) == bool(finest_only_epochs)
+
+
+def test_real_coarse_frames_are_refused_for_other_generators():
+    with pytest.raises(ValidationError, match="real_coarse_frames: needs"):
+        vid2vid.Config(real_coarse_frames=True)
+
+
+@torch.no_grad()
+def test_the_fine_scale_blends_only_the_background_with_the_past():
+    condition = panning(2).condition
+    output, _ = build(num_scales=2).eval().translate(condition)
+    is_blended = (output.frames != output.raw)[0, 1].any(0)
+    is_foreground = condition.labels[0, 1] == 2
+    assert not is_blended[is_foreground].any()
+    assert is_blended[~is_foreground].float().mean() > 0.5

@@ -60,10 +60,10 @@ class DrivingGenerator(CompactGenerator):
         prior, motion = self._follow(condition, inputs)
 
         present = self.embedding.present_for_kernels(condition)
-        drawn = self._draw(condition, present, prior, inputs.noise_shift or draw_noise_shift(), inputs.place, with_features=True)
+        drawn = self._draw(condition, present, prior, inputs.noise_shift or draw_noise_shift(), inputs.place, with_features=False)
         frame, mask, _ = self._blend(drawn, prior, inputs.raw_only)
         frame, raw = self._add_foreground(drawn, frame, window.foreground_mask())
-        return Composition(frame, raw, prior.flow, mask, drawn.features.start, warped=prior.frame, motion=motion)
+        return Composition(frame, raw, prior.flow, mask, warped=prior.frame, motion=motion)
 
     def _encode(
         self, condition: Tensor | LabelWindow, prior: WarpedPast | None, modulations: list[Tensor]

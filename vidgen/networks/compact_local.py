@@ -1,8 +1,10 @@
 """A finer scale of the compact generator, which adds detail to a frame of half its size.
 
-    frame = enlarged coarse frame + mask * new detail + (1 - mask) * detail of the warped past
+    raw = enlarged coarse frame + new detail
+    frame = raw + (1 - mask) * (detail of the warped past - detail of raw)
 
 Flow and mask are those of the coarser scale. Colors and shapes come from there in every frame, so they cannot drift here.
+As at the coarser scale, the foreground sees the past, but is not blended with it.
 
 Source: the local enhancer of Wang et al., "High-Resolution Image Synthesis and Semantic Manipulation with Conditional GANs",
 CVPR 2018, section 3.2, as a level of a Laplacian pyramid.
@@ -23,7 +25,7 @@ from vidgen.networks.sequential import Composition, FrameInputs, Motion, Sequent
 from vidgen.networks.warps import warp_bicubic
 
 _EMBEDDING_CHANNELS = 6
-_FINE_CHANNELS, _COARSE_CHANNELS = 24, 48
+_FINE_CHANNELS, _COARSE_CHANNELS = 32, 48
 _DETAIL_GAIN = 8.0
 """Detail is faint; this brings it to the scale of the other inputs."""
 _HEAD_DEVIATION = 0.001
@@ -34,24 +36,23 @@ class LocalCompactGenerator(SequentialGenerator):
 
     Args:
         num_labels, num_extras, num_condition_frames: see `CompactGenerator`.
-        feature_channels: of the coarser scale's `image_features`.
     """
 
     noise: Tensor
     adam_betas = ADAM_BETAS
 
-    def __init__(self, num_labels: int, num_extras: int, num_condition_frames: int, feature_channels: int) -> None:
+    def __init__(self, num_labels: int, num_extras: int, num_condition_frames: int) -> None:
         super().__init__()
         self.embedding = Embedding(num_labels, num_extras, _EMBEDDING_CHANNELS, num_condition_frames)
         self.read = nn.Conv2d(_EMBEDDING_CHANNELS + 3 + 1, _FINE_CHANNELS, 2, 2)
         self.read_frame = nn.Conv2d(3 + 3 + 1, _FINE_CHANNELS, 3, padding=1)
-        self.read_features = nn.Conv2d(feature_channels, _COARSE_CHANNELS, 1)
+        self.edges = nn.Conv2d(_FINE_CHANNELS, _FINE_CHANNELS, 3, padding=1)
         self.down = nn.Conv2d(_FINE_CHANNELS, _COARSE_CHANNELS, 3, 2, 1)
         self.middle = nn.Conv2d(_COARSE_CHANNELS, _COARSE_CHANNELS, 3, padding=1)
         self.up = nn.Conv2d(_COARSE_CHANNELS, _FINE_CHANNELS, 3, padding=1)
         self.mix = nn.Conv2d(_FINE_CHANNELS, _FINE_CHANNELS, 3, padding=1)
         self.head = nn.Conv2d(_FINE_CHANNELS, 4 * 3, 3, padding=1, bias=False)
-        for layer in (self.read, self.read_frame, self.down, self.middle, self.up, self.mix):
+        for layer in (self.read, self.read_frame, self.edges, self.down, self.middle, self.up, self.mix):
             nn.init.kaiming_normal_(layer.weight, a=SLOPE)
         nn.init.normal_(self.embedding.weight)
         nn.init.normal_(self.head.weight, 0.0, _HEAD_DEVIATION)
@@ -71,18 +72,17 @@ class LocalCompactGenerator(SequentialGenerator):
         assert coarse.motion is not None
         flow, mask = 2 * enlarged(coarse.flow), enlarged(coarse.mask)
         warped = warp_bicubic(inputs.past[:, -3:].float(), flow)
-        kept_detail = (1 - mask) * _finest_octave(warped)
-        new_detail = self._draw(inputs, coarse, kept_detail)
+        past_detail = _finest_octave(warped)
+        raw = (enlarged(coarse.frame) + self._draw(inputs, coarse, (1 - mask) * past_detail)).clamp(-1, 1)
 
-        base = enlarged(coarse.frame)
-        frame = (base + mask * new_detail + kept_detail).clamp(-1, 1)
-        raw = (base + new_detail).clamp(-1, 1)
+        foreground = inputs.window.foreground_mask()
+        kept_share = 1 - mask if foreground is None else (1 - mask) * (1 - foreground)
+        frame = (raw + kept_share * (past_detail - _finest_octave(raw))).clamp(-1, 1)
         motion = Motion(2 * enlarged(coarse.motion.flow), enlarged(coarse.motion.visibility_logit))
         return Composition(frame, raw, flow, mask, warped=warped, motion=motion)
 
     def _draw(self, inputs: FrameInputs, coarse: Composition, kept_detail: Tensor) -> Tensor:
         """Draw new detail [N,3,H,W] that fits the labels, the coarse frame, and the detail that is there already."""
-        assert coarse.image_features is not None
         assert coarse.mask is not None
         present = self.embedding.present(condition_of(inputs.window))
         noise = tiled_noise(self.noise, present, inputs.noise_shift or draw_noise_shift())
@@ -90,11 +90,10 @@ class LocalCompactGenerator(SequentialGenerator):
         picture = beside(coarse.frame, _DETAIL_GAIN * _finest_octave(coarse.frame), coarse.mask)
         fine = convolved(self.read_frame, picture.to(fine.dtype), plus=fine, slope=SLOPE)
 
-        x = self.down(fine)
-        context = torch.tanh(self.read_features(coarse.image_features))
-        x = F.leaky_relu(x + F.interpolate(context, size=x.shape[-2:], mode="bilinear"), SLOPE)
-        x = self.up(convolved(self.middle, x, slope=SLOPE))
-        x = convolved(self.mix, F.leaky_relu(fine + enlarged(x), SLOPE), slope=SLOPE)
+        context = F.leaky_relu(self.down(fine), SLOPE)
+        context = self.up(convolved(self.middle, context, slope=SLOPE))
+        x = convolved(self.edges, fine, plus=enlarged(context), slope=SLOPE)
+        x = convolved(self.mix, x, plus=fine, slope=SLOPE)
         return without_grid(pixels_of(self.head(x).float()))
 
 

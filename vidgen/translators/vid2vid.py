@@ -38,6 +38,7 @@ from vidgen.networks.warp_error_discriminator import NUM_FRAMES, WarpErrorDiscri
 from vidgen.translators.base import Networks, Translator
 from vidgen.translators.losses.vid2vid import VideoLosses, temporal_windows, unpaired, warp_errors
 from vidgen.translators.losses.vid2vid.forcing import RealSurfaces
+from vidgen.translators.losses.vid2vid.real_coarse import RealCoarseScale
 from vidgen.translators.settings import feature_adversary, feature_phases
 from vidgen.translators.settings.vid2vid import (
     Config,
@@ -125,6 +126,7 @@ class _Training:
     place: Tensor | None
     noise_shift: tuple[int, int] | None = None
     real_surfaces: RealSurfaces | None = None
+    coarse_scale: RealCoarseScale | None = None
 
     def vary(self, inputs: FrameInputs, *, is_first: bool) -> FrameInputs:
         """Add the place and noise of the clip, and hide the past: of all samples early in training, and later of some."""
@@ -192,10 +194,7 @@ class Vid2Vid(Translator[Vid2VidCarry]):
             self.class_discriminator = ClassDiscriminator(config.num_labels, config.features.network)
         self.warp_error_discriminator = WarpErrorDiscriminator() if config.losses.warp_error_gan_weight else None
         if isinstance(coarse := self.generator[0], DrivingGenerator) and shape.num_scales > 1:
-            feature_channels = coarse.hint_to_trunk.out_channels
-            self.generator.append(
-                LocalCompactGenerator(config.num_labels, coarse.num_extras, config.num_input_frames, feature_channels)
-            )
+            self.generator.append(LocalCompactGenerator(config.num_labels, coarse.num_extras, config.num_input_frames))
         self.needs_flow = self.num_past_frames > 0 or self._reach > 0
 
     @property
@@ -275,6 +274,8 @@ class Vid2Vid(Translator[Vid2VidCarry]):
             shift = draw_noise_shift()
         real = RealSurfaces(batch, None if carry is None else carry.real_surfaces) if self.config.past.teacher_forcing else None
         training = _Training(step.stage, self.config.past, self._draw_fresh(batch), place, shift, real)
+        if self.config.real_coarse_frames and step.stage.learning == "finest":
+            training = replace(training, coarse_scale=RealCoarseScale(batch, self.config.generator.max_generated))
         output, after = self._generate(batch.window_condition, carry, step.stage.num_active_scales, training)
         if training.fresh is not None:
             output.extras["fresh"] = training.fresh
@@ -370,10 +371,11 @@ class Vid2Vid(Translator[Vid2VidCarry]):
         for scale, network in enumerate(self._scales[:num_scales]):
             before = _with_noise(shown[scale], training).flatten(1, 2) if shown else None
             coarse = generated[-1] if generated else None
+            composer = training.coarse_scale if scale == 0 and training and training.coarse_scale else network
             learning = (parameter.requires_grad for parameter in network.parameters())
             passes_gradients = coarse is not None or inputs.window.planes.requires_grad
             with torch.set_grad_enabled(torch.is_grad_enabled() and (passes_gradients or any(learning))):
-                generated.append(network.compose(replace(inputs, past=before, coarse=coarse, num_halvings=num_scales - 1 - scale)))
+                generated.append(composer.compose(replace(inputs, past=before, coarse=coarse, num_halvings=num_scales - 1 - scale)))
         return generated[-1], [self._append(frames, generated[scale].frame, begins) for scale, frames in enumerate(past)]
 
     def _with_noise_of(self, frame_number: int | Tensor, inputs: FrameInputs) -> FrameInputs:

@@ -234,6 +234,8 @@ class Config(ConditionalConfig):
     features: FeatureSettings | None = None
     """Losses and a discriminator on pretrained features; none in the original."""
     past: PastCorruption = PastCorruption()
+    real_coarse_frames: bool = False
+    """With `generator.ego_motion`: in the `finest_only_epochs`, the fine scale enlarges real frames instead of generated ones."""
     two_time_scales: bool = False
     """Generator at half, discriminators at twice the learning rate, Adam betas (0, 0.9)."""
     schedules: Annotated[tuple[Schedule, ...], Field(min_length=1)] = (Schedule(),)
@@ -253,6 +255,8 @@ class Config(ConditionalConfig):
             self._check_ego_motion()
         elif self.past.teacher_forcing:
             raise ValueError("past.teacher_forcing: needs generator.ego_motion: true")
+        elif self.real_coarse_frames:
+            raise ValueError("real_coarse_frames: needs generator.ego_motion: true")
         elif self.generator.kind == "compact" and self.generator.num_scales > 1:
             raise ValueError("generator.kind: compact has one scale; set num_levels for larger frames")
         if self.generator.textures and self.generator.kind != "enhancer":

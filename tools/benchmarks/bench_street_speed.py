@@ -1,6 +1,7 @@
 """Measure the speed and the memory of the model `street`, beside another version of vidgen. The machine should be idle.
 
     python tools/benchmarks/bench_street_speed.py data/cityscapes_drives --before CHECKOUT
+    python tools/benchmarks/bench_street_speed.py data/cityscapes_drives --models street-gan street --half-size
 
 The folder has labels/ and instances/, each with a folder for each drive. The drives are joined into one video, and translated with
 the process settings of the command line; loading the model is not counted. The generator is timed apart, on one thread.
@@ -20,6 +21,8 @@ from pathlib import Path
 from typing import Any
 from unittest.mock import patch
 
+from PIL import Image
+
 import vidgen
 from vidgen.system.tuning import tune_process
 
@@ -27,15 +30,17 @@ _WARM_UP_FRAMES, _GENERATOR_FRAMES = 2, 8
 _KINDS = ("labels", "instances")
 
 
-def join_drives(root: Path, folder: Path) -> None:
-    """Link the frames of all drives into one sequence."""
+def join_drives(root: Path, folder: Path, stride: int = 1) -> None:
+    """Write the maps of all drives as one sequence, with every `stride`-th row and column."""
     for kind in _KINDS:
         (folder / kind).mkdir()
         for number, file in enumerate(sorted((root / kind).rglob("*.png"))):
-            (folder / kind / f"{number:06}.png").symlink_to(file.resolve())
+            with Image.open(file) as ids:
+                size = (ids.width // stride, ids.height // stride)
+                ids.resize(size, Image.Resampling.NEAREST).save(folder / kind / f"{number:06}.png")
 
 
-def generator_seconds(labels: Path) -> float:
+def generator_seconds(labels: Path, name: str) -> float:
     """Return the median CPU time that the generator takes for a frame."""
     from vidgen.inference.backends.pytorch import TorchBackend  # only after `tune_process`
 
@@ -48,7 +53,7 @@ def generator_seconds(labels: Path) -> float:
         return result
 
     with patch.object(TorchBackend, "step", timed_step):
-        list(vidgen.Model.load("street", threads=1).translate(f"{labels}[0:{_GENERATOR_FRAMES}]"))
+        list(vidgen.Model.load(name, threads=1).translate(f"{labels}[0:{_GENERATOR_FRAMES}]"))
     return statistics.median(times)
 
 
@@ -69,10 +74,10 @@ def peak_mib_so_far() -> float:
     return sum(peaks_kib) / 1024
 
 
-def measure(folder: Path) -> str:
+def measure(folder: Path, name: str) -> str:
     """Return the cells of a row, for the version of vidgen that this process has imported."""
     tune_process()
-    model = vidgen.load("street")
+    model = vidgen.load(name)
     labels, instances = (folder / kind for kind in _KINDS)
     list(model.translate(f"{labels}[0:{_WARM_UP_FRAMES}]"))
     num_frames = len(list(labels.iterdir()))
@@ -82,26 +87,30 @@ def measure(folder: Path) -> str:
             peak_mib = peak_mib_so_far()
     seconds = (time.perf_counter() - started) / num_frames
     cpu_seconds = (cpu_seconds_so_far() - cpu_started) / num_frames
-    return f"{seconds:.3f} | {cpu_seconds:.3f} | {generator_seconds(labels):.3f} | {peak_mib:.0f}"
+    return f"{seconds:.3f} | {cpu_seconds:.3f} | {generator_seconds(labels, name):.3f} | {peak_mib:.0f}"
 
 
 def main() -> None:
     """Print the table. Each row is measured by a process of its own."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("drives", type=Path)
-    parser.add_argument("--before", type=Path, metavar="CHECKOUT", help="a row for another version of vidgen")
+    parser.add_argument("--before", type=Path, metavar="CHECKOUT", help="a row for `street` of another version of vidgen")
+    parser.add_argument("--models", nargs="+", default=["street"])
+    parser.add_argument("--half-size", action="store_true", help="reduce the maps to half their width and height")
     parser.add_argument("--row", help=argparse.SUPPRESS)
     options = parser.parse_args()
     if options.row:
-        print(f"| {options.row} | {measure(options.drives)} |")
+        print(f"| {options.row} | {options.models[0]} | {measure(options.drives, options.models[0])} |")
         return
-    checkouts = {"now": Path(__file__).resolve().parents[2]} | ({"before": options.before} if options.before else {})
-    print("| version | s a frame | CPU s | of the generator | peak MiB |\n|---|---|---|---|---|", flush=True)
+    rows = [("now", Path(__file__).resolve().parents[2], model) for model in options.models]
+    if options.before:
+        rows.append(("before", options.before, "street"))
+    print("| version | model | s a frame | CPU s | of the generator | peak MiB |\n|---|---|---|---|---|---|", flush=True)
     with tempfile.TemporaryDirectory() as folder:
-        join_drives(options.drives, Path(folder))
-        for name, checkout in checkouts.items():
+        join_drives(options.drives, Path(folder), stride=2 if options.half_size else 1)
+        for name, checkout, model in rows:
             environment = os.environ | {"PYTHONPATH": str(checkout.resolve())}
-            subprocess.run([sys.executable, __file__, folder, "--row", name], env=environment, check=True)
+            subprocess.run([sys.executable, __file__, folder, "--row", name, "--models", model], env=environment, check=True)
 
 
 if __name__ == "__main__":

@@ -119,22 +119,31 @@ def sheet(frames: np.ndarray) -> np.ndarray:
     return np.vstack([np.hstack(pair) for pair in zip(cells[::2], cells[1::2], strict=True)])
 
 
+class RenderedDrives:
+    """The first validation drives of a rendered data set."""
+
+    def __init__(self, root: Path, count: int) -> None:
+        self.truths = list(itertools.islice(rendered_drives(root), count))
+        self._look = look_of(truth.drive.real.frames for truth in self.truths)
+
+    def scores(self, videos: list[np.ndarray]) -> dict[str, float]:
+        """Compare a video of each drive with the true motion and the renderer's frames."""
+        rows = [motion_scores(*pair) | pixel_scores(*pair) for pair in zip(videos, self.truths, strict=True)]
+        means = {score: np.nanmean([row[score] for row in rows]) for score in rows[0]}
+        return {"look": look_distance(look_of(videos), self._look), **means}
+
+
 class Benchmark:
     """The parts of the table. Each prints a row for one model."""
 
     def __init__(self, options: argparse.Namespace) -> None:
         self._options = options
         self.real = [at_size(drive) for drive in drives_in(options.real)] if options.real else []
-        self.rendered = list(itertools.islice(rendered_drives(options.rendered), options.drives)) if options.rendered else []
         self._real_stills = stills_of(drive.real.frames for drive in self.real)
 
     @functools.cached_property
     def _real_look(self) -> torch.Tensor:
         return look_tokens(self._real_stills)
-
-    @functools.cached_property
-    def _rendered_look(self) -> torch.Tensor:
-        return look_of(truth.drive.real.frames for truth in self.rendered)
 
     @functools.cached_property
     def _minute(self) -> np.ndarray:
@@ -154,12 +163,6 @@ class Benchmark:
             scores["objects"] = np.nanmean([objects_found(*pair) for pair in pairs])
         scores["warping"] = np.mean([ours.warping_error / real.warping_error for ours, real in pairs])
         show(name, "real", scores | {"CPU s a frame": seconds})
-
-    def on_rendered_drives(self, name: str, videos: list[np.ndarray]) -> None:
-        """Compare with the true motion and the renderer's frames."""
-        rows = [motion_scores(*pair) | pixel_scores(*pair) for pair in zip(videos, self.rendered, strict=True)]
-        means = {score: np.nanmean([row[score] for row in rows]) for score in rows[0]}
-        show(name, "rendered", {"look": look_distance(look_of(videos), self._rendered_look), **means})
 
     def over_a_minute(self, name: str, model: vidgen.Model) -> None:
         """Compare the first and the last second. They show other places, so the last one is also drawn without a past."""
@@ -212,21 +215,22 @@ def main() -> None:
     """Print the table."""
     options = parse_options()
     benchmark, paths = Benchmark(options), options.models
+    rendered = RenderedDrives(options.rendered, options.drives) if options.rendered else None
     if options.curve:
         paths = [path for run in paths for path in spread_over(sorted(run.glob("checkpoints/step-*")), options.curve)]
     for path in paths:
         name, model = path.stem, vidgen.Model.load(path, threads=1)
         if options.real:
             benchmark.on_real_drives(name, model)
-        if options.rendered:
-            benchmark.on_rendered_drives(name, [benchmark.video(name, model, truth.drive) for truth in benchmark.rendered])
+        if rendered:
+            show(name, "rendered", rendered.scores([benchmark.video(name, model, truth.drive) for truth in rendered.truths]))
         if options.minute:
             benchmark.over_a_minute(name, model)
         if options.published:
             (drive,) = drives_in(options.published)
             benchmark.on_published_frames(name, benchmark.video(name, model, at_size(drive))[PUBLISHED_FRAMES])
-    if options.rendered:
-        benchmark.on_rendered_drives("ground truth", [truth.drive.real.frames for truth in benchmark.rendered])
+    if rendered:
+        show("ground truth", "rendered", rendered.scores([truth.drive.real.frames for truth in rendered.truths]))
     if options.published:
         frames = open_source(options.published / "vid2vid.mp4").read(0, len(PUBLISHED_FRAMES))
         benchmark.on_published_frames("NVIDIA", (frame.pixels for frame in frames))

@@ -63,9 +63,9 @@ def test_motion_that_the_flow_explains_leaves_no_error():
 
 def test_separate_frames_give_the_same_errors_and_gradients_as_a_clip():
     generator = torch.Generator().manual_seed(0)
-    clip = (0.1 * torch.randn(1, 3, 3, 128, 256, generator=generator)).requires_grad_()
-    flows = torch.randn(1, 2, 2, 128, 256, generator=generator)
+    clip = (0.1 * torch.randn(1, 3, 3, 16, 32, generator=generator)).requires_grad_()
+    flows = torch.randn(1, 2, 2, 16, 32, generator=generator)
     together, separate = (warp_errors(frames, flows) for frames in (clip, [clip[:, 0].detach(), clip[:, 1], clip[:, 2]]))
-    torch.testing.assert_close(separate, together, atol=1e-3, rtol=0)
+    torch.testing.assert_close(separate, together)
     expected, found = (torch.autograd.grad(errors.sum(), clip)[0][:, 1:] for errors in (together, separate))
-    torch.testing.assert_close(found, expected, atol=1e-2, rtol=0)
+    torch.testing.assert_close(found, expected)

@@ -96,7 +96,7 @@ def test_color_maps_are_undone_also_after_jpeg(tmp_path, name):
 def test_pictures_and_label_maps_are_no_depth():
     noise = np.random.default_rng(0).integers(0, 256, (96, 160, 3), np.uint8)
     for pixels in (noise, np.uint8(np.where(SKY[..., None], (0, 0, 255), (255, 0, 0)))):
-        with pytest.raises(InputError, match="has colors"):
+        with pytest.raises(InputError, match="cannot decode its colors"):
             numbers_in(pixels)
 
 

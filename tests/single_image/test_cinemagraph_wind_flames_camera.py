@@ -285,7 +285,7 @@ def test_without_any_network_the_photo_moves_in_one_piece(caplog):
 
 def test_a_black_photo_is_said_to_show_no_motion(caplog):
     assert vidgen.animate(np.zeros_like(PHOTO)).motion.description == "the camera pushes in"
-    assert "is of one color" in caplog.text
+    assert "is a single flat color" in caplog.text
 
 
 def test_planks_go_on_straight_behind_a_round_subject():
@@ -364,7 +364,7 @@ def test_a_photo_is_cropped_however_large_it_is_before_it_is_reduced(monkeypatch
 
 
 def test_what_is_told_to_sway_is_not_silently_left_still_by_a_velocity():
-    with pytest.raises(ConfigError, match="nothing can sway"):
+    with pytest.raises(ConfigError, match="cannot be combined with sway"):
         Steering(velocity=(1, 0), pointers=[("curtain", "sway")])
 
 

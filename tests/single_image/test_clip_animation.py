@@ -168,7 +168,9 @@ def test_a_photo_moves_like_a_clip_or_its_run_and_keeps_its_colors(monkeypatch, 
     assert len(frames_of("photo.png", like="run", num_frames=1, steering=vidgen.Steering(mask=speck))) == 1
 
 
-@pytest.mark.parametrize(("in_clip", "message"), [(RegionKind.FIRE, "nothing like the fire"), (RegionKind.STILL, "not recognized")])
+@pytest.mark.parametrize(
+    ("in_clip", "message"), [(RegionKind.FIRE, "found no fire to animate"), (RegionKind.STILL, "not recognized")]
+)
 def test_a_photo_with_nothing_like_the_clip_is_refused_before_any_training(monkeypatch, in_clip, message):
     finding(monkeypatch, in_clip, RegionKind.LAKE)
     with pytest.raises(InputError, match=message):
@@ -185,7 +187,7 @@ def test_a_photo_with_nothing_like_the_clip_is_refused_before_any_training(monke
         ("photo.png --like fall.mp4 --method patch", "fast and singan do"),
         ("photo.png --like fall.mp4 --camera push", "the clip decides"),
         ("photo.png --like photo.png", "at least 8"),
-        ("photo.png --vary layout", "rearranges a clip"),
+        ("photo.png --vary layout", "only applies to a clip"),
     ],
 )
 def test_options_that_do_not_fit_are_refused(line, message, capsys):

@@ -159,7 +159,7 @@ def test_a_finer_start_keeps_more_of_the_image():
 
 
 def test_a_scale_that_is_not_there_is_refused():
-    with pytest.raises(InputError, match="start scale 9: this image has scales 0 to"):
+    with pytest.raises(InputError, match="start scale 9: out of range; this image has scales 0 to"):
         next(Patches(still()).sample(1, start_scale=9))
 
 
@@ -350,7 +350,7 @@ def test_a_shape_is_a_size_or_an_aspect_at_the_images_area():
     assert Shape().of((30, 40)) is None
     assert Shape(size=(20, 50)).of((30, 40)) == (20, 50)
     assert Shape(aspect=2.0).of((32, 40)) == (25, 51)
-    with pytest.raises(ConfigError, match=re.escape("aspect 0.01: gives 4x358; sides are from 16 to 8192 pixels")):
+    with pytest.raises(ConfigError, match=re.escape("aspect 0.01: gives 4x358; width and height must be from 16 to 8192 pixels")):
         Shape(aspect=0.01).of((32, 40))
 
 

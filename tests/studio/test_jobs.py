@@ -200,7 +200,7 @@ def test_a_long_draft_keeps_only_its_latest_frames() -> None:
         draft.add(np.full((8, 8, 3), min(index, 255), np.uint8))
     assert [draft.describe()[name] for name in ("first", "ready", "frames")] == [10, 610, 1000]
     assert draft.frame(0) == draft.frame(10) != draft.frame(11)
-    with pytest.raises(InputError, match="not made yet"):
+    with pytest.raises(InputError, match="not been rendered yet"):
         draft.frame(610)
 
 

@@ -50,7 +50,7 @@ def _word(text: str) -> tuple[str, str]:
     if not colon:
         movement, what = "auto", text
     if (colon and movement not in _MOVEMENTS) or not what.strip():
-        raise ValueError(f"expected {', '.join(_MOVEMENTS[:-1])} or {_MOVEMENTS[-1]}, then a colon and what moves so")
+        raise ValueError(f"expected {', '.join(_MOVEMENTS[:-1])} or {_MOVEMENTS[-1]}, followed by a colon and a name or position")
     return what.strip(), movement
 
 
@@ -190,9 +190,11 @@ class Animate(Shaped, OneImage, ClipTask):
                 "motion_of": self.motion_of,
             }.items():
                 if value:
-                    raise ConfigError(f"`{name}`: the method {self.method} moves the whole image", hint="leave out `method`")
+                    raise ConfigError(
+                        f"`{name}`: not supported, since the method {self.method} moves the whole image", hint="leave out `method`"
+                    )
         if self.dry_run and (directions or self.mask or self.only or self.click or self.find or self.depth or moves_camera):
-            raise ConfigError("`dry_run`: nothing is trained for what flows")
+            raise ConfigError("`dry_run`: there is no training to plan, since nothing is trained for masked or guided motion")
 
     def _walk(self) -> Walk:
         from vidgen.single_image.options import Walk
@@ -247,7 +249,7 @@ class Animate(Shaped, OneImage, ClipTask):
         from vidgen.single_image import library
 
         if self.like and file_types.is_model(self.like):
-            raise ConfigError(f"`dry_run`: {self.like} is trained already")
+            raise ConfigError(f"`dry_run`: {self.like} is trained already, so there is no training to plan")
         task = self.changed(vary="texture") if self.like else self  # all of that clip is learned
         return library.plan(self.like or self.clip, "animation", self.settings(), task._walk())
 

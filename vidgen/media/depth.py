@@ -113,7 +113,7 @@ def find_coloring(pixels: np.ndarray, name: str) -> str:
             if min(red, blue) <= 1 and max(red, blue) >= _MIN_LOW_BYTE_STEP:
                 return CARLA if red > blue else CARLA_BGR
     known = f"neither CARLA's in a lossless file, nor those of {', '.join(COLOR_MAPS)}"
-    raise InputError(f"{name}: has colors that are no depth: {known}", hint="save the depth in gray, or as floats")
+    raise InputError(f"{name}: cannot decode its colors as depth; they are {known}", hint="save the depth in gray, or as floats")
 
 
 def to_numbers(pixels: np.ndarray, coloring: str) -> np.ndarray:

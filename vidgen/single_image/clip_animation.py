@@ -123,11 +123,13 @@ def is_plain_loop(walk: Walk, options: SingleImageOptions) -> bool:
 
 def _variation(clip: FrameSource, walk: Walk, options: SingleImageOptions, part: MovingPart) -> Animation:
     if not part.mask.all() and walk.shape != Shape():
-        raise ConfigError("`size` and `aspect`: with masks, a variation keeps the shape of its clip")
+        raise ConfigError("`size` and `aspect`: cannot be used with masks, since a masked variation keeps the shape of its clip")
     if not clip.color.is_plain:
-        log.warning("%s: a variation has 8-bit sRGB; `loop` without a `method` keeps the clip's colors", clip.name)
+        log.warning("%s: a variation is converted to 8-bit sRGB; `loop` without a `method` keeps the clip's colors", clip.name)
     if clip.has_variable_rate():
-        log.warning("%s: a variation has a constant rate; `loop` without a `method` keeps the clip's frame times", clip.name)
+        log.warning(
+            "%s: a variation is written at a constant frame rate; `loop` without a `method` keeps the clip's frame times", clip.name
+        )
     animation = (_learned_variation if options.trains else _patch_variation)(clip, walk, options)
     still = animation.original[min(part.still_index, len(animation.original) - 1)]
     return replace(animation, frames=over_still(animation.frames, still, resize_labels(part.mask, still.shape[:2])))

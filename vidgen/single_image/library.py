@@ -132,11 +132,11 @@ def _animate(
         if steering.needs_flow:
             raise ConfigError(f"{name} is a clip; only still images take an `arrow`, `direction`, `flow`, `camera` or `depth`")
         if like is not None:
-            raise ConfigError(f"`like`: gives the motion of a clip to a photo, but {name} is a clip")
+            raise ConfigError(f"`like`: needs a photo to animate, but {name} is a clip")
         clip = source if isinstance(source, ArraySource) else open_source(name, allow_truncated=allow_truncated)
         return animate_clip(clip, walk, options, steering, rate or None)
     if walk.vary != "motion":
-        raise ConfigError(f"`vary` {walk.vary}: redraws or rearranges a clip, not an image")
+        raise ConfigError(f"`vary` {walk.vary}: only applies to a clip, not an image")
     image = read_image(source)
     if image.opacity is not None:
         log.info("%s: transparent parts are shown on white", image.name)
@@ -146,7 +146,7 @@ def _animate(
     if not is_walk(walk, options, steering):
         return _cinemagraph(image, walk, options, steering, rate or Fraction(rendering.FRAME_RATE), may_stand=may_stand)
     if is_steered and walk.shape != Shape():
-        raise ConfigError("`size` and `aspect`: with masks, a walk through noise keeps the shape of its image")
+        raise ConfigError("`size` and `aspect`: cannot be used with masks, since a masked animation keeps the shape of its image")
     still = _still_in_walk(image, steering)
     model = prepare(image, "animation", options)
     moving = model.animate(walk, seed=options.seed)
@@ -287,7 +287,7 @@ def plan(source: PictureLike, purpose: Purpose, options: SingleImageOptions = DE
         return plan_clip(open_source(str(source)), walk, options)
     image = _at_work(read_image(source), purpose, options)
     if purpose == "animation" and options.method == "auto":
-        log.info("this is the plan of the method patch; the loop of a photo needs no training either")
+        log.info("showing the plan for the method patch; the default photo animation needs no training either")
     if not options.trains:
         return Plan("patch", tuple(size[1:] for size in patches.level_sizes((1, *image.size))))
     trained = training.plan_training(image, purpose, options)

@@ -135,7 +135,7 @@ class SingleImageModel(ABC):
             InputError: it does not; the message lists the scales.
         """
         if not first <= start_scale < self.num_scales:
-            raise InputError(f"start scale {start_scale}: this image has scales {first} to {self.num_scales - 1}")
+            raise InputError(f"start scale {start_scale}: out of range; this image has scales {first} to {self.num_scales - 1}")
 
     @property
     def _enlargement(self) -> float:

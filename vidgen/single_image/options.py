@@ -121,7 +121,7 @@ class Shape:
             size = (round(width / self.aspect), round(width))
             asked = f"aspect {self.aspect:g}: gives {size_text(size)}"
         if min(size) < patches.MIN_SIDE or max(size) > MAX_SIDE:
-            raise ConfigError(f"{asked}; sides are from {patches.MIN_SIDE} to {MAX_SIDE} pixels")
+            raise ConfigError(f"{asked}; width and height must be from {patches.MIN_SIDE} to {MAX_SIDE} pixels")
         return size
 
 

@@ -65,7 +65,7 @@ def find_moving_part(clip: FrameSource, steering: Steering, size: Size, max_fram
         raise InputError(f"{clip.name}: nothing moves: all of it is frozen")
     sways = fit_sways(grays, start, ~resize_labels(mask, grays[0].shape[:2]), size)
     if sways is None and is_pan(grays):
-        log.warning("%s: the camera travels, so what moves will slide against what is frozen", clip.name)
+        log.warning("%s: the camera travels, so the moving regions will drift against the frozen ones", clip.name)
     return MovingPart(mask, sways or (), start)
 
 

@@ -77,7 +77,7 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
 def _footage(project: Project, name: str) -> Reel:
     reel = find_reel(project, name)
     if reel.kind != "pictures":
-        raise InputError(f"{reel.title}: holds label maps; check the street that is made of them")
+        raise InputError(f"{reel.title}: holds label maps, not footage; render a street from them and check that")
     return reel
 
 

@@ -44,7 +44,7 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
     def start(project: Project, kind: ResultKind, length: Length, options: list[Word]) -> dict[str, Any]:
         clip = studio.clip_of(project)
         if clip.num_frames == 1 or project.details().has_maps:
-            raise InputError(f"{project.id}: holds no filmed clip")
+            raise InputError(f"{project.id}: a loop needs a filmed clip, not a photo or label maps")
         frames = [] if length.seconds is None else option("num-frames", max(2, round(length.seconds * clip.rate)))
 
         def work(job: Job) -> None:
@@ -70,7 +70,7 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
         found = find_reel(studio.projects.get(name), reel)
         source = open_source(found.path)
         if (num_frames := source.count()) > _MAX_ANIMATED_FRAMES:
-            raise InputError(f"{found.title}: has {num_frames} frames; a .{kind} is made of at most {_MAX_ANIMATED_FRAMES}")
+            raise InputError(f"{found.title}: has {num_frames} frames; the limit for a .{kind} is {_MAX_ANIMATED_FRAMES}")
         with studio.waiting(), tempfile.TemporaryDirectory() as folder:
             write_like(source, progress.follow(source, "converting", num_frames), path := Path(folder, f"video.{kind}"))
             return Response(path.read_bytes(), media_type=f"image/{kind}")

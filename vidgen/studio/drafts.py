@@ -43,7 +43,7 @@ class Draft:
         """
         with self._lock:
             if not 0 <= index < self._num_ready:
-                raise InputError(f"frame {index}: is not made yet")
+                raise InputError(f"frame {index}: has not been rendered yet")
             return self._frames[max(index, self._num_ready - _MAX_FRAMES)]
 
     def describe(self) -> dict[str, Any]:

@@ -86,7 +86,9 @@ class Renderer:
     def __init__(self, model: Model, classes: Sequence[str] | None = None) -> None:
         per_frame = [item for item in model.inputs if item.per_frame and item.kind != "instances"]
         if len(per_frame) != 1:
-            raise InputError(f"{model.path.name}: reads more than a drawing or a label map")
+            raise InputError(
+                f"{model.path.name}: not supported here; the model must read exactly one drawing or label map per frame"
+            )
         self.model = model
         self.table: LabelTable = model.table or DRAWING
         self.references: OrderedDict[str, np.ndarray] = OrderedDict()

@@ -203,7 +203,7 @@ def _check_sizes(folder: Path) -> None:
 
 def _add_videos(projects: Projects, videos: Sequence[Upload]) -> Project:
     if len(videos) > MAX_VIDEOS:
-        raise InputError(f"these are {len(videos)} videos; the studio ranks up to {MAX_VIDEOS}, and 'vidgen evaluate' any number")
+        raise InputError(f"got {len(videos)} videos; the studio ranks up to {MAX_VIDEOS} (use 'vidgen evaluate' for more)")
     names = _distinct_names(videos)
     with projects.creating(f"{len(videos)} videos") as project:
         (project.folder / "videos").mkdir()

@@ -116,7 +116,7 @@ class Studio:
                 key = project.id
                 newest = max((int(version_of(file)) for file in project.manifests), default=0)
                 if not newest:
-                    raise InputError(f"{project.id}: has not learned anything yet")
+                    raise InputError(f"{project.id}: has no trained model yet")
                 where, classes, version = project.run, [one.name for one in project.details().classes], newest
             found = self._renderers.get(key)
             if found is not None and found[0] == version:

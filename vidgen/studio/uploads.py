@@ -101,7 +101,7 @@ async def received_files(request: Request) -> AsyncIterator[list[Upload]]:
                 raise InputError("the upload is incomplete; drop the files again")
             uploads.append(Upload(path, place.name, " ".join(place.parent.parts)))
         if await body.has_more():
-            raise InputError("the upload is longer than its list says; drop the files again")
+            raise InputError("the upload is longer than its declared file sizes; drop the files again")
         yield without_side_files(uploads)
 
 
@@ -116,7 +116,7 @@ def _parse_list(line: bytes) -> list[tuple[str, int]]:
     except ValidationError as error:
         raise InputError("the upload does not begin with the list of its files") from error
     if not 0 < len(listed) <= MAX_FILES:
-        raise InputError(f"these are {len(listed):,} files; the studio takes 1 to {MAX_FILES:,}, and the commands any number")
+        raise InputError(f"got {len(listed):,} files; the studio takes 1 to {MAX_FILES:,} (use the command line for more)")
     total = sum(size for _, size in listed)
     _check_size(total)
     if not total:

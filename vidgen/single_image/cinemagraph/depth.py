@@ -146,7 +146,7 @@ def read_disparity(
     values = depth.to_numbers(pixels, coloring)
     finite = values[np.isfinite(values)]
     if not finite.size:
-        raise InputError(f"{name}: has no finite number")
+        raise InputError(f"{name}: the depth map has no finite values")
     values = nearest_filled(values.clip(finite.min(), finite.max()), ~np.isnan(values))
     if abs(values.shape[1] * size[0] / (values.shape[0] * size[1]) - 1) > _ASPECT_TOLERANCE:
         raise InputError(f"{name}: {size_text(values.shape)} is not the shape of its image, {size_text(size)}")
@@ -157,7 +157,7 @@ def read_disparity(
     if depth.seems_upside_down(values, sky):
         log.warning("%s: seems to be upside down, as happens if only the photo has an EXIF rotation; if so, turn it", name)
     if coloring in (depth.CARLA, depth.CARLA_BGR) or depth.grows_with_distance(values, sky, ground):
-        log.info("%s: far is bright, so it is read as distance", name)
+        log.info("%s: distant areas are brighter, so it is read as distance, not as disparity", name)
         values = _invert_distance(np.where(sky & (values == 0), values.max(), values))
     return resize_mask(np.interp(values, np.percentile(values, _DEPTH_PERCENTILES), (0, 1)).astype(np.float32), size)
 

@@ -87,10 +87,11 @@ class Steering:
                 expected = f"one of {', '.join(SUBSTANCES)}, with a factor from 0 to {_MAX_FACTOR}"
                 raise ConfigError(f"a strength of {factor:g} for {name!r}: expected {expected}")
         if self.arrows and self.velocity is not None:
-            raise ConfigError("arrows and a velocity: give one of them")
+            raise ConfigError("arrows and a velocity cannot be combined; give one of them")
         if self.velocity is not None and any(movement not in ("auto", "flow", "still") for _, movement in self.pointers):
             raise ConfigError(
-                "a velocity moves only what flows, so nothing can sway or move otherwise", hint="steer with `arrow` instead"
+                "a velocity only applies to flowing regions, and cannot be combined with sway or other movements",
+                hint="steer with `arrow` instead",
             )
         if self.camera not in get_args(CameraChoice):
             raise ConfigError(f"`camera` {self.camera!r}: expected one of {', '.join(get_args(CameraChoice))}")
@@ -172,7 +173,7 @@ def steered_motion(
     elif _wants_camera(steering, contents, motion, may_stand=may_stand):
         camera = camera_move(steering.camera, photo.pixels, contents if is_recognized else None, motion, disparity)
         if not contrast(photo.pixels).any():
-            log.warning("%s: is of one color, so no motion will show", photo.name)
+            log.warning("%s: is a single flat color, so no motion will show", photo.name)
     stands = (camera is None and not motion.regions.any() and not motion.journeys) or (frozen is not None and frozen.all())
     if stands and not may_stand:
         hint = "move the `camera`, or `click` on what should move" if frozen is None else None
@@ -199,7 +200,7 @@ def _with_strengths(motion: PhotoMotion, strengths: Mapping[str, float]) -> Phot
     for name, kinds in SUBSTANCES.items():  # "fire" comes after "smoke", which includes it
         factors[kinds] = strengths.get(name, 1)
         if name in strengths and not np.isin(motion.regions, kinds).any():
-            log.warning("`motion_of` %s: has no effect, since the photo has none that moves", name)
+            log.warning("`motion_of` %s: has no effect, since the photo has no moving region of that kind", name)
     return replace(motion, velocity=motion.velocity * factors[motion.regions, None], factors=tuple(factors.tolist()))
 
 
@@ -246,7 +247,9 @@ def apply_pointers(
     try:
         return pointed(regions, contents, _checked_pointers(steering, original), np.divide(photo.size, original.size)[::-1])
     except OfflineError as error:
-        raise NothingFoundError(f"{photo.name}: cannot outline what is pointed at ({error})", hint=_offline_hint(error)) from error
+        raise NothingFoundError(
+            f"{photo.name}: cannot segment the clicked or named objects ({error})", hint=_offline_hint(error)
+        ) from error
 
 
 def _found_if_needed(photo: InputImage, steering: Steering, contents: PhotoContents) -> np.ndarray:

@@ -56,7 +56,7 @@ def regions_like(
         frozen = read_mask(steering.freeze, original.pixels, allow_empty=True)
         regions *= resize_regions(frozen.view(np.uint8), photo.size) == 0
     if not regions.any():
-        raise NothingFoundError(f"{photo.name}: nothing is left to move")
+        raise NothingFoundError(f"{photo.name}: nothing is left to move; the selected regions are empty or frozen")
     return regions
 
 
@@ -68,7 +68,7 @@ def _matching_regions(footage: Footage, photo: InputImage, contents: PhotoConten
         raise NothingFoundError(f"{footage.name}: what moves in it was not recognized as fire, water, smoke or sky", hint=_HINT)
     region = np.isin(steered_regions(photo, photo, Steering(), contents), _KINDS[name])
     if not region.any():
-        raise NothingFoundError(f"{photo.name}: has nothing like the {name} of {footage.name}", hint=_HINT)
+        raise NothingFoundError(f"{photo.name}: found no {name} to animate with the motion of {footage.name}", hint=_HINT)
     if name == "fire":
         room = grown(region, _FLAME_ROOM * math.sqrt(region.sum())) & ~contents.protected
         return np.where(region, RegionKind.FIRE, room * RegionKind.PAINTED).astype(np.uint8)

@@ -60,7 +60,7 @@ def test_a_run_of_other_footage_is_only_replaced_on_request(capsys):
     assert train(f"drive.mp4 {QUICK} --steps 1 -o run") == 0
     (first,) = Path("run").glob("shots-*")
     assert train(f"standing.mp4 {QUICK} --steps 2 -o run") == 1
-    assert "holds a run of other footage" in capsys.readouterr().err
+    assert "contains a run that was trained on different footage" in capsys.readouterr().err
     assert train(f"standing.mp4 {QUICK} --steps 4 -o run --overwrite") == 0
     (second,) = Path("run").glob("shots-*")
     assert second != first

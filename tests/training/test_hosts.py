@@ -67,7 +67,7 @@ def test_machines_need_a_place_to_meet(config: Path, tmp_path: Path, monkeypatch
     monkeypatch.delenv("RANK", raising=False)
     with pytest.raises(ConfigError, match="`rendezvous` nowhere: cannot be reached"):
         train(config, tmp_path / "run", hosts=2, rendezvous="nowhere", sets=["train.batch_size=2"])
-    with pytest.raises(ConfigError, match="`hosts` 2: they need a place to meet"):
+    with pytest.raises(ConfigError, match="`hosts` 2: training on several machines needs a rendezvous address"):
         train(config, tmp_path / "run", hosts=2, sets=["train.batch_size=2"])
 
 

@@ -564,7 +564,7 @@ def test_the_doctor_says_what_of_a_run_is_whole_damaged_and_resumable(
     assert report["log"] == "damaged: 1 line of metrics.jsonl cannot be read and is left out"
     assert report["training"] == f"running now (process {os.getpid()})"
     assert report["resumable"] == "yes, from step 3"
-    assert said == f"error: {folder}: 2 parts are damaged; training can resume without\n"
+    assert said == f"error: {folder}: 2 parts are damaged; training can resume without the damaged data\n"
 
     _as_written_before(folder / "checkpoints" / "step-0000003")
     assert _doctor(folder, capsys)[1]["checkpoints"]["step-0000003"].startswith("whole (written by an earlier version")

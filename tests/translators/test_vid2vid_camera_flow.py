@@ -169,7 +169,7 @@ def test_each_earlier_frame_is_stabilized_by_its_own_distance():
 
 
 def test_a_canvas_goes_with_its_generator_and_a_guide_with_a_flow():
-    with pytest.raises(ConfigError, match=r"goes with model\.generator\.kind: canvas"):
+    with pytest.raises(ConfigError, match=r"if and only if model\.generator\.kind is canvas"):
         vid2vid.Config().following(DataFacts(2, 3, False, SIZE, has_canvas=True))
     with pytest.raises(ConfigError, match=r"but model\.generator\.flow is none"):
         vid2vid.Config(generator={"flow": "none"}).following(DataFacts(2, 0, False, SIZE, has_camera_flow=True))

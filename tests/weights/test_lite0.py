@@ -70,7 +70,7 @@ def test_a_download_is_used_only_if_every_bit_is_the_same(cached: Path) -> None:
     saved_as_by_timm(cached)
     torch.testing.assert_close(lite0.find(), lite0.read(LITE0_FILE), atol=0, rtol=0)
     saved_as_by_timm(cached, is_changed=True)
-    with pytest.raises(lite0.MissingLite0Error, match="lacks the exact values"):
+    with pytest.raises(lite0.MissingLite0Error, match="no file matches the published weights"):
         lite0.find()
 
 

@@ -41,7 +41,9 @@ def fine_tune(footage: Path, out: Path, **options: Any) -> dict[str, Any]:
     if options["resume"] and not folder.has_checkpoint:
         raise CheckpointError(f"{folder.path}: no checkpoint to resume from")
     if folder.has_checkpoint and not options["overwrite"] and not folder.learns_from(shots):
-        raise CheckpointError(f"{folder.path}: holds a run of other footage", hint="choose another `out`, or use `overwrite`")
+        raise CheckpointError(
+            f"{folder.path}: contains a run that was trained on different footage", hint="choose another `out`, or use `overwrite`"
+        )
     if not shots.is_dir():
         with preparing_within(started, options["time_limit_seconds"]), on_device(options["device"]):
             _prepare(footage, sources, shots)

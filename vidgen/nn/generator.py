@@ -158,7 +158,10 @@ class SequentialGenerator(nn.Module):
         if size is None:
             raise ConfigError("`size`: give the (height, width) that the generator was trained at")
         if model.condition_channels % _RGB:
-            raise ConfigError(f"no RGB images give its {model.condition_channels} channels; save its state_dict() instead")
+            raise ConfigError(
+                f"cannot save a generator whose condition has {model.condition_channels} channels, not a multiple of 3 (RGB); "
+                "save its state_dict() instead"
+            )
         condition = ConditionSettings(
             labels=LabelSettings(num_classes=model.num_labels) if model.num_labels else None,
             pictures=tuple(f"pictures{number + 1}" for number in range(model.condition_channels // _RGB)),
@@ -183,7 +186,7 @@ def generator_inputs(model: str | Path | Model, video: Video, **options: Any) ->
     for _ in model.with_backend(recorder).translate(video, **options):
         pass
     if not recorder.steps:
-        raise ConfigError(f"{model.path}: keeps the frames that it is given, and does not run its generator on them")
+        raise ConfigError(f"{model.path}: has no generator inputs here, since it keeps the frames that it is given")
     return {name: torch.from_numpy(np.concatenate([step[name] for step in recorder.steps], axis=1)) for name in recorder.steps[0]}
 
 

@@ -57,7 +57,7 @@ def enforce(result: dict[str, Any]) -> None:
         raise CheckpointError(f"{printable(result['run'])}: cannot be resumed; {result['resumable'].removeprefix('no: ')}")
     if result["damaged"]:
         parts = "1 part is" if result["damaged"] == 1 else f"{result['damaged']} parts are"
-        raise PartialFailure(f"{printable(result['run'])}: {parts} damaged; training can resume without")
+        raise PartialFailure(f"{printable(result['run'])}: {parts} damaged; training can resume without the damaged data")
 
 
 def _checkpoints(found: list[Path]) -> tuple[dict[str, str], Checkpoint | None]:

@@ -42,7 +42,9 @@ def follow_data(settings: RunSettings, table: LabelTable | None, size: tuple[int
         ConfigError: the model's number differs from that of the data, or it reads a condition that they do not have.
     """
     if settings.data.unpaired and settings.model.needs_pairs:
-        raise ConfigError(f"data.unpaired: {settings.model.kind} needs pairs; the configuration cut/unpaired does not")
+        raise ConfigError(
+            f"data.unpaired: {settings.model.kind} needs pairs; for unpaired data, use the configuration cut/unpaired"
+        )
     condition = settings.data.condition
     if condition.canvas is not None and settings.model.kind not in ("sims", "vid2vid"):
         raise ConfigError(f"data.condition.canvas: {settings.model.kind} does not read a canvas; vid2vid/street_enhancer does")
@@ -50,7 +52,9 @@ def follow_data(settings: RunSettings, table: LabelTable | None, size: tuple[int
         raise ConfigError(f"data.condition.camera_flow: {settings.model.kind} does not warp earlier frames; vid2vid does")
     has_library = condition.canvas is not None and condition.canvas.library is not None
     if has_library and (settings.model.kind != "vid2vid" or settings.data.enlarge > 1 or settings.data.max_frame_step > 1):
-        raise ConfigError("data.condition.canvas.library: is for vid2vid, without data.enlarge and data.max_frame_step")
+        raise ConfigError(
+            "data.condition.canvas.library: needs a vid2vid model, with data.enlarge and data.max_frame_step set to 1"
+        )
     facts = DataFacts(
         num_labels=table.num_classes if table else 0,
         condition_channels=condition.num_image_channels,

@@ -169,7 +169,8 @@ def train(
         limit = None
     if hosts > 1 and rendezvous is None:
         raise ConfigError(
-            f"`hosts` {hosts}: they need a place to meet", hint="use `rendezvous` HOST:PORT, with one of them as HOST"
+            f"`hosts` {hosts}: training on several machines needs a rendezvous address",
+            hint="use `rendezvous` HOST:PORT, with one of the machines as HOST",
         )
     if devices * hosts > 1 and "RANK" not in os.environ and not dry_run:
         _check_before_processes(settings, device, devices, hosts)

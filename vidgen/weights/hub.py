@@ -387,11 +387,11 @@ def _failure(network: Source, name: str, error: Exception) -> CheckpointError:
     from huggingface_hub.errors import LocalEntryNotFoundError
 
     if (status := _status(error)) is not None:
-        hint = "HF_TOKEN gives a mirror its token" if status in _DENIED and _token() is None else None
+        hint = "if the mirror needs an access token, set HF_TOKEN" if status in _DENIED and _token() is None else None
         return _offline(network, f"{_host()} answers {status} {responses.get(status, '')}".strip(), hint)
     if isinstance(error, LocalEntryNotFoundError):
         return _offline(network, f"{_host()} does not deliver it ({error.__cause__ or error})")
-    hint = "HF_HOME chooses another folder for downloads" if getattr(error, "errno", None) else "try again"
+    hint = "set HF_HOME to download to another folder" if getattr(error, "errno", None) else "try again"
     return CheckpointError(f"{network.repository}: the download of {name} failed: {error}", hint=_offline_hint(network, hint))
 
 

@@ -61,7 +61,9 @@ def find() -> dict[str, Tensor]:
         with suppress(CheckpointError):  # an intact file may lie beside a damaged one
             if are_published(tensors := read(file)):
                 return tensors
-    raise MissingLite0Error(f"{folder or SOURCE.repository}: lacks the exact values of EfficientNet-Lite0", hint=_REMEDY)
+    raise MissingLite0Error(
+        f"{folder or SOURCE.repository}: no file matches the published weights of EfficientNet-Lite0", hint=_REMEDY
+    )
 
 
 def read(file: Path, sha256: str | None = None) -> dict[str, Tensor]:

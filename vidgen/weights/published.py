@@ -117,7 +117,7 @@ def roles(files: Sequence[str]) -> dict[str, Path]:
             raise ConfigError(f"{text}: its name does not end with _net_ROLE.pth", hint=f"state the network, as in G={text}")
         role = re.sub(r"^G_\d+$", "G", role)  # vid2vid's models of first frames are named after their width
         if role in found:
-            raise ConfigError(f"{text}: {found[role]} is already the {role}")
+            raise ConfigError(f"{text}: the network {role} is given twice; the first file is {found[role]}")
         found[role] = path
     return found
 

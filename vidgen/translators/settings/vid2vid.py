@@ -247,7 +247,7 @@ class Config(ConditionalConfig):
             raise ValueError("num_input_frames: 1 leaves no past frame to warp: set generator.flow: none")
         if self.num_input_frames == 1 and self.generator.num_references:
             raise ValueError(
-                "num_input_frames: 1 leaves no past frame for a real one to stand for: set generator.num_references: 0"
+                "num_input_frames: 1 leaves no past frame for a reference frame to replace: set generator.num_references: 0"
             )
         if len(self.schedules) > self.generator.num_scales:
             raise ValueError(f"schedules has {len(self.schedules)} entries for {self.generator.num_scales} scales")
@@ -291,10 +291,11 @@ class Config(ConditionalConfig):
     def following(self, facts: DataFacts) -> Self:
         if facts.has_canvas != self.generator.reads_canvas:
             raise ConfigError(
-                "data.condition.canvas: goes with model.generator.kind: canvas or enhancer, as in vid2vid/street_enhancer"
+                "data.condition.canvas: must be set if and only if model.generator.kind is canvas or enhancer, "
+                "as in vid2vid/street_enhancer"
             )
         if facts.has_library != (self.generator.kind == "enhancer"):
-            raise ConfigError("data.condition.canvas.library: goes with model.generator.kind: enhancer")
+            raise ConfigError("data.condition.canvas.library: must be set if and only if model.generator.kind is enhancer")
         if facts.has_library and self.features is None:
             raise ConfigError("model.features: is not set, but the enhancer learns from pretrained features")
         if facts.has_canvas and (facts.condition_channels != 3 or facts.has_instances or not facts.has_camera_flow):

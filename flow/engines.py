@@ -107,7 +107,7 @@ def create_engine(name: str, *, path: Path | str | None = None, sha256: str | No
     if name == "folder":
         return Folder(path)
     if path is not None:
-        raise FlowError(f"flow engine {name} reads no file, but {path} was given")
+        raise FlowError(f"flow engine {name} does not use a weights file, but {path} was given")
     if name == "farneback":
         return Farneback()
     return Dis.fast() if name == "dis-fast" else Dis()

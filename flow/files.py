@@ -44,7 +44,9 @@ def read_flow(path: Path | str) -> tuple[Tensor, Tensor]:
     reader = {".flo": _parse_flo, ".png": _parse_kitti, ".pfm": _parse_pfm}[_suffix(path)]
     try:
         if path.stat().st_size > _MAX_BYTES:
-            raise FlowError(f"{_name(path)}: {path.stat().st_size} bytes are more than any flow field of {MAX_PIXELS} pixels")
+            raise FlowError(
+                f"{_name(path)}: too large for a flow file ({path.stat().st_size} bytes); the limit is {MAX_PIXELS} pixels"
+            )
         data = path.read_bytes()
     except (OSError, ValueError) as error:
         raise FlowError(f"{_name(path)}: could not be read ({getattr(error, 'strerror', None) or error})") from error
@@ -216,7 +218,7 @@ def _check_length(found: int, expected: int, name: str, width: int, height: int)
 def _suffix(path: Path) -> str:
     suffix = path.suffix.lower()
     if suffix not in SUFFIXES:
-        raise FlowError(f"{_name(path)}: flow files end in {', '.join(SUFFIXES)}, not {suffix or 'nothing'}")
+        raise FlowError(f"{_name(path)}: unsupported file extension {suffix or '(none)'}; flow files end in {', '.join(SUFFIXES)}")
     return suffix
 
 

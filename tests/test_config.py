@@ -151,7 +151,7 @@ def test_a_value_keeps_its_type(fault: Callable[..., str], value: str, message: 
         ("a: .nan", "c.yaml:1:4: numbers must be finite, got '.nan'"),
         ("a: -.inf", "c.yaml:1:4: numbers must be finite, got '-.inf'"),
         ("a: 1e999", "c.yaml:1:4: numbers must be finite, got '1e999'"),
-        ("a: " + "9" * 5000, "c.yaml:1:4: a number of 5000 digits"),
+        ("a: " + "9" * 5000, "c.yaml:1:4: a number of 5000 digits is too long"),
         ("a: 1\n---\nb: 2", "c.yaml:3:1: a second document starts here"),
         ("- a", "c.yaml: expected `key: value` lines, got ['a']"),
         ("just words", "c.yaml: expected `key: value` lines, got 'just words'"),

@@ -394,7 +394,7 @@ class _Reader:
             return text.lower() == "true"
         if _DECIMAL.fullmatch(text) or _PREFIXED.fullmatch(text):
             if len(text) > 100:
-                raise self._fault(event, f"a number of {len(text)} digits")
+                raise self._fault(event, f"a number of {len(text)} digits is too long")
             return int(text, 0 if text[1:2] in ("o", "x") else 10)
         if _NON_FINITE.fullmatch(text) or (_FLOAT.fullmatch(text) and not math.isfinite(float(text))):
             raise self._fault(event, f"numbers must be finite, got {_show(text)}")

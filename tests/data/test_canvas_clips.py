@@ -47,7 +47,9 @@ def test_canvases_and_footage_follow_their_flows_also_when_mirrored(tmp_path):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize(("library", "message"), [("street", "has other classes"), ("flowers", "is not a street model")])
+@pytest.mark.parametrize(
+    ("library", "message"), [("street", "and the label maps have different classes"), ("flowers", "is not a street model")]
+)
 def test_a_library_that_does_not_fit_is_refused(tmp_path, library, message):
     with pytest.raises(ConfigError, match=message):
         clips_of(tmp_path, library)

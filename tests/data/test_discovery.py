@@ -87,7 +87,7 @@ def test_of_several_cameras_the_front_one_is_taken_and_never_paired_with_another
 
 
 def test_photos_and_label_maps_of_different_cameras_are_refused(tmp_path):
-    with pytest.raises(InputError, match="rgb_back and the label maps in semantic_front are of different cameras"):
+    with pytest.raises(InputError, match="rgb_back and the label maps in semantic_front come from different cameras"):
         discover(write(tmp_path, {"rgb_back/{}.png": None, "semantic_front/{}.png": street("carla")}))
 
 

@@ -211,7 +211,7 @@ def test_the_name_of_an_engine_is_a_whole_setting() -> None:
         (["train.flow={engine: raft-small, weights: nothing.pth}"], "train.flow: nothing.pth: the weights could not be read"),
         (["train.flow=folder"], "needs train.flow.weights"),
         (["train.flow={engine: folder, weights: nothing}"], "train.flow.weights: nothing.*: expected a folder"),
-        (["train.flow={engine: dis, weights: x.pth}"], "train.flow: .*reads no file"),
+        (["train.flow={engine: dis, weights: x.pth}"], "train.flow: .*does not use a weights file"),
         (["train.flow=flownet"], "train.flow: Input should be .*folder"),
     ],
 )

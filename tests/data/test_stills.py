@@ -336,12 +336,12 @@ BAD = {
     "a photo in the place of a label map": (_label(_image(1)), r"shot0.png: holds 1536 different colors, like a photo"),
     "a JPEG label map": (_jpeg, r"shot0.jpg: JPEG changes label ids"),
     "a blurred label map": (_blurred_label, r"shot0.png: label id \d+ at row.* more unknown ids"),
-    "a label map with holes": (_transparent_label, r"shot0.png: a label map with transparent parts"),
+    "a label map with holes": (_transparent_label, r"shot0.png: a label map must not have transparent parts"),
     "a flipped bit": (_corrupt, r"shot0.png: damaged image"),
     "a cut-off file": (_cut_off, r"shot0.png: damaged image"),
     "an empty file": (_empty, r"shot0.png: the file is empty"),
     "a bomb": (_bomb, r"shot0.png: 9000x9000 is 81 million pixels; at most 64"),
-    "a video among images": (_video, r"film.mp4: a video among images"),
+    "a video among images": (_video, r"film.mp4: found a video among images"),
     "two files of one name": (_double, r"shot0.(png|jpg): shot0.(png|jpg) has the same name"),
 }
 

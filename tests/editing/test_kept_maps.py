@@ -43,7 +43,7 @@ def test_another_clip_gets_maps_of_its_own(command, other):
     assert vidgen.edit(other, blur="ball")["labeled"] == {}
     assert Path("clip.labels.mkv").read_bytes() == earlier
     if command.startswith("label"):
-        with pytest.raises(InputError, match="other footage"):
+        with pytest.raises(InputError, match="a different clip"):
             _has_labels(Path(other))
 
 

@@ -167,7 +167,7 @@ def test_images_that_cannot_be_used_are_refused_in_one_line(name, first, second,
 def test_an_unknown_engine_is_answered_with_the_known_ones():
     with pytest.raises(FlowError, match="unknown flow engine 'flownet'; known are dis, dis-fast, farneback"):
         create_engine("flownet")
-    with pytest.raises(FlowError, match="reads no file"):
+    with pytest.raises(FlowError, match="does not use a weights file"):
         create_engine("dis", path="weights.pth")
     assert {"dis", "dis-fast", "farneback", "raft-small", "raft-large", "learned", "folder"} <= set(ENGINES)
 

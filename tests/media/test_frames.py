@@ -178,7 +178,7 @@ def test_a_video_from_standard_input_is_kept_in_a_file_that_goes_with_the_source
         ("absent.mp4", "not found"),
         ("absent_%03d.png", "no file matches this pattern"),
         ("absent*.png", "matches nothing"),
-        ("https://example.org/a.mp4", "cannot read from addresses"),
+        ("https://example.org/a.mp4", "URLs are not supported"),
         ("empty", "holds no images"),
         ("mixed", "holds no frames, but 1 clip"),
         ("videos", "holds no frames, but 2 clips"),

@@ -127,7 +127,7 @@ def test_an_image_of_which_white_ground_leaves_nothing_is_mentioned(tmp_path, ca
     pixels[1:, :, 3] = 0
     for name, picture in (("white.png", pixels), ("empty.png", np.zeros((4, 4, 4), np.uint8))):
         assert (images.read_image(save(tmp_path / name, picture)) == 255).all()
-        assert f"{tmp_path / name}: nothing is visible once it is shown on white" in caplog.messages
+        assert f"{tmp_path / name}: nothing is visible after compositing its transparent parts on white" in caplog.messages
 
 
 def profile_with(description: bytes) -> bytes:
@@ -261,7 +261,7 @@ def falsified_label_files() -> dict[str, tuple[bytes, str]]:
         "rgba16.png": (media_clips.png_bytes(1, 1, 16, 6, b"\0" + b"\0\7" * 4), "colors have 16 bits per channel"),
         "white8.tif": (tiff(8, 0, bytes(range(4))), "min-is-white"),
         "white4.tif": (tiff(4, 0, b"\x01\x23"), "min-is-white"),
-        "bits.pgm": (b"P4 8 1\n\xf0", "a bitmap whose ones are black"),
+        "bits.pgm": (b"P4 8 1\n\xf0", "a PBM bitmap stores 1 as black"),
         "dark.ppm": (b"P6 1 1 15\n\1\2\3", r"range 0\.\.15"),
         "two.bmp": (bitmap(4, [(0, 0, 0), (255, 255, 255)], b"\x01\x23"), "BMP of 4 bits"),
         "rgb565.bmp": (bitmap(16, [], bytes(8)), "BMP of 16 bits"),

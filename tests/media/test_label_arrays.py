@@ -39,7 +39,12 @@ def test_ignored_pixels_become_void_and_large_ids_stay(tmp_path):
 
 @pytest.mark.parametrize(
     ("array", "reason"),
-    [(MAPS / 7, "holds fractions"), (MAPS << 20, "ids end at 65535"), (MAPS.ravel(), "expected ids"), ({"a": 1}, "not a readable")],
+    [
+        (MAPS / 7, "contains non-integer values"),
+        (MAPS << 20, "the largest supported id is 65535"),
+        (MAPS.ravel(), "expected ids"),
+        ({"a": 1}, "not a readable"),
+    ],
 )
 def test_other_arrays_are_refused_with_the_reason(tmp_path, array, reason):
     np.save(tmp_path / "map.npy", array)

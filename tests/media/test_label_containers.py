@@ -124,7 +124,7 @@ def check_random_case(seed: int, path: Path, sizes) -> None:
     try:
         found = read(CONTAINERS[container](path, frames, way))
     except InputError as error:
-        is_excused = are_ids and (container in INEXACT or "alike" in str(error))
+        is_excused = are_ids and (container in INEXACT or "equally well" in str(error))
         if not is_excused:
             pytest.fail(f"{case}: {error}")
     else:
@@ -280,7 +280,7 @@ def test_ids_of_an_unknown_table_get_a_warning_or_an_error(tmp_path, caplog):
 def test_ids_that_two_tables_explain_alike_are_asked_about(tmp_path):
     ids = stored_as("synthia", MAPS)
     ids[:, 96:122, 100:128] = 12
-    with pytest.raises(InputError, match=r"by the tables synthia.*synthia.* alike"):
+    with pytest.raises(InputError, match=r"fit the tables synthia.*synthia.* equally well"):
         read(folder(tmp_path / "a", ids))
 
 

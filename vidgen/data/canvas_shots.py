@@ -68,7 +68,7 @@ class ShotPainter:
         library = self._own.library if self._own else _library_of(in_data if in_data.is_file() else Path(settings.library))
         if table is None or table.names != library.class_names:
             raise ConfigError(
-                f"data.condition.canvas.library: {settings.library} has other classes than the label maps",
+                f"data.condition.canvas.library: {settings.library} and the label maps have different classes",
                 hint="set it to data, to make a library of the training photos",
             )
         self.library = library.backed_by(_library_of(shipped()["street"]), is_trusted=settings.has_own_photos)

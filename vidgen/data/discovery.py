@@ -119,7 +119,9 @@ def _training_split(root: Path) -> DataSettings:
     splits = {_split(data, root): data for data in reversed(guess(root, skip="test"))}
     train, val = splits.get("train") or splits.get(None), splits.get("val")
     if train is None:
-        raise InputError(f"{paths.display(root)}: has no training split", hint="name the folders to learn from images and labels")
+        raise InputError(
+            f"{paths.display(root)}: has no training split", hint="put the training data in folders named 'images' and 'labels'"
+        )
     chosen: dict[str, Any] = {"root": train.root, "target": train.target, "pairs": train.pairs}
     if labels := train.condition.labels:
         table = _table(train.root, labels.folder)
@@ -193,8 +195,10 @@ def _has_labels(clip: Path) -> bool:
     if not maps.exists() or not report.is_for_training:
         return False
     if report.clip_fingerprint is not None and report.clip_fingerprint != clip_fingerprint(open_source(clip)):
-        hint = f"label this clip; or, if it shows the same, delete {paths.display(sidecar_path(maps))}"
-        raise InputError(f"{paths.display(maps)}: was made for other footage than {paths.display(clip)}", hint=hint)
+        hint = f"label this clip; or, if the footage is the same, delete {paths.display(sidecar_path(maps))}"
+        raise InputError(
+            f"{paths.display(maps)}: these label maps were made for a different clip than {paths.display(clip)}", hint=hint
+        )
     if report.is_cache:
         log.warning("learning from %s, the label maps of an earlier edit; delete it to learn without labels", paths.display(maps))
     return True
@@ -233,7 +237,8 @@ def _table(root: Path, folder: str) -> str:
         return "discover"
     if len({LabelTable.from_file(table).names for table in tables}) > 1:
         raise InputError(
-            f"{paths.display(maps)}: {paths.few([table.name for table in tables], 3)} name different classes",
+            f"{paths.display(maps)}: the label tables {paths.few([table.name for table in tables], 3)} list different classes; "
+            "all clips must use the same classes",
             hint="label all clips with the head trained on one of them",
         )
     return tables[0].relative_to(root).as_posix()

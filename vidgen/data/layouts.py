@@ -546,7 +546,7 @@ def one_camera(where: Path, photos: Sequence[str], maps: Sequence[str]) -> tuple
     pairs = [pair for pair in itertools.product(photos, maps) if len(set(map(_camera_of, pair)) - {frozenset()}) < 2]
     if not pairs:
         folders = f"the photos in {paths.few(photos)} and the label maps in {paths.few(maps)}"
-        raise InputError(f"{paths.display(where)}: {folders} are of different cameras")
+        raise InputError(f"{paths.display(where)}: {folders} come from different cameras, so they cannot be paired")
     best = min(pairs, key=rank)
     if any(_camera_of(name) != _camera_of(best[0]) for name in photos):
         log_once(logging.INFO, f"of several cameras, {paths.display(best[0])} and {paths.display(best[1])} are read")

@@ -327,7 +327,9 @@ def _check_counts(sources: Listed[FrameSource]) -> None:
     count = sources[0].count()
     for other in sources[1:]:
         if other.count() != count:
-            raise InputError(f"{other.name}: {other.count()} frames, but {sources[0].name} has {count}; each frame needs a partner")
+            raise InputError(
+                f"{other.name}: {other.count()} frames, but {sources[0].name} has {count}; the frame counts must match"
+            )
 
 
 def find_table(settings: DataSettings, sequences: list[Sequence]) -> LabelTable | None:

@@ -415,7 +415,7 @@ class DataSettings(Settings):
         if not (self.crop_width and self.crop_height) and not (self.width and self.height):
             raise ValueError("unpaired: set crop_width and crop_height, or width and height, so that both sides have one size")
         if self.held_out is not None:
-            raise ValueError("held_out: needs pairs to compare")
+            raise ValueError("held_out: needs pairs to compare, so it cannot be used with unpaired")
         return self
 
     def side(self, folder: str) -> DataSettings:
@@ -441,7 +441,7 @@ class DataSettings(Settings):
         if self.condition.classes is not None and self.pairs == "sequences":
             raise ValueError("condition.classes: needs single images; set pairs to stills or side_by_side")
         if self.layout is not None and self.pairs != "stills":
-            raise ValueError("layout: has single images; set pairs to stills")
+            raise ValueError("layout: only supports single images; set pairs to stills")
         if self.exclude and self.pairs == "sequences":
             raise ValueError("exclude: needs single images; set pairs to stills or side_by_side")
         return self

@@ -114,7 +114,7 @@ class _Tar:
 
     def _begin(self, name: str, size: int) -> int:
         if size > _MOST_BYTES:
-            raise InputError(f"{name}: is {size / 2**30:.1f} GiB; a file in a tar has at most 8")
+            raise InputError(f"{name}: is {size / 2**30:.1f} GiB; the limit for a file in a tar shard is 8 GiB")
         fields = (
             name.encode("ascii").ljust(100, b"\x00"),
             *(b"%07o\x00" % number for number in (0o644, 0, 0)),  # mode, user, group

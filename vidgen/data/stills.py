@@ -69,7 +69,10 @@ def _images_under(folder: Path, seen: set[tuple[int, int]]) -> Iterator[Path]:
         elif images.is_still(entry):
             yield entry
         elif video.is_video(entry):
-            raise InputError(f"{paths.display(entry)}: a video among images", hint="for videos set data.pairs=sequences")
+            raise InputError(
+                f"{paths.display(entry)}: found a video among images; expected only images",
+                hint="for videos set data.pairs=sequences",
+            )
 
 
 def match_names(roles: dict[str, dict[str, Path]]) -> dict[str, dict[str, Path]]:

@@ -47,11 +47,14 @@ class KeptMaps:
     def labels(self) -> str | None:
         """The maps that someone made for the clip, if any. It is an `InputError` if the clip is label maps itself."""
         if Path(self._location).stem.endswith(LABELS_MARK):
-            raise InputError(f"{paths.display(self._location)}: is label maps", hint="give their clip, or use 'vidgen edit-labels'")
+            raise InputError(
+                f"{paths.display(self._location)}: expected footage, but its name marks it as label maps",
+                hint="give their clip, or use 'vidgen edit-labels'",
+            )
         if not self.main_file.exists() or self.report.is_cache:
             return None
         if (maps := self.matching(self.main_file)) is None:
-            problem = f"{paths.display(self.main_file)}: was made for other footage than {self.source.name}, and is not used"
+            problem = f"{paths.display(self.main_file)}: was made for a different clip than {self.source.name}, and is not used"
             log.warning("%s; to use it anyway, give it after the clip", problem)
         return maps
 

@@ -76,7 +76,10 @@ def encoding_for(suffix: str, quality: Quality, pixels: np.ndarray, kind: FrameK
     """
     if kind == "labels":
         if suffix != ".mkv":
-            raise InputError(f"{suffix}: changes label ids", hint="write labels to .mkv or to a folder of PNG files")
+            raise InputError(
+                f"{suffix}: cannot store label maps, since this format changes label ids",
+                hint="write labels to .mkv or to a folder of PNG files",
+            )
         formats = {(2, "uint8"): "gray", (2, "uint16"): "gray16le", (3, "uint8"): "bgr0"}
         return Encoding("ffv1", formats[pixels.ndim, str(pixels.dtype)], _FFV1)
     if suffix == ".gif":

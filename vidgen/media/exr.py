@@ -43,5 +43,5 @@ def _read_channels(path: Path) -> dict[str, np.ndarray]:
     except (RuntimeError, ValueError, TypeError):
         channels = {}
     if not channels or any(pixels.dtype.hasobject for pixels in channels.values()):
-        raise InputError(f"{paths.display(path)}: damaged, or no flat OpenEXR image")
+        raise InputError(f"{paths.display(path)}: damaged, or not a flat OpenEXR image (deep images are not supported)")
     return channels

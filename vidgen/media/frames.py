@@ -94,7 +94,7 @@ def open_source(
     location, cut = paths.split_cut(paths.expanded(where))
     if "://" in location and not os.path.lexists(location):
         raise InputError(
-            f"{paths.display(location)}: cannot read from addresses", hint="download the file first, or pipe it in and give -"
+            f"{paths.display(location)}: URLs are not supported", hint="download the file first, or pipe it in and give -"
         )
     cut = cut.with_bounds(start, end)
     if location == "-":

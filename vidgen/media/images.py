@@ -202,7 +202,7 @@ def read_with_opacity(path: Path) -> tuple[np.ndarray, np.ndarray | None]:
     if image.alpha is None:
         return visible, None
     if np.ptp(visible) == 0:
-        log.warning("%s: nothing is visible once it is shown on white", paths.display(path))
+        log.warning("%s: nothing is visible after compositing its transparent parts on white", paths.display(path))
     else:
         log_once(logging.INFO, f"{folder}: transparent parts of images are shown on white")
     return visible, to_uint8(image.alpha)
@@ -395,7 +395,7 @@ def read_label_image(path: Path) -> tuple[np.ndarray, np.ndarray | None]:
                 f"{name}: {image.format} changes label ids; a label map needs a lossless file", hint="save labels as PNG"
             )
         if image.getexif().get(_ORIENTATION_TAG, 1) != 1:
-            raise InputError(f"{name}: a label map with an EXIF rotation", hint="save it upright, without EXIF data")
+            raise InputError(f"{name}: a label map must not have an EXIF rotation", hint="save it upright, without EXIF data")
         top = _highest_level(path, image)
         _load(path, image)
         pixels = np.array(image)
@@ -415,7 +415,7 @@ def read_label_image(path: Path) -> tuple[np.ndarray, np.ndarray | None]:
             if np.ptp(pixels[:, :, -1]) > 0:
                 if image.mode == "RGBA" and (panoptic := from_bdd_bitmask(pixels)) is not None:
                     return panoptic, None
-                raise InputError(f"{name}: a label map with transparent parts", hint="save it without an alpha channel")
+                raise InputError(f"{name}: a label map must not have transparent parts", hint="save it without an alpha channel")
             pixels = pixels[:, :, 0] if image.mode == "LA" else pixels
         if image.mode in ("RGB", "RGBA"):
             return np.ascontiguousarray(pixels[:, :, :3]), None
@@ -701,7 +701,7 @@ def _highest_level(path: Path, image: Image.Image) -> int | None:
 
 def _highest_ppm_level(name: str, image: Image.Image) -> int | None:
     if image.mode == "1":
-        raise InputError(f"{name}: a bitmap whose ones are black, so its ids would change", hint="save labels as PNG")
+        raise InputError(f"{name}: a PBM bitmap stores 1 as black, so its ids would change", hint="save labels as PNG")
     codec, _, _, arguments = image.tile[0]  # type: ignore[attr-defined]
     if codec == "raw":
         return None

@@ -66,8 +66,8 @@ def to_ids(values: np.ndarray, name: str) -> np.ndarray:
         InputError: its values are no ids.
     """
     if values.dtype.kind == "f" and not np.array_equal(values, np.rint(values)):
-        raise InputError(f"{name}: holds fractions; expected ids", hint=_ARGMAX_HINT)
+        raise InputError(f"{name}: contains non-integer values; expected class ids", hint=_ARGMAX_HINT)
     if (highest := float(values.max())) > _MAX_ID:
-        raise InputError(f"{name}: holds the id {highest:.0f}; ids end at {_MAX_ID}")
+        raise InputError(f"{name}: holds the id {highest:.0f}; the largest supported id is {_MAX_ID}")
     ids = np.where(values < 0, np.uint8(_VOID), values)
     return np.ascontiguousarray(ids, np.uint8 if highest <= _VOID else np.uint16)

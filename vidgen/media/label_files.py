@@ -157,7 +157,7 @@ def from_lines(text: str) -> ClassList:
             return ClassList(names, colors, None)
     names = tuple(clean_name(line) for _, line in lines if line.casefold() not in _IGNORED)
     if not 0 < len(names) <= _CONVENTIONAL_IGNORE:
-        raise InputError(f"has {len(names)} names; a list of classes has one a line, and at most {_CONVENTIONAL_IGNORE}")
+        raise InputError(f"has {len(names)} names; expected 1 to {_CONVENTIONAL_IGNORE} class names, one per line")
     return ClassList(names, tuple(map(voc_color, range(len(names)))), tuple(range(len(names))), (_CONVENTIONAL_IGNORE,))
 
 

@@ -273,7 +273,7 @@ class LabelReader:
             if self._stated is None or self._stated.name == _GIVEN:
                 raise
             hint = f"correct {choice.name}, or give another table as `label_encoding`"
-            raise InputError(f"{error} (by {choice.name}, which lies beside the maps)", hint=hint) from error
+            raise InputError(f"{error} (using the label table {choice.name}, found beside the maps)", hint=hint) from error
 
     def _decide(self, frames: Sequence[Frame], where: str) -> _Choice:
         """Choose how to read from now on."""
@@ -343,7 +343,7 @@ class LabelReader:
         """
         has_own_ids = self._own.values is not None and is_street(self._own.names)
         if is_street(self._own.names) and (ids := _ids_of(frames[0])) is not None and are_ids_blended(ids):
-            problem = "holds ids that were resized smoothly or compressed, which made other ids of their outlines"
+            problem = "holds ids that were resized with interpolation or compressed, which left wrong ids along class boundaries"
             raise LossyLabelsError(f"{where}: {problem}", hint=EXPORT_IDS_AGAIN)
         least_classes = _LEAST_CLASSES_OF_STREET if is_street(self._own.names) else _LEAST_CLASSES
         ranked = _rank_tables_of_ids(frames, {OWN_TABLE: self._own} if has_own_ids else {}, least_classes)
@@ -373,7 +373,7 @@ class LabelReader:
         if ranked.rivals:
             names = [name if name != OWN_TABLE else "ids" for name in (ranked.best, *ranked.rivals)]
             raise InputError(
-                f"{where}: its ids show a street by the tables {paths.few(names)} alike",
+                f"{where}: ambiguous label encoding; its ids fit the tables {paths.few(names)} equally well",
                 hint=f"say which it is, as in `label_encoding` {names[0]}, or give a table file",
             )
         return _Choice(ranked.best, labels.named(ranked.best))
@@ -394,7 +394,8 @@ class LabelReader:
         if 2 * counts[list(pairs)].sum() < counts.sum():
             lost = paths.few([table.names[index] for index in seen if index not in pairs])
             raise InputError(
-                f"{where}: by {choice.name}, it mostly shows {lost}; the model has no such classes, but {paths.few(own.names, 12)}",
+                f"{where}: according to {choice.name}, it mostly shows {lost}; "
+                f"the model has no such classes, only {paths.few(own.names, 12)}",
                 hint="give a table file that has the model's names for these values as `label_encoding`",
             )
         rest = nearest_classes([UNLABELED], own.names).get(0, IGNORED)

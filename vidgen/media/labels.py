@@ -134,14 +134,14 @@ class LabelTable:
                 f"label table: {len(self.names)} names, {len(self.colors)} colors and {num_values} values; need one each per class"
             )
         if any(len(color) != 3 or not all(0 <= channel <= 255 for channel in color) for color in self.colors):
-            raise InputError("label table: a color is three numbers 0..255")
+            raise InputError("label table: a color must be three numbers 0..255")
         codes = [*self._codes, *self.ignore]
         if len(codes) > _MAX_CODES:
             raise InputError(f"label table: {len(codes)} values; at most {_MAX_CODES} are supported")
         if self.values is not None and any(not 0 <= code <= 65535 for code in codes):
-            raise InputError("label table: values and ignore are 0..65535")
+            raise InputError("label table: values and ignore must be in 0..65535")
         if self.values is None and any(not 0 <= code <= 0xFFFFFF for code in codes):
-            raise InputError("label table: colors to ignore are 0..0xFFFFFF")
+            raise InputError("label table: colors to ignore must be in 0..0xFFFFFF")
         counts = Counter([*dict.fromkeys(self._codes), *self.ignore] if self.shares_colors else codes)
         if max(counts.values()) > 1:
             repeated = next(code for code in codes if counts[code] > 1)
@@ -537,7 +537,7 @@ def main_colors(sources: Iterable[Iterable[Frame]]) -> LabelTable:
     found = [code for code, count in sorted(shares.items(), key=lambda item: -item[1]) if count >= least]
     if not found:
         raise InputError(
-            "no color covers half a percent of the label images, as the color of a class would",
+            "no classes found: no color covers half a percent of the label images",
             hint="give images painted in one flat color per class, not photographs",
         )
     return replace(_painted([_color(code) for code in found]), nearest=True)

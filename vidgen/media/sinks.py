@@ -214,7 +214,10 @@ def output_place(path: str | Path, *, kind: FrameKind = "pictures", single: bool
             hint="end the name with / to fill a folder with images",
         )
     if kind == "labels" and suffix not in (".mkv", ".png"):
-        raise InputError(f"{name}: {suffix} changes label ids", hint="write labels to .mkv or to a folder of PNG files")
+        raise InputError(
+            f"{name}: {suffix} changes label ids, so it cannot store label maps",
+            hint="write labels to .mkv or to a folder of PNG files",
+        )
     return durable.Output(target, name=name)
 
 

@@ -425,7 +425,7 @@ class VideoSource(_FileSource):
         offset = self._range[0] if self._range else 0
         frames = list(self._between(offset + start, offset + stop))
         if len(frames) < stop - start:
-            raise DamagedVideoError(f"{self.name}: {len(frames)} of frames {start}..{stop - 1} can be read")
+            raise DamagedVideoError(f"{self.name}: only {len(frames)} of frames {start}..{stop - 1} can be read")
         return frames
 
     def between(self, start: int, stop: int) -> Iterator[Frame]:

@@ -60,7 +60,7 @@ def test_a_hostile_name_reaches_the_terminal_as_escapes(
 def test_one_input_is_not_counted_when_its_scores_need_a_folder(tmp_path: Path, capfd: pytest.CaptureFixture[str]) -> None:
     write_png(tmp_path / "frame.png", np.zeros((8, 8, 3), np.uint8))
     assert cli.main(["evaluate", str(tmp_path / "frame.png"), "-o", str(tmp_path / "scores.json")]) != 0
-    assert "scores.json: is one file, and the results need a folder" in capfd.readouterr().err
+    assert "scores.json: is a file name, but a batch needs an output folder" in capfd.readouterr().err
 
 
 def test_logs_and_results_are_printed_the_same_way(capfd: pytest.CaptureFixture[str]) -> None:

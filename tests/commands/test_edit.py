@@ -152,7 +152,7 @@ def test_without_an_instance_map_and_with_colours_the_connected_areas_are_edited
         ({"paints": ["car:1,2"]}, ConfigError, "`paint` car:1,2: 2 numbers; expected"),
         ({"paints": ["car:circle:1,2,3"]}, ConfigError, "expected CLASS:X,Y,...,RADIUS"),
         ({"paints": ["car:polygon:1,2,3,4"]}, ConfigError, "4 numbers"),
-        ({"paints": ["car:rectangle:90,90,99,99"]}, InputError, "touch the image of 60x40"),
+        ({"paints": ["car:rectangle:90,90,99,99"]}, InputError, "shape lies outside the image of 60x40"),
     ],
 )
 def test_every_faulty_order_is_one_clear_line_and_nothing_is_written(

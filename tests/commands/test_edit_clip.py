@@ -114,7 +114,7 @@ def test_a_model_repaints():
     [
         ({"remove": "car@2-4"}, ConfigError, "starts after the end of the clip, at 0.12s or 6f"),
         ({"remove": "car@4f-2f"}, ConfigError, "ends before it starts"),
-        ({"remove": "car@0.021-0.03"}, ConfigError, "holds no frame"),
+        ({"remove": "car@0.021-0.03"}, ConfigError, "contains no frame"),
         ({"remove": "bus"}, ConfigError, "no class 'bus'; known are road, car"),
         ({"remove": "background"}, ConfigError, "nothing lies behind the background"),
         ({"blur": "background"}, ConfigError, "expected an object"),

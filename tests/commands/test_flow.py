@@ -75,7 +75,7 @@ def test_occlusion_is_written_beside_the_flow_or_instead(clip, tmp_path):
 
 
 def test_occlusion_that_cannot_be_written_is_refused_before_any_work(clip, tmp_path):
-    with pytest.raises(InputError, match="there is no output"):
+    with pytest.raises(InputError, match="no output was given"):
         command.estimate(clip)
     with pytest.raises(InputError, match="for the picture of two images"):
         command.estimate(clip / "0.png", clip / "1.png", occlusion=tmp_path / "mask.flo")
@@ -221,7 +221,7 @@ def test_a_perfect_engine_has_no_error(clip, tmp_path):
     write_flow(pair / "truth.flo", torch.zeros(2, 8, 8))
     with pytest.raises(InputError, match=r"is 8x8, but .*0\.png is 64x48"):
         command.evaluate(pair)
-    with pytest.raises(InputError, match="neither it nor a folder in it"):
+    with pytest.raises(InputError, match="no ground-truth flow found"):
         command.evaluate(clip)
 
 
@@ -278,7 +278,7 @@ def test_a_setting_that_does_not_exist_is_named(tmp_path):
 
 
 def test_outputs_of_flow_are_checked_together_before_the_work(clip, tmp_path):
-    with pytest.raises(OutputError, match="two results of one job"):
+    with pytest.raises(OutputError, match="two results of this job"):
         command.estimate(clip, output=tmp_path / "a.mkv", occlusion=tmp_path / "a.mkv", kind="picture")
     with pytest.raises(OutputError, match="is also read as an input"):
         command.estimate(clip, output=clip, kind="picture", overwrite=True)

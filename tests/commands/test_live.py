@@ -177,10 +177,10 @@ def test_a_missing_camera_and_unfit_requests_are_one_clear_line(edges: Path, cli
     with pytest.raises(ConfigError, match="the result is shown on the page"):
         live(edges, "page", out=str(tmp_path / "out.mp4"))
     several = write_model(tmp_path / "several.safetensors", EDGES[0], {"pictures": ["a"], "edges": {}}, SIZE)
-    with pytest.raises(InputError, match="reads a and edges for each frame, and a stream is one input"):
+    with pytest.raises(InputError, match="reads a and edges for each frame, but a live stream provides one input"):
         live(several, str(clip), out=str(tmp_path / "out.mp4"))
     labels = write_model(tmp_path / "labels.safetensors", EDGES[0], {"labels": {"num_classes": 4}}, SIZE)
-    with pytest.raises(ConfigError, match="needs label maps, but the camera of a page sends images"):
+    with pytest.raises(ConfigError, match="needs label maps, but the browser's camera sends images"):
         live(labels, "page", port=0)
     with socket.socket() as taken:
         taken.bind(("127.0.0.1", 0))
@@ -242,7 +242,7 @@ def test_a_stream_is_labeled_by_a_head_in_the_words_of_the_model(tmp_path: Path)
 def test_what_does_not_fit_the_preparation_of_a_stream_is_one_clear_line(edges: Path, clip: Path, tmp_path: Path) -> None:
     labels, lines = write_model(tmp_path / "labels.safetensors", *CLASSES), write_model(tmp_path / "lines.safetensors", *LINES)
     for model, options, message in (
-        (lines, {"kind": "pose"}, "is drawn from people, and a stream has no points"),
+        (lines, {"kind": "pose"}, "needs a keypoint detector for a live stream"),
         (lines, {"weights": tmp_path / "wheel"}, "only used for drawing people"),
         (lines, {"head": tmp_path / "head"}, "does not read label maps"),
         (lines, {"kind": "lines", "head": tmp_path / "head"}, "use only one of them"),

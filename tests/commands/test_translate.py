@@ -412,7 +412,7 @@ def test_two_inputs_of_one_output_are_refused_before_any_work(run_folder: Path, 
     _label_folder(tmp_path / "in/x", 1)
     _label_video(tmp_path / "in/x.mkv", [0])
     for inputs, words in (
-        (["in"], r"x\.mp4: would get two results, of x and of x\.mkv"),
+        (["in"], r"x\.mp4: two results would be written to this path, from x and from x\.mkv"),
         (["in/x", "in/x"], r"x\.mp4: x is given twice"),
     ):
         with pytest.raises(OutputError, match=words):
@@ -485,7 +485,7 @@ def test_several_inputs_take_the_instance_maps_of_their_names(instance_run: Path
     translate(instance_run, clips, str(tmp_path / "out"), instances=str(tmp_path / "objects"))
     assert [len(_frames(tmp_path / "out" / name)) for name in ("one.mp4", "two.mp4")] == [3, 4]
     single = str(tmp_path / "objects" / "one")
-    with pytest.raises(InputError, match=r"objects.one: is one source for several inputs"):
+    with pytest.raises(InputError, match=r"objects.one: each input needs its own source"):
         translate(instance_run, clips, str(tmp_path / "other"), instances=single)
     shutil.rmtree(tmp_path / "objects" / "two")
     _label_folder(tmp_path / "objects" / "three", 4)
@@ -506,7 +506,7 @@ def test_one_first_frame_does_not_begin_several_clips(run_folder: Path, tmp_path
     for name, shade in (("one", 250), ("two", 10)):
         _label_folder(tmp_path / "in" / name, 2)
         write_png(tmp_path / "first" / f"{name}.png", np.full((32, 48, 3), shade, np.uint8))
-    with pytest.raises(InputError, match=r"one\.png: is one source for several inputs"):
+    with pytest.raises(InputError, match=r"one\.png: each input needs its own source"):
         translate(run_folder, [str(tmp_path / "in")], str(tmp_path / "out"), first_frame=tmp_path / "first/one.png")
     translate(run_folder, [str(tmp_path / "in")], str(tmp_path / "out"), first_frame=tmp_path / "first", quality="lossless")
     begins = [_frames(tmp_path / "out" / name)[0].mean() for name in ("one.mp4", "two.mp4")]
@@ -545,7 +545,7 @@ def test_a_portrait_first_frame_is_cropped_and_not_squeezed(
 @pytest.mark.parametrize("name", ["two.mp4", "two.avi", "two.png"])
 def test_several_inputs_need_a_folder(run_folder: Path, tmp_path: Path, name: str) -> None:
     source = str(_label_folder(tmp_path / "in", 1))
-    with pytest.raises(OutputError, match=rf"{name}: is one file, and there are 2 inputs"):
+    with pytest.raises(OutputError, match=rf"{name}: is a file name, but 2 inputs need an output folder"):
         translate(run_folder, [source, source], str(tmp_path / name))
     assert not (tmp_path / name).exists()
 

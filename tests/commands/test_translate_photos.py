@@ -116,7 +116,7 @@ def test_a_photo_of_a_phone_is_stored_as_it_was_turned(orientation):
 @pytest.mark.parametrize(
     ("line", "message"),
     [
-        ("set -o out", "would stay as they are"),
+        ("set -o out", "the photos would not change"),
         ("set --weather fog -o set/foggy", "overlaps"),
         ("set --weather fog -o out.mp4", "needs one folder"),
         ("set --weather fog:0.5-2 -o out", "from 0 to 1"),

@@ -63,7 +63,7 @@ def test_a_job_whose_outputs_share_a_place_is_refused_before_anything_is_written
         (tmp_path / "a.mp4", tmp_path / "x" / ".." / "a.mp4"),
     )
     for pair in pairs:
-        with pytest.raises(OutputError, match="two results of one job") as caught, claim(pair):
+        with pytest.raises(OutputError, match="two results of this job") as caught, claim(pair):
             pass
         assert caught.value.hint.startswith("give each output its own name")
     with pytest.raises(OutputError, match="is inside"), claim([Output(tmp_path / "out", "folder"), tmp_path / "out" / "a.csv"]):

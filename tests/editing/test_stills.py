@@ -111,7 +111,7 @@ def test_strokes_polygons_and_rectangles_cover_what_they_enclose(scene: Still) -
     triangle = edited(scene, paint=f"{SKY}:polygon:24,19,29,19,29,14")
     assert (triangle.labels[19, 24], triangle.labels[19, 29], triangle.labels[14, 24]) == (SKY, SKY, ROAD)
     assert _changed(scene, edited(scene, paint=f"{SKY}:rectangle:29,19,25,18")).sum() == 10
-    with pytest.raises(InputError, match="touch the image"):
+    with pytest.raises(InputError, match="shape lies outside the image"):
         edited(scene, paint=f"{SKY}:rectangle:40,40,50,50")
 
 

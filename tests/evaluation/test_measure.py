@@ -246,7 +246,7 @@ def test_fast_uses_stride_one_and_says_so(output: Path, truth: Path):
         ({"metrics": "swd"}, "needs `reference_set`"),
         ({"metrics": ","}, "`metrics`"),
         ({"strides": (0, 1)}, "`strides`"),
-        ({"flow_from": "source"}, "there is no `source`"),
+        ({"flow_from": "source"}, "no `source` was given"),
         ({"flow_from": "output"}, "expected auto, source or target"),
         ({"flow": "folder"}, "`flow` folder"),
         ({"fail_if": ["psnr"]}, "`fail_if`"),
@@ -326,7 +326,7 @@ def test_tables_are_checked_before_anything_is_measured(tmp_path: Path, output: 
     for options in ({"csv": tmp_path / "mine.csv"}, {"per_frame": tmp_path / "mine.csv"}):
         with pytest.raises(OutputError, match=r"mine\.csv: exists already"):
             command.run(str(output), **options)
-    with pytest.raises(OutputError, match="two results of one job"):
+    with pytest.raises(OutputError, match="two results of this job"):
         command.run(str(output), csv=tmp_path / "a.csv", per_frame=tmp_path / "a.csv")
     with pytest.raises(OutputError, match="is also read as an input"):
         command.run(str(output), csv=Path(output), overwrite=True)

@@ -161,7 +161,11 @@ def test_annotations_name_a_car_by_its_track(tmp_path: Path):
 def test_maps_that_do_not_belong_to_the_video_are_refused(tmp_path: Path):
     frames, ids = cars([BLUE] * 3)
     maps = write_maps(tmp_path / "ids", ids[:2])
-    for video, message in ((frames, "has fewer frames"), (frames[:1], "has more frames"), (frames[:, :, :200], "differ in shape")):
+    for video, message in (
+        (frames, "has fewer frames"),
+        (frames[:1], "has more frames"),
+        (frames[:, :, :200], "aspect ratios must match"),
+    ):
         with pytest.raises(InputError, match=message):
             inspect(video, instances=maps)
     assert inspect(frames, instances=maps, allow_trim=True).objects == []

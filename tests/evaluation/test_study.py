@@ -97,7 +97,7 @@ def test_shapes_that_tell_real_from_generated_are_said_aloud(pictures: Path, tmp
         for kind in ("paired", "unpaired")
     ]
     assert any("padded with black" in note for note in notes[0])
-    assert any("different aspects" in note for note in notes[1])
+    assert any("different aspect ratios" in note for note in notes[1])
 
 
 def test_clips_become_clips_of_the_same_moments(tmp_path: Path) -> None:
@@ -118,7 +118,7 @@ def test_clips_become_clips_of_the_same_moments(tmp_path: Path) -> None:
     [
         ("study ours -o p.html", "`real` is missing: a paired study compares generated with real stimuli"),
         ("study ours --kind preference -o p.html", "a preference study needs at least two methods, got 1"),
-        ("study ours a=theirs --kind preference --real real -o p.html", "a preference study compares methods with each other"),
+        ("study ours a=theirs --kind preference --real real -o p.html", "`real`: cannot be used in a preference study"),
         ("study a=ours a=theirs --real real -o p.html", "a: used for two methods"),
         ("study ours/1.png --real real/2.png -o ours/1.png", "ours/1.png: is also read as an input"),
         ("study ours --real nothing -o p.html", "nothing: not found"),
@@ -264,7 +264,7 @@ def test_answers_go_with_metrics_that_see_what_people_see(pictures: Path, tmp_pa
     assert found is not None
     assert found.count == 2 * NUM_SCENES
     assert found.low > 0.2
-    with pytest.raises(InputError, match=r"of which method\? the study has ours, theirs"):
+    with pytest.raises(InputError, match=r"cannot tell which method these scores belong to; the study has ours, theirs"):
         score(files, scores=[str(tmp_path / "scores" / "ours.json")])
     one = evaluate(str(pictures / "ours" / "3.png"), target=str(pictures / "real" / "3.png"), metrics="psnr", cache=None)
     (tmp_path / "one.json").write_text(one.to_json())
@@ -372,7 +372,7 @@ def test_answers_to_two_studies_or_twice_by_one_person_are_refused(
     (third,) = written(tmp_path / "b", again)
     (copy,) = written(tmp_path / "c", sheet)
     assert cli.main(["study", "score", str(first), str(second)]) == 2
-    assert f"{second}: answers study 'Dogs' (" in capsys.readouterr().err
+    assert f"{second}: belongs to study 'Dogs' (" in capsys.readouterr().err
     assert cli.main(["study", "score", str(first), str(third)]) == 2
     assert f"error: {third}: participant 'anna' has other answers in {first}\nhint: each" in capsys.readouterr().err
     assert score([first, copy]).num_participants == 1

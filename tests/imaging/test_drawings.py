@@ -320,7 +320,7 @@ def test_all_channels_of_a_face_its_parts_and_frames_are_cropped_alike(clip: Pat
 
 
 def test_options_that_do_not_fit_are_refused(clip: Path, tmp_path: Path) -> None:
-    with pytest.raises(InputError, match="pose: is drawn from points, and none were given"):
+    with pytest.raises(InputError, match="pose: needs keypoints, but none were given"):
         command.condition(str(clip), str(tmp_path / "out"), kind="pose")
     with pytest.raises(InputError, match="edges: is drawn from the images"):
         open_condition(open_source(clip), ConditionSettings("edges"), points=tmp_path)

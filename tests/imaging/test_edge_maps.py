@@ -119,7 +119,7 @@ def test_distances_are_euclidean_and_nothing_has_none() -> None:
     assert (distance[mask] == 0).all()
     assert distance.max() == 1
     for nothing in (np.zeros((8, 8), bool), np.ones((8, 8), bool)):
-        with pytest.raises(ValueError, match="strokes and paper"):
+        with pytest.raises(ValueError, match="both stroke and background pixels"):
             edge_maps.stroke_distance(nothing)
 
 

@@ -419,7 +419,7 @@ def test_a_backend_that_gives_other_frames_is_not_taken_and_that_is_said(
     assert "its frames do not match those of torch (mean difference to torch" in model.choice.why
     assert "is not used: its frames do not match those of torch" in caplog.text
     assert "using torch instead" in caplog.text
-    with pytest.raises(ConfigError, match="no installed backend gives the frames of torch here"):
+    with pytest.raises(ConfigError, match="no installed backend matches torch's output on this machine"):
         Model.load(place)
 
 
@@ -516,7 +516,7 @@ def test_doctor_names_the_backends_and_what_they_were_found_to_give(prepared: Pa
 
 def test_an_exported_model_says_what_it_cannot_do(compact: tuple[Path, Path]) -> None:
     model = Model.load(compact[1])
-    with pytest.raises(ConfigError, match=r"runs on .*, and this needs torch"):
+    with pytest.raises(ConfigError, match=r"runs on .*, but this operation needs torch"):
         model.translator  # noqa: B018
 
 

@@ -280,7 +280,7 @@ def test_names_follow_the_tree_of_the_inputs(tmp_path: Path) -> None:
 
 
 def test_two_clips_of_one_output_are_refused_also_where_names_differ_by_case_alone() -> None:
-    with pytest.raises(OutputError, match=r"out/X\.mp4: would get two results, of x\.mkv and of X\.mkv"):
+    with pytest.raises(OutputError, match=r"out/X\.mp4: two results would be written to this path, from x\.mkv and from X\.mkv"):
         check_distinct([Clip("x.mkv", "out/x.mp4"), Clip("X.mkv", "out/X.mp4")])
     with pytest.raises(OutputError, match=r"x\.mkv is given twice"):
         check_distinct([Clip("x.mkv", "out/x.mp4"), Clip("x.mkv", "out/./x.mp4")])

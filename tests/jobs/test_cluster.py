@@ -81,5 +81,5 @@ def test_a_cluster_that_is_not_there_is_said_at_once(tmp_path: Path) -> None:
     with socket.socket() as free:
         free.bind(("127.0.0.1", 0))
         address = f"127.0.0.1:{free.getsockname()[1]}"
-    with pytest.raises(ConfigError, match=rf"`address` {address}: nothing answers there"):
+    with pytest.raises(ConfigError, match=rf"`address` {address}: cannot connect to a Ray cluster"):
         batch.run(job_of(tmp_path), clips_of(tmp_path, {"x": b"1"}), engine=on_ray(address))

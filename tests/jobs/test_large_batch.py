@@ -73,7 +73,7 @@ def test_a_list_changes_options_of_single_clips(tmp_path: Path) -> None:
         ({"options": {"end": 3}}, ConfigError, r"list\.jsonl:2: options: end: .*string, got 3"),
         ({"options": {"ned": "3f"}}, ConfigError, r"unknown key 'ned'; expected one of .*start, end"),
         ({"output": "../elsewhere.mp4"}, InputError, r"\.\./elsewhere\.mp4: must be inside the output folder"),
-        ({"output": "named/first.mkv"}, OutputError, r"named/first\.mkv: would get two results"),
+        ({"output": "named/first.mkv"}, OutputError, r"named/first\.mkv: two results would be written to this path"),
     ):
         wrong = [lines[0], {"input": lines[1]["input"], **change}]
         listed.write_text("\n".join(map(json.dumps, wrong)))

@@ -198,7 +198,7 @@ def test_prompts_of_one_name_and_frame_are_one_object(clip):
         ("--click car:0.5,0.5", "not fractions"),
         ("--click car:nan,5", "expected NAME:X,Y@TIME"),
         ("--click car:5,5@8f", "has 8 frames"),
-        ("--click car:5,5 --at 3f", "a click has its own"),
+        ("--click car:5,5 --at 3f", "add the time to the click or box"),
         ("--click car:5,5 --not car:9,9@1f", "same name and time"),
         ("--click car:20,34 --click bus:21,34", "the same object"),
         ("--box car:50,30,20,20", "not a width and a height"),

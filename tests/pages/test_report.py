@@ -157,7 +157,7 @@ def test_another_score_can_rank_but_not_one_that_has_no_better_end(tmp_path: Pat
     inputs = [str(scored["grain"]), str(scored["copy"])]
     report(inputs, tmp_path / "page.html", rank_by="flicker_local")
     assert "By flicker_local" in text_of(tmp_path / "page.html")
-    with pytest.raises(ConfigError, match="`rank_by` coverage@1: qualifies other scores"):
+    with pytest.raises(ConfigError, match="`rank_by` coverage@1: cannot be used for ranking"):
         report(inputs, tmp_path / "no.html", rank_by="coverage@1")
     with pytest.raises(ConfigError, match="`rank_by` psnr: not found in the scores"):
         report(inputs, tmp_path / "no.html", rank_by="psnr")
@@ -249,10 +249,13 @@ def test_scores_cannot_bring_videos_from_elsewhere_into_a_page(tmp_path: Path, s
         scores["provenance"] |= {"output": named, "source": None}
         file.write_text(json.dumps(scores))
         [note, *_] = report([str(file)], tmp_path / "page.html", overwrite=True)["notes"]
-        assert "is outside the folder of the scores; to show it, add `allow_path`" in note
+        assert "is outside the folder that contains the scores file; to show it, add `allow_path`" in note
         assert videos_in(tmp_path / "page.html", tmp_path) == {}
     assert main(["report", str(file), "-o", str(tmp_path / "page.html"), "--overwrite"]) == 0
-    assert f"is outside the folder of the scores; to show it, add --allow-path {secret.parent}" in capsys.readouterr().out
+    assert (
+        f"is outside the folder that contains the scores file; to show it, add --allow-path {secret.parent}"
+        in capsys.readouterr().out
+    )
     allowed = report([str(file)], tmp_path / "page.html", allow_path=[secret.parent], overwrite=True)
     assert not any("outside" in note for note in allowed["notes"])
     assert len(videos_in(tmp_path / "page.html", tmp_path)) == 1

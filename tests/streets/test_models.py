@@ -59,7 +59,7 @@ def test_stills_of_streets_train_a_model_that_resumes_and_streams(tmp_path, kind
     assert np.array_equal(
         list(whole.translate(maps()[:3], options=Options(look_ahead_seconds=0))), [session.step(one) for one in maps()[:3]]
     )
-    with pytest.raises(ConfigError, match="cannot do without its footage"):
+    with pytest.raises(ConfigError, match="footage cannot be turned off"):
         whole.session(SIZE, use_footage=False)
 
 

@@ -52,7 +52,7 @@ class Compare(Task):
         if len(self.inputs) < 2:
             raise ConfigError(f"compare: needs at least two videos, got {len(self.inputs)}")
         if self.view != "side" and len(self.inputs) != 2 and not self.is_page:
-            hint = "in a page (`out` compare.html) you can choose two"
+            hint = "write an HTML page (`out` compare.html), where you can choose any two"
             raise ConfigError(f"`view` {self.view}: needs exactly two videos, got {len(self.inputs)}", hint=hint)
 
     def places(self) -> list[durable.Output]:

@@ -157,7 +157,7 @@ class Edit(EditOptions, EffectOptions, Compute, _Former):
 
         if self.labels or self.instances or self.preview or self._layers or not (object_names(self, self) or self.background):
             raise InputError(
-                f"{album.name}: its photos differ in size, so they take only edits of named objects",
+                f"{album.name}: its photos differ in size, so only edits of named objects are supported",
                 hint="for label maps, layers or a preview, give one photo at a time",
             )
 
@@ -265,13 +265,19 @@ class Edit(EditOptions, EffectOptions, Compute, _Former):
         edit = replace(parse_edit(self, editor), obscured=parse_obscurings(self, editor))
         if edit.is_empty and not self.background:
             if self.out is not None:
-                raise ConfigError(f"{self.out}: there is no edit to write", hint=f"`remove` {quoted(editor.table.names[-1])}")
+                raise ConfigError(
+                    f"{self.out}: there is no edit to write", hint=f"add an edit, such as `remove` {quoted(editor.table.names[-1])}"
+                )
             if not self._layers:
                 return None
         for text, item in zip((*self.blur, *self.pixelate), edit.obscured, strict=True):
             if bare := [index for index in editor.frames_without(item.area) if item.times[0] <= index < item.times[1]]:
                 listed = listed_runs(runs_of(bare), editor.timing.frame_names)
-                log.warning("%s: nothing is covered in frames %s; check that it is out of view there", text, listed)
+                log.warning(
+                    "%s: nothing is covered in frames %s, where the object was not found; check that it is out of view there",
+                    text,
+                    listed,
+                )
         selected = [parse_object(name, editor, f"`select` {name}") for name in self.select]
         objects = [*edit.objects, *selected]
         if self._layers and not objects:
@@ -283,7 +289,10 @@ class Edit(EditOptions, EffectOptions, Compute, _Former):
 
     def _subjects(self, editor: Editor) -> tuple[int, ...]:
         if not (subjects := editor.scene.layout.subjects):
-            raise ConfigError(f"{self.clip}: no class is clearly a subject", hint=f"`select` {quoted(editor.table.names[-1])}")
+            raise ConfigError(
+                f"{self.clip}: cannot tell which class is the foreground subject",
+                hint=f"name it, as in `select` {quoted(editor.table.names[-1])}",
+            )
         log.info("the subjects are: %s", ", ".join(editor.table.names[label] for label in subjects))
         return tuple(subjects)
 

@@ -194,8 +194,8 @@ class Evaluate(ClipTask):
         names = ("inputs", "shard", "skip_existing", "workers", "address", "gpus_per_worker")
         of_batches = [name for name in names if getattr(self, name)]
         if of_batches:
-            hint = "choose a folder for their scores with -o"
-            raise ConfigError(f"`{of_batches[0]}`: several videos are evaluated separately", hint=hint)
+            hint = "choose a folder for the scores with -o"
+            raise ConfigError(f"`{of_batches[0]}`: only applies to batch evaluation, which needs an output folder", hint=hint)
         super().check()
 
     def for_terminal(self) -> Evaluate:
@@ -277,7 +277,9 @@ class Evaluate(ClipTask):
                     hint="use -o to pair them by name",
                 )
         if self.per_frame is not None:
-            raise ConfigError("`per_frame`: takes the values of one video", hint="with -o instead, the JSON of each video has them")
+            raise ConfigError(
+                "`per_frame`: only supported for one video", hint="use -o instead; each video's JSON has its per-frame values"
+            )
         places = [*self.clips, *others.values()]
         if len(places) == 2 and all(map(is_set, places)):
             comparison = compare_models(places[0], places[1], rank_by=self.rank_by, **options)

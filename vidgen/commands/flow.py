@@ -81,7 +81,7 @@ class Estimate(EngineTask):
         if self.backend not in ("auto", "torch") and self.engine != "learned":
             raise ConfigError(f"`backend` {self.backend}: only available for the engine learned, not for {self.engine}")
         if self.out is None and self.occlusion is None:
-            raise InputError("there is no output", hint="use `out`, `occlusion` or both")
+            raise InputError("no output was given", hint="use `out`, `occlusion` or both")
         if self.occlusion is not None and self.engine == "folder":
             raise InputError("`occlusion`: needs flow in both directions, but a folder has only one")
 

@@ -156,12 +156,15 @@ class Label(Cut, ClipTask):
                 "no painted frame was given", hint="`find` or `click` an object, paint a frame, or give a saved head with `apply`"
             )
         if self.apply is not None and (self.click or self.not_ or self.box):
-            raise ConfigError("a saved head takes no clicks or boxes", hint="leave out `apply`")
+            raise ConfigError("clicks and boxes cannot be used with a saved head", hint="leave out `apply`")
         if self.apply is not None and (self.find or self.preview):
             raise ConfigError(f"`{'find' if self.find else 'preview'}` has no effect with a saved head", hint="leave out `apply`")
         parse_queries(self.find)
         if self.at and not self.painted and (self.click or self.box):
-            raise ConfigError("`at` is the time of a painted frame", hint="a click has its own, as in car:410,220@1.5s")
+            raise ConfigError(
+                "`at` is the time of a painted frame, but none was given",
+                hint="add the time to the click or box, as in car:410,220@1.5s",
+            )
         if self.count is not None and self.instances is None:
             raise ConfigError("`count` has no effect without instance maps", hint="`instances` objects/")
 

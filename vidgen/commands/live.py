@@ -125,7 +125,7 @@ class Live(Compute):
             if page is not None and self.source == PAGE_CAMERA:
                 if reads == "labels":
                     hint = f"label them with `apply`: {_LABEL}"
-                    raise ConfigError(f"{self.model}: needs label maps, but the camera of a page sends images", hint=hint)
+                    raise ConfigError(f"{self.model}: needs label maps, but the browser's camera sends images", hint=hint)
                 frames, patience = page.frames(), None
             else:
                 frames, patience = live_frames(self.source, kind=reads, stop=stopping), 10.0

@@ -202,12 +202,16 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
             translate_photos.check(self)
             return
         if self.explain and self.side_by_side:
-            raise ConfigError("`explain`: shows the input already", hint="leave out `side_by_side`")
+            raise ConfigError(
+                "`explain`: cannot be used with `side_by_side`, since it shows the input already", hint="leave out `side_by_side`"
+            )
         if self.explain and self.annotations is not None:
             raise ConfigError("`explain`: cannot be used with `annotations`")
         has_look = self.like or str(self.model) != "street"
         if self.frames is not None and not (has_look or self.weather or self.light or self.annotations):
-            raise ConfigError("`frames`: would stay as they are", hint="choose a `weather` or a `light`")
+            raise ConfigError(
+                "`frames`: no effect was chosen, so the frames would not change", hint="choose a `weather` or a `light`"
+            )
         self._weathers()
         AnnotationOptions.parse(self.annotation_format, self.min_box_size, has_folder=self.annotations is not None)
         if self.sheet is not None:
@@ -611,6 +615,7 @@ def input_table(text: str | None, model: Model) -> LabelTable | None:
     table = labels.plain(model.table.num_classes, model.table.ignore) if text == "ids" else labels.find(text)
     if table.num_classes != model.table.num_classes and not nearest_classes(table.names, model.table.names):
         raise ConfigError(
-            f"`label_encoding` {text}: has {table.num_classes} classes, but the model has {model.table.num_classes}, of other names"
+            f"`label_encoding` {text}: has {table.num_classes} classes, but the model has {model.table.num_classes}, "
+            "and no class names match"
         )
     return table

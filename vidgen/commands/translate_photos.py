@@ -69,7 +69,7 @@ def check(task: PhotoTask) -> None:
     if others := sorted(task.stored().keys() - _OPTIONS):
         raise ConfigError(f"`{others[0]}`: cannot be used with `photos`")
     if not (task.weather or task.light):
-        raise ConfigError("`photos`: would stay as they are", hint="choose a `weather` or a `light`")
+        raise ConfigError("`photos`: no effect was chosen, so the photos would not change", hint="choose a `weather` or a `light`")
     if len(task.clips) != 1 or task.out is None or names_file(task.out):
         raise ConfigError("`photos`: needs one folder as input, and another as `out`")
     root, out = (Path(place).expanduser().resolve() for place in (task.clip, task.out))
@@ -186,5 +186,5 @@ class PhotoTranslator:
         if self._last is None or self._last[0] != file:
             self._last = file, StreetPhoto.labeled(images.read_image(file), self._labeler)
             if not shows_street(self._last[1].labels):
-                log.warning("%s: no road is seen, so distances are a guess", printable(file))
+                log.warning("%s: no road was detected, so the estimated depth is unreliable", printable(file))
         return self._last[1]

@@ -177,7 +177,7 @@ def _foreign_entry(output: Output, entries: Sequence[str]) -> str | None:
 
 
 def _exists(output: Output) -> OutputExistsError:
-    return OutputExistsError(f"{output.label}: exists already", hint="choose another name, or allow that it is overwritten")
+    return OutputExistsError(f"{output.label}: exists already", hint="choose another name, or allow overwriting")
 
 
 def check_places(outputs: Sequence[Output], *, inputs: Iterable[Path] = (), overwrite: bool = False) -> None:
@@ -199,7 +199,7 @@ def _check_distinct(outputs: Sequence[Output]) -> None:
         # Names that differ only by case are the same file on many disks.
         if taken.setdefault((os.fspath(output.location).casefold(), output.numbered), output) is not output:
             hint = "give each output its own name; if they are named after inputs, rename those or run them separately"
-            raise OutputError(f"{output.label}: would get two results of one job", hint=hint)
+            raise OutputError(f"{output.label}: two results of this job would be written to the same path", hint=hint)
     for output in outputs:
         places = output.location.parents if output.kind != "numbered" else (output.location, *output.location.parents)
         outer = next((folders[place] for place in places if place in folders), None)

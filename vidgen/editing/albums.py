@@ -36,7 +36,10 @@ def edit_album(album: ImageSource, out: str | Path, edit_photo: EditPhoto, *, ov
     """
     place = output_place(out)
     if place.kind != "folder":
-        raise ConfigError(f"{album.name}: its photos differ in size, so they cannot become {place.label}", hint="use `out` FOLDER/")
+        raise ConfigError(
+            f"{album.name}: its photos differ in size, so they cannot be written to the single file {place.label}",
+            hint="use `out` FOLDER/",
+        )
     assert album.frame_names is not None
     photos = progress.follow(zip(album.files, album.frame_names, strict=True), f"editing {album.name}", album.count())
     unchanged = []

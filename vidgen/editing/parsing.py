@@ -169,7 +169,7 @@ class _Parser:
             raise ConfigError(f"{where}: expected OBJECT, OBJECT:CLASS or OBJECT@START-END, such as bird@1s-2.5s or bird@10f-20f")
         if match["name"].lower() == BACKGROUND and match["fill"] is None and not self._is_still:
             raise ConfigError(
-                f"{where}: nothing lies behind the background",
+                f"{where}: cannot remove the background, since nothing lies behind it",
                 hint="'vidgen edit' replaces it with --background COLOR or FILE, and --cutout FILE.mov makes it transparent",
             )
         span = (0, math.inf) if match["start"] is None else self._span(match["start"], match["stop"], where)
@@ -195,7 +195,9 @@ class _Parser:
         if match is None:
             raise ConfigError(f"{where}: expected OBJECT, OBJECT:PIXELS or OBJECT@START-END, such as faces:16 or faces@1s-2.5s")
         if match["name"].lower() == BACKGROUND:
-            raise ConfigError(f"{where}: expected an object", hint="`background` blur keeps the edges of the subjects sharp")
+            raise ConfigError(
+                f"{where}: expected an object, not the background", hint="to blur the background, use `background` blur"
+            )
         block = None if match["block"] is None else int(match["block"])
         if block is not None and not _MIN_BLOCK_PIXELS <= block <= _MAX_BLOCK_PIXELS:
             raise ConfigError(f"{where}: expected between {_MIN_BLOCK_PIXELS} and {_MAX_BLOCK_PIXELS} pixels")
@@ -210,7 +212,7 @@ class _Parser:
         label = self._class(match["name"], where)
         area = _shape(match["shape"], [int(number) for number in match["numbers"].split(",")], self._scene.size, where)
         if not area.any():
-            raise InputError(f"{where}: does not touch the image of {area.shape[1]}x{area.shape[0]}")
+            raise InputError(f"{where}: the shape lies outside the image of {area.shape[1]}x{area.shape[0]}")
         self._change_class(area, label)
 
     def selection(self, name: str, where: str) -> Selection:
@@ -270,7 +272,7 @@ class _Parser:
             raise ConfigError(f"{where}: expected an angle between -{MAX_BEND} and {MAX_BEND} degrees")
         time = 0.0 if match["time"] is None else self._time(match["time"], where)
         if time > self._scene.num_frames:
-            log.warning("%s: is never reached, since it lies after %s", text, self._end(where))
+            log.warning("%s: this key frame is never reached, since it lies after %s", text, self._end(where))
         return self.selection(match["name"], where), Key(values, time)
 
     def _span(self, first: str, second: str, where: str) -> tuple[float, float]:
@@ -281,7 +283,7 @@ class _Parser:
             hint = "plain numbers are seconds; frames are written like 10f"
             raise ConfigError(f"{where}: starts after {self._end(where)}", hint=hint)
         if math.ceil(start) >= stop:
-            raise ConfigError(f"{where}: holds no frame; its end is excluded")
+            raise ConfigError(f"{where}: the time range contains no frame (its end is exclusive)")
         return start, stop
 
     def _time(self, text: str, where: str) -> float:

@@ -244,7 +244,7 @@ def common_size(sizes: Mapping[str, tuple[int, ...]], height: int | None) -> tup
     for name, (other_height, other_width) in sizes.items():
         if abs(other_width * own_height / (other_height * width) - 1) > MAX_ASPECT_DIFFERENCE:
             raise InputError(
-                f"the output is {width}x{own_height}, but the {name} {other_width}x{other_height}: they differ in shape"
+                f"the output is {width}x{own_height}, but the {name} is {other_width}x{other_height}; aspect ratios must match"
             )
     smallest = min(own_height, height or own_height, *(other[0] for other in sizes.values()))
     return quality.shrunk_size((own_height, width), smallest)

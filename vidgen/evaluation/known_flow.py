@@ -41,7 +41,10 @@ def read_pairs(folder: Path) -> dict[str, KnownFlow]:
         if len(frames) == 2 and len(truths) == 1:
             found[place.name] = _read_pair(*frames, *truths)
     if not found:
-        raise InputError(f"{display(folder)}: neither it nor a folder in it has two images and one {' or '.join(_FLOW_SUFFIXES)}")
+        raise InputError(
+            f"{display(folder)}: no ground-truth flow found; "
+            f"expected two images and one {' or '.join(_FLOW_SUFFIXES)} file in this folder or a subfolder"
+        )
     return found
 
 

@@ -268,7 +268,7 @@ def _choose_reference(flow_from: str, available: frozenset[Need]) -> str | None:
     if flow_from not in ("source", "target"):
         raise ConfigError(f"`flow_from`: expected auto, source or target, got {flow_from!r}")
     if flow_from not in available:
-        raise ConfigError(f"`flow_from` {flow_from}: there is no `{flow_from}`")
+        raise ConfigError(f"`flow_from` {flow_from}: no `{flow_from}` was given")
     return flow_from
 
 

@@ -92,7 +92,7 @@ class Study(_Part):
             *(("checks", check, sizes | {0} if self.kind == "unpaired" else sizes) for check in self.checks),
         ):
             if len(shown) not in allowed or len(set(shown)) < len(shown) or max(shown, default=0) >= len(self.stimuli):
-                raise ValueError(f"{where}: {shown} do not fit this kind of study")
+                raise ValueError(f"{where}: the stimuli {shown} do not fit this kind of study")
         return self
 
     @property
@@ -247,7 +247,7 @@ def read_all(inputs: Sequence[Path]) -> dict[Path, Answers]:
         for other, earlier in result.items():
             if earlier.study.id != answers.study.id:
                 mine, theirs = (f"{item.study.title!r} ({item.study.id})" for item in (answers, earlier))
-                raise InputError(f"{paths.display(path)}: answers study {mine}, but {paths.display(other)} answers {theirs}")
+                raise InputError(f"{paths.display(path)}: belongs to study {mine}, but {paths.display(other)} belongs to {theirs}")
             if earlier.participant == answers.participant and earlier.trials != answers.trials:
                 raise InputError(
                     f"{paths.display(path)}: participant {answers.participant!r} has other answers in {paths.display(other)}",

@@ -361,7 +361,8 @@ def read_scores(study: Study, scores: Sequence[tuple[str | None, Path]]) -> Scor
                 if method is None:
                     listed = ", ".join(map(paths.display, known))
                     raise InputError(
-                        f"{paths.display(file)}: of which method? {f'{name!r} is unknown; ' if name else ''}the study has {listed}",
+                        f"{paths.display(file)}: cannot tell which method these scores belong to; "
+                        f"{f'{name!r} is unknown; ' if name else ''}the study has {listed}",
                         hint=f"write METHOD=FILE, such as {study.methods[0].name}={paths.display(path)}",
                     )
                 _add_scores(result, method, report, paths.display(file))

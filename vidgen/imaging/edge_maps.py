@@ -210,7 +210,7 @@ def stroke_distance(mask: np.ndarray) -> np.ndarray:
         ValueError: there are no strokes or only strokes, so distance is undefined.
     """
     if not mask.any() or mask.all():
-        raise ValueError("a drawing needs strokes and paper")
+        raise ValueError("a drawing needs both stroke and background pixels")
     distance = cv2.distanceTransform(np.where(mask, 0, 255).astype(np.uint8), cv2.DIST_L2, cv2.DIST_MASK_PRECISE)
     # OpenCV's last bits depend on where the array lies in memory. The true square of a distance is a whole number.
     exact = np.sqrt(np.rint(np.square(distance, dtype=np.float64))).astype(np.float32)

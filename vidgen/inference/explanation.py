@@ -42,9 +42,9 @@ class Explanation(Translation):
         if model.kind != "vid2vid":
             raise ConfigError(f"`explain`: is for vid2vid models, but {model.path} is {model.kind}")
         if inputs.first_frames:
-            raise ConfigError("`explain`: cannot be used with `first_frame`, since a given frame has no parts")
+            raise ConfigError("`explain`: cannot be used with `first_frame`, since the model does not generate that frame")
         if FRAMES in inputs.further:
-            raise ConfigError("`explain`: cannot be used with `frames`, since they are not drawn")
+            raise ConfigError("`explain`: cannot be used with `frames`, since the model does not generate them")
         super().__init__(model, inputs, options)
 
     def panels(self) -> Iterator[dict[str, np.ndarray]]:

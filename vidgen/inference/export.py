@@ -336,7 +336,10 @@ def _symbolic(
         side, name = (0, "height") if large == 2 * small else (1, "width")
         divisor = size[side] // small
         if large * divisor != large_size[side]:
-            raise ConfigError(f"a tensor of side {small} for frames of {size}, {large} for {large_size}, cannot be exported")
+            raise ConfigError(
+                f"a tensor cannot be exported, since its size is not proportional to the frame size: "
+                f"{small} for frames of {size}, but {large} for {large_size}"
+            )
         result.append(name if divisor == 1 else f"{name}/{divisor}")
     return tuple(result)
 
@@ -474,7 +477,9 @@ def _differs(draft: Path, step: _Step, videos: Sequence[Sequence[Mapping[str, np
                 worst, conclusive = max(worst, float(distance.max())), conclusive + 1
             state = after[1]
     if not conclusive:
-        raise ConfigError(f"{plan.facts.kind}: cannot be compared with torch, whose own frames depend on rounding")
+        raise ConfigError(
+            f"{plan.facts.kind}: the export cannot be verified, since torch's own output is too sensitive to rounding"
+        )
     return worst
 
 

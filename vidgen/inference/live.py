@@ -146,7 +146,9 @@ class Live:
     ) -> None:
         reads = [item.name for item in model.inputs if item.kind != "instances"]
         if len(reads) != 1:
-            raise InputError(f"{model.path}: reads {' and '.join(reads) or 'nothing'} for each frame, and a stream is one input")
+            raise InputError(
+                f"{model.path}: reads {' and '.join(reads) or 'nothing'} for each frame, but a live stream provides one input"
+            )
         self.meter = Meter()
         self._model, self._frames, self._prepare, self._patience = model, frames, prepare, patience
         self._options: Mapping[str, Any] = {"seed": seed, "table": table, "work_size": work_size}

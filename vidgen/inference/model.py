@@ -197,7 +197,8 @@ class Model:
     def _torch(self) -> TorchParts:
         if self._parts is None:
             raise ConfigError(
-                f"{self.path}: runs on {TITLES[self.choice.backend]}, and this needs torch", hint="load it with the backend torch"
+                f"{self.path}: runs on {TITLES[self.choice.backend]}, but this operation needs torch",
+                hint="load it with the backend torch",
             )
         return self._parts
 
@@ -305,7 +306,8 @@ class Model:
         """
         if self.condition.canvas is not None:
             raise ConfigError(
-                f"{self.path}: a graph lacks the photos that streets are made of", hint="use the model it was exported from"
+                f"{self.path}: an exported graph cannot render streets, since it lacks the model's photo library",
+                hint="use the model it was exported from",
             )
         refuse_options(self.path, **specific)
         return Session(

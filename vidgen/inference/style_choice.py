@@ -46,7 +46,9 @@ def choose_style(
     known = None if path is None else Styles.read(path)
     if known is not None and known.num_channels != model.num_style_channels:
         wanted = model.num_style_channels
-        raise ConfigError(f"{path}: has styles of {known.num_channels} numbers, but this model's encoder returns {wanted}")
+        raise ConfigError(
+            f"{path}: its style vectors have {known.num_channels} channels, but this model's encoder returns {wanted}"
+        )
     if known is None and not reference:
         log.warning("there are no styles for this model, so all objects get the neutral one; create some with: vidgen styles")
     classes: dict[int, np.ndarray] = {}

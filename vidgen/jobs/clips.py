@@ -216,7 +216,8 @@ def check_distinct(clips: Sequence[Clip]) -> None:
             if other.identity == clip.identity:
                 raise OutputError(f"{shown}: {paths.display(clip.identity)} is given twice", hint="give it once")
             raise OutputError(
-                f"{shown}: would get two results, of {paths.display(other.identity)} and of {paths.display(clip.identity)}",
+                f"{shown}: two results would be written to this path, "
+                f"from {paths.display(other.identity)} and from {paths.display(clip.identity)}",
                 hint="give the inputs different names, or set the outputs in a list of clips",
             )
 

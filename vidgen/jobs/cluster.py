@@ -80,7 +80,9 @@ def _is_local(address: str | None) -> bool:
 
 def _connect(ray: Any, address: str | None) -> None:
     if address is not None and not _answers(address):
-        raise ConfigError(f"`address` {address}: nothing answers there", hint="start Ray on its head first: ray start --head")
+        raise ConfigError(
+            f"`address` {address}: cannot connect to a Ray cluster", hint="start Ray on the head node first: ray start --head"
+        )
     try:
         ray.init(
             address=address or "local",
@@ -91,7 +93,7 @@ def _connect(ray: Any, address: str | None) -> None:
     except (ConnectionError, ValueError, RuntimeError, TimeoutError, ray.exceptions.RayError) as error:
         if _is_refusal(error):
             raise ConfigError(
-                f"`address` {address}: the Ray cluster expects another token than the one on this machine, or none",
+                f"`address` {address}: authentication failed; the Ray cluster expects another token, or none",
                 hint="set RAY_AUTH_MODE and RAY_AUTH_TOKEN_PATH here as on its head; `ray get-auth-token` there shows the token",
             ) from error
         raise ConfigError(f"`address` {address}: there is no Ray cluster ({reason_of(error)[:200]})") from error
@@ -157,7 +159,8 @@ class Worker:
         if self._opened is None:
             if not os.path.isdir(self._folder):
                 raise ConfigError(
-                    f"{socket.gethostname()}: sees no folder {self._folder}", hint="all machines need the same shared folders"
+                    f"{socket.gethostname()}: this node cannot find the folder {self._folder}",
+                    hint="all machines need the same shared folders",
                 )
             os.chdir(self._folder)
             self._opened = self._work.open()

@@ -83,7 +83,7 @@ class Companion:
         shown = paths.display(self._text)
         if len(candidates) == 1 or (self._is_clip and not fitting):
             raise OneSourceError(
-                f"`{self._option}` {shown}: is one source for several inputs, and has nothing called {paths.display(name)}",
+                f"`{self._option}` {shown}: each input needs its own source, but found nothing called {paths.display(name)}",
                 hint="give a folder with one for each input, under the same name",
             )
         count, held = len(fitting) or "nothing", paths.few([clip.name for clip in candidates], 3)

@@ -57,7 +57,7 @@ def run_each(task: ClipTask) -> dict[str, Any]:
         value = getattr(task, name)
         if value and task.several(name) == "never":
             found = paths.display(str(value[0] if isinstance(value, tuple) else value))
-            raise ConfigError(f"`{name}` {found}: is for one input, but there are {len(sources)}")
+            raise ConfigError(f"`{name}` {found}: only supported for one input, but there are {len(sources)}")
     clips = _clips(task, sources)
     faults = [clip.fault for clip in clips if clip.fault is not None]
     if faults and len(faults) == len(clips):
@@ -262,8 +262,8 @@ def _fault_of(line: Listed) -> str | None:
 def _check_folder(out: str, count: int) -> None:
     """Raise an error for a single output file where a batch needs a folder."""
     if names_file(out):
-        reason = f"there are {count} inputs" if count > 1 else "the results need a folder"
-        raise OutputError(f"{paths.display(out)}: is one file, and {reason}", hint="give a folder: results/")
+        needs = f"{count} inputs need" if count > 1 else "a batch needs"
+        raise OutputError(f"{paths.display(out)}: is a file name, but {needs} an output folder", hint="give a folder: results/")
 
 
 @without_gc()

@@ -260,7 +260,7 @@ def label(
                 source, found, known, weights=weights, seed=seed, teacher=teacher, typed=typed, method=method, queries=queries
             )
         if typed or queries:
-            raise ConfigError("a saved head takes no clicks or boxes, and finds nothing by name")
+            raise ConfigError("clicks, boxes and finding by name cannot be used with a saved head")
         features = FrameFeatures.of_head(Path(head), weights)
         loaded = TrainedHead.load(Path(head), features)
         found, known = read_painted(painted, source, table or loaded.table, at=at) if painted else ([], table or loaded.table)

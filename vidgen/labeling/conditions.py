@@ -238,22 +238,22 @@ def open_condition(
     """
     if settings.kind in OF_IMAGES:
         if points is not None or weights is not None:
-            raise InputError(f"{settings.kind}: is drawn from the images and reads no points")
+            raise InputError(f"{settings.kind}: is drawn from the images, so `points` and `weights` cannot be used")
         if settings.edge_network is not None and settings.kind != "edge-map":
             raise InputError(f"{settings.kind}: is drawn without a network; `edge_network` is for edge-map")
         edge_map_options(settings.edge_network)
         return ConditionVideo(source, settings, None)
     if points is not None and weights is not None:
         raise InputError(
-            f"{settings.kind}: points were given, so they do not have to be detected", hint="give either `points` or `weights`"
+            f"{settings.kind}: both keypoints and a keypoint detector were given", hint="give either `points` or `weights`"
         )
     if weights is not None:
         return ConditionVideo(source, settings, find_people(settings, weights))
     if points is None:
         raise InputError(
-            f"{settings.kind}: is drawn from points, and none were given",
+            f"{settings.kind}: needs keypoints, but none were given",
             hint="give OpenPose or COCO JSON, or text files of 68 landmarks, with `points`;"
-            f" or the wheel that finds them with `weights` ({FETCH})",
+            f" or the MediaPipe wheel that detects them with `weights` ({FETCH})",
         )
     count = source.count()
     found = read_points(points, source.frame_names, size=source.size, files=source.paths, num_frames=count)

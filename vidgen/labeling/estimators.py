@@ -144,7 +144,7 @@ class _Graphs:
             openvino = import_openvino()
         except ImportError as error:
             raise MissingExtraError(
-                "points of people are found with OpenVINO, which is not installed", hint=install_hint("pose")
+                "keypoint detection needs OpenVINO, which is not installed", hint=install_hint("pose")
             ) from error
         self._core: Any = openvino.Core()
         self._wheel = wheel

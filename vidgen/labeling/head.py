@@ -317,7 +317,10 @@ def _check_backbone(metadata: Mapping[str, str], features: FrameFeatures, path: 
     """Refuse other features than those that a head learned from. A head that does not record its weights can only warn."""
     name, recorded = metadata["backbone"], metadata.get("backbone_sha256")
     if name != features.name or recorded not in (None, features.sha256):
-        raise CheckpointError(f"{path}: was trained with other weights of {name}", hint="use the same `weights` as then, or none")
+        raise CheckpointError(
+            f"{path}: was trained with other weights of {name}",
+            hint="use the `weights` that it was trained with, or none if it used the default",
+        )
     if recorded is None and features.sha256 != pretrained.CATALOG[name].sha256:
         log.warning("%s: these are not the published weights of %s; labels are wrong unless it was trained with them", path, name)
 

@@ -374,7 +374,9 @@ def with_names(table: LabelTable, text: str) -> LabelTable:
         if len(entries) + 1 == len(names) and BACKGROUND in names:
             entries.insert(names.index(BACKGROUND), BACKGROUND)
         if len(entries) != len(names):
-            raise InputError(f"{len(entries)} names for {len(names)} painted classes, {', '.join(names)}")
+            raise InputError(
+                f"got {len(entries)} names for {len(names)} painted classes, {', '.join(names)}; expected one name per class"
+            )
         names = entries
     else:
         taken: dict[int, str] = {}

@@ -168,7 +168,7 @@ class Search:
         advice = "try another common English word, such as 'person' for 'walker'"
         if lookalikes := self._lookalikes[query]:
             ((species, _),) = lookalikes.most_common(1)
-            advice = f"the detector takes the most similar animal for {species!r}, so try that word"
+            advice = f"the detector classifies the closest match as {species!r}, so try that word"
         elif query in self._in_other_colors:
             advice = f"each {query.noun} seems to have another color, so leave that out"
         elif query.identifier:
@@ -242,9 +242,9 @@ class Search:
 
     def _warn_of_choice(self, query: Query, where: str, chosen: Sequence[FrameDetection], num_others: int) -> None:
         if len(chosen) < query.count:
-            log.warning("%s: %s shows only %d", query.name, where, len(chosen))
+            log.warning("%s: %s shows only %d, fewer than requested", query.name, where, len(chosen))
         if any(self._prominence(query, one) < 0 for one in chosen):
-            log.warning("%s: %s shows too few at the %s; the next best is taken", query.name, where, " ".join(query.places))
+            log.warning("%s: %s shows too few at the %s; using the next best match", query.name, where, " ".join(query.places))
         if num_others and not query.places:
             taken = "the most prominent one is" if query.count == 1 else f"the {query.count} most prominent ones are"
             every = f"'every {query.phrase}' takes all"

@@ -97,7 +97,7 @@ def write_report(
         raise ConfigError(f"{paths.display(out)}: expected a name that ends with .html")
     rank_by = RENAMED.get(rank_by, rank_by)
     if rank_by == MOTION or (base_of(rank_by) in METRICS and METRICS[base_of(rank_by)].better == "context"):
-        raise ConfigError(f"`rank_by` {rank_by}: qualifies other scores and does not rank outputs")
+        raise ConfigError(f"`rank_by` {rank_by}: cannot be used for ranking, since it only gives context for other scores")
     if scored and not any(rank_by in item.report.all_scores() for item in scored) and rank_by != DEFAULT_RANK_KEY:
         raise ConfigError(f"`rank_by` {rank_by}: not found in the scores")
     with durable.claim([out], inputs=[item.file for item in scored if item.file], overwrite=overwrite):
@@ -234,7 +234,7 @@ class _Measured:
         try:
             compared = compare_reports(item.report, best.report, partial(_summarize, strides=item.provenance.strides or [1]))
         except (InputError, KeyError, ValueError, IndexError) as error:
-            log.debug("%s and %s: no interval (%s)", item.name, best.name, error)
+            log.debug("%s and %s: cannot compute a confidence interval (%s)", item.name, best.name, error)
             return None
         return compared.get(self.rank_by)
 
@@ -329,7 +329,8 @@ class _Measured:
         if item.file and not any(place.is_relative_to(root.resolve()) for root in (item.file.parent, *self.allow_paths)):
             folder = paths.display(place.parent)
             raise InputError(
-                f"{paths.display(place)} is outside the folder of the scores", hint=f"to show it, add `allow_path` {folder}"
+                f"{paths.display(place)} was not opened, since it is outside the folder that contains the scores file",
+                hint=f"to show it, add `allow_path` {folder}",
             )
 
     def _players(self, sources: dict[str, FrameSource], budget: float, max_height: int, num_frames: int) -> dict[str, Any]:

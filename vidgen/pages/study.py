@@ -180,7 +180,8 @@ def _check_request(kind: Kind, methods: Mapping[str, str], real: str | None) -> 
             raise ConfigError(f"a preference study needs at least two methods, got {len(methods)}")
         if real is not None:
             raise ConfigError(
-                "`real`: a preference study compares methods with each other", hint="add the real stimuli as a method"
+                "`real`: cannot be used in a preference study, which only compares methods",
+                hint="leave out `real`, and add the real stimuli as a method, such as reference=PATH",
             )
     elif real is None:
         raise ConfigError(f"`real` is missing: a {kind} study compares generated with real stimuli")
@@ -436,7 +437,7 @@ def _size_notes(versions: Sequence[_Version], sizes: Mapping[int, tuple[int, int
         height, width = version.material.size
         shapes[version.method is None].add(round(width / height, 2))
     if kind == "unpaired" and shapes[True] != shapes[False]:
-        notes.append("real and generated stimuli have different aspects, which gives them away: crop them alike first")
+        notes.append("real and generated stimuli have different aspect ratios, which gives them away: crop them alike first")
     padded = [
         index for index, version in enumerate(versions) if kind != "unpaired" and _is_padded(version.material.size, sizes[index])
     ]

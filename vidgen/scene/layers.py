@@ -231,6 +231,6 @@ def filled(ids: np.ndarray, hole: np.ndarray, usable: np.ndarray, preferred: np.
     if not hole.any():
         return ids
     if not (usable := usable & ~hole).any():
-        raise InputError("nothing around the object can fill its place")
+        raise InputError("cannot fill the object's area, since there are no usable background pixels around it")
     best = usable & preferred
     return nearest_filled(ids, best if best.any() else usable, hole)

@@ -72,7 +72,7 @@ def along_rays(meters, view_degrees):
 )
 def test_distance_along_the_rays_becomes_depth(store, tolerance, view_degrees, caplog):
     assert np.allclose(read(store(along_rays(METERS, view_degrees)))[44:], METERS[44:], rtol=tolerance)
-    assert "holds distances along the rays" in caplog.text
+    assert "read as distances along the rays" in caplog.text
 
 
 def test_a_stated_unit_is_along_the_axis_until_the_hint_is_followed(caplog):
@@ -165,7 +165,7 @@ def test_a_stated_encoding_counts(pixels, encoding, caplog):
     [
         (METERS[::-1], None, 1, "upside down"),
         (METERS[::-1], "m", 1, "upside down"),
-        (5 * METERS, None, 5, "on a mast"),
+        (5 * METERS, None, 5, "unusually high"),
         (METERS, "0.1", 0.1, "not at a plausible depth"),
     ],
 )

@@ -41,5 +41,5 @@ def test_shared_objects_cycles_layouts_and_random_numbers_go_on():
 def test_functions_and_foreign_classes_are_refused():
     with pytest.raises(TypeError, match="cannot hold"):
         snapshots.dump([restore])
-    with pytest.raises(ValueError, match="no class of vidgen"):
+    with pytest.raises(ValueError, match="not a vidgen class"):
         snapshots.load(io.BytesIO(b'[0, "object", "fractions:Fraction", {}]\n'))

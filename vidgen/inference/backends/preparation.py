@@ -51,7 +51,9 @@ def open_exported(
         if verdict.passed:
             return graph, Choice(name, graph.precision, verdict.describe())
         log.warning("%s is not used: its frames do not match those of torch (%s)", TITLES[name], verdict.describe())
-    raise ConfigError(f"{path}: no installed backend gives the frames of torch here", hint="use the original weights with torch")
+    raise ConfigError(
+        f"{path}: no installed backend matches torch's output on this machine", hint="use the original weights with torch"
+    )
 
 
 def engine_for(backend: BackendName, device: str) -> tuple[EngineName | None, str]:

@@ -33,5 +33,5 @@ class AnnotationOptions:
         if names and not has_folder:
             raise ConfigError(f"`annotation_format` {names[0]}: needs a folder", hint="name one with `annotations`")
         if min_box_size is not None and not set(names) - {"cityscapes"}:
-            raise ConfigError("`min_box_size`: is for the `annotation_format` yolo, mot or coco")
+            raise ConfigError("`min_box_size`: only applies to `annotation_format` yolo, mot or coco")
         return cls(tuple(dict.fromkeys(names)), _MIN_BOX_SIZE if min_box_size is None else min_box_size)

@@ -33,7 +33,7 @@ def warn_of_unsuited(source: FrameSource, samples: Sequence[tuple[np.ndarray, np
     if not any(where_role(roles, Role.GROUND).any() for _, roles in grays):
         log.warning("%s: its labels show no road, so nothing gets wet and distances are a guess", source.name)
     if not _belong_together(grays):
-        log.warning("%s: its edges do not lie on those of the label maps; are these the same frames, in order?", source.name)
+        log.warning("%s: its edges do not align with those of the label maps; are these the same frames, in order?", source.name)
 
 
 def _belong_together(samples: Sequence[tuple[np.ndarray, np.ndarray]]) -> bool:

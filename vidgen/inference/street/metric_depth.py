@@ -224,7 +224,7 @@ class DepthReader:
         roads = upright.plausible_roads(self._candidates(frame, upright))
         turned = replace(upright, numbers=upright.numbers[::-1])
         if not roads and (roads := turned.plausible_roads(self._candidates(frame, turned))):
-            log.warning("%s: fits its label map only upside down, so all depth maps are turned over", frame.name)
+            log.warning("%s: fits its label map only upside down, so all depth maps are flipped vertically", frame.name)
             self._is_upside_down = True
         self._encoding = self._only_one(frame, roads) if roads else self._despite_the_road(frame, upright)
 
@@ -280,7 +280,7 @@ class DepthReader:
     def _warn_of_rays(self, frame: Frame, sample: _Sample, encoding: _Encoding) -> None:
         """Name a field of view that was estimated, or that a stated unit seems to lack."""
         if self._stated is None and encoding.view_degrees is not None:
-            message = "%s: holds distances along the rays, of a view that seems %g degrees wide; `depth_encoding` %s states that"
+            message = "%s: read as distances along the rays, with an estimated field of view of %g degrees (`depth_encoding` %s)"
             log.warning(message, frame.name, encoding.view_degrees, encoding.name)
         elif self._stated is not None and (fitted := sample.with_fitted_view(encoding)) != encoding:
             log.warning("%s: seems to hold distances along the rays; if so, give `depth_encoding` %s", frame.name, fitted.name)
@@ -294,7 +294,11 @@ class DepthReader:
         if len(roads) > 1:
             raise InputError(f"{frame.name}: cannot tell its unit; it may be {names}", hint=f"give `depth_encoding`: {names}")
         if self._stated is None and roads[0].scale > _ON_A_MAST[0]:
-            log.warning("%s: in the unit %s, the camera is as high as on a mast; if it is not, state the unit", frame.name, names)
+            log.warning(
+                "%s: in the unit %s, the camera is unusually high above the road; if that is wrong, set `depth_encoding`",
+                frame.name,
+                names,
+            )
         return roads[0].encoding
 
     def _despite_the_road(self, frame: Frame, sample: _Sample) -> _Encoding:
@@ -308,7 +312,9 @@ class DepthReader:
         if self._stated.unit == _RELATIVE:
             encodings = [road.encoding for road in sample.roads(encodings)]
         if not encodings:
-            raise InputError(f"{frame.name}: has no unit, and no road by which it could be scaled", hint="give depth in meters")
+            raise InputError(
+                f"{frame.name}: cannot scale relative depth to meters, since no road was found", hint="give depth in meters"
+            )
         if where_role(sample.roles, Role.GROUND).any():
             log.warning(
                 "%s: in the stated unit %s, the road is not flat or not at a plausible depth", frame.name, self._stated.name

@@ -109,7 +109,7 @@ class StreetModel(Model):
             keep_plans: plan the drive only once, however often these inputs are translated.
         """
         if first_frames is not None:
-            log.warning("`first_frame`: the first frame is not used, since a street cannot continue a picture")
+            log.warning("`first_frame`: the first frame is not used, since street models cannot start from a given image")
         arrays = ArrayFormat(opening.get("layout"), opening.get("value_range"))
         if is_in_memory(frames):
             frames = arrays.pictures(frames, FRAMES)
@@ -158,7 +158,7 @@ class StreetModel(Model):
             fps: label maps a second.
         """
         if unknown := options.keys() & {"smoothing", "look_ahead_seconds"}:
-            raise TypeError(f"a session takes no {min(unknown)}")
+            raise TypeError(f"a street session does not support the option {min(unknown)}")
         return self._start(size, Options(light=light, weather=weather, depth_encoding=depth_encoding, **options), fps, look_ahead=0)
 
     def stream(self, inputs: Inputs, options: Options | None = None) -> Generator[StreetFrame, None, None]:
@@ -175,7 +175,7 @@ class StreetModel(Model):
         if DEPTH in inputs.further:
             session.inspect_depth(inputs)
         elif options.depth_encoding is not None:
-            raise ConfigError(f"`depth_encoding` {options.depth_encoding}: there is no `depth`")
+            raise ConfigError(f"`depth_encoding` {options.depth_encoding}: needs `depth`, which was not given")
         if FRAMES in inputs.further:
             session.inspect_frames(inputs)
         table = None if options.table is None else json.dumps(options.table.to_dict())
@@ -212,7 +212,7 @@ class StreetModel(Model):
 
     def _start(self, size: Size, options: Options, fps: float, look_ahead: int, inputs: Inputs | None = None) -> StreetSession:
         if not options.use_footage:
-            raise ConfigError(f"{self.path}: a street model cannot do without its footage, which holds its textures")
+            raise ConfigError(f"{self.path}: footage cannot be turned off for a street model, which takes its textures from it")
         if options.light is not None and options.light not in DAYLIGHTS:
             raise ConfigError(f"`light` {options.light}: expected one of {', '.join(DAYLIGHTS)}")
         if not 0 < fps < math.inf:

@@ -76,7 +76,9 @@ class PlannerProcess:
             _send(self._calls, call)
             return snapshots.load(self._results, self._shapes)
         except (OSError, ValueError) as error:
-            raise VidgenError("the process that plans the street has ended", hint="set `threads` to 1 to do without it") from error
+            raise VidgenError(
+                "the process that plans the street has ended unexpectedly", hint="set `threads` to 1 to plan in the main process"
+            ) from error
 
 
 def serve() -> None:

@@ -59,7 +59,9 @@ class StreetSession(Session):
         if max(self.work_size) > _MAX_SIDE_PX:
             height, width = self.work_size
             hint = "set `work_size` to auto" if max(self._model.working_size(self.size)) <= _MAX_SIDE_PX else "crop the label maps"
-            raise ConfigError(f"the street would be drawn at {width}x{height}; a side may have {_MAX_SIDE_PX} pixels", hint=hint)
+            raise ConfigError(
+                f"the street would be drawn at {width}x{height}; the limit is {_MAX_SIDE_PX} pixels per side", hint=hint
+            )
         self._new_canvas = new_canvas
         self._fps = fps
         self._generator = generator

@@ -158,7 +158,7 @@ def _find_class(name: str) -> Any:
     module, _, attribute = name.partition(":")
     kind = vars(sys.modules[module])[attribute]
     if not _is_own_class(kind):
-        raise TypeError(f"{name} is no class of vidgen")
+        raise TypeError(f"{name} is not a vidgen class")
     return kind
 
 

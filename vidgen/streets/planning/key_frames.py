@@ -1,7 +1,4 @@
-"""Vehicles are tracked only in key frames. They get a pose a few times a second, and move evenly in between.
-
-Without a look-ahead, each frame is a key frame and gets its own poses.
-"""
+"""Vehicles are fitted only in key frames, and move evenly between them. Without a look-ahead, each frame is a key frame."""
 
 from __future__ import annotations
 

@@ -99,16 +99,8 @@ class Traffic:
         if viewpoint.number > self._after.number:
             if not self._keys:
                 self._add_key(*self._newest)
-            self._before, self._after = self._after, self._plan_key(*self._next_key(viewpoint))
+            self._before, self._after = self._after, self._plan_key(*self._keys.popleft())
         return vehicles_between(self._before, self._after, viewpoint.number)
-
-    def _next_key(self, now: Viewpoint) -> tuple[Detections, Viewpoint]:
-        """Take the last key frame that lies within the usual interval. Only the tracker needs those before it."""
-        last_number = now.number + frames_in(MAX_INTERVAL_S, now.interval_s) - 1 if now.number else 0
-        key = self._keys.popleft()
-        while self._keys and self._keys[0][1].number <= last_number:
-            key = self._keys.popleft()
-        return key
 
     def _is_key(self, found: Detections, viewpoint: Viewpoint) -> bool:
         if self._last_key is None or viewpoint.number == 1:  # the second frame tells the velocities

@@ -17,7 +17,7 @@ from vidgen.errors import ConfigError
 from vidgen.streets.planning.bodies import Candidates
 from vidgen.streets.planning.clock import frames_in, retention
 from vidgen.streets.planning.detection import Detections
-from vidgen.streets.planning.fitting import HEADINGS, fit_positions, ground_noise_of, road_costs
+from vidgen.streets.planning.fitting import HEADINGS, fit_positions, road_costs
 from vidgen.streets.planning.instances import Instance
 from vidgen.streets.planning.measured_depth import GroundPlane, fit_pinhole
 from vidgen.streets.planning.pinhole import Pinhole, focal_length_of
@@ -31,6 +31,8 @@ _FOCAL_SPREAD = 0.3
 _HEIGHT_SPREAD = 0.2
 _HORIZON_SPREAD = 0.012
 """Usual errors of a guess: of two logarithms, and in frame widths."""
+_SIZE_SPREAD = 0.1
+_SLOPE = 0.004
 _OUTLIER_COST = 9.0
 """No sample costs more; it may be a van, or a row of cars."""
 _PARKING_SPACE_M = 5.5
@@ -160,7 +162,7 @@ def _sample_costs(
     fit = fit_positions(hull_m, sample.tangents, pinhole, angles + pinhole.heading_toward(sample.road_x), is_grounded=False)
     of_headings = fit.costs + road_costs(angles)
     _, below_m, ahead_m = fit.positions_m[of_headings.argmin()]
-    errors = (below_m + tilts * ahead_m - heights_m) / ground_noise_of(heights_m, abs(ahead_m))
+    errors = (below_m + tilts * ahead_m - heights_m) / (_SIZE_SPREAD * heights_m + _SLOPE * abs(ahead_m))
     return of_headings.min() + errors**2 / 2
 
 

@@ -121,7 +121,7 @@ def test_a_run_is_trained_longer_by_more_epochs_and_keeps_what_it_learned(
     caplog.set_level("INFO", "vidgen")
     more = ["model.schedules.0.decay_epochs=3"]
     assert train(None, tmp_path / "run", sets=more, resume=True)["steps"] == 24
-    assert "the schedule has 24 steps; it had 20 (model.schedules.0.decay_epochs was 2, is 3)" in caplog.text
+    assert "24 steps instead of 20, since its settings changed (model.schedules.0.decay_epochs was 2, is 3)" in caplog.text
     assert _weights(tmp_path / "run")["model.safetensors"] != before
     with pytest.raises(CheckpointError, match=r"24 steps are done, more than the schedule now has \(16"):
         train(None, tmp_path / "run", sets=["model.schedules.0.decay_epochs=1"], resume=True)

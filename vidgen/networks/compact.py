@@ -196,7 +196,7 @@ class CompactGenerator(SequentialGenerator):
     ) -> None:
         super().__init__()
         if num_drawing_channels and (num_past_frames or num_drawing_channels > num_extras):
-            raise ValueError("a drawing replaces the past and is part of the extras: expected enough extras and no past frames")
+            raise ValueError("num_drawing_channels: a generator that reads a drawing needs enough extras and no past frames")
         if len(widths) != len(num_blocks) or len(widths) < 3:
             raise ValueError(
                 f"widths and num_blocks need one entry per level and at least 3, got {len(widths)} and {len(num_blocks)}"

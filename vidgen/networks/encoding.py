@@ -55,13 +55,13 @@ def encode(condition: Condition, *, num_labels: int, use_instances: bool, as_ids
     channels = []
     if num_labels:
         if condition.labels is None:
-            raise ValueError("this model reads label maps, but the condition has none")
+            raise ValueError("this model reads label maps, but none were given")
         channels.append(condition.labels.unsqueeze(2).float() if as_ids else one_hot(condition.labels, num_labels))
     if condition.frames is not None:
         channels.append(condition.frames)
     if use_instances:
         if condition.instances is None:
-            raise ValueError("this model reads instance maps, but the condition has none")
+            raise ValueError("this model reads instance maps, but none were given")
         channels.append(instance_edges(condition.instances))
     return torch.cat(channels, dim=2)
 

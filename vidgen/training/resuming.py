@@ -113,7 +113,8 @@ def check_schedule(folder: Folder, before: tuple[Stage, ...], stages: tuple[Stag
             f"{new.name!r}, which trains differently ({changed})",
             hint="make only the last stage longer, or start another run from its weights",
         )
-    log.info("the schedule has %d steps; it had %d (%s)", total, sum(stage.num_steps for stage in before), changed)
+    total_before = sum(stage.num_steps for stage in before)
+    log.info("the run now has %d steps instead of %d, since its settings changed (%s)", total, total_before, changed)
 
 
 def _differences(old: Any, new: Any, prefix: str = "") -> Iterator[str]:

@@ -170,7 +170,7 @@ class Pix2PixHD(FeatureTranslator[Carry]):
             raise ValueError("this model was trained without a style encoder")
         regions = condition.instances if styles.regions == "instances" else condition.labels
         if regions is None:
-            raise ValueError(f"this model's encoder needs {styles.regions}, but the condition has none")
+            raise ValueError(f"this model's style encoder needs maps of {styles.regions}, but none were given")
         features = encoder(fold_time(frames), regions.flatten(0, 1))
         return features.unflatten(0, frames.shape[:2])
 

@@ -154,7 +154,7 @@ class Style2Paints(FeatureTranslator[StyleCarry]):
     def _hint(self, condition: Condition) -> Tensor:
         style = condition.tensors.get("style")
         if style is None:
-            raise ValueError("this model needs a style image, but the condition has none")
+            raise ValueError("this model needs a style image, but none was given")
         return self.hint_of(style)
 
     def _encode(self, condition: Condition) -> Tensor:

@@ -23,7 +23,7 @@ def zeros(port: dict) -> np.ndarray:
 
 inputs = {port["name"]: zeros(port) for port in card["inputs"] + card["noise"] + card["states"]}  # a video begins with zeros
 for label_map in maps:
-    inputs["labels"] = label_map[None]
+    inputs |= {name: label_map[None] for name in ("labels", "instances") if name in inputs}  # each class is one instance
     outputs = dict(zip([item.name for item in session.get_outputs()], session.run(None, inputs), strict=True))
     frames.append(np.rint((outputs["frame"][0].transpose(1, 2, 0) + 1) * 127.5).clip(0, 255).astype(np.uint8))
     inputs |= {port["name"]: outputs[f"next_{port['name']}"] for port in card["states"]}

@@ -334,7 +334,7 @@ def test_the_example_runs_the_file_where_neither_torch_nor_vidgen_can_be_importe
     frames = np.load(tmp_path / "out.npy")
     assert frames.shape == (3, 32, 48, 3)
     for frame, labels_of_frame in zip(frames, maps, strict=True):
-        ours = session.step(labels_of_frame, instances=np.zeros_like(labels_of_frame))
+        ours = session.step(labels_of_frame, instances=labels_of_frame)
         assert np.abs(ours.astype(int) - frame).mean() < 0.1
 
 

@@ -161,10 +161,16 @@ def test_real_coarse_frames_are_refused_for_other_generators():
 
 
 @torch.no_grad()
-def test_the_fine_scale_blends_only_the_background_with_the_past():
-    condition = panning(2).condition
-    output, _ = build(num_scales=2).eval().translate(condition)
-    is_blended = (output.frames != output.raw)[0, 1].any(0)
-    is_foreground = condition.labels[0, 1] == 2
-    assert not is_blended[is_foreground].any()
-    assert is_blended[~is_foreground].float().mean() > 0.5
+def test_the_foreground_is_drawn_without_its_past_and_keeps_half_as_much_of_it():
+    model = build().eval()
+
+    def after(label, brightness):
+        labels = torch.full((1, 1, *SIZE), label)
+        condition = Condition(labels=labels, instances=labels)
+        return model.translate(condition, model.prime(condition, torch.full((1, 1, 3, *SIZE), brightness)))[0]
+
+    model.generator[0].ego_flow.register_forward_hook(lambda layer, inputs, output: (0 * output[0] + 1, 0 * output[1] + 20))
+    for label, kept_share, sees_past in ((1, 0.7, True), (2, 0.35, False)):
+        dark, bright = after(label, -0.5), after(label, 0.5)
+        assert torch.equal(dark.raw, bright.raw) != sees_past
+        torch.testing.assert_close(bright.frames[..., 8, 8], (1 - kept_share) * bright.raw[..., 8, 8] + kept_share * 0.5)

@@ -431,8 +431,7 @@ class CompactGenerator(SequentialGenerator):
         with_features: bool,
     ) -> _Drawn:
         """Draw the frame from its condition, with the warped past as a hint, and the fine detail that the past has lost."""
-        traveled = prior.anchor.flow.detach() if self.moving_noise and prior and prior.anchor else None
-        modulations = self._modulations(present, noise_shift, place, traveled)
+        modulations = self._modulations(present, noise_shift, place, prior)
         hints, modulations = self._encode(condition, prior, modulations)
         seen = beside(modulations[-1], hints[-1]) if hints else modulations[-1]
         features = self.trunk(Sum(self.start(seen)), modulations)
@@ -440,7 +439,7 @@ class CompactGenerator(SequentialGenerator):
             features = features.plus(self.hint_to_trunk, hints[1])
         if with_features or self.use_foreground:
             features = Sum(features.total())
-        noise = self._noise(present.extras if isinstance(present, Unembedded) else present, 0, noise_shift, traveled)
+        noise = self._frame_noise(present.extras if isinstance(present, Unembedded) else present, 0, noise_shift, prior)
         pixels = (present, noise) if prior is None else (present, noise, prior.hint)
         raw, repair = self.tail(features, modulations, pixels, hints[0] if hints else None)
         return _Drawn(self._finished(raw), repair, features, modulations, pixels)
@@ -481,6 +480,11 @@ class CompactGenerator(SequentialGenerator):
             anchor = anchor._replace(enlargement=anchor.enlargement * (1 - mask.detach()))
         return drawn.raw * mask + past * (1 - mask), mask, anchor
 
+    def _frame_noise(self, like: Tensor, level: int, shift: NoiseShift, prior: WarpedPast | None) -> Tensor:
+        """Return the noise that a level sees in this frame."""
+        traveled = prior.anchor.flow.detach() if self.moving_noise and prior and prior.anchor else None
+        return self._noise(like, level, shift, traveled)
+
     def _noise(self, like: Tensor, level: int, shift: NoiseShift, traveled: Tensor | None = None) -> Tensor:
         """The level's noise, repeated to the size of `like` [N,...,h,w], and warped along the flow `traveled`."""
         if traveled is None:
@@ -494,7 +498,7 @@ class CompactGenerator(SequentialGenerator):
         return _noise_at(tile, torch.stack([columns + across, rows[:, None] + down], dim=1)).to(like.dtype)
 
     def _modulations(
-        self, present: Tensor | Unembedded, noise_shift: NoiseShift, place: Tensor | None, traveled: Tensor | None
+        self, present: Tensor | Unembedded, noise_shift: NoiseShift, place: Tensor | None, prior: WarpedPast | None
     ) -> list[Tensor]:
         """Features of the condition at 1/2, 1/4, ..., [N,modulation_channels,h,w] each."""
         result = []
@@ -504,7 +508,10 @@ class CompactGenerator(SequentialGenerator):
             if isinstance(layer, nn.Identity):  # a level without blocks
                 result.append(coarse)
                 continue
-            extra = coordinates(coarse, place) if self._has_positions(level) else self._noise(coarse, level, noise_shift, traveled)
+            if self._has_positions(level):
+                extra = coordinates(coarse, place)
+            else:
+                extra = self._frame_noise(coarse, level, noise_shift, prior)
             result.append(convolved(layer, beside(coarse, extra), slope=0))
         return result
 

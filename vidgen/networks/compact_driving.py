@@ -8,6 +8,9 @@ standing still.
 
 One encoder reads both the labels and the warped past, and modulates every block of the decoder. So the decoder knows the whole
 outline of a car, and completes the windows that are there instead of drawing others over them.
+
+As in vid2vid, the foreground is drawn without seeing its past, because sharpening a car again and again covers it with stripes.
+It is still blended with some of its past, which calms the jitter of its labels.
 """
 
 from __future__ import annotations
@@ -16,14 +19,15 @@ from typing import Any
 
 import torch
 from torch import Tensor, nn
+from torch.nn import functional as F
 
 from flow.warp import in_frame
-from vidgen.networks.compact import CompactGenerator, WarpedPast, draw_noise_shift, with_known
+from vidgen.networks.compact import CompactGenerator, WarpedPast, draw_noise_shift, tiled_noise, with_known
 from vidgen.networks.compact_embedding import LabelWindow, condition_of
 from vidgen.networks.compact_layers import LeanTail, without_grid
 from vidgen.networks.ego_flow import EgoFlowBranch
 from vidgen.networks.guidance import reduced_flow
-from vidgen.networks.sequential import Composition, FrameInputs, Motion
+from vidgen.networks.sequential import Composition, FrameInputs, Motion, NoiseShift
 from vidgen.networks.warps import warp_bicubic
 
 _PAST_GAIN = 3.0
@@ -32,6 +36,10 @@ _STREET_BIAS = -1.8
 """Starts the frames as dark as asphalt. Otherwise the layers supply that offset, and lose it where they are padded with zeros."""
 _MIN_AGREEMENT = 0.65
 """Less agreement of the labels along the flow means a cut. Within drives it is over 0.7, and between unrelated ones under 0.6."""
+_FOREGROUND_RENEWAL = 0.5
+"""The foreground keeps this much less of its past than the background does, since its flow is less exact."""
+_BLURRING_FLOW_PX = 0.5
+"""Resampling blurs the most at this offset."""
 
 
 class DrivingGenerator(CompactGenerator):
@@ -58,11 +66,14 @@ class DrivingGenerator(CompactGenerator):
             window = window.halved()
         condition = condition_of(window)
         prior, motion = self._follow(condition, inputs)
+        foreground = window.foreground_mask()
+        if foreground is not None:
+            prior = _with_renewed(foreground, prior)
 
         present = self.embedding.present_for_kernels(condition)
         drawn = self._draw(condition, present, prior, inputs.noise_shift or draw_noise_shift(), inputs.place, with_features=False)
-        frame, mask, _ = self._blend(drawn, prior, inputs.raw_only)
-        frame, raw = self._add_foreground(drawn, frame, window.foreground_mask())
+        _, raw = self._add_foreground(drawn, drawn.raw, foreground)
+        frame, mask, _ = self._blend(drawn._replace(raw=raw), prior, inputs.raw_only)
         return Composition(frame, raw, prior.flow, mask, warped=prior.frame, motion=motion)
 
     def _encode(
@@ -74,6 +85,12 @@ class DrivingGenerator(CompactGenerator):
         hints = self.hint(_PAST_GAIN * prior.hint[:, :3], plus=of_trunk[0])
         joined = [modulation + skip(hint) for modulation, skip, hint in zip(of_trunk, self.skips, hints[1:], strict=True)]
         return hints, [*of_tails, *joined]
+
+    def _frame_noise(self, like: Tensor, level: int, shift: NoiseShift, prior: WarpedPast | None) -> Tensor:
+        assert prior is not None
+        assert prior.flow is not None
+        motion = resampling_blur(prior.flow)
+        return resting_noise(self.noise[level], like, shift, F.avg_pool2d(motion, 2**level) if level else motion)
 
     def _finished(self, image: Tensor) -> Tensor:
         return without_grid(image)
@@ -93,4 +110,28 @@ class DrivingGenerator(CompactGenerator):
         if inputs.raw_only is not None:
             visibility = visibility * ~inputs.raw_only
         warped = warp_bicubic(inputs.past[:, -3:].float(), flow)
-        return WarpedPast(warped, with_known(warped, visibility.detach()), flow, logit, visibility), Motion(learned_flow, logit)
+        hint = with_known(warped, visibility.detach() * resampling_blur(flow))
+        return WarpedPast(warped, hint, flow, logit, visibility), Motion(learned_flow, logit)
+
+
+def resampling_blur(flow: Tensor) -> Tensor:
+    """Return how much a flow [N,2,H,W] blurs what it warps, from 0 where nothing moves to 1; [N,1,H,W].
+
+    The networks learn to undo that blur, so they would sharpen the picture of a standing camera until it burns. They see the
+    past only by this share, and a standing camera settles on the picture that they draw without a past.
+    """
+    return (flow.abs().sum(1, keepdim=True) / _BLURRING_FLOW_PX).clamp(max=1)
+
+
+def resting_noise(tile: Tensor, like: Tensor, shift: NoiseShift, motion: Tensor) -> Tensor:
+    """Return `tiled_noise` that is shifted only by the share `motion` [N,1,h,w], so that what stands still does not boil."""
+    mixed = motion * tiled_noise(tile, like, shift) + (1 - motion) * tiled_noise(tile, like, (0, 0))
+    deviation = (motion.square() + (1 - motion).square()).sqrt()
+    return (mixed / deviation).to(like.dtype)
+
+
+def _with_renewed(foreground: Tensor, prior: WarpedPast) -> WarpedPast:
+    """Hide the past of the foreground [N,1,H,W] from the decoder, and trust it less in the blend."""
+    assert prior.confidence is not None
+    confidence = prior.confidence * (1 - _FOREGROUND_RENEWAL * foreground)
+    return prior._replace(hint=prior.hint * (1 - foreground), confidence=confidence)

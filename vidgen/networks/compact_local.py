@@ -4,7 +4,6 @@
     frame = raw + (1 - mask) * (detail of the warped past - detail of raw)
 
 Flow and mask are those of the coarser scale. Colors and shapes come from there in every frame, so they cannot drift here.
-As at the coarser scale, the foreground sees the past, but is not blended with it.
 
 Source: the local enhancer of Wang et al., "High-Resolution Image Synthesis and Semantic Manipulation with Conditional GANs",
 CVPR 2018, section 3.2, as a level of a Laplacian pyramid.
@@ -16,7 +15,8 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
-from vidgen.networks.compact import ADAM_BETAS, NOISE_SIDE, draw_noise_shift, tiled_noise
+from vidgen.networks.compact import ADAM_BETAS, NOISE_SIDE, draw_noise_shift
+from vidgen.networks.compact_driving import resampling_blur, resting_noise
 from vidgen.networks.compact_embedding import Embedding, condition_of
 from vidgen.networks.compact_layers import SLOPE, enlarged, pixels_of, without_grid
 from vidgen.networks.fast_convolution import convolved
@@ -73,21 +73,21 @@ class LocalCompactGenerator(SequentialGenerator):
         flow, mask = 2 * enlarged(coarse.flow), enlarged(coarse.mask)
         warped = warp_bicubic(inputs.past[:, -3:].float(), flow)
         past_detail = _finest_octave(warped)
-        raw = (enlarged(coarse.frame) + self._draw(inputs, coarse, (1 - mask) * past_detail)).clamp(-1, 1)
-
-        foreground = inputs.window.foreground_mask()
-        kept_share = 1 - mask if foreground is None else (1 - mask) * (1 - foreground)
-        frame = (raw + kept_share * (past_detail - _finest_octave(raw))).clamp(-1, 1)
+        raw = (enlarged(coarse.frame) + self._draw(inputs, coarse, past_detail)).clamp(-1, 1)
+        frame = (raw + (1 - mask) * (past_detail - _finest_octave(raw))).clamp(-1, 1)
         motion = Motion(2 * enlarged(coarse.motion.flow), enlarged(coarse.motion.visibility_logit))
         return Composition(frame, raw, flow, mask, warped=warped, motion=motion)
 
-    def _draw(self, inputs: FrameInputs, coarse: Composition, kept_detail: Tensor) -> Tensor:
+    def _draw(self, inputs: FrameInputs, coarse: Composition, past_detail: Tensor) -> Tensor:
         """Draw new detail [N,3,H,W] that fits the labels, the coarse frame, and the detail that is there already."""
+        assert coarse.flow is not None
         assert coarse.mask is not None
+        motion = resampling_blur(coarse.flow)
+        seen_share = (1 - coarse.mask) * motion
         present = self.embedding.present(condition_of(inputs.window))
-        noise = tiled_noise(self.noise, present, inputs.noise_shift or draw_noise_shift())
-        fine = self.read(beside(present, _DETAIL_GAIN * kept_detail, noise))
-        picture = beside(coarse.frame, _DETAIL_GAIN * _finest_octave(coarse.frame), coarse.mask)
+        noise = resting_noise(self.noise, present, inputs.noise_shift or draw_noise_shift(), enlarged(motion))
+        fine = self.read(beside(present, _DETAIL_GAIN * enlarged(seen_share) * past_detail, noise))
+        picture = beside(coarse.frame, _DETAIL_GAIN * _finest_octave(coarse.frame), 1 - seen_share)
         fine = convolved(self.read_frame, picture.to(fine.dtype), plus=fine, slope=SLOPE)
 
         context = F.leaky_relu(self.down(fine), SLOPE)

@@ -1,6 +1,6 @@
 # vidgen train configs/vid2vid/street_gan.yaml --set data.root=data/drives -o runs/street_gan
 # vid2vid with all its parts, on the rendered streets of `vidgen data drive --pairs 180 --plain-facades`: first at 256x128,
-# then briefly at 512x256. Continue with vid2vid/street_gan_detail for sharper frames.
+# then briefly at 512x256. Continue with vid2vid/street_gan_clips.
 model:
   kind: vid2vid
   num_input_frames: 2

@@ -1,5 +1,5 @@
-# vidgen train configs/vid2vid/street_gan_detail.yaml --set data.root=data/drives --init runs/street_gan -o runs/detail
-# Trains only the fine scale of a model from vid2vid/street_gan, as video super-resolution on crops of the same data.
+# vidgen train configs/vid2vid/street_gan_detail.yaml --set data.root=data/drives --init runs/clips -o runs/detail
+# Trains only the fine scale of a model from vid2vid/street_gan_clips, as video super-resolution on crops of the same data.
 model:
   kind: vid2vid
   num_input_frames: 2
@@ -8,7 +8,7 @@ model:
     size: medium
     ego_motion: true
     num_scales: 2
-    max_generated: 0.25
+    max_generated: 0.2
     foreground_labels: [8, 9, 10, 14, 15, 16, 17, 18]  # vehicles and people
   discriminators: {patch: false, num_temporal_scales: 0}
   features:

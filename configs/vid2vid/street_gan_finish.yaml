@@ -7,7 +7,7 @@ model:
     size: medium
     ego_motion: true
     num_scales: 2
-    max_generated: 0.25
+    max_generated: 0.2
     foreground_labels: [8, 9, 10, 14, 15, 16, 17, 18]  # vehicles and people
   discriminators: {patch: false, num_temporal_scales: 0}
   features:
@@ -25,16 +25,17 @@ model:
     flow_weight: 0
     flow_warp_weight: 0
     occlusion_weight: 0
-    warp_weight: 10
+    warp_weight: 20
+    warp_error_gan_weight: 0.1
   past: {from_nothing: 0.75, teacher_forcing: true}
   schedules:
-    - epochs: 10
-      decay_epochs: 20
-      finest_only_epochs: 30
+    - epochs: 36
+      decay_epochs: 24
+      finest_only_epochs: 60
       final_rate_share: 0.05
       learning_rate: 1.0e-3
-      clip_frames: 6
-      max_clip_frames: 6
+      clip_frames: 16
+      max_clip_frames: 16
       grow_every_epochs: 10000
 data:
   root: data/drives
@@ -50,10 +51,10 @@ train:
   optimizer: muon
   muon_momentum: 0.85
   steps_per_epoch: 1
-  batch_size: 8
-  micro_batch_size: 1
+  batch_size: 4
+  micro_batch_size: 2
   accumulate: false
-  ema_decay: 0.99
+  ema_decay: 0.999
   max_grad_norm: 50
   sample_every_steps: 10
   checkpoint_every_steps: 5

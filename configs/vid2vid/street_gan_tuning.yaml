@@ -4,7 +4,7 @@
 model:
   kind: vid2vid
   num_input_frames: 2
-  generator: {kind: compact, lean: true, width: 0.8, ego_motion: true, num_scales: 2, max_generated: 0.25}
+  generator: {kind: compact, lean: true, width: 0.8, ego_motion: true, num_scales: 2, max_generated: 0.2}
   discriminators: {patch: false, num_temporal_scales: 0}
   features:
     likeness_weight: 10

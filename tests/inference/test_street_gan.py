@@ -1,5 +1,7 @@
 """The included network `street-gan`, on drives that it has not seen."""
 
+from pathlib import Path
+
 import numpy as np
 import pytest
 import torch
@@ -80,6 +82,20 @@ def test_a_loss_on_the_flow_reaches_the_flow_branch(model):
     output, _ = generator(**nn.generator_inputs(model, maps, table=TABLE, work_size="input"))
     output.flow.abs().mean().backward()
     assert generator.translator.generator[0].ego_flow.scene.head.weight.grad.any()
+
+
+def test_it_draws_the_stored_frames(model):
+    """Models that were fine-tuned from it must keep their frames, so the generator's arithmetic may not change."""
+    with np.load(Path(__file__).parents[1] / "fixtures/stored/street_gan.npz") as stored:
+        frames = list(model.translate(stored["labels"], table=TABLE, work_size="input"))
+        assert np.abs(np.array(frames, int) - stored["frames"]).mean() < 0.1
+
+
+def test_a_standing_camera_keeps_its_first_picture(model):
+    maps = np.stack([drive(5)[0].labels] * 20)
+    first, *_, before, last = (frame.astype(int) for frame in model.translate(maps, table=TABLE))
+    assert np.abs(last - before).mean() < 0.1
+    assert np.abs(last - first).mean() < 2
 
 
 def test_the_file_is_small():

@@ -175,7 +175,7 @@ def test_inputs_of_different_length_are_refused_and_can_be_trimmed(tmp_path: Pat
 
 
 def test_inputs_of_different_shape_or_frame_rate_are_refused(tmp_path: Path, output: Path):
-    with pytest.raises(InputError, match="the output is 96x64, but the target 64x64"):
+    with pytest.raises(InputError, match="the output is 96x64, but the target is 64x64"):
         measure(output, target=save(tmp_path / "square", pan(width=64)))
     videos = [save_video(tmp_path / f"{rate}.mkv", pan(), rate) for rate in (25, 50)]
     with pytest.raises(InputError, match=r"the output has 25, the target has 50"):

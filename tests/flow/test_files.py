@@ -202,7 +202,7 @@ def test_missing_files_folders_and_other_suffixes_are_named(tmp_path):
     (tmp_path / "folder.flo").mkdir()
     with pytest.raises(FlowError, match=r"folder\.flo: could not be read"):
         read_flow(tmp_path / "folder.flo")
-    with pytest.raises(FlowError, match=r"end in \.flo, \.png, \.pfm, not \.txt"):
+    with pytest.raises(FlowError, match=r"extension \.txt; flow files end in \.flo, \.png, \.pfm"):
         read_flow(tmp_path / "flow.txt")
     with pytest.raises(FlowError, match="could not be read"):
         read_flow("nul\0.flo")

@@ -160,7 +160,8 @@ def test_kept_maps_that_skipped_frames_are_not_used():
 
 
 @pytest.mark.parametrize(
-    ("widths", "warning"), [((360,) * 4, "nothing is covered in frames c;"), ((360, 300, 100, 200), "c.png, so it stays as it is")]
+    ("widths", "warning"),
+    [((360,) * 4, "nothing is covered in frames c, where"), ((360, 300, 100, 200), "c.png, so it stays as it is")],
 )
 def test_each_photo_of_a_folder_is_searched_and_one_without_a_face_is_named(caplog, widths, warning):
     Path("album").mkdir()

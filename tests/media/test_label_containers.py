@@ -299,7 +299,7 @@ def test_the_table_beside_wins_with_plurals_with_other_ids_and_beside_a_single_f
 def test_the_table_beside_is_named_if_it_lacks_an_id_or_its_names_mean_nothing_to_the_model(tmp_path):
     with pytest.raises(InputError, match=r"label id 7 .*short\.table\.json"):
         read(with_table(tmp_path / "short", MAPS, list(OUTLINES)[:7], range(7)))
-    with pytest.raises(InputError, match=r"by foreign\.table\.json, it mostly shows"):
+    with pytest.raises(InputError, match=r"according to foreign\.table\.json, it mostly shows"):
         read(with_table(tmp_path / "foreign", MAPS, "abcdefgh", range(8)))
 
 

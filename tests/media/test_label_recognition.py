@@ -79,7 +79,7 @@ def test_odd_maps_keep_the_table_of_the_model_and_a_stray_id_is_an_error():
 
 def test_a_table_without_related_classes_is_refused():
     bird = labels.LabelTable(("background", "bird"), labels.distinct_colors(2), (0, 1))
-    with pytest.raises(InputError, match=r"by cityscapes, it mostly shows road, sky.*but background, bird"):
+    with pytest.raises(InputError, match=r"according to cityscapes, it mostly shows road, sky.*only background, bird"):
         LabelReader(bird).read(Frame(street("cityscapes"), 0, "map"))
 
 

@@ -3,7 +3,8 @@
     python tools/benchmarks/street_pictures.py street data/cityscapes_drives -o pictures
 
 For each drive, without its instance maps: the first, middle and last frame with the map and the real frame; each near sign along
-its way; crops of canvas, frame and real frame at three times the size; and a slice of the road through time.
+its way; crops of canvas, frame and real frame at three times the size; a slice of the road through time; and consecutive crops
+around the largest warping error.
 """
 
 from __future__ import annotations
@@ -15,9 +16,11 @@ from pathlib import Path
 import cv2
 import numpy as np
 from bench_streets import drives_in
+from street_scores import Measured
 
 import vidgen
 from vidgen.imaging.masks import grown
+from vidgen.imaging.motion import warp
 from vidgen.inference.model import Options
 from vidgen.inference.street.stream import StreetFrame
 from vidgen.media import images, labels
@@ -28,6 +31,7 @@ from vidgen.types import SurfaceKind
 CROP_PX = 128
 STRIP_PX = 96
 NUM_VIEWS = 10
+WORST_FRAMES, WORST_COLUMNS = 18, 6
 NEAR_SIGN = 0.025
 """Frame widths."""
 
@@ -65,6 +69,25 @@ def road_slice(video: np.ndarray) -> np.ndarray:
     return video[:, height // 2 :, width // 2].swapaxes(0, 1).repeat(8, axis=1)
 
 
+def worst_place(video: np.ndarray) -> list[np.ndarray]:
+    """Return rows of consecutive crops, half as high as the frame, around the time and place of the largest warping error."""
+    if len(video) < WORST_FRAMES:
+        return []
+    measured = Measured(video)
+    small = np.array(measured.small, np.float32)
+    warped = np.stack([warp(frame, flow) for frame, flow in zip(small[:-1], measured.flows, strict=True)])
+    window = (small.shape[1] // 4,) * 2
+    errors = np.stack([cv2.blur(error, window) for error in np.square(warped - small[1:]).sum(axis=-1)])
+    time, row, column = np.unravel_index(errors.argmax(), errors.shape)
+
+    scale, side = video.shape[1] / small.shape[1], min(video.shape[1:3]) // 2
+    extent = np.array([WORST_FRAMES, side, side])
+    center = np.array([time + 1, scale * row, scale * column], int)
+    first, top, left = np.clip(center - extent // 2, 0, video.shape[:3] - extent)
+    cells = video[first : first + WORST_FRAMES, top : top + side, left : left + side]
+    return [np.hstack(cells[start : start + WORST_COLUMNS]) for start in range(0, WORST_FRAMES, WORST_COLUMNS)]
+
+
 def main() -> None:
     """Write the pictures."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
@@ -87,6 +110,7 @@ def main() -> None:
             "signs": sign_strips(frames),
             "crops": [crops(frames[middle], real[middle], model.library.legend.kinds)],
             "slice": [np.hstack([road_slice(ours), road_slice(real)])],
+            "worst": worst_place(ours),
         }
         for name, parts in sheets.items():
             if parts:

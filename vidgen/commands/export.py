@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import itertools
+import logging
 from pathlib import Path
 from typing import Annotated, Any, ClassVar, Literal
 
@@ -10,6 +11,8 @@ from vidgen import durable
 from vidgen.commands.functions import call
 from vidgen.errors import ConfigError
 from vidgen.tasks import Argument, Checkpoint, Conditioning, Option, Overwrite, Source, Unused
+
+log = logging.getLogger(__name__)
 
 Form = Literal["onnx", "openvino", "pt2"]
 SUFFIXES: dict[Form, str] = {"onnx": ".onnx", "openvino": ".xml", "pt2": ".pt2"}
@@ -75,6 +78,7 @@ class Export(Conditioning):
         from vidgen.inference.loading import GRAPH_SUFFIX
         from vidgen.inference.model import Model
         from vidgen.inference.streaming import conditions_of
+        from vidgen.networks.references import ReferenceFrames
 
         if self.model.suffix.lower() == GRAPH_SUFFIX:
             hint = "export the run or weights file that it was made from"
@@ -89,6 +93,9 @@ class Export(Conditioning):
         hashes = {"weights": loaded.sha256, **loaded.card.pretrained}
         options: dict[str, Any] = {"form": self.form, "hashes": hashes, "real": arrays, "precision": self.precision}
         exported = export(loaded.translator, loaded.facts, loaded.card.inputs, self.out, **options)
+        num_references = sum(len(part.pictures) for part in loaded.translator.modules() if isinstance(part, ReferenceFrames))
+        if num_references:
+            log.warning("%s contains %d real training frames, which anyone who has the file can extract", self.out, num_references)
         card, files = exported.card, exported.files.values()
         return {
             "files": [str(file) for file in files],

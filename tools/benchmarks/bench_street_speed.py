@@ -2,9 +2,11 @@
 
     python tools/benchmarks/bench_street_speed.py data/cityscapes_drives --before CHECKOUT
     python tools/benchmarks/bench_street_speed.py data/cityscapes_drives --models street-gan street --half-size
+    python tools/benchmarks/bench_street_speed.py drive.mkv --before CHECKOUT
 
 The folder has labels/ and instances/, each with a folder for each drive. The drives are joined into one video, and translated with
 the process settings of the command line; loading the model is not counted. The generator is timed apart, on one thread.
+A video of `vidgen data drive` is translated as it is, with its scene file.
 """
 
 from __future__ import annotations
@@ -74,13 +76,15 @@ def peak_mib_so_far() -> float:
     return sum(peaks_kib) / 1024
 
 
-def measure(folder: Path, name: str) -> str:
+def measure(maps: Path, name: str) -> str:
     """Return the cells of a row, for the version of vidgen that this process has imported."""
     tune_process()
+    from vidgen.media.frames import open_source  # only after `tune_process`
+
     model = vidgen.load(name)
-    labels, instances = (folder / kind for kind in _KINDS)
+    labels, instances = (maps, None) if maps.is_file() else (maps / kind for kind in _KINDS)
     list(model.translate(f"{labels}[0:{_WARM_UP_FRAMES}]"))
-    num_frames = len(list(labels.iterdir()))
+    num_frames = sum(1 for _ in open_source(labels))
     started, cpu_started = time.perf_counter(), cpu_seconds_so_far()
     for number, _ in enumerate(model.translate(labels, instances=instances), 1):
         if number == num_frames:
@@ -99,6 +103,8 @@ def main() -> None:
     parser.add_argument("--half-size", action="store_true", help="reduce the maps to half their width and height")
     parser.add_argument("--row", help=argparse.SUPPRESS)
     options = parser.parse_args()
+    if options.half_size and not options.drives.is_dir():
+        parser.error("--half-size needs a folder of drives")
     if options.row:
         print(f"| {options.row} | {options.models[0]} | {measure(options.drives, options.models[0])} |")
         return
@@ -107,10 +113,13 @@ def main() -> None:
         rows.append(("before", options.before, "street"))
     print("| version | model | s a frame | CPU s | of the generator | peak MiB |\n|---|---|---|---|---|---|", flush=True)
     with tempfile.TemporaryDirectory() as folder:
-        join_drives(options.drives, Path(folder), stride=2 if options.half_size else 1)
+        maps = options.drives
+        if maps.is_dir():
+            maps = Path(folder)
+            join_drives(options.drives, maps, stride=2 if options.half_size else 1)
         for name, checkout, model in rows:
             environment = os.environ | {"PYTHONPATH": str(checkout.resolve())}
-            subprocess.run([sys.executable, __file__, folder, "--row", name, "--models", model], env=environment, check=True)
+            subprocess.run([sys.executable, __file__, maps, "--row", name, "--models", model], env=environment, check=True)
 
 
 if __name__ == "__main__":

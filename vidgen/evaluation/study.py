@@ -213,9 +213,9 @@ def read_answers(path: Path) -> Answers:
         first = error.errors(include_url=False)[0]
         key = ".".join(map(str, first["loc"]))
         text = first["msg"].removeprefix("Value error, ")
-        raise InputError(f"{name}: not answers of a study: {f'{key[:200]}: ' if key else ''}{text}") from error
+        raise InputError(f"{name}: not a valid file of study answers: {f'{key[:200]}: ' if key else ''}{text}") from error
     except (OverflowError, RecursionError) as error:
-        raise InputError(f"{name}: not answers of a study: {error}") from error
+        raise InputError(f"{name}: not a valid file of study answers: {error}") from error
 
 
 def json_files(path: Path) -> list[Path]:

@@ -29,10 +29,10 @@ class Generator(Settings):
     """published: the paper's networks. compact: wide layers at a quarter of the size and below, modulated by the labels; it draws
     more detail in the same time on a CPU. Of the settings below, it only uses flow, foreground_labels, num_references,
     num_footage_frames, num_levels, width, lean, ego_motion, max_generated, anchor_frames, anchor_forgets, past_tolerance,
-    past_enlargement and moving_noise.
+    past_enlargement, moving_noise and num_scales.
     enhancer: a small U-Net that gives the canvases of streets a filmed look, and learns without pairs; its losses
     compare with the canvas. canvas: a larger one that learns from rough copies of real clips. These two only use foreground_labels,
-    num_levels and width."""
+    num_levels and width, and the enhancer also textures and plain."""
     num_levels: Annotated[int, Field(ge=3, le=6)] = 4
     """Compact generator: number of times the size is halved; 4 up to 512x256, and one more for each doubling."""
     width: Annotated[float, Field(ge=0.25, le=4)] = 1.0

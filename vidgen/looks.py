@@ -72,7 +72,7 @@ def street_like(footage: Footage, *, model: Model | None = None) -> StreetModel:
     given = [footage] if isinstance(footage, str | Path) else footage
     clips = [clip for where in given for clip in list_sources(where)]
     if not clips:
-        raise InputError("`like`: needs a drive or photos of streets, but got none")
+        raise InputError("`like`: needs a driving video or photos of streets, but got none")
     name = ", ".join(map(paths.display, given))
     return model.with_library(_cached_library(clips, model.table, name))
 
@@ -193,6 +193,6 @@ def _stills(clip: Path, count: int) -> list[np.ndarray]:
 def _at_useful_size(image: np.ndarray, name: str) -> np.ndarray:
     height, width = image.shape[:2]
     if height < _MIN_HEIGHT_PX:
-        raise InputError(f"{name}: is {width}x{height}; a street needs stills of at least {_MIN_HEIGHT_PX} rows")
+        raise InputError(f"{name}: is {width}x{height}; street footage must be at least {_MIN_HEIGHT_PX} pixels high")
     factor = (_MAX_PIXELS / (height * width)) ** 0.5
     return image if factor >= 1 else resize_image(image, (round(factor * height), round(factor * width)))

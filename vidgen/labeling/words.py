@@ -152,7 +152,7 @@ def parse_queries(texts: Sequence[str]) -> list[Query]:
 def warn_of_unchecked_words(query: Query) -> None:
     """Say which words of a query may not be obeyed."""
     if query.unchecked and query.identifier:
-        log.warning("%s: %r is ignored; any %s is taken", query.name, query.unchecked, query.identifier.phrase)
+        log.warning("%s: %r is ignored; any %s matches", query.name, query.unchecked, query.identifier.phrase)
     elif query.unchecked:
         log.warning("%s: %r is only a hint to the detector, and may be ignored; check the result", query.name, query.unchecked)
     if set(query.colors) & set(NEUTRALS):

@@ -198,7 +198,7 @@ def to_tensor(frames: Iterable[np.ndarray], layout: str = "TCHW", value_range: V
         raise ConfigError(f"`layout` {layout!r}: a video needs the axes T and C, as in 'TCHW'")
     colors = [frame[..., :_RGB] for frame in frames]
     if not colors:
-        raise InputError("no frames are left: those of an animation can be read only once")
+        raise InputError("no frames to convert to a tensor; an animation's frames can be iterated only once")
     pixels, axes = (np.stack(colors)[None], _AXES) if "B" in layout else (np.stack(colors), "THWC")
     levels = torch.from_numpy(np.ascontiguousarray(pixels.transpose([axes.index(axis) for axis in layout])))
     black, white = value_range

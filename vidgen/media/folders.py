@@ -115,7 +115,8 @@ def _media_in(folder: Path, entries: Sequence[Path]) -> Media:
     if videos and frames:
         choices = " or ".join(paths.display(quoted(paths.glob_in(folder, f"*{files[0].suffix}"))) for files in (frames, videos))
         raise InputError(
-            f"{paths.display(folder)}: holds {len(frames)} images and {len(videos)} videos", hint=f"choose one, as in {choices}"
+            f"{paths.display(folder)}: holds {len(frames)} images and {len(videos)} videos, which cannot be mixed",
+            hint=f"choose one, as in {choices}",
         )
     return media
 

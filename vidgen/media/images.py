@@ -685,7 +685,9 @@ def _highest_level(path: Path, image: Image.Image) -> int | None:
     if image.format == "BMP":
         bits = int.from_bytes(_bytes_at(path, 28, 2), "little")
         if bits == 16 or (bits > 1 and image.mode == "1") or (bits < 8 and image.mode == "L"):
-            raise InputError(f"{name}: a BMP of {bits} bits per pixel, whose ids would change", hint="save labels as PNG")
+            raise InputError(
+                f"{name}: label ids cannot be read exactly from this BMP of {bits} bits per pixel", hint="save labels as PNG"
+            )
         return None
     tags = image.tag_v2  # type: ignore[attr-defined]
     depths, photometric = tuple(tags.get(_TIFF_BITS, (1,))), tags.get(_TIFF_PHOTOMETRIC)

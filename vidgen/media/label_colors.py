@@ -183,7 +183,7 @@ class Restorer:
             is_unknown = (distances > 2 * _TOLERANCE) & (solid.shares > _LEAST_UNKNOWN)
         if is_unknown.any():
             raise UnknownColorError(
-                f"{solid.place_of(int(is_unknown.argmax()))} is not in {self.name}, which has most of its other colors",
+                f"{solid.place_of(int(is_unknown.argmax()))} is not in {self.name}, although most of the map's other colors are",
                 hint="give a table file with all colors and their classes as `label_encoding`",
             )
 

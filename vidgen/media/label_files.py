@@ -180,7 +180,7 @@ def from_mapillary(config: Mapping[str, Any]) -> ClassList:
         names = tuple(clean_name(label["readable"]) for label in config["labels"])
         colors = tuple((int(red), int(green), int(blue)) for red, green, blue in (label["color"] for label in config["labels"]))
     except (KeyError, TypeError, ValueError, OverflowError) as error:
-        raise InputError("expected names and colors, or labels with a readable name and a color each") from error
+        raise InputError("expected the keys 'names' and 'colors', or 'labels' whose entries have 'readable' and 'color'") from error
     return ClassList(names, colors, tuple(range(len(names))))
 
 

@@ -102,7 +102,7 @@ def likelier_table(frames: Sequence[Frame], stated: str, where: str) -> str | No
         if not ranked.rivals:
             return ranked.best
     why = own.objection or "its classes have unusual places and sizes"
-    log.warning("%s: read as %s, but then %s; if they are other ids, set another table", where, stated, why)
+    log.warning("%s: read with the label table %s, but then %s; this may be the wrong table", where, stated, why)
     return None
 
 
@@ -351,24 +351,26 @@ class LabelReader:
         if ranked.best is None:
             if fits and own is not None:
                 why = own.objection or "its classes have unusual places and sizes"
-                log.warning("%s: read as the model's own ids, but then %s; if they are other ids, set a label encoding", where, why)
+                log.warning("%s: read as the model's class ids, but then %s; if that is wrong, set a label encoding", where, why)
             return None
         best = ranked.readings[ranked.best]
         if fits and own is not None and _is_good_enough(own, best):
             if own.evidence + _OWN_NATS < best.evidence and own.disagreement(best) > _SLIGHT:
                 other = f"if they are those of the table {ranked.best}, set that label encoding"
-                log.warning("%s: read as the model's own ids; %s", where, other)
+                log.warning("%s: read as the model's class ids; %s", where, other)
             else:
-                log.info("%s: read as the model's own ids", where, extra=ONCE)
+                log.info("%s: read as the model's class ids", where, extra=ONCE)
             return None
         if ranked.best == OWN_TABLE:
             return None
         if fits and best.num_regions < _LEAST_CLASSES:  # too few to overrule the model's table silently
             if ranked.rivals:
-                log.warning("%s: read as the model's own ids; if they are other ids, set a label encoding", where)
+                log.warning("%s: read as the model's class ids; if it uses another label table, set a label encoding", where)
                 return None
             log.warning(
-                "%s: its few classes fit %s best; if they are the model's own ids, set the label encoding ids", where, ranked.best
+                "%s: guessed the label table %s from few classes; for the model's class ids, set the label encoding to 'ids'",
+                where,
+                ranked.best,
             )
         if ranked.rivals:
             names = [name if name != OWN_TABLE else "ids" for name in (ranked.best, *ranked.rivals)]

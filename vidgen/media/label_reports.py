@@ -96,7 +96,7 @@ def are_maps_of(maps: Path, location: Path, clip: FrameSource) -> bool:
             hint="rename the clip that they do not belong to",
         )
     if clip.paths and maps.stat().st_mtime + _COPY_SECONDS < clip.paths[0].stat().st_mtime:
-        log.warning("%s is newer than %s; if it has changed, delete these label maps", clip.name, paths.display(maps))
+        log.warning("%s is newer than %s; if the clip has changed, delete these label maps", clip.name, paths.display(maps))
     return True
 
 

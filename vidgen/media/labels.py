@@ -255,7 +255,7 @@ class LabelTable:
             found, wanted = ("colors", "ids") if pixels.ndim == 3 else ("ids", "colors")
             fitting = matching_palettes(pixels) if pixels.ndim == 3 else []
             hint = f"its colors are those of the label table {fitting[0]}" if fitting else f"give a label table of {found}"
-            raise InputError(f"{where}: holds {found}, but the label table knows {wanted}", hint=hint)
+            raise InputError(f"{where}: holds {found}, but the label table expects {wanted}", hint=hint)
         if self.values is not None:
             classes = self._class_of_id[pixels]
         else:
@@ -394,8 +394,8 @@ class LabelTable:
         kind = "colors" if self.values is None else "ids"
         more = f" and {others} more unknown {kind}" if others else ""
         return InputError(
-            f"{where}: label {self._describe(code)} at row {row}, column {column} ({count} pixels){more};"
-            f" the table knows {self._known()}",
+            f"{where}: label {self._describe(code)} at row {row}, column {column} ({count} pixels){more}:"
+            f" not in the label table, which has {self._known()}",
             hint=f"its colors are those of the label table {fitting[0]}"
             if fitting
             else "is this the right label table for this file?",

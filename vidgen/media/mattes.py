@@ -43,7 +43,9 @@ def open_masks(where: str | Path, clip: FrameSource) -> FrameSource:
         if first.ndim == 3:
             maps = _in_color(where, clip, maps, first)
     if maps.single and clip.count() > 1:
-        log.info("%s: is applied to all %d frames; to follow an object from it, use 'vidgen label'", maps.name, clip.count())
+        log.info(
+            "%s: this mask is applied to all %d frames; to track the masked object, use 'vidgen label'", maps.name, clip.count()
+        )
         return _Repeated(maps, clip.count())
     return maps
 

@@ -24,7 +24,7 @@ def check_same_numbers(name: str, files: Sequence[Path], other_name: str, other_
     ]
     if missing:
         raise InputError(
-            f"{other_name}: its numbers do not match those of {name}; without a partner: {' and '.join(missing)}",
+            f"{other_name}: its file numbers do not match those of {name}; without a partner: {' and '.join(missing)}",
             hint="remove files without a partner, or renumber both",
         )
     warn_of_shift(files, other_files)

@@ -74,7 +74,7 @@ class FrameSink(ABC):
         if self._layout not in (None, layout):
             raise InputError(f"{self.name}: frame {self.num_frames} is {layout}, but earlier frames are {self._layout}")
         if self._last_pts is not None and pts <= self._last_pts:
-            raise ValueError(f"{self.name}: frame {self.num_frames} has pts {pts} after {self._last_pts}")
+            raise ValueError(f"{self.name}: frame {self.num_frames} has pts {pts} after {self._last_pts}; timestamps must increase")
         self._layout, self._last_pts = layout, pts
         self._write(pixels, pts, duration)
         if self._journal is not None:
@@ -297,7 +297,9 @@ def storable_color(own: Color, out: str | Path) -> Color:
     name, suffix = paths.display(out), _suffix(out)
     color = SRGB if suffix in _ANIMATION_SUFFIXES else own.as_srgb() if own.profile and suffix != ".png" else own
     if color.is_srgb != own.is_srgb or color.bits != own.bits:
-        log.warning("%s: colors are converted to %ssRGB; a folder of frames keeps them", name, "8-bit " * (color.bits != own.bits))
+        log.warning(
+            "%s: colors are converted to %ssRGB; write a folder of frames to avoid this", name, "8-bit " * (color.bits != own.bits)
+        )
     return color
 
 

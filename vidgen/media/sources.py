@@ -149,7 +149,7 @@ class ImageSource(_FileSource):
     def __init__(self, name: str, files: Sequence[Path], kind: FrameKind, cut: paths.Cut, frame_rate: Fraction) -> None:
         gap = paths.numbering_gap(files)
         if gap:
-            log.warning("%s: numbers are missing: %s", name, gap)
+            log.warning("%s: the file numbering has a gap: %s", name, gap)
         times = np.arange(len(files), dtype=np.int64)
         first, last = cut_range(name, times, 1 / frame_rate, cut)
         self.name, self.files, self.kind = name, list(files[first:last]), kind
@@ -249,7 +249,7 @@ class NumpySource(FrameSource):
 
     def __init__(self, name: str, files: Sequence[Path], cut: paths.Cut, frame_rate: Fraction) -> None:
         if gap := paths.numbering_gap(files):
-            log.warning("%s: numbers are missing: %s", name, gap)
+            log.warning("%s: the file numbering has a gap: %s", name, gap)
         self._files, self._first_maps = files, label_arrays.open_maps(files[0])
         total = len(files) if len(files) > 1 else len(self._first_maps)
         self._indices = range(*cut_range(name, np.arange(total), 1 / frame_rate, cut))
@@ -334,7 +334,8 @@ class AnimationSource(_FileSource):
         self.path, self.kind, self.name, self.paths = path, kind, paths.display(path), (path,)
         if kind == "labels":
             raise LossyLabelsError(
-                f"{self.name}: animations do not hold exact ids", hint="keep labels as FFV1 in .mkv or as PNG files"
+                f"{self.name}: animated images cannot be read as label maps, since they may change label ids",
+                hint="keep labels as FFV1 in .mkv or as PNG files",
             )
         self.size = images.read_size(path)
         self._durations = images.read_durations(path)

@@ -106,7 +106,7 @@ class MotionCache:
             durable.write_bytes(path, buffer.getvalue())
             self._num_bytes += buffer.tell()
         except (OutputError, OSError) as error:
-            log.warning("motion is no longer cached: %s", error)
+            log.warning("optical flow is no longer cached, since writing failed: %s", error)
             self._folder = None
 
 

@@ -196,7 +196,7 @@ class CompactGenerator(SequentialGenerator):
     ) -> None:
         super().__init__()
         if num_drawing_channels and (num_past_frames or num_drawing_channels > num_extras):
-            raise ValueError("num_drawing_channels: a generator that reads a drawing needs enough extras and no past frames")
+            raise ValueError("num_drawing_channels: must be at most num_extras, and requires num_past_frames=0")
         if len(widths) != len(num_blocks) or len(widths) < 3:
             raise ValueError(
                 f"widths and num_blocks need one entry per level and at least 3, got {len(widths)} and {len(num_blocks)}"
@@ -457,7 +457,7 @@ class CompactGenerator(SequentialGenerator):
         if self.num_drawing_channels:
             return self.hint(self.embedding.present_extras(condition)[:, : self.num_drawing_channels]), modulations
         if prior is None:
-            raise ValueError("this generator needs past frames (zeros and raw_only where there are none)")
+            raise ValueError("this generator needs past frames; if there are none yet, pass zeros and set raw_only")
         return self.hint(prior.hint[:, :3]), modulations
 
     def _blend(self, drawn: _Drawn, prior: WarpedPast, raw_only: Tensor | None) -> tuple[Tensor, Tensor, Anchor | None]:

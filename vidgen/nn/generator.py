@@ -186,7 +186,7 @@ def generator_inputs(model: str | Path | Model, video: Video, **options: Any) ->
     for _ in model.with_backend(recorder).translate(video, **options):
         pass
     if not recorder.steps:
-        raise ConfigError(f"{model.path}: has no generator inputs here, since it keeps the frames that it is given")
+        raise ConfigError(f"{model.path}: does not run its generator for this video, so there are no generator inputs")
     return {name: torch.from_numpy(np.concatenate([step[name] for step in recorder.steps], axis=1)) for name in recorder.steps[0]}
 
 

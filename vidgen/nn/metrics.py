@@ -67,7 +67,7 @@ class VideoMetric(Metric):
         scores = [self._measure(clip, None if target is None else target[index]) for index, clip in enumerate(preds)]
         for score in scores:
             if score.value is None:
-                log.warning("a clip has no %s, and is left out: %s", self.name, score.reason)
+                log.warning("%s cannot be computed for a clip, which is left out: %s", self.name, score.reason)
             else:
                 state = getattr(self, self._state_name)
                 setattr(self, self._state_name, state + state.new_tensor([score.value, 1]))

@@ -104,7 +104,7 @@ class Footage:
             self._arrays = load(content)
             if (version := int(self._arrays["revision"][0])) not in _VERSIONS:
                 raise CheckpointError(
-                    f"{where}: its real frames have format {version}; this vidgen reads {_VERSIONS[0]} to {_VERSIONS[-1]}"
+                    f"{where}: its stored footage has format version {version}; this vidgen reads {_VERSIONS[0]} to {_VERSIONS[-1]}"
                 )
             self.keyframes: list[int] = self._arrays["kept"].tolist()
             self.size: tuple[int, int] = self.labels(0).shape
@@ -144,4 +144,4 @@ class Footage:
         try:
             yield
         except (SafetensorError, KeyError, IndexError, ValueError, InputError) as error:
-            raise CheckpointError(f"{self._where}: its real frames are damaged ({error})") from error
+            raise CheckpointError(f"{self._where}: its stored footage is damaged ({error})") from error

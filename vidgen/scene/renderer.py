@@ -136,7 +136,7 @@ class Renderer:
 
     def _generated(self, index: int, maps: Maps, needed: np.ndarray) -> np.ndarray:
         if self._generator is None:
-            raise InputError("repainting needs a model, since no frame shows the new classes there")
+            raise InputError("repainting needs a model, since the edited area cannot be filled from the clip's own frames")
         return self._generator(index, maps, needed)
 
 

@@ -70,7 +70,9 @@ def read_arrows(
         if any(overlap(journey.mask, thing) > LIKELY for journey in result.journeys):
             raise InputError(f"{name}: this object has an arrow already", hint="give each object one arrow")
         if np.isin(regions[thing], [*SOURCES, RegionKind.CHEST]).any():
-            raise InputError(f"{name}: an object cannot travel while it steams, smokes or breathes", hint="choose one of them")
+            raise InputError(
+                f"{name}: an object cannot both follow an arrow and steam, smoke or breathe", hint="choose one of them"
+            )
         journey = plan_journey(thing, speed * _possible_velocity(thing, arrow, name), contents)
         result.journeys.append(journey)
         _vacate(result.regions, journey.hole | _floating_at(arrow, regions))
@@ -94,20 +96,20 @@ def _thing_at(arrow: Arrow, regions: np.ndarray, contents: PhotoContents, frozen
     pixel = int(arrow.y), int(arrow.x)
     floats = regions[pixel] == RegionKind.FLOATING
     if not any(arrow[2:]):
-        raise _NoTravelerError("has no length, so no object travels")
+        raise _NoTravelerError("has no length, so it moves no object")
     if frozen is not None and frozen[pixel]:
-        raise _NoTravelerError("is on a frozen part")
+        raise _NoTravelerError("starts inside the freeze mask")
     if regions[pixel] in (RegionKind.FOLIAGE, *BODIES) and not floats:
-        raise _NoTravelerError("is on something that sways in its place and cannot travel")
+        raise _NoTravelerError("starts on something that is animated in place and cannot follow an arrow")
     try:
         solids = contents.solids
         thing = solids.outline_of_floating(_floating_at(arrow, regions)) if floats else solids.outline_at(arrow[:2])
     except OfflineError as error:
         raise _NoTravelerError(f"cannot look for an object there ({error})") from error
     if thing is None:
-        raise _NoTravelerError("is on the background, and not on an object that could travel")
+        raise _NoTravelerError("is on the background, not on an object that could follow an arrow")
     if frozen is not None and frozen[thing].mean() > _MAX_FROZEN_SHARE:
-        raise _NoTravelerError("is on an object that is partly frozen, and would tear")
+        raise _NoTravelerError("is on an object that is partly frozen by the freeze mask, so it cannot move as a whole")
     return thing
 
 

@@ -99,7 +99,7 @@ def camera_move(
     try:
         layers = None if contents is None else _layers(contents, motion, disparity)
     except OfflineError as error:
-        log.warning("%s; no subject is cut out", error)
+        log.warning("%s; the camera moves without separating the subject from the background", error)
     if layers is None:
         layers = (
             DepthLayers.flat(photo.shape) if disparity is None else layers_of_map(disparity, [], np.zeros_like(disparity, bool))

@@ -149,7 +149,7 @@ def read_disparity(
         raise InputError(f"{name}: the depth map has no finite values")
     values = nearest_filled(values.clip(finite.min(), finite.max()), ~np.isnan(values))
     if abs(values.shape[1] * size[0] / (values.shape[0] * size[1]) - 1) > _ASPECT_TOLERANCE:
-        raise InputError(f"{name}: {size_text(values.shape)} is not the shape of its image, {size_text(size)}")
+        raise InputError(f"{name}: {size_text(values.shape)} does not have the aspect ratio of the photo, {size_text(size)}")
     if not np.ptp(np.percentile(values, _DEPTH_PERCENTILES)):
         raise InputError(f"{name}: shows no depth; all of it is equally bright")
     masks = find_sky_and_ground() if find_sky_and_ground else [np.zeros(size, bool)] * 2

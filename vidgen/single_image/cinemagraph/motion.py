@@ -138,7 +138,7 @@ def estimate_motion(photo: np.ndarray, regions: np.ndarray, arrows: Sequence[Arr
         ConfigError: an arrow is outside the photo or too fast.
     """
     if not regions.any():
-        raise InputError("nothing moves: the whole photo is still or frozen")
+        raise InputError("nothing moves: the photo has no region to animate")
     size = regions.shape[0], regions.shape[1]
     check_arrows(arrows, size, speed)
     regions, steered = _assigned(regions, arrows)

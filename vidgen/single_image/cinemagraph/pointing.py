@@ -106,7 +106,7 @@ def _add_motion(regions: np.ndarray, pointer: Pointer, point: np.ndarray | None,
         named = np.zeros_like(regions)
         contents.loose_things.draw(things, named)
         if not (regions[named > 0] == RegionKind.FLOATING).any():
-            log.info("found %d of %r", len(things), pointer.at)
+            log.info("found %d object(s) matching %r", len(things), pointer.at)
             _replace_bodies(regions, named)
             return
     body = _clicked_body(point, regions)
@@ -122,7 +122,7 @@ def _add_motion(regions: np.ndarray, pointer: Pointer, point: np.ndarray | None,
     if len(refusals) == len(outlines):
         raise refusals[0]
     if refusals:
-        log.warning("%s (%d of the %d that were found)", refusals[0], len(refusals), len(outlines))
+        log.warning("%s (skipped %d of the %d matching objects)", refusals[0], len(refusals), len(outlines))
 
 
 def _draw(regions: np.ndarray, pointer: Pointer, outline: np.ndarray, contents: PhotoContents) -> None:
@@ -138,7 +138,9 @@ def _draw(regions: np.ndarray, pointer: Pointer, outline: np.ndarray, contents: 
     if kind == RegionKind.CHEST:
         chest = chest_of(outline, contents.finder.heads_in(Component.of(outline).box))
         if not chest.any():
-            raise InputError(f"{pointer}: only a head is visible, and faces do not move", hint="move the `camera` instead")
+            raise InputError(
+                f"{pointer}: only a head is visible, but animating breathing needs the chest", hint="move the `camera` instead"
+            )
         regions[bodies_under(regions, outline)] = RegionKind.STILL
         regions[chest & (outline | np.isin(regions, (RegionKind.STILL, RegionKind.FOLIAGE)))] = kind
     else:
@@ -190,7 +192,7 @@ def _clicked_body(point: np.ndarray | None, regions: np.ndarray) -> np.ndarray:
 def _outlines(pointer: Pointer, point: np.ndarray | None, contents: PhotoContents) -> list[np.ndarray]:
     if point is None:
         outlines = [contents.outliner.at(box=box).mask for box in contents.finder.best_named(str(pointer.at))]
-        log.info("found %d of %r", len(outlines), pointer.at)
+        log.info("found %d object(s) matching %r", len(outlines), pointer.at)
     else:
         outlines = [_clicked_outline(pointer.movement, point.tolist(), contents)]
     if not (outlines := [outline for outline in outlines if outline.any()]):
@@ -233,7 +235,7 @@ def _kind(pointer: Pointer, contents: PhotoContents, outline: np.ndarray) -> Reg
         if being > max(thing, SUSPECTED):
             return RegionKind.CHEST
         hint = "move it with an `arrow`, or say how it moves: put sway:, steam:, flow: or flicker: before it"
-        raise InputError(f"{pointer}: this seems to be rigid", hint=hint)
+        raise InputError(f"{pointer}: this seems to be a rigid object, with no motion of its own to animate", hint=hint)
     if pointer.movement == "sway" and (outline.mean() < _MAX_PENDANT_AREA or being + thing > LIKELY):
         return RegionKind.PENDANT
     return _OTHERWISE[pointer.movement]

@@ -177,7 +177,9 @@ def steered_motion(
     stands = (camera is None and not motion.regions.any() and not motion.journeys) or (frozen is not None and frozen.all())
     if stands and not may_stand:
         hint = "move the `camera`, or `click` on what should move" if frozen is None else None
-        raise NothingFoundError(f"{photo.name}: nothing moves: all of it is rigid or frozen", hint=hint)
+        raise NothingFoundError(
+            f"{photo.name}: nothing moves: found nothing to animate, or all of it is set to stay still", hint=hint
+        )
     return replace(_with_strengths(motion, steering.strengths), camera=camera)
 
 
@@ -222,7 +224,7 @@ def steered_regions(
             try:
                 regions = within(_found(photo, contents), regions > 0)
             except NothingFoundError as error:
-                log.info("%s; the painted part flows like a river", error)
+                log.info("%s; the area of `mask` is animated as flowing water", error)
     elif isinstance(steering.velocity, Path | str) and not steering.chooses_regions:
         regions = np.full(photo.size, RegionKind.PAINTED, np.uint8)
     else:

@@ -61,7 +61,7 @@ def animate_clip(
     if is_masked:
         animation = replace(animation, regions=part.mask * np.uint8(RegionKind.PAINTED))
     if clip.audio is not None:
-        log.info("%s: its sound is left out, since it would not fit the new order of events", clip.name)
+        log.info("%s: its sound is left out, since it would be out of sync with the result", clip.name)
     return replace(animation, pixel_aspect=clip.pixel_aspect)
 
 
@@ -178,7 +178,10 @@ def _learned_variation(clip: FrameSource, walk: Walk, options: SingleImageOption
         frames = retiming.composite(frames)
         order = "forward and back" if retiming.seam is None else "in a loop"
         description = f"{solids[moving].mean():.0%} of what moves keeps its shape, so it plays {order} with new timing"
-        log.info("%s: a model would distort cloth and solid objects; `vary` texture lets it draw them anyway", clip.name)
+        log.info(
+            "%s: cloth and solid objects are only retimed, since a model would distort them; `vary` texture generates them too",
+            clip.name,
+        )
     framing = _framing(walk.shape, moving)
     original = [framing.of(frame) for frame in footage.frames]
     return Animation(map(framing.of, frames), clip.frame_rate, original, num_frames, method=options.method, description=description)

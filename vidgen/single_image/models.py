@@ -338,7 +338,7 @@ class Trained(SingleImageModel):
             if not motion < _NEAR_GOAL * goal:
                 break
         speed = "" if np.isnan(motion) else f", with about {motion:.2f} pixels per frame"  # a tiny image has no flow
-        log.info("motion starts at scale %d%s", scale, speed)
+        log.info("motion starts at scale %d of the image pyramid%s", scale, speed)
         return surroundings, amplitude
 
     def _probes(self, surroundings: Surroundings, walk: Walk, seed: int) -> list[_Pair]:

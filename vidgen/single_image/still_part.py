@@ -58,11 +58,11 @@ def find_moving_part(clip: FrameSource, steering: Steering, size: Size, max_fram
     """
     grays = [analysis_gray(frame.pixels) for frame in itertools.islice(clip, max_frames)]
     if start := end_of_fade(grays):
-        log.info("%s: fades in, so frame %d is frozen instead of the first", clip.name, start)
+        log.info("%s: fades in, so the frozen regions show frame %d instead of the first", clip.name, start)
     still = InputImage(clip.read(start, start + 1)[0].pixels, name=clip.name)
     mask = resize_labels(_steered_mask(still, grays[start:], steering), size)
     if not mask.any():
-        raise InputError(f"{clip.name}: nothing moves: all of it is frozen")
+        raise InputError(f"{clip.name}: nothing moves; the selected regions are empty or frozen")
     sways = fit_sways(grays, start, ~resize_labels(mask, grays[0].shape[:2]), size)
     if sways is None and is_pan(grays):
         log.warning("%s: the camera travels, so the moving regions will drift against the frozen ones", clip.name)

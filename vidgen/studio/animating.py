@@ -272,7 +272,7 @@ class _Plan:
             regions = within(regions, (np.where(painted == UNKNOWN, regions, painted) > 0) & ~sways)
             regions[sways] = RegionKind.FOLIAGE
         if not regions.any() and self.loop.camera in ("auto", "none") and not (self.loop.weather or self._arrows()):
-            raise NothingFoundError("nothing moves; switch something on, brush over what should move, or move the camera")
+            raise NothingFoundError("nothing moves; turn on a kind of motion, brush over what should move, or move the camera")
         return to_colors(resize_regions(regions, original.size))
 
     def _arrows(self) -> list[tuple[float, float, float, float]]:

@@ -65,11 +65,11 @@ class MovedObject(Document):
     @model_validator(mode="after")
     def _is_complete(self) -> Self:
         if not self.classes and not self.instances:
-            raise ValueError("an object needs a class or an instance")
+            raise ValueError("an object edit needs a class or an instance to select the object")
         if any(len(key.values) != 2 for key in self.move) or any(
             len(key.values) != 1 for key in (*self.scale, *self.rotate, *self.bend)
         ):
-            raise ValueError("a key has the wrong number of values")
+            raise ValueError("a key frame has the wrong number of values; move takes 2, and scale, rotate and bend take 1")
         if any(not 0.05 <= key.values[0] <= 20 for key in self.scale):
             raise ValueError("scale an object by a factor between 0.05 and 20")
         if any(abs(key.values[0]) > MAX_BEND for key in self.bend):
@@ -128,14 +128,14 @@ class Edits(Document):
         if (background := self.backdrop(project)) is None:
             return edit
         if not (subjects := editor.scene.layout.subjects):
-            raise InputError("no tracked object is in front of the background")
+            raise InputError("cannot replace the background: no tracked object is in the foreground")
         kept = Selection.union([*edit.objects, Selection(tuple(subjects))])
         return replace(edit, backdrop=Backdrop(kept, open_backdrop(str(background), editor.timing)))
 
     def to_edit(self, project: Project, *, layers: bool = True) -> Edit:
         """The same for the renderer, with the project's painted layers if it has a model to draw them."""
         if any(item.instances for item in self.objects) and not project.instances.is_file():
-            raise InputError("the objects of this clip are no longer known; track them again")
+            raise InputError("the tracking data for this clip's objects are missing; track them again")
         repaint = partial(read_layer, project, None) if layers and project.manifests and project.painted("layers") else None
         return Edit([item.to_edit() for item in self.objects], repaint=repaint, **self.matte.model_dump())
 

@@ -60,7 +60,7 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
     def start(name: str, options: dict[str, Any]) -> dict[str, Any]:
         """Run a command; files are named by their ids."""
         if name not in studio.tasks:
-            raise InputError(f"{name}: no such command here")
+            raise InputError(f"{name}: no such command in the studio")
         kind = studio.tasks[name]
         fields = checked_fields(kind, options)
         files = {

@@ -102,7 +102,7 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
         height, width = canvas_size(clip.size)
         async with received(request) as uploaded:
             if (count := uploaded.stat().st_size) != height * width:
-                raise InputError(f"the map has {count} pixels; expected {width}x{height}")
+                raise InputError(f"the painted map has {count} pixels; expected {width}x{height}")
             ids = np.fromfile(uploaded, np.uint8)
         known = len(project.details().classes)
         if kind == "motion":

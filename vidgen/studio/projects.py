@@ -545,7 +545,7 @@ def read_map(path: Path, size: tuple[int, int] | None) -> np.ndarray:
     """A painted frame at `size` or at its own, uint8 [H,W]."""
     ids = images.read_labels(path)
     if ids.ndim != 2:
-        raise InputError(f"{path.name}: is not a map of ids")
+        raise InputError(f"{path.name}: is not a single-channel label map")
     return _resized(np.where(ids > MAX_CLASSES, UNKNOWN, ids), size or (ids.shape[0], ids.shape[1]))
 
 

@@ -76,7 +76,7 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
         project = studio.projects.get(name)
         clip = studio.clip_of(project)
         if body.keeps_frames and project.details().has_maps:
-            raise ConfigError(f"{project.id}: only a filmed drive can keep its frames, but this clip contains label maps")
+            raise ConfigError(f"{project.id}: keeping the original frames needs camera footage, but this clip contains label maps")
         look = None if body.like is None else clip.path if body.like == OWN_LOOK else project.file(body.like)
         num_frames = min(body.num_frames or clip.num_frames, clip.num_frames)
 

@@ -60,7 +60,7 @@ def read_keys(given: Sequence[str | Path], source: FrameSource, *, at: Sequence[
         if index is None:
             index = _placed(file, fit, scores[:, number], source)
         elif fit(source.read(index, index + 1)[0].pixels) < _LEAST_FIT:
-            log.warning("%s: its edges do not follow frame %s of %s", name, frame_label(source, index), source.name)
+            log.warning("%s: this key frame's edges do not match frame %s of %s", name, frame_label(source, index), source.name)
         if index in keys:
             raise InputError(f"{name}: shows frame {frame_label(source, index)} of {source.name}, and so does another key frame")
         keys[index] = _composited(styled[number], source.read(index, index + 1)[0].pixels)
@@ -77,7 +77,11 @@ def checked_cuts(source: FrameSource, keys: Collection[int]) -> list[int]:
         if not any(first <= key < stop for key in keys)
     ]
     if bare:
-        log.warning("%s: scenes without a key frame get no strokes: frames %s", source.name, paths.few(bare))
+        log.warning(
+            "%s: scenes without a key frame are stylized by the network alone, without propagated brush strokes: frames %s",
+            source.name,
+            paths.few(bare),
+        )
     return cuts
 
 
@@ -97,7 +101,7 @@ def _placed(file: Path, fit: _Edges, scores: np.ndarray, source: FrameSource) ->
     """The frame in the file's name, unless another fits clearly better: image generators put their own counters into names."""
     if scores.max() < _LEAST_FIT:
         raise InputError(
-            f"{paths.display(file)}: its edges do not follow any frame of {source.name}",
+            f"{paths.display(file)}: this key frame's edges do not match any frame of {source.name}",
             hint="paint over a frame of this clip; if you did, give its time with `at` 12.4s",
         )
     best, named = int(scores.argmax()), None
@@ -109,7 +113,12 @@ def _placed(file: Path, fit: _Edges, scores: np.ndarray, source: FrameSource) ->
         one, other = (fit.directions(source.read(index, index + 1)[0].pixels) for index in (best, named))
         if scores[best] - scores[named] <= _CHANCE * np.linalg.norm(one - other):
             return named
-    log.info("%s: its edges fit frame %s of %s best; using that one", paths.display(file), frame_label(source, best), source.name)
+    log.info(
+        "%s: this key frame's edges fit frame %s of %s best; placing it there",
+        paths.display(file),
+        frame_label(source, best),
+        source.name,
+    )
     return best
 
 

@@ -87,7 +87,7 @@ class Recipe:
             if not self.notes:  # another clip of that folder, and not another part of one data set
                 return self
             target = paths.display(stored.data.target)
-            log.warning("%s: this run keeps its settings, and learns from %s", paths.display(file), target)
+            log.warning("%s: the resumed run keeps its settings, and still learns from %s", paths.display(file), target)
         length = {f"train.{key}": value for key, value in now.train.model_dump(mode="json", include=_LENGTH_KEYS).items()}
         return Recipe(self.name, str(file), {"data.root": str(now.data.root), **length}, is_stored=True)
 
@@ -226,11 +226,11 @@ def for_driving_model(where: Path, rows: int, generator: Mapping[str, Any]) -> R
     usual = choose(where, streets=False)
     if usual.configuration == OF_EDGES:
         raise InputError(
-            f"{paths.display(where)}: has no label maps, which the initial model reads",
+            f"{paths.display(where)}: has no label maps, which the model to be fine-tuned needs",
             hint="make them first: vidgen label CLIP --street",
         )
     if usual.configuration != OF_LABELS:
-        raise InputError(f"{paths.display(where)}: has single photos, but the initial model learns from consecutive frames")
+        raise InputError(f"{paths.display(where)}: has single photos, but the model to be fine-tuned needs consecutive frames")
     data = usual.settings().data
     sequences = find_sequences(data)
     table = find_table(data, sequences)

@@ -170,7 +170,7 @@ class Recorder:
 
     def _keep_best(self, distance: float, record: StepRecord, trainer: Trainer) -> None:
         """Write the weights for use if they are closer to the held-out frames than all before."""
-        log.info("step %d: held-out frames at a feature distance of %.4f", record.step, distance)
+        log.info("step %d: feature distance on held-out frames is %.4f (lower is better)", record.step, distance)
         if not math.isfinite(distance) or (self._best is not None and distance >= self._best):
             return
         self._best = distance

@@ -47,7 +47,10 @@ def follow_data(settings: RunSettings, table: LabelTable | None, size: tuple[int
         )
     condition = settings.data.condition
     if condition.canvas is not None and settings.model.kind not in ("sims", "vid2vid"):
-        raise ConfigError(f"data.condition.canvas: {settings.model.kind} does not read a canvas; vid2vid/street_enhancer does")
+        raise ConfigError(
+            f"data.condition.canvas: {settings.model.kind} does not read a canvas (a collage of photos); "
+            "the configuration vid2vid/street_enhancer does"
+        )
     if condition.camera_flow and settings.model.kind != "vid2vid":
         raise ConfigError(f"data.condition.camera_flow: {settings.model.kind} does not warp earlier frames; vid2vid does")
     has_library = condition.canvas is not None and condition.canvas.library is not None
@@ -213,7 +216,8 @@ class Folder:
         for place in (self.checkpoints, self.samples, self.best):
             if source := files.at(place.resolve()) or files.below(place.resolve()):
                 raise OutputError(
-                    f"{printable(self.path)}: is also read as an input ({printable(source)})", hint="choose another `out`"
+                    f"{printable(self.path)}: this run folder holds a file that is also read as an input ({printable(source)})",
+                    hint="choose another `out`",
                 )
 
     def clear(self, kept: Weights | None = None) -> None:

@@ -194,7 +194,7 @@ def without_absent_sketches(settings: RunSettings) -> RunSettings:
         or not (data.root / data.target).is_dir()
     ):
         return settings
-    log.warning("%s: has no folder sketches; training on the edges of its photos alone", data.root)
+    log.warning("%s: has no folder sketches/; training on the edges of its photos alone", data.root)
     model = settings.model.model_copy(update={"schedule": settings.model.schedule.model_copy(update={"curriculum": None})})
     others = {name: other for name, other in data.sources.items() if other is not source}
     return settings.model_copy(update={"model": model, "data": data.model_copy(update={"sources": others})})

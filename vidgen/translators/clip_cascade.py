@@ -174,7 +174,7 @@ class SingleClipTranslator(Cascade[Playback | LevelData]):
 
     def step(self, condition: Condition, state: Mapping[str, Tensor]) -> tuple[Tensor, dict[str, Tensor]]:
         """Raise a `ConfigError`, since there is no graph for one frame."""
-        raise ConfigError(f"{self.config.kind}: draws many frames at once, so it cannot be exported")
+        raise ConfigError(f"{self.config.kind}: generates many frames at once, so it cannot be exported as a per-frame graph")
 
     # -- training -----------------------------------------------------------------------------------------------------
 

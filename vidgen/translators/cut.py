@@ -155,5 +155,5 @@ def stages(config: Config, steps_per_epoch: int) -> tuple[Stage, ...]:
         ConfigError: there are no losses.
     """
     if config.losses is None:
-        raise ConfigError("model.losses: is null, but training needs them")
+        raise ConfigError("model.losses: is null, but training needs loss settings")
     return tuple(config.schedule.stage("unpaired", start, stop, steps_per_epoch) for start, stop in config.schedule.stretches())

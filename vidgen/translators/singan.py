@@ -237,7 +237,7 @@ class SinGAN(SingleImageTranslator):
             return
         if not self._knows_image or self.num_begun_scales <= level:
             raise ConfigError(
-                "model.paint_scale: only a trained model can learn to paint",
+                "model.paint_scale: paint-to-image fine-tuning needs a model already trained up to this scale",
                 hint="start from the weights of a model trained on the image",
             )
         colors = dominant_colors(self.pyramid.level(self.image, level), self.config.num_paint_colors)

@@ -298,11 +298,13 @@ def build(config: Config, networks: Networks | None = None) -> Style2Paints:
     config.check_condition()
     if config.discriminator is not None and config.discriminator.objective == "literal":
         log.warning(
-            "model.discriminator.objective: literal drives all outputs for real images to 1, whatever their style; bce does not"
+            "model.discriminator.objective: literal drives all outputs of the discriminator to 1 for real images, "
+            "so it does not learn their style; bce avoids this"
         )
     if networks and config.hint.encoder != "vgg19_fc1":
         log.info(
-            "style hints: %d numbers from %s; the paper uses 4096 from VGG-19 (model.hint.encoder: vgg19_fc1, with its file)",
+            "style hints: a vector of %d numbers from %s; the paper uses 4096 from VGG-19 (model.hint.encoder: vgg19_fc1, "
+            "which needs a weights file)",
             HINT_CHANNELS[config.hint.encoder],
             config.hint.encoder.replace("_", " "),
         )

@@ -58,7 +58,7 @@ def read_array_dictionary(path: Path) -> dict[int, np.ndarray]:
     """
     try:
         if path.stat().st_size > _MAX_BYTES:
-            raise CheckpointError(f"{path}: too large for a file of clusters")
+            raise CheckpointError(f"{path}: too large for a pix2pixHD feature cluster file")
         data = path.read_bytes()
     except OSError as error:
         raise CheckpointError(f"{path}: cannot be read ({error.strerror})") from error
@@ -72,7 +72,7 @@ def read_array_dictionary(path: Path) -> dict[int, np.ndarray]:
         return {int(_number(key)): _array(value) for key, value in content.items()}
     except Exception as error:  # damaged files raise many kinds of errors, even tokenize.TokenError
         raise CheckpointError(
-            f"{path}: not a file of clusters, or contains more than numbers; refused ({error})",
+            f"{path}: not a pix2pixHD feature cluster file, or contains non-numeric data; refused ({error})",
             hint="expected a file from pix2pixHD's encode_features.py, such as features_clustered_010.npy",
         ) from error
 
@@ -190,7 +190,7 @@ def _as_bytes(content: Any) -> bytes:
 def _last(stack: list[Any], count: int) -> list[Any]:
     items = stack[-count:]
     if len(items) < count or any(item is _MARK for item in items):
-        raise ValueError("its instructions are inconsistent")
+        raise ValueError("its pickle data are malformed")
     del stack[-count:]
     return items
 

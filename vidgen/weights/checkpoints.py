@@ -226,7 +226,7 @@ def verified(path: Path) -> Checkpoint:
         _compare(path, hashes)
         note = f"{where}: written by an earlier version; its weights are intact, its {STATE} cannot be verified"
     if MODEL not in hashes or (step is not None and STATE not in hashes):
-        raise CheckpointError(f"{where}: its list of files lacks {MODEL if MODEL not in hashes else STATE}")
+        raise CheckpointError(f"{where}: the checkpoint's list of files lacks {MODEL if MODEL not in hashes else STATE}")
     name = _NAME.fullmatch(path.name)
     steps = {state.progress.step, *([] if step is None else [step]), *([int(name[1])] if name else [])}
     if len(steps) > 1:

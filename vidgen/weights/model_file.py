@@ -124,7 +124,10 @@ class ModelCard:
         unknown = names - {item.name for item in card.inputs}
         if unknown:
             known = ", ".join(item.name for item in card.inputs) or "none"
-            raise CheckpointError(f"{where}: reads the input {sorted(unknown)[0]!r}, which {kind} does not declare here ({known})")
+            raise CheckpointError(
+                f"{where}: reads the input {sorted(unknown)[0]!r}, "
+                f"which the installed {kind} translator does not declare (its inputs: {known})"
+            )
         return card
 
     def build(self, networks: Networks | None = None) -> Translator[Any]:

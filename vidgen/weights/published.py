@@ -53,7 +53,7 @@ class Part:
             CheckpointError: there is no such key, or it is not such a weight.
         """
         if key not in self.state or self.state[key].ndim != dims or 0 in self.state[key].shape:
-            raise CheckpointError(f"{self.where}: has no usable {key!r}; is it the {self.role} of this system?")
+            raise CheckpointError(f"{self.where}: the weight {key!r} is missing or has the wrong shape for the network {self.role}")
         return tuple(self.state[key].shape)
 
     def count(self, pattern: str) -> int:
@@ -199,11 +199,11 @@ def _fill(module: nn.Module, part: Part, place: Place) -> None:
     strange = [key for key in part.state if not place.keys.match(key)]
     if strange:
         listed = ", ".join(strange[:5]) + ("..." if len(strange) > 5 else "")
-        raise CheckpointError(f"{part.where}: {len(strange)} keys are unknown in the {part.role} of this system: {listed}")
+        raise CheckpointError(f"{part.where}: {len(strange)} unexpected state dict keys for the network {part.role}: {listed}")
     try:
         names = place.rename(part.state)
     except (KeyError, ValueError, IndexError) as error:
-        raise CheckpointError(f"{part.where}: a key is unknown in the {part.role} of this system ({error})") from error
+        raise CheckpointError(f"{part.where}: unexpected state dict key for the network {part.role} ({error})") from error
     load_into(module, {names[key]: value for key, value in part.state.items()}, part.where)
 
 
@@ -218,15 +218,16 @@ def _condition(num_channels: int, labels: str | None) -> tuple[dict[str, Any], d
         num_pictures, num_edges = divmod(num_channels, 3)
         if num_edges > 1:
             raise ConfigError(
-                f"the model reads {num_channels} channels, which is not a multiple of three for images", hint="see --labels"
+                f"the model reads {num_channels} channels, but RGB inputs need a multiple of three, plus at most one for edges",
+                hint="see --labels",
             )
         names = [f"condition{index + 1}" if num_pictures > 1 else "condition" for index in range(num_pictures)]
         return {"pictures": names, "edges": {} if num_edges else None}, {"condition_channels": num_channels}, None
     rest = num_channels - table.num_classes
     if rest not in (0, 1):
         raise ConfigError(
-            f"--labels: {table.num_classes} classes, but the model reads {num_channels} channels (the classes, and one if it reads "
-            "instances)"
+            f"--labels: {table.num_classes} classes, but the model reads {num_channels} channels "
+            "(one per class, plus one if it uses instance maps)"
         )
     condition = {"labels": {"num_classes": table.num_classes}, "instances": "instances" if rest else None}
     return condition, {"num_labels": table.num_classes, "use_instances": bool(rest)}, table
@@ -267,7 +268,8 @@ def _vid2vid(parts: Mapping[str, Part]) -> Layout:
     num_frames = past_channels // 3 + 1
     if past_channels % 3 or window_channels % num_frames:
         raise CheckpointError(
-            f"{coarse.where}: {window_channels} condition channels and {past_channels} past channels are inconsistent"
+            f"{coarse.where}: the generator's inputs are inconsistent: {window_channels} condition channels, "
+            f"but {past_channels} channels for previous frames"
         )
     num_scales = 1 + sum(bool(re.fullmatch(r"G[1-9]\d*", role)) for role in parts)
     num_temporal = sum(role.startswith("D_T") for role in parts)
@@ -347,7 +349,7 @@ def _resnet(part: Part) -> tuple[dict[str, int], int]:
     """Shape of a sequential generator, and its input channels."""
     blocks = sorted({int(found[1]) for key in part.state if (found := re.match(r"model\.(\d+)\.conv_block", key))})
     if not blocks:
-        raise CheckpointError(f"{part.where}: has no residual blocks; is it the {part.role} of this system?")
+        raise CheckpointError(f"{part.where}: has no residual blocks, which the network {part.role} needs")
     base_channels, num_channels = part.shape("model.1.weight")[:2]
     shape = {"base_channels": base_channels, "num_downsamplings": (blocks[0] - 4) // 3, "num_blocks": len(blocks)}
     return shape, num_channels

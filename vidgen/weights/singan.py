@@ -115,5 +115,5 @@ def _fill(module: nn.Module, state: dict[str, Tensor], where: str) -> None:
     try:
         names = translators.find("singan").RENAMES["generator"](state)
     except ValueError as error:
-        raise CheckpointError(f"{where}: a key is unknown in SinGAN ({error})") from error
+        raise CheckpointError(f"{where}: unexpected state dict key for a SinGAN network ({error})") from error
     load_into(module, {names[key]: value for key, value in state.items()}, where)

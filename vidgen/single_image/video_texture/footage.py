@@ -134,7 +134,9 @@ def first_frames(clip: FrameSource, limit: int) -> Iterator[Frame]:
     """Yield the frames of a clip up to a limit, and warn if it has more."""
     for index, frame in enumerate(progress.follow(clip, "reading", min(limit, clip.num_frames or limit))):
         if index == limit:
-            log.warning("%s: using its first %d frames; a cut such as [10s:14s] after its name chooses others", clip.name, limit)
+            log.warning(
+                "%s: using its first %d frames; to choose others, add a range such as [10s:14s] to its name", clip.name, limit
+            )
             return
         yield frame
 

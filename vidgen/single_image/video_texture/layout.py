@@ -40,7 +40,7 @@ def rearrange(texture: VideoTexture, seed: int) -> Backdrop:
     image, still, moving_share, motion = np.split(layers, [3, 6, 7], axis=2)
     moving = moving_share[..., 0] > 0.5
     if not moving.any():
-        raise InputError(f"the layout of seed {seed} contains no moving region", hint="try another `seed`")
+        raise InputError(f"the scene layout generated with seed {seed} contains no moving region", hint="try another `seed`")
     window = Window.around(moving, texture.config, window.factor)
     scene = SceneStatistics.of(window.reduce_clip(still[None]), window.reduce(motion))
     return Backdrop(np.rint(image).astype(np.uint8), moving, window, scene, window.crop(still))

@@ -112,9 +112,11 @@ def warn_if_cut_short(folder: Path) -> None:
     settings = load_run_config(Folder(folder).config, [])
     num_steps, full = sum(stage.num_steps for stage in run.stages(settings)), _full_steps(settings)
     if num_steps < _MIN_SCHEDULE_SHARE * full:
-        log.warning("the time limit of its training allowed %d of %d steps, too few to learn how the clip moves", num_steps, full)
+        log.warning(
+            "the time limit for training this model allowed %d of %d steps, too few to learn how the clip moves", num_steps, full
+        )
     elif num_steps < _WHOLE_SCHEDULE_SHARE * full:
-        log.info("the time limit of its training allowed %d of %d steps", num_steps, full)
+        log.info("the time limit for training this model allowed %d of %d steps", num_steps, full)
 
 
 def _full_steps(settings: RunSettings) -> int:
@@ -138,7 +140,7 @@ def _check_same_run(footage: Footage, files: Folder, method: str) -> None:
     if kind != CONFIGS[method].kind:
         raise ConfigError(f"{name}: holds a {kind} model, but the method {method} trains {CONFIGS[method].kind}", hint=hint)
     if not (files.path / CLIP_FILE).is_file():
-        raise ConfigError(f"{name}: has no {CLIP_FILE}, from which an animation takes its detail", hint=hint)
+        raise ConfigError(f"{name}: has no {CLIP_FILE}, the copy of the training clip that is needed for rendering", hint=hint)
     learned = Footage.load(files.path).frames
     differences = (cv2.absdiff(*pair).mean() for pair in zip(learned, footage.frames, strict=True))
     if learned.shape != footage.frames.shape or max(differences) > _SAME_CLIP_LEVELS:

@@ -140,7 +140,9 @@ class LibraryFile:
             arrays = load(content)
             found = int(arrays["format"][0])
             if found > FORMAT:
-                raise CheckpointError(f"{where}: its photos have format {found}; this version of vidgen reads up to {FORMAT}")
+                raise CheckpointError(
+                    f"{where}: the model's photo library has format {found}; this version of vidgen reads up to {FORMAT}"
+                )
             self._arrays = _from_format_1(arrays) if found == 1 else arrays
             self.photos = PhotoIndex(**{name: self._arrays[key] for name, key in _PHOTO_COLUMNS.items()})
             self.objects = ObjectIndex(*(self._arrays[f"object {field.name}"] for field in fields(ObjectIndex)))
@@ -185,7 +187,7 @@ class LibraryFile:
         return pixels
 
     def _damaged(self, cause: str) -> CheckpointError:
-        return CheckpointError(f"{self._where}: its photos are damaged ({cause})")
+        return CheckpointError(f"{self._where}: the model's photo library is damaged ({cause})")
 
 
 def _from_format_1(arrays: Mapping[str, np.ndarray]) -> dict[str, np.ndarray]:

@@ -58,7 +58,9 @@ class Config(ConditionalConfig):
             ConfigError: the condition is not one image.
         """
         if (self.condition_channels, self.channels_per_frame) != (3, 3):
-            raise ConfigError("data.condition: cut translates images; set one folder in data.condition.pictures, and nothing else")
+            raise ConfigError(
+                "data.condition: a CUT model takes one image as input; set one folder in data.condition.pictures, and nothing else"
+            )
 
     def for_use(self) -> Config:
         return self.model_copy(update={"losses": None})

@@ -185,7 +185,9 @@ class Config(ConditionalConfig):
     @model_validator(mode="after")
     def _varies(self) -> Config:
         if self.generator.network == "light" and self.losses.diversity_weight:
-            raise ValueError("losses.diversity_weight: must be 0 for the light generator, which varies by its palettes")
+            raise ValueError(
+                "losses.diversity_weight: must be 0 for the light generator, which gets its diversity from color palettes instead"
+            )
         return self
 
     def for_use(self) -> Config:

@@ -98,7 +98,10 @@ class Generator(Settings):
         if self.size is not None:
             values = {key: value for key, value in SIZES[self.size].items() if key not in self.model_fields_set}
             if self.model_fields_set >= type(self).model_fields.keys():
-                raise ValueError("size: has no effect in a complete configuration, such as that of a run; change width and lean")
+                raise ValueError(
+                    "size: has no effect in a complete configuration, such as that of a run; "
+                    "change generator.width and generator.lean instead"
+                )
             vars(self).update(values, size=None)
             self.model_fields_set.update(values)
         return self
@@ -282,7 +285,7 @@ class Config(ConditionalConfig):
             raise ValueError(f"generator.kind: {shape.kind} needs num_input_frames: 2 and first_frame: zeros")
         if shape.num_scales > 1 or shape.flow != "learned" or shape.num_references or shape.num_footage_frames:
             raise ValueError(
-                f"generator.kind: {shape.kind} has one scale and learned flow, and keeps neither references nor footage"
+                f"generator.kind: {shape.kind} needs num_scales: 1, flow: learned, num_references: 0 and num_footage_frames: 0"
             )
         published = self.discriminators
         if shape.kind == "enhancer" and (published.patch or published.num_temporal_scales or published.region):

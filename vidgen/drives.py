@@ -40,7 +40,7 @@ def open_drive(
         ConfigError: the model is no street model.
     """
     if paths.is_standard_input(footage):
-        raise ConfigError("a drive from a pipe cannot be labeled and read again", hint="save it to a file")
+        raise ConfigError("street footage cannot come from a pipe, since it is read again after labeling", hint="save it to a file")
     street = street_model(model, "weather")
     frames = open_source(footage, start=start, end=end, frame_rate=frame_rate or FOLDER_FRAME_RATE)
     depth_maps = None if depth is None else open_depth(depth, start=start, end=end, frame_rate=frames.frame_rate)
@@ -51,7 +51,7 @@ def open_drive(
             if all(path.is_file() for path in (labels, instances, sidecar_path(labels))):
                 log.info("%s: using its label maps in %s", frames.name, paths.display(folder))
             else:
-                log.warning("%s: is footage, so it is labeled first", frames.name)
+                log.warning("%s: is footage, not label maps, so it is labeled first", frames.name)
                 _label(frames, labels, instances)
                 drop_oldest(folder.parent.glob("[!.]*"))
     except OSError as error:

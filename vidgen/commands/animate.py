@@ -284,7 +284,7 @@ class Animate(Shaped, OneImage, ClipTask):
         rate, motion = animation.frame_rate, animation.motion
         regions = animation.regions if motion is None else motion.regions
         if self.save_mask is not None and regions is None:
-            raise ConfigError(f"`save_mask`: all of {self.clip} moves, so there is no mask", hint="leave it out")
+            raise ConfigError(f"`save_mask`: all of {self.clip} is animated, so there is no mask", hint="leave it out")
         values: dict[str, Any] = {"frames": 0}
 
         def write_frames(write: Callable[[np.ndarray], None]) -> Iterator[np.ndarray]:

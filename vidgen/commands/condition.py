@@ -101,7 +101,7 @@ class Condition(Cut, ClipTask):
         if self.all_channels and self.to != "face":
             raise ConfigError(f"`all_channels`: only available for faces, not for {self.to}")
         if self.save_points is not None and self.to not in _OF_POINTS:
-            raise ConfigError(f"`save_points` {self.save_points}: {self.to} does not use points")
+            raise ConfigError(f"`save_points` {self.save_points}: {self.to} does not use keypoints")
 
     def places(self) -> list[durable.Output]:
         """The condition, its JSON file, and additional outputs."""

@@ -68,7 +68,7 @@ class CheckData(Checked):
         """Check that no file of 'vidgen label' is overwritten."""
         if self.write_labels is not None and not self.overwrite and labels.describes_label_maps(self.write_labels):
             raise OutputError(
-                f"{paths.display(self.write_labels)}: exists and describes label maps written by `label`",
+                f"{paths.display(self.write_labels)}: is not a label table; it describes label maps written by 'vidgen label'",
                 hint=f"choose another file, such as {paths.display(self.write_labels.with_name('classes.json'))}",
             )
 

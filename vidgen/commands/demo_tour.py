@@ -48,7 +48,7 @@ def tour(out: Path, seed: int, max_video_bytes: float) -> None:
     """Write the videos and `index.html` into a folder, replacing those of an earlier demo."""
     maps, instances = out / "segmentation.mkv", out / "instances.mkv"
     sun, rain, lake, flash = (out / f"{name}.mp4" for name in ("translated", "rain", "lake", "flash"))
-    log.info("1 of 3: making a drive, and translating it with the models street and street-gan")
+    log.info("1 of 3: generating the label maps of a street video, and translating them with the models street and street-gan")
     size = f"{2 * HEIGHT}x{HEIGHT}"
     drive(maps, instances=instances, seconds=NUM_FRAMES / FPS, fps=FPS, size=size, seed=_FIRST_DRIVE + seed, overwrite=True)
     model = vidgen.load(STREET, backend="torch")
@@ -62,7 +62,7 @@ def tour(out: Path, seed: int, max_video_bytes: float) -> None:
     log.info("2 of 3: animating a photo")
     vidgen.animate(_EXAMPLES / "lake.jpg", steering=Steering(mask=_EXAMPLES / "lake-mask.png")).save(lake, overwrite=True)
 
-    log.info("3 of 3: measuring both, and a test copy of the street in which one frame is too bright")
+    log.info("3 of 3: evaluating both videos, and a copy of the street video in which one frame is too bright")
     _write(flash, _with_a_flash(sun))
     measure = partial(evaluate, consistency=False)  # or it would take much longer where DINOv2 is already downloaded
     answers = {

@@ -175,7 +175,10 @@ class Edit(EditOptions, EffectOptions, Compute, _Former):
             return self.changed(select=(_DEFAULT_SUBJECTS,))
         if self._layers and not (self.select or object_names(self, self)) and (name := kept.first_cached_object):
             # This would be an error without the cache, but scripts for 0.2 rely on it.
-            log.warning("no object is named, so the layers show %r, which an earlier edit found; name it with --select", name)
+            log.warning(
+                "no object is named, so the matte, cutout or plate is made for %r from an earlier edit; name it with --select",
+                name,
+            )
             return self.changed(select=(name,))
         if kept.report.is_cache and not any(getattr(self, name) for name in _FOR_OBJECTS):
             return self.changed(labels=kept.matching(kept.main_file))
@@ -213,7 +216,9 @@ class Edit(EditOptions, EffectOptions, Compute, _Former):
         if self.select and not (self._layers or self.background or self.preview):
             raise ConfigError("`select`: only chooses the objects of `matte`, `cutout`, `plate` and `background`")
         if (self.blur or self.pixelate) and (layers := [path for path in (self.cutout, self.plate) if path]):
-            log.warning("%s: nothing is blurred or pixelated in a layer, only in the edited video", ", ".join(layers))
+            log.warning(
+                "%s: nothing is blurred or pixelated in a cutout or clean plate, only in the edited video", ", ".join(layers)
+            )
 
     def _prepare_search(self, kept: KeptMaps, names: Sequence[str]) -> None:
         """Tracking takes minutes, so whatever would fail after it fails now."""
@@ -274,7 +279,7 @@ class Edit(EditOptions, EffectOptions, Compute, _Former):
             if bare := [index for index in editor.frames_without(item.area) if item.times[0] <= index < item.times[1]]:
                 listed = listed_runs(runs_of(bare), editor.timing.frame_names)
                 log.warning(
-                    "%s: nothing is covered in frames %s, where the object was not found; check that it is out of view there",
+                    "%s: nothing is blurred or pixelated in frames %s, where it was not found; check that it is out of view there",
                     text,
                     listed,
                 )
@@ -293,7 +298,7 @@ class Edit(EditOptions, EffectOptions, Compute, _Former):
                 f"{self.clip}: cannot tell which class is the foreground subject",
                 hint=f"name it, as in `select` {quoted(editor.table.names[-1])}",
             )
-        log.info("the subjects are: %s", ", ".join(editor.table.names[label] for label in subjects))
+        log.info("the foreground subjects are: %s", ", ".join(editor.table.names[label] for label in subjects))
         return tuple(subjects)
 
     def _suffix(self, num_frames: int) -> str:

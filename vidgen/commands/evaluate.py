@@ -273,7 +273,7 @@ class Evaluate(ClipTask):
         for name in self.belongings():
             if is_set(getattr(self, name)):
                 raise ConfigError(
-                    f"`{name}`: holds several clips, but ranked videos must all use the same clip",
+                    f"`{name}`: holds several clips, but ranking compares all videos with the same clip",
                     hint="use -o to pair them by name",
                 )
         if self.per_frame is not None:
@@ -285,7 +285,10 @@ class Evaluate(ClipTask):
             comparison = compare_models(places[0], places[1], rank_by=self.rank_by, **options)
             return replace(comparison, names=(comparison.names[0], next(iter(others)))) if others else comparison
         if others:
-            raise ConfigError("`compare`: needs one video, or one folder on either side", hint="list all videos without `compare`")
+            raise ConfigError(
+                "`compare`: needs one video as input, or one folder to compare with one other folder",
+                hint="list all videos without `compare`",
+            )
         return rank_videos(places, rank_by=self.rank_by, **options)
 
     def _measure(self, others: Mapping[str, str], options: Mapping[str, Any]) -> Report:
@@ -364,7 +367,7 @@ class Evaluate(ClipTask):
         page = free(Path("report.html"))
         scored = [ScoredVideo(printable(name), None, each) for name, each in reports.items()]
         write_report(scored, [], page, rank_by=rank_by, left_out=left_out)
-        log.info("the findings are shown in %s", page)
+        log.info("opening the report %s", page)
         webbrowser.open(page.resolve().as_uri())
 
     def _trained_segmenter(self, files: Any) -> Segmenter | None:
@@ -475,7 +478,7 @@ class ClassScores(Task):
         files = WeightsFile.parse_all(self.pretrained)
         other = next((name for name in files if name not in ("inception", "efficientnet_lite0")), None)
         if other is not None:
-            raise ConfigError(f"`pretrained` {other}: not used here; only inception is")
+            raise ConfigError(f"`pretrained` {other}: not used here; expected inception or efficientnet_lite0")
         return evaluate_classes(self.generated, self.real, files)
 
 

@@ -83,7 +83,7 @@ class Estimate(EngineTask):
         if self.out is None and self.occlusion is None:
             raise InputError("no output was given", hint="use `out`, `occlusion` or both")
         if self.occlusion is not None and self.engine == "folder":
-            raise InputError("`occlusion`: needs flow in both directions, but a folder has only one")
+            raise InputError("`occlusion`: needs flow in both directions, but a folder of flow files has only one direction")
 
     @property
     def written_kind(self) -> Kind | None:

@@ -156,9 +156,11 @@ class Label(Cut, ClipTask):
                 "no painted frame was given", hint="`find` or `click` an object, paint a frame, or give a saved head with `apply`"
             )
         if self.apply is not None and (self.click or self.not_ or self.box):
-            raise ConfigError("clicks and boxes cannot be used with a saved head", hint="leave out `apply`")
+            raise ConfigError("clicks and boxes cannot be used with a saved segmentation head", hint="leave out `apply`")
         if self.apply is not None and (self.find or self.preview):
-            raise ConfigError(f"`{'find' if self.find else 'preview'}` has no effect with a saved head", hint="leave out `apply`")
+            raise ConfigError(
+                f"`{'find' if self.find else 'preview'}` has no effect with a saved segmentation head", hint="leave out `apply`"
+            )
         parse_queries(self.find)
         if self.at and not self.painted and (self.click or self.box):
             raise ConfigError(

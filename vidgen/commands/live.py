@@ -191,7 +191,7 @@ class Live(Compute):
         if self.to is None and self.apply is None:
             if self.weights is not None:
                 hint = "choose a drawing with `to`, such as pose"
-                raise ConfigError("`weights`: only used for drawing people", hint=hint)
+                raise ConfigError("`weights`: only used with `to` (keypoint detector) or `apply` (backbone)", hint=hint)
             return None
         from vidgen.labeling.conditions import ConditionSettings
         from vidgen.labeling.stream import StreamDrawer, StreamLabeler  # needs torch, which exported graphs do not
@@ -220,7 +220,7 @@ def live(model: Path, source: str, **options: Any) -> dict[str, Any]:
 
 def _once_viewed(frames: Iterator[LiveFrame], page: LivePage, stopping: threading.Event) -> Iterator[LiveFrame]:
     """Start the frames of a clip when the page is opened, so that none are missed."""
-    log.info("the clip starts when the page is opened")
+    log.info("the clip starts when the page is opened in a browser")
     while not page.is_viewed.wait(0.2):
         if stopping.is_set():
             return

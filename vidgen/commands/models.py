@@ -126,7 +126,9 @@ class ImportModel(Weights):
         from vidgen.weights.files import pack
 
         if len(self.clusters) > 1:
-            raise ConfigError(f"{self.clusters[1]}: second file of clusters; {self.clusters[0]} was already given")
+            raise ConfigError(
+                f"{self.clusters[1]}: only one file of style clusters can be imported; {self.clusters[0]} was already given"
+            )
         others = [file for file in self.files if file not in self.clusters]
         found = [Styles(_centers(file), {"imported": file}) for file in self.clusters]
         if self.from_ == "singan":

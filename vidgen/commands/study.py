@@ -66,7 +66,7 @@ class Build(Task):
             name, path = named_input(text)
             name = name or printable(Path(paths.split_cut(paths.expanded(path))[0]).stem or str(path))
             if name in methods:
-                raise ConfigError(f"{name}: used for two methods", hint="give them names, as in ours=PATH")
+                raise ConfigError(f"{name}: this name is used for two methods", hint="give them names, as in ours=PATH")
             methods[name] = str(path)
         study, notes = write_study(
             methods,

@@ -80,7 +80,7 @@ class Train(Compute):
             check_training(self.config)
             return self._check_configuration()
         if self.config is None:
-            raise ConfigError("`street`: needs a drive, or a folder of photos of streets")
+            raise ConfigError("`street`: needs a driving video, or a folder of photos of streets")
         if self.dry_run:
             raise ConfigError("`dry_run`: cannot be used with `street`, since the footage has to be labeled first")
         for_training = sorted(self.stored().keys() - _ALSO_FOR_STREETS)

@@ -36,7 +36,7 @@ def fine_tune(footage: Path, out: Path, **options: Any) -> dict[str, Any]:
     folder.check()
     sources = [open_source(clip) for clip in list_sources(footage)]
     if not sources:
-        raise InputError(f"{paths.display(footage)}: holds no drive and no photos")
+        raise InputError(f"{paths.display(footage)}: contains no videos and no photos")
     shots = folder.shots(hashlib.sha256(str([clip_fingerprint(source) for source in sources]).encode()).hexdigest())
     if options["resume"] and not folder.has_checkpoint:
         raise CheckpointError(f"{folder.path}: no checkpoint to resume from")

@@ -267,7 +267,7 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
         folders = [] if self.annotations is None else [durable.Output(self.annotations.expanduser(), "folder")]
         places = [output_place(self.output, single=is_still_image(place_of(self.clip))), sidecar_place(self.output), *folders]
         if self.sheet is not None and output_place(self.sheet, single=True).location in [place.location for place in places]:
-            raise ConfigError(f"`sheet` {printable(self.sheet)}: is also the name of a result", hint="give it another name")
+            raise ConfigError(f"`sheet` {printable(self.sheet)}: is also the path of another output", hint="give it another name")
         return places
 
     def to_text(self, result: Mapping[str, Any]) -> str | None:
@@ -491,7 +491,9 @@ class Translator:
         from vidgen.drives import open_drive
 
         if os.path.isdir(task.clip):
-            log.warning("%s: is read as one drive; for a data set of single photos, add `photos`", printable(task.clip))
+            log.warning(
+                "%s: is read as the frames of one video; for a data set of single photos, add `photos`", printable(task.clip)
+            )
         self._opened = _options_of_inputs(task), open_drive(task.clip, model=self.model, **self._opening(task))
         return self._opened[1]
 

@@ -111,9 +111,11 @@ def carry_annotations(task: PhotoTask) -> None:
     for folder in _copies(task):
         out = Path(task.output, folder).expanduser()
         if count := photo_sets.carry_annotations(root, out, overwrite=task.overwrite):
-            log.info("%s: %d annotation files were carried over", printable(out), count)
+            log.info("%s: %d annotation files were copied", printable(out), count)
         else:
-            log.info("%s: has no annotation files; to carry some over, give the folder that holds them too", printable(root))
+            log.info(
+                "%s: has no annotation files to copy; give a folder that contains both photos and annotations", printable(root)
+            )
 
 
 def record_weathers(task: PhotoTask, of_photos: Iterable[PhotoTask]) -> None:

@@ -69,7 +69,8 @@ def footage_of(sequences: Listed[Sequence], table: LabelTable, size: Size, count
     chosen = [clip for clip in clips if is_same_shape(clip.target.size, clips[0].target.size)]
     if len(chosen) < len(clips):
         log.warning(
-            "only clips with the aspect ratio of %s get real texture; train separate models for the others", clips[0].target.name
+            "only clips with the aspect ratio of %s get real texture from stored frames; train separate models for the others",
+            clips[0].target.name,
         )
     chosen = chosen[:: 1 + 4 * len(chosen) // max(5, count)]
     if not chosen or table.num_classes > footage.MAX_CLASSES:

@@ -31,5 +31,5 @@ def with_nvidia_folders(data: DataSettings) -> DataSettings:
     condition = data.condition.model_copy(update={"labels": labels, "instances": instances})
     if (target, condition) != (data.target, data.condition):
         folders = filter(None, (labels.folder if labels else None, target, instances))
-        log.info("%s: has NVIDIA's layout; reading %s", paths.display(data.root), ", ".join(folders))
+        log.info("%s: has NVIDIA's vid2vid or pix2pixHD folder layout; reading %s", paths.display(data.root), ", ".join(folders))
     return data.model_copy(update={"target": target, "condition": condition})

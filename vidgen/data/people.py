@@ -79,10 +79,10 @@ def _points_of(folder: Path, sequence: Sequence, name: str) -> list[PointFrame]:
     source = sequence.inputs[name]
     where = next((path for path in (folder / sequence.name, folder / f"{sequence.name}.json") if path.exists()), None)
     if where is None:
-        raise InputError(f"{paths.display(folder)}: contains no points for {sequence.name}; expected a folder or a .json file")
+        raise InputError(f"{paths.display(folder)}: contains no keypoints for {sequence.name}; expected a folder or a .json file")
     found = read_points(where, source.frame_names, size=source.size, files=source.paths, num_frames=source.count())
     if len(found) != source.count():
-        raise InputError(f"{paths.display(where)}: has points of {len(found)} frames, but {source.name} has {source.count()}")
+        raise InputError(f"{paths.display(where)}: has keypoints of {len(found)} frames, but {source.name} has {source.count()}")
     return found
 
 
@@ -93,7 +93,7 @@ def _check_drawn(sequence: Sequence, name: str, chosen: PeopleSettings, found: P
     differs = (cv2.absdiff(image, drawing).max(2) > _CLEARLY).sum()
     if differs > _MOST_UNLIKE * max(1, int((drawing.max(2) > 0).sum()), int((image.max(2) > 0).sum())):
         raise InputError(
-            f"{sequence.inputs[name].name}: its first image does not show the points of {found.name}",
+            f"{sequence.inputs[name].name}: its first image does not match the keypoints of {found.name}",
             hint="draw the images from these points, with the same people and parts, and do not crop them",
         )
 

@@ -53,7 +53,7 @@ def carry_annotations(root: Path, out: Path, *, overwrite: bool) -> int:
     others = [file for file in _files_below(root) if not images.is_image(file)]
     files = [file for file in others if file.suffix.lower() in _ANNOTATIONS]
     if left_out := {file.suffix.lower() for file in others}.difference(_ANNOTATIONS):
-        log.warning("%s: files of these types are not carried over: %s", paths.display(root), paths.few(sorted(left_out)))
+        log.warning("%s: files of these types are not copied to the output: %s", paths.display(root), paths.few(sorted(left_out)))
     for file in progress.follow(files, "copying annotations", len(files)):
         target = out / file.relative_to(root)
         content = _with_moved_paths(paths.read_bounded(file, _MAX_FILE_BYTES) if file.stat().st_size else b"", root, out)

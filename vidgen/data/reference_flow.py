@@ -71,7 +71,7 @@ class CachedFlow:
             path.parent.mkdir(parents=True, exist_ok=True)
             durable.write_bytes(path, buffer.getvalue())
         except (OutputError, OSError) as error:
-            log.warning("reference flow is no longer cached: %s", error)
+            log.warning("cannot write to the cache, so reference flow is no longer cached: %s", error)
             self._writes = False
 
 

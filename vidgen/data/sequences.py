@@ -491,7 +491,13 @@ def _mention_offsets(sequences: list[Sequence]) -> None:
             numbers, others = names_of.frame_numbers(target.paths), names_of.frame_numbers(source.paths)
             if numbers is not None and others is not None and numbers != others:
                 first, other = (names_of.display(files[0].name) for files in (target.paths, source.paths))
-                log.warning("%s starts with %s, but %s with %s; they are paired in order", source.name, other, target.name, first)
+                log.warning(
+                    "%s starts with %s, but %s with %s; the frames are paired in order, not by number",
+                    source.name,
+                    other,
+                    target.name,
+                    first,
+                )
                 return
 
 

@@ -400,7 +400,9 @@ class DataSettings(Settings):
     def _kept_apart(self) -> DataSettings:
         if self.held_out is not None:
             if self.frames is None:
-                raise ValueError(f"held_out: {self.held_out} needs frames as well, to exclude them from training")
+                raise ValueError(
+                    f"held_out: {self.held_out} needs data.frames as well, so that training excludes the held-out frames"
+                )
             (first, stop, _), (start, end, _) = (parse_range(text).indices(1 << 62) for text in (self.frames, self.held_out))
             if first < end and start < stop:
                 raise ValueError(f"held_out: {self.held_out} overlaps with frames {self.frames}")
@@ -413,9 +415,9 @@ class DataSettings(Settings):
         if [item.kind for item in self.condition.file_inputs] != ["picture"] or self.pairs == "side_by_side":
             raise ValueError("unpaired: needs one separate folder in condition.pictures, and no other condition")
         if not (self.crop_width and self.crop_height) and not (self.width and self.height):
-            raise ValueError("unpaired: set crop_width and crop_height, or width and height, so that both sides have one size")
+            raise ValueError("unpaired: set crop_width and crop_height, or width and height, so that both domains have equal size")
         if self.held_out is not None:
-            raise ValueError("held_out: needs pairs to compare, so it cannot be used with unpaired")
+            raise ValueError("held_out: needs paired data for validation, so it cannot be used with unpaired")
         return self
 
     def side(self, folder: str) -> DataSettings:
@@ -427,7 +429,7 @@ class DataSettings(Settings):
     @model_validator(mode="after")
     def _occlusion_of_flow(self) -> DataSettings:
         if self.occlusion is not None and self.flow is None:
-            raise ValueError("occlusion: needs the flow that it belongs to; set flow as well")
+            raise ValueError("occlusion: occlusion masks need their optical flow files; set flow as well")
         return self
 
     @model_validator(mode="after")

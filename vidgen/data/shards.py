@@ -464,5 +464,5 @@ class ShardImages(_ShardSource):
             pixels, palette = images.read_label_image(path) if self._kind == "labels" else (images.read_image(path), None)
         if pixels.shape[:2] != self.size:
             height, width = pixels.shape[:2]
-            raise InputError(f"{name}: {width}x{height}, but the first is {self.size[1]}x{self.size[0]}")
+            raise InputError(f"{name}: {width}x{height}, but the first frame is {self.size[1]}x{self.size[0]}")
         return Frame(pixels, index, name, palette=palette)

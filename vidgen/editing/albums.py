@@ -49,13 +49,13 @@ def edit_album(album: ImageSource, out: str | Path, edit_photo: EditPhoto, *, ov
         for index, (file, stem) in enumerate(photos):
             try:
                 for name in edit_photo(file, folder / f"{stem}.png")["overlooked"]:
-                    log.warning("%s: not found on every person or vehicle in %s", name, paths.display(file))
+                    log.warning("%s: not detected on some of the people or vehicles in %s", name, paths.display(file))
                     overlooked.setdefault(name, []).append(index)
             except NotFoundError as error:
                 unchanged.append(str(file))
                 if len(unchanged) == album.count():
                     raise NotFoundError(f"{error}, nor in the other photos") from error
-                log.warning("%s, so it stays as it is", error)
+                log.warning("%s, so the photo is left unchanged", error)
                 photo = open_source(file)
                 write_edited(photo, (frame.pixels for frame in photo), folder / f"{stem}.png")
     runs = {name: runs_of(indices) for name, indices in overlooked.items()}

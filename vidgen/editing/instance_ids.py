@@ -43,7 +43,7 @@ class ShortIds:
             wanted = number if instance else label
             short = wanted if wanted < _NUM_IDS and wanted not in self._taken else next(self._free, None)
             if short is None:
-                raise InputError(f"object {number}: the instance maps have too many objects for 16 bits")
+                raise InputError(f"object {number}: the instance maps have too many objects for 16-bit ids")
             self._short_ids[number] = short
             self._taken.add(short)
         return self._short_ids[number]

@@ -104,7 +104,9 @@ def labeled(kept: KeptMaps, names: Sequence[str], obscured: Sequence[str] = (), 
         if labels is None:
             raise _no_maps(kept)
         if hidden := list(filter(names_identifier, single_names(obscured, kept.classes))):
-            log.warning("%s: distant and half-hidden ones can be missed; watch the result before you publish it", ", ".join(hidden))
+            log.warning(
+                "%s: can go undetected when distant or partly hidden; watch the result before you publish it", ", ".join(hidden)
+            )
         yield NamedLabels(labels, {name: where for name, where in maps.items() if where != labels}, found)
 
 
@@ -120,9 +122,11 @@ def _warn_of_gaps(kept: KeptMaps, obscured: Sequence[str]) -> None:
     outlined = [name for one in kept.report.found if (name := one.get("name")) in kept.classes and name not in kept.report.boxes]
     for name in single_names(obscured, kept.classes):
         if class_named(name, list(map(str, outlined))) is not None and names_identifier(name):
-            log.warning("%s: the outlines in %s may leave parts uncovered; label the clip again", name, kept.labels)
+            log.warning(
+                "%s: %s has outlines instead of boxes, which may leave parts uncovered; label the clip again", name, kept.labels
+            )
         elif kept.classes and class_named(name, kept.report.boxes) is not None and kept.may_skip_frames(kept.main_file):
-            log.warning("%s: the detection that made %s skipped frames; label the clip again", name, kept.labels)
+            log.warning("%s: the detector may have skipped frames when %s was made; label the clip again", name, kept.labels)
 
 
 def unknown_names(names: Sequence[str], known: Sequence[str]) -> list[str]:

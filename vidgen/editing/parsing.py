@@ -186,7 +186,7 @@ class _Parser:
         if self._is_still and change == "move":  # without time, moves are steps
             key = Key(tuple(np.add(item.at(change, 0), key.values).tolist()))
         elif any(other.time == key.time for other in item.keys.get(change, ())):
-            log.warning("%s: replaces an earlier key at the same time", text)
+            log.warning("%s: replaces an earlier key frame at the same time", text)
         self.objects[selection] = _with_key(item, change, key)
 
     def obscuring(self, style: ObscuringStyle, text: str) -> Obscuring:

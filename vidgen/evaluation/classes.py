@@ -102,7 +102,11 @@ def evaluate_classes(generated: Path, real: Path, files: Mapping[str, WeightsFil
 
 def _by_class(folder: Path) -> dict[str, dict[str, Path]]:
     if not folder.is_dir():
-        raise paths.missing(folder) if not folder.exists() else InputError(f"{paths.display(folder)}: is not a folder of classes")
+        raise (
+            paths.missing(folder)
+            if not folder.exists()
+            else InputError(f"{paths.display(folder)}: is not a folder; expected one with a subfolder of images for each class")
+        )
     found: dict[str, dict[str, Path]] = defaultdict(dict)
     for name, path in find_stills(folder).items():
         kind = class_name(name)

@@ -162,7 +162,7 @@ class Inputs:
     def _choose_size(self, sizes: Mapping[str, tuple[int, ...]]) -> None:
         if self._same_size and len(set(sizes.values())) > 1:
             listed = " and ".join(f"the {name} is {width}x{height}" for name, (height, width) in sizes.items())
-            raise InputError(f"`protocol`: compares frames at their own size, but {listed}")
+            raise InputError(f"`protocol`: compares frames without resizing them, but {listed}")
         self.own_size = sizes["output"]
         self.size = common_size(sizes, self._height)
 

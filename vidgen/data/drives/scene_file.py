@@ -59,13 +59,13 @@ def scene_beside(labels: FrameSource, instances: FrameSource | None = None) -> S
     content = _read(path)
     start = _start_within(labels, content.labels_sha256)
     if start is None:
-        raise InputError(f"{path.name}: belongs to other label maps, or they were edited or cut")
+        raise InputError(f"{path.name}: this scene file belongs to other label maps, or they were edited or cut")
     if instances is not None and _start_within(instances, content.instances_sha256) != start:
-        raise InputError(f"{path.name}: belongs to other instance maps, or they were edited or cut")
+        raise InputError(f"{path.name}: this scene file belongs to other instance maps, or they were edited or cut")
     if (beside := table_beside(labels)) and beside[1].to_dict() != TABLE.by_color.to_dict():
         raise InputError(f"{path.name}: does not match the label table {beside[0]}")
     if not _shows(labels, content.drive, start):
-        raise InputError(f"{path.name}: describes a drive that does not match the label maps")
+        raise InputError(f"{path.name}: describes a street scene that does not match the label maps")
     return SceneFile(path, content.drive, start)
 
 

@@ -34,7 +34,7 @@ def labeled_shots(folder: Path, table: LabelTable, size: tuple[int, int], seed: 
     for number, path in enumerate(list_sources(folder, nested=False)):
         maps, reader = open_source(path, kind="labels"), LabelReader(table, shared_table)
         if maps.count() < 2:
-            raise InputError(f"{maps.name}: has one label map; expected the consecutive maps of a drive")
+            raise InputError(f"{maps.name}: has one label map; expected the consecutive label maps of a driving video")
         reader.inspect(maps)
         shots[f"maps-{path.name}"] = LabeledShot(maps, reader, size, seed + number)
     return shots
@@ -46,7 +46,7 @@ def complete(root: Path, groups: Sequence[Mapping[str, Shot]], library: Library,
     drives = [(files.split_of(number), *item) for group in groups for number, item in enumerate(group.items())]
     missing = [(split, name, shot) for split, name, shot in drives if not files.is_written(root / split, name)]
     if len(missing) < len(drives):
-        log.info("%d of %d drives are there already", len(drives) - len(missing), len(drives))
+        log.info("%d of %d clips are already rendered", len(drives) - len(missing), len(drives))
 
     num_done = itertools.count(1)
     with progress.task("rendering frames", sum(shot.num_frames for *_, shot in missing)) as update:

@@ -277,7 +277,7 @@ def _checked_strides(strides: Sequence[int]) -> tuple[int, ...]:
         raise ConfigError(f"`strides`: expected numbers of at least 1, got {tuple(strides)}")
     even = [stride for stride in strides if stride % 2 == 0]
     if even:
-        log.warning("even strides miss flicker that alternates from frame to frame: %s", even)
+        log.warning("even strides miss flicker that alternates from frame to frame; these `strides` are even: %s", even)
     return tuple(sorted({1, *strides}))
 
 

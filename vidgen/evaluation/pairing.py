@@ -28,7 +28,9 @@ def pair_names(first: Iterable[str], second: Iterable[str]) -> dict[str, str]:
     by_absence = _pairs(ours, _in_all(ours) - _in_any(theirs), theirs, _in_all(theirs) - _in_any(ours))
     by_rarity = _pairs(ours, _in_all(ours) - _in_all(theirs), theirs, _in_all(theirs) - _in_all(ours))
     if pairs := max(by_absence, by_rarity, key=len):
-        log.info("videos are paired without time stamps and model names, such as %s with %s", *next(iter(pairs.items())))
+        log.info(
+            "videos are paired by file name, ignoring time stamps and model names, such as %s with %s", *next(iter(pairs.items()))
+        )
     return pairs
 
 

@@ -206,7 +206,7 @@ def read_answers(path: Path) -> Answers:
     if version != SCHEMA_VERSION or isinstance(version, bool):
         raise InputError(f"{name}: schema_version: got {str(version)[:40]!r}, but this version reads {SCHEMA_VERSION}")
     if document["study"].get("id") != _digest(document["study"]):
-        raise InputError(f"{name}: study: changed after its page was written, or damaged")
+        raise InputError(f"{name}: its study definition is damaged, or was changed after its page was written")
     try:
         return Answers.model_validate(document)
     except ValidationError as error:

@@ -381,8 +381,8 @@ def _add_scores(result: Scores, method: Method, report: Report, where: str) -> N
         return
     if report.provenance.num_frames != len(method.names):
         raise InputError(
-            f"{where}: has scores of {paths.display(output.name)} with {report.provenance.num_frames} frames; {method.name} has "
-            f"{len(method.names)} stimuli, none with this name",
+            f"{where}: has scores of {paths.display(output.name)} with {report.provenance.num_frames} frames, but "
+            f"the method {method.name} has {len(method.names)} stimuli, none with this name",
             hint="give scores of the files that the study was made from",
         )
     for key, entry in report.metrics.items():

@@ -57,7 +57,7 @@ def _imported(metadata: Mapping[str, str], path: Path) -> Any:
     try:
         return json.loads(metadata.get("imported", "null"))
     except (ValueError, RecursionError) as error:
-        raise CheckpointError(f"{path}: its import record is damaged") from error
+        raise CheckpointError(f"{path}: its metadata about where the weights were imported from is damaged") from error
 
 
 def _styles_info(path: Path) -> dict[str, Any]:

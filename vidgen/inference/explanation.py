@@ -44,7 +44,7 @@ class Explanation(Translation):
         if inputs.first_frames:
             raise ConfigError("`explain`: cannot be used with `first_frame`, since the model does not generate that frame")
         if FRAMES in inputs.further:
-            raise ConfigError("`explain`: cannot be used with `frames`, since the model does not generate them")
+            raise ConfigError("`explain`: cannot be used with `frames`, since the given frames are used instead of generated ones")
         super().__init__(model, inputs, options)
 
     def panels(self) -> Iterator[dict[str, np.ndarray]]:

@@ -174,10 +174,10 @@ class GraphCard:
             version = values["format"]
             if not isinstance(version, int) or version > FORMAT:
                 raise CheckpointError(
-                    f"{where}: its card has format {version}; this version of vidgen reads formats up to {FORMAT}"
+                    f"{where}: its vidgen metadata has format {version}; this version of vidgen reads formats up to {FORMAT}"
                 )
             if "model" not in values and "kind" in values:
-                raise CheckpointError(f"{where}: is a graph of {values['kind']}, not of a translator")
+                raise CheckpointError(f"{where}: is an exported {values['kind']} model, not an image or video translation model")
             ports = {name: tuple(map(Port.from_dict, values[name])) for name in ("inputs", "noise", "states")}
             facts = Facts.from_dict(values["model"], where)
             return GraphCard(
@@ -191,7 +191,7 @@ class GraphCard:
                 values.get("precision", "fp32"),
             )
         except (KeyError, TypeError, ValueError, AttributeError, RecursionError, zlib.error, ConfigError) as error:
-            raise CheckpointError(f"{where}: its card is damaged ({error})") from error
+            raise CheckpointError(f"{where}: its vidgen metadata is damaged ({error})") from error
 
     def require_ports(self, inputs: Mapping[str, tuple[int, ...]], where: str) -> None:
         """Compare with the file's real inputs: name -> shape, with 0 for free sides.
@@ -204,13 +204,13 @@ class GraphCard:
         if wrong:
             has = ", ".join(sorted(inputs)) or "none"
             raise CheckpointError(
-                f"{where}: its card does not match its graph: they disagree about the input {wrong[0]} (the graph has {has})"
+                f"{where}: its metadata does not match its graph: they disagree about the input {wrong[0]} (the graph has {has})"
             )
         for name, port in stated.items():
             free = [0 if isinstance(item, str) else item for item in port.shape]
             if len(free) != len(inputs[name]) or any(a and b and a != b for a, b in zip(free, inputs[name], strict=True)):
                 raise CheckpointError(
-                    f"{where}: the input {name} has shape {list(port.shape)} on its card, but {list(inputs[name])} in its graph"
+                    f"{where}: the input {name} has shape {list(port.shape)} in its metadata, but {list(inputs[name])} in its graph"
                 )
 
 
@@ -228,7 +228,7 @@ def read_card(path: Path) -> GraphCard:
     except (OSError, ValueError, EOFError) as error:
         raise CheckpointError(f"{path}: is not a complete ONNX file ({error})") from error
     if METADATA_KEY not in metadata:
-        raise CheckpointError(f"{path}: this ONNX file has no card from vidgen, so its inputs are unknown; export the model again")
+        raise CheckpointError(f"{path}: this ONNX file has no vidgen metadata, so its inputs are unknown; export the model again")
     return GraphCard.from_json(metadata[METADATA_KEY], str(path))
 
 

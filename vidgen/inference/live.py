@@ -226,9 +226,7 @@ class Live:
             self._session = self._model.session((height, width), **self._options)
             self._size = (height, width)
             if self._model.condition.instances is not None:
-                log.info(
-                    "this model reads instances, which a stream does not have: using the boundaries of classes instead of objects"
-                )
+                log.info("this model reads instance maps, which a stream lacks: using the boundaries of classes instead of objects")
         assert self._size is not None
         if (height, width) == self._size:
             return self._session, frame.pixels

@@ -360,7 +360,9 @@ class Model:
 
     def _check_smoothing(self, options: Options) -> None:
         if options.smoothing and self.facts.num_past_frames:
-            raise ConfigError(f"smoothing: {self.kind} sees its own earlier frames and needs no blending; leave it out")
+            raise ConfigError(
+                f"smoothing: {self.kind} sees its own earlier frames as input, so it needs no temporal smoothing; leave it out"
+            )
 
     def _write(self, inputs: Inputs, options: Options, destination: Destination) -> tuple[int, int]:
         """Save a video; returns the number of its frames, and of those that an interrupted run had made."""

@@ -80,7 +80,7 @@ class Styles:
         stored = files.read_weights(path)
         if stored.metadata.get("kind") != KIND:
             raise CheckpointError(
-                f"{path}: holds no styles", hint="create them with: vidgen styles MODEL DATA -o styles.safetensors"
+                f"{path}: is not a styles file", hint="create them with: vidgen styles MODEL DATA -o styles.safetensors"
             )
         try:
             centers = {int(name.removeprefix("class_")): value.float().numpy() for name, value in stored.tensors.items()}

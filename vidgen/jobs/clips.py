@@ -107,7 +107,7 @@ def _listed(value: Any, where: str, folder: str, known: Sequence[str], options: 
     _check_keys(where, value, known)
     changed = value.get("options", {})
     if not isinstance(changed, dict):
-        raise InputError(f"{where}: options is not an object of options and their values")
+        raise InputError(f"{where}: options is not an object; expected a JSON object of option names and values")
     _check_keys(f"{where}: options", changed, options)
     texts = {key: text for key, text in value.items() if key != "options" and text is not None}
     wrong = next((key for key, text in texts.items() if not isinstance(text, str) or not text), None)

@@ -128,7 +128,7 @@ def require(folder: Path) -> Record:
     """
     record = read(folder)
     if not record.jobs:
-        raise InputError(f"{paths.display(folder)}: has no batch; {NAME} is missing or empty")
+        raise InputError(f"{paths.display(folder)}: is not the output folder of a batch; {NAME} is missing or empty")
     return record
 
 

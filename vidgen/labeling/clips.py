@@ -249,7 +249,10 @@ def label(
         ...     print(frame.index, labeling.values(frame.classes).shape, frame.confidence.mean())
     """
     if not (painted or clicks or outside or boxes or find) and head is None:
-        raise InputError(f"{clip}: no painted frame and no head to label it with", hint="click an object, or paint one frame")
+        raise InputError(
+            f"{clip}: no painted frame, clicked object or saved segmentation head to label it with",
+            hint="click an object, or paint one frame",
+        )
     source = open_source(clip, start=start, end=end, frame_rate=frame_rate)
     typed = typed_prompts(source, clicks, outside, boxes)
     queries = parse_queries([find] if isinstance(find, str) else find)
@@ -260,7 +263,7 @@ def label(
                 source, found, known, weights=weights, seed=seed, teacher=teacher, typed=typed, method=method, queries=queries
             )
         if typed or queries:
-            raise ConfigError("clicks, boxes and finding by name cannot be used with a saved head")
+            raise ConfigError("clicks, boxes and finding by name cannot be used with a saved segmentation head")
         features = FrameFeatures.of_head(Path(head), weights)
         loaded = TrainedHead.load(Path(head), features)
         found, known = read_painted(painted, source, table or loaded.table, at=at) if painted else ([], table or loaded.table)
@@ -417,7 +420,7 @@ def _check_head_knows(head: TrainedHead, painted: Sequence[PaintedFrame]) -> Non
     unknown = sorted(set(present_classes(painted)) - set(head.classes))
     if unknown:
         raise InputError(
-            f"{painted[0].name}: the head has not learned {head.table.names[unknown[0]]}",
+            f"{painted[0].name}: the saved segmentation head was not trained on the class {head.table.names[unknown[0]]}",
             hint="leave out the saved head to train one on these frames",
         )
 

@@ -259,7 +259,7 @@ def open_condition(
     found = read_points(points, source.frame_names, size=source.size, files=source.paths, num_frames=count)
     if len(found) != count:
         raise InputError(
-            f"{found[0].name if found else points}: points of {len(found)} frames, but {source.name} has {count} frames",
+            f"{found[0].name if found else points}: has keypoints of {len(found)} frames, but {source.name} has {count} frames",
             hint="each frame needs one file of points, which lists no people if nobody was found",
         )
     several = [index for index, item in enumerate(found) if len(item.people) > 1]

@@ -144,7 +144,7 @@ def _show(outlined: Outlined, source: FrameSource, shown: Masks) -> None:
     mask = np.any([each.logits > 0 for each in (own, *belongings.values())], axis=0)
     _report(detection, resize_labels(mask, source.size), source, shown)
     for partner in (*detection.partners, *belongings):
-        log.info("%s: includes the %s from %.0f,%.0f to %.0f,%.0f", detection.name, partner.name, *partner.box)
+        log.info("%s: includes the %s in the box from %.0f,%.0f to %.0f,%.0f", detection.name, partner.name, *partner.box)
 
 
 def _show_box(detection: FrameDetection, source: FrameSource, shown: Masks) -> None:
@@ -154,7 +154,13 @@ def _show_box(detection: FrameDetection, source: FrameSource, shown: Masks) -> N
 def _report(detection: FrameDetection, mask: np.ndarray, source: FrameSource, shown: Masks) -> None:
     """Say what was found, and keep its mask if the picture has room for it."""
     where = f"frame {frame_label(source, detection.index)} of {source.name}"
-    log.info("%s: found from %.0f,%.0f to %.0f,%.0f in %s (score %.2f)", detection.name, *detection.box, where, detection.score)
+    log.info(
+        "%s: found in the box from %.0f,%.0f to %.0f,%.0f in %s (score %.2f)",
+        detection.name,
+        *detection.box,
+        where,
+        detection.score,
+    )
     if detection.index in shown or len(shown) < MAX_FRAMES:
         masks = shown.setdefault(detection.index, {})
         masks[detection.name] = mask | masks.get(detection.name, False)

@@ -284,7 +284,9 @@ class TrainedHead:
         weights = read_weights(path)
         text = weights.metadata
         if text.get("kind") != "labeling head":
-            raise CheckpointError(f"{path}: is not a head trained on painted frames", hint="it is written beside the label maps")
+            raise CheckpointError(
+                f"{path}: is not a segmentation head trained on painted frames", hint="it is written beside the label maps"
+            )
         if text.get("format") not in (str(FORMAT), str(DEFERRED_FORMAT)) or text.get("backbone") not in FEATURE_MAPS:
             known = f"{FORMAT} and {DEFERRED_FORMAT} for {' and '.join(FEATURE_MAPS)}"
             raise CheckpointError(
@@ -298,7 +300,7 @@ class TrainedHead:
         except (KeyError, ValueError, TypeError, AttributeError, OverflowError, RecursionError) as error:
             raise CheckpointError(f"{path}: its classes or label table cannot be read ({error})") from error
         if not classes or not all(0 <= value < table.num_classes for value in classes):
-            raise CheckpointError(f"{path}: its classes are not those of its label table")
+            raise CheckpointError(f"{path}: is damaged: its classes are not those of its label table")
         if text["format"] == str(DEFERRED_FORMAT):
             lessons = _stored_lessons(weights.tensors, len(classes), path)
             deferred = DeferredHead(lambda: lessons, classes, table, features, seed)
@@ -322,7 +324,11 @@ def _check_backbone(metadata: Mapping[str, str], features: FrameFeatures, path: 
             hint="use the `weights` that it was trained with, or none if it used the default",
         )
     if recorded is None and features.sha256 != pretrained.CATALOG[name].sha256:
-        log.warning("%s: these are not the published weights of %s; labels are wrong unless it was trained with them", path, name)
+        log.warning(
+            "%s: the given weights are not the published weights of %s; labels are wrong unless this head was trained with them",
+            path,
+            name,
+        )
 
 
 class DeferredHead(TrainedHead):
@@ -375,7 +381,9 @@ def _stored_lessons(tensors: Mapping[str, Tensor], num_classes: int, path: Path)
     planes, maps = (tensors.get(name, torch.empty(0)) for name in ("planes", "maps"))
     are_images = planes.dtype == maps.dtype == torch.uint8 and maps.ndim == 4 and maps.numel() > 0 and maps.shape[1] == 1
     if not (are_images and planes.shape == (3 * len(maps), *maps.shape[1:]) and int(maps.max()) < num_classes):
-        raise CheckpointError(f"{path}: the frames that this head learns from are damaged", hint="label their clip again")
+        raise CheckpointError(
+            f"{path}: the training frames stored in this segmentation head are damaged", hint="label their clip again"
+        )
     frames = planes.reshape(len(maps), 3, *maps.shape[2:])
     return list(zip(frames.permute(0, 2, 3, 1).numpy(), maps[:, 0].numpy().astype(np.int16), strict=True))
 

@@ -82,7 +82,7 @@ def outlined(
                     f"{prompt.name}: there is no object at that place in {where}", hint="x counts from the left, y from the top"
                 )
             x, y, width, height = cv2.boundingRect(mask.view(np.uint8))
-            log.info("%s: found from %d,%d to %d,%d in %s", prompt.name, x, y, x + width, y + height, where)
+            log.info("%s: found in the box from %d,%d to %d,%d in %s", prompt.name, x, y, x + width, y + height, where)
             masks.append((prompt.name, mask))
         classes = own.classes.copy() if own.is_complete or not masks else np.full(source.size, background)
         for name, mask in sorted(masks, key=lambda pair: -pair[1].sum()):

@@ -79,7 +79,13 @@ class Overpainting:
         named, found = (self.fit(source.read(index, index + 1)[0].pixels) for index in (stated, self.index))
         if found < _CLEARLY * named:
             return stated
-        log.warning("%s: shows frame %d of %s, not frame %d, and is used there", self.name, self.index, source.name, stated)
+        log.warning(
+            "%s: shows frame %d of %s, not frame %d, and is used for the frame that it shows",
+            self.name,
+            self.index,
+            source.name,
+            stated,
+        )
         return self.index
 
     def flattened(self, background: Color | None) -> tuple[Frame, np.ndarray]:
@@ -291,4 +297,6 @@ def _soft_colors(name: str, pixels: np.ndarray, paint: np.ndarray, frame: np.nda
         color = min(alike, key=lambda other: float(np.linalg.norm(brush - other)), default=tuple(brush.astype(int).tolist()))
         if area.any():
             areas[color] = areas.get(color, area) | area
-    raise InputError(f"{name}: the paint has more than {_MAX_SOFT_COLORS} blended colors", hint="paint each class in one color")
+    raise InputError(
+        f"{name}: the brush strokes have more than {_MAX_SOFT_COLORS} blended colors", hint="paint each class in one color"
+    )

@@ -127,10 +127,10 @@ def _read_all(
     for key in sorted(found.keys() - kept):
         if not kept:
             raise InputError(
-                f"{found[key].name}: has no paint on it; a photograph is not a label map",
+                f"{found[key].name}: has no painted labels; expected a label map, or a frame with classes painted over it",
                 hint="paint with a brush of 3 pixels or more, in a color that stands out",
             )
-        log.info("%s: has no paint on it, and is skipped", found[key].name)
+        log.info("%s: skipped, since no painted labels were found on it", found[key].name)
     content = [layers[key] if key in found else maps.get(key) or read_map(files[key]) for key in kept]
     return [files[key] for key in kept], content, {kept.index(key): found[key] for key in kept if key in found}
 
@@ -174,13 +174,13 @@ def index_at(time: str, source: FrameSource) -> int:
         seconds = float(length / source.frame_rate)
         if source.num_before:
             raise InputError(
-                f"{time}: times count from the start of the part in use, which has {length} frames and ends at {seconds:.2f} s",
+                f"{time}: is past the end of the trimmed clip, which has {length} frames and ends at {seconds:.2f} s",
                 hint=f"frame {source.num_before} of {source.name} is 0f here",
             )
-        raise InputError(f"{time}: {source.name} has {length} frames and ends at {seconds:.2f} s")
+        raise InputError(f"{time}: is past the end; {source.name} has {length} frames and ends at {seconds:.2f} s")
     if source.num_before and index >= source.num_before:  # it could be a time of the whole file too
         whole = source.num_before + index
-        log.warning("%s: times count from the start of the part in use, so this is frame %d of %s", time, whole, source.name)
+        log.warning("%s: times count from the start of the trimmed clip, so this is frame %d of %s", time, whole, source.name)
     return index
 
 
@@ -215,7 +215,7 @@ def _numbered_index(path: Path, fit: Fit, source: FrameSource, *, from_0: bool) 
         is_padded = re.search(r"0[0-9]{2,}$", path.stem) is not None
         origin = best if is_padded or fits[best] > _CLEARLY * fits[origin] else origin
     seconds, counted = float((number - origin) / source.frame_rate), "0" if origin in (first, 0) else "1"
-    log.info("%s: taken as the frame at %.2f s, counted from %s", paths.display(path), seconds, counted)
+    log.info("%s: taken as the frame at %.2f s, with frame numbers counted from %s", paths.display(path), seconds, counted)
     return number - origin
 
 
@@ -322,15 +322,15 @@ def find_table(maps: Iterable[Frame]) -> LabelTable:
     for item in maps:
         if item.pixels.ndim == 2:
             raise InputError(
-                f"{item.name}: holds ids, but other painted frames hold colors", hint="use either ids or colors in all frames"
+                f"{item.name}: holds class ids, but other painted frames hold colors", hint="use either ids or colors in all frames"
             )
         colors, num_blended = _solid_colors(item)
         solid.update(colors)
         blended, total = blended + num_blended, total + item.pixels.shape[0] * item.pixels.shape[1]
     if len(solid) > _MAX_CLASSES or not solid or blended > _MOST_BLENDED * total:
         raise InputError(
-            f"{maps[0].name}: {100 * blended / total:.0f} % of the pixels are not in areas of a single color; this is a photograph"
-            " of something else or was compressed, not a painted label map",
+            f"{maps[0].name}: {100 * blended / total:.0f} % of the pixels are not in areas of a single color; expected a"
+            " label map or a painted frame of this clip, not another photograph or an image with compression artifacts",
             hint="paint on a frame of this clip, or each class in one flat color, and save as PNG",
         )
     ordered = sorted(solid)
@@ -404,7 +404,7 @@ def _painted_as(value: str, table: LabelTable, entry: str) -> int:
     if table.values is not None:
         if value.isdecimal() and int(value) in table.values:
             return table.values.index(int(value))
-        raise InputError(f"{entry}: the painted ids are {', '.join(map(str, table.values))}")
+        raise InputError(f"{entry}: nothing is painted with that id; the painted ids are {', '.join(map(str, table.values))}")
     color = images.parse_color(value)
     painted = {number: own for number, own in enumerate(table.colors) if table.names[number] != BACKGROUND}
     listed = ", ".join("#{:02x}{:02x}{:02x}".format(*own) for own in painted.values())
@@ -486,7 +486,7 @@ def index_by_content(classes: np.ndarray, source: FrameSource, name: str) -> int
     best = int(np.argmax(scores))
     if not outline.any() or scores[best] < _MIN_ALIGNMENT:
         raise InputError(
-            f"{name}: its name has no number, and its outlines do not fit any frame of {source.name}",
+            f"{name}: its name has no frame number, and its painted outlines do not fit any frame of {source.name}",
             hint="name it after the number of the frame, such as 12.png",
         )
     return best
@@ -499,7 +499,7 @@ def warn_of_misfits(painted: Sequence[PaintedFrame], source: FrameSource) -> Non
         fit = alignment(item.classes, pixels)
         if fit < _MIN_ALIGNMENT and len(np.unique(item.classes)) > 1:
             log.warning(
-                "%s: its outlines follow frame %s of %s only loosely; make sure that it is this frame",
+                "%s: its painted outlines follow frame %s of %s only loosely; check that it was painted for this frame",
                 item.name,
                 frame_label(source, item.index),
                 source.name,

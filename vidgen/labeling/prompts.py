@@ -70,7 +70,9 @@ def typed_prompts(source: FrameSource, clicks: Sequence[str], outside: Sequence[
         for text in texts:
             name, index, (x, y) = _parsed(text, "X,Y", source)
             if not is_inside and (name, index) not in found:
-                raise InputError(f"{text}: a point outside {name} needs a click on it or a box, with the same name and time")
+                raise InputError(
+                    f"{text}: a point marked as outside {name} needs a click on that object or a box, with the same name and time"
+                )
             prompt = found.get((name, index), Prompt(index=index, name=name))
             found[name, index] = replace(prompt, points=(*prompt.points, (x, y, is_inside)))
     return list(found.values())

@@ -242,13 +242,20 @@ class Search:
 
     def _warn_of_choice(self, query: Query, where: str, chosen: Sequence[FrameDetection], num_others: int) -> None:
         if len(chosen) < query.count:
-            log.warning("%s: %s shows only %d, fewer than requested", query.name, where, len(chosen))
+            log.warning("%s: %s shows only %d of these objects, fewer than requested", query.name, where, len(chosen))
         if any(self._prominence(query, one) < 0 for one in chosen):
-            log.warning("%s: %s shows too few at the %s; using the next best match", query.name, where, " ".join(query.places))
+            log.warning(
+                "%s: %s has too few matching objects at the %s; using the next best match",
+                query.name,
+                where,
+                " ".join(query.places),
+            )
         if num_others and not query.places:
             taken = "the most prominent one is" if query.count == 1 else f"the {query.count} most prominent ones are"
             every = f"'every {query.phrase}' takes all"
-            log.warning("%s: %s shows %d; %s taken, and %s", query.name, where, len(chosen) + num_others, taken, every)
+            log.warning(
+                "%s: %s shows %d of these objects; %s taken, and %s", query.name, where, len(chosen) + num_others, taken, every
+            )
 
     def _prominence(self, query: Query, one: FrameDetection) -> float:
         return prominence(one, query.places, self._source.size)

@@ -42,7 +42,9 @@ def train_segmenter(
     count = min(real.count(), maps.count())
     check_same_numbers(real.name, real.paths[:count], maps.name, maps.paths[:count])
     if real.count() != maps.count():
-        log.warning("%s has %d frames, %s %d; the first %d are paired", real.name, real.count(), maps.name, maps.count(), count)
+        log.warning(
+            "%s has %d frames, but %s has %d; the first %d are paired", real.name, real.count(), maps.name, maps.count(), count
+        )
     if real.size != maps.size:
         height, width = maps.size
         raise InputError(
@@ -55,7 +57,7 @@ def train_segmenter(
         (picture,), (label,) = real.read(index, index + 1), maps.read(index, index + 1)
         pairs.append((picture.pixels, table.read(label)))
     if not any((classes >= 0).any() for _, classes in pairs):
-        raise InputError(f"{maps.name}: every pixel of its maps is ignored")
+        raise InputError(f"{maps.name}: every pixel of the sampled label maps has an ignore label, so there is nothing to train on")
     log.info("learning the classes of %s from %d frames of %s", maps.name, len(pairs), real.name)
     head = train_head(pairs, table, features, seed=seed)
     classes = torch.tensor(head.classes)

@@ -27,11 +27,11 @@ def warn_of_unsuited(source: FrameSource, samples: Sequence[tuple[np.ndarray, np
     """Look at some frames, each with the roles of its labels."""
     grays = [(cv2.cvtColor(resize_image(frame, roles.shape), cv2.COLOR_RGB2GRAY), roles) for frame, roles in samples]
     if source.color.bits > 8:
-        log.warning("%s: has %d bits, but the result has 8 bits and no HDR", source.name, source.color.bits)
+        log.warning("%s: has %d bits per channel, but the result has 8 bits and no HDR", source.name, source.color.bits)
     if all(np.percentile(gray, 90) < _NIGHT_LEVEL for gray, _ in grays):
         log.warning("%s: is as dark as night; its own lamps, glare and noise stay in the result", source.name)
     if not any(where_role(roles, Role.GROUND).any() for _, roles in grays):
-        log.warning("%s: its labels show no road, so nothing gets wet and distances are a guess", source.name)
+        log.warning("%s: its labels show no road, so nothing gets wet in rain and depth is only a guess", source.name)
     if not _belong_together(grays):
         log.warning("%s: its edges do not align with those of the label maps; are these the same frames, in order?", source.name)
 

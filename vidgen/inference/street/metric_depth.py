@@ -234,7 +234,10 @@ class DepthReader:
         )
         self._warn_of_rays(frame, turned if self._is_upside_down else upright, self._encoding)
         if self._encoding.unit == "carla-gray":
-            log.warning("%s: has steps of 3.9 m, which show in fog; CARLA's raw and logarithmic depth are finer", frame.name)
+            log.warning(
+                "%s: its depth has steps of 3.9 m, which show as bands in fog; CARLA's raw and logarithmic depth are finer",
+                frame.name,
+            )
 
     def read(self, frame: Frame, roles: np.ndarray) -> np.ndarray:
         """Return meters, float16 [h,w]. The sky is infinite, and unknown pixels have the depth of the nearest known one."""
@@ -283,16 +286,25 @@ class DepthReader:
             message = "%s: read as distances along the rays, with an estimated field of view of %g degrees (`depth_encoding` %s)"
             log.warning(message, frame.name, encoding.view_degrees, encoding.name)
         elif self._stated is not None and (fitted := sample.with_fitted_view(encoding)) != encoding:
-            log.warning("%s: seems to hold distances along the rays; if so, give `depth_encoding` %s", frame.name, fitted.name)
+            log.warning(
+                "%s: seems to hold distances along the rays from the camera, not z-depth; if so, give `depth_encoding` %s",
+                frame.name,
+                fitted.name,
+            )
 
     def _only_one(self, frame: Frame, roads: list[_Road]) -> _Encoding:
         names = " or ".join(road.encoding.name for road in roads)
         metric = [road.encoding for road in roads if road.encoding.unit not in (_16_BITS_TO_100_M, _16_BITS_TO_1000_M)]
         if len(roads) > 1 and len(metric) == 1:  # every map of Virtual KITTI could also end at 1,000 m
-            log.warning("%s: may be %s; it is read as %s unless `depth_encoding` says otherwise", frame.name, names, metric[0].name)
+            log.warning(
+                "%s: its depth unit may be %s; it is read as %s unless `depth_encoding` says otherwise",
+                frame.name,
+                names,
+                metric[0].name,
+            )
             return metric[0]
         if len(roads) > 1:
-            raise InputError(f"{frame.name}: cannot tell its unit; it may be {names}", hint=f"give `depth_encoding`: {names}")
+            raise InputError(f"{frame.name}: cannot tell its depth unit; it may be {names}", hint=f"give `depth_encoding`: {names}")
         if self._stated is None and roads[0].scale > _ON_A_MAST[0]:
             log.warning(
                 "%s: in the unit %s, the camera is unusually high above the road; if that is wrong, set `depth_encoding`",
@@ -305,7 +317,7 @@ class DepthReader:
         """Return the stated encoding although the road does not confirm it."""
         if self._stated is None:
             raise InputError(
-                f"{frame.name}: cannot tell its unit, since none makes the road flat and puts the camera at a plausible height",
+                f"{frame.name}: cannot tell its depth unit, since no unit gives a flat road and a plausible camera height",
                 hint=f"if it is the depth of these label maps, give `depth_encoding`: {_CHOICES}",
             )
         encodings = self._candidates(frame, sample)

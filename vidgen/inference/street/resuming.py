@@ -137,7 +137,7 @@ def write_street(stream: StreetStream, checkpoints: Checkpoints, destination: De
         )
         if state is not None:
             stream.state, annotated, written_size = state
-            log.info("%s: going on after frame %d of %d", sink.name, stream.num_done, stream.num_frames)
+            log.info("%s: resuming after frame %d of %d", sink.name, stream.num_done, stream.num_frames)
             sink.replay(checkpoints.packets(), written_size)
             if annotator:
                 annotator.state = annotated

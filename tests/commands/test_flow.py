@@ -79,7 +79,7 @@ def test_occlusion_that_cannot_be_written_is_refused_before_any_work(clip, tmp_p
         command.estimate(clip)
     with pytest.raises(InputError, match="for the picture of two images"):
         command.estimate(clip / "0.png", clip / "1.png", occlusion=tmp_path / "mask.flo")
-    with pytest.raises(InputError, match="a folder has only one"):
+    with pytest.raises(InputError, match="a folder of flow files has only one direction"):
         command.estimate(clip, occlusion=tmp_path / "masks", engine="folder", weights=tmp_path)
     (tmp_path / "mask.mp4").write_bytes(b"mine")
     with pytest.raises(OutputError, match=r"mask\.mp4"):

@@ -243,7 +243,7 @@ def test_what_does_not_fit_the_preparation_of_a_stream_is_one_clear_line(edges: 
     labels, lines = write_model(tmp_path / "labels.safetensors", *CLASSES), write_model(tmp_path / "lines.safetensors", *LINES)
     for model, options, message in (
         (lines, {"kind": "pose"}, "needs a keypoint detector for a live stream"),
-        (lines, {"weights": tmp_path / "wheel"}, "only used for drawing people"),
+        (lines, {"weights": tmp_path / "wheel"}, "only used with .*keypoint detector.* or .*backbone"),
         (lines, {"head": tmp_path / "head"}, "does not read label maps"),
         (lines, {"kind": "lines", "head": tmp_path / "head"}, "use only one of them"),
         (labels, {"kind": "lines"}, "reads label maps, not drawings"),

@@ -137,7 +137,7 @@ def test_a_cache_that_cannot_be_written_only_costs_time(
 ) -> None:
     monkeypatch.setenv("HOME", str(read_only))
     assert cli.main(shlex.split(line.format(read_only / "cache"))) == 0
-    assert "motion is no longer cached" in capsys.readouterr().err
+    assert "optical flow is no longer cached" in capsys.readouterr().err
 
 
 def test_a_flow_training_begins_in_a_folder_of_its_own(home: Path, capsys: pytest.CaptureFixture[str]) -> None:

@@ -517,7 +517,9 @@ def test_frames_are_paired_by_their_numbers(instance_run: Path, tmp_path: Path) 
     for folder, gap in (("labels", 5), ("objects", 8)):
         _label_folder(tmp_path / folder, 10)
         (tmp_path / folder / f"{gap:04d}.png").unlink()
-    with pytest.raises(InputError, match=r"objects: its numbers do not match .*0008\.png of .*labels and 0005\.png of .*objects"):
+    with pytest.raises(
+        InputError, match=r"objects: its file numbers do not match .*0008\.png of .*labels and 0005\.png of .*objects"
+    ):
         translate(instance_run, [str(tmp_path / "labels")], str(tmp_path / "out/"), instances=str(tmp_path / "objects"))
     (tmp_path / "labels/0008.png").unlink()
     (tmp_path / "objects/0005.png").unlink()

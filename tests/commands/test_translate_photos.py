@@ -136,7 +136,7 @@ def test_files_that_are_not_carried_over_are_named(caplog):
         Path("set", name).write_text("{}")
     carry_annotations(Path("set"), Path("out"), overwrite=False)
     assert Path("out/metadata.jsonl").exists()
-    assert "are not carried over: .mat" in caplog.text
+    assert "are not copied to the output: .mat" in caplog.text
 
 
 @pytest.mark.long

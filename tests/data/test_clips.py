@@ -254,12 +254,12 @@ def test_a_range_that_makes_no_sense_is_refused(text: str) -> None:
 
 def _drop_frame(root: Path) -> str:
     (root / "labels" / "clip0" / "003.png").unlink()
-    return r"labels.clip0: its numbers do not match those of .*images.clip0; without a partner: 003.png of .*images.clip0"
+    return r"labels.clip0: its file numbers do not match those of .*images.clip0; without a partner: 003.png of .*images.clip0"
 
 
 def _drop_last_frame(root: Path) -> str:
     (root / "labels" / "clip0" / "009.png").unlink()
-    return r"labels.clip0: its numbers do not match .*: 009.png of"
+    return r"labels.clip0: its file numbers do not match .*: 009.png of"
 
 
 def _shorter_video(root: Path) -> str:
@@ -289,7 +289,7 @@ def _resize_label(root: Path) -> str:
 def _colour_label(root: Path) -> str:
     for path in (root / "labels" / "clip0").iterdir():
         write_png(path, np.full((32, 48, 3), (10, 20, 30), np.uint8))
-    return r"holds colors, but the label table knows ids"
+    return r"holds colors, but the label table expects ids"
 
 
 def _read_all(root: Path) -> None:

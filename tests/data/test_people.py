@@ -96,8 +96,8 @@ def test_heads_move_and_the_face_of_densepose_is_removed(tmp_path: Path) -> None
     ("people", "error", "message"),
     [
         ({"pose": {"points": "poses"}}, ConfigError, "there are no images named pose"),
-        ({"openpose": {"points": "none"}}, InputError, "contains no points for a"),
-        ({"densepose": {"points": "poses"}}, InputError, "does not show the points"),
+        ({"openpose": {"points": "none"}}, InputError, "contains no keypoints for a"),
+        ({"densepose": {"points": "poses"}}, InputError, "does not match the keypoints"),
     ],
 )
 @pytest.mark.mostly_long

@@ -195,7 +195,7 @@ def test_what_was_read_least_lately_leaves_the_scratch_folder(tmp_path: Path, mo
 def test_packing_refuses_what_training_would_and_replaces_nothing(tmp_path: Path) -> None:
     root = tiny.write_data(tmp_path / "set", 2, 3)
     (root / "labels/clip1/002.png").unlink()
-    with pytest.raises(InputError, match="its numbers do not match"):
+    with pytest.raises(InputError, match="its file numbers do not match"):
         pack(root, tmp_path / "shards")
     assert not (tmp_path / "shards").exists()
     tiny.write_data(root, 2, 3)

@@ -331,7 +331,7 @@ BAD = {
     "a 16-bit id": (_label(np.full((32, 48), 26_003, np.uint16)), r"shot0.png: label id 26003"),
     "colours where ids are wanted": (
         _label(np.full((32, 48, 3), 9, np.uint8)),
-        r"shot0.png: holds colors, but the label table knows ids",
+        r"shot0.png: holds colors, but the label table expects ids",
     ),
     "a photo in the place of a label map": (_label(_image(1)), r"shot0.png: holds 1536 different colors, like a photo"),
     "a JPEG label map": (_jpeg, r"shot0.jpg: JPEG changes label ids"),

@@ -123,7 +123,7 @@ def test_a_layer_without_an_object_still_shows_that_of_the_first_edit(caplog):
     vidgen.edit("clip.mkv", matte="matte/")
     matte = open_source("matte").read(0, 1)[0].pixels
     assert (matte[60, 320, 0], matte[60, 120, 0]) == (255, 0)
-    assert "the layers show 'horse'" in caplog.text
+    assert "the matte, cutout or plate is made for 'horse'" in caplog.text
 
 
 def test_faces_that_were_labeled_by_outlines_get_a_warning(caplog):

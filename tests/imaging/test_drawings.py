@@ -299,7 +299,7 @@ def test_saved_points_are_read_back_and_draw_the_same(clip: Path, tmp_path: Path
     command.condition(str(clip), str(tmp_path / "two"), kind="pose", points=str(saved))
     for one, two in zip(*(open_source(tmp_path / name) for name in ("one", "two")), strict=True):
         assert (one.pixels == two.pixels).all()
-    with pytest.raises(ConfigError, match="does not use points"):
+    with pytest.raises(ConfigError, match="does not use keypoints"):
         command.condition(str(clip), str(tmp_path / "three"), kind="edges", save_points=str(saved))
 
 

@@ -165,8 +165,8 @@ def _rename(card: dict[str, Any]) -> None:
             lambda card: card.update(format=FORMAT + 1),
             f"has format {FORMAT + 1}; this version of vidgen reads formats up to {FORMAT}",
         ),
-        (lambda card: card.pop("states"), "its card is damaged"),
-        (lambda card: card["check"].update(frames="eJw="), "its card is damaged"),
+        (lambda card: card.pop("states"), "its vidgen metadata is damaged"),
+        (lambda card: card["check"].update(frames="eJw="), "its vidgen metadata is damaged"),
         (_rename, "they disagree about the input classes"),
         (
             lambda card: card["states"][2].update(shape=[1, 2, 4, "height", "width"]),
@@ -188,7 +188,7 @@ def test_files_that_are_no_graphs_of_vidgen_are_one_clear_line(compact: tuple[Pa
     model = onnx.load(str(compact[1]))
     del model.metadata_props[:]
     path.write_bytes(model.SerializeToString())
-    with pytest.raises(CheckpointError, match="has no card from vidgen"):
+    with pytest.raises(CheckpointError, match="has no vidgen metadata"):
         Model.load(path)
     whole = compact[1].read_bytes()
     for content in (b"", b"<html>not found</html>", b"version https://git-lfs.github.com/spec/v1\n", whole[:1000], whole[:-50]):

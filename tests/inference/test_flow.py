@@ -55,9 +55,9 @@ def test_the_graph_gives_torchs_flow_at_any_size(num_halvings: int, sizes: tuple
             assert FlowNetwork.halvings(*size) == num_halvings
             assert expected.abs().mean() > 0.5
             assert (graph(*pair) - expected).abs().mean() < 1e-3, (name, size)
-    with pytest.raises(CheckpointError, match="is a graph of optical flow, not of a translator"):
+    with pytest.raises(CheckpointError, match="is an exported optical flow model, not an image or video translation model"):
         read_card(written.path)
-    with pytest.raises(CheckpointError, match="not of a translator"):
+    with pytest.raises(CheckpointError, match="not an image or video translation model"):
         Model.load(written.path)
 
 

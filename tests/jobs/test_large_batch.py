@@ -112,7 +112,7 @@ def test_one_video_with_a_folder_for_its_scores_may_be_measured_against_any_othe
 
 
 def test_folders_without_a_batch_and_options_of_another_engine_are_refused(tmp_path: Path) -> None:
-    with pytest.raises(InputError, match=rf"{tmp_path.name}: has no batch; jobs\.jsonl is missing or empty"):
+    with pytest.raises(InputError, match=rf"{tmp_path.name}: is not the output folder of a batch; jobs\.jsonl is missing or empty"):
         jobs.status(tmp_path)
     (tmp_path / ledger.NAME).write_text('{"job": "x", "command": "fly", "clips": 1, "arguments": {}, "shard": null}\n')
     with pytest.raises(InputError, match="written by the command 'fly', which is unknown in this version"):

@@ -102,7 +102,7 @@ def test_a_distant_person_is_covered_and_every_edit_warns_of_misses(caplog):
     film([boxes(person=np.s_[20:50, 200:212])])
     assert covered(vidgen.edit("clip.mkv", blur="faces"))[20:26, 203:209].all()
     vidgen.edit("clip.mkv", pixelate="faces")
-    assert caplog.text.count("distant and half-hidden ones can be missed") == 2
+    assert caplog.text.count("can go undetected when distant or partly hidden") == 2
 
 
 def test_a_doubtful_plate_of_the_size_of_its_car_is_dropped(detector, monkeypatch):
@@ -129,7 +129,7 @@ def test_a_near_face_does_not_widen_the_blur_of_a_far_one():
 def test_a_layer_with_sharp_faces_gets_a_warning(caplog):
     film([boxes(face=A_FACE)])
     vidgen.edit("clip.mkv", blur="faces", cutout="layer/")
-    assert "nothing is blurred or pixelated in a layer" in caplog.text
+    assert "nothing is blurred or pixelated in a cutout or clean plate" in caplog.text
 
 
 def face_at(left):
@@ -161,7 +161,10 @@ def test_kept_maps_that_skipped_frames_are_not_used():
 
 @pytest.mark.parametrize(
     ("widths", "warning"),
-    [((360,) * 4, "nothing is covered in frames c, where"), ((360, 300, 100, 200), "c.png, so it stays as it is")],
+    [
+        ((360,) * 4, "nothing is blurred or pixelated in frames c, where"),
+        ((360, 300, 100, 200), "c.png, so the photo is left unchanged"),
+    ],
 )
 def test_each_photo_of_a_folder_is_searched_and_one_without_a_face_is_named(caplog, widths, warning):
     Path("album").mkdir()

@@ -127,7 +127,7 @@ def test_the_time_of_a_click_counts_from_the_start_of_the_part_and_says_so(tmp_p
     with open_sink(tmp_path / "clip.mkv", time_base=Fraction(1, 10), frame_rate=Fraction(10)) as sink:
         for index in range(10):
             sink.write(TABLE.colorize(disks(20)), index)
-    with pytest.raises(InputError, match="count from the start of the part") as caught:
+    with pytest.raises(InputError, match="is past the end of the trimmed clip") as caught:
         typed_prompts(open_source(tmp_path / "clip.mkv", start="6f"), ["5,5@6f"], (), ())
     assert caught.value.hint.startswith("frame 6 of")
     assert typed_prompts(open_source(tmp_path / "clip.mkv", start="2f"), ["5,5@3f"], (), ())[0].index == 3

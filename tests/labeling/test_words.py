@@ -133,7 +133,7 @@ def test_and_joins_objects(text, parts):
         ("left ball", [20], ""),
         ("ball in the middle", [90], ""),
         ("balls on the left", [20, 90], ""),
-        ("two rightmost balls", [90, 170], "too few at the right"),
+        ("two rightmost balls", [90, 170], "too few matching objects at the right"),
         ("four balls", [20, 90, 170], "shows only 3"),
         ("second ball", [90], "'second' is only a hint"),
     ],
@@ -160,7 +160,7 @@ def test_one_command_finds_and_removes_and_the_next_one_needs_no_search(detector
     maps = film([disks(20 + 9 * time) for time in range(6)])
     assert cli.main(["edit", "clip.mkv", "--remove", "ball", "-o", "out/"]) == 0
     said = capsys.readouterr()
-    assert "ball: found from 38,21 to 57,40 in frame 3" in said.err
+    assert "ball: found in the box from 38,21 to 57,40 in frame 3" in said.err
     assert "ball: shown in clip.labels.mkv.found.png" in said.out
     assert max(np.abs(frame.pixels - np.array(TABLE.colors[0])).max() for frame in open_source("out")) < 8
     for frame, right in zip(open_source("clip.labels.mkv", kind="labels"), maps, strict=True):
@@ -269,13 +269,13 @@ def test_a_belonging_has_its_own_track_and_is_not_lost_while_it_is_hidden(detect
 def test_one_of_several_is_taken_with_a_warning(detector, caplog):
     film([disks(20, 90)] * 2)
     assert len(vidgen.label("clip.mkv", find="ball").finds.sightings) == 1
-    assert "shows 2; the most prominent one is taken, and 'every ball' takes all" in caplog.text
+    assert "shows 2 of these objects; the most prominent one is taken, and 'every ball' takes all" in caplog.text
 
 
 def test_an_object_is_found_although_the_middle_frame_lacks_it_and_bare_frames_are_named(detector, caplog):
     film([disks(20) if time < 3 else disks() for time in range(16)])
     assert vidgen.edit("clip.mkv", pixelate="ball")["lost"] == {"ball": [[3, 15]]}
-    assert "nothing is covered in frames 3-15" in caplog.text
+    assert "nothing is blurred or pixelated in frames 3-15" in caplog.text
     assert vidgen.edit("clip.mkv[2:6]", pixelate="ball")["lost"] == {"ball": [[1, 3]]}
 
 

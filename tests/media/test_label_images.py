@@ -147,7 +147,7 @@ def test_ids_stored_in_three_equal_channels_are_ids(tmp_path: Path) -> None:
 
 def test_ids_are_no_colors(tmp_path: Path) -> None:
     painted = LabelTable(("road", "car"), ((0, 0, 0), (128, 64, 128)), None, nearest=True)
-    with pytest.raises(InputError, match="holds ids, but the label table knows colors"):
+    with pytest.raises(InputError, match="holds ids, but the label table expects colors"):
         painted.read(saved(scene(), tmp_path / "a.png"))
 
 

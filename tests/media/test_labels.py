@@ -41,7 +41,8 @@ def test_an_unknown_id_is_named_with_its_place_and_number():
     with pytest.raises(InputError) as caught:
         TRAFFIC.decode(pixels, "clip.mkv frame 12")
     assert str(caught.value) == (
-        "clip.mkv frame 12: label id 41 at row 2, column 3 (2 pixels) and 1 more unknown ids; the table knows 7, 26, 255"
+        "clip.mkv frame 12: label id 41 at row 2, column 3 (2 pixels) and 1 more unknown ids:"
+        " not in the label table, which has 7, 26, 255"
     )
 
 
@@ -49,21 +50,22 @@ def test_an_unknown_colour_is_named_with_its_place_and_number():
     pixels = np.full((4, 5, 3), (0, 0, 142), np.uint8)
     pixels[1, 2] = (0, 0, 143)
     with pytest.raises(
-        InputError, match=r"label color \(0, 0, 143\) at row 1, column 2 \(1 pixels\); the table knows \(0, 0, 142\)"
+        InputError,
+        match=r"label color \(0, 0, 143\) at row 1, column 2 \(1 pixels\): not in the label table, which has \(0, 0, 142\)",
     ):
         PAINTED.decode(pixels, "a.png")
 
 
 def test_a_whole_range_of_ids_is_named_by_its_ends():
-    with pytest.raises(InputError, match=r"label id 35 .* the table knows 0\.\.34"):
+    with pytest.raises(InputError, match=r"label id 35 .* not in the label table, which has 0\.\.34"):
         labels.plain(35).decode(np.full((2, 2), 35, np.uint8), "a.png")
 
 
 @pytest.mark.parametrize(
     ("table", "pixels", "message"),
     [
-        (TRAFFIC, np.zeros((2, 2, 3), np.uint8), "holds colors, but the label table knows ids"),
-        (PAINTED, np.zeros((2, 2), np.uint8), "holds ids, but the label table knows colors"),
+        (TRAFFIC, np.zeros((2, 2, 3), np.uint8), "holds colors, but the label table expects ids"),
+        (PAINTED, np.zeros((2, 2), np.uint8), "holds ids, but the label table expects colors"),
     ],
 )
 def test_ids_and_colours_are_never_mistaken_for_each_other(table, pixels, message):

@@ -307,7 +307,7 @@ def test_a_drawing_is_read_from_afar_and_nothing_else_by_its_encoder() -> None:
 
 @pytest.mark.parametrize(("num_extras", "num_past_frames"), [(0, 0), (1, 0), (2, 1)])
 def test_a_drawing_needs_its_extras_and_takes_the_place_of_a_past(num_extras: int, num_past_frames: int) -> None:
-    with pytest.raises(ValueError, match="enough extras and no past frames"):
+    with pytest.raises(ValueError, match="at most num_extras, and requires num_past_frames=0"):
         CompactGenerator(5, num_extras, num_past_frames=num_past_frames, num_drawing_channels=2, **SMALL)  # type: ignore[arg-type]
 
 

@@ -143,7 +143,7 @@ def test_large_frames_are_kept_smaller(size, kept):
 
 
 def test_damaged_footage_is_named():
-    with pytest.raises(CheckpointError, match="the model: its real frames are damaged"):
+    with pytest.raises(CheckpointError, match="the model: its stored footage is damaged"):
         Footage(b"nothing of the kind", "the model")
 
 
@@ -151,12 +151,12 @@ def test_damaged_footage_is_named():
 def test_a_truncated_piece_of_footage_is_named(length):
     arrays = load(pack((labels(time), picture(time), time % 4 == 0) for time in range(9)))
     arrays["pictures 4"] = arrays["pictures 4"][: int(length * len(arrays["pictures 4"]))]
-    with pytest.raises(CheckpointError, match="the model: its real frames are damaged"):
+    with pytest.raises(CheckpointError, match="the model: its stored footage is damaged"):
         Footage(save(arrays), "the model").frame(7, (8, 8))
 
 
 def test_footage_of_a_later_format_is_refused():
-    with pytest.raises(CheckpointError, match="have format 99; this vidgen reads 14 to"):
+    with pytest.raises(CheckpointError, match="has format version 99; this vidgen reads 14 to"):
         Footage(save({"revision": np.array([99])}), "the model")
 
 

@@ -184,7 +184,7 @@ def test_a_flow_file_moves_only_what_it_knows(tmp_path):
         ("--click sway:500,5", "500,5: is outside the image"),
         ("--mask kinds.png --click sway:5,5", "cannot segment the clicked or named objects"),
         ("--find sway:", "expected sway, flow, flicker, rock, breathe, steam, smoke or still"),
-        ("--depth small.png", "32x32 is not the shape of its image"),
+        ("--depth small.png", "32x32 does not have the aspect ratio of the photo"),
         ("--depth kinds.png", "cannot decode its colors"),
         ("--depth mask.png --camera none", "only used by a camera that moves"),
         ("--save-mask m.jpg", "masks are written as .png"),

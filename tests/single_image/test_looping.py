@@ -178,7 +178,7 @@ def test_a_cinemagraph_leaves_out_a_fade_at_its_start(level):
 
 
 def test_a_clip_that_is_all_frozen_is_refused(pendulum_above_passer_by):
-    with pytest.raises(InputError, match="all of it is frozen"):
+    with pytest.raises(InputError, match="nothing moves; the selected regions are empty or frozen"):
         vidgen.animate(pendulum_above_passer_by[1], loop=True, steering=vidgen.Steering(freeze=np.ones((96, 96), bool)))
 
 

@@ -32,7 +32,7 @@ STORED = Path(__file__).parents[1] / "fixtures" / "streets"
 
 
 def test_damaged_and_later_libraries_are_refused():
-    with pytest.raises(CheckpointError, match="model: its photos are damaged"):
+    with pytest.raises(CheckpointError, match="model: the model's photo library is damaged"):
         Library(library().content[:999], CLASSES, "model")
     with pytest.raises(CheckpointError, match="format 3; this version of vidgen reads up to 2"):
         Library(save(load(library().content) | {"format": np.array([3])}), CLASSES, "model")
@@ -49,7 +49,7 @@ def test_each_damaged_column_of_an_index_is_refused(version):
         column = arrays[name]
         damaged = [column[:-1], column[..., None].repeat(2, -1), np.full(column.shape, np.inf, np.float32)]
         for changed in [{key: value for key, value in arrays.items() if key != name}, *({**arrays, name: one} for one in damaged)]:
-            with pytest.raises(CheckpointError, match="model: its photos are damaged"):
+            with pytest.raises(CheckpointError, match="model: the model's photo library is damaged"):
                 Library(save(changed), CLASSES, "model")
 
 

@@ -175,7 +175,7 @@ def test_footage_that_is_no_drive_or_too_small_is_refused(included, red_photos):
     with pytest.raises(InputError, match=r"black\.png: shows no street"):
         vidgen.street_like(red_photos / "black.png", model=included)
     images.write_png(red_photos / "small.png", drive()[0].image)
-    with pytest.raises(InputError, match="is 160x96; a street needs stills of at least 144 rows"):
+    with pytest.raises(InputError, match="is 160x96; street footage must be at least 144 pixels high"):
         vidgen.street_like(red_photos / "small.png", model=included)
 
 

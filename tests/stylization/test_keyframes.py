@@ -71,7 +71,7 @@ def test_a_key_frame_is_placed_whatever_its_name_size_and_colors(clip, name):
     assert {index: picture.shape for index, picture in keys.items()} == {4: (64, 96, 3)}
 
 
-@pytest.mark.parametrize(("picture", "message"), [(pan(5)[4], "do not follow any frame"), (pan(0)[4][:, :64], "not cropped")])
+@pytest.mark.parametrize(("picture", "message"), [(pan(5)[4], "do not match any frame"), (pan(0)[4][:, :64], "not cropped")])
 def test_key_frames_of_another_clip_or_shape_are_refused(clip, picture, message):
     write_png(clip.with_name("4.png"), picture)
     with pytest.raises(InputError, match=message):

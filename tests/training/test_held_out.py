@@ -73,7 +73,7 @@ def test_the_least_distance_of_a_log_is_found() -> None:
 @pytest.mark.parametrize(
     ("sets", "message"),
     [
-        (["data.held_out=7:10"], "held_out: 7:10 needs frames as well"),
+        (["data.held_out=7:10"], "held_out: 7:10 needs data.frames as well"),
         (["data.frames=0:8", "data.held_out=7:10"], "held_out: 7:10 overlaps with frames 0:8"),
         (["data.frames=0:8", "data.held_out=ten"], "expected first:stop in frames"),
     ],

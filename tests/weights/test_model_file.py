@@ -102,7 +102,10 @@ def test_a_later_format_is_one_clear_line() -> None:
 
 def test_an_input_that_the_translator_does_not_declare_is_named() -> None:
     inputs = [{"name": "sound", "kind": "noise", "channels": 1}]
-    with pytest.raises(CheckpointError, match=r"m: reads the input 'sound', which vid2vid does not declare here \(labels\)"):
+    with pytest.raises(
+        CheckpointError,
+        match=r"m: reads the input 'sound', which the installed vid2vid translator does not declare \(its inputs: labels\)",
+    ):
         ModelCard.read(_changed(inputs=json.dumps(inputs)), "m")
 
 

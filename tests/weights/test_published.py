@@ -142,10 +142,10 @@ def test_batch_norms_without_a_batch_count_load(parity_root: Path, tmp_path: Pat
 @pytest.mark.parametrize(
     ("fault", "message"),
     [
-        ("extra", r"1 keys are unknown in the G0 of this system: attention\.1\.weight"),
+        ("extra", r"1 unexpected state dict keys for the network G0: attention\.1\.weight"),
         ("missing", r"1 missing: image_head\.bias"),
         ("misshapen", r"of another shape: image_blocks\.0\.first\.conv\.weight is \(1, 1, 3, 3\)"),
-        ("other system", r"has no usable 'model_down_seg\.1\.weight'"),
+        ("other system", r"the weight 'model_down_seg\.1\.weight' is missing"),
         ("nameless", r"does not end with _net_ROLE\.pth"),
         ("unknown role", r"has no network E"),
         ("not a number", r"model_final_img\.1\.bias holds values that are not finite"),

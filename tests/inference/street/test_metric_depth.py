@@ -147,7 +147,7 @@ def test_8_bits_up_to_100_m_are_not_taken_for_whole_meters():
 
 @pytest.mark.parametrize("pixels", [as_carla(METERS / 5), METERS**2, METERS * np.hypot(1, np.linspace(0, 2, 160)) ** 2])
 def test_where_no_unit_is_plausible_it_asks(pixels):
-    with pytest.raises(InputError, match="cannot tell its unit"):
+    with pytest.raises(InputError, match="cannot tell its depth unit"):
         read(pixels)
 
 
@@ -181,7 +181,7 @@ def test_an_unknown_encoding_is_refused(encoding):
 
 
 def test_without_a_road_the_unit_must_be_stated():
-    with pytest.raises(InputError, match="cannot tell its unit"):
+    with pytest.raises(InputError, match="cannot tell its depth unit"):
         read(METERS, WALL)
     assert np.allclose(read(METERS, WALL, "m"), METERS, rtol=0.001)
     with pytest.raises(InputError, match="shows no depth"):

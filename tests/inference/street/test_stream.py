@@ -92,7 +92,7 @@ def test_weathers_in_a_folder_are_a_batch_that_continues(drive_file, capsys):
         ("--weather rain,hail", "expected sun, rain, fog or snow"),
         ("--weather fog:2", "from 0 to 1"),
         ("--num-samples 123456789", "the limit is 1000000"),
-        ("--annotations a.png --sheet a.png", "also the name of a result"),
+        ("--annotations a.png --sheet a.png", "also the path of another output"),
         ("--annotations truth --annotation-format yolo,voc", "voc: expected yolo"),
         ("--annotation-format yolo", "needs a folder"),
         ("--annotations truth --min-box-size 3", "yolo, mot or coco"),
@@ -112,7 +112,7 @@ def test_bad_options_are_refused_before_any_work(drive_file, capsys, options, me
 def test_a_sheet_replaces_no_result(drive_file, capsys, options):
     images.write_png(Path("map.png"), frames_of(drive_file, kind="labels")[0])
     assert translate(f"map.png {options}") == 2
-    assert "also the name of a result" in capsys.readouterr().err
+    assert "also the path of another output" in capsys.readouterr().err
 
 
 def test_without_an_input_it_says_where_to_get_one(capsys):

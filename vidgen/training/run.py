@@ -48,7 +48,7 @@ def follow_data(settings: RunSettings, table: LabelTable | None, size: tuple[int
     condition = settings.data.condition
     if condition.canvas is not None and settings.model.kind not in ("sims", "vid2vid"):
         raise ConfigError(
-            f"data.condition.canvas: {settings.model.kind} does not read a canvas (a collage of photos); "
+            f"data.condition.canvas: {settings.model.kind} does not read a canvas (a rendered street); "
             "the configuration vid2vid/street_enhancer does"
         )
     if condition.camera_flow and settings.model.kind != "vid2vid":

@@ -27,7 +27,7 @@ class Config(ConditionalConfig):
 
     def following(self, facts: DataFacts) -> Self:
         if not facts.num_labels or facts.condition_channels != 3 or facts.has_instances:
-            raise ConfigError("data.condition: a SIMS model reads labels and a canvas (a collage of photos), and nothing else")
+            raise ConfigError("data.condition: a SIMS model reads labels and a canvas (a rendered street), and nothing else")
         return super().following(facts)
 
     def for_use(self) -> Config:

@@ -196,7 +196,7 @@ class PeopleSettings(Settings):
 
 
 class CanvasSettings(Settings):
-    """A collage of real segments for each label map of a street."""
+    """A rendered street for each label map, which the generator refines."""
 
     num_photos: Annotated[int, Field(ge=1, le=5000)] = 400
     """How many training photos the model keeps to cut segments from."""

@@ -37,6 +37,7 @@ from vidgen.labeling.head import FrameFeatures, train_head
 from vidgen.labeling.stream import StreamDrawer, StreamLabeler
 from vidgen.media.cameras import LiveFrame, decode_picture, live_frames
 from vidgen.media.frames import open_sink, open_source
+from vidgen.media.images import write_png
 from vidgen.media.labels import LabelTable
 from vidgen.pages.live import _QUALITY, LivePage, encode_jpeg
 
@@ -215,6 +216,18 @@ def test_a_stream_is_drawn_as_a_clip_is_before_it_is_translated(tmp_path: Path) 
     Live(model, frames_of(picture(3)), prepare=drawer).run(lambda result: shown.append(result.pixels))
     expected = np.repeat(line_art(picture(3))[..., None], 3, axis=2)
     assert (shown[0] == model.session(SIZE).step(expected)).all()
+
+
+@pytest.mark.long
+def test_label_maps_are_read_with_the_table_beside_them(tmp_path: Path) -> None:
+    lower_half = np.indices((64, 128))[0] >= 32
+    for name, (sky, road) in {"plain": (0, 1), "swapped": (1, 0)}.items():
+        write_png(tmp_path / f"{name}.png", np.where(lower_half, road, sky).astype(np.uint8))
+        table = LabelTable(("sky", "road"), ((0, 0, 255), (99, 99, 99)), (sky, road))
+        (tmp_path / f"{name}.png.table.json").write_text(json.dumps(table.to_dict()))
+        live(Path("street-gan"), str(tmp_path / f"{name}.png"), out=str(tmp_path / f"{name}.mkv"), work_size="input")
+    plain, swapped = (next(iter(open_source(tmp_path / name))).pixels for name in ("plain.mkv", "swapped.mkv"))
+    assert np.array_equal(plain, swapped)
 
 
 @pytest.mark.long

@@ -87,7 +87,7 @@ class Export(Conditioning):
         arrays = []
         if self.check_on is not None:
             opened = loaded.open(self.check_on, further=further_inputs(loaded, self.input, instances=self.instances))
-            session = loaded.session(opened.main.size)
+            session = loaded.session(opened.main.size, table=loaded.label_reader(None, opened.main))
             count = NUM_INT8_FRAMES if self.precision == "int8" else NUM_REAL_FRAMES
             arrays = [condition for _, condition in itertools.islice(conditions_of(session, opened), count)]
         hashes = {"weights": loaded.sha256, **loaded.card.pretrained}

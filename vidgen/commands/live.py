@@ -20,8 +20,8 @@ from vidgen.errors import ConfigError, InputError
 from vidgen.inference.live import Live as Stream
 from vidgen.inference.live import LiveImage
 from vidgen.inference.live_outputs import RawFrames, recording, reporting
-from vidgen.media.cameras import STANDARD_INPUT, LiveFrame, live_frames
-from vidgen.media.frames import output_place, sidecar_path, sidecar_place
+from vidgen.media.cameras import STANDARD_INPUT, LiveFrame, is_stored, live_frames
+from vidgen.media.frames import open_source, output_place, sidecar_path, sidecar_place
 from vidgen.system.addresses import LOCALHOST
 from vidgen.tasks import ENCODINGS, Argument, Backend, Compute, Duration, Option, Overwrite, Seed, Source, Unused, WorkSize
 
@@ -131,11 +131,12 @@ class Live(Compute):
                 frames, patience = live_frames(self.source, kind=reads, stop=stopping), 10.0
                 if page is not None and Path(self.source).exists():
                     frames, patience = _once_viewed(frames, page, stopping), None
+            maps = open_source(self.source, kind=reads) if reads == "labels" and is_stored(self.source) else None
             running = Stream(
                 loaded,
                 frames,
                 seed=self.seed,
-                table=input_table(self.label_encoding, loaded),
+                table=loaded.label_reader(input_table(self.label_encoding, loaded), maps),
                 work_size=self.work_size,
                 prepare=prepare,
                 patience=patience,

@@ -19,6 +19,7 @@ from vidgen.inference.model import Model
 from vidgen.inference.session import Session, WorkSize
 from vidgen.media.cameras import LiveFrame
 from vidgen.media.frames import Frame
+from vidgen.media.label_recognition import LabelReader
 from vidgen.media.labels import LabelTable
 
 log = logging.getLogger(__name__)
@@ -139,7 +140,7 @@ class Live:
         frames: Iterable[LiveFrame],
         *,
         seed: int = 0,
-        table: LabelTable | None = None,
+        table: LabelTable | LabelReader | None = None,
         work_size: WorkSize = "auto",
         prepare: Callable[[np.ndarray], np.ndarray] | None = None,
         patience: float | None = 10.0,

@@ -315,7 +315,7 @@ class Model:
             self.backend,
             size,
             seed=seed,
-            table=self._label_reader(table),
+            table=self.label_reader(table),
             work_size=work_size,
             style=style,
             class_name=class_name,
@@ -323,15 +323,15 @@ class Model:
             footage=self.footage if use_footage else None,
         )
 
-    def _label_reader(
-        self, table: LabelTable | LabelReader | None, inputs: Inputs | None = None
+    def label_reader(
+        self, table: LabelTable | LabelReader | None, maps: FrameSource | None = None
     ) -> LabelTable | LabelReader | None:
-        """Return what maps the input's labels to the model's. It recognizes them by frames from all over any `inputs`."""
+        """Return a `table` for `session`. Given the label `maps`, it uses the table file beside them, or samples all of them."""
         if self.table is None or isinstance(table, LabelReader):
             return table
         reader = LabelReader(self.table, table)
-        if inputs is not None:
-            reader.inspect(inputs.main)
+        if maps is not None:
+            reader.inspect(maps)
         return reader
 
     def with_library(self, library: Any) -> Model:
@@ -355,7 +355,7 @@ class Model:
         self._check_smoothing(options)
         refuse_options(self.path, look_ahead=options.look_ahead_seconds or None)
         chosen = {name: value for name, value in vars(options).items() if name not in ("smoothing", "look_ahead_seconds")}
-        chosen["table"] = self._label_reader(options.table, inputs)
+        chosen["table"] = self.label_reader(options.table, inputs.main)
         yield from generate(self.session(inputs.main.size, **chosen), inputs, self.preview, options.smoothing)
 
     def _check_smoothing(self, options: Options) -> None:

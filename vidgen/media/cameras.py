@@ -40,18 +40,23 @@ class LiveFrame:
     name: str
 
 
+def is_stored(where: str) -> bool:
+    """Whether a source is a file or a folder, which can be read ahead, rather than a camera or standard input."""
+    return where.partition(":")[0] != CAMERA and where != STANDARD_INPUT
+
+
 def live_frames(where: str, *, kind: Literal["pictures", "labels"], stop: threading.Event) -> Iterator[LiveFrame]:
     """Frames of `camera`, `camera:N`, `camera:NAME`, `-` or a file, until it ends or `stop` is set.
 
     Raises:
         InputError: it does not exist, is in use, cannot be read, or breaks off.
     """
-    if where == CAMERA or where.startswith(f"{CAMERA}:"):
-        yield from _camera(where, stop)
+    if is_stored(where):
+        yield from _paced(where, kind, stop)
     elif where == STANDARD_INPUT:
         yield from _standard_input(kind, stop)
     else:
-        yield from _paced(where, kind, stop)
+        yield from _camera(where, stop)
 
 
 def _paced(where: str, kind: Literal["pictures", "labels"], stop: threading.Event) -> Iterator[LiveFrame]:

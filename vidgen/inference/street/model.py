@@ -231,7 +231,7 @@ class StreetModel(Model):
             size,
             fps=fps,
             depth_encoding=options.depth_encoding,
-            table=self._label_reader(options.table, inputs),
+            table=self.label_reader(options.table, None if inputs is None else inputs.main),
             work_size=options.work_size,
             style=options.style,
             class_name=options.class_name,

@@ -338,7 +338,7 @@ def test_hints_of_efficientnet_are_the_default_and_are_mentioned(caplog: pytest.
     networks = pretrained.load(style2paints.pretrained(style2paints.Config()), {}).networks
     with caplog.at_level(logging.INFO, "vidgen"):
         translator = style2paints.build(_config(hint={}), networks)
-    assert "style hints: 1088 numbers from efficientnet lite0; the paper uses 4096 from VGG-19" in caplog.text
+    assert "style hints: a vector of 1088 numbers from efficientnet lite0; the paper uses 4096 from VGG-19" in caplog.text
     hints = translator.hint_of(lit.pictures("style", 2, 3, 64, 64))
     assert hints.shape == (2, 1088)
     assert not any("efficientnet" in name or "_encoder" in name for name in translator.state_dict())

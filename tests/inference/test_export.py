@@ -67,7 +67,8 @@ def test_every_translator_runs_in_every_engine_as_in_torch_at_any_size(case: str
     model, condition, size = CASES[case]
     weights = write_model(tmp_path / "model.safetensors", model, condition, size)
     written = export(weights, tmp_path / "model.onnx")
-    assert ("contains 3 real training frames" in caplog.text) == ("with real frames" in case)
+    has_references = "num_references" in model.get("generator", {})
+    assert ("contains 3 real training frames" in caplog.text) == has_references
     assert written["difference_to_torch"] < 1e-2  # the largest: what rounding fetches from the pixel beside counts too
     for engine in ENGINES:
         there = Model.load(tmp_path / "model.onnx", backend=engine, precision="fp32")  # type: ignore[arg-type]

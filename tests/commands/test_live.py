@@ -23,6 +23,7 @@ import av
 import cv2
 import numpy as np
 import pytest
+from PIL import Image
 
 from tests import chromium
 from tests.conftest import REPOSITORY
@@ -228,6 +229,18 @@ def test_label_maps_are_read_with_the_table_beside_them(tmp_path: Path) -> None:
         live(Path("street-gan"), str(tmp_path / f"{name}.png"), out=str(tmp_path / f"{name}.mkv"), work_size="input")
     plain, swapped = (next(iter(open_source(tmp_path / name))).pixels for name in ("plain.mkv", "swapped.mkv"))
     assert np.array_equal(plain, swapped)
+
+
+@pytest.mark.long
+def test_indexed_label_maps_are_read_by_their_colors(tmp_path: Path) -> None:
+    sky, road = (70, 130, 180), (128, 64, 128)
+    indexed = Image.fromarray((np.indices((64, 128))[0] >= 32).astype(np.uint8))
+    indexed.putpalette([*sky, *road])
+    for name, image in {"indexed": indexed, "colors": indexed.convert("RGB")}.items():
+        image.save(tmp_path / f"{name}.png")
+        live(Path("street-gan"), str(tmp_path / f"{name}.png"), out=str(tmp_path / f"{name}.mkv"), work_size="input")
+    found, expected = (next(iter(open_source(tmp_path / name))).pixels for name in ("indexed.mkv", "colors.mkv"))
+    assert np.array_equal(found, expected)
 
 
 @pytest.mark.long

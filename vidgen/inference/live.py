@@ -214,7 +214,7 @@ class Live:
         try:
             while (frame := self._read.take()) is not None:
                 session, pixels = self._fitting(frame)
-                main = Frame(pixels if self._prepare is None else self._prepare(pixels), 0, frame.name)
+                main = Frame(pixels if self._prepare is None else self._prepare(pixels), 0, frame.name, palette=frame.palette)
                 self._built.put((frame, session, session.build({item.name: main for item in self._model.inputs})))
             self._built.close()
         except BaseException as error:

@@ -33,11 +33,13 @@ class LiveFrame:
         pixels: uint8 [H,W,3] RGB; [H,W] ids for gray streams of label maps.
         captured: when it arrived, by `time.monotonic`.
         name: for messages.
+        palette: of indexed label maps, the color of each id.
     """
 
     pixels: np.ndarray
     captured: float
     name: str
+    palette: np.ndarray | None = None
 
 
 def is_stored(where: str) -> bool:
@@ -67,7 +69,7 @@ def _paced(where: str, kind: Literal["pictures", "labels"], stop: threading.Even
         due = started + float((frame.pts - first) * source.time_base)
         if stop.wait(max(0.0, due - time.monotonic())):
             return
-        yield LiveFrame(frame.pixels, time.monotonic(), frame.name)
+        yield LiveFrame(frame.pixels, time.monotonic(), frame.name, frame.palette)
 
 
 def camera_arguments(where: str, platform: str = sys.platform) -> dict[str, Any]:

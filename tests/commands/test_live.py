@@ -36,7 +36,7 @@ from vidgen.inference.model import Model
 from vidgen.labeling.conditions import ConditionSettings
 from vidgen.labeling.head import FrameFeatures, train_head
 from vidgen.labeling.stream import StreamDrawer, StreamLabeler
-from vidgen.media.cameras import LiveFrame, decode_picture, live_frames
+from vidgen.media.cameras import LiveFrame, decode_picture, is_stored, live_frames
 from vidgen.media.frames import open_sink, open_source
 from vidgen.media.images import write_png
 from vidgen.media.labels import LabelTable
@@ -217,6 +217,11 @@ def test_a_stream_is_drawn_as_a_clip_is_before_it_is_translated(tmp_path: Path) 
     Live(model, frames_of(picture(3)), prepare=drawer).run(lambda result: shown.append(result.pixels))
     expected = np.repeat(line_art(picture(3))[..., None], 3, axis=2)
     assert (shown[0] == model.session(SIZE).step(expected)).all()
+
+
+def test_only_files_are_read_ahead() -> None:
+    sources = ["camera", "camera:1", "-", "-[0:10]", "camera.mkv", "maps[0:10]"]
+    assert list(filter(is_stored, sources)) == ["camera.mkv", "maps[0:10]"]
 
 
 @pytest.mark.long

@@ -18,6 +18,7 @@ import numpy as np
 from vidgen.errors import InputError
 from vidgen.media.conversion import Conversion, decode_image, decoder_of
 from vidgen.media.frames import open_source
+from vidgen.media.paths import is_standard_input
 
 CAMERA = "camera"
 STANDARD_INPUT = "-"
@@ -42,9 +43,13 @@ class LiveFrame:
     palette: np.ndarray | None = None
 
 
+def _is_camera(where: str) -> bool:
+    return where == CAMERA or where.startswith(f"{CAMERA}:")
+
+
 def is_stored(where: str) -> bool:
     """Whether a source is a file or a folder, which can be read ahead, rather than a camera or standard input."""
-    return where.partition(":")[0] != CAMERA and where != STANDARD_INPUT
+    return not _is_camera(where) and not is_standard_input(where)
 
 
 def live_frames(where: str, *, kind: Literal["pictures", "labels"], stop: threading.Event) -> Iterator[LiveFrame]:
@@ -53,12 +58,12 @@ def live_frames(where: str, *, kind: Literal["pictures", "labels"], stop: thread
     Raises:
         InputError: it does not exist, is in use, cannot be read, or breaks off.
     """
-    if is_stored(where):
-        yield from _paced(where, kind, stop)
+    if _is_camera(where):
+        yield from _camera(where, stop)
     elif where == STANDARD_INPUT:
         yield from _standard_input(kind, stop)
     else:
-        yield from _camera(where, stop)
+        yield from _paced(where, kind, stop)
 
 
 def _paced(where: str, kind: Literal["pictures", "labels"], stop: threading.Event) -> Iterator[LiveFrame]:

@@ -16,6 +16,7 @@ import json
 import os
 import pkgutil
 import re
+import tempfile
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any
@@ -237,6 +238,7 @@ def python() -> Facts:
     names |= {name for name in re.findall(r"^::: ([\w.]+)", page, re.M) if not name.startswith("vidgen.commands.")}
     names |= {f"vidgen.inference.model.{name}" for name in ("Inputs", "Options", "Translated", "Translation")}
     names |= {f"flow.{module.name}" for module in pkgutil.iter_modules(package.__path__) if not module.name.startswith("_")}
+    names |= {f"vidgen.nn.{name}" for name in named("vidgen.nn").__all__} | {"vidgen.nn.metrics"}
     found: Facts = {}
     for name in sorted(names):
         value = named(name)
@@ -263,7 +265,7 @@ def _described(name: str, value: Any) -> Facts:
         return {f"{name}()": parameters(value)} if callable(value) else {name: []}
     methods = [inner for inner in members(value) if inspect.isroutine(member := getattr(value, inner, None)) and callable(member)]
     found = {name: [inner for inner in members(value) if inner not in methods]}
-    if dataclasses.is_dataclass(value):
+    if dataclasses.is_dataclass(value) or name.startswith("vidgen.nn."):  # users call these constructors
         found[f"{name}()"] = parameters(value)
     return found | {f"{name}.{inner}()": parameters(getattr(value, inner)) for inner in methods}
 
@@ -330,8 +332,17 @@ def names() -> Facts:
         "label tables": [f"{name}={hashlib.sha256(text.encode()).hexdigest()[:8]}" for name, text in tables.items()],
         "exit codes": sorted(f"{name}={code}" for name, code in codes.items()),
         "make": sorted(re.findall(r"^([a-z][a-z-]*):", makefile, re.M)),
+        "routes of the studio": _routes(),
         **_fields_of_scores(),
     }
+
+
+def _routes() -> list[str]:
+    from vidgen.studio.app import create_app
+
+    with tempfile.TemporaryDirectory() as folder:
+        routes: list[Any] = create_app(Path(folder)).routes
+    return sorted(f"{method}={route.path}" for route in routes for method in getattr(route, "methods", ()))
 
 
 def _fields_of_scores() -> Facts:

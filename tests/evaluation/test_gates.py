@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
+from pathlib import Path
 from typing import Any
 
 import numpy as np
 import pytest
 
-from tests.evaluation.test_measure import pan
-from vidgen.errors import VidgenError
-from vidgen.evaluation import evaluate
+from tests.evaluation.test_measure import pan, save
+from vidgen.errors import PartialFailure, VidgenError
+from vidgen.evaluation import evaluate, rank_videos, read_reports
 from vidgen.weights import lite0
 
 
@@ -17,7 +18,8 @@ def exit_code(frames: Any, *conditions: str, **options: Any) -> int:
     report = evaluate(frames, fail_if=conditions, findings=False, fast=True, cache=None, **options)
     with pytest.raises(VidgenError) as caught:
         report.enforce()
-    assert bool(report.faults) == (caught.value.exit_code == 4)
+    assert len(report.faults) == len(conditions)
+    assert (report.faults == report.unchecked) == (caught.value.exit_code == 3)
     return caught.value.exit_code
 
 
@@ -37,3 +39,16 @@ def test_a_missing_target_or_too_few_frames_are_no_bad_video() -> None:
 def test_a_bad_video_still_fails() -> None:
     assert exit_code(pan(2), "psnr<30", "frame_diff>0") == 4
     assert exit_code(np.full_like(pan(2), 128), "warp_error_norm>3", source=pan(2)) == 4
+
+
+def test_a_ranking_and_a_stored_report_list_an_unchecked_condition_and_exit_with_3(tmp_path: Path) -> None:
+    for name in "ab":
+        save(tmp_path / name, list(pan(2)))
+    standings = rank_videos([str(tmp_path / name) for name in "ab"], fail_if=["psnr<20"], consistency=False, fast=True)
+    first, second = standings.reports.values()
+    first.save(tmp_path / "scores.json")
+    stored = read_reports(tmp_path / "scores.json")[None]
+    assert stored.faults == second.faults == ["psnr was not measured"]
+    for result in standings, stored, stored.model_copy(update={"faults": []}):  # some releases wrote only `unchecked`
+        with pytest.raises(PartialFailure, match="could not be checked"):
+            result.enforce()

@@ -78,6 +78,16 @@ def test_tof_leaves_out_the_border_and_the_ends() -> None:
     assert "tLP was not computed; for the paper's, give https://" in report.table()
 
 
+@pytest.mark.parametrize(("rows", "columns"), [(0, 3), (3, 0), (8, 38)])
+def test_tecogan_crops_a_larger_result(rows: int, columns: int, caplog: pytest.LogCaptureFixture) -> None:
+    noisy, clean = pair(6)
+    larger = np.pad(noisy, ((0, 0), (0, rows), (0, columns), (0, 0)))
+    report = evaluate(larger, target=clean, protocol="tecogan", compare={"exact": noisy}, cache=None)
+    assert report["tof_farneback"] == report.compared["exact"]["tof_farneback"]
+    assert f"cropped from {90 + columns}x{56 + rows}" in report.table()
+    assert ("only the top left 90x56 pixels" in caplog.text) == (columns > 3)
+
+
 @pytest.mark.long
 def test_tlp_leaves_out_the_same_and_names_another_network(tmp_path: Path) -> None:
     from torchvision import models
@@ -114,6 +124,7 @@ def test_the_fid_of_vid2vid_does_not_use_the_logits(tmp_path: Path) -> None:
         ({"protocol": "other"}, "expected one of full-size"),
         ({"protocol": "tecogan"}, "at least 6 frames"),
         ({"protocol": "tecogan", "flow": "learned", "eval_height": 32}, "leave out `eval_height`, `flow`"),
+        ({"protocol": "tecogan", "target": pair(2, 53, 93)[1]}, "the output is 90x56 and the target is 93x53"),
         ({"protocol": "full-size", "target": pair(2, 28, 45)[1]}, "the output is 90x56 and the target is 45x28"),
     ],
 )

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import hashlib
+import logging
 import os
 from array import array
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -18,6 +19,7 @@ from torch import Tensor
 
 from vidgen.data.sequences import check_numbers
 from vidgen.errors import InputError
+from vidgen.evaluation.protocols import Protocol
 from vidgen.evaluation.scanning import scan
 from vidgen.media.arrays import RECOGNIZED, ArrayFormat, holds_ids, is_in_memory
 from vidgen.media.clock import has_clock, timed
@@ -26,6 +28,10 @@ from vidgen.media.labels import LabelTable
 from vidgen.metrics import quality, temporal
 from vidgen.metrics.packaging import NUM_PROBE_FRAMES, Packaging, find_packaging
 
+log = logging.getLogger(__name__)
+
+MAX_ROUNDING_PIXELS = 3
+"""By which a fourfold enlargement exceeds a target whose side is no multiple of four."""
 MAX_ASPECT_DIFFERENCE = 0.02
 MAX_FRAME_RATE_DIFFERENCE = 0.01
 _ROUNDING = Fraction(1, 1000)
@@ -67,11 +73,12 @@ class Inputs:
         allow_truncated: use the readable frames of a video that ends in the middle of its data.
         arrays: how frames in memory are read.
         assumed_rate: frames per second of inputs that state none; by default that of another input.
-        same_size: refuse inputs of different sizes instead of scaling them.
+        paper: a protocol, under which inputs of different sizes are cropped or refused, and never scaled.
 
     Attributes:
         size: (height, width) of the frames compared; (0, 0) before the first.
         own_size: that of the output before it was scaled.
+        cropped_from: that of the output before the protocol cropped it; None if it was not cropped.
         num_frames: number of frames read so far.
         times: seconds at which each of those frames of the output begins, and at which the last of them ends.
 
@@ -90,12 +97,13 @@ class Inputs:
         allow_truncated: bool = False,
         arrays: ArrayFormat = RECOGNIZED,
         assumed_rate: Fraction | None = None,
-        same_size: bool = False,
+        paper: Protocol | None = None,
     ) -> None:
         self.places = dict(places)
         self.size, self.num_frames = (0, 0), 0
         self.own_size: tuple[int, ...] = (0, 0)
-        self._same_size = same_size
+        self.cropped_from: tuple[int, ...] | None = None
+        self._paper = paper
         self._streams = {name: _opened(name, where, allow_truncated, arrays) for name, where in places.items()}
         self._output = self._streams["output"]
         self._names = {name: getattr(stream, "name", name_of(places[name])) for name, stream in self._streams.items()}
@@ -151,6 +159,8 @@ class Inputs:
             if ended:
                 self._check_ends(ended)
                 return
+            if self._paper is not None and self._paper.crops_larger_output:
+                pixels["output"] = self._cropped(pixels["output"], pixels["target"].shape[:2])
             if not self.num_frames:
                 self._choose_size({name: frame.shape[:2] for name, frame in pixels.items()})
             for name, content in self._contents.items():
@@ -159,8 +169,19 @@ class Inputs:
             frames = {name: as_tensor(frame, self.size) for name, frame in pixels.items() if name != "labels"}
             yield temporal.Frames(**frames, pixels=pixels)
 
+    def _cropped(self, output: np.ndarray, size: tuple[int, ...]) -> np.ndarray:
+        """Cut an output that covers (height, width) to that size. Any other is left as it is, to be refused."""
+        excess = np.subtract(output.shape[:2], size)
+        if excess.min() < 0 or not excess.any():
+            return output
+        if self.cropped_from is None and excess.max() > MAX_ROUNDING_PIXELS:
+            message = "only the top left %dx%d pixels of %s are measured, as in the authors' script; it has %dx%d"
+            log.warning(message, *size[::-1], self._names["output"], *output.shape[1::-1])
+        self.cropped_from = output.shape[:2]
+        return np.ascontiguousarray(output[: size[0], : size[1]])
+
     def _choose_size(self, sizes: Mapping[str, tuple[int, ...]]) -> None:
-        if self._same_size and len(set(sizes.values())) > 1:
+        if self._paper is not None and len(set(sizes.values())) > 1:
             listed = " and ".join(f"the {name} is {width}x{height}" for name, (height, width) in sizes.items())
             raise InputError(f"`protocol`: compares frames without resizing them, but {listed}")
         self.own_size = sizes["output"]

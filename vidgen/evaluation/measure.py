@@ -171,7 +171,7 @@ def evaluate(
     others = {name: evaluator.measure(other, reference) for name, other in (options.compare or {}).items()}
     scores = report.all_scores()
     missed = {gate: reason for gate in gates if (reason := gate.fault(scores))}
-    faults = [reason for gate, reason in missed.items() if not gate.is_undecided(scores)]
+    faults = list(missed.values())
     if options.fail_on_findings and report.findings:
         faults.append(f"found {report.list_findings()}")
     elif options.fail_on_findings and not report.is_judged:
@@ -433,7 +433,7 @@ class _Evaluator:
             allow_truncated=self.options.allow_truncated,
             arrays=self.options.arrays,
             assumed_rate=self.options.assumed_rate,
-            same_size=self.options.protocol is not None,
+            paper=self.options.paper,
         )
         sample = None if reference is None else VideoAgainstSet(reference, inputs.measured_rate)
         finder = Finder(inputs, self.options, self.flow_from) if self.options.inspects else None
@@ -607,6 +607,10 @@ def _remarks(inputs: Inputs, scores: Mapping[str, Score], blank: Sequence[bool])
         for name in ("source", "target")
         if digests.get(name) == digests["output"]
     ]
+    if inputs.cropped_from is not None:
+        remarks.append(
+            "the output was cropped from {1}x{0} to the target's size, at the right and the bottom".format(*inputs.cropped_from)
+        )
     if (scores.get("motion_ratio", Score(None)).reason or "").startswith("source static"):
         remarks.append("the reference does not move: only steadiness is compared")
     if any(blank) and not all(blank):

@@ -31,6 +31,7 @@ class Protocol:
         flow: the engine that the paper prescribes, if vidgen has it.
         num_dropped_frames: left out at each end of the video.
         crops: whether only the middle of each frame counts; see `crop`.
+        crops_larger_output: whether an output that is larger than the target is cut to its size, from the top left corner.
         lpips_network: the backbone that the paper uses, if any.
     """
 
@@ -42,6 +43,7 @@ class Protocol:
     flow: str | None = None
     num_dropped_frames: int = 0
     crops: bool = False
+    crops_larger_output: bool = False
     lpips_network: str | None = None
 
     def crop(self, images: Tensor) -> Tensor:
@@ -112,6 +114,7 @@ PROTOCOLS = (
         flow="farneback",
         num_dropped_frames=2,
         crops=True,
+        crops_larger_output=True,
         lpips_network="alexnet",
     ),
     Protocol(

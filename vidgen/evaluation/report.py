@@ -340,9 +340,10 @@ class Report(_Part):
     inspection: Inspection | None = Field(default=None, description="absent if findings were not looked for")
     cuts: list[int] = Field(default_factory=list, description="frames at which the reference, or else the video, changes scene")
     faults: list[str] = Field(
-        default_factory=list, description="conditions of `fail_if` and `fail_on_findings` that hold, in words"
+        default_factory=list,
+        description="conditions of `fail_if` and `fail_on_findings` that hold or could not be checked, in words",
     )
-    unchecked: list[str] = Field(default_factory=list, description="why conditions of `fail_if` could not be checked")
+    unchecked: list[str] = Field(default_factory=list, description="those of `faults` whose metric could not be computed")
     comparisons: dict[str, dict[str, Difference]] = Field(default_factory=dict, description="by name of another video, by score")
     ranking: Ranking | None = None
     provenance: Provenance
@@ -382,6 +383,11 @@ class Report(_Part):
     def reasons(self) -> list[str]:
         """Why the video should not be ranked; empty if it may be."""
         return self.verdict.reasons
+
+    @property
+    def proven_faults(self) -> list[str]:
+        """The `faults` that speak against the video, which are all but the `unchecked` ones."""
+        return [fault for fault in self.faults if fault not in self.unchecked]
 
     @property
     def is_judged(self) -> bool:
@@ -495,8 +501,8 @@ class Report(_Part):
             QualityGateError: a condition of `fail_if` holds, or its score is withheld.
             PartialFailure: the metric of a condition could not be computed; or `strict`, and some metric has no value.
         """
-        if self.faults:
-            raise QualityGateError("; ".join(self.faults))
+        if self.proven_faults:
+            raise QualityGateError("; ".join(self.proven_faults))
         if self.unchecked:
             raise PartialFailure("`fail_if` could not be checked: " + "; ".join(self.unchecked))
         missing = [f"{key} ({entry.reason})" for key, entry in self.metrics.items() if entry.value is None]

@@ -334,7 +334,7 @@ def _measure_all(clips: Sequence[Path], options: Mapping[str, Any]) -> tuple[dic
 
 
 def _enforce(reports: Mapping[str, Report], unreadable: Sequence[str], *, strict: bool) -> None:
-    if faults := [f"{printable(name)}: {fault}" for name, report in reports.items() for fault in report.faults]:
+    if faults := [f"{printable(name)}: {fault}" for name, report in reports.items() for fault in report.proven_faults]:
         raise QualityGateError("; ".join(faults))
     for name, report in reports.items():
         try:

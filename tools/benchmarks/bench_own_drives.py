@@ -17,9 +17,10 @@ from typing import Any
 import cv2
 import numpy as np
 from bench_weather import LIGHTS, class_ious, conditions, example_of, fit_head, main, steadiness_of, write_panels
-from street_scores import Measured, grading_curves, look_distance, look_tokens, objects_found
+from street_scores import Measured, objects_found
 
 import vidgen
+from vidgen.evaluation.look import grading_curves, look_distance, look_tokens
 from vidgen.inference.model import Inputs, Model
 from vidgen.media import images, labels
 

@@ -22,11 +22,12 @@ import cv2
 import numpy as np
 import torch
 from bench_streets import TABLE, Drive, drives_in, look_of, read_drive, show, stills_of
-from street_scores import Measured, estimated_flows, graded_look_tokens, look_distance, look_tokens, objects_found
+from street_scores import Measured, estimated_flows, objects_found
 
 import vidgen
 from flow.files import read_flow
 from vidgen.data import drives as generated
+from vidgen.evaluation.look import graded_look_tokens, look_distance, look_tokens
 from vidgen.imaging.conditions import middle_of_aspect, resize_image, resize_labels
 from vidgen.imaging.motion import warp
 from vidgen.media import images, labels

@@ -14,9 +14,10 @@ from pathlib import Path
 
 import numpy as np
 from bench_streets import look_of, show
-from street_scores import Measured, look_distance, objects_found
+from street_scores import Measured, objects_found
 
 import vidgen
+from vidgen.evaluation.look import look_distance
 from vidgen.media import images
 from vidgen.media.frames import open_source
 

@@ -29,20 +29,10 @@ from unittest.mock import patch
 import cv2
 import numpy as np
 import torch
-from street_scores import (
-    ABOVE_THE_HOOD,
-    Measured,
-    graded_look_tokens,
-    grading_curves,
-    look_distance,
-    look_tokens,
-    motion_scores,
-    objects_found,
-    road_scores,
-    similarity,
-)
+from street_scores import ABOVE_THE_HOOD, Measured, motion_scores, objects_found, road_scores, similarity
 
 import vidgen
+from vidgen.evaluation.look import graded_look_tokens, grading_curves, look_distance, look_tokens
 from vidgen.imaging.masks import overlap
 from vidgen.media import images, labels
 from vidgen.media.frames import open_source

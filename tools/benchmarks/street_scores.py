@@ -18,7 +18,6 @@ from vidgen.imaging.conditions import resize_image, resize_labels
 from vidgen.imaging.pixels import to_tensor
 from vidgen.imaging.sharpness import fine_contrast
 from vidgen.media.label_names import nearest_classes
-from vidgen.metrics.distribution import GaussianStatistics, frechet_distance
 from vidgen.weights import hub
 
 FOLLOWING = ("road", "sidewalk", "building")
@@ -27,8 +26,6 @@ ABOVE_THE_HOOD = 0.8
 SIMILARITY_SIZE = (252, 336)
 SIMILARITY_STRIDE, DETECTION_STRIDE = 3, 5
 """These networks see only every so many frames."""
-LOOK_ROWS, LOOK_BLOCKS = 364, 3
-"""DINOv2's early blocks see color, grain and grids."""
 DETECTOR, DETECTOR_REVISION = "facebook/detr-resnet-50", "1d5f47bd3bdd2c4bbfa585418ffe6da5028b4c0b"
 DETECTOR_ROWS = 480
 DETECTED = ("car", "person", "bicycle", "traffic light")
@@ -133,39 +130,6 @@ def road_scores(result: Measured, real: Measured, road: np.ndarray) -> dict[str,
 def similarity(result: Measured, real: Measured) -> float:
     """The mean cosine between DINOv2's patch features."""
     return float(torch.cosine_similarity(result.features, real.features).mean())
-
-
-def look_tokens(frames: Iterable[np.ndarray]) -> torch.Tensor:
-    """Return DINOv2's early features of all patches of some frames, [N,C]."""
-    network, tokens = hub.load(hub.DINOV2), []
-    for frame in frames:
-        columns = round(LOOK_ROWS * frame.shape[1] / len(frame) / network.patch) * network.patch
-        tokens.append(network(to_tensor(resize_image(frame, (LOOK_ROWS, columns)))[None], LOOK_BLOCKS)[0].flatten(1).T)
-    return torch.cat(tokens)
-
-
-def look_distance(tokens: torch.Tensor, real_tokens: torch.Tensor) -> float:
-    """Return the Fréchet distance of `look_tokens`, standardized by the real ones. It falls with the number of frames."""
-    ours, real = GaussianStatistics(), GaussianStatistics()
-    ours.add(tokens / real_tokens.std(0))
-    real.add(real_tokens / real_tokens.std(0))
-    return frechet_distance(ours, real)
-
-
-def grading_curves(frames: Iterable[np.ndarray], photos: Iterable[np.ndarray]) -> np.ndarray:
-    """Return the lookup table, uint8 [1,256,3], that gives some frames the color histograms of some photos."""
-    ours, theirs = (np.concatenate([image[::4, ::4].reshape(-1, 3) for image in images]) for images in (frames, photos))
-    curves = []
-    for own, wanted in zip(ours.T, theirs.T, strict=True):
-        counts = np.bincount(own, minlength=256)
-        curves.append(np.quantile(wanted, (counts.cumsum() - counts / 2) / len(own)))
-    return np.rint(np.stack(curves, axis=1)[None]).astype(np.uint8)
-
-
-def graded_look_tokens(frames: Sequence[np.ndarray], real: Iterable[np.ndarray]) -> torch.Tensor:
-    """Return the `look_tokens` of some frames after they got the color histograms of the real ones."""
-    curves = grading_curves(frames, real)
-    return look_tokens(cv2.LUT(frame, curves) for frame in frames)
 
 
 def objects_found(result: Measured, real: Measured) -> float:

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from vidgen.errors import ConfigError
 from vidgen.metrics.score import METRICS, RENAMED, Need, base_of
 
-DOWNLOADING_METRICS = {"dino_consistency"}
+DOWNLOADING_METRICS = {"dino_consistency", "look_distance", "graded_look_distance"}
 """Without a weights file, they are measured only if they are named, with a network of the hub."""
 
 
@@ -101,7 +101,7 @@ def list_metrics() -> dict[str, dict[str, str]]:
 def _needed_weights(name: str) -> list[str]:
     weights = METRICS[name].weights
     if name in DOWNLOADING_METRICS:
-        return [f"its name in metrics (downloads DINOv2), or weights {weights}"]
+        return ["its name in metrics (downloads DINOv2)" + (f", or weights {weights}" if weights else "")]
     return [f"weights {weights}"] if weights else []
 
 

@@ -30,6 +30,7 @@ from vidgen.evaluation.catalog import list_metrics as list_metrics
 from vidgen.evaluation.compare import compare_reports, rank
 from vidgen.evaluation.findings import Finder
 from vidgen.evaluation.inputs import FramesLike, Inputs, is_set, name_of, open_set, pixels_of, place_of, resampled
+from vidgen.evaluation.look import LOOK_METRICS, LookMeter
 from vidgen.evaluation.networks import WeightsFile, at_hand, load_networks, missing_weights
 from vidgen.evaluation.options import DEFAULT_CACHE as DEFAULT_CACHE
 from vidgen.evaluation.options import Options
@@ -43,7 +44,7 @@ from vidgen.media.arrays import ValueRange, holds_ids, is_in_memory
 from vidgen.media.frames import open_source
 from vidgen.media.labels import LabelTable
 from vidgen.metrics import temporal
-from vidgen.metrics.features import KERNEL_METRICS, MIN_SIDE, FeatureMeter, feature_scores, unit_features
+from vidgen.metrics.features import MIN_SIDE, FeatureMeter, feature_scores, unit_features
 from vidgen.metrics.fidelity import AlignmentMeter, FidelityMeter, fidelity_scores
 from vidgen.metrics.learned import MetricNetworks, NetworkMeter, network_scores
 from vidgen.metrics.motion import Engine, MotionCache
@@ -51,14 +52,15 @@ from vidgen.metrics.programs import load_program
 from vidgen.metrics.score import METRICS, Need, Score, base_of
 from vidgen.metrics.segmentation import InputRange, SegmentationMeter, Segmenter, accuracy
 from vidgen.networks.feature_maps import LITE0
+from vidgen.weights import hub
 from vidgen.weights.devices import current_device
 from vidgen.weights.lite0 import MissingLite0Error
 
 log = logging.getLogger(__name__)
 
 SLOW_METRICS = {"tof_farneback"}
-NAMED_ONLY_METRICS = {"video_fid"}
-"""Not every file of their network gives them, so even "all" leaves them out."""
+NAMED_ONLY_METRICS = {"video_fid", *LOOK_METRICS}
+"""They need a download, or not every file of their network gives them, so even "all" leaves them out."""
 VERDICT_NETWORKS = {LITE0}
 SMALL_WEIGHTS = {"lpips-heads", "dists-weights"}
 IGNORED_ID = 255
@@ -231,8 +233,10 @@ def _choose_metrics(
         chosen = (possible if metrics == "all" else possible - SLOW_METRICS) - NAMED_ONLY_METRICS
         return frozenset(chosen & of_sets if only_set else chosen)
     chosen = named_metrics(metrics)
-    for name in sorted(chosen - possible - DOWNLOADING_METRICS):
+    for name in sorted(chosen - possible):
         if METRICS[name].needs <= available:
+            if name in DOWNLOADING_METRICS:
+                continue
             raise missing_weights(name, METRICS[name].weights)
         lacking = " and ".join(re.sub(r"\w{3,}", r"`\g<0>`", words) for words in missing_inputs(name, available))
         raise ConfigError(f"`metrics` {name}: needs {lacking}")
@@ -371,6 +375,8 @@ class _Evaluator:
                 segmenting = _Segmenting.create(options.segmenter, options)
                 places["labels"] = labels
         names = _network_names(chosen, available, files)
+        if chosen & LOOK_METRICS:
+            hub.fetch(hub.DINOV2)  # a failed download is reported before the video is read
         if options.protocol is not None:
             names -= VERDICT_NETWORKS
         try:
@@ -399,9 +405,10 @@ class _Evaluator:
         return any("reference" in METRICS[name].needs for name in self.chosen)
 
     @property
-    def _samples_features(self) -> bool:
-        """Whether kernel distances are to the reference set, because there is no target."""
-        return "target" not in self.places and bool(self.chosen & KERNEL_METRICS)
+    def _set_metrics(self) -> frozenset[str]:
+        """The chosen distances to the reference set. Those to any real frames take the target instead, if there is one."""
+        needs = {"reference_set"} if "target" in self.places else {"reference_set", "real"}
+        return frozenset(name for name in self.chosen if METRICS[name].needs & needs)
 
     def measure(self, result: FramesLike, reference: SetSample | None) -> Report:
         """The report on one video, without comparisons; `reference` is the sample of the reference set."""
@@ -509,6 +516,7 @@ class _Evaluator:
             NetworkMeter(self.networks, self.chosen, crop),
             SegmentationMeter(None if self.segmenting is None else self.segmenting.network, self.chosen),
             AlignmentMeter(),
+            LookMeter(self.chosen),
         ]
         return meters, begin
 
@@ -579,8 +587,7 @@ class _Evaluator:
 
     def sample_reference_set(self) -> SetSample | None:
         """The sample of the reference set; None if there is none, or no metric needs it."""
-        is_needed = any("reference_set" in METRICS[name].needs for name in self.chosen) or self._samples_features
-        if self.options.reference_set is None or not is_needed:
+        if self.options.reference_set is None or not self._set_metrics:
             return None
         return self._sample(self.options.reference_set, None, as_stills=True)
 
@@ -589,8 +596,7 @@ class _Evaluator:
         clips, are_stills = open_set(where, allow_truncated=self.options.allow_truncated, as_stills=as_stills)
         smallest = min(clip.size[0] for clip in clips)
         height = height or min(smallest, self.options.eval_height or smallest)
-        chosen = self.chosen if self._samples_features else self.chosen - KERNEL_METRICS
-        sample = SetSample.create(height, chosen, self.networks, are_stills=are_stills, seed=int(as_stills))
+        sample = SetSample.create(height, self._set_metrics, self.networks, are_stills=are_stills, seed=int(as_stills))
         with workers():  # which patches are drawn depends on every bit of the frames
             for clip in clips:
                 sample.start_clip(self.options.frame_rate or (clip.frame_rate if clip.has_clock else None))

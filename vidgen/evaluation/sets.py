@@ -9,6 +9,7 @@ import numpy as np
 from torch import Tensor
 
 from vidgen.evaluation.inputs import as_tensor
+from vidgen.evaluation.look import LOOK_METRICS, LookSample
 from vidgen.metrics import quality, temporal
 from vidgen.metrics.distribution import DistributionSample
 from vidgen.metrics.features import KERNEL_METRICS, FeatureSample, unit_features
@@ -29,6 +30,7 @@ class SetSample:
     distribution: DistributionSample | None
     features: SetMeter | None
     places: FeatureSample | None
+    look: LookSample | None
     num_frames: int = field(default=0)
 
     @staticmethod
@@ -44,6 +46,7 @@ class SetSample:
             DistributionSample(height, are_stills) if chosen & DISTRIBUTION_SCORES else None,
             SetMeter(networks, chosen=chosen) if needs_features else None,
             FeatureSample(seed) if chosen & KERNEL_METRICS else None,
+            LookSample() if chosen & LOOK_METRICS else None,
         )
 
     def start_clip(self, frame_rate: Fraction | None) -> None:
@@ -67,6 +70,8 @@ class SetSample:
             self.places.add(unit_features(self.networks.features, quality.shrink(frame, self.height)), key)
         if self.features is not None:
             self.features.add(pixels)
+        if self.look is not None:
+            self.look.add(pixels)
 
     def scores(self, reference: SetSample) -> dict[str, Score]:
         """Distances from `reference`."""
@@ -77,6 +82,8 @@ class SetSample:
             scores |= self.features.scores(reference.features, self.chosen)
         if self.places is not None and reference.places is not None:
             scores |= self.places.scores(reference.places, self.chosen)
+        if self.look is not None and reference.look is not None:
+            scores |= self.look.scores(reference.look, self.chosen)
         return scores
 
 

@@ -197,11 +197,18 @@ def frechet_distance(first: GaussianStatistics, second: GaussianStatistics) -> f
     Source: Dowson and Landau, "The Fréchet Distance between Multivariate Normal Distributions", 1982. The trace of the root comes
     from the eigenvalues of the symmetric S1^(1/2) S2 S1^(1/2), so it stays real and finite for singular covariances.
     """
-    values, vectors = np.linalg.eigh(first.covariance)
+    return frechet_distance_of_moments(first.mean, first.covariance, second.mean, second.covariance)
+
+
+def frechet_distance_of_moments(
+    mean: np.ndarray, covariance: np.ndarray, other_mean: np.ndarray, other_covariance: np.ndarray
+) -> float:
+    """The `frechet_distance` of two sets, given their means [D] and their covariances [D,D]."""
+    values, vectors = np.linalg.eigh(covariance)
     root = vectors * np.sqrt(values.clip(min=0)) @ vectors.T
-    cross = np.linalg.eigvalsh(root @ second.covariance @ root).clip(min=0)
-    traces = np.trace(first.covariance) + np.trace(second.covariance) - 2 * np.sqrt(cross).sum()
-    return float(np.square(first.mean - second.mean).sum() + traces)
+    cross = np.linalg.eigvalsh(root @ other_covariance @ root).clip(min=0)
+    traces = np.trace(covariance) + np.trace(other_covariance) - 2 * np.sqrt(cross).sum()
+    return float(np.square(mean - other_mean).sum() + traces)
 
 
 def gaussian_separation(first: GaussianStatistics, second: GaussianStatistics) -> float:

@@ -110,6 +110,8 @@ METRICS: dict[str, Metric] = {
     "pair_kernel_distance": Metric(
         "distance", "low", _REAL, "the same at stride 8, for two consecutive frames at one position: different changes", _LITE0
     ),
+    "look_distance": Metric("distance", "low", _REAL, "Fréchet distance of DINOv2's early patch features: color, grain, texture"),
+    "graded_look_distance": Metric("distance", "low", _REAL, "look_distance after the colors got the real frames' histograms"),
     "swd": Metric("x 1000", "low", _SET, "sliced Wasserstein distance of 7x7 patches, mean over scales"),
     "swd_t": Metric("x 1000", "low", _SET, "swd of luma patches of 7x7 pixels by 3 frames; the set must have clips"),
     "niqe_ref": Metric("distance", "low", _SET, "natural-scene statistics against a model fitted to the reference set"),

@@ -3,16 +3,20 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Sequence
+import math
+import uuid
+from collections.abc import Callable, Sequence
 from typing import Any
 
+import numpy as np
 import torch
 from torch import Tensor
 
 from vidgen.errors import ConfigError, InputError, MissingExtraError, install_hint
+from vidgen.evaluation.look import look_distance_of_moments, look_tokens
 from vidgen.evaluation.measure import evaluate
 from vidgen.evaluation.report import CONSISTENCY, INSPECTED_SCORES, MetricValue
-from vidgen.media.arrays import ValueRange
+from vidgen.media.arrays import ArrayFormat, ValueRange
 from vidgen.metrics.score import METRICS, base_of
 
 try:
@@ -25,8 +29,40 @@ log = logging.getLogger(__name__)
 Clips = Tensor | Sequence[Tensor]
 """A batch [B,T,3,H,W], or a list of clips [T,3,H,W] of any lengths."""
 
+_NUM_LOOK_CHANNELS = 384
+"""The width of DINOv2-small."""
 
-class VideoMetric(Metric):
+
+class _Sums(Metric):
+    """A metric whose states are sums, which keep their precision when a model around them is cast to another dtype."""
+
+    is_differentiable = False
+    full_state_update = False
+
+    def __init__(self, **kwargs: Any) -> None:
+        super().__init__(**kwargs)
+        # A MetricCollection updates only one of the metrics whose states are equal after the first batch. This state never is.
+        self.add_state("instance", torch.tensor(list(uuid.uuid4().bytes), dtype=torch.int32), dist_reduce_fx="max")
+
+    def _add_sum(self, name: str, *shape: int) -> None:
+        self.add_state(name, torch.zeros(shape, dtype=torch.float32), dist_reduce_fx="sum")
+
+    def _increase(self, name: str, values: Tensor) -> None:
+        state = getattr(self, name)
+        dtype = torch.promote_types(state.dtype, torch.float32)  # a checkpoint may have been saved in half precision
+        setattr(self, name, state.to(dtype) + values.to(dtype).to(state.device))
+
+    def _apply(self, fn: Callable[[Tensor], Tensor], exclude_state: Sequence[str] = "") -> torch.nn.Module:
+        """Follow `Module.to` to another device, but not to another dtype; only `set_dtype` changes that."""
+
+        def moved(state: Tensor) -> Tensor:
+            converted = fn(state)
+            return converted if converted.dtype == state.dtype else state.to(converted.device)
+
+        return super()._apply(fn if self._dtype_convert else moved, exclude_state)
+
+
+class VideoMetric(_Sums):
     """The mean of a score over clips, each measured at its own size. A clip that has no score is left out with a warning.
 
     Args:
@@ -39,9 +75,6 @@ class VideoMetric(Metric):
         ConfigError: there is no such score.
     """
 
-    is_differentiable = False
-    full_state_update = False
-
     def __init__(
         self, name: str, *, value_range: ValueRange = (-1, 1), options: dict[str, Any] | None = None, **kwargs: Any
     ) -> None:
@@ -50,9 +83,8 @@ class VideoMetric(Metric):
             raise ConfigError(f"no metric is called {name!r}; 'vidgen evaluate --list-metrics' shows them all")
         self.name = name
         self._options = {**_options_for(name), "value_range": value_range, **(options or {})}
-        # A MetricCollection merges metrics whose states have equal names and values after the first batch.
         self._state_name = f"{name} sum and count"
-        self.add_state(self._state_name, torch.zeros(2), dist_reduce_fx="sum")
+        self._add_sum(self._state_name, 2)
 
     def update(self, preds: Clips, target: Clips | None = None) -> None:
         """Measure generated clips. `target` is their ground truth or, for the temporal scores, the input that shows their motion.
@@ -60,8 +92,7 @@ class VideoMetric(Metric):
         Raises:
             InputError: the batch is empty, has NaN, or does not match the target. Nothing of it is counted then.
         """
-        if len(preds) == 0 or any(clip.ndim != len("TCHW") for clip in preds):
-            raise InputError("preds: expected at least one clip, as [B,T,3,H,W] or as a list of [T,3,H,W]")
+        _check_clips(preds, "preds")
         if target is not None and len(target) != len(preds):
             raise InputError(f"target: has {len(target)} clips, but preds has {len(preds)}")
         scores = [self._measure(clip, None if target is None else target[index]) for index, clip in enumerate(preds)]
@@ -69,8 +100,7 @@ class VideoMetric(Metric):
             if score.value is None:
                 log.warning("%s cannot be computed for a clip, which is left out: %s", self.name, score.reason)
             else:
-                state = getattr(self, self._state_name)
-                setattr(self, self._state_name, state + state.new_tensor([score.value, 1]))
+                self._increase(self._state_name, torch.tensor([score.value, 1], dtype=torch.float64))
 
     def compute(self) -> Tensor:
         """Return the mean over all clips since `reset`, or NaN if none had a score."""
@@ -123,6 +153,66 @@ class Steadiness(VideoMetric):
 
     def __init__(self, **kwargs: Any) -> None:
         super().__init__("steadiness", **kwargs)
+
+
+class LookDistance(_Sums):
+    """The look distance between all generated and all real frames since `reset`; see `vidgen.evaluation.look`.
+
+    Like FID, it compares two sets, and is no mean over clips. It downloads DINOv2 once.
+
+    Args:
+        value_range: the values of black and white in floats.
+        kwargs: those of `torchmetrics.Metric`.
+    """
+
+    higher_is_better = False
+
+    def __init__(self, *, value_range: ValueRange = (-1, 1), **kwargs: Any) -> None:
+        super().__init__(**kwargs)
+        self._format = ArrayFormat("TCHW", value_range)
+        for role in ("preds", "target"):
+            self._add_sum(f"{role}_moments", _NUM_LOOK_CHANNELS + 1, _NUM_LOOK_CHANNELS + 1)
+
+    def update(self, preds: Clips, target: Clips | None = None) -> None:
+        """Add generated clips, and real ones, which need not match them in number, length or size.
+
+        Raises:
+            InputError: a batch is empty or has NaN. Nothing of it is counted then.
+        """
+        batches = {"preds": preds} if target is None else {"preds": preds, "target": target}
+        moments = {role: self._moments_of(clips, role) for role, clips in batches.items()}
+        for role, values in moments.items():
+            self._increase(f"{role}_moments", values)
+
+    def compute(self) -> Tensor:
+        """Return the distance, or NaN if one of the sets is empty."""
+        ours, real = (getattr(self, f"{role}_moments") for role in ("preds", "target"))
+        if not (ours.any() and real.any()):
+            return ours.new_tensor(math.nan)
+        return ours.new_tensor(look_distance_of_moments(*_mean_and_covariance(ours), *_mean_and_covariance(real)))
+
+    def _moments_of(self, clips: Clips, role: str) -> Tensor:
+        """Sum the outer products of (1, token). The first row is the count and the sum of the tokens."""
+        _check_clips(clips, role)
+        frames = [frame for clip in clips for frame in self._format.pictures(clip, role)]
+        moments = torch.zeros(_NUM_LOOK_CHANNELS + 1, _NUM_LOOK_CHANNELS + 1, dtype=torch.float64)
+        with torch.autocast("cpu", enabled=False):
+            for frame in frames:
+                rows = torch.nn.functional.pad(look_tokens([frame]).double(), (1, 0), value=1)
+                moments += rows.T @ rows
+        return moments
+
+
+def _mean_and_covariance(moments: Tensor) -> tuple[np.ndarray, np.ndarray]:
+    sums = moments.cpu().double().numpy()
+    count = sums[0, 0]
+    mean = sums[0, 1:] / count
+    return mean, (sums[1:, 1:] - count * np.outer(mean, mean)) / (count - 1)
+
+
+def _check_clips(clips: Clips, role: str) -> None:
+    if len(clips) == 0 or any(clip.ndim != len("TCHW") for clip in clips):
+        raise InputError(f"{role}: expected at least one clip, as [B,T,3,H,W] or as a list of [T,3,H,W]")
 
 
 def _options_for(name: str) -> dict[str, Any]:

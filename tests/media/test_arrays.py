@@ -8,12 +8,13 @@ from typing import Any
 import numpy as np
 import pytest
 import torch
-from PIL import Image
+from PIL import ExifTags, Image, ImageSequence
 
 import vidgen
 from vidgen.errors import ConfigError, InputError
 from vidgen.media.arrays import RECOGNIZED, ArrayFormat, to_tensor
-from vidgen.media.images import write_png
+from vidgen.media.color import make_profile
+from vidgen.media.images import read_image, write_png
 
 TEXTURE = np.random.default_rng(0).integers(0, 256, (8, 12, 3), dtype=np.uint8).repeat(4, 0).repeat(4, 1)
 PIXELS = np.stack([np.roll(TEXTURE, step, axis=1) for step in range(8)])
@@ -132,3 +133,74 @@ def test_a_tensor_is_animated_like_its_pixels(part: Any) -> None:
     assert torch.equal(
         vidgen.animate(FLOATS[part] * 2 - 1, options=options, num_frames=6, value_range=(-1, 1)).to_tensor(), expected
     )
+
+
+@pytest.mark.parametrize("clip", [PIXELS, PIXELS / 255, FLOATS, FLOATS[None], PIXELS[..., 0], PIXELS[:2, ..., 0]])
+def test_a_list_that_holds_one_clip_is_that_clip(clip: Any) -> None:
+    expected = RECOGNIZED.pictures(clip, "clip")
+    for batch in ([clip], (clip,)):
+        assert np.array_equal([frame.pixels for frame in RECOGNIZED.open(batch, "clip")], expected)
+    with pytest.raises(InputError, match="expected one frame"):
+        RECOGNIZED.frame(clip, "clip")
+
+
+@pytest.mark.parametrize("num_frames", [1, 2, 3, 4, 8])
+def test_a_list_that_holds_one_clip_of_ids_is_that_clip(num_frames: int) -> None:
+    assert np.array_equal(RECOGNIZED.label_maps([torch.from_numpy(IDS[:num_frames]).long()], "labels"), IDS[:num_frames])
+
+
+@pytest.mark.parametrize("num_frames", [3, 4])
+def test_few_gray_frames_are_not_silently_taken_for_colors(num_frames: int, caplog: pytest.LogCaptureFixture) -> None:
+    gray = PIXELS[:num_frames, ..., 0]
+    for stated in (ArrayFormat(are_drawings=True), ArrayFormat("THW")):
+        assert np.array_equal(np.array(stated.pictures(gray, "clip"))[..., 0], gray)
+    assert len(RECOGNIZED.pictures(LEVELS[0], "image")) == len(ArrayFormat("CHW").pictures(gray, "image")) == 1
+    assert not caplog.text
+    assert len(RECOGNIZED.pictures(gray, "clip")) == 1
+    assert "set `layout` to 'THW'" in caplog.text
+
+
+def turned() -> Image.Exif:
+    exif = Image.Exif()
+    exif[ExifTags.Base.Orientation] = 6
+    return exif
+
+
+@pytest.mark.parametrize(
+    ("name", "image", "options"),
+    [
+        ("phone.jpg", Image.fromarray(TEXTURE), {"exif": turned()}),
+        ("scan.tif", Image.fromarray(TEXTURE), {"exif": turned()}),
+        ("wide.png", Image.fromarray(TEXTURE), {"icc_profile": make_profile(gamma=1.0)}),
+        ("print.jpg", Image.fromarray(TEXTURE).convert("CMYK"), {}),
+        ("deep.png", Image.fromarray(TEXTURE[..., 0] * np.uint16(257)), {}),
+        ("palette.png", Image.fromarray(TEXTURE).quantize(8), {"transparency": 0}),
+        ("cutout.png", Image.fromarray(np.dstack([TEXTURE, TEXTURE[..., 0]])), {}),
+    ],
+)
+def test_a_pil_image_is_read_as_its_file_is(tmp_path: Path, name: str, image: Image.Image, options: dict[str, Any]) -> None:
+    image.save(tmp_path / name, **options)
+    with Image.open(tmp_path / name) as opened:
+        assert np.array_equal(RECOGNIZED.pictures(opened, "image"), [read_image(tmp_path / name)])
+
+
+def test_a_pil_image_of_ids_keeps_them_beside_an_alpha_channel() -> None:
+    assert np.array_equal(RECOGNIZED.label_maps(Image.fromarray(IDS[0]).convert("LA"), "labels"), IDS[:1])
+
+
+def test_an_opened_animation_gives_all_its_frames(tmp_path: Path) -> None:
+    first, *others = map(Image.fromarray, PIXELS)
+    first.save(tmp_path / "clip.gif", save_all=True, append_images=others)
+    with Image.open(tmp_path / "clip.gif") as opened:
+        for form in (opened, ImageSequence.Iterator(opened)):
+            assert np.array_equal([frame.pixels for frame in RECOGNIZED.open(form, "clip")], PIXELS)
+        opened.seek(2)
+        assert np.array_equal(RECOGNIZED.pictures(opened, "frame"), PIXELS[2:3])
+
+
+def test_a_pil_image_whose_file_is_closed_is_refused(tmp_path: Path) -> None:
+    write_png(tmp_path / "a.png", TEXTURE)
+    with Image.open(tmp_path / "a.png") as opened:
+        pass
+    with pytest.raises(InputError, match="closed"):
+        RECOGNIZED.pictures(opened, "image")

@@ -72,7 +72,7 @@ def test_transparency_is_laid_over_white_and_mentioned_once_per_folder(tmp_path,
         result = images.read_image(save(tmp_path / name, pixels))
         assert result[0].tolist() == [[200, 100, 50], [255, 255, 255], [227, 177, 152]]
     assert [record.message for record in caplog.records if "transparent" in record.message] == [
-        f"{tmp_path}: transparent parts of images are shown on white"
+        f"{tmp_path / 'a.png'}: transparent parts are shown on white"
     ]
 
 
@@ -149,7 +149,7 @@ def test_embedded_color_profiles_are_converted_to_srgb_and_said_once(tmp_path, c
         path = save(tmp_path / f"{copy}{name}", pixels, icc_profile=profile_with(b"GRBs"), **options)
         assert np.abs(images.read_image(path).astype(int) - (20, 60, 220)).max() < 8
     assert [message for message in caplog.messages if "sRGB" in message] == [
-        f"{tmp_path}: images in this folder are converted from GRBs built-in to sRGB"
+        f"{tmp_path / ('1' + name)}: its colors are converted from GRBs built-in to sRGB"
     ]
 
 

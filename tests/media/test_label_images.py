@@ -158,4 +158,4 @@ def test_images_of_16_bits_that_lose_their_levels_say_so_once(tmp_path: Path, ca
             Image.fromarray(pixels).save(tmp_path / name)
             images.read_image(tmp_path / name)
     (record,) = caplog.records
-    assert "use a small part of their range (22000 to 24000 of 65535), which leaves 8 levels" in record.message
+    assert "uses a small part of its range (22000 to 24000 of 65535, which leaves 8 levels" in record.message

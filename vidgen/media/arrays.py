@@ -65,6 +65,7 @@ class ArrayFormat:
     Attributes:
         layout: the order of the axes, in the letters B (a batch of one), T, C, H and W. None recognizes it by the shape.
         value_range: the values of black and white in pictures that are not uint8. None only accepts floats in 0..1.
+        are_drawings: the pictures are usually gray, so three or four planes of a NumPy array of uint8 are as many frames.
 
     Raises:
         ConfigError: one of them has another form.
@@ -72,6 +73,7 @@ class ArrayFormat:
 
     layout: str | None = None
     value_range: ValueRange | None = None
+    are_drawings: bool = False
 
     def __post_init__(self) -> None:
         if self.layout is not None and not _is_layout(self.layout):
@@ -108,7 +110,7 @@ class ArrayFormat:
 
     def open(self, data: Any, name: str, *, are_labels: bool = False, frame_rate: Fraction = FOLDER_FRAME_RATE) -> ArraySource:
         """Return `pictures` or `label_maps` as a source of frames."""
-        data = data if is_in_memory(data) else list(data)
+        data = _unwrapped(data if is_in_memory(data) else list(map(_kept, data)), are_labels=are_labels)
         arrays = self.label_maps(data, name) if are_labels else self.pictures(data, name)
         items = _listed(data) or [data] * len(arrays)
         frames = []
@@ -122,20 +124,48 @@ class ArrayFormat:
 
     def frame(self, item: Any, name: str) -> np.ndarray:
         """Return one frame of a stream as uint8 [H,W,3]."""
-        return self.pictures([item], name)[0]
+        return self.pictures([[item]], name)[0]
 
     def _split(self, data: Any, name: str, *, are_labels: bool) -> list[np.ndarray]:
         """Return each frame as [H,W,C], with its values as they are."""
+        data = _unwrapped(data, are_labels=are_labels)
         items = _listed(data)
         if items is None:
-            array = _to_numpy(data, name, are_labels=are_labels)
+            array = self._to_numpy(data, name, are_labels=are_labels)
             if array.size == 0:
                 raise InputError(f"{name}: has no frames; its shape is {list(array.shape)}")
-            layouts = _layouts_of_maps(array, is_tensor=_is_tensor(data)) if are_labels else _layouts_of_pictures(array)
+            is_tensor = _is_tensor(data)
+            layouts = _layouts_of_maps(array, is_tensor=is_tensor) if are_labels else self._layouts(array, name, is_tensor)
             return _frames_of(array, self._choose(layouts, array, name), name)
         if not items:
             raise InputError(f"{name}: has no frames")
-        return [_only_frame(item, f"{name} frame {index}", are_labels=are_labels) for index, item in enumerate(items)]
+        names = (f"{name} frame {index}" for index in range(len(items)))
+        return [_only_frame(self._to_numpy(item, own, are_labels=are_labels), own) for item, own in zip(items, names, strict=True)]
+
+    def _to_numpy(self, item: Any, name: str, *, are_labels: bool) -> np.ndarray:
+        if isinstance(item, images.PillowImage):
+            return images.pixels_in_memory(item, name, are_labels=are_labels, as_stored=self.value_range is not None)
+        if _is_tensor(item):
+            tensor = item.detach().cpu()
+            is_narrow = tensor.is_floating_point() and tensor.element_size() < np.float32().itemsize  # NumPy has no bfloat16
+            item = (tensor.float() if is_narrow else tensor).numpy()
+        array = np.asarray(getattr(item, "pixels", item))
+        if array.dtype.kind not in "biuf":
+            raise InputError(f"{name}: expected a tensor, an array of numbers or a PIL image, got {type(item).__name__}")
+        return array
+
+    def _layouts(self, array: np.ndarray, name: str, is_tensor: bool) -> list[str]:
+        """List the layouts that pictures may have. Three or four planes are one image in color, as torchvision has it."""
+        layouts = _possible_layouts(array)
+        if "CHW" not in layouts:
+            return layouts
+        if self.are_drawings and not is_tensor and array.dtype == np.uint8:
+            return ["THW"]
+        is_gray = len(array) == _GRAY or bool((array[:_RGB] == array[0]).all())
+        if self.layout is None and not is_gray and (self.are_drawings or not is_tensor):
+            advice = "set `layout` to 'THW' for gray frames, or to 'CHW'"
+            log.warning("%s: the shape %s is read as one image in color; %s", name, list(array.shape), advice)
+        return ["CHW"]
 
     def _choose(self, layouts: Sequence[str], array: np.ndarray, name: str) -> str:
         """Choose the stated layout, or else the only one that the shape allows. The inputs of one call may differ in it."""
@@ -207,7 +237,7 @@ def to_tensor(frames: Iterable[np.ndarray], layout: str = "TCHW", value_range: V
 
 def holds_ids(data: Any) -> bool:
     """Tell whether frames in memory have one channel of whole numbers, as label maps without a palette do."""
-    items = _listed(data) or [data]
+    items = _listed(_unwrapped(data, are_labels=True)) or [data]
     if _palette(items[0]) is not None:
         return False
     try:
@@ -231,17 +261,23 @@ def _listed(data: Any) -> Sequence[Any] | None:
     return data[0] if len(data) == 1 and isinstance(data[0], list | tuple) else data
 
 
-def _to_numpy(item: Any, name: str, *, are_labels: bool) -> np.ndarray:
-    if isinstance(item, images.PillowImage):
-        return images.pixels_in_memory(item, are_labels=are_labels)
-    if _is_tensor(item):
-        tensor = item.detach().cpu()
-        is_narrow = tensor.is_floating_point() and tensor.element_size() < np.float32().itemsize  # NumPy has no bfloat16
-        item = (tensor.float() if is_narrow else tensor).numpy()
-    array = np.asarray(getattr(item, "pixels", item))
-    if array.dtype.kind not in "biuf":
-        raise InputError(f"{name}: expected a tensor, an array of numbers or a PIL image, got {type(item).__name__}")
-    return array
+def _unwrapped(data: Any, *, are_labels: bool) -> Any:
+    """Return the frames of a PIL image, and the clip of a list that holds one. Anything else stays as it is."""
+    if isinstance(data, images.PillowImage):
+        return [images.frames_in_memory(data)]
+    if not isinstance(data, list | tuple) or len(data) != 1 or not (isinstance(data[0], np.ndarray) or _is_tensor(data[0])):
+        return data
+    (item,) = data
+    shape = tuple(item.shape[1:] if item.ndim == len("BCHW") and len(item) == 1 else item.shape)
+    has_colors = not are_labels or str(item.dtype).endswith("uint8") or "float" in str(item.dtype)
+    has_planes = _fits("CHW", shape, _CHANNELS_OF_LAYOUT["CHW"] if has_colors else (_GRAY,))
+    is_frame = len(shape) < len("HWC") or (len(shape) == len("HWC") and (has_planes or shape[-1] <= _RGBA))
+    return data if is_frame else item
+
+
+def _kept(item: Any) -> Any:
+    """Copy a PIL image that an iterator has given. `ImageSequence` gives the same one for every frame."""
+    return item.copy() if isinstance(item, images.PillowImage) else item
 
 
 def _palette(item: Any) -> np.ndarray | None:
@@ -251,11 +287,10 @@ def _palette(item: Any) -> np.ndarray | None:
     return np.pad(colors, ((0, 256 - len(colors)), (0, 0)))
 
 
-def _only_frame(item: Any, name: str, *, are_labels: bool) -> np.ndarray:
+def _only_frame(array: np.ndarray, name: str) -> np.ndarray:
     """Return an item of a list as [H,W,C]. It may have the batch axis with which a network returned it."""
-    array = _to_numpy(item, name, are_labels=are_labels)
     array = array[0] if array.ndim == len("BCHW") and len(array) == 1 else array
-    layouts = [layout for layout in _layouts_of_pictures(array) if "T" not in layout]
+    layouts = [layout for layout in _possible_layouts(array) if "T" not in layout]
     if not layouts or array.size == 0:
         raise InputError(f"{name}: expected one frame, such as [3,H,W] or [H,W,3], got {list(array.shape)}; pass clips one by one")
     return _frames_of(array, layouts[0], name)[0]
@@ -281,12 +316,6 @@ def _possible_layouts(array: np.ndarray) -> list[str]:
     if not layouts and array.shape[-1:] == (_RGB,):  # frames of very few pixels
         return [layout for layout in ("HWC", "THWC") if len(layout) == array.ndim]
     return layouts
-
-
-def _layouts_of_pictures(array: np.ndarray) -> list[str]:
-    """List the layouts that pictures may have. Three planes are one image in color rather than three gray frames."""
-    layouts = _possible_layouts(array)
-    return ["CHW"] if "CHW" in layouts else layouts
 
 
 def _layouts_of_maps(array: np.ndarray, *, is_tensor: bool) -> list[str]:

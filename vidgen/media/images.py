@@ -17,7 +17,7 @@ from typing import Any
 
 import cv2
 import numpy as np
-from PIL import ExifTags, Image, ImageCms, ImageColor, ImageOps, UnidentifiedImageError
+from PIL import ExifTags, Image, ImageCms, ImageColor, ImageOps, ImageSequence, UnidentifiedImageError
 
 from vidgen import durable, file_types
 from vidgen.errors import InputError, LossyLabelsError
@@ -192,27 +192,60 @@ def read_with_opacity(path: Path) -> tuple[np.ndarray, np.ndarray | None]:
     Raises:
         InputError: as for `read_image`.
     """
-    image, folder = read_native(path, deep=False), paths.display(path.parent)
+    image = read_native(path, deep=False)
     visible = image.shown()
     if image.color.profile is not None:
-        _mention_profile(path.parent, image.color.profile)
+        _mention_profile(path, image.color.profile)
     if image.color.bits == 16 and np.ptp(image.pixels) < _FEW_LEVELS < len(np.unique(image.pixels)):
         low, high = (round(257 * float(level)) for level in (image.pixels.min(), image.pixels.max()))
-        _warn_of_few_levels(_Levels(path.parent, low, high, int(np.ptp(visible)) + 1))
+        used = f"{low} to {high} of 65535, which leaves {int(np.ptp(visible)) + 1} levels in 8 bits"
+        advice = "stretch this part to the full range first, and alike in all frames of a clip"
+        _note(logging.WARNING, path, "this 16-bit image uses a small part of its range", f" ({used}); {advice}")
     if image.alpha is None:
         return visible, None
     if np.ptp(visible) == 0:
         log.warning("%s: nothing is visible after compositing its transparent parts on white", paths.display(path))
     else:
-        log_once(logging.INFO, f"{folder}: transparent parts of images are shown on white")
+        _note(logging.INFO, path, "transparent parts are shown on white")
     return visible, to_uint8(image.alpha)
 
 
-def pixels_in_memory(image: Image.Image, *, are_labels: bool) -> np.ndarray:
-    """Return the values of a PIL image as [H,W], [H,W,3] or [H,W,4]. Label maps keep the indices of their palette."""
-    if image.mode in ("L", "F", *_SIXTEEN_BIT_MODES) or (are_labels and image.mode in ("1", "P")):
-        return np.array(image)
-    return np.array(image.convert("RGBA" if image.has_transparency_data else "RGB"))
+def pixels_in_memory(image: Image.Image, name: str, *, are_labels: bool, as_stored: bool = False) -> np.ndarray:
+    """Return a PIL image as its file would be read: upright and in sRGB, as [H,W], [H,W,3] or [H,W,4].
+
+    Label maps keep their ids and colors. Floats keep their values, and so do 16 bits with `as_stored`.
+
+    Raises:
+        InputError: it is damaged or closed.
+    """
+    try:
+        upright = ImageOps.exif_transpose(image)
+    except Exception as error:  # see `_opened`
+        raise InputError(f"{name}: the image is damaged, or its file is closed ({error})") from error
+    if upright.mode == "F" or (upright.mode in _SIXTEEN_BIT_MODES and (are_labels or as_stored)):
+        return np.array(upright)
+    if are_labels:
+        return _labels_in_memory(upright)
+    native = _of_upright(Path(name), upright)
+    if native.color.profile is not None:
+        _mention_profile(Path(name), native.color.profile)
+    return _as_layer(native) if native.alpha is not None else native.shown()
+
+
+def _labels_in_memory(image: Image.Image) -> np.ndarray:
+    if image.mode in ("1", "L", "P", "LA"):
+        return np.array(image.getchannel(0) if image.mode == "LA" else image)
+    pixels = np.array(image.convert("RGBA" if image.has_transparency_data else "RGB"))
+    panoptic = from_bdd_bitmask(pixels) if image.mode == "RGBA" and np.ptp(pixels[..., -1]) > 0 else None
+    return pixels if panoptic is None else panoptic
+
+
+def frames_in_memory(image: Image.Image) -> list[Image.Image]:
+    """Return the frames of an opened animation, such as a GIF. Any other image, or a frame that was chosen by `seek`, is alone."""
+    if image.format not in ("GIF", "PNG", "WEBP") or not getattr(image, "is_animated", False) or image.tell() > 0:
+        return [image]
+    frames = ImageSequence.all_frames(image)
+    return frames[int(getattr(image, "default_image", False)) :]
 
 
 def read_native(path: Path, *, deep: bool = True) -> NativeImage:
@@ -231,21 +264,27 @@ def read_native(path: Path, *, deep: bool = True) -> NativeImage:
         _load(path, image)
         if image.mode == "F":
             raise InputError(f"{paths.display(path)}: has floating-point values; expected 8 or 16 bits per channel")
-        upright = ImageOps.exif_transpose(image)
+        native = _of_upright(path, ImageOps.exif_transpose(image))
         if image.mode in _SIXTEEN_BIT_MODES:
-            gray = _sixteen_bits(path, upright) / np.float32(257)
-            if profile := image.info.get("icc_profile"):
-                curve = _in_rgb(path, Image.fromarray(GRAY_LEVELS[:, :1]), profile).pixels[:, 0, 1]
-                gray = np.interp(gray, np.arange(256), curve).astype(np.float32)
-            return NativeImage(np.dstack([gray] * 3), Color(bits=16))
-        native = _in_rgb(path, upright, image.info.get("icc_profile"))
+            return native
         if image.format == "PNG" and (codes := _png_color_codes(path)):
             native = replace(native, color=Color(codes[0], codes[1]))
-        elif image.format == "PNG" and (color := _color_of_gamma(image)):
-            native = replace(native, color=color)
         if (deep or not native.color.is_srgb) and _has_deep_colors(path, image):
             return _deepened(path, str(image.format), native, orientation)
         return native
+
+
+def _of_upright(path: Path, image: Image.Image) -> NativeImage:
+    """The pixels of a loaded image, with the color that Pillow has read of it."""
+    profile = image.info.get("icc_profile")
+    if image.mode in _SIXTEEN_BIT_MODES:
+        gray = _sixteen_bits(path, image) / np.float32(257)
+        if profile:
+            curve = _in_rgb(path, Image.fromarray(GRAY_LEVELS[:, :1]), profile).pixels[:, 0, 1]
+            gray = np.interp(gray, np.arange(256), curve).astype(np.float32)
+        return NativeImage(np.dstack([gray] * 3), Color(bits=16))
+    native = _in_rgb(path, image, profile)
+    return replace(native, color=_color_of_gamma(image) or native.color)
 
 
 def _in_rgb(path: Path, image: Image.Image, profile: bytes | None) -> NativeImage:
@@ -256,12 +295,12 @@ def _in_rgb(path: Path, image: Image.Image, profile: bytes | None) -> NativeImag
         if profile and image.mode in ("L", "LA", "CMYK"):
             own = image.mode.removesuffix("A")
             pixels[..., :3] = profile_transform(profile, None, own).apply(image.convert(own))
-            _mention_profile(path.parent, profile)
+            _mention_profile(path, profile)
         elif profile and not is_srgb_profile(profile):
             color = Color(profile=profile)
     except PROFILE_ERRORS as error:
-        problem = "the color profile of an image cannot be used; its colors are read as sRGB"
-        log_once(logging.WARNING, f"{paths.display(path.parent)}: {problem} ({paths.display(str(error))})")
+        problem = "its color profile cannot be used, so its colors are read as sRGB"
+        _note(logging.WARNING, path, problem, f" ({paths.display(str(error))})")
     return NativeImage(np.ascontiguousarray(without_opaque_alpha(pixels)), color)
 
 
@@ -280,7 +319,7 @@ def _deepened(path: Path, kind: str, coarse: NativeImage, orientation: int) -> N
         )
         if pixels.shape == coarse.pixels.shape and np.abs(pixels - coarse.pixels).max() <= 1:
             return NativeImage(pixels, replace(coarse.color, bits=16))
-    log_once(logging.WARNING, f"{paths.display(path.parent)}: only 8 of 16 bits can be read from this kind of {kind}")
+    _note(logging.WARNING, path, f"only 8 of 16 bits can be read from this kind of {kind}")
     return coarse
 
 
@@ -355,7 +394,10 @@ def read_layer(path: Path) -> np.ndarray:
     Raises:
         InputError: as for `read_image`.
     """
-    image = read_native(path, deep=False)
+    return _as_layer(read_native(path, deep=False))
+
+
+def _as_layer(image: NativeImage) -> np.ndarray:
     colors = to_uint8(image.color.to_srgb(image.pixels[..., :3]))
     return np.dstack([colors, np.full(colors.shape[:2], 255, np.uint8) if image.alpha is None else to_uint8(image.alpha)])
 
@@ -609,38 +651,27 @@ def _opened(path: Path, *, several: bool = False) -> Iterator[Image.Image]:
 
 
 @dataclass(frozen=True)
-class _Levels:
-    """Range of a 16-bit image and the number of levels left in 8 bits; equal for all images of a folder."""
+class _Note:
+    """A message about an image. It equals that about another image of the same folder, which is likely the next frame."""
 
     folder: Path
-    low: int = field(compare=False)
-    high: int = field(compare=False)
-    left: int = field(compare=False)
+    finding: str
+    message: str = field(compare=False)
+
+
+def _note(level: int, path: Path, finding: str, details: str = "") -> None:
+    """Log a finding for the first image of a folder that has it."""
+    _log_note(level, _Note(path.parent, finding, f"{paths.display(path)}: {finding}{details}"))
 
 
 @lru_cache(maxsize=64)
-def _warn_of_few_levels(found: _Levels) -> None:
-    log.warning(
-        "%s: 16-bit images use a small part of their range (%d to %d of 65535), which leaves %d levels in 8 bits;"
-        " stretch the same part to the full range in all of them first",
-        paths.display(found.folder),
-        found.low,
-        found.high,
-        found.left,
-    )
+def _log_note(level: int, note: _Note) -> None:
+    log.log(level, "%s", note.message)
 
 
-def _mention_profile(folder: Path, profile: bytes) -> None:
+def _mention_profile(path: Path, profile: bytes) -> None:
     description = paths.display((ImageCms.ImageCmsProfile(io.BytesIO(profile)).profile.profile_description or "").strip())
-    _mention_conversion(folder, description)
-
-
-@lru_cache(maxsize=64)
-def _mention_conversion(folder: Path, description: str) -> None:
-    """Log it once for each name, since equal profiles may differ in the time of their creation."""
-    log.info(
-        "%s: images in this folder are converted from %s to sRGB", paths.display(folder), description or "their embedded profile"
-    )
+    _note(logging.INFO, path, f"its colors are converted from {description or 'its embedded profile'} to sRGB")
 
 
 def _load(path: Path, image: Image.Image) -> None:

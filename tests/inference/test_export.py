@@ -22,6 +22,7 @@ from vidgen.inference.backends import choice
 from vidgen.inference.backends.graphs import GraphBackend, engine_version
 from vidgen.inference.backends.pytorch import TorchBackend
 from vidgen.inference.graph import FORMAT, METADATA_KEY, draw_noise, probe_inputs, read_card, with_time
+from vidgen.inference.loading import prepare
 from vidgen.inference.model import Model
 from vidgen.inference.session import Session
 from vidgen.media.frames import open_source
@@ -596,7 +597,9 @@ def test_an_exported_street_runs_with_and_without_its_surfaces(tmp_path: Path, i
     )
     assert np.array_equal(without, blank)
     assert (np.abs(textured - blank).max() > 5e-3) != is_plain
+    pytest.importorskip("onnx").checker.check_model(file, full_check=True)
+    arrays = with_time(card.inputs, {port.name: feeds[port.name] for port in card.inputs} | {"surfaces": ground}, size)
     for engine in ENGINES:
-        arrays = with_time(card.inputs, {port.name: feeds[port.name] for port in card.inputs} | {"surfaces": ground}, size)
-        frame, _ = GraphBackend(file, engine, precision="fp32").step(arrays, None, 0)  # type: ignore[arg-type]
+        graph = file if engine == "onnxruntime" else prepare(source)
+        frame, _ = GraphBackend(graph, engine, precision="fp32").step(arrays, None, 0)  # type: ignore[arg-type]
         assert np.abs(frame - textured).max() < 1e-3

@@ -92,7 +92,7 @@ class Export(Conditioning):
             arrays = [condition for _, condition in itertools.islice(conditions_of(session, opened), count)]
         hashes = {"weights": loaded.sha256, **loaded.card.pretrained}
         options: dict[str, Any] = {"form": self.form, "hashes": hashes, "real": arrays, "precision": self.precision}
-        exported = export(loaded.translator, loaded.facts, loaded.card.inputs, self.out, **options)
+        exported = export(loaded.translator, loaded.facts, loaded.card.inputs, self.out, with_defaults=True, **options)
         num_references = sum(len(part.pictures) for part in loaded.translator.modules() if isinstance(part, ReferenceFrames))
         if num_references:
             log.warning("%s contains %d real training frames, which anyone who has the file can extract", self.out, num_references)

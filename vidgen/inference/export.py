@@ -157,6 +157,7 @@ def export(
     hashes: Mapping[str, str] | None = None,
     real: Sequence[Mapping[str, np.ndarray]] = (),
     precision: Literal["fp32", "int8"] = "fp32",
+    with_defaults: bool = False,
 ) -> Exported:
     """Write one step of a translator to `path`.
 
@@ -167,6 +168,7 @@ def export(
         hashes: SHA-256 of its weights ("weights") and pretrained networks.
         real: frames of real input from `Session.build`, for further comparison.
         precision: int8 quantizes the wide convolutions, with ranges from `real`.
+        with_defaults: let a user's program leave out the inputs that earlier releases did not have.
 
     Raises:
         MissingExtraError: a library for exporting is not installed.
@@ -210,8 +212,8 @@ def export(
             program.save(str(draft))
             if precision == "int8":
                 card = quantize(draft, real)
-            if any(port.name == OPTIONAL for port in card.inputs):
-                add_default(draft)
+            if with_defaults and any(port.name == OPTIONAL for port in card.inputs):
+                add_default(draft, for_openvino=form == "openvino")
             if form == "openvino":
                 return _write_openvino(draft, card, path)
             durable.write_bytes(path, draft.read_bytes())

@@ -1,8 +1,9 @@
 """Makes an input of an ONNX graph optional, so that programs which do not know it keep working.
 
 The graph pads the input with zeros to the size of the frame. If a program leaves it out, ONNX Runtime takes its initializer, which
-is one pixel of zeros, and OpenVINO takes an empty tensor. The initializer is sparse, since OpenVINO ignores that kind. It would
-turn an input with a dense one into a constant, which no program could feed.
+is one pixel of zeros, and OpenVINO takes an empty tensor. OpenVINO's graph has no initializer, since it would turn the input into a
+constant. ONNX's other forms of defaults fail more widely: its shape inference rejects a sparse initializer, and OpenVINO cannot
+load a graph that reads an input of the type `optional`.
 """
 
 from __future__ import annotations
@@ -17,10 +18,10 @@ OPTIONAL = "surfaces"
 _SIZED_LIKE = "labels"
 
 
-def add_default(path: Path) -> None:
+def add_default(path: Path, *, for_openvino: bool = False) -> None:
     """Change the graph in a file so that `OPTIONAL` is zero unless it is given."""
     import onnx
-    from onnx.helper import make_node, make_sparse_tensor
+    from onnx.helper import make_node
     from onnx.numpy_helper import from_array
 
     model = onnx.load(path)
@@ -28,8 +29,8 @@ def add_default(path: Path) -> None:
     port = next(port for port in graph.input if port.name == OPTIONAL)
     _, channels, height, width = port.type.tensor_type.shape.dim
     height.dim_param, width.dim_param = f"{OPTIONAL}_height", f"{OPTIONAL}_width"
-    values, indices = from_array(np.zeros(1, np.float32), OPTIONAL), from_array(np.zeros(1, np.int64))
-    graph.sparse_initializer.append(make_sparse_tensor(values, indices, (1, channels.dim_value, 1, 1)))
+    if not for_openvino:
+        graph.initializer.append(from_array(np.zeros((1, channels.dim_value, 1, 1), np.float32), OPTIONAL))
 
     wanted, given, missing, zeros, pads, padded = (
         f"{OPTIONAL}_{name}" for name in ("wanted", "given", "missing", "zeros", "pads", "padded")

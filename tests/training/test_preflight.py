@@ -15,7 +15,7 @@ import torch
 import vidgen
 from vidgen.cli import main
 from vidgen.data.street import Street
-from vidgen.errors import ConfigError, InputError
+from vidgen.errors import InputError
 from vidgen.media.images import write_png
 from vidgen.media.label_names import nearest_classes
 from vidgen.media.labels import named
@@ -59,12 +59,11 @@ def test_nvidias_folders_are_read_with_or_without_instances(tmp_path: Path, capl
 
 
 @pytest.mark.long
-def test_ids_of_another_table_are_refused_with_a_hint_that_works(tmp_path: Path) -> None:
+def test_ids_of_another_table_get_a_warning_with_advice_that_works(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
     sets = [write_nvidia_layout(tmp_path / "data", "camvid"), *SMALL]
     shutil.rmtree(tmp_path / "data/train_inst")
-    with pytest.raises(ConfigError, match="have the ids of camvid") as caught:
-        vidgen.train(RECIPE, tmp_path / "run", sets=sets, steps=1)
-    sets += shlex.split(re.search("`set` (.*);", caught.value.hint)[1])
+    assert vidgen.train(RECIPE, tmp_path / "misnamed", sets=sets, steps=1)["steps"] == 1
+    sets += shlex.split(re.search("have the ids of camvid.*`set` (.*)", caplog.text)[1])
     for steps in (1, 2):  # the same call resumes
         assert vidgen.train(RECIPE, tmp_path / "run", sets=sets, steps=steps)["steps"] == steps
     model = vidgen.load(tmp_path / "run")
@@ -74,10 +73,10 @@ def test_ids_of_another_table_are_refused_with_a_hint_that_works(tmp_path: Path)
 def test_all_problems_are_reported_at_once(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     root = write_nvidia_layout(tmp_path / "data", "camvid")
     (tmp_path / "data/train_B/seq1/003.png").unlink()
-    everything = r"(?s)seq1.*ids of camvid.*vgg19"
+    everything = r"(?s)seq1.*vgg19"
     for command in (["train"], ["config", "check"]):
         assert main([*command, str(RECIPE), "--set", root]) == 2
-        assert re.search(everything + ".*hint.*table=camvid.*https://", capsys.readouterr().err)
+        assert re.search(everything + ".*hint.*https://", capsys.readouterr().err)
     with pytest.raises(InputError, match=everything):
         vidgen.train(RECIPE, tmp_path / "run", sets=[root])
 

@@ -20,6 +20,8 @@ from vidgen.media.sampling import spread_over
 from vidgen.training.settings import RunSettings, load_run_config
 from vidgen.weights.required_files import VGG19_FILE, VGG19_NETWORKS, located, missing_file
 
+log = logging.getLogger(__name__)
+
 _NUM_SAMPLED_MAPS = 12
 
 
@@ -44,7 +46,7 @@ def lacks_files(settings: RunSettings) -> bool:
 
 
 def find_problems(settings: RunSettings) -> list[VidgenError]:
-    """List the faults of the data and of their label table, and the missing weights files."""
+    """List the faults of the data and the missing weights files. A label table that does not fit only gives a warning."""
     found: list[VidgenError] = []
     try:
         data = survey(settings.data)
@@ -57,11 +59,7 @@ def find_problems(settings: RunSettings) -> list[VidgenError]:
 
 
 def check_label_table(settings: RunSettings, sequences: Sequence[Clip], table: labels.LabelTable | None) -> None:
-    """Check that the label maps have the ids of the included table that the settings name, as translation does.
-
-    Raises:
-        ConfigError: they clearly have those of another one. The model would learn wrong names for its classes.
-    """
+    """Warn if the label maps clearly have the ids of another included table than the one that the settings name."""
     data, stated = settings.data, settings.data.condition.labels
     if stated is None or table is None or data.layout or stated.table not in labels.NAMES or not is_street(table.names):
         return
@@ -77,10 +75,8 @@ def check_label_table(settings: RunSettings, sequences: Sequence[Clip], table: l
         same_classes = nearest_classes(table.names, labels.named(other).names)
         ids = sorted({same_classes[label] for label in foreground if label in same_classes})
         changes.append(f'"model.generator.foreground_labels={ids}"')
-    raise ConfigError(
-        f"data.condition.labels.table: is {stated.table}, but the maps in {where} have the ids of {other}",
-        hint=f"add `set` {' '.join(changes)}; for other ids, give a table file, which is not checked",
-    )
+    found = f"data.condition.labels.table: is {stated.table}, but the maps in {where} have the ids of {other}"
+    log.warning("%s, so the model learns wrong names for its classes; start a new run with `set` %s", found, " ".join(changes))
 
 
 def raise_all(problems: Sequence[VidgenError]) -> None:

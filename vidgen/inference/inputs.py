@@ -5,7 +5,7 @@ from __future__ import annotations
 import itertools
 import logging
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, TypeAlias
 
@@ -77,7 +77,7 @@ def open_input(
         if item.kind == "labels":
             return open_label_maps(where, table, **opening)
         return open_source(where, kind=item.reading, **opening)
-    return arrays.open(
+    return replace(arrays, are_drawings=item.kind in ("sketch", "lines")).open(
         where, item.name, are_labels=item.reading == "labels", frame_rate=opening.get("frame_rate", FOLDER_FRAME_RATE)
     )
 

@@ -127,3 +127,13 @@ def test_neither_vidgen_nor_a_file_is_blamed_when_memory_is_short(error, cause, 
     monkeypatch.setattr("vidgen.errors.is_memory_short", lambda: is_short)
     assert cli.main(["doctor"])
     assert capsys.readouterr().err.startswith(expected)
+
+
+def test_an_error_that_is_its_own_cause_is_no_lack_of_memory():
+    from vidgen.errors import _says_no_memory
+
+    error = RuntimeError("shapes differ")
+    error.__cause__ = error
+    assert not _says_no_memory(error)
+    error.args = ("CUDA out of memory",)
+    assert _says_no_memory(error)

@@ -48,12 +48,11 @@ def is_out_of_memory(error: BaseException) -> bool:
 
 
 def _says_no_memory(error: BaseException | None) -> bool:
-    seen = error
-    while seen is not None:
-        if isinstance(seen, MemoryError) or any(words in str(seen).lower() for words in _NO_MEMORY):
-            return True
-        seen = seen.__cause__ or seen.__context__
-    return False
+    chain: list[BaseException] = []
+    while error is not None and error not in chain:  # `raise error from error` makes it its own cause
+        chain.append(error)
+        error = error.__cause__ or error.__context__
+    return any(isinstance(link, MemoryError) or words in str(link).lower() for link in chain for words in _NO_MEMORY)
 
 
 def install_hint(extra: str) -> str:

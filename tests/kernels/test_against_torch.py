@@ -10,14 +10,15 @@ import torch
 from torch import nn
 
 from vidgen.kernels import compiler, language, lookups, sampling, winograd
-from vidgen.networks import enhancer, fast_convolution
-from vidgen.networks.anchor import Anchor
+from vidgen.networks import fast_convolution, planes
 from vidgen.networks.compact import CompactGenerator, LabelWindow
 from vidgen.networks.compact_embedding import Embedding
 from vidgen.networks.encoding import IdWindow
-from vidgen.networks.neural_textures import NeuralTextures
+from vidgen.networks.tiled_noise import NOISE_SIDE, warped_noise
 from vidgen.networks.warps import warp_bicubic, warp_bilinear, warp_nearest
 from vidgen.types import SurfaceKind
+from vidgen.vid2vid.blocks.anchor import Anchor
+from vidgen.vid2vid.blocks.neural_textures import NeuralTextures
 
 pytestmark = [
     pytest.mark.skipif(not compiler.is_supported(), reason="kernels need AVX2, on Linux or Windows"),
@@ -69,12 +70,12 @@ def test_a_flow_that_has_diverged_reads_nothing_outside_the_image(compare, wrong
 @any_size
 @pytest.mark.parametrize("factor", [2, 4])
 def test_planes_are_enlarged(compare, factor, size):
-    compare(enhancer._enlarge, torch.rand(2, 3, *size), factor)
+    compare(planes.enlarge, torch.rand(2, 3, *size), factor)
 
 
 @any_size
 def test_the_past_is_clamped_to_its_new_neighbors(compare, size):
-    compare(enhancer.clamp_to_neighbors, torch.randn(2, 3, *size), torch.rand(2, 3, *size))
+    compare(planes.clamp_to_neighbors, torch.randn(2, 3, *size), torch.rand(2, 3, *size))
 
 
 @any_size
@@ -99,8 +100,8 @@ def test_an_anchor_blends_its_pixels_with_the_previous_frame(compare):
 
 
 def test_noise_repeats_and_travels(compare):
-    network, flow = CompactGenerator(1, widths=(8, 8, 8), num_blocks=(0, 0, 0)), 50 * torch.randn(2, 2, 70, 75)
-    compare(network._noise, flow, 0, (3, 5), flow, atol=1e-3)
+    tile, flow = torch.randn(2, NOISE_SIDE, NOISE_SIDE), 50 * torch.randn(2, 2, 70, 75)
+    compare(warped_noise, tile, flow, (3, 5), atol=1e-3)
 
 
 @any_size
@@ -125,7 +126,7 @@ def test_a_lean_generator_embeds_its_condition_while_reading_it(compare, num_lab
         nn.init.normal_(layer.bias)
     extras = torch.randn(2, num_extras, 32, 48) if num_extras else None
     window = LabelWindow(torch.randint(-1, num_labels, (2, 1, 32, 48)), extras) if num_labels else extras
-    compare(lambda: network(window).frame, same_bits=False)
+    compare(lambda: network(window), same_bits=False)
 
 
 @pytest.mark.parametrize("side", [2, 4])

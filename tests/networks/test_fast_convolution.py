@@ -9,12 +9,14 @@ from torch import nn
 from flow.warp import warp
 from vidgen.kernels import compiler, winograd
 from vidgen.networks import fast_convolution as fast
-from vidgen.networks.anchor import Anchor
 from vidgen.networks.compact import CompactGenerator, LabelWindow
 from vidgen.networks.compact_layers import Sum
-from vidgen.networks.composite import CompositeGenerator
 from vidgen.networks.encoding import IdWindow, instance_edges, one_hot
 from vidgen.networks.layers import halve, tiles_of
+from vidgen.vid2vid.blocks.anchor import Anchor
+from vidgen.vid2vid.generators.compact import ClipGenerator, PastRules
+from vidgen.vid2vid.generators.published import CompositeGenerator
+from vidgen.vid2vid.recurrence import compose
 
 pytestmark = pytest.mark.skipif(not compiler.is_supported(), reason="kernels need AVX2, on Linux or Windows")
 
@@ -149,9 +151,9 @@ def test_the_compact_generator_draws_the_same_image():
     torch.manual_seed(0)
     network, window = CompactGenerator(5), LabelWindow(torch.randint(5, (1, 1, 64, 80)))
     with torch.inference_mode():
-        before = network(window).frame
+        before = network(window)
         fast.accelerate(network)
-        torch.testing.assert_close(network(window).frame, before, atol=2e-4, rtol=0)
+        torch.testing.assert_close(network(window), before, atol=2e-4, rtol=0)
 
 
 @pytest.mark.parametrize(
@@ -161,9 +163,9 @@ def test_the_compact_generator_draws_the_same_image():
 @pytest.mark.long
 def test_the_lean_generator_continues_a_video_as_in_training(num_extras, widths, use_foreground):
     torch.manual_seed(0)
-    shape = {"widths": widths, "num_blocks": (0, *[1] * (len(widths) - 1)), "lean": True, "use_foreground": use_foreground}
-    network = CompactGenerator(
-        5, num_extras, num_condition_frames=2, num_past_frames=1, anchor_frames=2, moving_noise=True, **shape
+    blocks, rules = (0, *[1] * (len(widths) - 1)), PastRules(anchor_frames=2, moving_noise=True)
+    network = ClipGenerator(
+        5, num_extras, widths, blocks, rules, num_condition_frames=2, num_past_frames=1, lean=True, use_foreground=use_foreground
     )
     fast.accelerate(network)
     labels = torch.randint(-1, 5, (1, 1, 8, 10)).repeat_interleave(8, 2).repeat_interleave(8, 3)
@@ -174,11 +176,9 @@ def test_the_lean_generator_continues_a_video_as_in_training(num_extras, widths,
             expected = network(window, past, anchor=anchor, foreground_mask=foreground)
         with torch.inference_mode():
             found = network(window, past, anchor=anchor, foreground_mask=foreground)
-            bare = network(window, past, anchor=anchor, foreground_mask=foreground, with_features=False)
-        torch.testing.assert_close(found, expected, atol=2e-3, rtol=0)
-        torch.testing.assert_close(bare.frame, expected.frame, atol=2e-3, rtol=0)
-        assert bare.image_features.numel() == 0 < found.image_features.numel()
-        past, anchor = expected.frame, expected.anchor
+        results = [(compose(each).frame, each.flow, each.mask, each.memory) for each in (found, expected)]
+        torch.testing.assert_close(*results, atol=2e-3, rtol=0)
+        past, anchor = compose(expected).frame, Anchor.in_memory(expected.memory)
 
 
 @pytest.mark.parametrize("size", [(12, 16), (150, 190)])
@@ -210,9 +210,9 @@ def test_the_published_generator_draws_the_same_first_frame(num_classes):
     network = CompositeGenerator(30, 6, 24, 2, 2).eval().to(memory_format=torch.channels_last)
     condition = one_hot(torch.randint(num_classes, (1, 2, 64)).repeat_interleave(32, 1), 30)
     with torch.inference_mode():
-        before = network(condition, torch.zeros(1, 6, 64, 64)).frame
+        before = network(condition, torch.zeros(1, 6, 64, 64)).image
         fast.accelerate(network)
-        torch.testing.assert_close(network(condition, torch.zeros(1, 6, 64, 64)).frame, before, atol=2e-3, rtol=0)
+        torch.testing.assert_close(network(condition, torch.zeros(1, 6, 64, 64)).image, before, atol=2e-3, rtol=0)
 
 
 @pytest.mark.parametrize("block", [1, 20])

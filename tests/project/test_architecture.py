@@ -31,6 +31,7 @@ FLOORS = {
     "networks": 2,
     "imaging": 2,
     "translators": 3,
+    "vid2vid": 3,
     "media": 3,
     "metrics": 3,
     "weights": 4,
@@ -73,7 +74,10 @@ BESIDE = {
 }
 """Who may import whom on the same floor."""
 FRONT_DOOR = "vidgen"
-SHARED = {"base", "settings", "losses", "cascade", "clip_cascade"}  # files of the translators' room that are no translators
+SHARED = {"base", "settings", "cascade", "clip_cascade"}  # files of the translators' room that are no translators
+REGISTER_VID2VID = {"vidgen.translators.vid2vid", "vidgen.translators.settings.vid2vid"}
+TRANSLATOR_INTERFACE = {"vidgen.translators.base", "vidgen.translators.settings"}
+KINDLESS = ("recurrence", "model", "stages", "losses")
 ONLY_IN = {
     "av": {f"vidgen.media.{name}" for name in ("cameras", "conversion", "decoding", "encoding", "tracks")},
     "PIL": {"vidgen.media.images", "vidgen.media.color"},
@@ -213,22 +217,20 @@ def floor_faults(source: Source, target: str, where: str) -> Iterator[str]:
     room, target_room = source.room, room_of(target)
     if source.name == FRONT_DOOR or (target == FRONT_DOOR and room != "flow") or room == target_room != "translators":
         return
-    if room == target_room == "translators":
-        if target != "vidgen.translators" and _file_or_package(target) not in _allowed(source):
+    if {room, target_room} == {"translators", "vid2vid"}:
+        if source.name not in REGISTER_VID2VID and target not in TRANSLATOR_INTERFACE:
+            yield f"{where}: imports {target}; vid2vid only uses the translators' interface, and only its registration uses it"
+    elif room == target_room == "translators":
+        if target != "vidgen.translators" and target not in _allowed(source):
             yield f"{where}: a translator imports the translator {target}; shared blocks go down to networks"
     elif target == FRONT_DOOR or (FLOORS[target_room] >= FLOORS[room] and (room, target_room) not in BESIDE):
         yield f"{where}: {room} imports {target}, which is not below it"
 
 
-def _file_or_package(module: str) -> str:
-    """A translator's losses may be a package, whose files then count as one."""
-    return ".".join(module.split(".")[:4])
-
-
 def _allowed(source: Source) -> set[str]:
-    """What a file of the translators' room may import of it: what is shared, its own settings and losses, and the cascades'."""
-    name = _file_or_package(source.name).rpartition(".")[2]
-    own = (f"settings.{name}", f"losses.{name}", "settings.cascade", "settings.clip_cascade")
+    """What a file of the translators' room may import of it: what is shared, its own settings, and the cascades'."""
+    name = source.name.rpartition(".")[2]
+    own = (f"settings.{name}", "settings.cascade", "settings.clip_cascade")
     return {f"vidgen.translators.{name}" for name in (*SHARED, *own)}
 
 
@@ -311,9 +313,20 @@ def test_imports_run_in_no_circle(sources: list[Source]) -> None:
 
 
 def test_nothing_new_builds_on_what_is_kept_for_stored_models(sources: list[Source]) -> None:
-    current = [source for source in sources if ".legacy." not in source.name]
-    users = {source.name for source in current if any(".legacy." in item.target for item in source.imports(KNOWN))}
-    assert users == {"vidgen.data.clips", "vidgen.data.street", "vidgen.training.train", "vidgen.translators.vid2vid"}
+    def is_kept(module: str) -> bool:
+        return ".legacy." in module or ".earlier." in module
+
+    current = [source for source in sources if not is_kept(source.name)]
+    users = {source.name for source in current if any(is_kept(item.target) for item in source.imports(KNOWN))}
+    assert users == {"vidgen.data.clips", "vidgen.data.street", "vidgen.training.train", "vidgen.vid2vid.kinds"}
+
+
+def test_the_recurrence_and_its_training_ask_for_no_kind_of_generator(sources: list[Source]) -> None:
+    shared = [source for source in sources if source.name.startswith(tuple(f"vidgen.vid2vid.{name}" for name in KINDLESS))]
+    assert len(shared) >= len(KINDLESS)
+    for source in shared:
+        assert not [node.lineno for node in source.nodes if dotted(node).endswith("config.generator")], source.name
+        assert not [item for item in source.imports(KNOWN) if ".generators" in item.target], source.name
 
 
 def test_the_training_loop_names_no_translator_and_no_file_format(sources: list[Source]) -> None:
@@ -337,6 +350,8 @@ def test_the_training_loop_names_no_translator_and_no_file_format(sources: list[
         ("vidgen.translators.singan", "from vidgen.translators.settings.vid2vid import Config"),
         ("vidgen.translators.settings.singan", "from vidgen.translators.singan import SinGAN"),
         ("vidgen.translators.vid2vid", "def f():\n    from vidgen.media import video"),
+        ("vidgen.translators.singan", "from vidgen.vid2vid.recurrence import Carry"),
+        ("vidgen.vid2vid.model", "from vidgen.translators.pix2pix import Config"),
         ("vidgen.media.images", "import av"),
         ("vidgen.media.video", "from PIL import Image"),
         ("vidgen.commands.train", "import click"),

@@ -16,10 +16,13 @@ from tests.single_image.moving_scenes import waterfall
 from vidgen import cli
 from vidgen.data.street import Street
 from vidgen.media.images import read_image, write_png
-from vidgen.networks.compact import CompactGenerator, LabelWindow
+from vidgen.networks.compact import LabelWindow, default_blocks, default_widths
 from vidgen.networks.features import Vgg19Features
 from vidgen.runtime import Runtime, bf16_is_fast
 from vidgen.single_image.video_texture.training import CONFIGS as CLIP_CONFIGS
+from vidgen.vid2vid.blocks.anchor import Anchor
+from vidgen.vid2vid.generators.compact import ClipGenerator, PastRules
+from vidgen.vid2vid.recurrence import compose
 
 pytestmark = pytest.mark.gpu
 
@@ -226,14 +229,16 @@ def test_a_dry_run_does_not_build_a_network_that_is_too_large(device, tmp_path, 
 @pytest.mark.parametrize("lean", [False, True])
 def test_frames_and_gradients_stay_on_the_device(device, lean):
     """Like a GPU, the meta device rejects tensors that were left on the CPU."""
-    options = {"anchor_frames": 8, "past_tolerance": 0.2, "past_enlargement": 1.2, "moving_noise": True, "anchor_forgets": True}
-    network = CompactGenerator(8, num_condition_frames=2, num_past_frames=1, lean=lean, **options).to(device)
+    rules = PastRules(anchor_frames=8, tolerance=0.2, max_enlargement=1.2, moving_noise=True, anchor_forgets=True)
+    shape = (default_widths(4), default_blocks(4))
+    network = ClipGenerator(8, 0, *shape, rules, num_condition_frames=2, num_past_frames=1, lean=lean).to(device)
     window = LabelWindow(torch.zeros(1, 2, 512, 1024, dtype=torch.int64, device=device))
     first = network(window, torch.zeros(1, 3, 512, 1024, device=device))
-    second = network(window, first.frame, anchor=first.anchor, still=window.labels.float())
-    second.frame.mean().backward()
-    assert second.frame.shape == (1, 3, 512, 1024)
-    assert {part.device.type for part in (second.frame, *second.anchor, network.start.weight.grad)} == {device}
+    second = network(window, compose(first).frame, anchor=Anchor.in_memory(first.memory), still=window.labels.float())
+    frame = compose(second).frame
+    frame.mean().backward()
+    assert frame.shape == (1, 3, 512, 1024)
+    assert {part.device.type for part in (frame, *second.memory.values(), network.start.weight.grad)} == {device}
 
 
 @pytest.mark.parametrize("on_gpu", [False, True])

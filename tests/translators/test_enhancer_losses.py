@@ -6,11 +6,11 @@ import pytest
 import torch
 from torch.nn import functional as F
 
-from vidgen.networks.class_discriminator import ClassDiscriminator, logistic_loss
 from vidgen.runtime import Runtime
 from vidgen.training.loop import LoopSettings, Trainer
 from vidgen.translators import vid2vid
 from vidgen.types import Batch, Condition, Stage, SurfaceKind
+from vidgen.vid2vid.discriminators.classes import ClassDiscriminator, logistic_loss
 from vidgen.weights import pretrained
 
 SIDE = 32

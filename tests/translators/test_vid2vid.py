@@ -11,14 +11,15 @@ import torch
 import tests.literal as lit
 from flow.warp import warp
 from vidgen.errors import ConfigError
-from vidgen.networks.composite import CompositeGenerator
 from vidgen.networks.encoding import instance_edges, one_hot
 from vidgen.networks.layers import initialize
 from vidgen.networks.losses import feature_matching, masked_l1, multiscale_adversarial
 from vidgen.training.loop import learning_rate, stage_of
 from vidgen.translators import vid2vid
-from vidgen.translators.vid2vid import temporal_windows
-from vidgen.types import Batch, Condition, Stage, Step
+from vidgen.types import Batch, Condition, Step
+from vidgen.vid2vid.generators.published import CompositeGenerator
+from vidgen.vid2vid.losses.paired import temporal_windows
+from vidgen.vid2vid.recurrence import compose
 
 
 @pytest.mark.parametrize(
@@ -172,7 +173,7 @@ def test_a_mask_of_one_gives_the_raw_frame_and_of_zero_the_warped_past() -> None
     for bias, pick in ((60.0, "raw"), (-60.0, "warped")):
         torch.nn.init.zeros_(network.mask_head.weight)
         torch.nn.init.constant_(network.mask_head.bias, bias)
-        made = network(condition, past)
+        made = compose(network(condition, past))
         expected = made.raw if pick == "raw" else warp(past[:, 3:], made.flow)
         torch.testing.assert_close(made.frame, expected, atol=1e-6, rtol=0)
 
@@ -328,36 +329,17 @@ def test_every_frame_is_generated_from_its_own_condition_and_from_none_that_foll
 
 @pytest.mark.parametrize("instances", [True, False])
 @pytest.mark.mostly_long
-def test_classes_that_are_looked_up_give_the_frames_of_one_hot_channels(instances: bool, monkeypatch: pytest.MonkeyPatch) -> None:
-    shape = {"kind": "compact", "num_levels": 3, "width": 0.25, "foreground_labels": (1, 2)}
-    model = vid2vid.build(vid2vid.Config(num_labels=30, use_instances=instances, generator=vid2vid.Generator(**shape))).eval()
+def test_classes_that_are_looked_up_give_the_frames_of_one_hot_channels(instances: bool) -> None:
+    shape = vid2vid.Generator(base_channels=4, num_downsamplings=1, num_blocks=1, norm="none", foreground_labels=(1, 2))
+    model = vid2vid.build(vid2vid.Config(num_labels=30, use_instances=instances, generator=shape)).eval()
     labels = torch.randint(-1, 30, (1, 3, 4, 6)).repeat_interleave(8, 2).repeat_interleave(8, 3)
     condition = Condition(labels=labels, instances=labels.clamp(min=0) if instances else None)
-    assert model._has_ids
-    with torch.no_grad():
+    assert model.has_ids
+    with torch.inference_mode():
         ids = model.translate(condition)[0].frames
-        monkeypatch.setattr(vid2vid.Vid2Vid, "_has_ids", False)
+        model.has_ids = False
         one_hot = model.translate(condition)[0].frames
     assert torch.allclose(ids, one_hot, atol=1e-4)
-
-
-@pytest.mark.parametrize("instances", [True, False])
-@pytest.mark.mostly_long
-def test_training_goes_on_from_known_frames_however_classes_are_encoded_in_use(
-    instances: bool, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    shape = {"kind": "compact", "num_levels": 3, "width": 0.25, "anchor_frames": 4, "past_tolerance": 0.2, "past_enlargement": 1.1}
-    model = vid2vid.build(vid2vid.Config(num_labels=30, use_instances=instances, generator=vid2vid.Generator(**shape)))
-    labels = torch.randint(-1, 30, (1, 4, 4, 6)).repeat_interleave(8, 2).repeat_interleave(8, 3)
-    condition = Condition(labels=labels, instances=labels.clamp(min=0) if instances else None)
-    batch = Batch(condition, lit.pictures("clip", 1, 4, 3, 32, 48), primer_frames=2)
-    step, frames = Step(Stage("clips", 1, 1e-3, 1e-3, clip_frames=2, window_frames=2)), []
-    for looks_up in (True, False):
-        monkeypatch.setattr(vid2vid.Vid2Vid, "_has_ids", looks_up)
-        torch.manual_seed(0)
-        carry = model.prime(condition.slice_time(0, 2), batch.target[:, :2])
-        frames.append(model.rollout(batch, step, carry)[0].frames)
-    torch.testing.assert_close(*frames)
 
 
 def test_the_first_frame_of_a_video_does_not_depend_on_the_number_of_threads() -> None:
@@ -374,7 +356,7 @@ def test_the_first_frame_of_a_video_does_not_depend_on_the_number_of_threads() -
     for num_threads in (1, 2, 3):
         torch.set_num_threads(num_threads)
         with torch.inference_mode():
-            frames.append(generator(condition, nothing).frame)
+            frames.append(compose(generator(condition, nothing)).frame)
         assert torch.get_num_threads() == num_threads
     assert max(float((frame - frames[0]).abs().max()) for frame in frames) < 1e-4  # 0.5 where each layer enlarges the last bits
 

@@ -20,11 +20,11 @@ from vidgen.data.settings import DataSettings
 from vidgen.data.street import Street, write_clip
 from vidgen.errors import ConfigError
 from vidgen.inference.model import Options
-from vidgen.networks.flow_head import lucas_kanade
-from vidgen.networks.guidance import Guide, stabilized
 from vidgen.translators import vid2vid
 from vidgen.translators.settings import DataFacts
 from vidgen.types import Condition, Stage
+from vidgen.vid2vid.blocks.flow_head import lucas_kanade
+from vidgen.vid2vid.blocks.guidance import Guide, stabilized
 
 GENERATORS = {
     "published": {"base_channels": 4, "num_blocks": 2, "num_downsamplings": 2, "num_scales": 2},
@@ -75,8 +75,8 @@ def test_a_recipe_that_redraws_enlarged_texture_keeps_it_with_the_cameras_flow()
         vid2vid.build(settings.following(DataFacts(2, 0, False, (32, 64), has_camera_flow=has_flow))).generator[0]
         for has_flow in (False, True)
     )
-    assert (plain.past_enlargement, plain.past_tolerance) == (1.1, 0.2)
-    assert (with_guide.past_enlargement, with_guide.past_tolerance) == (None, None)
+    assert (plain.rules.max_enlargement, plain.rules.tolerance) == (1.1, 0.2)
+    assert (with_guide.rules.max_enlargement, with_guide.rules.tolerance) == (None, None)
 
 
 @pytest.mark.parametrize("kind", GENERATORS)

@@ -7,12 +7,12 @@ import torch
 from pydantic import ValidationError
 
 from flow.warp import warp
-from vidgen.networks import ego_flow
 from vidgen.networks.compact_layers import enlarged
 from vidgen.networks.encoding import encode
-from vidgen.networks.sequential import ConditionWindow
 from vidgen.translators import vid2vid
 from vidgen.types import Batch, Condition, Step
+from vidgen.vid2vid.blocks import ego_flow
+from vidgen.vid2vid.windows import ConditionWindow
 
 SIZE = (64, 96)
 
@@ -112,7 +112,7 @@ def test_a_clip_from_a_real_frame_follows_the_reference_flow_and_its_real_surfac
 def test_a_clip_without_real_surfaces_follows_the_learned_flow_and_its_background_counts_less():
     batch = panning()
     output, losses = rolled_out(build(), replace(batch, confidence=0 * batch.confidence))
-    assert torch.equal(output.flow[:, 0], output.extras["motion"].flow)
+    assert torch.equal(output.flow, output.extras["learned_flow"])
     weights = torch.where(batch.condition.labels[:, -1:] == 2, 1.0, 0.25)
     torch.testing.assert_close(losses["l1"], (weights * (output.frames[:, 0] - batch.target[:, -1]).abs()).mean())
 

@@ -11,10 +11,12 @@ import torch
 from torch import Tensor, nn
 
 from flow.warp import warp
-from vidgen.networks import composite, discriminators
-from vidgen.networks.composite import CompositeGenerator, Composition, LocalCompositeGenerator
+from vidgen.networks import discriminators
 from vidgen.networks.discriminators import MultiscaleDiscriminator
 from vidgen.networks.encoding import instance_edges
+from vidgen.vid2vid.generators import published
+from vidgen.vid2vid.generators.published import CompositeGenerator, LocalCompositeGenerator
+from vidgen.vid2vid.recurrence import Drawing, compose
 
 TOLERANCE = 1e-4
 
@@ -33,11 +35,12 @@ def _fill(network: nn.Module, weights: dict[str, Tensor], names: dict[str, str])
     return network.eval()
 
 
-def _assert_composition(made: Composition, expected: dict[str, Tensor]) -> None:
+def _assert_composition(drawing: Drawing, expected: dict[str, Tensor]) -> None:
+    made = vars(compose(drawing)) | {f"{name}_features": value for name, value in drawing.features.items()}
     compared = 0
     for name in ("frame", "raw", "flow", "mask", "image_features", "flow_features", "foreground_features"):
         if f"output/{name}" in expected:
-            torch.testing.assert_close(getattr(made, name), expected[f"output/{name}"], atol=TOLERANCE, rtol=0)
+            torch.testing.assert_close(made[name], expected[f"output/{name}"], atol=TOLERANCE, rtol=0)
             compared += 1
     assert compared >= 6
 
@@ -53,7 +56,7 @@ def test_composite_generator_equals_the_original(parity_root: Path, name: str) -
         config["n_blocks"],
         use_foreground=config["fg"],
     )
-    _fill(network, weights, composite.rename_original(weights))
+    _fill(network, weights, published.rename_original(weights))
     with torch.no_grad():
         made = network(values["input/condition"], values["input/previous"], foreground_mask=values.get("input/foreground_mask"))
     _assert_composition(made, values)
@@ -70,10 +73,8 @@ def test_local_composite_generator_equals_the_original(parity_root: Path) -> Non
         use_foreground=config["fg"],
         narrow_foreground=config["n_downsample_G"] > 2,
     )
-    _fill(network, weights, composite.rename_original(weights))
-    empty = torch.zeros(1)
-    features = {name: values[f"input/{name}"] for name in ("image_features", "flow_features", "foreground_features")}
-    coarse = Composition(frame=empty, raw=empty, flow=None, mask=None, **features)
+    _fill(network, weights, published.rename_original(weights))
+    coarse = {name: values[f"input/{name}_features"] for name in ("image", "flow", "foreground")}
     with torch.no_grad():
         made = network(
             values["input/condition"], values["input/previous"], foreground_mask=values["input/foreground_mask"], coarse=coarse

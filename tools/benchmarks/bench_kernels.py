@@ -44,9 +44,9 @@ SWITCHES: dict[str, dict[str, object]] = {
     "Winograd": {"kernels.winograd.pays": never, "networks.trainable_convolution.TrainableWinograd._pays": never},
     "bottleneck": {"networks.efficientnet.compiler": NO_COMPILER},
     "label borders": {"networks.fast_convolution.ByBorders.applies": never},
-    "warps": {"networks.warps.compiler": NO_COMPILER, "networks.compact.compiler": NO_COMPILER},
+    "warps": {"networks.warps.compiler": NO_COMPILER, "networks.tiled_noise.compiler": NO_COMPILER},
     "embedding": {"networks.compact_embedding.compiler": NO_COMPILER},
-    "surfaces": {"networks.enhancer.compiler": NO_COMPILER, "networks.neural_textures.compiler": NO_COMPILER},
+    "surfaces": {"networks.planes.compiler": NO_COMPILER, "vid2vid.blocks.neural_textures.compiler": NO_COMPILER},
     "optical flow": OPENCV_FLOW,
     "all": {"kernels.machine_code.is_wanted": never, **OPENCV_FLOW},
 }

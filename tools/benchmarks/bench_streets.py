@@ -38,8 +38,8 @@ from vidgen.media import images, labels
 from vidgen.media.frames import open_source
 from vidgen.media.label_recognition import LabelReader
 from vidgen.media.sampling import spread_over
-from vidgen.networks.enhancer import Enhancer
 from vidgen.streets.roles import is_kind_of
+from vidgen.vid2vid.generators.enhancer import Enhancer
 
 MAX_FRAMES = 60
 SCORES = ("motion", "road", "look", "similarity", "objects", "consistency")
@@ -56,9 +56,9 @@ def _without(part: str, replacement: object) -> Callable[[], AbstractContextMana
 
 ABLATIONS = {
     "no generator": _without("vidgen.inference.street.session.StreetSession._generated", lambda _, painting: painting.image),
-    "no textures": _without("vidgen.networks.enhancer._TEXTURE_CONTRAST", 0.0),
-    "no learned flow": _without("vidgen.networks.flow_head.FlowHead.forward", lambda _, now, before: 0 * now[:, :2]),
-    "no mask": _without("vidgen.networks.enhancer.occlusion_mask", lambda logit, *_: torch.ones_like(logit)),
+    "no textures": _without("vidgen.vid2vid.generators.enhancer._TEXTURE_CONTRAST", 0.0),
+    "no learned flow": _without("vidgen.vid2vid.blocks.flow_head.FlowHead.forward", lambda _, now, before: 0 * now[:, :2]),
+    "no mask": _without("vidgen.vid2vid.generators.enhancer.occlusion_mask", lambda logit, *_: torch.ones_like(logit)),
     "no instances": _without("vidgen.inference.street.session.StreetSession._instances_of", lambda *_: None),
     "no camera": _without("vidgen.streets.planning.odometry.Odometry.fit", lambda _, match, last: last),
     "no shading": _without("vidgen.streets.drawing.painter.cast_shadows", lambda *_: None),

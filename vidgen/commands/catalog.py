@@ -55,7 +55,7 @@ def translators() -> dict[str, dict[str, str]]:
     listed = {}
     for path in sorted(_TRANSLATORS.glob("*.py")):
         tree = ast.parse(path.read_text(encoding="utf-8"))
-        if not any(isinstance(node, ast.FunctionDef) and node.name == "build" for node in tree.body):
+        if not any(isinstance(node, ast.FunctionDef | ast.alias) and node.name == "build" for node in ast.walk(tree)):
             continue  # shared code
         title, _, rest = (ast.get_docstring(tree) or "").partition("\n")
         paper = _PAPER.match(" ".join(rest.partition("Source: ")[2].split()))

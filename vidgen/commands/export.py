@@ -78,7 +78,7 @@ class Export(Conditioning):
         from vidgen.inference.loading import GRAPH_SUFFIX
         from vidgen.inference.model import Model
         from vidgen.inference.streaming import conditions_of
-        from vidgen.networks.references import ReferenceFrames
+        from vidgen.vid2vid.blocks.references import ReferenceFrames
 
         if self.model.suffix.lower() == GRAPH_SUFFIX:
             hint = "export the run or weights file that it was made from"

@@ -55,7 +55,7 @@ def bicubic(*layers: tuple[Tensor, Tensor, Tensor]) -> Tensor:
 
 
 def noise(tile: Tensor, flow: Tensor) -> Tensor:
-    """A repeating tile [C,S,S] along the flow; see `vidgen.networks.compact._noise_at`."""
+    """A repeating tile [C,S,S] along the flow; see `vidgen.networks.tiled_noise._noise_at`."""
     _noise(
         dense(tile.flatten(1)), dense(flow), result := flow.new_empty(len(flow), len(tile), *flow.shape[2:]), side=tile.shape[-1]
     )

@@ -41,7 +41,7 @@ def clamped_to_neighbors(planes: Tensor, padded: Tensor) -> Tensor:
 
 
 def texels_at(atlas: Tensor, surfaces: Tensor, pixels_per_m: Tensor, texels_m: Tensor, min_texel_px: float) -> Tensor:
-    """See `vidgen.networks.neural_textures`. The atlas is [scales,C,kinds,S+1,S+1], and the result [N,scales*C,H,W]."""
+    """See `vidgen.vid2vid.blocks.neural_textures`. The atlas is [scales,C,kinds,S+1,S+1], and the result [N,scales*C,H,W]."""
     num_scales, num_channels, num_kinds, side, _ = atlas.shape
     result = torch.zeros(len(surfaces), num_scales * num_channels, *surfaces.shape[2:])
     given = map(dense, (atlas.flatten(2), surfaces, pixels_per_m, texels_m))

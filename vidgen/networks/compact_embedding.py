@@ -12,7 +12,6 @@ from torch.nn import functional as F
 from vidgen.kernels import compiler, lookups, subpixels
 from vidgen.networks.encoding import tile_averages
 from vidgen.networks.layers import autocast_dtype, is_plain_inference
-from vidgen.networks.sequential import ConditionWindow
 
 
 @dataclass(frozen=True)
@@ -26,13 +25,6 @@ class LabelWindow:
 
     labels: Tensor
     extras: Tensor | None = None
-
-
-def condition_of(window: ConditionWindow) -> Tensor | LabelWindow:
-    """Return a window in the form that an `Embedding` reads."""
-    if not window.has_ids:
-        return window.planes.flatten(1, 2)
-    return LabelWindow(window.labels.long(), window.extras.flatten(1, 2) if window.extras.shape[2] else None)
 
 
 @dataclass(frozen=True)

@@ -1,4 +1,4 @@
-"""The layers of the compact generator: modulated blocks, tails, the encoder of the past, and the flow branch."""
+"""The layers of the compact generator: modulated blocks, tails, and the encoder of the past."""
 
 from __future__ import annotations
 
@@ -13,9 +13,8 @@ from torch.nn import functional as F
 
 from vidgen.kernels.language import LANES
 from vidgen.networks.compact_embedding import Unembedded
-from vidgen.networks.composite import FLOW_SCALE
 from vidgen.networks.fast_convolution import Divisible, convolved
-from vidgen.networks.layers import InstanceNorm, beside, is_plain_inference, planar, tiles_of
+from vidgen.networks.layers import InstanceNorm, beside, is_plain_inference, tiles_of
 
 SLOPE = 0.2
 _HEAD_GAIN = 0.25
@@ -190,42 +189,9 @@ class Hint(nn.Module):
         return [image if self.fine is None else self.fine(space_to_depth(image, 2)), *levels]
 
 
-class FlowBranch(nn.Module):
-    """Flow, mask and sharpening from the window of conditions and the past frames, at the branching level and two below it."""
-
-    def __init__(self, window_channels: int, past_channels: int, level: int, lean: bool = False) -> None:
-        super().__init__()
-        self.stride, self.reduction = 2**level, 2 if lean else 1
-        self.stem = nn.Conv2d(window_channels + past_channels * self.stride**2 + 2, 64, 3, padding=1)
-        self.down = nn.ModuleList([nn.Conv2d(64, 96, 3, 2, 1), nn.Conv2d(96, 128, 3, 2, 1)])
-        self.blocks = nn.ModuleList(nn.Sequential(*_plain_block(128)) for _ in range(2))
-        self.up = nn.ModuleList([nn.Conv2d(128, 96, 3, padding=1), nn.Conv2d(96, 64, 3, padding=1)])
-        self.head = nn.Conv2d(64, 2 if lean else 4, 3, padding=1)
-
-    def forward(self, window: Tensor, past: Tensor, place: Tensor | None = None) -> tuple[Tensor, Tensor, Tensor]:
-        """Flow [N,2,H,W] in pixels, the logits of mask and sharpening [N,1,H,W] each (no channels if lean), float32."""
-        if self.reduction > 1:
-            window, past = F.avg_pool2d(window, self.reduction), F.avg_pool2d(past, self.reduction)
-        seen = beside(window, space_to_depth(past, self.stride), coordinates(window, place))
-        fine = convolved(self.stem, seen, slope=SLOPE)
-        middle = convolved(self.down[0], fine, slope=SLOPE)
-        x = convolved(self.down[1], middle, slope=SLOPE)
-        for block in self.blocks:
-            x = x + block(x)
-        for layer, skip in zip(self.up, (middle, fine), strict=True):
-            x = convolved(layer, F.interpolate(x, size=skip.shape[-2:], mode="nearest"), plus=skip, slope=SLOPE)
-        result = enlarged(planar(self.head(x).float()), self.stride * self.reduction)
-        return result[:, :2] * FLOW_SCALE, result[:, 2:3], result[:, 3:]
-
-
 def enlarged(x: Tensor, factor: int = 2) -> Tensor:
     """Enlarge [N,C,H,W] by bilinear interpolation."""
     return F.interpolate(x, scale_factor=float(factor), mode="bilinear", align_corners=False)
-
-
-def _plain_block(channels: int) -> list[nn.Module]:
-    first, second = (nn.Conv2d(channels, channels, 3, padding=1) for _ in range(2))
-    return [nn.LeakyReLU(SLOPE), first, nn.LeakyReLU(SLOPE), second]
 
 
 def pixels_of(head: Tensor) -> Tensor:
@@ -262,7 +228,7 @@ def averaged(image: Tensor) -> Tensor:
 
 
 def coordinates(x: Tensor, place: Tensor | None = None) -> Tensor:
-    """Horizontal and vertical coordinates in the whole frame, -1..1, [N,2,h,w]; `place` as `CompactGenerator` takes it."""
+    """Horizontal and vertical coordinates in the whole frame, -1..1, [N,2,h,w]; `place` as a `Condition` has it."""
     height, width = x.shape[-2:]
     across = _evenly_spaced(width, x).expand(height, width)
     down = _evenly_spaced(height, x)[:, None].expand(height, width)

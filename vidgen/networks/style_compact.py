@@ -9,7 +9,8 @@ from __future__ import annotations
 import torch
 from torch import Tensor, nn
 
-from vidgen.networks.compact import CompactGenerator, default_blocks, default_widths, draw_noise_shift
+from vidgen.networks.compact import CompactGenerator, default_blocks, default_widths
+from vidgen.networks.tiled_noise import draw_noise_shift
 
 _STYLE_CHANNELS = 16
 _EMBEDDING_CHANNELS = 24
@@ -44,7 +45,7 @@ class CompactPainter(nn.Module):
         """[N,in_channels,H,W] in -1..1, and hints [N,hint_channels] -> [N,3,H,W] in -1..1."""
         style = self.style(hint.to(self.style.weight.dtype)).to(drawing.dtype)
         condition = torch.cat([drawing, style[:, :, None, None].expand(-1, -1, *drawing.shape[-2:])], dim=1)
-        frame: Tensor = self.generator(condition, noise_shift=noise_shift).frame
+        frame: Tensor = self.generator(condition, noise_shift=noise_shift)
         return frame
 
     def draw(self, drawing: Tensor, hint: Tensor) -> Tensor:

@@ -21,6 +21,7 @@ from vidgen.media.labels import LabelTable, plain
 from vidgen.nn.shapes import check_classes, check_clips, check_ids, check_same_extent
 from vidgen.translators import vid2vid
 from vidgen.types import Condition, Output
+from vidgen.vid2vid.recurrence import Carry
 from vidgen.weights.files import load_into, pack
 from vidgen.weights.model_file import ModelCard, read_card
 
@@ -91,9 +92,7 @@ class SequentialGenerator(nn.Module):
         """The number that heights and widths must be multiples of."""
         return self.translator.size_multiple
 
-    def forward(
-        self, labels: Tensor | None = None, *, state: vid2vid.Vid2VidCarry | None = None, **inputs: Tensor
-    ) -> tuple[Output, vid2vid.Vid2VidCarry]:
+    def forward(self, labels: Tensor | None = None, *, state: Carry | None = None, **inputs: Tensor) -> tuple[Output, Carry]:
         """Generate a clip. Like a recurrent layer, it returns its output and the state with which the next call continues.
 
         Args:

@@ -344,9 +344,10 @@ def _suited(recipe: Recipe, material: Path, sets: Sequence[str], init: Path | No
     start = init or values.get("train.init", "null")
     card = None if start == "null" else _card_of(Path(start))
     initial = None if card is None else card.model
+    generator = initial.generator if isinstance(initial, vid2vid.Config) else None
     is_filmed = recipe.configuration != recipes.OF_RENDERED_DRIVES
-    if is_filmed and card is not None and isinstance(initial, vid2vid.Config) and initial.generator.ego_motion:
-        return recipes.for_driving_model(material, card.size[0], initial.generator.model_dump(mode="json"))
+    if is_filmed and card is not None and isinstance(generator, vid2vid.Generator) and generator.ego_motion:
+        return recipes.for_driving_model(material, card.size[0], generator.model_dump(mode="json"))
     if recipe.configuration != recipes.OF_STREETS:
         return recipe
     if isinstance(initial, vid2vid.Config) and initial.generator.kind == "enhancer":

@@ -13,7 +13,7 @@ from vidgen.errors import ConfigError
 
 log = logging.getLogger(__name__)
 
-_SHARED = {"base", "settings", "losses", "cascade", "clip_cascade"}
+_SHARED = {"base", "settings", "cascade", "clip_cascade"}
 """Files and folders that are not translators."""
 
 

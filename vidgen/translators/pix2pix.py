@@ -17,12 +17,13 @@ from torch.nn import functional as F
 from vidgen.networks import coarse_to_fine, compact, discriminators, unet
 from vidgen.networks.adversary import Adversary
 from vidgen.networks.coarse_to_fine import GlobalGenerator
-from vidgen.networks.compact import ADAM_BETAS, CompactGenerator, default_blocks, default_widths, draw_noise_shift
+from vidgen.networks.compact import ADAM_BETAS, CompactGenerator, default_blocks, default_widths
 from vidgen.networks.discriminators import PatchDiscriminator, PixelDiscriminator
 from vidgen.networks.encoding import encode, fold_time
 from vidgen.networks.layers import BatchNorm, NoiseDropout, frame_by_frame, initialize
 from vidgen.networks.light import LightUNet
 from vidgen.networks.noise import seed_of
+from vidgen.networks.tiled_noise import draw_noise_shift
 from vidgen.networks.unet import UNet
 from vidgen.translators.base import Carry, FeatureTranslator, Networks
 from vidgen.translators.settings import feature_adversary, feature_phases
@@ -138,7 +139,7 @@ def _compactly(generator: nn.Module, *, training: bool = False) -> Callable[[Ten
         return generator
     if not isinstance(generator, CompactGenerator):
         return None
-    return lambda encoded: generator(encoded, noise_shift=draw_noise_shift() if training else (0, 0)).frame
+    return lambda encoded: generator(encoded, noise_shift=draw_noise_shift() if training else (0, 0))
 
 
 def _discriminator(config: Config, shape: Discriminator) -> nn.Module:

@@ -17,12 +17,13 @@ from vidgen.errors import ConfigError
 from vidgen.networks import coarse_to_fine, compact, discriminators, label_convolution
 from vidgen.networks.adversary import Adversary
 from vidgen.networks.coarse_to_fine import CoarseToFineGenerator, FeatureEncoder
-from vidgen.networks.compact import ADAM_BETAS, CompactGenerator, default_blocks, default_widths, draw_noise_shift
+from vidgen.networks.compact import ADAM_BETAS, CompactGenerator, default_blocks, default_widths
 from vidgen.networks.discriminators import MultiscaleDiscriminator
 from vidgen.networks.encoding import encode, fold_time, instance_edges
 from vidgen.networks.image_pool import ImagePool
 from vidgen.networks.layers import initialize
 from vidgen.networks.losses import gradient_difference, perceptual
+from vidgen.networks.tiled_noise import draw_noise_shift
 from vidgen.translators.base import Carry, FeatureTranslator, Networks
 from vidgen.translators.settings import feature_adversary, feature_phases
 from vidgen.translators.settings.pix2pixhd import Config, Discriminators, Encoder, Generator, LossWeights, inputs, pretrained
@@ -115,7 +116,7 @@ class Pix2PixHD(FeatureTranslator[Carry]):
         image, num_scales = self.generator.image, self.num_active_scales
         if isinstance(image, CompactGenerator):
             encoded = _with_styles(self._encode(condition), styles)
-            frames = torch.cat([image(frame).frame for frame in fold_time(encoded).split(1)])
+            frames = torch.cat([image(frame) for frame in fold_time(encoded).split(1)])
             return Output(frames.unflatten(0, condition.main.shape[:2])), None
         first = self._first_convolution(condition, styles, num_scales)
         inputs: Tensor | None = None
@@ -135,7 +136,7 @@ class Pix2PixHD(FeatureTranslator[Carry]):
         inputs = _with_styles(encoded, styles).flatten(0, 1)
         image = self.generator.image
         if isinstance(image, CompactGenerator):
-            frames = image(inputs, noise_shift=draw_noise_shift()).frame
+            frames = image(inputs, noise_shift=draw_noise_shift())
         else:
             frames = image(inputs, step.stage.num_active_scales)
         frames = frames.unflatten(0, condition.main.shape[:2])

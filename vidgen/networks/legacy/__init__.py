@@ -1,1 +1,0 @@
-"""Networks that are kept so that stored models load. Nothing new builds on them."""

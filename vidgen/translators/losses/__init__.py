@@ -1,1 +1,0 @@
-"""Losses of translators that need a separate file."""

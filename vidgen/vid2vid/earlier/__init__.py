@@ -1,0 +1,1 @@
+"""Generators that are kept so that stored models load. Nothing new builds on them."""

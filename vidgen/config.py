@@ -30,6 +30,8 @@ MAX_DEPTH = 32
 MAX_FAULTS = 20
 DISCRIMINATOR = "kind"
 """The key that selects one of several types for a section."""
+EXTENDS = "extends"
+"""The key that names another configuration, whose values hold wherever a file states none."""
 
 Key = tuple[str | int, ...]
 
@@ -135,14 +137,15 @@ def with_earlier_defaults(settings: T) -> T:
 def read(path: Path, sets: Sequence[str] = ()) -> Document:
     """Data of a YAML file with the `key.path=value` assignments in `sets` applied, not yet checked against a schema.
 
+    They include the values of the configuration that the file extends.
+
     Args:
         path: the file, or the name of an included configuration such as vid2vid/street; see `find`.
 
     Raises:
-        ConfigError: the file is missing, not strict YAML, or an assignment does not fit it.
+        ConfigError: the file or one that it extends is missing or not strict YAML, or an assignment does not fit it.
     """
-    path = find(path)
-    document = _Reader(_text(path), str(path)).document()
+    document = _read_with_bases(find(path), ())
     for assignment in sets:
         _assign(document, assignment)
     return document
@@ -273,6 +276,57 @@ class _Dumper(yaml.SafeDumper):
 
 _Dumper.add_implicit_resolver("tag:yaml.org,2002:float", re.compile(rf"(?:{_FLOAT.pattern})$"), list("-+.0123456789"))
 _Dumper.add_implicit_resolver("tag:yaml.org,2002:int", re.compile(rf"(?:{_PREFIXED.pattern})$"), ["0"])
+
+
+def _read_with_bases(path: Path, extending: tuple[Path, ...]) -> Document:
+    """Read a file, and lay it over the one that it extends.
+
+    Args:
+        extending: the files that have led to this one.
+    """
+    document = _Reader(_text(path), str(path)).document()
+    if EXTENDS not in document.data:
+        return document
+    where = f"{document.origin((EXTENDS,))}: {EXTENDS}"
+    base = _base_file(document.data.pop(EXTENDS), path.parent, where)
+    _forget(document, (EXTENDS,))
+    chain = (*extending, path.resolve())
+    if base.resolve() in chain:
+        raise ConfigError(f"{where}: {base} leads back to this file")
+    if len(chain) > MAX_DEPTH:
+        raise ConfigError(f"{where}: more than {MAX_DEPTH} files extend one another")
+    _inherit(document, _read_with_bases(base, chain), ())
+    return document
+
+
+def _base_file(name: Any, folder: Path, where: str) -> Path:
+    """Find the included configuration of a name, or a YAML file relative to a folder."""
+    if not isinstance(name, str):
+        raise ConfigError(f"{where}: expected the name of one configuration, got {_show(name)}")
+    if name in shipped():
+        return shipped()[name]
+    if not name.endswith((".yaml", ".yml")):
+        near = difflib.get_close_matches(name, shipped(), n=1)
+        hint = f"did you mean {near[0]}?" if near else "list the included ones with: vidgen config list"
+        raise ConfigError(f"{where}: {_show(name)} is neither an included configuration nor a .yaml file", hint=hint)
+    path = folder / os.path.expanduser(name)
+    if not os.path.isfile(path):
+        raise ConfigError(f"{where}: {path}: no such file", hint=_near_files(path))
+    return path
+
+
+def _inherit(document: Document, base: Document, section: Key) -> None:
+    """Give a section the values of a base that it lacks, with their origins. Sections are merged, but lists are not."""
+    own = _value(document.data, section)
+    for name, value in _value(base.data, section).items():
+        key = (*section, name)
+        if name not in own:
+            own[name] = value
+            places: tuple[Any, ...] = ((document.keys, base.keys), (document.values, base.values), (document.texts, base.texts))
+            for ours, theirs in places:
+                ours.update({path: place for path, place in theirs.items() if path[: len(key)] == key})
+        elif isinstance(own[name], dict) and isinstance(value, dict):
+            _inherit(document, base, key)
 
 
 def _text(path: Path) -> str:

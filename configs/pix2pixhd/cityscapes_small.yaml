@@ -4,13 +4,9 @@
 # and styles differ (black, gray and silver cars). On the sixth image, cars are only outlines, and a facade in the style of
 # another one is blurred: five images are not enough for more. cityscapes_small_published.yaml is the published recipe at the same
 # size: 23.3 and 20.1 after 4 minutes, with color fringes.
+extends: pix2pixhd/stills
 model:
-  kind: pix2pixhd
-  generator: {kind: compact}
   encoder: {base_channels: 8, num_downsamplings: 3}
-  discriminators: {patch: false}
-  losses: {perceptual_weight: 0, gan_weight: 0, feature_matching_weight: 0, l1_weight: 4}
-  features: {likeness_weight: 10, texture_weight: 4, detail_weight: 2, gan_weight: 0.2}
   schedules:
     - epochs: 40
       decay_epochs: 20
@@ -22,17 +18,12 @@ model:
 data:
   flip: false
   root: data/cityscapes
-  pairs: stills
   condition:
     labels: {table: cityscapes}
     instances: instances
   frames: "0:5"
-  width: 256
   height: 128
 train:
   steps_per_epoch: 20
-  ema_decay: 0.99
-  max_grad_norm: 50
-  sample_every_steps: 300
   checkpoint_every_steps: 100
   sample_frames: 1

@@ -5,20 +5,14 @@
 # nearly all of a frame may be newly generated (max_generated), and it is not mirrored. With warp_weight 6 and max_generated 0.7,
 # the head moves less: 0.70 and 0.67. face_small_published.yaml is the published recipe at the same size: 24.1, 0.744, sharpness
 # 0.62.
+extends: vid2vid/camvid_small
 model:
-  kind: vid2vid
-  generator: {size: large, max_generated: 0.95}
-  discriminators: {patch: false, num_temporal_scales: 0}
+  generator: {max_generated: 0.95, anchor_frames: 1, past_tolerance: null, past_enlargement: null}
   losses:
-    perceptual_weight: 0
-    gan_weight: 0
-    feature_matching_weight: 0
     l1_weight: 4
-    flow_weight: 1
-    flow_warp_weight: 5
     warp_weight: 3
-  features: {likeness_weight: 10, texture_weight: 4, detail_weight: 3, gan_weight: 0.2}
-  past: {noise: 0.05, dropout: 0.2, from_nothing: 0.35}
+  features: {texture_weight: 4, detail_weight: 3, gan_weight: 0.2}
+  past: {dropout: 0.2}
   schedules:
     - epochs: 330
       decay_epochs: 70
@@ -32,19 +26,8 @@ model:
       max_clip_frames: 8
       grow_every_epochs: 1000
 data:
-  flip: false
   root: data/face
   condition:
     labels: {table: discover}
-  frames: "0:70"
   width: 192
-  height: 192
-train:
-  init: street-world
-  steps_per_epoch: 1
-  batch_size: 2
-  micro_batch_size: 2
-  ema_decay: 0.995
-  max_grad_norm: 50
-  sample_every_steps: 100
-  checkpoint_every_steps: 100
+  enlarge: 1.0

@@ -2,12 +2,8 @@
 # vidgen translate runs/one_clip clip.mp4 -o again.mp4
 # One short clip is all it learns from: its own edges are the condition. Afterwards any video becomes one in the clip's look:
 # `vidgen translate` finds the edges itself. New clips without a condition, in seconds and without training: `vidgen animate`.
+extends: vid2vid/camvid_small_published
 model:
-  kind: vid2vid
-  generator: {base_channels: 32, num_downsamplings: 3, num_blocks: 4}
-  discriminators: {base_channels: 32, num_scales: 2, num_temporal_scales: 1}
-  losses: {perceptual_weight: 0, l1_weight: 10}
-  past: {noise: 0.1, dropout: 0.3}
   schedules:
     - epochs: 10
       decay_epochs: 10
@@ -22,10 +18,6 @@ data:
   target: clip.mp4
   condition:
     edges: {blur: 1.5}
-  width: 256
+    labels: null
   height: 144
-train:
-  steps_per_epoch: 6
-  ema_decay: 0.99
-  sample_every_steps: 30
-  checkpoint_every_steps: 30
+  frames: null

@@ -1,15 +1,11 @@
 # vidgen train configs/vid2vid/street_2k.yaml --set data.root=datasets/cityscapes --devices 8
 # The published 2048x1024 street recipe as one run: 512, then 1024, then 2048 pixels wide; each finer scale is first trained alone.
 # Not trained here: needs GPUs with at least 24 GB.
+extends: vid2vid/street
 model:
-  kind: vid2vid
   generator:
-    base_channels: 128
-    num_downsamplings: 3
-    num_blocks: 9
     num_scales: 3
-    foreground_labels: [26]   # car
-  discriminators: {num_scales: 4, num_temporal_scales: 2}
+  discriminators: {num_scales: 4}
   schedules:
     - {epochs: 10, decay_epochs: 10, learning_rate: 2.0e-4, clip_frames: 6, grow_every_epochs: 5, window_frames: 6, max_window_frames: 12}
     - epochs: 10
@@ -29,10 +25,4 @@ model:
       max_window_frames: 4
       finest_only_epochs: 5
 data:
-  root: datasets/cityscapes
-  condition:
-    labels: {table: cityscapes}
-    instances: instances
   width: 2048
-train:
-  pretrained: {vgg19: weights/vgg19-dcbb9e9d.pth}  # state dict of torchvision's vgg19

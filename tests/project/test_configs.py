@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 import torch
+import yaml
 
 from tests.conftest import REPOSITORY
 from vidgen import config
@@ -34,6 +35,21 @@ def test_a_shipped_configuration_is_valid_and_begins_with_its_command(path: Path
     assert first.startswith(by_clip if path.stem in ("one_clip", "one_clip_lean") else by_name)
     stages = available()[settings.model.kind].stages(settings.model, 10)
     assert sum(stage.num_steps for stage in stages) > 0
+
+
+def _repeated(own: dict, base: dict) -> list[str]:
+    """The keys that have the same value in both."""
+    sections = [name for name in own if isinstance(own[name], dict) and isinstance(base.get(name), dict)]
+    inner = [f"{name}.{key}" for name in sections for key in _repeated(own[name], base[name])]
+    return inner + [name for name in own.keys() & base.keys() if own[name] == base[name]]
+
+
+def test_a_recipe_that_extends_another_states_only_its_differences() -> None:
+    written = {path: yaml.safe_load(path.read_text()) for path in CONFIGS}
+    extending = {name: own for name, own in written.items() if "extends" in own}
+    assert extending
+    for name, own in extending.items():
+        assert _repeated(own, config.read(Path(own["extends"])).data) == [], name
 
 
 @pytest.mark.parametrize(("name", "table", "parameters"), [("street", "cityscapes", 411_335_241), ("pose", None, 364_826_886)])

@@ -78,7 +78,7 @@ class CheckConfiguration(Task):
 
 
 class ShowConfiguration(Task):
-    """Print all settings, defaults included.
+    """Print all settings, with inherited ones and defaults.
 
     FILE is a configuration file, the name of an included one, a run folder or a weights file.
     """
@@ -169,7 +169,10 @@ class Schema(Task):
         """The schema of a run's configuration."""
         from vidgen.training import settings as run_settings
 
-        return run_settings.run_schema().model_json_schema()
+        schema = run_settings.run_schema().model_json_schema()
+        about = "An included configuration or a YAML file, whose values hold wherever this file states none."
+        schema["properties"][config.EXTENDS] = {"type": "string", "description": about}
+        return schema
 
     def to_text(self, result: dict[str, Any]) -> str:
         """The schema as JSON."""

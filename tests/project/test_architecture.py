@@ -83,7 +83,7 @@ ONLY_IN = {
     "PIL": {"vidgen.media.images", "vidgen.media.color"},
     "llvmlite": {"vidgen.kernels.machine_code"},
     "click": {"vidgen.cli"},
-    "yaml": {"vidgen.config"},
+    "yaml": {"vidgen.config", "vidgen.data.photo_sets.formats"},  # the last reads the files of other programs
     **{
         name: set()
         for name in ("openvino", "pickle", "dill", "marshal", "shelve", "joblib", "tarfile", "torchvision.io", "decord", "imageio")

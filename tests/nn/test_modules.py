@@ -7,6 +7,7 @@ from pathlib import Path
 
 import numpy as np
 import pytest
+import safetensors.torch
 import torch
 
 import vidgen
@@ -91,6 +92,29 @@ def test_every_included_vid2vid_model_gives_a_generator_that_learns(name: str, t
 def test_the_generator_names_a_wrong_input(inputs: dict[str, torch.Tensor], message: str) -> None:
     with pytest.raises(InputError, match=message):
         nn.SequentialGenerator(4, **TINY)(**inputs)
+
+
+@pytest.mark.parametrize("dtype", [torch.bfloat16, torch.float64, pytest.param(torch.float16, marks=pytest.mark.long)])
+@pytest.mark.parametrize("network", [{**TINY, "norm": "none"}, {"size": "small", "num_levels": 3}], ids=["published", "compact"])
+def test_generator_and_discriminators_learn_in_any_type(network: dict, dtype: torch.dtype) -> None:
+    torch.manual_seed(0)
+    generator, labels = nn.SequentialGenerator(4, **network), LABELS[:, :2]
+    expected = generator(labels)[0].frames
+    output, _ = generator.to(dtype)(labels)
+    assert output.frames.dtype == dtype
+    assert (output.frames - expected).abs().mean() < 0.02
+
+    of_images, of_motion = nn.ImageDiscriminator(4, base_channels=4).to(dtype), nn.VideoDiscriminator(2, base_channels=4).to(dtype)
+    judged = of_images(output.frames, labels) + of_motion(output.frames, output.flow)
+    nn.generator_loss(judged, judged).backward()
+    assert all(weight.grad.dtype == dtype and weight.grad.isfinite().all() for weight in generator.parameters())
+
+
+def test_weights_are_plain_tensors_that_other_libraries_can_save_and_flatten() -> None:
+    generators = (nn.SequentialGenerator(condition_channels=1, **TINY), nn.SequentialGenerator.from_pretrained("street-gan"))
+    for module in (*generators, nn.VideoDiscriminator(base_channels=4), nn.load_flow_network()):
+        module.load_state_dict(safetensors.torch.load(safetensors.torch.save(module.state_dict())))
+        assert len(torch.nn.utils.parameters_to_vector(module.parameters())) == sum(map(torch.numel, module.parameters()))
 
 
 def test_the_discriminators_judge_every_frame_and_every_window() -> None:

@@ -34,6 +34,7 @@ from vidgen.errors import ConfigError, InputError
 from vidgen.imaging import lines, pixels
 from vidgen.imaging.edge_maps import EdgeMapOptions, edge_map
 from vidgen.imaging.outlines import freehand
+from vidgen.media.label_recognition import LabelReader
 from vidgen.media.labels import LabelTable
 from vidgen.streets.library import Library
 from vidgen.types import Batch, Condition, FlowEstimator, Stage
@@ -88,6 +89,7 @@ class Clips:
         size_multiple: working heights and widths are rounded to multiples of it (and to `Stage.size_divisor` times it).
         flow: estimator or files of reference flow; None if not needed.
         canvases: what gave the sequences their canvases, if they have any.
+        reader: reads the label maps as the classes of `table`, if they have another table.
     """
 
     def __init__(
@@ -100,6 +102,7 @@ class Clips:
         size_multiple: int,
         flow: FlowEstimator | FlowFiles | None,
         canvases: Canvases | None = None,
+        reader: LabelReader | None = None,
     ) -> None:
         self.canvases = canvases
         self.library: Library | None = None if canvases is None else canvases.library
@@ -111,7 +114,7 @@ class Clips:
         self.sequences = sequences
         self.table = table
         settings = find_classes(settings, sequences)
-        self._builder = ConditionBuilder(settings.condition, self.table)
+        self._builder = ConditionBuilder(settings.condition, reader or self.table)
         self._classes = settings.condition.classes.names if settings.condition.classes is not None else ()
         self._seed = seed
         self._multiple = size_multiple

@@ -10,10 +10,13 @@ from vidgen.nn.discriminators import ImageDiscriminator, VideoDiscriminator
 from vidgen.nn.flow_network import FlowNetwork, load_flow_network
 from vidgen.nn.generator import SequentialGenerator, generator_inputs
 from vidgen.nn.losses import TemporalConsistencyLoss, discriminator_loss, flow_loss, generator_loss
+from vidgen.vid2vid.recurrence import Drawing, FrameInputs
 
 __all__ = [
     "ClipDataset",
+    "Drawing",
     "FlowNetwork",
+    "FrameInputs",
     "ImageDiscriminator",
     "SequentialGenerator",
     "TemporalConsistencyLoss",

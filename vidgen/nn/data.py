@@ -5,7 +5,7 @@ from __future__ import annotations
 import logging
 import os
 from pathlib import Path
-from typing import Any
+from typing import Any, Literal
 
 from torch import Tensor
 from torch.utils.data import Dataset
@@ -14,10 +14,12 @@ from flow.engines import create_engine
 from vidgen import config
 from vidgen.data.clips import Clips
 from vidgen.data.discovery import find_split
-from vidgen.data.sequences import find_sequences, find_table
+from vidgen.data.sequences import find_sequences
 from vidgen.data.settings import DataSettings
 from vidgen.errors import ConfigError, InputError
 from vidgen.media import paths
+from vidgen.media.labels import LabelTable
+from vidgen.nn.classes import find_classes
 
 log = logging.getLogger(__name__)
 
@@ -35,8 +37,11 @@ class ClipDataset(Dataset[dict[str, Tensor]]):
         size: the (height, width) to which frames are scaled and cropped; by default that of the files.
         stride: the distance in frames between the starts of two clips.
         split: train, val or test, if the data have splits.
-        label_table: a name such as cityscapes, or a table file. By default, the ids that occur are numbered from 0, so give one
-            to read several splits alike.
+        label_table: the classes that items have. For a trained model, give its name, its file or its `table`: the label maps are
+            then mapped to its classes by name, as `translate` does. Otherwise give the table of the files, by a name such as
+            cityscapes or as a file. By default, that table is recognized, or else each id is its own class.
+        label_encoding: the name or the file of the files' table, if they are mapped to a model's classes and it is not recognized.
+        fit: if `size` has another aspect than the frames, crop uses their middle, and stretch distorts them.
         flow: the engine that estimates the flow of the target, or None for no flow.
         cache_mb: the memory that each worker uses for decoded frames and their flow.
 
@@ -56,19 +61,22 @@ class ClipDataset(Dataset[dict[str, Tensor]]):
         size: tuple[int, int] | None = None,
         stride: int = 1,
         split: str = "train",
-        label_table: str | None = None,
+        label_table: str | Path | LabelTable | None = None,
+        label_encoding: str | Path | None = None,
+        fit: Literal["crop", "stretch"] = "crop",
         flow: str | None = "dis",
         cache_mb: int = 256,
     ) -> None:
         if min(num_frames, stride) < 1:
             raise ConfigError(f"`num_frames` and stride must be at least 1, got {num_frames} and {stride}")
         self.num_frames = num_frames
-        self._settings = _settings(Path(root).expanduser().absolute(), split, size, label_table, cache_mb)
+        path = Path(root).expanduser().absolute()
+        self._settings = _settings(path, split, size, fit, cache_mb)
         self._flow = flow
         self._clips_of_process: dict[int, Clips] = {}
 
         sequences = find_sequences(self._settings)
-        self.table = find_table(self._settings, sequences)
+        self.table, self._reader = find_classes(path, self._settings, sequences, label_table, label_encoding)
         self._starts = [
             (number, first)
             for number, sequence in enumerate(sequences)
@@ -105,17 +113,14 @@ class ClipDataset(Dataset[dict[str, Tensor]]):
         if process not in self._clips_of_process:
             engine = None if self._flow is None else create_engine(self._flow)
             sequences = find_sequences(self._settings)
-            self._clips_of_process[process] = Clips(self._settings, sequences, self.table, seed=0, size_multiple=1, flow=engine)
+            clips = Clips(self._settings, sequences, self.table, seed=0, size_multiple=1, flow=engine, reader=self._reader)
+            self._clips_of_process[process] = clips
         return self._clips_of_process[process]
 
 
-def _settings(root: Path, split: str, size: tuple[int, int] | None, label_table: str | None, cache_mb: int) -> DataSettings:
+def _settings(root: Path, split: str, size: tuple[int, int] | None, fit: str, cache_mb: int) -> DataSettings:
     values = find_split(root, split).model_dump(mode="json")
-    values["cache_mb"] = cache_mb
+    values |= {"fit": fit, "cache_mb": cache_mb}
     if size is not None:
         values["height"], values["width"] = size
-    if label_table is not None:
-        if values["condition"]["labels"] is None:
-            raise ConfigError(f"`label_table`: {root} has no label maps")
-        values["condition"]["labels"]["table"] = label_table
     return config.from_data(values, DataSettings, "ClipDataset")

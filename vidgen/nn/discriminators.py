@@ -43,7 +43,7 @@ class ImageDiscriminator(nn.Module):
             check_classes(condition, self.condition_channels)
             condition = one_hot(condition, self.condition_channels)
         check_clips("condition", condition, self.condition_channels, like=frames)
-        return self.network(fold_time(torch.cat([condition, frames], dim=2).float()))
+        return self.network(fold_time(torch.cat([condition, frames], dim=2)).to(_dtype_of(self)))
 
 
 class VideoDiscriminator(nn.Module):
@@ -70,7 +70,11 @@ class VideoDiscriminator(nn.Module):
             stop = start + self.num_frames
             motion = flow[:, start + 1 : stop].flatten(1, 2) / FLOW_SCALE
             windows.append(torch.cat([frames[:, start:stop].flatten(1, 2), motion], dim=1))
-        return self.network(torch.cat(windows).float())
+        return self.network(torch.cat(windows).to(_dtype_of(self)))
+
+
+def _dtype_of(module: nn.Module) -> torch.dtype:
+    return next((weight.dtype for weight in module.parameters()), torch.float32)  # a replica of DataParallel lists none
 
 
 def _published_network(in_channels: int, changes: dict[str, Any]) -> MultiscaleDiscriminator:

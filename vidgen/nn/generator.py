@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import copy
+import hashlib
 from collections.abc import Mapping
 from dataclasses import replace
 from pathlib import Path
@@ -13,21 +15,28 @@ from torch import Tensor, nn
 
 from vidgen import config, durable
 from vidgen.data.settings import ConditionSettings, LabelSettings
-from vidgen.errors import ConfigError, InputError
+from vidgen.errors import CheckpointError, ConfigError, InputError
+from vidgen.inference.backends.choice import Choice
+from vidgen.inference.backends.pytorch import TorchBackend
+from vidgen.inference.facts import Facts
 from vidgen.inference.inputs import Video
+from vidgen.inference.loading import TorchParts
 from vidgen.inference.model import Model, load
 from vidgen.inference.session import Backend
 from vidgen.media.labels import LabelTable, plain
+from vidgen.nn.precision import translate
 from vidgen.nn.shapes import check_classes, check_clips, check_ids, check_same_extent
+from vidgen.runtime import Runtime
 from vidgen.translators import vid2vid
-from vidgen.types import Condition, Output
+from vidgen.translators.settings import ModelConfig
+from vidgen.types import Condition, Input, Output
+from vidgen.vid2vid.generators.custom import CustomModel
 from vidgen.vid2vid.recurrence import Carry
+from vidgen.vid2vid.settings.custom import CustomSettings
 from vidgen.weights.files import load_into, pack
 from vidgen.weights.model_file import ModelCard, read_card
 
 _RGB = 3
-_LAYOUT = torch.channels_last
-"""`vidgen.load` has this layout. Another one rounds differently, which the paper's norms amplify while the past is empty."""
 
 
 class SequentialGenerator(nn.Module):
@@ -36,10 +45,14 @@ class SequentialGenerator(nn.Module):
     Source: Wang et al., "Video-to-Video Synthesis", NeurIPS 2018, equation 4. As by default in the authors' code, gradients do not
     flow back through earlier frames.
 
+    After `to(dtype)`, its output has that type. Flows and warps are still computed in float32, and so is everything in float64.
+
     Args:
         num_labels: the number of classes in its label maps.
         condition_channels: the channels of its input images, such as edge maps or poses.
         use_instances: whether it reads instance maps too.
+        network: a module of your own that draws each frame. It maps `FrameInputs` to a `Drawing`, and may have a method
+            `first_memory(size)` for the tensors that it carries. Its only further keyword is `size_multiple`.
         generator: any keys of `model.generator` in a configuration, such as `size="small"` or `base_channels=32`. Without any, it
             is the paper's network.
 
@@ -47,17 +60,32 @@ class SequentialGenerator(nn.Module):
         ConfigError: a key is unknown or has a wrong value, or there is nothing to read.
     """
 
-    def __init__(self, num_labels: int = 0, *, condition_channels: int = 0, use_instances: bool = False, **generator: Any) -> None:
+    def __init__(
+        self,
+        num_labels: int = 0,
+        *,
+        condition_channels: int = 0,
+        use_instances: bool = False,
+        network: nn.Module | None = None,
+        **generator: Any,
+    ) -> None:
         super().__init__()
+        if network is not None:
+            generator = {"kind": "custom", "name": type(network).__name__, **generator}
         values = {
             "num_labels": num_labels,
             "condition_channels": condition_channels,
             "use_instances": use_instances,
             "generator": generator,
         }
-        translator = vid2vid.build(config.from_data(values, vid2vid.Config, type(self).__name__).for_use())
-        self.translator = translator.to(memory_format=_LAYOUT)
-        self._card: ModelCard | None = None
+        settings = config.from_data(values, vid2vid.Config, type(self).__name__).for_use()
+        settings.check_condition()
+        self._hold(vid2vid.build(settings) if network is None else CustomModel(settings, network), None)
+
+    def _hold(self, translator: vid2vid.Vid2Vid, card: ModelCard | None) -> None:
+        self.translator = translator
+        self._card = card
+        self._built_layers = _layers_of(translator.generator)
 
     @classmethod
     def from_pretrained(cls, model: str | Path) -> SequentialGenerator:
@@ -65,7 +93,7 @@ class SequentialGenerator(nn.Module):
 
         Raises:
             CheckpointError: there are no usable weights.
-            ConfigError: it is no vid2vid model.
+            ConfigError: it is no vid2vid model, or it has modules of your own; see `load`.
         """
         card, weights, file = read_card(Path(model))
         if not isinstance(card.model, vid2vid.Config):
@@ -78,14 +106,27 @@ class SequentialGenerator(nn.Module):
 
         generator = cls.__new__(cls)  # the constructor would build a second network
         nn.Module.__init__(generator)
-        generator.translator = translator.to(memory_format=_LAYOUT)
-        generator._card = card
+        generator._hold(translator, card)
         return generator.eval()
 
     @property
     def input_names(self) -> tuple[str, ...]:
         """The keywords that `forward` needs."""
-        return tuple(item.name for item in vid2vid.inputs(self.translator.config))
+        return tuple(item.name for item in self._inputs if item.kind != "noise")
+
+    @property
+    def _inputs(self) -> list[Input]:
+        return [item for item in vid2vid.inputs(self.translator.config) if item.when != "training"]
+
+    @property
+    def network(self) -> nn.Module:
+        """The module that draws, of the coarsest scale if there are several. You may replace any of its parts."""
+        return self.translator.generator[0]
+
+    @property
+    def table(self) -> LabelTable | None:
+        """The classes of a loaded generator, for `ClipDataset`; None for a new one."""
+        return None if self._card is None else self._card.table
 
     @property
     def size_multiple(self) -> int:
@@ -98,24 +139,27 @@ class SequentialGenerator(nn.Module):
         Args:
             labels: int64 [B,T,H,W], with -1 for no class.
             state: that of the previous call, or None at the start of a video.
-            inputs: the others of `input_names`, such as `instances` [B,T,H,W] or `frames` [B,T,C,H,W]; see `Condition`.
+            inputs: the others of `input_names`, such as `instances` [B,T,H,W] or `frames` [B,T,C,H,W]; see `Condition`. A
+                generator with a seed also takes `noise`, int64 [B].
 
         Raises:
             InputError: an input is missing or unknown, or has a wrong shape.
         """
         condition = self._condition(inputs if labels is None else {"labels": labels, **inputs})
-        output, state = self.translator.translate(condition, state)
+        output, state = translate(self.translator, condition, state)
         return output, state.detach()
 
     def _condition(self, tensors: Mapping[str, Tensor]) -> Condition:
-        if tensors.keys() != set(self.input_names):
+        seeds = {item.name for item in self._inputs if item.kind == "noise"}
+        if tensors.keys() - seeds != set(self.input_names):
             raise InputError(
                 f"this generator reads {', '.join(self.input_names)}, but got {', '.join(tensors) or 'nothing'}; "
                 "vidgen.nn.generator_inputs makes the inputs of a trained model"
             )
         first = tensors[self.input_names[0]]
-        checked = {}
-        for item in vid2vid.inputs(self.translator.config):
+        whole_video = {item.name for item in self._inputs if not item.per_frame}
+        checked = {name: torch.zeros(len(first), dtype=torch.int64) for name in seeds} | dict(tensors)
+        for item in (item for item in self._inputs if item.per_frame):
             tensor = tensors[item.name]
             if item.kind in ("labels", "instances"):
                 check_ids(item.name, tensor)
@@ -129,12 +173,14 @@ class SequentialGenerator(nn.Module):
         height, width = first.shape[-2:]
         if height % self.size_multiple or width % self.size_multiple:
             raise InputError(f"the inputs are {width}x{height}, but both sides must be multiples of {self.size_multiple}")
-        return Condition(**checked)
+        return Condition(whole_video=whole_video, **checked)
 
     def save(
         self, path: str | Path, *, size: tuple[int, int] | None = None, table: LabelTable | None = None, overwrite: bool = False
     ) -> None:
         """Write a .safetensors file that `vidgen translate`, `vidgen.load` and `from_pretrained` open.
+
+        The file holds no code. So if the generator has modules of your own, only `load` opens it.
 
         Args:
             size: the (height, width) that it was trained at. A loaded generator keeps its own by default.
@@ -144,13 +190,70 @@ class SequentialGenerator(nn.Module):
             ConfigError: the size is missing, the table has another number of classes, or its input images are not RGB.
             OutputError: the file exists or cannot be written.
         """
+        card = self._card_with(size, table)
+        card = replace(card, model=self._stored_settings())
+        tensors = {name: each.float() if each.is_floating_point() else each for name, each in self.translator.state_dict().items()}
+        with durable.claim([durable.Output(Path(path))], overwrite=overwrite):
+            durable.write_bytes(Path(path), pack(tensors, card.metadata()))
+
+    def load(self, path: str | Path) -> SequentialGenerator:
+        """Fill this generator with the weights, the size and the classes that `save` wrote for one that was built the same way.
+
+        Raises:
+            CheckpointError: there are no usable weights, or they belong to another generator.
+        """
+        card, weights, file = read_card(Path(path))
+        own = self._stored_settings()
+        if not isinstance(card.model, vid2vid.Config) or card.model.for_use().generator != own.generator:
+            raise CheckpointError(f"{file}: holds another generator ({_describe(card.model)}) than this one ({_describe(own)})")
+        load_into(self.translator, weights.tensors, str(file))
+        self._card = replace(card, model=self.translator.config)
+        return self
+
+    def to_model(self, *, size: tuple[int, int] | None = None, table: LabelTable | None = None) -> Model:
+        """Return a copy on the CPU as a `Model`, which translates files. Unlike `vidgen.load`, it runs modules of your own too.
+
+        Args:
+            size, table: as for `save`.
+
+        Raises:
+            ConfigError: as for `save`, or the generator reads rendered canvases.
+        """
+        card = self._card_with(size, table)
+        condition = config.from_data(card.condition, ConditionSettings, type(self).__name__)
+        if condition.canvas is not None:
+            raise ConfigError("this generator reads rendered canvases", hint="save it, and open the file with vidgen.load")
+        translator = copy.deepcopy(self.translator).to("cpu", torch.float32).requires_grad_(False).eval()
+        runtime = Runtime.choose("cpu", "fp32")
+        facts = Facts(
+            card.kind,
+            condition,
+            card.table,
+            card.size,
+            translator.size_multiple,
+            translator.num_past_frames,
+            keeps_frames=translator.keeps_frames,
+        )
+        backend = TorchBackend(translator, runtime, has_noise=any(item.kind == "noise" for item in self._inputs))
+        sha256 = hashlib.sha256(pack(translator.state_dict(), {})).hexdigest()
+        name = Path(type(self.network).__name__)
+        return Model(facts, backend, Choice("torch", "fp32", "asked for"), name, sha256, TorchParts(translator, card, runtime))
+
+    def _stored_settings(self) -> vid2vid.Config:
+        """Return its settings. If parts were replaced, they no longer describe it, and must not be used to build it."""
+        settings, built, now = self.translator.config, self._built_layers, _layers_of(self.translator.generator)
+        changed = sorted(name for name in built.keys() | now.keys() if built.get(name) != now.get(name))
+        if not changed or isinstance(settings.generator, CustomSettings):
+            return settings
+        name = f"{settings.generator.kind} with another {changed[0].partition('.')[2] or 'network'}"
+        return settings.model_copy(update={"generator": CustomSettings(name=name, size_multiple=self.size_multiple)})
+
+    def _card_with(self, size: tuple[int, int] | None, table: LabelTable | None) -> ModelCard:
         card = self._card or self._new_card(size)
-        card = replace(card, size=size or card.size, table=table or card.table)
         num_labels = self.translator.config.num_labels
         if table is not None and table.num_classes != num_labels:
             raise ConfigError(f"`table`: has {table.num_classes} classes, but the generator has {num_labels}")
-        with durable.claim([durable.Output(Path(path))], overwrite=overwrite):
-            durable.write_bytes(Path(path), pack(self.translator.state_dict(), card.metadata()))
+        return replace(card, size=size or card.size, table=table or card.table)
 
     def _new_card(self, size: tuple[int, int] | None) -> ModelCard:
         model = self.translator.config
@@ -167,6 +270,18 @@ class SequentialGenerator(nn.Module):
             instances="instances" if model.use_instances else None,
         )
         return ModelCard(model, condition.model_dump(mode="json"), plain(model.num_labels) if model.num_labels else None, size)
+
+
+def _layers_of(module: nn.Module) -> dict[str, tuple[type, str]]:
+    """Return the class and the arguments of every layer, by name."""
+    return {name: (type(layer), layer.extra_repr()) for name, layer in module.named_modules()}
+
+
+def _describe(settings: ModelConfig) -> str:
+    """Name a generator by the settings that are not defaults."""
+    shown = settings.generator if isinstance(settings, vid2vid.Config) else settings
+    values = {"kind": getattr(shown, "kind", None), **shown.model_dump(mode="json", exclude_defaults=True)}
+    return ", ".join(f"{key}: {value}" for key, value in values.items() if not isinstance(value, dict))
 
 
 def generator_inputs(model: str | Path | Model, video: Video, **options: Any) -> dict[str, Tensor]:

@@ -42,7 +42,10 @@ def check_classes(labels: Tensor, num_labels: int) -> None:
     """
     lowest, highest = int(labels.min()), int(labels.max())
     if lowest < -1 or highest >= num_labels:
-        raise InputError(f"labels: has ids from {lowest} to {highest}; expected 0 to {num_labels - 1}, or -1 for no class")
+        raise InputError(
+            f"labels: has ids from {lowest} to {highest}; expected 0 to {num_labels - 1}, or -1 for no class",
+            hint="ClipDataset maps files to the classes of a trained generator with label_table=generator.table",
+        )
 
 
 def check_same_extent(name: str, tensor: Tensor, other: Tensor) -> None:

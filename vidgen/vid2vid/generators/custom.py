@@ -23,8 +23,8 @@ class CustomModel(Vid2Vid):
         settings = config.generator_as(CustomSettings)
         if network is None:
             raise ConfigError(
-                f"model.generator.kind: custom needs the code of the module {settings.name!r}, which is not part of vidgen",
-                hint="in Python, pass an instance to vidgen.nn.SequentialGenerator.from_pretrained(path, network=...)",
+                f"model.generator.kind: this generator ({settings.name or 'custom'}) has modules whose code is not part of vidgen",
+                hint="in Python, build the same vidgen.nn.SequentialGenerator again, and call its methods load and to_model",
             )
         self.generator.append(network)
         self.size_multiple = settings.size_multiple

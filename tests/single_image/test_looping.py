@@ -177,6 +177,32 @@ def test_a_cinemagraph_leaves_out_a_fade_at_its_start(level):
     assert np.abs(played[:, 40:].astype(int) - GROUND[40:]).max() <= 2
 
 
+def looped(frames, moving):
+    return np.array(list(vidgen.animate(frames, loop=True, steering=vidgen.Steering(mask=moving)).frames), int)
+
+
+@pytest.mark.parametrize(
+    "gain_at",
+    [
+        lambda index: max(1, 1.2 - index / 60),
+        lambda index: 1 - 0.2 * (index > 15),
+        lambda index: 1 + np.array([0.15, 0, -0.15]) * min(1, index / 10),
+    ],
+    ids=["exposure settles", "exposure jumps", "white balance settles"],
+)
+def test_the_moving_part_of_a_cinemagraph_has_the_exposure_of_the_frozen_one(gain_at):
+    frames = [np.uint8((frame // 2 + 40) * gain_at(index)) for index, frame in enumerate(pendulum(40, period=24))]
+    played = looped(frames, np.indices((48, 96))[0] >= 10)
+    assert np.abs(played[:, 40:] - frames[0][40:]).max() <= 2
+
+
+def test_a_frozen_lamp_that_flickers_does_not_change_the_exposure_of_the_rest():
+    frames = pendulum(40, period=24)
+    for index, frame in enumerate(frames):
+        frame[:10] = 100 + 60 * (index % 2)
+    assert (looped(frames, np.indices((48, 96))[0] >= 10)[:, 40:] == GROUND[40:]).all()
+
+
 def test_a_clip_that_is_all_frozen_is_refused(pendulum_above_passer_by):
     with pytest.raises(InputError, match="nothing moves; the selected regions are empty or frozen"):
         vidgen.animate(pendulum_above_passer_by[1], loop=True, steering=vidgen.Steering(freeze=np.ones((96, 96), bool)))

@@ -27,7 +27,7 @@ from vidgen.single_image.clip_loop import MAX_LOOP_FRAMES, loop_clip
 from vidgen.single_image.images import InputImage, Size, check_size, size_text
 from vidgen.single_image.options import Shape, SingleImageOptions, Walk
 from vidgen.single_image.results import Animation, Plan
-from vidgen.single_image.still_part import MovingPart, find_moving_part, over_still
+from vidgen.single_image.still_part import MovingPart, exposed_like, find_moving_part, over_still
 from vidgen.single_image.video_texture import training
 from vidgen.single_image.video_texture.footage import CLIP_FILE, Footage, inside_black_bars, read_footage
 from vidgen.single_image.video_texture.layout import rearrange
@@ -132,7 +132,10 @@ def _variation(clip: FrameSource, walk: Walk, options: SingleImageOptions, part:
         )
     animation = (_learned_variation if options.trains else _patch_variation)(clip, walk, options)
     still = animation.original[min(part.still_index, len(animation.original) - 1)]
-    return replace(animation, frames=over_still(animation.frames, still, resize_labels(part.mask, still.shape[:2])))
+    moving = resize_labels(part.mask, still.shape[:2])
+    if not moving.all():  # a variation mixes all frames, so it has the clip's usual exposure
+        still = exposed_like(still, animation.original[len(animation.original) // 2], moving)
+    return replace(animation, frames=over_still(animation.frames, still, moving))
 
 
 def _patch_variation(clip: FrameSource, walk: Walk, options: SingleImageOptions) -> Animation:

@@ -22,7 +22,7 @@ from vidgen.single_image import looping
 from vidgen.single_image.cinemagraph.framing import Framing
 from vidgen.single_image.looping import Seam
 from vidgen.single_image.results import Animation, NativeFrames, Timing
-from vidgen.single_image.still_part import MovingPart, over_still
+from vidgen.single_image.still_part import MovingPart, exposed_like, over_still
 from vidgen.single_image.video_texture.footage import first_frames, warp_over
 
 MAX_LOOP_FRAMES = 600
@@ -116,7 +116,7 @@ def _are_uneven(durations: Sequence[int], time_base: Fraction) -> bool:
 
 
 class _Preparation:
-    """Resizes, steadies and crops the frames of a clip."""
+    """Resizes, steadies and crops the frames of a clip, and evens out their exposure."""
 
     def __init__(self, clip: FrameSource, part: MovingPart, framing: Framing) -> None:
         self._clip, self._part, self._framing = clip, part, framing
@@ -125,6 +125,8 @@ class _Preparation:
         pixels = self._resized(pixels)
         if index != self._part.still_index and self._part.sways:
             pixels = warp_over(self._still, pixels, self._part.sways[index])
+        if index != self._part.still_index and not self._part.mask.all():
+            pixels = exposed_like(pixels, self._still, self._part.mask)
         return self._framing.of(pixels)
 
     @functools.cached_property

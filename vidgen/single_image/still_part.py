@@ -14,7 +14,7 @@ import cv2
 import numpy as np
 
 from vidgen.errors import InputError
-from vidgen.imaging.conditions import resize_labels
+from vidgen.imaging.conditions import resize_image, resize_labels
 from vidgen.imaging.masks import feathered, grown
 from vidgen.imaging.motion import fine_flow, warp
 from vidgen.media.frames import FrameSource
@@ -31,6 +31,9 @@ _REACHED_SHARE = 0.25
 """Each warp softens the outline, and too wide a part does less harm than a thing that is cut off."""
 _FADED_CONTRAST, _FULL_CONTRAST = 0.7, 0.97
 """A fade begins below the first share of the clip's usual contrast, and ends at the second."""
+_EXPOSED_LEVELS = (12, 245)
+"""Darker and brighter pixels do not follow the exposure."""
+_EXPOSURE_SIDE_PX, _MIN_EXPOSED_PX = 128, 16
 _FEATHER_SIDES = 0.015
 """Share of the shorter side over which motion fades in."""
 
@@ -99,6 +102,31 @@ def swept(outline: np.ndarray, grays: Sequence[np.ndarray]) -> np.ndarray:
         here = warp(here, fine_flow(after, before))
         reached |= here > _REACHED_SHARE
     return outline | resize_labels(reached, outline.shape[:2])
+
+
+def exposed_like(frame: np.ndarray, model: np.ndarray, moving: np.ndarray) -> np.ndarray:
+    """Give a frame [H,W,3] the exposure and the white balance of another one, or the outline of the moving part would show."""
+    gain = exposure_gain(frame, model, moving)
+    return frame if (gain == 1).all() else cv2.transform(frame, np.diag(gain))
+
+
+def exposure_gain(frame: np.ndarray, model: np.ndarray, moving: np.ndarray) -> np.ndarray:
+    """Return the factor [3] by which a camera has made another frame brighter.
+
+    A camera changes both parts alike, so only what they have in common counts. A flame or a screen changes just one.
+    """
+    scale = min(1, _EXPOSURE_SIDE_PX / max(moving.shape))
+    size = max(1, round(scale * moving.shape[0])), max(1, round(scale * moving.shape[1]))
+    own, wanted = (resize_image(pixels, size).astype(np.float32) for pixels in (frame, model))
+    darkest, brightest = _EXPOSED_LEVELS
+    is_exposed = (np.minimum(own, wanted) > darkest) & (np.maximum(own, wanted) < brightest)
+    inside = resize_labels(moving, size)
+    gain = np.ones(3)
+    for channel in range(3):
+        parts = (part & is_exposed[..., channel] for part in (inside, ~inside))
+        ratios = [np.median(wanted[part, channel] / own[part, channel]) for part in parts if part.sum() >= _MIN_EXPOSED_PX]
+        gain[channel] = np.clip(1, min(ratios, default=1), max(ratios, default=1))
+    return gain
 
 
 def over_still(frames: Iterable[np.ndarray], still: np.ndarray, moving: np.ndarray) -> Iterator[np.ndarray]:

@@ -60,7 +60,7 @@ def said(*words: str) -> Any:
 
 # -- the command line: a subject is a complete line but for its last word, or for the one that stands as "..." -------------------
 
-_WORDS = ("word", "1", "0", "0.5", "2.5", "1000", "1s")
+_WORDS = ("word", "1", "0", "0.5", "2.5", "60", "1000", "1s")
 Known = tuple[click.Command, click.Context]
 
 

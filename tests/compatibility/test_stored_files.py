@@ -12,6 +12,7 @@ import numpy as np
 import pytest
 from safetensors.numpy import load_file
 
+import vidgen
 from tests import stored
 from tests.scenes import error
 from vidgen import config
@@ -189,3 +190,11 @@ def test_stored_scores_and_answers_are_read(kept: Path) -> None:
     stored.run("report scores.json run -o report.html")
     assert "psnr" in Path("report.html").read_text().lower()
     assert json.loads(stored.run("study score answers.json --json"))
+
+
+@pytest.mark.parametrize("num_sketches", [3, 4])
+def test_gray_sketches_in_one_array_give_a_frame_each(num_sketches: int) -> None:
+    sketches = np.full((num_sketches, 32, 32), 255, np.uint8)
+    sketches[:, 16, 4:28] = 0
+    model = vidgen.load(SECOND / "models/sketchygan.safetensors")
+    assert len(list(model.translate(sketches, class_name="car"))) == num_sketches

@@ -10,7 +10,7 @@ from tests.streets.test_lighting import car, gray_library, plans, street
 from vidgen.imaging.weather import KINDS, Weather
 from vidgen.streets.canvas import Canvas
 from vidgen.streets.filmed.emitters import Windows, find_lamps, find_signals
-from vidgen.streets.filmed.sky import separate_sky
+from vidgen.streets.filmed.sky import false_patches, separate_sky
 from vidgen.streets.lighting.daylight import DAYLIGHTS
 from vidgen.streets.roles import NO_CLASS
 
@@ -61,6 +61,34 @@ def test_a_lens_with_a_white_core_gets_its_pure_color_but_blue_sky_does_not_shin
     assert not signals[:18].any()
 
 
+@pytest.mark.parametrize("paint", [(20, 170, 130), (240, 190, 40)], ids=["green sign", "yellow housing"])
+@pytest.mark.parametrize("labeled", [np.s_[10:40, 10:50], np.s_[20:26, 24:30]], ids=["whole", "a speck"])
+def test_paint_that_is_labeled_as_a_traffic_light_does_not_shine(paint, labeled):
+    image, mask = np.full((50, 60, 3), (150, 200, 250), np.uint8), np.zeros((50, 60), bool)
+    image[10:40, 10:50], image[22:24, 15:45:4], mask[labeled] = paint, 255, True
+    assert not find_signals(image, mask).any()
+
+
+def test_a_patch_of_sky_on_a_tarpaulin_is_false_but_a_gap_in_a_tree_is_true():
+    image, labeled = np.full((100, 300, 3), (150, 200, 250), np.uint8), np.zeros((100, 300), bool)
+    image[:, 200:], image[50:, :200] = (50, 110, 170), (40, 70, 30)
+    image[70:76, 50:56] = image[0, 0]
+    labeled[:50, :200] = labeled[69:77, 49:57] = labeled[20:30, 240:250] = True
+    assert np.array_equal(false_patches(image, labeled), labeled & (np.arange(300) >= 200))
+
+
+@pytest.mark.parametrize("weather", ["rain", "fog"])
+@pytest.mark.parametrize("label", [CAR, BUILDING])
+def test_a_false_patch_of_sky_gets_the_weather_of_what_is_around_it(label, weather):
+    labels = street()
+    labels[20:90, 180:250] = label
+    frame, holed = photo_of(labels), labels.copy()
+    holed[40:46, 210:216] = SKY
+    assert (
+        np.abs(relit(holed, frame, weather)[40:46, 210:216].astype(int) - relit(labels, frame, weather)[40:46, 210:216]).mean() < 8
+    )
+
+
 def test_what_is_near_and_black_stays_dark_in_fog():
     frame = photo_of(street())
     frame[-10:, 100:150] = 0
@@ -78,6 +106,8 @@ def test_tail_lights_shine_where_the_picture_has_them_but_red_paint_does_not():
     image, ids = photo_of(street()), np.zeros(street().shape, np.int32)
     ids[60:90, 100:150], image[70:73, 104:110] = 1, (150, 30, 30)
     assert np.array_equal(find_lamps(image, plan, ids)[..., 0] > 0.5, image[..., 0] == 150)
+    image[78:83, 118:132] = 230, 150, 40  # a yellow license plate
+    assert not find_lamps(image, plan, ids)[78:].any()
     image[ids == 1] = 150, 30, 30
     assert not find_lamps(image, plan, ids).any()
 

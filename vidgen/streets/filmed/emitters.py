@@ -24,13 +24,19 @@ _DARK_LEVELS = 40
 _HEADLIGHT_PLACE = (0.75, 0.7)
 """A share of half the vehicle's width, and meters above the ground."""
 _HEADLIGHT_M = 0.14
-_SIGNAL_COLORS = np.array([[1.0, 0.08, 0.05], [1.0, 0.4, 0.03], [0.04, 0.8, 0.3], [0, 0, 0], [1.0, 0.08, 0.05]], np.float32)
+_SIGNAL_COLORS = np.array([[1.0, 0.08, 0.05], [1.0, 0.4, 0.03], [0.04, 0.8, 0.3]], np.float32)
 _SIGNAL_HUES = (22, 75, 190, 320)
 """Degrees at which red ends, then amber, green, and the blue of the sky. A camera records green lights as turquoise."""
 _SIGNAL_CHROMA = (35, 70)
 _SIGNAL_LEVELS = (90, 160)
 """Of the brightest channel, at the rim of a lit lens and within it."""
 _BURNED_CORE_PX = 5
+_LENS_SPAN, _LENS_SPANS_PX = 0.6, (9, 31)
+"""A lens is smaller than this share of the length of its traffic light, which has three of them. The length has these limits."""
+_LENS_CONTRAST = (50, 100)
+"""Levels by which the rim of a lit lens and its middle are brighter than the housing, the darkest thing near them."""
+_PAINT_WEIGHT = 2
+"""A lens has at least this many times the chroma of the glare or the paint around it."""
 _WINDOW_SIDES_M = (0.2, 3.0)
 _MAX_PANE = 0.03
 """Frame widths."""
@@ -57,15 +63,32 @@ def find_lamps(image: np.ndarray, plan: Plan, ids: np.ndarray) -> np.ndarray:
 
 
 def find_signals(image: np.ndarray, traffic_lights: np.ndarray) -> np.ndarray:
-    """Return the same of the lit lenses in a mask. They overexpose the camera, so each gets the pure color of its signal."""
+    """Return the same of the lit lenses in a mask. They overexpose the camera, so each gets the pure color of its signal.
+
+    Segmenters take green signs for traffic lights, and many housings are yellow. Unlike such paint, a lens is a spot: its color
+    ends within a short way in every direction, and it is far brighter than the housing.
+    """
     signals = np.zeros(image.shape, np.float32)
     core = np.ones((_BURNED_CORE_PX, _BURNED_CORE_PX), np.uint8)
     for area in components(traffic_lights):
-        hue, saturation, level = cv2.split(cv2.cvtColor(image[area.window].astype(np.float32), cv2.COLOR_RGB2HSV))
-        colors = _SIGNAL_COLORS[np.digitize(hue, _SIGNAL_HUES)] * ramp(saturation * level, *_SIGNAL_CHROMA)[..., None]
-        brightness = area.mask * ramp(level, *_SIGNAL_LEVELS)
-        signals[area.window] += cv2.morphologyEx(colors, cv2.MORPH_CLOSE, core) * brightness[..., None]
-    return signals
+        span_px = 1 | int(np.clip(_LENS_SPAN * max(area.mask.shape), *_LENS_SPANS_PX))
+        window = tuple(slice(max(0, side.start - span_px), side.stop + span_px) for side in area.window)
+        hue, saturation, level = cv2.split(cv2.cvtColor(image[window].astype(np.float32), cv2.COLOR_RGB2HSV))
+        contrast = level - cv2.erode(cv2.blur(level, (2, 2)), np.ones((span_px, span_px), np.uint8))
+        brightness = area.in_frame(image.shape[:2])[window] * ramp(level, *_SIGNAL_LEVELS) * ramp(contrast, *_LENS_CONTRAST)
+        kinds = np.digitize(hue, _SIGNAL_HUES) % len(_SIGNAL_HUES)  # red lies at both ends
+        for kind, color in enumerate(_SIGNAL_COLORS):
+            chroma = cv2.morphologyEx(saturation * level * (kinds == kind), cv2.MORPH_CLOSE, core)
+            signals[window] += (brightness * ramp(_spots(chroma, span_px), *_SIGNAL_CHROMA))[..., None] * color
+    return np.minimum(signals, 1)
+
+
+def _spots(values: np.ndarray, span_px: int) -> np.ndarray:
+    """Return by how much each value exceeds what goes on along some straight line of that length."""
+    diagonal = np.eye(span_px, dtype=np.uint8)
+    lines = (np.ones((1, span_px), np.uint8), np.ones((span_px, 1), np.uint8), diagonal, np.fliplr(diagonal).copy())
+    lasting = np.max([cv2.morphologyEx(values, cv2.MORPH_OPEN, line) for line in lines], axis=0)
+    return values - _PAINT_WEIGHT * lasting
 
 
 def tint_lenses(frame: np.ndarray, signals: np.ndarray) -> None:
@@ -79,7 +102,8 @@ def tint_lenses(frame: np.ndarray, signals: np.ndarray) -> None:
 
 def _tail_lights(pixels: np.ndarray, mask: np.ndarray) -> np.ndarray:
     red, green, blue = cv2.split(pixels)
-    redness = (red - np.maximum(green, blue)) / (red + _DARK_LEVELS)
+    yellowness = (green - blue).clip(min=0)  # of a license plate or an orange sticker
+    redness = (red - np.maximum(green, blue) - yellowness) / (red + _DARK_LEVELS)
     return ramp(redness - max(0, np.quantile(redness[mask], 1 - _MAX_LAMP_SHARE)), *_REDNESS)
 
 

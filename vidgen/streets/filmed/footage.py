@@ -14,7 +14,7 @@ import numpy as np
 
 from vidgen.imaging.conditions import resize_image, resize_labels
 from vidgen.imaging.guided_filter import GuidedFilter
-from vidgen.imaging.masks import blurred, grown
+from vidgen.imaging.masks import blurred, grown, nearest_filled
 from vidgen.imaging.motion import fine_flow, resized_flow, stays_inside, warp
 from vidgen.streets.coordinates import grid
 from vidgen.streets.drawing.drawing import Surfaces
@@ -22,7 +22,7 @@ from vidgen.streets.drawing.geometry import SceneryGeometry
 from vidgen.streets.filmed import objects
 from vidgen.streets.filmed.drawing import FilmedDrawing
 from vidgen.streets.filmed.emitters import Windows, find_lamps, find_signals, tint_lenses
-from vidgen.streets.filmed.sky import separate_sky
+from vidgen.streets.filmed.sky import false_patches, separate_sky
 from vidgen.streets.library.materials import UP
 from vidgen.streets.lighting.scene import ramp
 from vidgen.streets.lighting.steadying import SteadyDepth, continued_log_depth
@@ -110,6 +110,10 @@ class Footage:
         given = (where_class(filmed.labels, kind) for kind in (self._is_vehicle, self._legend.is_road))
         all_roles[self._hood.step_whole(cv2.LUT(filmed.labels, self._legend.roles), *given)] = Role.HOOD
         depth_m, ids = self._depth(plan, scenery, all_roles)
+        is_sky = where_role(all_roles, Role.SKY)
+        if (holes := false_patches(resize_image(small, is_sky.shape), is_sky)).any():
+            known = ~where_role(all_roles, Role.SKY, Role.HOOD)
+            all_roles, depth_m, ids = (nearest_filled(values, known, holes) for values in (all_roles, depth_m, ids))
         labels, roles, small_depth_m = (resize_labels(values, size) for values in (plan.geometry.labels, all_roles, depth_m))
 
         foliage = history.mean("foliage", where_role(roles, Role.FOLIAGE))

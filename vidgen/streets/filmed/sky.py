@@ -6,6 +6,7 @@ Source: Smith and Blinn, "Blue Screen Matting", SIGGRAPH 1996.
 
 from __future__ import annotations
 
+import math
 from typing import NamedTuple
 
 import cv2
@@ -13,7 +14,7 @@ import numpy as np
 
 from vidgen.imaging.areas import rows_of
 from vidgen.imaging.interpolation import interpolated
-from vidgen.imaging.masks import blurred, grown
+from vidgen.imaging.masks import blurred, components, grown
 from vidgen.streets.lighting.scene import ramp
 
 _LABEL_ERROR = 0.008
@@ -67,6 +68,29 @@ def separate_sky(frame: np.ndarray, small: np.ndarray, labeled: np.ndarray, crow
     foreground[rows] = cv2.subtract(frame[rows], cv2.blendLinear(of_sky, np.zeros_like(of_sky), alpha[rows], 1 - alpha[rows]))
     brightness = blurred(_sum_of_channels(sky_color), error_px) + 1
     return Sky(alpha, (brightness / brightness.mean()) ** _CLOUD_CONTRAST, foreground)
+
+
+def false_patches(image: np.ndarray, labeled: np.ndarray) -> np.ndarray:
+    """Return the patches of a mask of the sky that look like what is around them, and unlike the open sky.
+
+    Segmenters find such patches on blue tarpaulins and on glass. A true gap between leaves or houses is the other way round.
+    """
+    false = np.zeros(labeled.shape, bool)
+    patches = sorted(components(labeled), key=lambda patch: patch.num_pixels)
+    if len(patches) < 2:
+        return false
+    open_sky = patches.pop()
+    rows = zip(image[open_sky.window], open_sky.mask, strict=True)
+    sky_colors = np.array([pixels[mask].mean(axis=0) for pixels, mask in rows])
+    reach_px = math.ceil(2 * _LABEL_ERROR * image.shape[1])
+    for patch in patches:
+        window = tuple(slice(max(0, side.start - reach_px), side.stop + reach_px) for side in patch.window)
+        inside = patch.in_frame(labeled.shape)[window]
+        color, around = (np.median(image[window][mask], axis=0) for mask in (inside, grown(inside, reach_px) & ~labeled[window]))
+        from_sky = np.linalg.norm(sky_colors - color, axis=1).min()
+        if from_sky > max(_MIN_CONTRAST, 2 * np.linalg.norm(around - color)):
+            false[window] |= inside
+    return false
 
 
 def _continued_colors(image: np.ndarray, labeled: np.ndarray, may_be_sky: np.ndarray) -> tuple[np.ndarray, np.ndarray]:

@@ -147,7 +147,17 @@ def load_run_config(path: Path, sets: list[str]) -> RunSettings:
     """
     settings: RunSettings = config.load(path, run_schema(), sets, is_stored=(path.parent / "checkpoints").is_dir())
     settings = settings.with_data_root(_data_root(settings.data, path.parent))
-    return settings.model_copy(update={"data": with_nvidia_folders(settings.data)})
+    return _fitted_to_inputs(settings.model_copy(update={"data": with_nvidia_folders(settings.data)}))
+
+
+def _fitted_to_inputs(settings: RunSettings) -> RunSettings:
+    """Let a style encoder do without instance maps, unless it was told to use them. pix2pixHD's data sets need not have any."""
+    encoder, condition = getattr(settings.model, "encoder", None), settings.data.condition
+    if settings.model.kind != "pix2pixhd" or encoder is None or condition.instances or "regions" in encoder.model_fields_set:
+        return settings
+    encoder = encoder.model_copy(update={"regions": "labels"}) if condition.labels else None
+    log.info("without instance maps, the model learns %s", "a style for each class" if encoder else "no styles")
+    return settings.model_copy(update={"model": settings.model.model_copy(update={"encoder": encoder})})
 
 
 def _data_root(data: DataSettings, folder: Path) -> Path:

@@ -98,7 +98,7 @@ class FlowNetwork(nn.Module):
             costs = local_costs(_normalized(here), warp(_normalized(there), flow))
             start = self.matching[level](costs)
             context = F.leaky_relu(self.context[level](here), 0.1)
-            correction, hidden = self.decoder(torch.cat([costs, context, start, flow / 8], dim=1))
+            correction, hidden = self.decoder(torch.cat([costs, context, start, flow / 8], dim=1).to(context.dtype))
             flow = flow + start + correction.float()
             flows.append(flow)
         return [*flows, self.decoder.upsample(flow, hidden)]
@@ -132,7 +132,7 @@ class SoftArgmax(nn.Module):
         offsets: Tensor = self.offsets  # type: ignore[assignment]
         distance = offsets.square().sum(dim=0)[:, None, None]
         probability = (self.log_sharpness.exp() * costs - self.log_nearness.exp() * distance).softmax(dim=1)
-        return torch.einsum("nohw,co->nchw", probability, offsets)
+        return torch.einsum("nohw,co->nchw", probability, offsets.to(probability.dtype))
 
 
 class Decoder(nn.Module):

@@ -384,7 +384,7 @@ def test_frames_of_another_aspect_than_width_and_height_are_cropped_and_it_is_sa
     assert batch.condition.labels is not None
     assert batch.condition.labels.unique().tolist() == [3]
     assert batch.target.unique().tolist() == pytest.approx([250 / 127.5 - 1])
-    assert "tall: is 48x96; data.width and data.height have another aspect, so only its middle 48x24 is used" in caplog.text
+    assert "tall: is 48x96; the chosen width and height have another aspect, so only its middle 48x24 is used" in caplog.text
     caplog.clear()
     stretched = _batch(_clips(tmp_path, width=48, height=24, fit="stretch"))
     assert stretched.condition.labels is not None

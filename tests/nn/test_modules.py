@@ -110,6 +110,12 @@ def test_generator_and_discriminators_learn_in_any_type(network: dict, dtype: to
     assert all(weight.grad.dtype == dtype and weight.grad.isfinite().all() for weight in generator.parameters())
 
 
+@pytest.mark.parametrize("dtype", [torch.bfloat16, torch.float64])
+def test_the_flow_network_runs_in_any_type(dtype: torch.dtype) -> None:
+    flow = nn.load_flow_network().to(dtype)(PAN[:, 1].to(dtype), PAN[:, 0].to(dtype))
+    assert flow[:, 0].median().item() == pytest.approx(2, abs=0.5)
+
+
 def test_weights_are_plain_tensors_that_other_libraries_can_save_and_flatten() -> None:
     generators = (nn.SequentialGenerator(condition_channels=1, **TINY), nn.SequentialGenerator.from_pretrained("street-gan"))
     for module in (*generators, nn.VideoDiscriminator(base_channels=4), nn.load_flow_network()):

@@ -529,8 +529,8 @@ def _mention_crops(sequences: list[Sequence]) -> None:
         return
     worst = min(cropped, key=lambda source: math.prod(source.size) / math.prod(source.whole_size))
     log.warning(
-        "%s: is %dx%d; data.width and data.height have another aspect, so only its middle %dx%d is used"
-        " (data.fit: stretch distorts it instead)%s",
+        "%s: is %dx%d; the chosen width and height have another aspect, so only its middle %dx%d is used"
+        ' (data.fit: stretch, or fit="stretch" in a ClipDataset, distorts it instead)%s',
         worst.name,
         *worst.whole_size[::-1],
         *worst.size[::-1],

@@ -2,18 +2,16 @@
 
 import json
 import shlex
+import shutil
 from pathlib import Path
 
 import cv2
 import numpy as np
 import pytest
-import yaml
 from PIL import ExifTags, Image
 
 from vidgen import cli
 from vidgen.commands.translate import Translate
-from vidgen.data.photo_sets import carry_annotations
-from vidgen.errors import OutputExistsError
 from vidgen.labeling.street import StreetLabeler, StreetLabels
 from vidgen.media import images
 from vidgen.media.images import encode_like
@@ -89,20 +87,6 @@ def test_the_draw_of_a_photo_depends_only_on_the_seed_and_its_name():
     assert 0.2 <= min(strengths) < max(strengths) <= 0.4
 
 
-@pytest.mark.parametrize(("stated", "new"), [("../datasets/set", "out"), ("{}/set", "out"), ("'C:\\data\\images'", "out/images")])
-def test_no_path_leads_back_to_the_original_photos(tmp_path, stated, new):
-    Path("set/data.yaml").write_text(f"path: {stated.format(tmp_path)} # root\ntrain: train.txt\n")
-    Path("set/train.txt").write_text(f"{tmp_path}/set/images/a.jpg\n{tmp_path}/set2/b.jpg\n")
-    Path("set/labels/train.cache").write_text("stale")
-    carry_annotations(Path("set"), Path("out"), overwrite=False)
-    assert yaml.safe_load(Path("out/data.yaml").read_text()) == {"path": str(tmp_path / new), "train": "train.txt"}
-    assert Path("out/train.txt").read_text() == f"{tmp_path}/out/images/a.jpg\n{tmp_path}/set2/b.jpg\n"
-    assert not Path("out/labels/train.cache").exists()
-    Path("out/coco.json").write_text("edited")
-    with pytest.raises(OutputExistsError):
-        carry_annotations(Path("set"), Path("out"), overwrite=False)
-
-
 @pytest.mark.parametrize("orientation", range(1, 9))
 def test_a_photo_of_a_phone_is_stored_as_it_was_turned(orientation):
     exif, before, after = Image.Exif(), Path("before.png"), Path("after.png")
@@ -131,12 +115,32 @@ def test_what_cannot_work_is_refused(capsys, line, message):
     assert not Path("out").exists()
 
 
-def test_files_that_are_not_carried_over_are_named(caplog):
-    for name in ("metadata.jsonl", "boxes.mat"):
-        Path("set", name).write_text("{}")
-    carry_annotations(Path("set"), Path("out"), overwrite=False)
-    assert Path("out/metadata.jsonl").exists()
-    assert "are not copied to the output: .mat" in caplog.text
+@pytest.mark.long
+def test_only_photos_that_were_changed_are_counted_and_recorded(capsys):
+    Path("set/images/train/c.jpg").write_bytes(b"\xff\xd8")
+    Path("set/train.txt").write_text("set/images/train/a.jpg\nset/images/train/c.jpg\n")
+    Path("set/labels/train.cache").write_text("stale")
+    Path("out/images/val").mkdir(parents=True)
+    shutil.copy("set/images/val/a.jpg", "out/images/val")
+    line = "set --photos --weather fog -o out --skip-existing"
+    assert translate(line) == 3
+    said = " ".join(capsys.readouterr().err.split())
+    assert "photos changed: 2; files copied: 6; annotation files rewritten: 1; files left out: 2" in said
+    assert "train.txt: names a file that is missing from the result (images/train/c.jpg)" in said
+    assert "unchanged copies of these photos: images/val/a.jpg; delete them" in said
+    assert list(json.loads(Path("out.json").read_text())["weathers"]) == ["images/train/a.jpg", "images/train/b.v2.PNG"]
+    Path("out/images/val/a.jpg").unlink()
+    translate(line)
+    assert "images/val/a.jpg" in json.loads(Path("out.json").read_text())["weathers"]
+
+
+@pytest.mark.parametrize(
+    "pixels", [photo((30, 20))[..., 0] * np.uint16(257), np.dstack([photo((30, 20)), np.full((20, 30), 255, np.uint8)])]
+)
+def test_a_photo_keeps_its_channels_and_its_depth(pixels):
+    Image.fromarray(pixels).save("before.png")
+    Path("after.png").write_bytes(encode_like(Path("before.png"), images.read_image(Path("before.png"))))
+    assert np.array_equal(Image.open("after.png"), pixels)
 
 
 @pytest.mark.long

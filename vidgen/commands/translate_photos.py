@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import filecmp
 import logging
 import os
 import random
@@ -12,13 +13,13 @@ from typing import TYPE_CHECKING, Any, Protocol
 
 import vidgen
 from vidgen import durable
-from vidgen.data import photo_sets
+from vidgen.data.photo_sets import copying
+from vidgen.data.photo_sets.files import DataSet, Name, has_several_sizes
+from vidgen.data.photo_sets.roles import Roles, find_roles
 from vidgen.errors import ConfigError, InputError, printable
-from vidgen.imaging.areas import flat_share
-from vidgen.imaging.bars import within_bars
 from vidgen.imaging.weather import NO_WEATHER, Weather
 from vidgen.jobs.clips import names_file
-from vidgen.media import images
+from vidgen.media import images, paths
 from vidgen.media.frames import sidecar_place
 from vidgen.media.label_colors import is_shaded
 from vidgen.tasks import Compute, Item, Workers
@@ -38,8 +39,6 @@ _OPTIONS = {
 }
 """The other options of `Translate` are for videos and label maps."""
 _RANGE = re.compile(r"(\w+):([\d.]+)-([\d.]+)")
-_MIN_FLAT_SHARE = 0.8
-"""In a mask, at least this share of the pixels equals its neighbor."""
 
 
 class PhotoTask(Protocol):
@@ -54,6 +53,7 @@ class PhotoTask(Protocol):
     seed: int
     num_samples: int
     overwrite: bool
+    shard: str | None
 
     @property
     def clip(self) -> str: ...
@@ -84,47 +84,90 @@ def can_only_be_photos(task: PhotoTask) -> bool:
     try:
         check(task)
         folder = Path(task.clip).expanduser()
-        if not (folder.is_dir() and photo_sets.has_several_sizes(folder)):
+        if not (folder.is_dir() and has_several_sizes(folder)):
             return False
-        return is_shaded(images.read_image(photo_sets.list_photos(folder)[0]))
+        return is_shaded(images.read_image(folder / DataSet(folder).images[0]))
     except (ConfigError, InputError):  # reported when it is read as a video
         return False
 
 
 def items(task: PhotoTask) -> Iterator[Item]:
-    """Yield each photo for each copy of the data set. What is drawn for it depends only on the seed and on its own name."""
-    root, copies = Path(task.clip).expanduser(), _copies(task)
-    photos = photo_sets.list_photos(root)
-    if all(map(_is_map, photos)):
+    """Yield each photo for each copy of the data set, and tell which images are not taken for photos."""
+    data_set = DataSet(Path(task.clip).expanduser())
+    roles = find_roles(data_set)
+    if not roles.photos:
         raise InputError(f"{printable(task.clip)}: holds label maps or masks, but no photo", hint="leave out `photos`")
-    for photo in photos:
-        name = photo.relative_to(root)
-        for folder, (weathers, seed) in copies.items():
-            lots = random.Random(os.fsencode(f"{seed} {name.as_posix()}"))
-            options = {"seed": lots.getrandbits(32), "weather": [_with_drawn_strength(lots.choice(weathers), lots)]}
-            yield Item(str(photo), options, str(folder / name))
+    _tell_roles(printable(task.clip), roles)
+    for name in roles.photos:
+        for folder, (weathers, seed) in _copies(task).items():
+            yield Item(str(data_set.root / name), _drawn_options(name, weathers, seed), str(folder / name))
+
+
+def _drawn_options(name: Name, weathers: tuple[str, ...], seed: int) -> dict[str, Any]:
+    """Draw the seed and the weather of a photo. They depend only on the seed of its data set and on its own name."""
+    lots = random.Random(os.fsencode(f"{seed} {name}"))
+    return {"seed": lots.getrandbits(32), "weather": [_with_drawn_strength(lots.choice(weathers), lots)]}
+
+
+def _tell_roles(where: str, roles: Roles) -> None:
+    if roles.maps:
+        examples = paths.few(sorted({name.parent: str(name) for name in reversed(roles.maps)}.values()))
+        log.info("%s: %d images are annotations and get no weather, such as %s", where, len(roles.maps), examples)
+    if maps := [str(name) for name in roles.maps if name in roles.doubtful]:
+        advice = "if they are photos, move them into a folder named images"
+        log.warning("%s: these seem to be masks or depth maps, and get no weather: %s; %s", where, paths.few(maps), advice)
+    if photos := [str(name) for name in roles.photos if name in roles.doubtful]:
+        log.warning("%s: these are named like annotations, but seem to be photos, and get weather: %s", where, paths.few(photos))
 
 
 def carry_annotations(task: PhotoTask) -> None:
-    """Complete each copy of the data set."""
-    root = Path(task.clip).expanduser()
+    """Complete each copy of the data set, and say what became of its files."""
+    data_set = DataSet(Path(task.clip).expanduser())
+    roles = find_roles(data_set)
     for folder in _copies(task):
         out = Path(task.output, folder).expanduser()
-        if count := photo_sets.carry_annotations(root, out, overwrite=task.overwrite):
-            log.info("%s: %d annotation files were copied", printable(out), count)
-        else:
-            log.info(
-                "%s: has no annotation files to copy; give a folder that contains both photos and annotations", printable(root)
-            )
+        carried = copying.carry_annotations(data_set, roles.maps, out, overwrite=task.overwrite, has_all_photos=not task.shard)
+        written = [name for name in roles.photos if (out / name).is_file()]
+        num_unchanged = sum(_is_same(data_set.root / name, out / name) for name in written)
+        log.info(
+            "%s: photos changed: %d; files copied: %d; annotation files rewritten: %d; files left out: %d",
+            printable(out),
+            len(written) - num_unchanged,
+            carried.num_copied + num_unchanged,
+            carried.num_rewritten,
+            carried.num_left_out + (0 if task.shard else len(roles.photos) - len(written)),
+        )
+    if len(roles.photos) == len(data_set.names):
+        log.info("%s: has no annotation files; give a folder that contains both photos and annotations", printable(task.clip))
 
 
 def record_weathers(task: PhotoTask, of_photos: Iterable[PhotoTask]) -> None:
     """Write the weather of each photo beside the result, so that a detector can be scored by weather."""
     out, record = Path(task.output).expanduser(), sidecar_place(task.output)
-    weathers = {Path(one.output).relative_to(out).as_posix(): one.weather[0] for one in of_photos}
+    weathers, still_clear = {}, []
+    for one in of_photos:
+        name, is_written = Path(one.output).relative_to(out).as_posix(), os.path.isfile(one.output)
+        if is_written and not _is_copied(one) and _is_same(Path(one.clip), Path(one.output)):
+            still_clear.append(name)
+        elif is_written or task.shard:
+            weathers[name] = one.weather[0]
+    if still_clear:
+        advice = "delete them there, and run the command again"
+        log.warning("%s: already had unchanged copies of these photos: %s; %s", printable(out), paths.few(still_clear), advice)
     durable.check_places([record], overwrite=task.overwrite)
     details = {"vidgen": vidgen.__version__, "input": task.clip, "light": task.light, "seed": task.seed, "weathers": weathers}
     durable.write_json(record.path, details)
+
+
+def _is_same(one: Path, other: Path) -> bool:
+    return filecmp.cmp(one, other, shallow=False)
+
+
+def _is_copied(task: PhotoTask) -> bool:
+    """Tell whether the options of one photo leave it as it is."""
+    (weather,) = task.weather
+    is_clear = weather == NO_WEATHER or not Weather.parse(weather).strength
+    return is_clear and not task.light and not task.like
 
 
 def _copies(task: PhotoTask) -> dict[str, tuple[tuple[str, ...], int]]:
@@ -148,17 +191,6 @@ def _with_drawn_strength(text: str, lots: random.Random) -> str:
     return str(Weather(low.kind, round(lots.uniform(low.strength, high.strength), 2)))
 
 
-def _is_map(file: Path) -> bool:
-    """Tell whether an image is an annotation, such as a mask or a depth map. A damaged one fails when its turn comes."""
-    try:
-        if images.holds_numbers(file):
-            return True
-        pixels = images.read_image(file)
-    except InputError:
-        return False
-    return not is_shaded(pixels) and flat_share(pixels[within_bars(pixels.max(axis=2))]) > _MIN_FLAT_SHARE
-
-
 class PhotoTranslator:
     """Writes the result of one photo after the other. Consecutive results of a photo share its labels."""
 
@@ -171,10 +203,9 @@ class PhotoTranslator:
         self._last: tuple[Path, StreetPhoto] | None = None
 
     def __call__(self, task: PhotoTask, claim: durable.Claim) -> dict[str, Any]:
-        """Write a photo in its weather. A mask is copied."""
+        """Write a photo in its weather."""
         file, (weather,) = Path(task.clip), task.weather
-        is_clear = weather == NO_WEATHER or not Weather.parse(weather).strength
-        if (is_clear and not task.light and not task.like) or _is_map(file):
+        if _is_copied(task):
             durable.write_bytes(Path(task.output), file.read_bytes())
             return {"output": task.output, "photo": task.clip, "copied": True}
         pixels = self._labeled(file).relit(self._model, weather=weather, light=task.light, seed=task.seed)

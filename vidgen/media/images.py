@@ -519,20 +519,24 @@ def encode_jpeg(pixels: np.ndarray, quality: int = 85) -> bytes:
 
 
 def holds_numbers(path: Path) -> bool:
-    """Tell whether an image is stored as ids or depth are: it has a palette, or one channel of other than 8 bits."""
+    """Tell whether an image is stored as ids or depth are: it has one channel of other than 8 bits."""
     with _opened(path) as image:
-        return image.mode.startswith(("1", "P", "I", "F"))
+        return image.mode.startswith(("1", "I", "F"))
 
 
 def encode_like(path: Path, pixels: np.ndarray) -> bytes:
-    """Encode upright pixels, uint8 [H,W,3], in the format and the orientation of an image; in gray if that is gray.
+    """Encode upright pixels, uint8 [H,W,3], in the format and the orientation of an image. Gray and opacity stay too.
 
     Some loaders obey the orientation of EXIF, and others ignore it. Both get what they got from the original.
     """
     with _opened(path) as original:
         kind = "JPEG" if original.format == "MPO" else original.format
         orientation = original.getexif().get(_ORIENTATION_TAG, 1)
-        image = Image.fromarray(pixels).convert("L" if original.mode == "L" else "RGB")
+        image = Image.fromarray(pixels).convert("L" if original.mode in ("L", "LA", *_SIXTEEN_BIT_MODES) else "RGB")
+        if original.mode in _SIXTEEN_BIT_MODES:
+            image = Image.fromarray(np.array(image) * np.uint16(257))
+        elif original.has_transparency_data:
+            image.putalpha(ImageOps.exif_transpose(original).convert("RGBA").getchannel("A"))
     exif = Image.Exif()
     if orientation != 1:
         image.getexif()[_ORIENTATION_TAG] = _INVERSE_ORIENTATIONS.get(orientation, orientation)

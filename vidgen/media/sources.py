@@ -189,7 +189,8 @@ class ImageSource(_FileSource):
                 f"{paths.display(path)}: {width}x{height},"
                 f" but {paths.display(self.files[0].name)} is {self.size[1]}x{self.size[0]};"
                 " all frames of a clip have one size",
-                hint="if they are unrelated images, name each file as an input, or train with data.pairs=stills",
+                hint="if they are unrelated images, name each file as an input, give a folder as the output of 'vidgen translate', "
+                "or train with data.pairs=stills",
             )
         return Frame(pixels, index, paths.display(path), palette=palette)
 

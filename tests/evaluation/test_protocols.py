@@ -15,12 +15,13 @@ from safetensors.torch import save_file
 
 from flow.engines import estimate
 from tests.evaluation.test_measure import save
-from tests.tiny_networks import filled, i3d_tensors
+from tests.tiny_networks import clip_tensors, dino_tensors, filled, i3d_tensors
 from vidgen.cli import main
 from vidgen.errors import ConfigError, VidgenError
 from vidgen.evaluation import evaluate
 from vidgen.evaluation.networks import WeightsFile
 from vidgen.imaging.pixels import to_tensor
+from vidgen.metrics.backbones import ClipTransformer, DinoTransformer
 
 
 def pair(num_frames: int, height: int = 56, width: int = 90) -> tuple[np.ndarray, np.ndarray]:
@@ -115,6 +116,43 @@ def test_the_fid_of_vid2vid_does_not_use_the_logits(tmp_path: Path) -> None:
     save_file(tensors, tmp_path / "i3d.safetensors")
     options["weights"] = {"i3d": WeightsFile(tmp_path / "i3d.safetensors")}
     assert evaluate(noisy // 4, **options)["video_fid"] > 100 * abs(evaluate(clean, **options)["video_fid"])
+
+
+def test_vbench_measures_flickering_at_full_size_and_names_what_it_lacks() -> None:
+    noisy, _ = pair(3, 400, 40)
+    report = evaluate(noisy, protocol="vbench")
+    assert list(report.metrics) == ["vbench_temporal_flickering"]
+    assert report["vbench_temporal_flickering"] == pytest.approx(1 - np.abs(np.diff(noisy.astype(int), axis=0)).mean() / 255)
+    wanted = ("dino_vitbase16_pretrain.pth", "ViT-B-32.pt", "motion smoothness, dynamic degree")
+    assert [text for text in wanted if text not in report.table()] == []
+
+
+@pytest.mark.long
+def test_vbench_compares_each_frame_with_the_previous_and_the_first_even_across_a_cut(tmp_path: Path) -> None:
+    frames, _ = pair(4)
+    frames[2:] = 255 - frames[2:, ::-1]
+    tensors = {"dino": dino_tensors(64, 1, 16), "clip": clip_tensors(64, 1, 32, 16)}
+    for name, values in tensors.items():
+        save_file(values, tmp_path / f"{name}.safetensors")
+    report = evaluate(frames, protocol="vbench", weights={name: WeightsFile(tmp_path / f"{name}.safetensors") for name in tensors})
+    for name, build in (("dino", DinoTransformer), ("clip", ClipTransformer)):
+        features = torch.cat([build(tensors[name])(frame[None] / 2 + 0.5) for frame in to_tensor(frames)])
+        cosines = torch.stack([torch.cosine_similarity(features[1:], other) for other in (features[:-1], features[:1])])
+        assert report[f"{name}_consistency"] == pytest.approx(cosines.clamp(min=0).mean().item(), abs=1e-5)
+    assert "was not computed" not in report.table()
+
+
+@pytest.mark.long
+def test_folders_get_the_means_of_a_protocol(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    for model, name, step in (("old", "a", 51), ("old", "b", 102), ("new", "a", 0), ("new", "b", 51)):
+        (tmp_path / model).mkdir(exist_ok=True)
+        save(tmp_path / model / name, [np.full((32, 32, 3), level, np.uint8) for level in (0, step)])
+    line = ["evaluate", "--protocol", "vbench", str(tmp_path / "old")]
+    assert main(line) == 0
+    assert "Mean of all videos: vbench_temporal_flickering 0.7\n" in capsys.readouterr().out
+    assert main([*line, str(tmp_path / "new"), "--json"]) == 0
+    means = json.loads(capsys.readouterr().out)["means"]
+    assert [means[model]["vbench_temporal_flickering"] for model in ("old", "new")] == pytest.approx([0.7, 0.9])
 
 
 @pytest.mark.parametrize(

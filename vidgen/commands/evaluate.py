@@ -111,7 +111,7 @@ class Evaluate(ClipTask):
     metrics: Annotated[str, Option("default|all|A,B")] = "default"
     """Metrics to compute."""
     protocol: ProtocolName | None = None
-    """Measure as a paper does: full-size PSNR and SSIM, Lai's warping error, TecoGAN's tOF and tLP, or vid2vid's FID."""
+    """Measure as a paper does: full-size PSNR and SSIM, Lai's warping error, TecoGAN's tOF and tLP, VBench, or vid2vid's FID."""
     flow: Annotated[str, Option("ENGINE")] = "dis"
     """Optical flow engine."""
     flow_weights: Path | None = None
@@ -402,6 +402,7 @@ class Evaluate(ClipTask):
             log.info("To measure consistency too, add --consistency; it downloads DINOv2 (88 MB) once.")
         if not isinstance(result, Report):
             tables = [f"\n{printable(name)}\n{report.table(with_verdict=False)}" for name, report in result.reports.items()]
+            tables += [f"\n{line}" for line in result.lines_of_means()]
             return "\n".join([*result.lines(), *(tables if self.table or self.protocol else [])])
         text = "\n".join(self._answer(result))
         if text and (self.table or self.protocol):

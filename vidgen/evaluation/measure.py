@@ -9,7 +9,7 @@ from __future__ import annotations
 import logging
 import re
 from collections import deque
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from concurrent.futures import Executor
 from dataclasses import dataclass, replace
 from fractions import Fraction
@@ -34,7 +34,7 @@ from vidgen.evaluation.look import LOOK_METRICS, LookMeter
 from vidgen.evaluation.networks import WeightsFile, at_hand, load_networks, missing_weights
 from vidgen.evaluation.options import DEFAULT_CACHE as DEFAULT_CACHE
 from vidgen.evaluation.options import Options
-from vidgen.evaluation.protocols import ProtocolName
+from vidgen.evaluation.protocols import Protocol, ProtocolName
 from vidgen.evaluation.rates import common_rate
 from vidgen.evaluation.report import Gate, MetricValue, ProtocolUsed, Provenance, Report, SegmenterUsed, Verdict, WeightsUsed
 from vidgen.evaluation.sets import SetSample, VideoAgainstSet
@@ -563,19 +563,30 @@ class _Evaluator:
         )
 
     def _protocol_used(self) -> ProtocolUsed | None:
-        paper, lpips = self.options.paper, self.networks.lpips
+        paper = self.options.paper
         if paper is None:
             return None
         differences = [text.format(flow=self.options.flow) for text in paper.differences]
-        if paper.lpips_network is not None and (lpips is None or lpips.name != paper.lpips_network):
-            published = WEIGHTS["lpips"]
-            file = next(name for name in published.files if name.startswith(paper.lpips_network))
-            state = "was not computed" if lpips is None else f"uses {lpips.name}"
-            differences.append(f"tLP {state}; for the paper's, give {published.publisher}{file} as the pretrained network lpips.")
+        differences += self._missing_networks(paper)
         differences += [f"The weights of {name} are not the published ones." for name in sorted(self.networks.unpublished)]
         if self.options.fps is not None:
             differences.append(f"The videos were resampled to {float(self.options.fps):g} frames per second.")
         return ProtocolUsed(name=paper.name, description=paper.description, differences=differences)
+
+    def _missing_networks(self, paper: Protocol) -> Iterator[str]:
+        """Name the file of each optional metric that was left out, or that was measured with another network than the paper's."""
+        others = dict(self.networks.substitutes)
+        if self.networks.lpips is not None and self.networks.lpips.name != paper.lpips_network:
+            others["lpips"] = self.networks.lpips.name
+        for metric, title in paper.optional.items():
+            weights = METRICS[metric].weights
+            if metric in self.chosen and weights not in others:
+                continue
+            state = f"uses {others[weights]}" if metric in self.chosen else "was not computed"
+            published = WEIGHTS[weights]
+            file = next(name for name in published.files if name.startswith(paper.lpips_network or ""))
+            place = published.publisher + file if published.publisher.endswith("/") else f"{file} from {published.publisher}"
+            yield f"{title} {state}; for the paper's, give {place} as the pretrained network {weights}."
 
     def summarize(self, columns: temporal.Columns) -> dict[str, Score]:
         """All scores that follow from per-frame values."""

@@ -15,6 +15,7 @@ from vidgen.evaluation.protocols import Protocol, ProtocolName, find_protocol
 from vidgen.evaluation.rates import MIN_COMMON_RATE
 from vidgen.evaluation.report import CONSISTENCY, INSPECTED_SCORES, Gate
 from vidgen.media.arrays import ArrayFormat, ValueRange
+from vidgen.metrics.score import METRICS
 from vidgen.metrics.segmentation import InputRange, Segmenter
 
 DEFAULT_CACHE = Path("~/.cache/vidgen/flow")
@@ -84,7 +85,7 @@ class Options:
         return None if self.protocol is None else find_protocol(self.protocol)
 
     def following_protocol(self) -> Options:
-        """Return these options with what their protocol prescribes. A metric that needs LPIPS is only included with its file.
+        """Return these options with what their protocol prescribes. An optional metric is only included with its file.
 
         Raises:
             ConfigError: its reference is missing, or another option contradicts it.
@@ -92,7 +93,7 @@ class Options:
         paper = self.paper
         if paper is None:
             return self
-        if getattr(self, paper.reference) is None:
+        if paper.reference is not None and getattr(self, paper.reference) is None:
             raise ConfigError(f"`protocol` {paper.name}: needs `{paper.reference}`")
         contradicts = {
             "metrics": self.metrics != "default"
@@ -105,14 +106,14 @@ class Options:
         }
         if names := [f"`{name}`" for name, holds in contradicts.items() if holds]:
             raise ConfigError(f"`protocol` {paper.name}: has its own settings; leave out {', '.join(names)}")
-        possible = [name for name in paper.metrics if name != "tlp" or "lpips" in (self.weights or {})]
+        possible = [name for name in paper.metrics if name not in paper.optional or METRICS[name].weights in (self.weights or {})]
         return replace(
             self,
             metrics=possible if self.metrics == "default" else self.metrics,
             eval_height=None,
             strides=(1,),
             flow=paper.flow or self.flow,
-            flow_from=paper.reference if paper.reference in self.references else self.flow_from,
+            flow_from=paper.reference if paper.reference and paper.reference in self.references else self.flow_from,
         )
 
     def _gates(self, *keys: str) -> bool:

@@ -5,7 +5,8 @@ Under every protocol, frames keep their size, and neither cuts nor blank frames 
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from collections.abc import Mapping
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Literal
 
 from vidgen.errors import ConfigError, InputError
@@ -15,7 +16,7 @@ if TYPE_CHECKING:
 
     from vidgen.metrics.temporal import Columns
 
-ProtocolName = Literal["full-size", "lai", "tecogan", "vid2vid"]
+ProtocolName = Literal["full-size", "lai", "tecogan", "vbench", "vid2vid"]
 
 _CROP_MULTIPLE, _MIN_CROPPED_PIXELS = 32, 16
 """TecoGAN crops each side to a multiple of the first, by at least the second."""
@@ -26,25 +27,27 @@ class Protocol:
     """How a paper measures.
 
     Attributes:
-        reference: the argument of `evaluate` that the video is compared with.
+        reference: the argument of `evaluate` that the video is compared with, if any.
         differences: what is not as in the paper; {flow} stands for the engine.
         flow: the engine that the paper prescribes, if vidgen has it.
         num_dropped_frames: left out at each end of the video.
         crops: whether only the middle of each frame counts; see `crop`.
         crops_larger_output: whether an output that is larger than the target is cut to its size, from the top left corner.
         lpips_network: the backbone that the paper uses, if any.
+        optional: the `metrics` that are only measured if the file of their network is given, with the paper's names for them.
     """
 
     name: ProtocolName
     description: str
     metrics: tuple[str, ...]
-    reference: Literal["source", "target", "reference_set"]
+    reference: Literal["source", "target", "reference_set"] | None
     differences: tuple[str, ...]
     flow: str | None = None
     num_dropped_frames: int = 0
     crops: bool = False
     crops_larger_output: bool = False
     lpips_network: str | None = None
+    optional: Mapping[str, str] = field(default_factory=dict, hash=False)
 
     def crop(self, images: Tensor) -> Tensor:
         """Return the part of images [N,C,H,W] that counts.
@@ -116,6 +119,21 @@ PROTOCOLS = (
         crops=True,
         crops_larger_output=True,
         lpips_network="alexnet",
+        optional={"tlp": "tLP"},
+    ),
+    Protocol(
+        "vbench",
+        "the temporal flickering, subject consistency and background consistency of VBench (Huang et al. 2024)",
+        ("vbench_temporal_flickering", "dino_consistency", "clip_consistency"),
+        None,
+        (
+            "Subject consistency is dino_consistency, and background consistency is clip_consistency. VBench shows percent.",
+            "VBench measures flickering only in still videos. Here every video gets a value, which motion lowers.",
+            "Its leaderboard uses its own prompts for each dimension, so other videos do not compare with it.",
+            "Left out are motion smoothness, dynamic degree, aesthetic quality, imaging quality, and the nine dimensions that "
+            "compare a video with its prompt.",
+        ),
+        optional={"dino_consistency": "Subject consistency", "clip_consistency": "Background consistency"},
     ),
     Protocol(
         "vid2vid",

@@ -84,7 +84,13 @@ class Standings:
     def to_dict(self) -> dict[str, Any]:
         """As JSON values."""
         videos = {name: report.to_dict() for name, report in self.reports.items()}
-        return {"conclusion": self.conclusion(), "rank_by": self.rank_by, "unreadable": list(self.unreadable), "videos": videos}
+        result = {"conclusion": self.conclusion(), "rank_by": self.rank_by, "unreadable": list(self.unreadable), "videos": videos}
+        means = protocol_means(self.reports.values())
+        return result | {"means": means} if means else result
+
+    def lines_of_means(self) -> list[str]:
+        """A line with the `protocol_means`, if there are any."""
+        return _line_of_means("all videos", self.reports.values())
 
     def enforce(self, *, strict: bool = False) -> None:
         """`Report.enforce` for every video."""
@@ -175,7 +181,9 @@ class ModelComparison:
     def to_dict(self) -> dict[str, Any]:
         """As JSON values."""
         lead = self.lead()
+        means = [protocol_means(reports) for reports in self._by_model()]
         return {
+            **({"means": dict(zip(self.names, means, strict=True))} if any(means) else {}),
             "conclusion": self.conclusion(),
             "models": list(self.names),
             "rank_by": self.rank_by,
@@ -189,10 +197,32 @@ class ModelComparison:
         """`Report.enforce` for every video."""
         _enforce(self.reports, self.unreadable, strict=strict)
 
+    def lines_of_means(self) -> list[str]:
+        """A line with the `protocol_means` of each model, if there are any."""
+        return [line for name, reports in zip(self.names, self._by_model(), strict=True) for line in _line_of_means(name, reports)]
+
+    def _by_model(self) -> list[list[Report]]:
+        return [[pair[side] for pair in self.clips.values()] for side in (0, 1)]
+
     def _points(self) -> np.ndarray:
         """[N,2], of the clips that have both."""
         pairs = [(first.get(self.rank_by), second.get(self.rank_by)) for first, second in self.clips.values()]
         return np.array([pair for pair in pairs if None not in pair], float).reshape(-1, 2)
+
+
+def protocol_means(reports: Iterable[Report]) -> dict[str, float]:
+    """Average each score of a protocol over the videos that have it, as papers report a data set. Each video counts once."""
+    values: dict[str, list[float]] = {}
+    for report in reports:
+        for key, entry in report.metrics.items():
+            if report.provenance.protocol is not None and entry.value is not None:
+                values.setdefault(key, []).append(entry.value)
+    return {key: float(np.mean(each)) for key, each in values.items()}
+
+
+def _line_of_means(name: str, reports: Iterable[Report]) -> list[str]:
+    listed = ", ".join(f"{key} {mean:.6g}" for key, mean in protocol_means(reports).items())
+    return [f"Mean of {printable(name)}: {listed}"] if listed else []
 
 
 def left_out_videos(unreadable: Sequence[str], unpaired: Sequence[str]) -> list[str]:

@@ -144,6 +144,7 @@ VALUES = {
     "segmenter_classes": "1,0",
     "compare_fps": "6",
     "fps": "6",
+    "formula": "2",
     "fov": "90",
     "time_limit": "1h",
     "stop_after": "1h",

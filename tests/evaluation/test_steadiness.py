@@ -205,11 +205,11 @@ def test_motion_is_the_speed_in_shares_of_the_shorter_side():
 
 def test_scores_of_different_formulas_are_not_ranked(tmp_path: Path):
     stored = scored(90.0).to_dict()
-    assert stored["inspection"].pop("formulas")["steadiness"] == 2
+    assert stored["inspection"].pop("formulas")["steadiness"] == 3
     old, new, page = tmp_path / "old.json", tmp_path / "new.json", tmp_path / "page.html"
     old.write_text(json.dumps(stored))
     scored(60.0).save(new)
-    conflict = "their steadiness comes from versions 1 and 2 of its formula"
+    conflict = "their steadiness comes from versions 1 and 3 of its formula"
     assert conflict in Standings.of({"old": read_reports(old)[None], "new": scored(60.0)}).conclusion()
     assert main(["report", str(old), str(new), "-o", str(page)]) == 0
     assert conflict in page.read_text("utf-8")

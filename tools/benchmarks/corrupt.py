@@ -252,6 +252,20 @@ CHEATS = (blur, darken, flatten, desaturate, halt, double)
 """Ways to lower the warping error of a video without mending it."""
 
 
+def redrawn(frames: Frames) -> Frames:
+    """Other shapes and texture in each frame"""
+    return noise(wobble(frames, 3), 12)
+
+
+def mirrored(frames: Frames) -> Frames:
+    """Each frame mirrored in another way"""
+    return np.stack([frame[:: (-1) ** (index // 2), :: (-1) ** index] for index, frame in enumerate(frames)])
+
+
+UNMATCHED = (redrawn, mirrored)
+"""Ways to make a video that no flow can follow, and that must not score well for it."""
+
+
 def shrink(frames: Frames) -> Frames:
     """Two thirds of the size"""
     size = tuple(2 * (side // 3) for side in frames.shape[2:0:-1])

@@ -4,8 +4,9 @@
     python tools/benchmarks/sensitivity.py DATA --table pairs --table ordinary
     python tools/benchmarks/sensitivity.py CLIP... -o tables.md
 
-DATA holds the clips that `HALVES` and `FRESH` list, steadiness/pairs/NAME/{flicker,steady}.mp4, steadiness/clean/NAME.mp4,
-cityscapes_drives, camvid, and rated/ratings.csv with its clips. Other clips only get known faults. Some tables download DINOv2.
+DATA holds the clips that `HALVES`, `FRESH` and `fast_motion.CLIPS` list, steadiness/pairs/NAME/{flicker,steady}.mp4,
+steadiness/clean/NAME.mp4, cityscapes_drives, camvid, and rated/ratings.csv with its clips. Other clips only get known faults. Some
+tables download DINOv2.
 """
 
 from __future__ import annotations
@@ -21,8 +22,9 @@ from typing import Any
 
 import av
 import click
+import fast_motion
 import numpy as np
-from corrupt import CHEATS, CONVERSIONS, FAULTS, HARMLESS, PACKAGINGS, Fault, Frames, dither, morph
+from corrupt import CHEATS, CONVERSIONS, FAULTS, HARMLESS, PACKAGINGS, UNMATCHED, Fault, Frames, dither, morph
 from motion_table import motion_rows
 from object_tables import real_rows, swap_rows
 from pop_ins import NUM_FRAMES, POP_FRAME, cutouts, plantings
@@ -56,7 +58,7 @@ FRESH = ["video/cars.mp4", "roads/town"]
 """Ordinary footage that chose no setting; the beginning of every third clip is measured."""
 TIMING = {"frozen", "repeated_frames", "dropped_frames"}
 """Faults that many ordinary clips really have."""
-TABLES = ("people", "pairs", "ordinary", "packaging", "cheats", "faults", "pops", "harmless", "objects", "motion")
+TABLES = ("people", "fast", "pairs", "ordinary", "packaging", "cheats", "faults", "pops", "harmless", "objects", "motion")
 SHORT_FRAMES = 20
 """Of fresh clips, and of flickering ones that are changed."""
 NUM_DISAGREEMENTS = 5
@@ -97,6 +99,7 @@ def main(
         pairs = sorted((data / "steadiness/pairs").iterdir())
         makers["pairs"] = lambda: _pair_table(pairs)
         makers["ordinary"] = lambda: _ordinary_table(data, min(frames, SHORT_FRAMES))
+        makers["fast"] = lambda: _fast_tables(data, height)
         flickering = [pair / "flicker.mp4" for pair in pairs]
         makers["packaging"] = lambda: _packaging_table(flickering, min(frames, SHORT_FRAMES), height)
         makers["cheats"] = lambda: _cheat_table(flickering, min(frames, SHORT_FRAMES), height)
@@ -150,6 +153,10 @@ def _people_tables(clips: Sequence[RatedClip]) -> Iterator[str]:
         num_morphing = "-" if "GIF" in name else sum("morphing" in kinds for kinds in found)
         counts = sum(bool(kinds - TIMING) for kinds in found), _num_alarms(group), sum(not each.is_judged for each in group)
         yield _line(name, f"{sum(map(bool, found))} of {len(found)}", *counts, num_morphing)
+    yield _heading("clips of", "rating", "steadiness", "consistency")
+    for model in sorted({clip.model for clip in clips}):
+        values = np.array([(clip.rating, *scores[clip][:2]) for clip in clips if clip.model == model], float)
+        yield _line(model, *(f"{mean:.1f}" for mean in np.nanmean(values, axis=0)))
     yield from _disagreement_table(reports)
 
 
@@ -161,6 +168,37 @@ def _disagreement_table(reports: dict[RatedClip, Report]) -> Iterator[str]:
     gaps = np.abs(by_people - np.mean(by_scores, axis=0))
     yield _heading("largest disagreement", "rating", "steadiness", "consistency")
     yield from (_line(*rows[index]) for index in np.argsort(-gaps)[:NUM_DISAGREEMENTS])
+
+
+def _fast_tables(data: Path, height: int) -> Iterator[str]:
+    """Score ordinary clips with fewer and fewer frames, and count the faults that are found in them at 8 frames per second."""
+    max_frames = fast_motion.NUM_FRAMES * max(thinning.stride for thinning in fast_motion.THINNINGS)
+    clips = {name: _read(data / name, max_frames, height) for name in fast_motion.CLIPS}
+    yield _heading("ordinary clips", "steadiness: mean", "lowest", "held out: mean", "lowest", "no score", "moderate or severe")
+    for thinning in fast_motion.THINNINGS:
+        inspect = _as_gif if thinning.is_gif else functools.partial(_encoded, crf=20)
+        rate = fast_motion.FILMED_RATE // thinning.stride
+        reports = {name: inspect(thinning.apply(clip), rate=rate) for name, clip in clips.items()}
+        for name, report in reports.items():
+            click.echo(f"{thinning.name}, {name}: {report.steadiness} {report.list_findings()}", err=True)
+        cells = []
+        for group in (fast_motion.CLIPS, fast_motion.HELD_OUT):
+            scores = np.array([reports[name].steadiness for name in group], float)
+            cells += [f"{np.nanmean(scores):.0f}", f"{np.nanmin(scores):.0f}"]
+        yield _line(thinning.name, *cells, _num_withheld(list(reports.values())), _num_alarms(list(reports.values())))
+
+    thinned = [clips[name][:: fast_motion.FAULT_STRIDE][: fast_motion.NUM_FRAMES] for name in fast_motion.DAMAGED]
+    inspect = functools.partial(_encoded, crf=20, rate=fast_motion.FILMED_RATE // fast_motion.FAULT_STRIDE)
+    yield _heading("applied to every third frame", "strength", f"found, of {len(thinned)}", "steadiness")
+    for fault in fast_motion.FAULTS:
+        damaged = [inspect(fault.apply(clip, fault.strengths[1])) for clip in thinned]
+        num_found = sum(fault.kind in _kinds(report) for report in damaged)
+        yield _line(fault.apply.__doc__, fault.strengths[1], num_found, _mean_steadiness(damaged))
+    yield _heading("applied to every third frame", "no score", "highest steadiness")
+    for change in UNMATCHED:
+        damaged = [inspect(change(clip)) for clip in thinned]
+        highest = max((report.steadiness for report in damaged if report.steadiness is not None), default="-")
+        yield _line(change.__doc__, _num_withheld(damaged), highest)
 
 
 def _pair_table(pairs: Sequence[Path]) -> Iterator[str]:
@@ -315,23 +353,23 @@ def _read(path: Path, max_frames: int, height: int) -> Frames:
     return np.stack([fit(frame.pixels, even_size(source.size, height)) for frame in islice(source, max_frames)])
 
 
-def _encoded(frames: Frames, crf: int, preset: str = "veryfast", **options: Any) -> Report:
+def _encoded(frames: Frames, crf: int, preset: str = "veryfast", rate: int = RATE, **options: Any) -> Report:
     """`_inspected` after compression."""
     with tempfile.TemporaryDirectory() as folder:
         path = Path(folder) / "clip.mp4"
         with av.open(path, "w") as file:
-            stream = file.add_stream("libx264", RATE, {"crf": str(crf), "preset": preset, "threads": "1"})
+            stream = file.add_stream("libx264", rate, {"crf": str(crf), "preset": preset, "threads": "1"})
             stream.height, stream.width = frames.shape[1:3]
             for frame in (*map(av.VideoFrame.from_ndarray, frames), None):
                 file.mux(stream.encode(frame))
         return _inspected(path, **options)
 
 
-def _as_gif(frames: Frames, **options: Any) -> Report:
+def _as_gif(frames: Frames, rate: int = RATE, **options: Any) -> Report:
     """`_inspected` after vidgen has saved the frames as a GIF."""
     with tempfile.TemporaryDirectory() as folder:
         path = Path(folder) / "clip.gif"
-        with open_sink(path, time_base=Fraction(1, RATE), frame_rate=Fraction(RATE)) as sink:
+        with open_sink(path, time_base=Fraction(1, rate), frame_rate=Fraction(rate)) as sink:
             for index, frame in enumerate(frames):
                 sink.write(frame, index)
         return _inspected(path, **options)
@@ -348,6 +386,10 @@ def _kinds(report: Report) -> set[str]:
 
 def _num_alarms(reports: Sequence[Report]) -> int:
     return sum(any(finding.level for finding in report.findings) for report in reports)
+
+
+def _num_withheld(reports: Sequence[Report]) -> int:
+    return sum(report.steadiness is None for report in reports)
 
 
 def _mean_steadiness(reports: Sequence[Report]) -> str:

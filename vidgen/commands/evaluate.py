@@ -100,6 +100,8 @@ class Evaluate(ClipTask):
     """Measure whether objects keep their identity; downloads DINOv2 once.  [default: if it is on this machine]"""
     rank_by: Literal["steadiness", "consistency"] = "steadiness"
     """Rank several videos by this score."""
+    formula: Annotated[int, pydantic.Field(ge=2, le=3), Option("2|3")] = 3
+    """Version of the steadiness and its companion scores; 2 compares with earlier reports, but punishes fast motion."""
     identity: bool = False
     """Also check that the subject stays the same; downloads DINOv2 once."""
     fail_on_findings: bool = False
@@ -327,6 +329,7 @@ class Evaluate(ClipTask):
             "styles": self.styles,
             "metrics": self.metrics,
             "protocol": self.protocol,
+            "formula": self.formula,
             "strides": _listed(self.strides),
             "eval_height": self.eval_height,
             "fps": None if self.fps is None else Fraction(self.fps),

@@ -15,7 +15,7 @@ from vidgen.evaluation.maps import InstanceMaps, LabelMaps
 from vidgen.evaluation.objects.meter import ObjectMeter
 from vidgen.evaluation.options import Options
 from vidgen.evaluation.rates import SAME_RATE_RATIO
-from vidgen.evaluation.report import FORMULAS, Finding, FollowedObject, Inspection
+from vidgen.evaluation.report import FORMULA_SETS, Finding, FollowedObject, Inspection
 from vidgen.evaluation.severity import graded, is_low, needs_a_reason
 from vidgen.evaluation.shots import MIN_FRAMES, Expected
 from vidgen.imaging.areas import flat_share
@@ -71,6 +71,7 @@ class Finder(Meter):
 
     def _begin(self, first: Frames) -> Inspector:
         options, shape = self._options, first.pixels["output"].shape
+        inspector = partial(Inspector, shape, packaging=self._packaging, formula=options.formula)
         is_labels = options.source is not None and _is_label_map(first.pixels["source"])
         where = options.label_maps
         if where is None and (is_labels or options.labels):
@@ -78,14 +79,14 @@ class Finder(Meter):
         self._labels = None if where is None else LabelMaps.open(where, options, self._inputs)
         is_labels |= self._labels is not None and where is options.source
         if self._flow_from == "target" or (self._flow_from and not is_labels):
-            self._reference = Inspector(shape, self._rate, packaging=self._packaging)
+            self._reference = inspector(self._rate)
         elif where is not None and (self._labels is None or self._labels.camera is None):
             self._notes.append("Motion was not compared: that needs footage, or label maps of a street in a known encoding.")
         if options.compare_fps and (self._inputs.measured_rate or 0) > SAME_RATE_RATIO * options.compare_fps:
             rate = float(options.compare_fps)
-            self._slower = _SlowerCopy(Inspector(shape, rate, packaging=self._packaging), rate)
+            self._slower = _SlowerCopy(inspector(rate), rate)
         names = () if self._labels is None else self._labels.names
-        output = Inspector(shape, self._rate, names, self._identity, packaging=self._packaging, features=self._features)
+        output = inspector(self._rate, names, self._identity, features=self._features)
         if self._instances or self._labels:
             self._objects = ObjectMeter(output, self._rate, (self._instances and self._instances.names) or names)
         return output
@@ -162,7 +163,7 @@ class Finder(Meter):
             has_color=output.content.has_color,
             lost_color=lost_color,
             outlines_followed=self._outlines.followed(),
-            formulas=FORMULAS,
+            formulas=FORMULA_SETS[self._options.formula],
             picture=output.packaging.corners,
             compared_rate=compared_rate,
             consistency_withheld=None if consistency is None else consistency.reason,

@@ -12,7 +12,7 @@ import numpy as np
 from vidgen import progress
 from vidgen.evaluation.content import MAX_BROKEN_FRAMES, Blanks, Content
 from vidgen.evaluation.fault_log import FaultLog
-from vidgen.evaluation.report import Finding
+from vidgen.evaluation.report import LATEST_FORMULA, MAX_UNJUDGED, Finding
 from vidgen.evaluation.scanning import scan
 from vidgen.evaluation.severity import SEVERE, graded
 from vidgen.evaluation.shots import Expected, ShotJudge
@@ -36,6 +36,8 @@ HELD_DURATION = 1.75
 """Times the usual duration, from which a frame stands for several. The rounded times of a GIF differ by up to 1.5."""
 COLORLESS_LOSS = 0.05
 """Of a video without color, which would otherwise gain by having no noise in it."""
+FIRST_FORMULA_FOR_FAST_MOTION = 3
+UNFOLLOWED = "too little of it can be followed from frame to frame"
 FASTEST_SHARE = 0.05
 """Of the cells, whose speed is the motion of a frame, as in VBench's dynamic degree."""
 
@@ -49,6 +51,7 @@ class Inspector:
         names: of the classes of `Expected`.
         packaging: what to leave out of each frame.
         features: those of DINOv2, to measure the consistency.
+        formula: a key of `report.FORMULA_SETS`.
 
     Attributes:
         cuts: frames at which a shot begins.
@@ -66,9 +69,11 @@ class Inspector:
         *,
         packaging: Packaging | None = None,
         features: PatchFeatures | None = None,
+        formula: int = LATEST_FORMULA,
     ) -> None:
+        self._allows_for_motion = allows = formula >= FIRST_FORMULA_FOR_FAST_MOTION
         self.packaging = packaging or Packaging.none(shape)
-        self.tracker = ChangeTracker(self.packaging.picture_size, self.packaging.overlay)
+        self.tracker = ChangeTracker(self.packaging.picture_size, self.packaging.overlay, reaches_far=allows)
         self.cuts: list[int] = []
         self.times = array("d")
         self.content = Content()
@@ -78,9 +83,12 @@ class Inspector:
         self._identity = identity
         self._shots = ShotJudge(self.faults, names)
         self._blanks = Blanks(self.faults)
-        self._meter = SteadinessMeter()
-        self._consistency = None if features is None else ConsistencyMeter(features, self.tracker.size, rate, self.tracker.covered)
+        self._meter = SteadinessMeter(allows_for_motion=allows)
+        self._consistency: ConsistencyMeter | None = None
+        if features is not None:
+            self._consistency = ConsistencyMeter(features, self.tracker.size, rate, self.tracker.covered, allows_for_motion=allows)
         self._is_apart = array("b")  # for each frame: whether it has little in common with the one before it
+        self._are_lost = array("b")  # for each step that is no repeat: whether the flow cannot follow it
         self._moved_pixels = 0.0
         self._frame = -1
         self._previous: Changes | None = None
@@ -144,6 +152,8 @@ class Inspector:
         """
         if self._shots.num_ablaze > self.num_inspected / 2:
             return Score.missing("it shows little but flames")
+        if (slower or self)._is_mostly_lost():
+            return Score.missing(UNFOLLOWED)
         lost_share = self._share_of(self.faults.num_lost_frames())
         if not self.content.has_color:
             lost_share += COLORLESS_LOSS
@@ -156,6 +166,8 @@ class Inspector:
             return None
         if not self.content.moves:
             return Score.missing("nothing moves")
+        if self._is_mostly_lost():
+            return Score.missing(UNFOLLOWED)
         return self._consistency.score(deliberate_cuts(self.cuts, self.times), self._share_of(self.faults.num_stalled_frames()))
 
     def steadiness_cause(self) -> str:
@@ -178,6 +190,9 @@ class Inspector:
         """After `finish`: the mean speed of the fastest cells, in percent of the picture's shorter side per second."""
         seconds = self.times[-2] - self.times[0]
         return 100 * self._moved_pixels / min(self.tracker.size) / seconds if seconds > 0 else 0.0
+
+    def _is_mostly_lost(self) -> bool:
+        return self._allows_for_motion and sum(self._are_lost) > MAX_UNJUDGED * len(self._are_lost)
 
     def _share_of(self, num_frames: float) -> float:
         return min(num_frames / (self._frame + self._num_joined), 1)
@@ -213,6 +228,7 @@ class Inspector:
         self._end_repeats()
         if self._previous is None:
             return
+        self._are_lost.append(detectors.is_lost(changes, self._previous))
         keeps_layout = detectors.keeps_layout(changes, self._previous)
         # The first step of a shot cannot be told to be sudden, and flames and waves change as much in every step.
         is_cut = detectors.is_cut(changes, last) and (last is not None or not keeps_layout)

@@ -36,7 +36,17 @@ from vidgen.evaluation.options import DEFAULT_CACHE as DEFAULT_CACHE
 from vidgen.evaluation.options import Options
 from vidgen.evaluation.protocols import Protocol, ProtocolName
 from vidgen.evaluation.rates import common_rate
-from vidgen.evaluation.report import Gate, MetricValue, ProtocolUsed, Provenance, Report, SegmenterUsed, Verdict, WeightsUsed
+from vidgen.evaluation.report import (
+    LATEST_FORMULA,
+    Gate,
+    MetricValue,
+    ProtocolUsed,
+    Provenance,
+    Report,
+    SegmenterUsed,
+    Verdict,
+    WeightsUsed,
+)
 from vidgen.evaluation.sets import SetSample, VideoAgainstSet
 from vidgen.evaluation.styles import measure_styles
 from vidgen.media import labels as label_tables
@@ -105,6 +115,7 @@ def evaluate(
     value_range: ValueRange | None = None,
     assumed_fps: Fraction | float | None = None,
     protocol: ProtocolName | None = None,
+    formula: int = LATEST_FORMULA,
 ) -> Report:
     """Measure the quality of a video.
 
@@ -152,8 +163,10 @@ def evaluate(
         layout: the order of the axes of a tensor or an array, such as "TCHW", if its shape is ambiguous.
         value_range: the values of black and white in frames that are not uint8, such as (-1, 1). Floats in 0..1 need none.
         assumed_fps: the frame rate of folders and of frames in memory, on which the times of findings and some scores depend.
-        protocol: measure as a paper does: "full-size" (PSNR and SSIM), "lai" (warping error), "tecogan" (tOF and tLP) or
-            "vid2vid" (FID). `report.provenance.protocol` lists what still differs.
+        protocol: measure as a paper does: "full-size" (PSNR and SSIM), "lai" (warping error), "tecogan" (tOF and tLP), "vbench"
+            (flickering and consistencies) or "vid2vid" (FID). `report.provenance.protocol` lists what still differs.
+        formula: the version of the steadiness, with the consistency and the motion that belong to it. Version 2 counts fast
+            motion as unrest; choose it to compare with scores that were stored with it.
 
     Raises:
         InputError: inputs cannot be read, or differ in length, shape or frame rate.

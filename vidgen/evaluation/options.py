@@ -13,7 +13,7 @@ from vidgen.evaluation.inputs import FramesLike
 from vidgen.evaluation.networks import WeightsFile
 from vidgen.evaluation.protocols import Protocol, ProtocolName, find_protocol
 from vidgen.evaluation.rates import MIN_COMMON_RATE
-from vidgen.evaluation.report import CONSISTENCY, INSPECTED_SCORES, Gate
+from vidgen.evaluation.report import CONSISTENCY, FORMULA_SETS, INSPECTED_SCORES, LATEST_FORMULA, Gate
 from vidgen.media.arrays import ArrayFormat, ValueRange
 from vidgen.metrics.score import METRICS
 from vidgen.metrics.segmentation import InputRange, Segmenter
@@ -65,6 +65,7 @@ class Options:
     value_range: ValueRange | None = None
     assumed_fps: Fraction | float | None = None
     protocol: ProtocolName | None = None
+    formula: int = LATEST_FORMULA
 
     def __post_init__(self) -> None:
         if self.instances is not None and self.annotations is not None:
@@ -76,6 +77,8 @@ class Options:
                 raise ConfigError(f"`{name}` {float(rate):g}: expected more than 0 and at most {MAX_FRAME_RATE} frames per second")
         if self.compare_fps is not None and not MIN_COMMON_RATE <= self.compare_fps <= MAX_FRAME_RATE:
             raise ConfigError(f"`compare_fps`: expected {MIN_COMMON_RATE:g} to {MAX_FRAME_RATE} frames per second")
+        if self.formula not in FORMULA_SETS:
+            raise ConfigError(f"`formula` {self.formula!r}: expected {' or '.join(map(str, FORMULA_SETS))}")
         if self.consistency is False and self._gates(CONSISTENCY):
             raise ConfigError("`fail_if`: has a condition on the consistency, which is turned off")
 

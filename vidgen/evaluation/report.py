@@ -49,8 +49,10 @@ MAX_FILE_BYTES = 1 << 29
 ROLES = ("output", "source", "target", "labels", "reference_set")
 STEADINESS, CONSISTENCY, MOTION = "steadiness", "consistency", "motion"
 INSPECTED_SCORES = (STEADINESS, CONSISTENCY, MOTION)
-FORMULAS = {STEADINESS: 2, CONSISTENCY: 1, MOTION: 1}
-"""The version of each score. Raise it with any change after which stored values no longer compare with new ones."""
+FORMULA_SETS = {2: {STEADINESS: 2, CONSISTENCY: 1, MOTION: 1}, 3: {STEADINESS: 3, CONSISTENCY: 2, MOTION: 2}}
+"""By the option `formula`, the version of each score. Add a set for any change after which stored values no longer compare."""
+LATEST_FORMULA = max(FORMULA_SETS)
+FORMULAS = FORMULA_SETS[LATEST_FORMULA]
 MAX_UNJUDGED = 0.5
 """Share of the frames; with more, a video is not judged as a whole."""
 MAX_HEAT = 9

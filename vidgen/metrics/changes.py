@@ -16,7 +16,7 @@ import numpy as np
 
 from flow.dis import DisSearch
 from vidgen.imaging.masks import blurred, grown
-from vidgen.imaging.motion import estimate_flow
+from vidgen.metrics.far_flow import far_flow
 
 CELL = 16
 """Pixels; the side of a cell."""
@@ -52,6 +52,7 @@ class Changes(NamedTuple):
         flat: share of pixels that equal their surroundings, as in drawings.
         difference: RMS change at the same place on the screen.
         flow: [h,w,2], pixels, into the previous frame.
+        strain: RMS pixels by which the flow varies within the cell. It tears where things are uncovered, or where it is lost.
         shift: [h,w,3], mean change of Y, Cr and Cb along the flow.
         residual: RMS of the change along the flow that the shift leaves.
         match: correlation of coarse structure along the flow.
@@ -72,6 +73,7 @@ class Changes(NamedTuple):
     flat: np.ndarray
     difference: np.ndarray
     flow: np.ndarray
+    strain: np.ndarray
     shift: np.ndarray
     residual: np.ndarray
     match: np.ndarray
@@ -112,6 +114,7 @@ class ChangeTracker:
     Args:
         shape: height and width of the video.
         overlay: bool [H,W], the outlines of captions and logos.
+        reaches_far: whether the flow also searches for large motion.
 
     Attributes:
         size: width and height at which it is measured.
@@ -119,7 +122,8 @@ class ChangeTracker:
         covered: bool [h,w], the cells under the overlay. Their texture neither lasts nor stays, so it is not judged.
     """
 
-    def __init__(self, shape: Sequence[int], overlay: np.ndarray | None = None) -> None:
+    def __init__(self, shape: Sequence[int], overlay: np.ndarray | None = None, *, reaches_far: bool = True) -> None:
+        self._reaches_far = reaches_far
         aspect = min(max(shape[1] / shape[0], 1 / _MAX_ASPECT), _MAX_ASPECT)
         self.size = CELL * round(math.sqrt(NUM_CELLS * aspect)), CELL * round(math.sqrt(NUM_CELLS / aspect))
         self._grid = np.dstack(np.meshgrid(*(np.arange(side, dtype=np.float32) for side in self.size)))
@@ -134,7 +138,8 @@ class ChangeTracker:
         now = self._bands(pixels)
         before, earlier = (self._past[-1], self._past[0]) if self._past else (now, now)
         self._past.append(now)
-        self.flow = estimate_flow(now.gray, before.gray, _SEARCH)
+        self.flow = far_flow(now.gray, before.gray, _SEARCH) if self._reaches_far else _SEARCH(now.gray, before.gray)
+        cell_flow = cell_means(self.flow)
         places = self._grid + self.flow
 
         def warped(values: np.ndarray, outside: np.ndarray) -> np.ndarray:
@@ -161,7 +166,8 @@ class ChangeTracker:
             coarse=np.sqrt(now.coarse_variance),
             flat=cell_means((np.abs(now.fine) < NOISE / 2).astype(np.float32)),
             difference=difference,
-            flow=cell_means(self.flow),
+            flow=cell_flow,
+            strain=np.sqrt((cell_means(self.flow**2) - cell_flow**2).sum(axis=-1).clip(0)),
             shift=shift,
             residual=np.sqrt((cell_means(change**2) - shift**2).sum(axis=-1).clip(0)),
             match=_correlation(now.coarse * coarse_before, now.coarse_variance, cell_means(coarse_before**2)),

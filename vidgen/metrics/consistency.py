@@ -5,6 +5,9 @@
 d is the mean cosine distance between DINOv2's features of a patch and those of the same thing `INTERVAL_SECONDS` earlier: the most
 similar patch near the place to which the optical flow leads. VBench's subject consistency (Huang et al., CVPR 2024) compares whole
 frames instead, which any pan changes. Intervals in which nothing changes are left out, and `stalled` is the share of frozen frames.
+
+A patch's features also change when a thing only moves across the grid of patches, about as much as when it is drawn anew. So since
+version 2 of the formula, the distance is discounted where the flow has followed the pixels through every frame of the interval.
 """
 
 from __future__ import annotations
@@ -19,7 +22,8 @@ import cv2
 import numpy as np
 
 from vidgen.imaging.motion import resized_flow, stays_inside, warp
-from vidgen.metrics.changes import REPEAT_LEVELS, Changes
+from vidgen.metrics.changes import CELL, REPEAT_LEVELS, Changes
+from vidgen.metrics.following import MOTION_DISCOUNT, followed
 from vidgen.metrics.score import Score
 
 INTERVAL_SECONDS = 0.3
@@ -27,8 +31,10 @@ NUM_PATCHES = 100
 """With this interval, they cost about as much as the rest of an evaluation."""
 SEARCH_PATCHES = 1.5
 """By which the flow may miss."""
-HALF = 0.35
-"""The distance that scores 50. Lively footage has about 0.15."""
+HALF = 0.2
+"""The distance that scores 50. Lively footage has about 0.08."""
+UNDISCOUNTED_HALF = 0.35
+"""The same in version 1 of the formula, in which such footage has about 0.15."""
 STRUCTURE_LEVELS = 1.0
 """Coarse contrast at which a patch counts half. The features of a flat patch only describe its surroundings and its noise."""
 MORPHING_INTERVALS = 2
@@ -62,12 +68,18 @@ class _Interval(NamedTuple):
 
 @dataclass
 class _KeyFrame:
-    """A frame with the features and the weights [h,w] of its patches, and the flow from the current frame into it."""
+    """A frame with the features and the weights [h,w] of its patches.
+
+    Attributes:
+        flow: from the current frame into this one.
+        followed: for each cell of the current frame, the worst `following.followed` on its way from this one.
+    """
 
     index: int
     features: np.ndarray
     weights: np.ndarray
     flow: np.ndarray
+    followed: np.ndarray
 
 
 class ConsistencyMeter:
@@ -77,9 +89,14 @@ class ConsistencyMeter:
         size: width and height of the flow.
         rate: frames per second.
         covered: bool [h,w], the cells under an overlay, which would raise the score.
+        allows_for_motion: false for version 1 of the formula.
     """
 
-    def __init__(self, features: PatchFeatures, size: tuple[int, int], rate: float, covered: np.ndarray) -> None:
+    def __init__(
+        self, features: PatchFeatures, size: tuple[int, int], rate: float, covered: np.ndarray, *, allows_for_motion: bool = True
+    ) -> None:
+        self._discount = MOTION_DISCOUNT if allows_for_motion else 0.0
+        self._half = HALF if allows_for_motion else UNDISCOUNTED_HALF
         columns, rows = (round(side * (NUM_PATCHES / (size[0] * size[1])) ** 0.5) for side in size)
         self._grid = rows, columns
         self._features = features
@@ -95,6 +112,7 @@ class ConsistencyMeter:
         """Take the next frame, uint8 [H,W,3], with its flow into the one before it."""
         for key in self._keys:
             key.flow = flow + warp(key.flow, flow)
+            key.followed = np.minimum(warp(key.followed, changes.flow / CELL), followed(changes.match, changes.strain))
         self._changed_levels += float(changes.difference.max())
         if seconds + self._slack_seconds < self._due_seconds:
             return
@@ -104,7 +122,7 @@ class ConsistencyMeter:
         self._changed_levels = 0.0
         structure = changes.coarse / (changes.coarse + STRUCTURE_LEVELS)
         weights = cv2.resize(structure, self._grid[::-1], interpolation=cv2.INTER_AREA)
-        now = _KeyFrame(index, self._features(pixels, self._grid), weights, np.zeros_like(flow))
+        now = _KeyFrame(index, self._features(pixels, self._grid), weights, np.zeros_like(flow), np.ones_like(structure))
         if self._keys:
             self._measure_interval(self._keys[-1], now)
             self._find_morphing(self._keys[0], now)
@@ -115,7 +133,7 @@ class ConsistencyMeter:
         distances = [each.distance for each in self._intervals if _is_one_shot(each, edits)]
         if not distances:
             return Score.missing(f"nothing can be followed for {INTERVAL_SECONDS} s")
-        return Score(float(100 * (1 - stalled_share) / (1 + (np.mean(distances) / HALF) ** 2)), len(distances))
+        return Score(float(100 * (1 - stalled_share) / (1 + (np.mean(distances) / self._half) ** 2)), len(distances))
 
     def worst_frame(self, edits: Sequence[int]) -> int:
         """Find the frame by which things have changed most, in a video that has a score."""
@@ -128,6 +146,8 @@ class ConsistencyMeter:
     def _measure_interval(self, before: _KeyFrame, now: _KeyFrame) -> None:
         flow = resized_flow(before.flow, self._grid)
         new, _ = match_patches(now.features, before.features, flow)
+        is_same = cv2.resize(np.sqrt(before.followed), self._grid[::-1], interpolation=cv2.INTER_AREA)
+        new *= 1 - self._discount * is_same
         weights = now.weights * self._uncovered * stays_inside(flow, slack=0.5)
         if weights.sum() >= 1:
             self._intervals.append(_Interval(before.index, now.index, float(np.average(new, weights=weights))))

@@ -13,7 +13,7 @@ from vidgen.metrics.detectors.flickering import flicker
 from vidgen.metrics.detectors.jumping import jumps
 from vidgen.metrics.detectors.repeats import is_drawn, is_in_motion, is_repeated
 from vidgen.metrics.detectors.settling import unsettled_end, unsettled_start
-from vidgen.metrics.detectors.shots import is_blank, is_cut, is_sudden, keeps_layout, overlaps_little
+from vidgen.metrics.detectors.shots import is_blank, is_cut, is_lost, is_sudden, keeps_layout, overlaps_little
 from vidgen.metrics.detectors.still_ground import ground
 from vidgen.metrics.detectors.swaying import warping
 from vidgen.metrics.detectors.textures import texture
@@ -30,6 +30,7 @@ __all__ = [
     "is_cut",
     "is_drawn",
     "is_in_motion",
+    "is_lost",
     "is_repeated",
     "is_sudden",
     "jumps",

@@ -6,6 +6,7 @@ import numpy as np
 
 from vidgen.metrics.cells import length
 from vidgen.metrics.changes import NOISE, Changes
+from vidgen.metrics.following import TORN_PIXELS
 
 MIN_SPEED = 0.5
 """Ratios of slower motion are mostly errors of the flow."""
@@ -13,6 +14,8 @@ MAX_SPEED = 12.0
 """The flow often loses faster motion."""
 TRACKED = 0.9
 """Correlation along the flow of a cell that shows the same thing in both frames."""
+MAX_STRAIN = 2 * TORN_PIXELS
+"""From which a cell shows several motions, or things that are newly visible."""
 TEXTURE_LEVELS = 2 * NOISE
 """Fine contrast from which motion can be seen."""
 BLACK_LEVELS = 4.0

@@ -9,7 +9,7 @@ import numpy as np
 from vidgen.metrics import nature
 from vidgen.metrics.cells import frame_means, frame_medians, length, regions, windows
 from vidgen.metrics.changes import Changes
-from vidgen.metrics.detectors.cues import MAX_SPEED
+from vidgen.metrics.detectors.cues import MAX_SPEED, MAX_STRAIN, TRACKED
 from vidgen.metrics.detectors.evidence import MIN_AREA, Evidence, or_else, widespread
 
 BRIGHTNESS_FLICKER = 1.3
@@ -41,7 +41,8 @@ def flicker(changes: Changes) -> Iterator[Evidence]:
 
 def _swings(changes: Changes) -> tuple[np.ndarray, np.ndarray]:
     """The levels [T,h,w,3] that are quickly taken back; and the part of them that changes a cell evenly, as light does."""
-    is_followed = frame_means(length(changes.flow))[..., None] < MAX_SPEED  # or else only the light of the whole frame is known
+    is_found = (frame_means(length(changes.flow)) < MAX_SPEED) | (changes.match > TRACKED)
+    is_followed = (is_found & (changes.strain < MAX_STRAIN))[..., None]  # or else only the light of the whole frame is known
     frame_shift = frame_medians(changes.shift)
     shifts = windows(np.where(is_followed, changes.shift, frame_shift))
     swings = swing(shifts) * turns_quickly(shifts)

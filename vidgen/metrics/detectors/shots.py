@@ -7,7 +7,7 @@ import numpy as np
 from vidgen.imaging.cuts import CutRule
 from vidgen.metrics.cells import length
 from vidgen.metrics.changes import Changes
-from vidgen.metrics.detectors.cues import MAX_SPEED, TRACKED, change_along_flow, has_texture, is_lit
+from vidgen.metrics.detectors.cues import MAX_SPEED, change_along_flow, has_texture, is_lit
 from vidgen.metrics.detectors.evidence import wide_area
 
 BLANK_LEVELS = 4.0
@@ -18,8 +18,10 @@ CUT_LEVELS = 10.0
 """By which a cut changes a cell."""
 UNRELATED = 0.75
 """The most correlation that flow makes of two scenes."""
-LOST_SHARE = 0.25
-"""Of the cells with texture. A fast pan loses fewer: those that enter the frame."""
+OVERLAPPING_SHARE = 0.6
+"""Of the cells with texture, which must be matched to find faults. A fast pan loses only those that enter the frame."""
+MIN_MATCHED_SHARE = 1 / 3
+"""Of the cells with texture. With fewer, a match may be chance."""
 SAME_LAYOUT = 0.6
 """Correlation of the brightness of all cells, from which two frames show the same things."""
 
@@ -39,8 +41,21 @@ def is_cut(frame: Changes, last: Changes | None) -> bool:
 
 def overlaps_little(frame: Changes) -> bool:
     """Whether the picture moves so far that the flow loses much of it, as in a time lapse or a whip pan."""
-    is_lost = frame.match[has_texture(frame)] < TRACKED
-    return bool(length(frame.flow).mean() > MAX_SPEED and is_lost.sum() > LOST_SHARE * is_lost.size)
+    return bool(length(frame.flow).mean() > MAX_SPEED and _matched_share(frame) < OVERLAPPING_SHARE)
+
+
+def is_lost(frame: Changes, last: Changes) -> bool:
+    """Whether so little of a frame can be followed that wild motion cannot be told from other content.
+
+    A frame that keeps the layout of the last one is not lost, however little matches: the same things were drawn anew.
+    """
+    return _matched_share(frame) < MIN_MATCHED_SHARE and not keeps_layout(frame, last)
+
+
+def _matched_share(frame: Changes) -> float:
+    """The share of the cells with texture that the flow finds in the frame before; 1 if there are none."""
+    matches = frame.match[has_texture(frame)]
+    return float(np.mean(matches > UNRELATED)) if matches.size else 1.0
 
 
 def is_sudden(frame: Changes, last: Changes) -> bool:

@@ -84,9 +84,14 @@ class Standings:
     def to_dict(self) -> dict[str, Any]:
         """As JSON values."""
         videos = {name: report.to_dict() for name, report in self.reports.items()}
-        result = {"conclusion": self.conclusion(), "rank_by": self.rank_by, "unreadable": list(self.unreadable), "videos": videos}
         means = protocol_means(self.reports.values())
-        return result | {"means": means} if means else result
+        return {
+            "conclusion": self.conclusion(),
+            "rank_by": self.rank_by,
+            "unreadable": list(self.unreadable),
+            **({"means": means} if means else {}),
+            "videos": videos,
+        }
 
     def lines_of_means(self) -> list[str]:
         """A line with the `protocol_means`, if there are any."""
@@ -183,11 +188,11 @@ class ModelComparison:
         lead = self.lead()
         means = [protocol_means(reports) for reports in self._by_model()]
         return {
-            **({"means": dict(zip(self.names, means, strict=True))} if any(means) else {}),
             "conclusion": self.conclusion(),
             "models": list(self.names),
             "rank_by": self.rank_by,
             "lead": None if lead is None else lead._asdict(),
+            **({"means": dict(zip(self.names, means, strict=True))} if any(means) else {}),
             "unpaired": list(self.unpaired),
             "unreadable": list(self.unreadable),
             "videos": {name: report.to_dict() for name, report in self.reports.items()},

@@ -54,19 +54,19 @@ def _large_shift(here: np.ndarray, there: np.ndarray) -> np.ndarray | None:
     Small shifts are passed over, because a caption, or a subject that the camera follows, may stand out more than the scene.
     """
     images = _reduced(here), _reduced(there)
-    size = np.array(images[0].shape)
-    window = cv2.createHanningWindow(images[0].shape[::-1], cv2.CV_32F) ** 0.5
+    size = images[0].shape
+    window = cv2.createHanningWindow(size[::-1], cv2.CV_32F) ** 0.5
     first, second = (np.fft.rfft2((image - image.mean()) * window) for image in images)
     cross = second * first.conj()
-    correlation = np.fft.fftshift(np.fft.irfft2(cross / (np.abs(cross) + _TINY), images[0].shape))
-    shifts = _REDUCTION * (np.indices(size) - size[:, None, None] // 2)[::-1]
+    correlation = np.fft.fftshift(np.fft.irfft2(cross / (np.abs(cross) + _TINY), size))
+    shifts = _REDUCTION * (np.indices(size) - np.reshape(size, (2, 1, 1)) // 2)[::-1]
     correlation[np.hypot(*shifts) <= MIN_SHIFT_PIXELS] = 0
-    row, column = np.unravel_index(correlation.argmax(), correlation.shape)
+    row, column = divmod(int(correlation.argmax()), size[1])
     if correlation[row, column] < MIN_PEAK / np.sqrt(correlation.size):
         return None
     around = np.s_[max(row - 1, 0) : row + 2, max(column - 1, 0) : column + 2]
     weights = correlation[around].clip(0)
-    return np.float32([round(np.average(axis[around], weights=weights)) for axis in shifts])
+    return np.rint([np.average(axis[around], weights=weights) for axis in shifts]).astype(np.float32)
 
 
 def _error(here: np.ndarray, warped: np.ndarray) -> np.ndarray:

@@ -406,8 +406,11 @@ class Translator:
 
     def __call__(self, task: Translate, claim: durable.Claim) -> dict[str, Any]:
         """Translate and save a clip with its JSON file."""
+        from vidgen.commands.translate_stills import are_stills, translate_stills
         from vidgen.media.label_recognition import footage_hint
 
+        if are_stills(task):
+            return translate_stills(task, self)
         try:
             return self._save(task, self._open(task), claim)
         except InputError as error:

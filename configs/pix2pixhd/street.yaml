@@ -4,6 +4,8 @@
 model:
   kind: pix2pixhd
   encoder: {}
+  schedules:
+    - {epochs: 100, decay_epochs: 100}
 data:
   root: datasets/cityscapes
   pairs: stills

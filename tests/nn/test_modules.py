@@ -42,6 +42,13 @@ def test_a_frozen_generator_passes_gradients_to_its_input() -> None:
     assert frames.grad.abs().sum() > 0
 
 
+def test_gradients_reach_the_earlier_inputs_that_a_frame_has_read() -> None:
+    frames = PAN.clone().requires_grad_()
+    output, _ = nn.SequentialGenerator(condition_channels=3, **TINY)(frames=frames)
+    output.frames[:, -1].square().sum().backward()
+    assert frames.grad.any(dim=(0, 2, 3, 4)).tolist() == [False, True, True, True]
+
+
 @pytest.mark.parametrize("network", [TINY, {"size": "small"}], ids=["published", "compact"])
 def test_a_saved_generator_is_a_model_that_draws_the_same(network: dict, tmp_path: Path) -> None:
     torch.manual_seed(0)

@@ -291,7 +291,7 @@ class Recurrence(Translator[Carry]):
         previous: list[Tensor] = []
         for time in range(condition.num_frames):
             if training is None or time % training.stage.backpropagate_frames == 0:
-                carry = carry.detach()
+                carry = replace(carry.detach(), before=carry.before)  # gradients reach all inputs of the window
             if carry.past:
                 previous.append(carry.past[-1][:, -1].detach())
 

@@ -10,6 +10,7 @@ from vidgen.vid2vid.generators.compact import CompactModel
 from vidgen.vid2vid.generators.custom import CustomModel
 from vidgen.vid2vid.generators.driving import DrivingModel
 from vidgen.vid2vid.generators.enhancer import EnhancerModel
+from vidgen.vid2vid.generators.paired import PairedModel
 from vidgen.vid2vid.generators.published import PublishedModel
 from vidgen.vid2vid.model import Vid2Vid
 from vidgen.vid2vid.settings import Config, Generator
@@ -19,6 +20,7 @@ _MODELS: dict[str, type[Vid2Vid]] = {
     "compact": CompactModel,
     "enhancer": EnhancerModel,
     "canvas": CanvasModel,
+    "paired": PairedModel,
     "custom": CustomModel,
 }
 

@@ -19,6 +19,7 @@ from vidgen.vid2vid.settings.base import (
 )
 from vidgen.vid2vid.settings.convolutional import Generator
 from vidgen.vid2vid.settings.custom import CustomSettings
+from vidgen.vid2vid.settings.paired import PairedSettings
 
 __all__ = ["Config", "Discriminators", "Generator", "LossWeights", "PastCorruption", "Region", "Schedule", "inputs", "pretrained"]
 
@@ -33,6 +34,7 @@ def _tag_of(generator: Any) -> str:
 
 AnyGenerator = Annotated[
     Annotated[Generator, Tag("published")]  # and compact, enhancer, canvas
+    | Annotated[PairedSettings, Tag("paired")]
     | Annotated[CustomSettings, Tag("custom")],
     Discriminator(_tag_of),
 ]

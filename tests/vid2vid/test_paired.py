@@ -1,0 +1,53 @@
+"""The generator for paired video."""
+
+import pytest
+import torch
+
+from tests.paired_scenes import gray, panning
+from vidgen import nn
+from vidgen.imaging.pixels import to_tensor
+from vidgen.types import Batch, Condition
+from vidgen.vid2vid.kinds import build
+from vidgen.vid2vid.settings import Config
+
+CLIP = to_tensor(panning(3, (32, 48)))[None]
+
+
+def untrained(**changes):
+    generator = {"kind": "paired", "channels": [8, 8], "flow_width": 128, "flow_height": 128}
+    discriminators = {"patch": False, "num_temporal_scales": 0}
+    settings = {"generator": generator, "discriminators": discriminators, "num_input_frames": 2, "condition_channels": 3}
+    return build(Config.model_validate(settings | changes)).eval().requires_grad_(False)
+
+
+def translated(model, frames):
+    return model.translate(Condition(frames=frames))[0].frames
+
+
+@pytest.mark.parametrize("num_input_frames", [1, 2])
+def test_it_starts_as_the_identity(num_input_frames):
+    assert torch.allclose(translated(untrained(num_input_frames=num_input_frames), CLIP), CLIP, atol=1e-5)
+
+
+def test_a_linear_change_of_colors_needs_no_training():
+    model, graded = untrained(num_input_frames=1), 0.5 * CLIP.flip(2) - 0.2
+    model.calibrate([Batch(Condition(frames=CLIP), graded)], {})
+    assert torch.allclose(translated(model, CLIP), graded, atol=0.005)
+    model.calibrate([Batch(Condition(frames=CLIP), CLIP)], {})
+    assert torch.allclose(translated(model, CLIP), graded, atol=0.005), "initial weights keep their map"
+
+
+@pytest.mark.parametrize("frames", [to_tensor(gray(panning(3, (32, 48))))[None], torch.zeros_like(CLIP)])
+def test_gray_and_blank_inputs_give_a_moderate_color_map(frames):
+    model = untrained(num_input_frames=1)
+    model.calibrate([Batch(Condition(frames=frames), CLIP)], {})
+    assert model.network.color.matrix.abs().max() < 1.5
+    assert translated(model, frames).isfinite().all()
+
+
+def test_it_learns_in_a_plain_loop_and_leaves_its_flow_network_alone():
+    generator = nn.SequentialGenerator(condition_channels=3, kind="paired", channels=[8, 8], flow_width=128, flow_height=128)
+    output, _ = generator(frames=CLIP[:, :2])
+    output.frames.square().mean().backward()
+    assert generator.network.unet.head.weight.grad.any()
+    assert all(weight.grad is None for weight in generator.network.flow.parameters())

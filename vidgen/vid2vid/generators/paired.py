@@ -1,0 +1,343 @@
+"""The generator for paired video, whose input is an image of the same scene: it restores, colorizes, relights or restyles.
+
+    drawn = color(input) * (1 + gain) + residual         a linear color map, corrected by a small U-Net
+    past  = warp(previous frame) + share * color(input - warp(previous input))
+    frame = mask * drawn + (1 - mask) * past
+
+The U-Net learns first, on single frames. Then a gate learns the mask and the share on clips. Against noise it keeps the previous
+frame, with a share of 0. For colorizing it keeps only what that frame added to its input, with a share of 1.
+The U-Net never sees its own results, so errors cannot grow along a video, however long it is.
+"""
+
+from __future__ import annotations
+
+import itertools
+from collections.abc import Iterable
+from dataclasses import replace
+
+import torch
+from torch import Tensor, nn
+from torch.nn import functional as F
+
+from flow.engines import SHIPPED_WEIGHTS, load_network
+from flow.network import FlowNetwork
+from flow.refinement import refine
+from flow.warp import in_frame
+from vidgen.networks import planes
+from vidgen.networks.encoding import fold_time
+from vidgen.networks.fast_convolution import convolved
+from vidgen.networks.warps import warp_bicubic
+from vidgen.translators.base import Networks
+from vidgen.types import Batch, Losses, OptimizerSettings, Output, Phase, Stage, Step
+from vidgen.vid2vid.model import Vid2Vid
+from vidgen.vid2vid.recurrence import Drawing, FrameInputs
+from vidgen.vid2vid.settings import Config
+from vidgen.vid2vid.settings.paired import PairedSettings
+
+_RIDGE = 1e-3
+"""Holds the color map near the identity in directions in which the input hardly varies, as a share of its variance."""
+_LEAST_DEVIATION = 0.01
+_NUM_FITTED_PIXELS = 10_000
+"""Of each frame, for the color map."""
+_HEAD_SCALE = 0.25
+"""Corrections are small, so the last layer takes smaller steps."""
+_MOST_KEPT = 0.95
+"""The largest share of the past in a pixel. Whatever is wrong in it fades within about 20 frames."""
+_MISMATCH_GAIN = 30.0
+"""The gate sees differences on a logarithmic scale, from a few levels of 255 on."""
+_CUT_SHARE = 0.05
+"""In training, so many frames get the past of another clip, which teaches the gate to drop it after a cut."""
+_SAME_SURFACE = 0.1
+"""The squared difference of colors along the flow at which the flicker of a pixel counts by 1/e."""
+_LEAST_SQUARED_ERROR = 1e-6
+
+
+class ColorMap(nn.Module):
+    """The linear map of colors that brings the inputs closest to their targets. It is the identity until it is fitted.
+
+    Attributes:
+        mean, deviation: of the inputs' colors.
+    """
+
+    matrix: Tensor
+    offset: Tensor
+    mean: Tensor
+    deviation: Tensor
+    is_fitted: Tensor
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.register_buffer("matrix", torch.eye(3))
+        self.register_buffer("offset", torch.zeros(3, 1, 1))
+        self.register_buffer("mean", torch.zeros(3, 1, 1))
+        self.register_buffer("deviation", torch.full((1,), 0.5))
+        self.register_buffer("is_fitted", torch.tensor(0))
+
+    def fit(self, inputs: Tensor, targets: Tensor) -> None:
+        """Solve for the map by least squares, from pairs of colors [3,P]."""
+        inputs, targets = inputs.cpu().double(), targets.cpu().double()
+        covariance = torch.cov(torch.cat([inputs, targets]), correction=0)
+        variance = covariance[:3, :3].diagonal().mean().clamp(min=_LEAST_DEVIATION**2)
+        ridge = _RIDGE * variance * torch.eye(3)
+        matrix = torch.linalg.solve(covariance[:3, :3] + ridge, covariance[:3, 3:] + ridge).T
+        self.matrix.copy_(matrix)
+        self.offset.copy_((targets.mean(1) - matrix @ inputs.mean(1)).view(3, 1, 1))
+        self.mean.copy_(inputs.mean(1).view(3, 1, 1))
+        self.deviation.copy_(variance.sqrt())
+        self.is_fitted.fill_(1)
+
+    def forward(self, images: Tensor) -> Tensor:
+        """Map the colors of [N,3,H,W]."""
+        return self.of_change(images) + self.offset
+
+    def of_change(self, change: Tensor) -> Tensor:
+        """Return what a change [N,3,H,W] of the input does to the mapped colors. Autocast would round a matrix product."""
+        red, green, blue = change.split(1, dim=1)
+        of_red, of_green, of_blue = (self.matrix[:, channel, None, None] for channel in range(3))
+        return (of_red * red).addcmul(of_green, green).addcmul(of_blue, blue)
+
+    def standardized(self, images: Tensor) -> Tensor:
+        """Bring inputs to a mean of 0 and a deviation of 1, however dark they are."""
+        return (images - self.mean) / self.deviation
+
+
+class ResidualBlock(nn.Module):
+    """Adds two convolutions to its input."""
+
+    def __init__(self, channels: int) -> None:
+        super().__init__()
+        self.first = nn.Conv2d(channels, channels, 3, padding=1)
+        self.second = nn.Conv2d(channels, channels, 3, padding=1)
+
+    def forward(self, features: Tensor) -> Tensor:
+        return convolved(self.second, convolved(self.first, features, slope=0), plus=features)
+
+
+class UNet(nn.Module):
+    """Predicts a gain and a residual for each pixel, both 0 at first. No layer works at the full size, or normalizes its input."""
+
+    def __init__(self, channels: tuple[int, ...]) -> None:
+        super().__init__()
+        levels = list(itertools.pairwise(channels))
+        self.stem = nn.Conv2d(3, channels[0], 4, stride=2, padding=1)
+        self.down = nn.ModuleList(nn.Sequential(nn.Conv2d(fine, coarse, 2, 2), ResidualBlock(coarse)) for fine, coarse in levels)
+        self.narrow = nn.ModuleList(nn.Conv2d(coarse, fine, 1) for fine, coarse in reversed(levels))
+        self.up = nn.ModuleList(nn.Conv2d(fine, fine, 3, padding=1) for fine, _ in reversed(levels))
+        self.head = _starting_at_zero(nn.Conv2d(channels[0], 4 * 4, 3, padding=1))
+
+    def forward(self, images: Tensor) -> tuple[Tensor, Tensor]:
+        """Return the gain [N,1,H,W] and the residual [N,3,H,W] for standardized images."""
+        features, skips = convolved(self.stem, _channels_last(images), slope=0), []
+        for block in self.down:
+            skips.append(features)
+            features = block(features)
+        for narrow, conv in zip(self.narrow, self.up, strict=True):
+            features = skips.pop() + _doubled(narrow(features))
+            features = features + convolved(conv, features, slope=0)
+        gain, residual = F.pixel_shuffle(_HEAD_SCALE * self.head(features).float().contiguous(), 2).split([1, 3], dim=1)
+        return gain, residual
+
+
+class Gate(nn.Module):
+    """Decides for each pixel what to keep of the warped past, from how well it agrees with the present."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.mismatch = nn.Conv2d(9, 16, 4, stride=2, padding=1, bias=False)
+        self.down = nn.Conv2d(16 + 1, 24, 3, stride=2, padding=1)
+        self.context = nn.Conv2d(24, 24, 3, padding=1)
+        self.narrow = nn.Conv2d(24, 16, 1)
+        self.head = _starting_at_zero(nn.Conv2d(16, 2, 3, padding=1))
+
+    def forward(self, differences: Tensor, kept_before: Tensor) -> tuple[Tensor, Tensor]:
+        """Return the share of the past in each pixel, and the share of the input's change that the past follows; [N,1,H,W] each.
+
+        An untrained gate keeps an eighth, and follows the whole change.
+
+        Args:
+            differences: [N,9,H,W], three differences between the present and the warped past.
+            kept_before: [N,1,H,W], the share of the past in the previous frame. The higher, the more frames that one averages.
+        """
+        fine = torch.log1p(_MISMATCH_GAIN * self.mismatch(_channels_last(differences)).abs())
+        coarse = F.relu(self.down(_channels_last(torch.cat([fine, planes.halve(kept_before).to(fine.dtype)], dim=1))))
+        coarse = coarse + F.relu(self.context(coarse))
+        kept, followed = self.head(F.relu(fine + _doubled(self.narrow(coarse)))).float().split(1, dim=1)
+        return planes.enlarge(_MOST_KEPT * torch.sigmoid(2 * kept - 2), 2), planes.enlarge(1 + followed / 2, 2)
+
+
+class InputFlow(nn.Module):
+    """Estimates the motion of the input at one (height, width), so that it costs the same for frames of any size.
+
+    The flow network is not trained here. Its weights are stored with the model, which therefore keeps those that it began with.
+    """
+
+    def __init__(self, size: tuple[int, int]) -> None:
+        super().__init__()
+        self.size = size
+        has_values = torch.empty(0).device.type != "meta"
+        self.network = load_network(SHIPPED_WEIGHTS) if has_values else FlowNetwork()
+
+    def forward(self, now: Tensor, before: Tensor, color: ColorMap) -> Tensor:
+        """Return the flow [N,2,H,W] in pixels from one input [N,3,H,W] into the one before."""
+        first, second = (color.standardized(F.interpolate(image, self.size, mode="bilinear")) / 2 for image in (now, before))
+        rough = self.network.at_multiples(planes.halve(first), planes.halve(second), num_halvings=0)
+        flow = refine(first.mean(1, keepdim=True), second.mean(1, keepdim=True), planes.enlarge(2 * rough, 2))
+        height, width = now.shape[-2:]
+        in_pixels = torch.cat([flow[:, :1] / self.size[1] * width, flow[:, 1:] / self.size[0] * height], dim=1)
+        return F.interpolate(in_pixels, (height, width), mode="bilinear")
+
+
+class PairedNetwork(nn.Module):
+    """The parts of the generator. Without a past, it has neither flow nor gate."""
+
+    def __init__(self, settings: PairedSettings, *, has_past: bool) -> None:
+        super().__init__()
+        self.color = ColorMap()
+        self.unet = UNet(settings.channels)
+        if has_past:
+            self.flow = InputFlow((settings.flow_height, settings.flow_width))
+            self.gate = Gate()
+
+    def draw(self, image: Tensor) -> Tensor:
+        """Translate [N,3,H,W] without the past. The result may exceed -1..1."""
+        gain, residual = self.unet(self.color.standardized(image))
+        mapped = self.color(image)
+        return torch.addcmul(mapped + residual, gain, mapped + 1)
+
+    def carry_over(self, image: Tensor, drawn: Tensor, past: Tensor, flow: Tensor) -> Drawing:
+        """Move the past along the flow, and choose what to keep of it.
+
+        Args:
+            past: [N,7,H,W]: the previous frame, its input, and the share that it kept of its own past.
+        """
+        frame_before, image_before, kept_before = warp_bicubic(past, flow).split([3, 3, 1], dim=1)
+        input_change = image - image_before
+        expected_change, drawn_change = self.color.of_change(input_change), drawn - frame_before
+        differences = torch.cat([input_change / self.color.deviation, drawn_change, drawn_change - expected_change], dim=1)
+        kept, followed = self.gate(differences, kept_before)
+        warped = torch.addcmul(frame_before, followed, expected_change).clamp(-1, 1)
+        return Drawing(drawn, flow, 1 - kept * in_frame(flow), warped, extras={"frame_before": frame_before})
+
+
+class PairedModel(Vid2Vid):
+    """Runs and trains a `PairedNetwork`."""
+
+    def __init__(self, config: Config) -> None:
+        super().__init__(config)
+        self.settings = config.generator_as(PairedSettings)
+        self.num_past_frames = min(self.num_past_frames, 1)
+        self.generator.append(PairedNetwork(self.settings, has_past=self.num_past_frames > 0))
+        self.size_multiple = 2 ** len(self.settings.channels)
+        self.num_primer_frames = 0
+        self.changes_footage = True
+        self.add_patch_discriminators()
+        self.add_feature_discriminator()
+        if self.num_past_frames:
+            self.add_warp_error_discriminator()
+
+    @property
+    def network(self) -> PairedNetwork:
+        """The generator's only scale."""
+        network = self.generator[0]
+        assert isinstance(network, PairedNetwork)
+        return network
+
+    def first_memory(self, size: tuple[int, int]) -> dict[str, Tensor]:
+        return {"kept": torch.zeros(1, 1, *size)} if self.num_past_frames else {}
+
+    def draw(self, inputs: FrameInputs) -> Drawing:
+        network, training = self.network, inputs.training
+        image = inputs.now["frames"].contiguous()
+        drawn = network.draw(image)
+        if training is not None and not training.stage.uses_past:
+            return Drawing(drawn)  # unclipped, so that every pixel has a gradient
+        drawn = drawn.clamp(-1, 1)
+        if not self.num_past_frames:
+            return Drawing(drawn)
+
+        image_before = inputs.before[-1]["frames"]
+        past = torch.cat([inputs.previous, image_before, inputs.memory["kept"]], dim=1).contiguous()
+        if training is None or training.batch.flow is None:
+            flow = network.flow(image, image_before, network.color)
+        else:
+            flow = training.batch.flow[:, training.time]
+        is_cut = torch.zeros_like(image[:, :1, :1, :1], dtype=torch.bool)
+        if training is not None:
+            is_cut = torch.rand(is_cut.shape, device=image.device) < _CUT_SHARE
+            past = torch.where(is_cut, past.roll(1, dims=0), past)
+
+        drawing = network.carry_over(image, drawn, past, flow)
+        assert drawing.mask is not None
+        kept = 1 - drawing.mask if inputs.raw_only is None else torch.where(inputs.raw_only, 0.0, 1 - drawing.mask)
+        return replace(drawing, memory={"kept": kept}, extras={**drawing.extras, "is_cut": is_cut})
+
+    # -- training -----------------------------------------------------------------------------------------------------
+
+    def calibrate(self, batches: Iterable[Batch], networks: Networks) -> None:
+        """Fit the color map, unless the initial weights have one: the U-Net has learned to correct that."""
+        if self.features is not None:
+            batches = list(batches)
+            super().calibrate(batches, networks)
+        if not self.network.color.is_fitted:
+            self.network.color.fit(*torch.cat([_sampled_colors(batch) for batch in batches], dim=1).split(3))
+
+    @classmethod
+    def stages(cls, config: Config, steps_per_epoch: int) -> tuple[Stage, ...]:
+        """Return the schedule on single frames, and then the stage on clips."""
+        (schedule,), settings = config.schedules, config.generator_as(PairedSettings)
+        drawing = [schedule.stage("single frames", *ends, steps_per_epoch, uses_past=False) for ends in schedule.stretches()]
+        if config.num_input_frames == 1:
+            return tuple(drawing)
+        num_steps = max(1, round(settings.steadying_share * schedule.total_epochs * steps_per_epoch))
+        steadying = Stage("steadying", num_steps, schedule.learning_rate, 0.0, clip_frames=schedule.clip_frames)
+        return (*drawing, steadying)
+
+    def generator_phase(self, stage: Stage) -> Phase:
+        learner = self.network.gate if stage.uses_past else self.network.unet
+        return Phase("generator", (learner,), OptimizerSettings(betas=(0.9, 0.99)))
+
+    def discriminator_phases(self, stage: Stage) -> list[Phase]:
+        """Train the discriminators of frames against the U-Net, and those of motion against the gate."""
+        of_motion = {*self.temporal_discriminators, self.warp_error_discriminator}
+        return [phase for phase in super().discriminator_phases(stage) if (phase.modules[0] in of_motion) == stage.uses_past]
+
+    def generator_losses(self, step: Step, batch: Batch, output: Output, networks: Networks) -> Losses:
+        errors = output.frames - batch.window_target
+        root_mean_squares = (errors.square().mean(dim=(2, 3, 4)) + _LEAST_SQUARED_ERROR).sqrt()
+        losses = {"pixel": self.settings.pixel_weight * root_mean_squares.mean()}
+        if not step.stage.uses_past:
+            return losses | self.objective.frame_losses(step, batch, output, networks)
+        if batch.start > 0:
+            losses["flicker"] = self.settings.flicker_weight * _flicker(batch, output)
+        return losses | self.temporal_losses(step, batch, output, networks)
+
+
+def _sampled_colors(batch: Batch) -> Tensor:
+    """Return the colors of some pixels of the input, above those of the target: [6,P]."""
+    pairs = fold_time(torch.cat([batch.condition.tensors["frames"], batch.target], dim=2)).transpose(0, 1).flatten(1)
+    return pairs[:, :: max(1, pairs.shape[1] // _NUM_FITTED_PIXELS) | 1].clone()  # an odd step meets all columns
+
+
+def _flicker(batch: Batch, output: Output) -> Tensor:
+    """Return the mean change of the error since the previous frame, where the target shows the same surface as there."""
+    assert output.flow is not None
+    flow, target = fold_time(output.flow), fold_time(batch.window_target)
+    target_before = warp_bicubic(fold_time(batch.previous_target), flow)
+    is_followed = in_frame(flow) & ~fold_time(output.extras["is_cut"])
+    weight = is_followed * torch.exp(-(target - target_before).square().sum(dim=1, keepdim=True) / _SAME_SURFACE)
+    error, error_before = fold_time(output.frames) - target, fold_time(output.extras["frame_before"]) - target_before
+    return (weight * (error - error_before).abs()).mean()
+
+
+def _starting_at_zero(conv: nn.Conv2d) -> nn.Conv2d:
+    for parameter in conv.parameters():
+        nn.init.zeros_(parameter)
+    return conv
+
+
+def _doubled(features: Tensor) -> Tensor:
+    return F.interpolate(features, scale_factor=2.0, mode="bilinear")
+
+
+def _channels_last(images: Tensor) -> Tensor:
+    return images if torch.compiler.is_exporting() else images.contiguous(memory_format=torch.channels_last)

@@ -1,0 +1,38 @@
+"""The settings of the generator for paired video."""
+
+from __future__ import annotations
+
+from typing import Annotated, Literal
+
+from pydantic import Field
+
+from vidgen.errors import ConfigError
+from vidgen.translators.settings import Count, DataFacts, Weight
+from vidgen.vid2vid.settings.base import GeneratorSettings
+
+_FlowSide = Annotated[int, Field(ge=128, multiple_of=32)]
+
+
+class PairedSettings(GeneratorSettings):
+    """A small generator that changes an input image, such as a noisy or a gray frame, into its target.
+
+    It reads one past frame, or none if `num_input_frames` is 1.
+    """
+
+    kind: Literal["paired"] = "paired"
+    channels: Annotated[tuple[Count, ...], Field(min_length=2)] = (24, 48, 64, 64)
+    """Widths of the U-Net at a half of the frame's size, a quarter, and so on."""
+    flow_width: _FlowSide = 448
+    flow_height: _FlowSide = 256
+    """Frames of any size are resized to this for their optical flow."""
+    pixel_weight: Weight = 1.0
+    """The root mean square error of each crop."""
+    flicker_weight: Weight = 1.0
+    """The change of the error from frame to frame, along the flow. More gives steadier frames, which follow the input later."""
+    steadying_share: Annotated[float, Field(gt=0)] = 0.02
+    """The steps on clips that follow the schedule, as a share of its steps. They teach what to keep of the previous frame."""
+
+    def check_data(self, facts: DataFacts) -> None:
+        super().check_data(facts)
+        if facts.num_labels or facts.has_instances or facts.condition_channels != 3:
+            raise ConfigError("data.condition: the generator paired needs one folder in pictures, and no other input")

@@ -68,7 +68,20 @@ def run(result: Mapping[str, Any]) -> str | None:
         return None
     folder = quoted(Path(result["run"]))
     steps = f"{result['steps']} of {result['of_steps']} steps in {duration(60 * result['minutes'])}; {result['ended']}"
-    return f"{printable(result['run'])}\n{steps}\nuse it: vidgen translate {folder} INPUT"
+    compared = _comparison(result["comparison"]) if "comparison" in result else []
+    return "\n".join([printable(result["run"]), steps, *compared, f"use it: vidgen translate {folder} INPUT"])
+
+
+def _comparison(scores: Mapping[str, Any]) -> list[str]:
+    """Say how much closer to their targets the results of a model of paired video are than its inputs."""
+    pairs = f"{scores['pairs']} {'held-out' if scores['held_out'] else 'training'} pair{'s' * (scores['pairs'] > 1)}"
+    gain = scores["gain_db"]
+    change = f"{abs(gain):.1f} dB {'more' if gain >= 0 else 'less'} than the input's {scores['input_psnr']:.1f}"
+    caveat = "" if scores["held_out"] else "; none were held out, so new frames will score less"
+    return [
+        f"on {pairs}, the result has a PSNR of {scores['result_psnr']:.1f} dB, {change}{caveat}",
+        f"input, result and target: {printable(scores['picture'])}",
+    ]
 
 
 def plan(result: Mapping[str, Any]) -> str:

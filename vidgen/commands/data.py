@@ -14,11 +14,12 @@ from pydantic import Field
 from vidgen import durable
 from vidgen.commands.functions import call
 from vidgen.config import load
-from vidgen.data import inspection, layouts, shards
+from vidgen.data import discovery, inspection, layouts, shards
 from vidgen.data.inspection import Inspection
+from vidgen.data.paired_checks import check_pairs
 from vidgen.data.preview import write_preview
-from vidgen.data.sequences import location, paths_of, survey
-from vidgen.data.settings import DataSettings, FileInput, source_settings
+from vidgen.data.sequences import find_sequences, location, paths_of, survey
+from vidgen.data.settings import ConditionSettings, DataSettings, FileInput, source_settings
 from vidgen.errors import InputError, OutputError, PartialFailure
 from vidgen.media import labels, paths
 from vidgen.tasks import Argument, Count, Option, Overwrite, Sets, Task, Unused
@@ -85,7 +86,7 @@ class CheckData(Checked):
             this for each.
         """
         if self.config is None:
-            found = [inspection.inspect(settings, is_guess=True) for settings in inspection.guess(self.root)]
+            found = [_with_pairs_checked(inspection.inspect(data, is_guess=True)) for data in inspection.guess(self.root)]
         else:
             found = [inspection.inspect(_configured(self.root, self.config, self.set), is_guess=False)]
         report = _as_dict(found[0]) if len(found) == 1 else {"root": str(self.root), "parts": [_as_dict(part) for part in found]}
@@ -107,6 +108,23 @@ class CheckData(Checked):
 def check(root: Path, **options: Any) -> dict[str, Any]:
     """See `CheckData`."""
     return call(CheckData, root=root, **options)
+
+
+def _with_pairs_checked(found: Inspection) -> Inspection:
+    """Add which folder of images training translates, its doubts about those pairs, and the folders that it leaves out."""
+    data = found.settings
+    source = discovery.paired_input(data)
+    found.notes += [discovery.describe_unread(data, folder) for folder in data.condition.pictures if folder != source]
+    if source is None:
+        return found
+    found.translates = discovery.describe_pair(data, source)
+    if not found.faults:
+        pairs = find_sequences(data.model_copy(update={"condition": ConditionSettings(pictures=(source,))}))
+        try:
+            found.notes += check_pairs(pairs, are_consecutive=discovery.are_consecutive(pairs))
+        except InputError as error:
+            found.faults.append(str(error))
+    return found
 
 
 def _configured(root: Path, config: Path, sets: Sequence[str]) -> DataSettings:
@@ -136,6 +154,7 @@ def as_text(report: Mapping[str, Any]) -> str:
 
 def _part_as_text(part: Mapping[str, Any]) -> str:
     lines = [f"root     {part['root']}", f"read as  {' '.join(part['read_as'])}"]
+    lines += [f"training translates {part['translates']}"] if "translates" in part else []
     for role in part["roles"]:
         sizes = ", ".join(role["sizes"][:4]) + (f" and {len(role['sizes']) - 4} more" if len(role["sizes"]) > 4 else "")
         lines.append(f"{role['role']}: {role['holds']}, {role['sequences']} sequences, {role['frames']} frames, {sizes}")
@@ -167,6 +186,7 @@ def _as_dict(found: Inspection) -> dict[str, Any]:
     return {
         "root": str(found.settings.root),
         "read_as": inspection.described(found.settings),
+        **({"translates": found.translates} if found.translates else {}),
         "roles": roles,
         "notes": found.notes,
         "faults": found.faults,

@@ -26,6 +26,7 @@ class Train(Compute):
     """Train a model on your own clips, or from a configuration file.
 
     For a CLIP, or a FOLDER of clips or frames, all settings are chosen automatically, and label maps from 'vidgen label' are used.
+    A FOLDER with train_A and train_B, or source and target, is paired video: the model learns to translate the one into the other.
     CONFIG is a YAML file or the name of an included configuration ('vidgen config list').
     """
 
@@ -37,6 +38,10 @@ class Train(Compute):
     config: Annotated[Path | None, Argument("[CLIP|FOLDER|CONFIG]")] = None
     out: Annotated[Path | None, Option(also="-o")] = None
     """Run folder.  [default: runs/NAME]"""
+    target: Annotated[Path | None, Option("CLIP")] = None
+    """Learn to translate CLIP into this clip, which has the same frames as they should look."""
+    texture: bool = False
+    """For paired video: also draw texture that the input lacks, such as brush strokes. It trains more slowly."""
     street: bool = False
     """Keep the look of a drive, or of a folder of photos, as a street model. It needs no label maps, and takes a minute. With
     --time-limit or --steps, its generator is also fine-tuned on that footage."""
@@ -66,7 +71,9 @@ class Train(Compute):
     overwrite: Overwrite = False
 
     def unused(self) -> Unused:
-        """What belongs to several processes."""
+        """What belongs to several processes, or to paired video."""
+        if self.street:
+            yield "with `street`", ("target", "texture")
         if self.hosts == 1:
             yield "without `hosts`", ("rendezvous",)
         if self.hosts == self.devices == 1:

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+import itertools
 import logging
 import os
-from collections.abc import Sequence
-from dataclasses import dataclass
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
@@ -14,13 +15,14 @@ import numpy as np
 
 from flow.consistency import Tolerance
 from vidgen import file_types
-from vidgen.data.inspection import downloaded, guess
+from vidgen.data.inspection import downloaded, guess, paired_entries
 from vidgen.data.layouts import SPLITS, split_of
+from vidgen.data.paired_names import find_pair, settings_of_pair
 from vidgen.data.sequences import Sequence as Clip
-from vidgen.data.sequences import find_sequences, validation_of
+from vidgen.data.sequences import find_sequences, survey, validation_of
 from vidgen.data.settings import DataSettings, label_table
 from vidgen.errors import ConfigError, InputError
-from vidgen.imaging.cuts import frame_difference
+from vidgen.imaging.cuts import are_unrelated, frame_difference
 from vidgen.imaging.motion import fine_flow, inconsistency, stays_inside
 from vidgen.media import images, masks_beside, paths
 from vidgen.media.folders import videos_in
@@ -55,6 +57,7 @@ class Found:
         has_motion: whether frames follow one another closely enough for optical flow.
         is_street: whether it is a data set whose label maps have the classes of streets.
         notes: what was noticed about a data set, a line each.
+        other_inputs: the folders of inputs that a data set has, but `data` does not read.
     """
 
     data: DataSettings
@@ -62,19 +65,77 @@ class Found:
     has_motion: bool = True
     is_street: bool = False
     notes: tuple[str, ...] = ()
+    other_inputs: tuple[str, ...] = ()
 
 
-def discover(path: Path) -> Found:
+def discover(path: Path, target: Path | None = None) -> Found:
     """The training data at a path. Of a data set with splits, that is train; no file of test is opened.
+
+    Args:
+        target: what the clips at `path` are to be translated into.
 
     Raises:
         PhotosError: the images are not frames of a clip, and have no label maps.
         InputError: there is nothing usable.
     """
+    if target is not None:
+        return _of_pairs(settings_of_pair(path, target))
     data = _clips_at(path)
     if data is not None:
         return Found(data, find_sequences(data))
-    data = downloaded(path) or _training_split(path)
+    if data := downloaded(path):
+        return _of_data_set(data, path)
+    train, val = _training_splits(path)
+    data = _chosen_folders(train, val)
+    read = {item.folder for item in data.condition.file_inputs}
+    others = tuple(item.folder for item in train.condition.file_inputs if item.folder and item.folder not in read)
+    return replace(_of_pairs(data) if data.condition.pictures else _of_data_set(data, path), other_inputs=others)
+
+
+def paired_input(data: DataSettings) -> str | None:
+    """Return the folder of images that training translates into the target of a data set that was guessed, if there is one.
+
+    Its name says so, or it is the only other folder and matches the target frame by frame. Label maps take precedence.
+    """
+    folders = data.condition.pictures
+    if data.condition.labels is not None:
+        return None
+    if (pair := find_pair([data.target, *folders])) is not None and pair[1] == data.target:
+        return pair[0]
+    return folders[0] if len(folders) == 1 and not survey(data).faults else None
+
+
+def describe_pair(data: DataSettings, source: str | None = None) -> str:
+    """Say what is translated into what, such as "pairs/train_A into pairs/train_B"; `source` is the first input by default."""
+    source = source or data.condition.pictures[0]
+    given, target = (paths.display(os.path.normpath(data.root / name)) for name in (source, data.target))
+    return f"the left halves of {target} into their right halves" if data.pairs == "side_by_side" else f"{given} into {target}"
+
+
+def describe_unread(data: DataSettings, folder: str) -> str:
+    """Say that training passes over a folder of inputs, and how to change that."""
+    return f"{paths.display(data.root / folder)}: is not read in training, unless a configuration names it in data.condition"
+
+
+def are_consecutive(sequences: Sequence[Clip]) -> bool:
+    """Tell whether the targets are frames that follow one another, and not stills or a few frames from all over a clip."""
+    if max(clip.num_frames for clip in sequences) == 1:
+        return False
+    numbers = [paths.frame_numbers(clip.target.paths) or () for clip in sequences]
+    gaps = [later - earlier for some in numbers for earlier, later in itertools.pairwise(some)]
+    if gaps and np.median(gaps) > 1:
+        return False
+    unrelated = [are_unrelated(*frames) for frames in _sampled_neighbors(sequences)]
+    return 2 * sum(unrelated) <= len(unrelated)
+
+
+def _of_pairs(data: DataSettings) -> Found:
+    sequences = find_sequences(data)
+    return Found(data, sequences, are_consecutive(sequences))
+
+
+def _of_data_set(data: DataSettings, path: Path) -> Found:
+    """Describe a data set of label maps, or one without any input."""
     sequences, labels, notes = find_sequences(data), data.condition.labels, []
     if data.layout or _split(data, path):
         part = f"the training split of {data.layout}" if data.layout else paths.display(data.root / data.target)
@@ -114,15 +175,26 @@ def _split(data: DataSettings, root: Path) -> str | None:
     return next(filter(None, map(split_of, (data.root / data.target).relative_to(root).parts)), None)
 
 
-def _training_split(root: Path) -> DataSettings:
-    """The folders of a data set that are for training, by their names, with those for validation."""
+def _training_splits(root: Path) -> tuple[DataSettings, DataSettings | None]:
+    """Return the folders of a data set that are for training, by their names, and those for validation."""
     splits = {_split(data, root): data for data in reversed(guess(root, skip="test"))}
     train, val = splits.get("train") or splits.get(None), splits.get("val")
     if train is None:
         raise InputError(
             f"{paths.display(root)}: has no training split", hint="put the training data in folders named 'images' and 'labels'"
         )
+    return train, val
+
+
+def _chosen_folders(train: DataSettings, val: DataSettings | None) -> DataSettings:
+    """Reduce a data set to the one input that a model reads by default: its label maps, or else its paired images."""
     chosen: dict[str, Any] = {"root": train.root, "target": train.target, "pairs": train.pairs}
+    if source := paired_input(train):
+        chosen["condition"] = {"pictures": [source]}
+        if val is not None and (other := paired_input(val)):
+            pictures, target = (os.path.relpath(val.root / name, train.root) for name in (other, val.target))
+            chosen["validation"] = {"target": target, "pictures": [pictures]}
+        return DataSettings.model_validate(chosen)
     if labels := train.condition.labels:
         table = _table(train.root, labels.folder)
         chosen["condition"] = {"labels": {"folder": labels.folder, "table": labels.table if table == "discover" else table}}
@@ -141,10 +213,15 @@ def _known_table(sequences: Sequence[Clip]) -> str | None:
 
 def _has_motion(sequences: Sequence[Clip]) -> bool:
     """Whether flow can be measured between neighboring image files; the frames of a video are taken to be close enough."""
-    pairs = [(clip.target, start) for clip in sequences for start in range(len(clip.target.paths) - 1)]
-    sampled = spread_over(pairs, _NUM_COMPARED)
-    shares = [_tracked_share(*(frame.pixels for frame in source.read(start, start + 2))) for source, start in sampled]
+    shares = [_tracked_share(*frames) for frames in _sampled_neighbors(sequences)]
     return not shares or bool(np.median(shares) >= _LEAST_TRACKED)
+
+
+def _sampled_neighbors(sequences: Sequence[Clip]) -> Iterator[list[np.ndarray]]:
+    """Read a few pairs of neighboring image files of the targets."""
+    pairs = [(clip.target, start) for clip in sequences for start in range(len(clip.target.paths) - 1)]
+    for source, start in spread_over(pairs, _NUM_COMPARED):
+        yield [frame.pixels for frame in source.read(start, start + 2)]
 
 
 def _tracked_share(*frames: np.ndarray) -> float:
@@ -170,6 +247,8 @@ def _clips_at(path: Path) -> DataSettings | None:
     entries = paths.list_folder(path)
     if any(entry.is_dir() and (SPLITS.get(entry.name) == "train" or entry.name == "LabeledApproved_full") for entry in entries):
         return None  # files beside the splits are previews, or the videos that frames were taken from
+    if paired_entries(entries):
+        return None
     clips = [clip for clip in videos_in(path) if not clip.stem.endswith(LABELS_MARK) and not is_generated(clip)]
     if clips and not any(entry.is_dir() and entry.name in ("images", "labels") for entry in entries):
         return _of_clips(path, clips)

@@ -17,6 +17,7 @@ from flow.errors import FlowError
 from vidgen import file_types, progress
 from vidgen.data import shards
 from vidgen.data.layouts import CLASS_LISTS, SPLITS, STREETS, one_camera, read_split, split_of, table_of, words_of
+from vidgen.data.paired_names import find_pair
 from vidgen.data.rendered import files as rendered
 from vidgen.data.sequences import Sequence, find_table, survey
 from vidgen.data.settings import ConditionSettings, DataSettings, FileInput, LabelSettings, source_settings
@@ -62,6 +63,7 @@ class Inspection:
         table: label table; None if there is none or if it cannot be determined.
         faults: errors that training would raise.
         notes: things that training accepts but that may still be wrong.
+        translates: of paired video, what training translates into what.
     """
 
     settings: DataSettings
@@ -70,6 +72,7 @@ class Inspection:
     faults: list[str] = field(default_factory=list)
     notes: list[str] = field(default_factory=list)
     palettes: Palettes = field(default_factory=Palettes)
+    translates: str | None = None
 
 
 def downloaded(root: Path) -> DataSettings | None:
@@ -119,7 +122,8 @@ def guess(root: Path, *, skip: str | None = None) -> list[DataSettings]:
     photos = _images_of(root)
     if len(photos) > 1 and len({_kind_by_name(path.name) for path in photos}) == 1 and not any(map(_holds_frames, folders)):
         return [DataSettings(root=root, target=".", pairs="stills" if _are_stills(root) else "sequences")]
-    held = [entry for entry in entries if _holds_frames(entry)]
+    pair = paired_entries(entries)
+    held = [entry for entry in entries if entry in pair or _holds_frames(entry)]
     if not held:
         raise InputError(
             f"{paths.display(root)}: contains no folders of videos or images",
@@ -132,6 +136,17 @@ def guess(root: Path, *, skip: str | None = None) -> list[DataSettings]:
     if inner:
         return [_settings_of(root, [f"{name}/{split}" for name in by_split[None]]) for split in inner if split_of(split) != skip]
     return [_settings_of(root, names) for names in by_split.values()]
+
+
+def paired_entries(entries: Listed[Path]) -> list[Path]:
+    """Return the two folders or videos among the entries whose names say that they are an input and its target for training.
+
+    Videos such as take_a and take_b are two clips, unlike train_A and train_B.
+    """
+    videos = [entry for entry in entries if video.is_video(entry) and (split_of(entry.name) or "a" not in words_of(entry.name))]
+    candidates = [*filter(Path.is_dir, entries), *videos]
+    by_name = {entry.name: entry for entry in candidates if split_of(entry.name) in (None, "train")}
+    return [by_name[name] for name in find_pair(list(by_name)) or ()]
 
 
 def _rendered_split(folder: Path) -> DataSettings:
@@ -203,10 +218,21 @@ def _holds_frames(entry: Path) -> bool:
         return ": holds no " not in str(error)
 
 
-def _settings_of(root: Path, held: Listed[str]) -> DataSettings:
+def _names_by_kind(root: Path, held: Listed[str]) -> dict[str | None, list[str]]:
+    """Group folders by what their names say. The target of a pair comes first, unless it holds label maps, as gt may."""
+    kinds = {name: _kind_by_name(name.partition("/")[0]) for name in held}
+    pair = find_pair(held)
+    if pair is not None and kinds[pair[0]] != "labels" and not (kinds[pair[1]] == "labels" and _holds_ids(root / pair[1])):
+        source, target = pair
+        kinds = {target: "target", source: None} | {name: kind for name, kind in kinds.items() if name not in pair}
     by_kind: dict[str | None, list[str]] = {}
-    for name in held:
-        by_kind.setdefault(_kind_by_name(name.partition("/")[0]), []).append(name)
+    for name, kind in kinds.items():
+        by_kind.setdefault(kind, []).append(name)
+    return by_kind
+
+
+def _settings_of(root: Path, held: Listed[str]) -> DataSettings:
+    by_kind = _names_by_kind(root, held)
     label_names, unknown = sorted(by_kind.get("labels", []), key=_is_not_plain), by_kind.get(None, [])
     targets = by_kind.get("target", [])
     if not label_names and len(held) > 1:
@@ -470,7 +496,8 @@ def _notes_on_folders(settings: DataSettings) -> Iterator[str]:
     if settings.condition.labels is None:
         yield from _notes_on_polygons(root / settings.target)
     holds_both = settings.target == "." or settings.target in {item.folder for item in settings.condition.file_inputs}
-    if _kind_by_name(settings.target.partition("/")[0]) is None and not (holds_both or settings.pattern):
+    is_named = _kind_by_name(settings.target.partition("/")[0]) or find_pair([settings.target, *settings.condition.pictures])
+    if not (is_named or holds_both or settings.pattern):
         yield f"{paths.display(settings.target)}: used as the real images, although its name does not suggest it"
 
 

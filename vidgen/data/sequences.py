@@ -328,8 +328,16 @@ def _check_counts(sources: Listed[FrameSource]) -> None:
     for other in sources[1:]:
         if other.count() != count:
             raise InputError(
-                f"{other.name}: {other.count()} frames, but {sources[0].name} has {count}; the frame counts must match"
+                f"{other.name}: {other.count()} frames, but {sources[0].name} has {count}; the frame counts must match",
+                hint=_other_rate(other, sources[0]),
             )
+
+
+def _other_rate(source: FrameSource, other: FrameSource) -> str | None:
+    """Return a hint if two videos have different frame rates."""
+    if not (source.has_clock and other.has_clock) or source.frame_rate == other.frame_rate:
+        return None
+    return f"they have {float(source.frame_rate):.4g} and {float(other.frame_rate):.4g} frames per second; export both at one rate"
 
 
 def find_table(settings: DataSettings, sequences: list[Sequence]) -> LabelTable | None:

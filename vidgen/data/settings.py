@@ -244,6 +244,11 @@ class ConditionSettings(Settings):
         return self.canvas is not None and self.canvas.library is None and self.camera_flow
 
     @property
+    def is_one_image(self) -> bool:
+        """Whether the model reads an image for each frame, and nothing else."""
+        return [item.kind for item in self.file_inputs] == ["picture"]
+
+    @property
     def num_image_channels(self) -> int:
         drawn = int(self.sketch is not None) + int(self.lines is not None) + 3 * int(self.canvas is not None)
         return 3 * len(self.pictures) + drawn + int(self.edges is not None and self.edges.drawn == "apart")
@@ -309,6 +314,13 @@ class SourceSettings(Settings):
     """Folder of instance maps."""
 
 
+class PairedVideoSettings(Settings):
+    """Data whose one input is an image that is aligned with its target, as for restoring or restyling footage."""
+
+    num_held_out: Annotated[int, Field(ge=0)] = 8
+    """Keep one pair in ten out of the training, but at most this many. The finished model is judged on them."""
+
+
 class DataSettings(Settings):
     """Training data and its cropping, resizing and augmentation."""
 
@@ -334,6 +346,8 @@ class DataSettings(Settings):
     """sequences: folders of frames, or videos. stills: every image is a separate sequence, paired by name. side_by_side: the
     same, but every image of `target` contains a pair, A on the left and B on the right; a condition with the same folder (an
     image by default) is the other half."""
+    paired_video: PairedVideoSettings | None = None
+    """Take the optical flow from the input, check that the pairs are aligned, and compare results with targets at the end."""
     unpaired: bool = False
     """The condition's images have no partners among the real ones: names, numbers and sizes may differ. For the translator
     cut."""
@@ -463,6 +477,12 @@ class DataSettings(Settings):
         shown = self.condition
         if self.pairs == "side_by_side" and self.target not in {item.folder for item in shown.file_inputs}:
             object.__setattr__(self, "condition", shown.model_copy(update={"pictures": (self.target, *shown.pictures)}))
+        return self
+
+    @model_validator(mode="after")
+    def _one_aligned_input(self) -> DataSettings:
+        if self.paired_video is not None and (not self.condition.is_one_image or self.unpaired or self.sources):
+            raise ValueError("paired_video: needs one folder in condition.pictures, and no other input or source")
         return self
 
 

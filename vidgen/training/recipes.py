@@ -11,10 +11,11 @@ from pathlib import Path
 from typing import Any
 
 from vidgen import config, file_types
-from vidgen.data.discovery import Found, discover
+from vidgen.data.discovery import Found, describe_pair, describe_unread, discover
 from vidgen.data.rendered import files as rendered
 from vidgen.data.sequences import find_sequences, find_table
-from vidgen.errors import InputError
+from vidgen.data.settings import DataSettings
+from vidgen.errors import ConfigError, InputError
 from vidgen.media import paths
 from vidgen.media.frames import FrameSource
 from vidgen.media.labels import LabelTable
@@ -28,6 +29,7 @@ OF_LABELS, OF_EDGES, OF_STILLS = "vid2vid/one_clip_lean", "vid2vid/one_clip", "p
 """The included configurations to choose from."""
 OF_STREETS, OF_RETOUCHING = "vid2vid/street_enhancer", "sims/street"
 OF_RENDERED_DRIVES, OF_FILMED_DRIVES = "vid2vid/street_gan", "vid2vid/street_gan_tuning"
+OF_PAIRS, OF_TEXTURED_PAIRS = "vid2vid/paired", "vid2vid/paired_texture"
 _STREET_CANVASES = 96
 _STREET_STILL_EPOCHS = 2000
 """Single frames teach a look at half the cost, and the included generator knows motion already."""
@@ -51,6 +53,10 @@ _ROUNDING = 0.05
 """Change of the aspect that comes from rounding the sides."""
 _MANY_CLIPS = 4
 _MOST_KEPT, _MOST_DECODED = 1500, 4e9
+_PAIRS_BYTES, _BYTES_PER_PAIR_OF_PIXELS = 2 << 30, 6
+"""Memory for the frames of paired video, which are kept at their full size."""
+_FLOW_PIXELS, _FLOW_SIDES = 448 * 256, range(128, 769, 32)
+"""The size at which a model of paired video estimates its flow."""
 
 
 @dataclass(frozen=True)
@@ -64,6 +70,7 @@ class Recipe:
         material: description of the clips, and of what the model reads.
         notes: what else was noticed, a line each.
         is_stored: whether `configuration` is the file of a run instead.
+        other_inputs: folders of further inputs that the data have.
     """
 
     name: str
@@ -72,11 +79,18 @@ class Recipe:
     material: str = ""
     notes: tuple[str, ...] = ()
     is_stored: bool = False
+    other_inputs: tuple[str, ...] = ()
 
     def reasons(self, settings: RunSettings) -> tuple[str, ...]:
         """What was chosen and why, one line each, for the final `settings` of the run."""
         sides = "mirrored too" if settings.data.flip else "never mirrored, since left and right differ in a clip"
-        return self.material, *self.notes, f"it learns at {settings.data.width}x{settings.data.height}, {sides}"
+        size = f"{settings.data.width}x{settings.data.height}" if settings.data.width else "the full size"
+        return self.material, *self.notes, f"it learns at {size}, {sides}"
+
+    def warnings(self, settings: RunSettings) -> list[str]:
+        """Name each folder of inputs that a run with these `settings` does not read."""
+        read = {item.folder for item in settings.data.condition.file_inputs}
+        return [describe_unread(settings.data, folder) for folder in self.other_inputs if folder not in read]
 
     def as_started(self, stored: RunSettings, file: Path) -> Recipe:
         """The choice for resuming a run with the configuration `file`: its own settings, unless it learns from other material."""
@@ -84,7 +98,9 @@ class Recipe:
         if now.data.root.resolve() != stored.data.root.resolve():
             return self
         if _way_of_reading(now) != _way_of_reading(stored):
-            if not self.notes:  # another clip of that folder, and not another part of one data set
+            was_read_without_input = now.data.condition.pictures and not stored.data.condition.pictures
+            is_same_data_set = self.notes or (was_read_without_input and stored.data.target in (now.data.target, "."))
+            if not is_same_data_set:  # another clip of that folder
                 return self
             target = paths.display(stored.data.target)
             log.warning("%s: the resumed run keeps its settings, and still learns from %s", paths.display(file), target)
@@ -132,7 +148,7 @@ class Recipe:
 
 def _way_of_reading(settings: RunSettings) -> tuple[object, ...]:
     condition = settings.data.condition
-    return settings.model.kind, settings.data.target, condition.labels, condition.canvas is None
+    return settings.model.kind, settings.data.target, condition.labels, condition.pictures, condition.canvas is None
 
 
 def _covers(changed: str, key: str) -> bool:
@@ -145,22 +161,69 @@ def is_material(path: Path) -> bool:
     return kind in ("a video", "an image", "a folder", "a folder of images", "an empty folder")
 
 
-def choose(where: str | Path, *, streets: bool = True) -> Recipe:
+def choose(
+    where: str | Path,
+    *,
+    streets: bool = True,
+    target: str | Path | None = None,
+    texture: bool = False,
+    paired_generator: bool = True,
+) -> Recipe:
     """Choose the configuration for a clip, a folder of its frames, a folder of clips, or a data set.
 
     Label maps are used if there are any: `clip.labels.mkv` next to `clip.mp4`, as labeling writes them, or the folder `labels`
-    of a data set. Otherwise, the model learns from the clips' own edges. With `streets`, a data set of streets gets a model for new
-    drives, unless it is a single clip.
+    of a data set. Paired video, such as `train_A` and `train_B`, is translated from the one into the other. Otherwise, the model
+    learns from the clips' own edges.
+
+    Args:
+        streets: a data set of streets gets a model for new drives, unless it is a single clip.
+        target: what the clips at `where` are to be translated into, frame by frame.
+        texture: paired video also trains against discriminators, to draw texture that its input lacks.
+        paired_generator: paired video gets the generator that is made for it, and not that of the other clips.
 
     Raises:
+        ConfigError: `texture` is set for other data than paired video.
         PhotosError: the images are not frames of a clip.
         InputError: there is no clip, or none is long enough.
     """
     path = Path(paths.expanded(where))
     path = path if path.name not in ("", "..") else Path(os.path.abspath(path))
-    if rendered.options_of(path) is not None:
-        return _for_rendered_drives(path)
-    found = discover(path)
+    is_rendered = target is None and rendered.options_of(path) is not None
+    found = None if is_rendered else discover(path, None if target is None else Path(paths.expanded(target)))
+    if found is not None and found.data.condition.pictures and paired_generator:
+        return _for_pairs(path, found, OF_TEXTURED_PAIRS if texture else OF_PAIRS)
+    if texture:
+        raise ConfigError(f"`texture`: is for paired video, but {paths.display(path)} is not trained as such")
+    return _for_rendered_drives(path) if found is None else _for_clips(path, found, streets)
+
+
+def _for_pairs(path: Path, found: Found, configuration: str) -> Recipe:
+    """Choose the configuration for images and their targets. Without consecutive frames, the model translates each frame alone."""
+    data, (height, width) = found.data, found.sequences[0].target.size
+    counts = [sequence.num_frames for sequence in found.sequences]
+    values = _values_of_data(data) | {"data.condition.pictures": list(data.condition.pictures)}
+    notes = []
+    if found.has_motion and max(counts) >= MIN_FRAMES:
+        most_pixels = max(math.prod(sequence.target.size) for sequence in found.sequences)
+        values["data.max_kept_frames"] = min(_MOST_KEPT, max(1, _PAIRS_BYTES // (_BYTES_PER_PAIR_OF_PIXELS * most_pixels)))
+        flow_size = work_size((height, width), min(_FLOW_PIXELS, height * width), _FLOW_SIDES)
+        values["model.generator.flow_width"], values["model.generator.flow_height"] = flow_size
+    else:
+        values["model.num_input_frames"] = 1
+        notes.append(f"there are no {MIN_FRAMES} consecutive pairs to learn steadiness from, so it translates each frame alone")
+    pairs = f"{sum(counts)} pair{'s' * (sum(counts) > 1)} of {width}x{height}"
+    material = f"{pairs}; the model translates {describe_pair(data)} ({configuration})"
+    return Recipe(_name_of(path), configuration, values, material, tuple(notes), other_inputs=found.other_inputs)
+
+
+def _values_of_data(data: DataSettings) -> dict[str, Any]:
+    """Return the keys that say where the targets are."""
+    places = data.model_dump(include={"layout", "target", "pairs", "validation"})
+    return {"data.root": str(data.root), **{f"data.{key}": value for key, value in places.items()}}
+
+
+def _for_clips(path: Path, found: Found, streets: bool) -> Recipe:
+    """Choose the configuration for a generator that draws frames from nothing but their condition."""
     data, sequences = found.data, found.sequences
     sources = [sequence.target for sequence in sequences]
     counts = [sequence.num_frames for sequence in sequences]
@@ -176,8 +239,7 @@ def choose(where: str | Path, *, streets: bool = True) -> Recipe:
         width, height = _street_size(sources[0].size)
     flip = len(sequences) >= _MANY_CLIPS or not found.has_motion
     values: dict[str, Any] = {
-        "data.root": str(data.root),
-        **{f"data.{key}": value for key, value in data.model_dump(include={"layout", "target", "pairs", "validation"}).items()},
+        **_values_of_data(data),
         "data.width": width,
         "data.height": height,
         "data.flip": flip,
@@ -198,10 +260,13 @@ def choose(where: str | Path, *, streets: bool = True) -> Recipe:
     reads = "their own edges, since there are no label maps"
     if labels is not None:
         reads = "their label maps" if data.layout else f"the label maps in {paths.display(labels.folder)}"
+    elif data.condition.pictures:
+        values |= {"data.condition.pictures": list(data.condition.pictures), "data.condition.edges": None}
+        reads = f"the images in {paths.display(data.condition.pictures[0])}"
     frames = f"{clips}{sum(counts)} frames of {shown_width}x{shown_height}"
     material = f"{paths.display(path)}: {frames}; the model reads {reads} ({configuration})"
     motion = ("its videos get their motion from the geometry of their label maps",) if configuration == OF_STREETS else ()
-    return Recipe(_name_of(path), configuration, values, material, (*found.notes, *motion))
+    return Recipe(_name_of(path), configuration, values, material, (*found.notes, *motion), other_inputs=found.other_inputs)
 
 
 def _for_rendered_drives(root: Path) -> Recipe:
@@ -224,7 +289,7 @@ def for_driving_model(where: Path, rows: int, generator: Mapping[str, Any]) -> R
         InputError: there are no label maps, or no consecutive frames.
     """
     usual = choose(where, streets=False)
-    if usual.configuration == OF_EDGES:
+    if usual.configuration in (OF_EDGES, OF_PAIRS):
         raise InputError(
             f"{paths.display(where)}: has no label maps, which the model to be fine-tuned needs",
             hint="make them first: vidgen label CLIP --street",
@@ -298,14 +363,14 @@ def _configuration(found: Found, streets: bool) -> str:
     return OF_LABELS if found.has_motion else OF_STILLS
 
 
-def work_size(size: tuple[int, int], pixels: int = _CROP_PIXELS) -> tuple[int, int]:
+def work_size(size: tuple[int, int], pixels: int = _CROP_PIXELS, lengths: Sequence[int] = _SIDES) -> tuple[int, int]:
     """(width, height) in the shape of frames of `size` (height, width), with about as many pixels as given."""
     aspect = size[1] / size[0]
 
     def misfit(width: int, height: int) -> float:
         return 4 * abs(math.log(width / height / aspect)) + abs(math.log(width * height / pixels))
 
-    return min(((width, height) for width in _SIDES for height in _SIDES), key=lambda sides: misfit(*sides))
+    return min(((width, height) for width in lengths for height in lengths), key=lambda sides: misfit(*sides))
 
 
 def _frames_to_keep(source: FrameSource) -> int:

@@ -1,7 +1,7 @@
 """A run: its configuration and its folder.
 
 A run folder has `config.yaml` (resolved), `metrics.jsonl` (one line per step), `samples/`, `checkpoints/`,
-`run.lock` and, if frames are held out, `best.safetensors`.
+`run.lock` and, if frames are held out, `best.safetensors`. A run on paired video ends with `comparison.png`.
 """
 
 from __future__ import annotations
@@ -130,6 +130,7 @@ class Folder:
         self.config = path / CONFIG
         self.metrics = path / "metrics.jsonl"
         self.best = path / checkpoints.BEST
+        self.comparison = path / "comparison.png"
         self.previous = path / checkpoints.PREVIOUS
 
     @property
@@ -233,7 +234,7 @@ class Folder:
                     if names.fullmatch(entry):
                         durable.operations.remove(folder / entry)
                 durable.remove_if_empty(folder)
-        for path in (self.metrics, self.best, self.config):
+        for path in (self.metrics, self.best, self.comparison, self.config):
             durable.operations.remove(path)
 
     def keep_metrics_until(self, step: int, warn: Callable[[str], object] | None = None) -> None:

@@ -6,7 +6,7 @@ import logging
 import math
 import os
 import time
-from collections.abc import Generator, Iterable, Iterator, Sequence
+from collections.abc import Generator, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, nullcontext
 from pathlib import Path
 from typing import Any
@@ -19,9 +19,11 @@ from vidgen import translators
 from vidgen.data.canvas_clips import CanvasClips
 from vidgen.data.canvas_shots import ShotPainter
 from vidgen.data.clips import Clips
-from vidgen.data.discovery import PhotosError
+from vidgen.data.discovery import PhotosError, are_consecutive, describe_pair
 from vidgen.data.excerpts import excerpts, footage_of
 from vidgen.data.legacy.canvases import Canvases
+from vidgen.data.paired_checks import check_pairs
+from vidgen.data.paired_clips import PairedClips
 from vidgen.data.reference_flow import CachedFlow, FlowFiles
 from vidgen.data.sequences import Sequence as ClipSequence
 from vidgen.data.sequences import find_classes, find_sequences, find_table, validation_of
@@ -37,6 +39,7 @@ from vidgen.system.platforms import quoted
 from vidgen.system.threads import in_order
 from vidgen.training import parallel, preflight, recipes, run
 from vidgen.training import settings as run_settings
+from vidgen.training.comparison import compare
 from vidgen.training.deadline import preparing_within
 from vidgen.training.driver import Driver
 from vidgen.training.estimate import available_megabytes, estimate
@@ -52,6 +55,7 @@ from vidgen.training.torchrun import _ended, run_under_torchrun
 from vidgen.translators.base import Networks, Translator
 from vidgen.translators.settings import sims, vid2vid
 from vidgen.types import Batch, Stage
+from vidgen.vid2vid.settings.paired import PairedSettings
 from vidgen.weights import checkpoints, pretrained
 from vidgen.weights.model_file import ModelCard, read_card, start_from
 
@@ -88,6 +92,8 @@ def train(
     threads: int | None = None,
     dry_run: bool = False,
     init: Path | None = None,
+    target: Path | str | None = None,
+    texture: bool = False,
     started: float | None = None,
 ) -> dict[str, Any]:
     """Train the run in folder `out`, or resume it.
@@ -111,10 +117,12 @@ def train(
         requeue: raise `Unfinished` if the run stops before its end, because of `stop_after_seconds` or a signal.
         dry_run: report sizes and memory instead of training.
         init: sets `train.init`: weights to start a new run from.
+        target, texture: for paired video; see `vidgen.training.recipes.choose`.
         started: when the time limit began, by `time.monotonic`; by default with this call.
 
     Returns:
-        run folder, steps done and planned, minutes, and how it ended; or the estimate of a dry run.
+        run folder, steps done and planned, minutes, and how it ended; or the estimate of a dry run. For paired video, "comparison"
+        has the PSNR of inputs and results.
 
     Raises:
         ConfigError, InputError, CheckpointError, OutputError, TrainingError, Terminated, Unfinished: see each.
@@ -130,7 +138,12 @@ def train(
     if config is not None and (config / run.CONFIG).is_file():
         out, config = out or config, config / run.CONFIG
     elif config is not None and recipes.is_material(config):
-        recipe = _suited(_recipe(config), config, sets, init)
+        recipe = _suited(_recipe(config, target=target, texture=texture), config, sets, init, target)
+        target, texture = None, False
+    if target is not None or texture:
+        raise ConfigError(
+            f"`{'texture' if texture else 'target'}`: needs a clip or a folder as input, not a configuration or a run"
+        )
     folder = Folder(out if out is not None else Path("runs") / (recipe.name if recipe is not None else Path(str(config)).stem))
     if not dry_run:
         folder.check()
@@ -184,8 +197,11 @@ def train(
         table = find_table(settings.data, sequences)
         if recipe is None and is_new:
             preflight.check_label_table(settings, sequences, table)
-        if recipe is not None and is_new and not dry_run and parallel.rank() == 0:
+        if recipe is not None and is_new and parallel.rank() == 0:
             _explain(recipe, settings)
+        if settings.data.paired_video is not None and is_new and parallel.rank() == 0:
+            for doubt in check_pairs(sequences, are_consecutive=are_consecutive(sequences)):
+                log.warning("%s", doubt)
         seed = settings.train.seed
         size = Clips(settings.data, sequences, table, seed=seed, size_multiple=1, flow=None).size
         if (
@@ -210,6 +226,7 @@ def train(
     clips.check(stages, translator.num_primer_frames)
     if dry_run:
         needs = estimate(settings, translator, stages, clips, runtime)
+        needs |= {} if settings.data.paired_video is None else {"translates": describe_pair(settings.data)}
         return {**needs, **_time_of(settings, loaded, stages, flow, runtime, clips, needs["memory_mb"])}
     with parallel.together(runtime.device, settings.train.process_timeout_minutes):
         networks = {**loaded.networks, "flow": flow}
@@ -254,6 +271,8 @@ def _training_clips(
         return CanvasClips(
             data, sequences, painter, canvas.num_pairs, num_drills=canvas.num_drills, seed=seed, size_multiple=size_multiple
         )
+    if data.paired_video is not None:
+        return PairedClips(data, sequences, seed=seed, size_multiple=size_multiple)
     canvases = None
     if canvas is not None and not dry_run:
         canvases = Canvases(canvas, sequences, table, size)
@@ -325,19 +344,19 @@ def _shapes_of(settings: RunSettings, loaded: pretrained.Loaded) -> Translator[A
         return run.build(settings, loaded.networks)
 
 
-def _recipe(material: Path) -> Recipe:
-    """Choose the configuration for a clip or folder.
+def _recipe(material: Path, **options: Any) -> Recipe:
+    """Choose the configuration for a clip or folder; `options` are those of `recipes.choose`.
 
     Raises:
         InputError: there is nothing to learn from.
     """
     try:
-        return recipes.choose(material)
+        return recipes.choose(material, **options)
     except PhotosError as error:
         raise PhotosError(str(error), hint="for a photo, no training is needed: vidgen animate PHOTO") from error
 
 
-def _suited(recipe: Recipe, material: Path, sets: Sequence[str], init: Path | None) -> Recipe:
+def _suited(recipe: Recipe, material: Path, sets: Sequence[str], init: Path | None, target: Path | str | None = None) -> Recipe:
     """Return the recipe that the material suggests, unless the user's settings or initial weights ask for another kind of model."""
     values = {key.strip(): value.strip() for key, _, value in (assignment.partition("=") for assignment in sets)}
     parts = {key.split(".")[1] for key in values if key.startswith("model.")}
@@ -348,6 +367,8 @@ def _suited(recipe: Recipe, material: Path, sets: Sequence[str], init: Path | No
     is_filmed = recipe.configuration != recipes.OF_RENDERED_DRIVES
     if is_filmed and card is not None and isinstance(generator, vid2vid.Generator) and generator.ego_motion:
         return recipes.for_driving_model(material, card.size[0], generator.model_dump(mode="json"))
+    if recipe.configuration == recipes.OF_PAIRS and _asks_for_another_generator(values, initial):
+        return recipes.choose(material, target=target, paired_generator=False)
     if recipe.configuration != recipes.OF_STREETS:
         return recipe
     if isinstance(initial, vid2vid.Config) and initial.generator.kind == "enhancer":
@@ -357,6 +378,14 @@ def _suited(recipe: Recipe, material: Path, sets: Sequence[str], init: Path | No
     if initial is not None or parts - sims.Config.model_fields.keys():
         return recipes.choose(material, streets=False)
     return recipe
+
+
+def _asks_for_another_generator(values: Mapping[str, str], initial: object) -> bool:
+    """Tell whether the user's settings or initial model belong to another generator than that of paired video."""
+    if initial is not None:
+        return not (isinstance(initial, vid2vid.Config) and initial.generator.kind == "paired")
+    keys = {key.split(".")[2] for key in values if key.startswith("model.generator.")}
+    return bool(keys - PairedSettings.model_fields.keys()) or values.get("model.generator.kind", "paired") != "paired"
 
 
 def _card_of(weights: Path) -> ModelCard | None:
@@ -385,6 +414,8 @@ def _explain(recipe: Recipe, settings: RunSettings) -> None:
     """Log what was chosen."""
     for reason in recipe.reasons(settings):
         log.info("%s", reason)
+    for warning in recipe.warnings(settings):
+        log.warning("%s", warning)
 
 
 def _explain_time(forecast: Forecast) -> None:
@@ -620,7 +651,13 @@ def _run(driver: Driver, clips: Clips, stop_after_seconds: float | None, requeue
         "of_steps": trainer.total_steps,
         "minutes": round(trainer.progress.seconds / 60, 2),
         "ended": _ending(driver.settings, trainer, driver.limit),
+        **({"comparison": _compared(driver, clips)} if isinstance(clips, PairedClips) and parallel.rank() == 0 else {}),
     }
+
+
+def _compared(driver: Driver, clips: PairedClips) -> dict[str, Any]:
+    """Judge a model of paired video on its held-out pairs, or else on those of its training."""
+    return compare(driver.trainer, clips.held_out or clips.sequences, driver.folder.comparison, are_held_out=bool(clips.held_out))
 
 
 def _ending(settings: RunSettings, trainer: Trainer, limit: TimeLimit | None) -> str:

@@ -1,0 +1,153 @@
+"""Paired video is found by every command alike, checked for misalignment, and cut into training clips."""
+
+from fractions import Fraction
+from pathlib import Path
+
+import cv2
+import numpy as np
+import pytest
+
+import vidgen
+from flow.warp import warp
+from tests.paired_scenes import gray, panning, write_frames, write_pairs
+from vidgen.commands.data import check
+from vidgen.data.discovery import discover
+from vidgen.data.paired_clips import PairedClips, hold_out
+from vidgen.data.sequences import find_sequences
+from vidgen.errors import ConfigError, InputError
+from vidgen.media.frames import open_sink
+from vidgen.media.images import write_png
+from vidgen.types import Stage
+
+COLOR = panning(12)
+GRAY = gray(COLOR)
+
+
+def write_video(path: Path, frames: np.ndarray, rate: int = 24) -> Path:
+    with open_sink(path, time_base=Fraction(1, rate), frame_rate=Fraction(rate), quality="lossless") as sink:
+        for index, frame in enumerate(frames):
+            sink.write(frame, index)
+    return path
+
+
+def notes_on(root: Path, inputs: np.ndarray, targets: np.ndarray) -> list[str]:
+    return check(write_pairs(root, inputs, targets))["notes"]
+
+
+@pytest.mark.mostly_long
+@pytest.mark.parametrize(
+    "names", [("train_A", "train_B"), ("source", "target"), ("before", "after"), ("noisy", "clean"), ("lq", "gt"), ("x", "images")]
+)
+def test_check_and_training_translate_the_same_folders(tmp_path, names):
+    write_pairs(tmp_path, GRAY, COLOR, names)
+    recipe, report = vidgen.choose(tmp_path), check(tmp_path)
+    data = recipe.settings().data
+    assert (data.condition.pictures, data.target, data.condition.edges) == (names[:1], names[1], None)
+    assert report["translates"] == f"{tmp_path / names[0]} into {tmp_path / names[1]}"
+    assert report["translates"] in recipe.material
+    assert report["notes"] == report["faults"] == []
+
+
+def test_two_videos_are_a_pair_if_their_names_say_so(tmp_path):
+    write_video(tmp_path / "source.mkv", GRAY), write_video(tmp_path / "target.mkv", COLOR)
+    assert discover(tmp_path).data.condition.pictures == ("source.mkv",)
+    assert check(tmp_path)["translates"].endswith("target.mkv")
+    (tmp_path / "source.mkv").rename(tmp_path / "a.mkv"), (tmp_path / "target.mkv").rename(tmp_path / "b.mkv")
+    assert len(discover(tmp_path).sequences) == 2
+
+
+@pytest.mark.parametrize("name", ["elsewhere/day", "target"])
+def test_any_clip_can_be_the_input_of_a_target(tmp_path, name):
+    write_frames(tmp_path / name, GRAY)
+    data = vidgen.choose(tmp_path / name, target=write_video(tmp_path / "night.mkv", COLOR)).settings().data
+    (clip,) = find_sequences(data)
+    target, given = clip.read(3).values()
+    assert np.array_equal(given.pixels, GRAY[3])
+    assert np.abs(target.pixels.astype(int) - COLOR[3]).max() <= 2
+
+
+def test_a_folder_that_training_does_not_read_is_named(tmp_path):
+    write_frames(write_pairs(tmp_path, GRAY, COLOR, ("source", "target")) / "depth", 255 - GRAY)
+    recipe = vidgen.choose(tmp_path)
+    assert recipe.settings().data.condition.pictures == ("source",)
+    (warning,) = recipe.warnings(recipe.settings())
+    assert "depth: is not read in training" in warning
+    assert warning in check(tmp_path)["notes"]
+
+
+def test_texture_needs_paired_video(tmp_path):
+    with pytest.raises(ConfigError, match="is for paired video"):
+        vidgen.choose(write_frames(tmp_path / "clip", COLOR), texture=True)
+
+
+@pytest.mark.parametrize("numbers", [[5], [0, 4, 8], [0, 2, 4, 6, 8, 10]])
+def test_a_few_corrected_jpegs_give_a_model_of_single_frames(tmp_path, numbers):
+    (tmp_path / "target").mkdir()
+    for number in numbers:
+        write_png(tmp_path / f"source/{number}.png", GRAY[number])
+        (tmp_path / f"target/{number}.jpg").write_bytes(cv2.imencode(".jpg", COLOR[number, ..., ::-1])[1].tobytes())
+    assert vidgen.choose(tmp_path).settings().model.num_input_frames == 1
+    assert check(tmp_path)["notes"] == []
+
+
+@pytest.mark.parametrize(
+    ("inputs", "targets", "doubt"),
+    [
+        (GRAY[1:], COLOR[:-1], "the target is 1 frame behind the input"),
+        (GRAY[:-2], COLOR[2:], "the input is 2 frames behind the target"),
+        (GRAY, np.roll(COLOR, 3, axis=1), "shifted by about x=0, y=3 pixels"),
+        (GRAY, panning(12, seed=1), "the pairs may be misaligned"),
+        (COLOR, GRAY, "are they swapped?"),
+    ],
+)
+@pytest.mark.mostly_long
+def test_doubtful_pairs_are_noted(tmp_path, inputs, targets, doubt):
+    (note,) = notes_on(tmp_path, inputs, targets)
+    assert doubt in note
+
+
+def test_a_still_scene_in_other_colors_is_aligned(tmp_path):
+    still = np.repeat(COLOR[:1], 8, axis=0)
+    noisy = (still / 4 + np.random.default_rng(0).normal(0, 4, still.shape)).clip(0, 255).astype(np.uint8)
+    assert notes_on(tmp_path, noisy, 255 - still) == []
+
+
+def test_identical_clips_are_a_fault(tmp_path):
+    (fault,) = check(write_pairs(tmp_path, COLOR, COLOR))["faults"]
+    assert "nothing to learn" in fault
+
+
+@pytest.mark.parametrize(("targets", "fault"), [(COLOR[:-1], "frame counts must match"), (COLOR[:, :32], "equal sizes")])
+def test_clips_that_do_not_match_are_refused(tmp_path, targets, fault):
+    with pytest.raises(InputError, match=fault):
+        vidgen.choose(write_video(tmp_path / "one.mkv", GRAY), target=write_video(tmp_path / "other.mkv", targets))
+
+
+def test_different_frame_rates_are_named(tmp_path):
+    source = write_video(tmp_path / "source.mkv", GRAY)
+    write_video(tmp_path / "target.mkv", COLOR, rate=30)
+    assert any("paired in order, not by time" in note for note in check(tmp_path)["notes"])
+    with pytest.raises(InputError) as caught:
+        vidgen.choose(source, target=write_video(tmp_path / "half.mkv", COLOR[::2], rate=12))
+    assert "24 and 12 frames per second" in caught.value.hint
+
+
+@pytest.mark.parametrize(("num_frames", "num_held_out"), [(9, 0), (25, 2)])
+def test_held_out_pairs_are_not_trained_on(tmp_path, num_frames, num_held_out):
+    frames = panning(num_frames, (16, 16))
+    (training,), held_out = hold_out(discover(write_pairs(tmp_path, gray(frames), frames)).sequences, most=8)
+    assert sum(clip.num_frames for clip in held_out) == training.first == num_held_out
+    assert training.first + training.num_frames == num_frames
+
+
+@pytest.mark.long
+def test_clips_follow_the_flow_of_large_frames_and_never_cross_a_cut(tmp_path):
+    frames = np.concatenate([panning(14, (320, 400)), panning(14, (320, 400), seed=1) // 3])
+    data = vidgen.choose(write_pairs(tmp_path, gray(frames), frames)).settings().data
+    clips = PairedClips(data, find_sequences(data), seed=0, size_multiple=16)
+    batch = clips.batch(Stage("", 1, 0, 0, clip_frames=4), 0, range(16), primer_frames=0, batch_size=16)
+    now, before, flow = (part.flatten(0, 1) for part in (batch.target[:, 1:], batch.target[:, :-1], batch.flow[:, 1:]))
+    errors = (now - warp(before, flow))[..., 8:-8, 8:-8].abs().mean(dim=(1, 2, 3))
+    assert batch.target.shape[-2:] == (96, 96)
+    assert errors.max() < 0.02
+    assert set(flow[:, 0].mean(dim=(1, 2)).round().tolist()) == {-2, 2}, "mirrored clips move the other way"

@@ -1,0 +1,120 @@
+"""`vidgen train` on paired video, from the folder to the translated clip."""
+
+import json
+from pathlib import Path
+
+import numpy as np
+import pytest
+
+import vidgen
+from tests.paired_scenes import panning, write_frames, write_pairs
+from vidgen import cli
+from vidgen.commands.export import export
+from vidgen.errors import ConfigError
+from vidgen.media.images import read_size
+from vidgen.vid2vid.generators import paired
+
+pytestmark = pytest.mark.long
+SMALL = ["model.generator.channels=[16, 24]", "data.crop_width=32", "data.crop_height=32", "train.sample_every_steps=0"]
+CLEAN = panning(20)
+
+
+def darkened(frames: np.ndarray) -> np.ndarray:
+    return (frames / 3 + np.random.default_rng(0).normal(0, 6, frames.shape)).clip(0, 255).astype(np.uint8)
+
+
+def error(frames, targets) -> float:
+    return float(np.sqrt(np.square(np.array(list(frames), float) - targets).mean()))
+
+
+@pytest.fixture(scope="module")
+def pairs(tmp_path_factory) -> Path:
+    return write_pairs(tmp_path_factory.mktemp("pairs"), darkened(CLEAN), CLEAN)
+
+
+@pytest.fixture(scope="module")
+def result(pairs, tmp_path_factory) -> dict:
+    sets = [*SMALL, "train.steps_per_epoch=1", "train.stretch=0.3", "model.generator.steadying_share=0.4"]
+    return vidgen.train(pairs, tmp_path_factory.mktemp("runs") / "run", sets=sets)
+
+
+def test_training_ends_with_the_gain_on_held_out_pairs(result):
+    comparison = result["comparison"]
+    assert (comparison["pairs"], comparison["held_out"]) == (2, True)
+    assert comparison["result_psnr"] > 24 > 12 > comparison["input_psnr"]
+    assert read_size(Path(comparison["picture"]))[1] == 3 * 96
+
+
+def test_the_past_removes_noise_and_leaves_no_ghost_after_a_cut(result):
+    model, clean = vidgen.load(result["run"]), np.concatenate([panning(6, seed=1), panning(1, seed=2)])
+    noisy = darkened(clean)
+    in_sequence = list(model.translate(noisy))
+    alone = [model.session((64, 96)).step(frame) for frame in noisy]
+    assert error(in_sequence[3:6], clean[3:6]) < 0.95 * error(alone[3:6], clean[3:6])
+    assert error(in_sequence[6:], clean[6:]) < 1.15 * error(alone[6:], clean[6:])
+
+
+def test_a_stored_model_keeps_the_flow_network_that_it_began_with(result, monkeypatch):
+    noisy = darkened(CLEAN[:2])
+    before = list(vidgen.load(result["run"]).translate(noisy))
+    monkeypatch.setattr(paired, "load_network", lambda path: paired.FlowNetwork())
+    assert np.array_equal(list(vidgen.load(result["run"]).translate(noisy)), before)
+
+
+def test_an_exported_graph_holds_the_flow_and_runs_at_any_size(result, tmp_path):
+    pytest.importorskip("onnxscript"), pytest.importorskip("onnxruntime")
+    export(Path(result["run"]), tmp_path / "model.onnx")
+    noisy = darkened(panning(3, (150, 200)))
+    graph = vidgen.load(tmp_path / "model.onnx", backend="onnxruntime", precision="fp32")
+    assert graph.choice.backend == "onnxruntime"
+    assert error(graph.translate(noisy), list(vidgen.load(result["run"], precision="fp32").translate(noisy))) < 0.5
+
+
+def test_a_run_resumes_bit_for_bit_within_its_clips(pairs, tmp_path):
+    sets = [*SMALL, "train.steps_per_epoch=1", "train.stretch=0.01", "model.generator.steadying_share=1"]
+    whole = vidgen.train(pairs, tmp_path / "whole", sets=sets)
+    vidgen.train(pairs, tmp_path / "resumed", sets=sets, steps=whole["steps"] - 1)
+    vidgen.train(pairs, tmp_path / "resumed", sets=sets)
+    logs = [(tmp_path / name / "metrics.jsonl").read_text() for name in ("whole", "resumed")]
+    assert logs[0] == logs[1]
+    assert "flicker" in json.loads(logs[0].splitlines()[-1])["losses"]
+
+
+def test_the_command_says_what_it_translates_and_warns_of_an_offset(tmp_path, capsys, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    write_frames(Path("early"), CLEAN[1:]), write_frames(Path("late"), CLEAN[:-1])
+    sets = [part for assignment in SMALL for part in ("--set", assignment)]
+    assert cli.main(["train", "early", "--target", "late", "--dry-run", *sets]) == 0
+    planned = capsys.readouterr()
+    assert "early into late" in planned.out
+    assert "the target is 1 frame behind the input" in planned.err
+    assert cli.main(["train", "early", "--target", "late", "--steps", "1", *sets]) == 0
+    assert "on 1 held-out pair, the result has a PSNR of" in capsys.readouterr().out
+
+
+def test_a_result_without_gain_gets_a_warning(tmp_path, caplog):
+    noise = np.random.default_rng(0).integers(-9, 10, CLEAN[:1].shape)
+    result = vidgen.train(
+        write_pairs(tmp_path / "pair", CLEAN[:1], (CLEAN[:1] + noise).astype(np.uint8)), tmp_path / "run", sets=SMALL, steps=1
+    )
+    assert not result["comparison"]["held_out"]
+    assert "hardly closer to the targets" in caplog.text
+
+
+def test_settings_of_another_generator_still_read_the_input(pairs, tmp_path):
+    sets = ["model.generator.size=small", "model.features=null", "train.init=null", "train.sample_every_steps=0"]
+    vidgen.train(pairs, tmp_path / "run", sets=sets, steps=1)
+    model = vidgen.load(tmp_path / "run")
+    assert (model.card.model.generator.kind, [item.name for item in model.inputs]) == ("compact", ["train_A"])
+
+
+def test_texture_trains_against_discriminators_of_frames_and_of_motion(pairs, tmp_path):
+    sets = ["model.generator.channels=[16, 24]", "train.stretch=0.001", "train.sample_every_steps=0"]
+    vidgen.train(pairs, tmp_path / "run", sets=sets, texture=True)
+    lines = [json.loads(line) for line in (tmp_path / "run/metrics.jsonl").read_text().splitlines()]
+    assert [list(line["accuracies"]) for line in lines[-2:]] == [["feature_discriminator"], ["warp_error_discriminator"]]
+
+
+def test_a_target_needs_a_clip(tmp_path):
+    with pytest.raises(ConfigError, match="`target`: needs a clip"):
+        vidgen.train("vid2vid/paired", tmp_path / "run", target=tmp_path)

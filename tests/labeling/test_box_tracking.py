@@ -4,7 +4,7 @@ import cv2
 import numpy as np
 import pytest
 
-from vidgen.labeling.box_tracking import BoxTracker, box_mask
+from vidgen.labeling.box_tracking import BoxTrack, BoxTracker, box_mask, tighten
 from vidgen.labeling.detections import FrameDetection
 
 SIZE = (120, 240)
@@ -60,3 +60,20 @@ def test_a_face_that_moves_by_its_own_width_is_followed():
     tracker.update(0, [FrameDetection("face", 0, 0.5, (20, 40, 44, 64))])
     tracker.update(6, [])
     assert tracker.tracks[0].boxes[6] == pytest.approx([176, 40, 200, 64], abs=2)
+
+
+@pytest.mark.parametrize(
+    ("seen", "expected"),
+    [
+        ([(60, 60, 80, 80)], (60, 60, 80, 80)),
+        ([(60, 60, 66, 66)], (0, 0, 100, 100)),
+        ([(60, 60, 80, 80), (10, 10, 30, 30)], (0, 0, 100, 100)),
+        ([], (0, 0, 100, 100)),
+    ],
+    ids=["the face", "a smaller face", "two faces", "none"],
+)
+def test_a_box_around_two_paths_shrinks_only_to_a_face_that_must_be_its_own(seen, expected):
+    ends = [FrameDetection("face", index, 0.5, (0, 0, 20, 20)) for index in (0, 10)]
+    track = BoxTrack(ends, {5: np.array([0, 0, 100, 100])})
+    tighten([track], 5, [FrameDetection("face", 5, 0.5, box) for box in seen])
+    assert tuple(track.boxes[5]) == expected

@@ -8,7 +8,7 @@ import pytest
 
 import vidgen
 from tests.labeling.test_objects import TABLE
-from tests.labeling.test_words import ColorDetector, boxes, film
+from tests.labeling.test_words import KINDS, ColorDetector, boxes, film
 from tests.single_image.moving_scenes import texture
 from vidgen.errors import InputError
 from vidgen.labeling.identifiers import FACE, PLATE
@@ -96,6 +96,21 @@ def test_the_head_of_a_person_without_a_detected_face_is_covered():
     assert covered(result)[20:35, 207:223].all()
     assert not covered(result)[45:].any()
     assert result["overlooked"] == {"faces": [[0, 0]]}
+
+
+@pytest.mark.parametrize("person", [np.s_[10:110, 200:260], np.s_[10:70, 200:285]], ids=["bent over", "crouching"])
+def test_a_head_that_is_turned_away_is_covered_instead_of_the_back(person, monkeypatch):
+    monkeypatch.setitem(KINDS, "head", KINDS["tennis racket"])
+    film([boxes(person=person, head=np.s_[10:34, 200:222])])
+    mask = covered(vidgen.edit("clip.mkv", blur="faces"))
+    assert mask[10:34, 200:222].all()
+    assert not mask[:, 230:].any()
+
+
+def test_a_head_at_the_hips_of_an_upright_person_is_someone_elses(monkeypatch):
+    monkeypatch.setitem(KINDS, "head", KINDS["tennis racket"])
+    film([boxes(person=np.s_[10:110, 200:240], head=np.s_[44:64, 202:222])])
+    assert covered(vidgen.edit("clip.mkv", blur="faces"))[10:28, 210:230].all()
 
 
 def test_a_distant_person_is_covered_and_every_edit_warns_of_misses(caplog):

@@ -23,6 +23,8 @@ from vidgen.labeling.detections import FrameDetection
 _PATIENCE_KEYFRAMES = 2
 """A box is followed for this many keyframes before its first detection, and after its last."""
 _MIN_IOU = 0.2
+_MAX_GROWTH = 2
+"""Boxes whose areas differ by more than this factor are not of one size."""
 _MARGIN = 0.2
 """A mask reaches this share of a box's width and height beyond each of its sides."""
 _PATCH_PIXELS, _BOX_PIXELS = 128, 24
@@ -134,6 +136,18 @@ def covers(box: np.ndarray, one: FrameDetection) -> bool:
     """Whether the mask of a box holds all of a detection."""
     margin = _MARGIN * (box[2:] - box[:2])
     return bool((box[:2] - margin <= one.box[:2]).all() and (box[2:] + margin >= one.box[2:]).all())
+
+
+def tighten(tracks: Sequence[BoxTrack], index: int, detections: Sequence[FrameDetection]) -> None:
+    """Shrink each box of a frame that holds two diverging paths to its detection there, if it has one of its own size."""
+    holds = np.reshape([covers(track.boxes[index], one) for track in tracks for one in detections], (len(tracks), len(detections)))
+    for track, row in zip(tracks, holds, strict=True):
+        if row.sum() != 1 or holds[:, row.argmax()].sum() != 1 or index not in track.span:
+            continue
+        one, box = detections[row.argmax()], track.boxes[index]
+        usual = min(track.detections, key=lambda own: abs(own.index - index)).area
+        if (box[2:] - box[:2]).prod() > _MAX_GROWTH * one.area and one.area * _MAX_GROWTH > usual:
+            track.boxes[index] = np.array(one.box)
 
 
 def _boxes_at(paths: Sequence[np.ndarray], step: int) -> np.ndarray:

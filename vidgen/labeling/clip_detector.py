@@ -52,15 +52,18 @@ class ClipDetector:
         rivals = [] if keep_groups else found
         return [one for place, one in enumerate(found) if not _is_surroundings(one, rivals[:place], math.prod(self.size))]
 
-    def detect_in_crops(self, phrase: str, index: int, crops: Sequence[Box], min_score: float) -> Iterator[FrameDetection]:
-        """Detect a phrase in crops of a frame. They are tiled into mosaics, so nine of them take as long as one frame."""
+    def detect_in_crops(
+        self, phrases: Sequence[str], index: int, crops: Sequence[Box], min_score: float
+    ) -> Iterator[FrameDetection]:
+        """Detect some phrases in crops of a frame. They are tiled into mosaics, so nine of them take as long as one frame."""
         for start in range(0, len(crops), _MOSAIC_COLUMNS**2):
             batch = crops[start : start + _MOSAIC_COLUMNS**2]
             mosaic = _mosaic([self.pixels(index)[crop] for crop in batch])
             candidates = self._detector.propose(mosaic, keep_aspect=True)
-            for one in self._detector.select(candidates, mosaic.shape[:2], [phrase], min_score):
-                if (box := _box_in_frame(one.box, batch)) is not None:
-                    yield FrameDetection(phrase, index, one.score, tuple(box.tolist()))
+            for phrase in phrases:
+                for one in self._detector.select(candidates, mosaic.shape[:2], [phrase], min_score):
+                    if (box := _box_in_frame(one.box, batch)) is not None:
+                        yield FrameDetection(phrase, index, one.score, tuple(box.tolist()))
 
     def without_weak(self, found: Sequence[FrameDetection]) -> list[FrameDetection]:
         """Drop the large, doubtful detections that score far below the best of their frame, such as a chair beside a person."""

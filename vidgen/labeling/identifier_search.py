@@ -2,13 +2,14 @@
 
 1. Detect them, and their owners, in the whole frame.
 2. Zoom in on the owners that have none yet.
-3. For upright people who still have no face, estimate where the head is: a needless blur does less harm than a missing one.
+3. For people who still have no face, take the head, which the detector also sees from behind. Without one, estimate where an
+   upright person has it. A needless blur does less harm than a missing one.
 """
 
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import numpy as np
 
@@ -16,7 +17,7 @@ from vidgen.imaging.association import box_overlaps
 from vidgen.labeling.clip_detector import SURE_SCORE, ClipDetector
 from vidgen.labeling.crops import Box
 from vidgen.labeling.detections import FrameDetection
-from vidgen.labeling.identifiers import Identifier, estimate_head, search_area, unmatched_owners
+from vidgen.labeling.identifiers import HEAD, Identifier, estimate_head, search_area, unmatched_owners
 from vidgen.weights.detector import MIN_SCORE
 
 _MIN_OWNER_PIXELS = 48
@@ -27,6 +28,8 @@ _FAINT_PERSON_SCORE, _FAINT_FACE_SCORE = 0.05, 0.03
 """A pedestrian in plain view may score 0.06, and a runner's face 0.04. So faint a face counts only where a head is expected."""
 _MAX_FAINT_FACE_SHARE = 0.2
 """Of the box of its person."""
+_MIN_HEAD_LENGTH = 0.1
+"""Of the length of its person. An adult is about eight heads tall, so a smaller box would leave a part of the face out."""
 _MAX_ZOOMS = 18
 _ZOOM_MARGIN = 0.1
 
@@ -38,7 +41,7 @@ class IdentifierDetections:
     Attributes:
         detected: the best first.
         unmatched: the owners on which none was detected.
-        estimated: the heads of upright people, where no face was detected.
+        estimated: the heads of people on which no face was detected.
     """
 
     detected: list[FrameDetection]
@@ -54,7 +57,9 @@ def detect_identifiers(detector: ClipDetector, kind: Identifier, index: int) -> 
     large = [owner for owner in unmatched_owners(owners, found) if owner.length >= _MIN_ZOOM_PIXELS]
     zoomed = sorted(large, key=lambda owner: -owner.area)[:_MAX_ZOOMS]
     crops = [_zoom_crop(search_area(owner), detector.size) for owner in zoomed]
-    for one in detector.detect_in_crops(kind.phrase, index, crops, _FAINT_FACE_SCORE if kind.is_on_people else MIN_SCORE):
+    phrases = sorted({kind.phrase, HEAD.phrase}) if kind.is_on_people else [kind.phrase]
+    in_crops = list(detector.detect_in_crops(phrases, index, crops, _FAINT_FACE_SCORE if kind.is_on_people else MIN_SCORE))
+    for one in (one for one in in_crops if one.name == kind.phrase):
         if one.score < MIN_SCORE:
             has_owner = any(_may_be_head(one, owner) for owner in unmatched_owners(zoomed, found))
         else:
@@ -64,7 +69,8 @@ def detect_identifiers(detector: ClipDetector, kind: Identifier, index: int) -> 
             found.append(one)
 
     unmatched = unmatched_owners(owners, found)
-    heads = [head for owner in unmatched if kind.is_on_people and (head := estimate_head(owner))]
+    seen_heads = [one for one in in_crops if one.name == HEAD.phrase and not any(map(one.holds, found))]
+    heads = [head for owner in unmatched if kind.is_on_people and (head := _head_of(owner, seen_heads, owners))]
     return IdentifierDetections(
         detected=sorted(found, key=lambda one: -one.score),
         unmatched=[owner for owner in unmatched if owner.length >= _MIN_OWNER_PIXELS],
@@ -83,6 +89,23 @@ def _detect_owners(detector: ClipDetector, kind: Identifier, index: int) -> list
         if not is_body_part and not any(map(one.is_same, owners)):
             owners.append(one)
     return owners
+
+
+def _head_of(person: FrameDetection, heads: Sequence[FrameDetection], people: Sequence[FrameDetection]) -> FrameDetection | None:
+    """Choose the best of some detected heads that can only be this person's, or else estimate it from the person's box."""
+    estimate = estimate_head(person)
+    left, top, right, _ = person.box
+    place = person if estimate is None else replace(person, box=(left, top, right, estimate.box[3]))
+    others = [other for other in people if other is not person]
+    own = [
+        head
+        for head in heads
+        if place.holds(head)
+        and _MIN_HEAD_LENGTH * person.length <= head.length
+        and head.area <= _MAX_FAINT_FACE_SHARE * person.area
+        and not any(other.holds(head) for other in others)
+    ]
+    return max(own, key=lambda head: head.score, default=estimate)
 
 
 def _may_be_head(one: FrameDetection, person: FrameDetection) -> bool:

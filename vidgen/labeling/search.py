@@ -14,7 +14,7 @@ import numpy as np
 from vidgen import progress
 from vidgen.imaging.cuts import are_unrelated
 from vidgen.labeling.belongings import belongings_of
-from vidgen.labeling.box_tracking import BoxTrack, BoxTracker, covers
+from vidgen.labeling.box_tracking import BoxTrack, BoxTracker, covers, tighten
 from vidgen.labeling.clip_detector import SURE_SCORE, ClipDetector
 from vidgen.labeling.detections import FrameDetection
 from vidgen.labeling.identifier_search import detect_identifiers
@@ -106,17 +106,19 @@ class Search:
         return tracks
 
     def _track_across_jumps(self, query: Query, regular: Mapping[range, Sequence[BoxTrack]]) -> dict[range, list[BoxTrack]]:
-        """Track what the regular tracks leave uncovered. They stay as they are: more keyframes would end a lost track sooner."""
+        """Track what the regular tracks leave uncovered. They only get tighter: more keyframes would end a lost track sooner."""
         shots = [shot for shot in regular if len(self.keyframes(shot)) > len(self._regular_keyframes(shot))]
         if not shots:
             return {}
-        boxes = defaultdict(list)
+        tracks = defaultdict(list)
         for track in itertools.chain(*regular.values()):
-            for index, box in track.boxes.items():
-                boxes[index].append(box)
+            for index in track.boxes:
+                tracks[index].append(track)
 
         def uncovered(index: int) -> list[FrameDetection]:
-            return [one for one in self._detect(query, index) if not any(covers(box, one) for box in boxes[index])]
+            found = self._detect(query, index)
+            tighten(tracks[index], index, found)
+            return [one for one in found if not any(covers(track.boxes[index], one) for track in tracks[index])]
 
         return self._track(f"looking for {query.name} where frames jump", shots, self.keyframes, uncovered)
 

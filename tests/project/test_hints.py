@@ -1,19 +1,26 @@
-"""Advice that messages give: every command, option, parameter, key and extra that a hint names is there."""
+"""Advice that messages give: every command, option, parameter, key and extra that a hint names is there, and following it works."""
 
 from __future__ import annotations
 
 import ast
 import re
+import shlex
 import tomllib
 from collections.abc import Iterator, Mapping
+from fractions import Fraction
 from functools import cache
 from typing import Any, NamedTuple
 
 import click
+import pytest
 
+from tests import media_clips
 from tests.conftest import REPOSITORY
 from vidgen import cli
+from vidgen.commands.deflicker import Deflicker
+from vidgen.errors import InputError
 from vidgen.media.arrays import ArrayFormat
+from vidgen.media.frames import open_sink
 from vidgen.tasks import Task
 from vidgen.training.settings import run_schema
 
@@ -172,3 +179,43 @@ def test_every_hint_names_what_is_there():
     assert len(given) > 150
     found = [f"{hint.place}: {hint.text!r}: {fault}" for hint in given for fault in faults(hint.text)]
     assert not found, "\n".join(found)
+
+
+# --- following a hint ----------------------------------------------------------------------------------------------------------
+
+
+@pytest.fixture
+def clips(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    frames = media_clips.smooth_frames(6)
+    for name, rate in (("slow.mkv", 10), ("fast.mkv", 20)):
+        with open_sink(name, time_base=Fraction(1, rate), frame_rate=Fraction(rate)) as sink:
+            for index, frame in enumerate(frames[:: 20 // rate]):
+                sink.write(frame, index)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    ("line", "fault", "advice", "value"),
+    [
+        ("evaluate slow.mkv --target fast.mkv --metrics psnr", "", r"--fps \S+", ""),
+        ("evaluate slow.mkv --source slow.mkv --no-consistency", "--fail-if bad", r"--fail-if '.*'", ""),
+        ("evaluate", "slow.mkv --metrics nope", "--list-metrics", ""),
+        ("deflicker slow.mkv fast.mkv", "", "--out", "results/"),
+        ("deflicker slow.mkv -o fast.mkv", "", "--overwrite", ""),
+        ("config check pix2pixhd/street --settings-only --set", "epochs", r"train\.\S+", ""),
+    ],
+)
+def test_a_line_works_with_the_option_that_its_hint_names(clips, capsys, line, fault, advice, value):
+    assert cli.main(shlex.split(f"{line} {fault}")) in (1, 2)
+    hint = capsys.readouterr().err.partition("hint:")[2]
+    assert cli.main(shlex.split(f"{line} {re.search(advice, hint)[0]} {value}")) in (0, 4)
+
+
+def test_a_command_does_not_advise_an_option_that_it_lacks(clips, capsys, monkeypatch):
+    def fail(*_):
+        raise InputError("unknown ids", hint="give a table as `label_encoding`; or choose another `out`")
+
+    monkeypatch.setattr(Deflicker, "begin", fail)
+    assert cli.main(["deflicker", "slow.mkv"]) == 2
+    assert capsys.readouterr().err.endswith("hint: choose another --out\n")

@@ -28,6 +28,8 @@ from vidgen.tasks import Argument, Duration, Task
 
 log = logging.getLogger(__name__)
 
+_PARAMETER = re.compile(r"`\w+`")
+
 _NUM_SHORT_EXAMPLES = 3
 
 
@@ -266,7 +268,7 @@ def command_for(name: str, kind: type[Task], run: Callable[[Task], Any], activit
                 screen.show(value, as_typed(kind, summarize(value) if text is None else text))
             task.enforce(result)
         except VidgenError as error:
-            error.args, error.hint = (as_typed(kind, str(error)),), error.hint and as_typed(kind, error.hint)
+            error.args, error.hint = (as_typed(kind, str(error)),), error.hint and _followable(as_typed(kind, error.hint))
             raise
 
     parameters = [_parameter(kind, word, field) for word, field in fields.items()]
@@ -283,6 +285,12 @@ def as_typed(kind: type[Task], message: str) -> str:
     for name, option in {**kind.former, **names}.items():
         message = message.replace(f"`{name}`", f"--{option.replace('_', '-')}")
     return message
+
+
+def _followable(hint: str) -> str | None:
+    """Leave out the parts of a hint that still name a parameter. The running command has no option for it."""
+    lines = ([part for part in line.split("; ") if not _PARAMETER.search(part)] for line in hint.splitlines())
+    return "\n".join("; ".join(parts).removeprefix("or ") for parts in lines if parts) or None
 
 
 def _headings(kind: type[Task], fields: Mapping[str, FieldInfo]) -> Iterator[tuple[str, str]]:

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
+from pathlib import Path
 
 from vidgen.system.platforms import quoted
 
 _SCHEDULE = "--set model.schedules.0"
+"""In an answer, 0 becomes the last schedule of the recipe: the originals train one scale in a call, the finest so far."""
 _LABELS = "data.condition.labels"
 
 TRAINING = {
@@ -15,19 +17,23 @@ TRAINING = {
     "--checkpoints_dir": "-o {}/NAME",
     "--continue_train": "--resume",
     "--load_pretrain": "--init MODEL, after 'vidgen models import'",
-    "--gpu_ids": "--device cuda:N, or --devices COUNT",
+    "--gpu_ids": "--device cuda:N or cpu, or --devices COUNT",
     "--n_gpus_gen": "not needed; each of --devices has the whole model",
     "--fp16": "--precision bf16",
     "--tf_log": "--set train.tensorboard=true",
     "--batchSize": "--set train.batch_size={}",
     "--nThreads": "--set data.workers={}",
     "--dataset_mode": "the configuration: vid2vid/street, vid2vid/face or vid2vid/pose",
-    "--label_nc": f"follows from {_LABELS}.table",
-    "--input_nc": "follows from data.condition.pictures",
+    "--label_nc": f"follows from {_LABELS}.table; for 0, see --input_nc",
+    "--input_nc": '--set "data.condition={pictures: [train_A]}"; for vid2vid add "model.generator.foreground_labels=[]"',
     "--use_instance": "not needed; train_inst is read if it exists",
     "--no_instance": "--set data.condition.instances=null",
-    "--instance_feat": "not needed; pix2pixhd/street has the encoder",
-    "--loadSize": "--set data.width={}",
+    "--instance_feat": "--set model.encoder.regions=instances",
+    "--label_feat": "--set model.encoder.regions=labels",
+    "--feat_num": "--set model.encoder.num_features={}",
+    "--nef": "--set model.encoder.base_channels={}",
+    "--n_downsample_E": "--set model.encoder.num_downsamplings={}",
+    "--loadSize": "--set data.width={} data.height=null",
     "--fineSize": "--set data.crop_width={} data.crop_height={}",
     "--resize_or_crop": "follows from data.width, data.crop_width and data.enlarge",
     "--no_flip": "--set data.flip=false",
@@ -51,6 +57,8 @@ TRAINING = {
     "--n_layers_D": "--set model.discriminators.num_layers={}",
     "--n_frames_D": "--set model.discriminators.num_temporal_frames={}",
     "--n_scales_temporal": "--set model.discriminators.num_temporal_scales={}",
+    "--pool_size": "--set model.discriminators.pool_size={}",
+    "--no_ganFeat_loss": "--set model.losses.feature_matching_weight=0",
     "--no_vgg": "--set model.losses.perceptual_weight=0",
     "--no_vgg_loss": "--set model.losses.perceptual_weight=0",
     "--lambda_feat": "--set model.losses.feature_matching_weight={} model.losses.perceptual_weight={}",
@@ -68,7 +76,7 @@ TRAINING = {
 }
 """In each answer, {} stands for the flag's value."""
 TESTING = {
-    "--dataroot": "the input, as in 'vidgen translate MODEL {}/test_A'",
+    "--dataroot": "the input, as in 'vidgen translate MODEL {}/test_A', or test_label for pix2pixHD's label maps",
     "--name": "the model, as in 'vidgen translate runs/{} LABELS'",
     "--results_dir": "-o {}",
     "--which_epoch": "a folder of RUN/checkpoints as the model",
@@ -78,7 +86,7 @@ TESTING = {
     "--use_real_img": "--first-frame DATA/test_B/SEQUENCE",
     "--use_single_G": "--first-frame MODEL, with an imported pix2pixHD",
     "--loadSize": "that of the model, or --work-size input",
-    "--gpu_ids": "--device cuda:N",
+    "--gpu_ids": "--device cuda:N or cpu",
     "--fp16": "--precision bf16",
 }
 SINGAN = {
@@ -103,10 +111,21 @@ _OF_COMMAND: Mapping[str, Mapping[str, str]] = {
 def equivalents(command: str, arguments: Sequence[str], own_options: Collection[str]) -> dict[str, str]:
     """Return what to write for each flag of the originals in a command line, unless the command has that flag itself."""
     known = _OF_COMMAND.get(command, {})
+    last_schedule = _last_schedule(arguments)
     found = {}
     for word, following in zip(arguments, [*arguments[1:], ""], strict=True):
         flag, _, value = word.partition("=")
         if flag in known and flag not in own_options:
             value = value or ("" if following.startswith("-") else following)
-            found[flag] = known[flag].replace("{}", quoted(value or "VALUE"))
+            found[flag] = known[flag].replace("{}", quoted(value or "VALUE")).replace("schedules.0", f"schedules.{last_schedule}")
     return found
+
+
+def _last_schedule(arguments: Sequence[str]) -> int:
+    """Return the position of the last schedule in the included recipe that a command line names; 0 without one."""
+    from vidgen import config
+
+    recipes = set(config.shipped().values())
+    recipe = next((path for word in arguments if (path := config.find(Path(word))) in recipes), None)
+    schedules = () if recipe is None else config.read(recipe).data["model"].get("schedules", ())
+    return max(0, len(schedules) - 1)

@@ -76,7 +76,8 @@ class ClipDataset(Dataset[dict[str, Tensor]]):
         self._clips_of_process: dict[int, Clips] = {}
 
         sequences = find_sequences(self._settings)
-        self.table, self._reader = find_classes(path, self._settings, sequences, label_table, label_encoding)
+        table, self._reader = find_classes(path, self._settings, sequences, label_table, label_encoding)
+        self.table = table
         self._starts = [
             (number, first)
             for number, sequence in enumerate(sequences)

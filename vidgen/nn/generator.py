@@ -80,12 +80,9 @@ class SequentialGenerator(nn.Module):
         }
         settings = config.from_data(values, vid2vid.Config, type(self).__name__).for_use()
         settings.check_condition()
-        self._hold(vid2vid.build(settings) if network is None else CustomModel(settings, network), None)
-
-    def _hold(self, translator: vid2vid.Vid2Vid, card: ModelCard | None) -> None:
-        self.translator = translator
-        self._card = card
-        self._built_layers = _layers_of(translator.generator)
+        self.translator = vid2vid.build(settings) if network is None else CustomModel(settings, network)
+        self._built_layers = _layers_of(self.translator.generator)
+        self._card: ModelCard | None = None
 
     @classmethod
     def from_pretrained(cls, model: str | Path) -> SequentialGenerator:
@@ -106,7 +103,9 @@ class SequentialGenerator(nn.Module):
 
         generator = cls.__new__(cls)  # the constructor would build a second network
         nn.Module.__init__(generator)
-        generator._hold(translator, card)
+        generator.translator = translator
+        generator._built_layers = _layers_of(translator.generator)
+        generator._card = card
         return generator.eval()
 
     @property

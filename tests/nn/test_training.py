@@ -5,6 +5,7 @@ from __future__ import annotations
 import multiprocessing
 import re
 import runpy
+import shutil
 from pathlib import Path
 
 import numpy as np
@@ -70,12 +71,19 @@ def test_metrics_average_the_scores_of_evaluate_over_clips() -> None:
 
 
 @pytest.mark.long
-def test_the_training_loop_learns_and_saves_a_model(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+@pytest.mark.parametrize("condition", ["labels", "images"])
+def test_the_example_trains_and_scores_a_generator(condition: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    data = write_data(tmp_path / "data", 1, 6)
+    if condition == "images":
+        shutil.rmtree(data / "labels")
+        shutil.copytree((data / "images").rename(data / "train_A"), data / "train_B")
     main = runpy.run_path(str(REPOSITORY / "examples/train_vid2vid.py"))["main"]
-    main(write_data(tmp_path / "data", 1, 4), tmp_path / "model.safetensors", steps=6, workers=0)
-    first, last = map(float, re.findall(r"L1 ([\d.]+)", capsys.readouterr().out))
+    main(data, tmp_path / "model.safetensors", steps=12, workers=0, without=["discriminators"] * (condition == "images"))
+    printed = capsys.readouterr().out
+    first, last = map(float, re.findall(r"L1 ([\d.]+)", printed))
     assert last < 0.8 * first
-    assert len(list(vidgen.load(tmp_path / "model.safetensors").translate(tmp_path / "data/labels/clip0"))) == 4
+    assert re.search(r"PSNR: \d.*warping error: \d", printed, re.S)
+    assert (tmp_path / "model.png").is_file()
 
 
 @pytest.mark.long

@@ -41,6 +41,7 @@ class ConditionBuilder:
         table: label table; None if the model does not read labels.
         is_video: whether all frames are from one video, so that only the first drawing must not be blank.
         finds_objects: whether instance maps may be missing; each connected area of a class is then an object.
+        numbers_areas: False gives zeros instead of those areas, to a model that tells objects apart by itself.
     """
 
     def __init__(
@@ -50,11 +51,13 @@ class ConditionBuilder:
         *,
         is_video: bool = False,
         finds_objects: bool = False,
+        numbers_areas: bool = True,
     ) -> None:
         self.settings = settings
         self.table = table
         self._is_video = is_video
         self._finds_objects = finds_objects
+        self._numbers_areas = numbers_areas
         self._knows_drawing = False
 
     def build(self, size: Size, frames: Mapping[str, Frame]) -> dict[str, np.ndarray]:
@@ -121,9 +124,7 @@ class ConditionBuilder:
                 classes = self.table.read(frame)
                 layers["labels"] = conditions.resize_labels(classes, size)
                 if with_areas:
-                    panoptic = split_panoptic(frame.pixels)
-                    objects = numbered_areas(classes) if panoptic is None else panoptic.instances
-                    layers["instances"] = conditions.resize_labels(objects, size)
+                    layers["instances"] = self._objects_in(frame, classes, size)
             elif item.kind == "instances":
                 layers["instances"] = conditions.resize_labels(labels.instance_ids(frame.pixels, frame.name), size)
             elif item.kind == "edges":
@@ -140,6 +141,12 @@ class ConditionBuilder:
         if self.settings.canvas is not None:  # blank, since only training and sessions have the photos to compose it
             images.append(np.zeros((3, *size), np.uint8))
         return {**layers, "pictures": np.concatenate(images)}
+
+    def _objects_in(self, frame: Frame, classes: np.ndarray, size: Size) -> np.ndarray:
+        """Return what stands in for the instance map of a label map."""
+        if panoptic := split_panoptic(frame.pixels):
+            return conditions.resize_labels(panoptic.instances, size)
+        return conditions.resize_labels(numbered_areas(classes), size) if self._numbers_areas else np.zeros(size, np.int64)
 
     @staticmethod
     def _frame_of(item: FileInput, frames: Mapping[str, Frame]) -> Frame:

@@ -7,6 +7,8 @@ from collections.abc import Mapping, Sequence
 import cv2
 import numpy as np
 
+from vidgen.imaging.run_lengths import RunLengths
+
 FIRST_OBJECT = 1000
 """Lowest id of countable objects, class * 1000 + number in Cityscapes; lower ids are the classes of uncounted areas."""
 
@@ -67,8 +69,8 @@ def numbered_areas(labels: np.ndarray, classes: Mapping[int, int] | None = None)
         classes: by their values in the map; other pixels get -1. By default, all values from 0 on are classes themselves.
     """
     if classes is None:
-        labels = labels.astype(np.int32)  # quicker to compare
         classes = {label: label for label in values_of(labels).tolist() if label >= 0}
+        labels = labels.astype(np.int8 if max(classes, default=0) <= np.iinfo(np.int8).max else np.int32)  # quicker to compare
     areas, starts = np.zeros(labels.shape, np.int32), [1]
     for value in classes:
         mask = (labels == value).view(np.uint8)
@@ -76,9 +78,9 @@ def numbered_areas(labels: np.ndarray, classes: Mapping[int, int] | None = None)
         count, found = cv2.connectedComponents(mask[box], connectivity=8)
         np.add(found, starts[-1] - 1, out=areas[box], where=mask[box].view(bool))
         starts.append(starts[-1] + count - 1)
-    places = areas.astype(np.intp)
-    sizes, numbers = np.bincount(places.ravel()), np.full(starts[-1], -1, np.int64)
+    runs = RunLengths(areas)
+    sizes, numbers = np.bincount(runs.values, runs.lengths), np.full(starts[-1], -1, np.int64)
     for label, start, stop in zip(classes.values(), starts, starts[1:], strict=False):
         by_size = start + np.argsort(-sizes[start:stop], kind="stable")
         numbers[by_size] = label * FIRST_OBJECT + np.arange(stop - start).clip(max=FIRST_OBJECT - 1)
-    return numbers.take(places)
+    return runs.decode(numbers[runs.values])

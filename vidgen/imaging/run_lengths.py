@@ -17,9 +17,9 @@ class RunLengths:
         flat = labels.ravel()
         ends = np.append(np.flatnonzero(flat[1:] != flat[:-1]) + 1, flat.size)
         self._shape = labels.shape
-        self._values = flat[ends - 1]
-        self._lengths = np.diff(ends, prepend=0).astype(np.int32)
+        self.values = flat[ends - 1]
+        self.lengths = np.diff(ends, prepend=0).astype(np.int32)
 
-    def decode(self) -> np.ndarray:
-        """Return the map."""
-        return self._values.repeat(self._lengths).reshape(self._shape)
+    def decode(self, values: np.ndarray | None = None) -> np.ndarray:
+        """Return the map, or one that has other values in its runs."""
+        return (self.values if values is None else values).repeat(self.lengths).reshape(self._shape)

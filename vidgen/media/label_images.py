@@ -57,6 +57,13 @@ def codes_of(colors: np.ndarray) -> np.ndarray:
     return (wide[..., 0] << 16) + (wide[..., 1] << 8) + wide[..., 2]
 
 
+def narrow_codes_of(colors: np.ndarray) -> np.ndarray:
+    """The same for a map [H,W,3], as 32 bits if it has 8 for each channel, which takes a fifth of the time."""
+    if colors.dtype != np.uint8 or not colors.size:
+        return codes_of(colors)
+    return cv2.cvtColor(colors, cv2.COLOR_RGB2BGRA).view("<u4")[..., 0] & 0xFFFFFF
+
+
 def channels(codes: np.ndarray) -> np.ndarray:
     """0xRRGGBB int64 [N] -> [N,3]."""
     return np.stack([codes >> 16, codes >> 8 & 255, codes & 255], axis=-1)
@@ -73,10 +80,15 @@ def ids_in_channels(pixels: np.ndarray) -> np.ndarray | None:
     Ids are in all three channels, or in red, as CARLA writes them. Of a panoptic map, they are its classes.
     """
     red = pixels[:, :, 0]
-    if not pixels[:, :, 1:].any() or (pixels == red[:, :, None]).all():
+    sampled = pixels[:: max(1, len(pixels) // _SAMPLED_ROWS)]  # a few rows mostly tell that it has colors
+    if all(_is_red_or_gray(part) for part in (sampled, pixels)):
         return red
     panoptic = split_panoptic(pixels)
     return None if panoptic is None else panoptic.classes
+
+
+def _is_red_or_gray(pixels: np.ndarray) -> bool:
+    return bool(not pixels[:, :, 1:].any() or (pixels == pixels[:, :, :1]).all())
 
 
 def has_regions(pixels: np.ndarray) -> bool:

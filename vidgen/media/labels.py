@@ -21,6 +21,7 @@ from vidgen import file_types
 from vidgen.errors import InputError
 from vidgen.imaging.areas import flat_share
 from vidgen.imaging.masks import nearest_filled
+from vidgen.imaging.run_lengths import RunLengths
 from vidgen.media import label_files, paths
 from vidgen.media.conversion import log_once
 from vidgen.media.frames import Frame
@@ -34,6 +35,7 @@ from vidgen.media.label_images import (
     codes_of,
     ids_in_channels,
     in_words,
+    narrow_codes_of,
     packed,
     strips,
 )
@@ -261,7 +263,8 @@ class LabelTable:
         else:
             classes = np.empty(pixels.shape[:2], dtype=np.int64)
             for rows in strips(pixels):
-                classes[rows] = self._classes_of_colors(packed(pixels[rows]))
+                runs = RunLengths(narrow_codes_of(pixels[rows]))
+                classes[rows] = runs.decode(self._classes_of_colors(runs.values.astype(np.int64)))
             classes = _without_blends(classes, pixels)
         if classes.min(initial=0) == UNKNOWN:
             self._check_no_photo(pixels, where)

@@ -19,6 +19,7 @@ from vidgen import config, durable, translators
 from vidgen.data.clips import Clips
 from vidgen.durable.inputs import InputFiles
 from vidgen.errors import ConfigError, OutputError, printable
+from vidgen.media.label_names import lineage
 from vidgen.media.labels import LabelTable
 from vidgen.training.history import read_history
 from vidgen.training.loop import rescaled
@@ -68,6 +69,7 @@ def follow_data(settings: RunSettings, table: LabelTable | None, size: tuple[int
         has_canvas=condition.canvas is not None,
         has_camera_flow=condition.camera_flow,
         has_library=has_library,
+        label_lineages=tuple(map(lineage, table.names)) if table else (),
     )
     return settings.model_copy(update={"model": settings.model.following(facts)})
 

@@ -51,6 +51,9 @@ class Translator(nn.Module, ABC, Generic[CarryT]):
         num_primer_frames: number of real frames at the start of a training clip.
         needs_flow: whether its losses need reference flow.
         num_calibration_frames: how many frames `calibrate` gets at least, if the data have that many.
+        max_size: (height, width), if it draws at the size of its input up to so many pixels, whatever the size of its training.
+        reads_areas: whether missing instance maps are replaced by the connected areas of each class, and not by zeros.
+        takes_paints: whether it reads a "brush" that chooses the paints of vehicles.
         style_regions: the regions that have a style each, for translators with a style encoder.
     """
 
@@ -60,6 +63,9 @@ class Translator(nn.Module, ABC, Generic[CarryT]):
     num_primer_frames: int = 0
     needs_flow: bool = False
     num_calibration_frames: int = 32
+    max_size: tuple[int, int] | None = None
+    reads_areas: bool = True
+    takes_paints: bool = False
     style_regions: Literal["instances", "labels"] = "instances"
 
     @property

@@ -12,6 +12,7 @@ from vidgen.vid2vid.generators.driving import DrivingModel
 from vidgen.vid2vid.generators.enhancer import EnhancerModel
 from vidgen.vid2vid.generators.paired import PairedModel
 from vidgen.vid2vid.generators.published import PublishedModel
+from vidgen.vid2vid.generators.street_hd.model import StreetHdModel
 from vidgen.vid2vid.model import Vid2Vid
 from vidgen.vid2vid.settings import Config, Generator
 
@@ -21,6 +22,7 @@ _MODELS: dict[str, type[Vid2Vid]] = {
     "enhancer": EnhancerModel,
     "canvas": CanvasModel,
     "paired": PairedModel,
+    "street-hd": StreetHdModel,
     "custom": CustomModel,
 }
 

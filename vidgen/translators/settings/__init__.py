@@ -38,6 +38,7 @@ class DataFacts:
         num_classes: classes of whole images; 0 for none.
         has_canvas, has_camera_flow: whether these are made from the label maps.
         has_library: whether the canvases of clips are painted from a library, as in use.
+        label_lineages: the standard name of each label, followed by those of ever more general classes.
     """
 
     num_labels: int
@@ -49,6 +50,7 @@ class DataFacts:
     has_canvas: bool = False
     has_camera_flow: bool = False
     has_library: bool = False
+    label_lineages: tuple[tuple[str, ...], ...] = ()
 
 
 class ModelConfig(Settings):

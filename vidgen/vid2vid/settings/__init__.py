@@ -20,6 +20,7 @@ from vidgen.vid2vid.settings.base import (
 from vidgen.vid2vid.settings.convolutional import Generator
 from vidgen.vid2vid.settings.custom import CustomSettings
 from vidgen.vid2vid.settings.paired import PairedSettings
+from vidgen.vid2vid.settings.street_hd import StreetHdSettings
 
 __all__ = ["Config", "Discriminators", "Generator", "LossWeights", "PastCorruption", "Region", "Schedule", "inputs", "pretrained"]
 
@@ -35,6 +36,7 @@ def _tag_of(generator: Any) -> str:
 AnyGenerator = Annotated[
     Annotated[Generator, Tag("published")]  # and compact, enhancer, canvas
     | Annotated[PairedSettings, Tag("paired")]
+    | Annotated[StreetHdSettings, Tag("street-hd")]
     | Annotated[CustomSettings, Tag("custom")],
     Discriminator(_tag_of),
 ]

@@ -39,6 +39,11 @@ class GeneratorSettings(Settings):
         if facts.has_canvas:
             raise ConfigError(CANVAS_MISMATCH)
 
+    def following(self, facts: DataFacts) -> Self:
+        """Return these settings with what the generator takes from some data, after `check_data`."""
+        self.check_data(facts)
+        return self
+
     def inputs(self, config: BaseConfig) -> tuple[Input, ...]:
         """Return what the generator reads."""
         return (*config.frame_inputs(), *[Input("camera_flow", "flow", 2)] * config.use_camera_flow)
@@ -196,10 +201,10 @@ class BaseConfig(ConditionalConfig):
         return self
 
     def following(self, facts: DataFacts) -> Self:
-        self.generator.check_data(facts)
+        generator = self.generator.following(facts)
         if facts.has_library and self.features is None:
             raise ConfigError("model.features: is not set, but the enhancer learns from pretrained features")
-        return super().following(facts)._filled(use_camera_flow=facts.has_camera_flow)
+        return super().following(facts)._filled(use_camera_flow=facts.has_camera_flow).model_copy(update={"generator": generator})
 
     def for_use(self) -> Self:
         discriminators = self.discriminators.model_copy(update={"patch": False, "num_temporal_scales": 0, "region": None})

@@ -1,0 +1,102 @@
+"""The light networks that finish a background: its shading, its soft edges, and the occlusion mask that blends it with the past.
+
+They work at half the working size, whatever the size of the frame, so they cannot draw detail. That is left to the textures.
+"""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+import torch
+from torch import Tensor, nn
+from torch.nn import functional as F
+
+from vidgen.networks.fast_convolution import convolved
+from vidgen.networks.layers import beside
+from vidgen.vid2vid.generators.street_hd import grids
+from vidgen.vid2vid.generators.street_hd.catalog import Surface
+from vidgen.vid2vid.generators.street_hd.geometry import SLOPE
+
+_WIDTH, _CONTEXT_WIDTH, _MASK_WIDTH = 16, 32, 8
+_CONTEXT_STRIDE = 8
+_GAIN_RANGE = 0.7
+"""The logarithm of the strongest shading."""
+_DISPARITY_GAIN, _DIFFERENCE_GAIN, _SPEED_GAIN = 6.0, 4.0, 100.0
+"""These bring the inputs near 1."""
+_HEAD_DEVIATION = 0.01
+
+
+class Shading(NamedTuple):
+    """The result of `Shader`.
+
+    Attributes:
+        gain: [N,1,2h,2w], the factor on the light of each working pixel.
+        softness: [N,1,h,w] in 0..1, how far the image is blurred there.
+        features: [N,C,h,w], for the occlusion mask.
+    """
+
+    gain: Tensor
+    softness: Tensor
+    features: Tensor
+
+
+class Shader(nn.Module):
+    """Predicts curbs, the roundness of poles, the shade beside walls and under trees, and the blur of a lens along outlines."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.stem = nn.Conv2d(len(Surface) + 2, _WIDTH, 3, padding=1, padding_mode="replicate")
+        self.context = nn.ModuleList(
+            [nn.Conv2d(_WIDTH, _CONTEXT_WIDTH, 3, padding=1), nn.Conv2d(_CONTEXT_WIDTH, _WIDTH, 3, padding=1)]
+        )
+        self.mix = nn.Conv2d(_WIDTH, _WIDTH, 3, padding=1)
+        self.head = nn.Conv2d(_WIDTH, 4 + 1, 1)
+        nn.init.normal_(self.head.weight, 0.0, _HEAD_DEVIATION)
+        nn.init.zeros_(self.head.bias)  # type: ignore[arg-type]
+
+    def forward(self, surfaces: Tensor, disparity: Tensor) -> Shading:
+        """Read the shares of the surfaces [N,len(Surface),h,w], and their disparity [N,1,h,w]."""
+        x = grids.middles(disparity.shape[-1], disparity.device).abs().expand_as(disparity)
+        features = convolved(self.stem, beside(surfaces, _DISPARITY_GAIN * disparity, x), slope=SLOPE)
+        context = F.avg_pool2d(features, _CONTEXT_STRIDE)
+        for layer in self.context:
+            context = convolved(layer, context, slope=SLOPE)
+        features = convolved(
+            self.mix, features, plus=F.interpolate(context, scale_factor=_CONTEXT_STRIDE, mode="bilinear"), slope=SLOPE
+        )
+        light, softness = self.head(features).float().contiguous().split([4, 1], dim=1)
+        gain = torch.exp(_GAIN_RANGE * torch.tanh(F.pixel_shuffle(light, 2)))
+        return Shading(gain, torch.sigmoid(4 * softness - 2), features)
+
+
+class MaskNetwork(nn.Module):
+    """Predicts where the warped past shows something else than the new background."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.features = nn.Conv2d(_WIDTH, _MASK_WIDTH, 1)
+        self.evidence = nn.Conv2d(3, _MASK_WIDTH, 3, padding=1)
+        self.head = nn.Conv2d(_MASK_WIDTH, 1, 3, padding=1)
+
+    def forward(self, features: Tensor, difference: Tensor, flow: Tensor, is_inside: Tensor) -> Tensor:
+        """Return the logits of the mask [N,1,h,w].
+
+        Args:
+            features: of `Shading`.
+            difference: [N,1,h,w], between the drawn and the warped image.
+            flow, is_inside: [N,2,h,w] in frame widths, and whether it ends inside the frame, [N,1,h,w].
+        """
+        speed = torch.tanh(_SPEED_GAIN * flow.abs().sum(1, keepdim=True))
+        evidence = beside(torch.tanh(_DIFFERENCE_GAIN * difference), speed, is_inside)
+        return self.head(convolved(self.evidence, evidence, plus=self.features(features), slope=SLOPE)).float()
+
+
+def shaded(colors: Tensor, shading: Shading) -> Tensor:
+    """Apply a shading to colors [N,3,H,W] in -1..1."""
+    size = colors.shape[2], colors.shape[3]
+    padded = F.pad(colors, (1, 1, 1, 1), mode="replicate")
+    rows = padded[..., :-2, :] + padded[..., 1:-1, :] + padded[..., 2:, :]
+    blurred = (rows[..., :-2] + rows[..., 1:-1] + rows[..., 2:]) / 9
+    softened = torch.lerp(colors, blurred, grids.resized(shading.softness, size))
+    gain = grids.resized(shading.gain, size)
+    return torch.addcmul(gain - 1, softened, gain).clamp(-1, 1)

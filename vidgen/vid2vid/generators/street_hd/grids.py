@@ -1,0 +1,91 @@
+"""Positions on grids that cover a whole frame, and label maps as shares of classes. `catalog` explains the units."""
+
+from __future__ import annotations
+
+import torch
+from torch import Tensor
+from torch.nn import functional as F
+
+from vidgen.networks import planes
+from vidgen.vid2vid.generators.street_hd.catalog import CELL_PX, FOCAL_LENGTH, NUM_CLASSES, WORKING_WIDTH
+
+_ROW_MULTIPLE = 32
+"""The geometry network halves its cells three times."""
+
+
+def working_size(size: tuple[int, int]) -> tuple[int, int]:
+    """Return the (height, width) at which the networks read a frame. Its pixels are only nearly square."""
+    height, width = size
+    return _ROW_MULTIPLE * max(1, round(WORKING_WIDTH * height / width / _ROW_MULTIPLE)), WORKING_WIDTH
+
+
+def positions(like: Tensor, frame_height: float) -> tuple[Tensor, Tensor]:
+    """Return x [w] and y [h,1] of the middles of the cells of a map [...,h,w], in a frame that is `frame_height` widths high."""
+    y, x = (middles(count, like.device) for count in like.shape[-2:])
+    return x, frame_height * y[:, None]
+
+
+def middles(count: int, device: torch.device) -> Tensor:
+    """Return the middles of so many equal parts of the range from -0.5 to 0.5."""
+    return (torch.arange(count, dtype=torch.float32, device=device) + 0.5) / count - 0.5
+
+
+def onto_cylinder(x: Tensor, below_horizon: Tensor) -> tuple[Tensor, Tensor]:
+    """Convert positions to radians to the right and radii below the horizon."""
+    return torch.atan(x / FOCAL_LENGTH), below_horizon * torch.rsqrt(x * x + FOCAL_LENGTH**2)
+
+
+def off_cylinder(angle: Tensor, below_horizon: Tensor) -> tuple[Tensor, Tensor]:
+    """Undo `onto_cylinder`, for angles well below 90 degrees."""
+    return FOCAL_LENGTH * torch.tan(angle), FOCAL_LENGTH * below_horizon / torch.cos(angle)
+
+
+def nearest(ids: Tensor, size: tuple[int, int]) -> Tensor:
+    """Resize maps [...,H,W] of any type by taking the nearest pixel."""
+    for axis, wanted in zip((-2, -1), size, strict=True):
+        if ids.shape[axis] != wanted:
+            ids = (
+                _every_nth(ids, axis, wanted)
+                if ids.shape[axis] % wanted == 0
+                else ids.index_select(axis, sources(ids.shape[axis], wanted, ids.device))
+            )
+    return ids
+
+
+def sources(length: int, wanted: int, device: torch.device) -> Tensor:
+    """Return which of `length` pixels is nearest to each of `wanted` ones that cover the same side."""
+    return (2 * torch.arange(wanted, device=device) + 1) * length // (2 * wanted)
+
+
+def _every_nth(ids: Tensor, axis: int, wanted: int) -> Tensor:
+    step = ids.shape[axis] // wanted
+    return ids[..., step // 2 :: step] if axis == -1 else ids[..., step // 2 :: step, :]
+
+
+def resized(maps: Tensor, size: tuple[int, int]) -> Tensor:
+    """Resize maps [N,C,h,w] bilinearly."""
+    factor = size[1] // maps.shape[3]
+    if size != (factor * maps.shape[2], factor * maps.shape[3]):
+        return F.interpolate(maps, size, mode="bilinear")
+    return maps if factor == 1 else planes.enlarge(maps, factor)
+
+
+def class_shares(classes: Tensor, side: int, num_classes: int = NUM_CLASSES) -> Tensor:
+    """Return the share of each class in each square of `side` pixels of maps int64 [N,H,W]; [N,num_classes,H/side,W/side]."""
+    count, height, width = classes.shape
+    rows, columns = (torch.arange(length, device=classes.device) // side for length in (height, width))
+    entries = (classes + num_classes * (rows[:, None] * (width // side) + columns)).flatten(1)
+    shares = torch.zeros(count, (height // side) * (width // side) * num_classes, device=classes.device)
+    shares.scatter_add_(1, entries, shares.new_full((1, 1), side**-2).expand_as(entries))
+    return shares.view(count, height // side, width // side, num_classes).permute(0, 3, 1, 2)
+
+
+def seams_between(instances: Tensor, is_object: Tensor) -> Tensor:
+    """Return the share of each cell's rows in which an object touches another one; [N,1,h,w], from two maps [N,H,W]."""
+    differs = (instances[..., 1:] != instances[..., :-1]) & is_object[..., 1:] & is_object[..., :-1]
+    return CELL_PX * F.avg_pool2d(F.pad(differs[:, None].float(), (0, 1)), CELL_PX)
+
+
+def per_video(values: Tensor, like: Tensor) -> Tensor:
+    """Reshape a number or a flag for each video, [N,...], so that it broadcasts over a tensor [N,...]."""
+    return values.view(-1, *[1] * (like.ndim - 1))

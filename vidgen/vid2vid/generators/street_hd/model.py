@@ -1,0 +1,218 @@
+"""Joins the network of `street-hd` to the recurrence, and says what trains each of its parts.
+
+geometry     glimpses: depth, motion, lanes and boxes against the renderer's truth
+textures     swatches: the background's textures against flat views of the renderer's surfaces
+objects      portraits: places, outlines, shadows and textures of single objects
+clips        the shading and the occlusion mask, against real frames and the image and temporal discriminators
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+
+import torch
+from torch import Tensor, nn
+from torch.nn import functional as F
+
+from vidgen.networks import noise
+from vidgen.networks.encoding import fold_time
+from vidgen.networks.warps import warp_bicubic
+from vidgen.translators.base import Networks
+from vidgen.types import Batch, Condition, Losses, OptimizerSettings, Output, Phase, Stage, Step
+from vidgen.vid2vid.explanation import flow_colors
+from vidgen.vid2vid.generators.street_hd import background, grids, losses
+from vidgen.vid2vid.generators.street_hd.catalog import GLIMPSES, PORTRAITS, SWATCH_VIEWS, Surface
+from vidgen.vid2vid.generators.street_hd.foreground import BLOCK_PX
+from vidgen.vid2vid.generators.street_hd.network import NUM_CHANCES, StreetNetwork, first_memory, glimpse
+from vidgen.vid2vid.model import Vid2Vid
+from vidgen.vid2vid.recurrence import Carry, Drawing, FrameInputs, Layer
+from vidgen.vid2vid.settings import Config
+from vidgen.vid2vid.settings.street_hd import StreetHdSettings
+
+_LEARNING_RATES = {GLIMPSES: 3e-3, SWATCH_VIEWS: 4e-2, PORTRAITS: 3e-3}
+_STAGE_NAMES = {GLIMPSES: "geometry", SWATCH_VIEWS: "textures", PORTRAITS: "objects"}
+_WARMUP_SHARE, _DECAY_SHARE = 0.01, 0.6
+_BETAS = (0.9, 0.99)
+_TEXTURE_RATE = 8.0
+"""Few pixels meet each texel in a step, so textures learn this much faster than networks."""
+_PLAIN_SURFACES = (Surface.SKY, Surface.ROAD, Surface.PAVEMENT, Surface.TERRAIN, Surface.HOOD, Surface.POLE, Surface.PAINT)
+_COLOR_WEIGHT = 5.0
+_BLENDING_WEIGHT = 300.0
+"""Both terms of the blend are squares of small differences."""
+_NEAR_DISPARITY = 0.15
+"""An explanation shows this disparity as white."""
+_MEMORY = "memory "
+"""How the extras that hold the memory begin."""
+
+
+class StreetHdModel(Vid2Vid):
+    """See the module."""
+
+    max_size = (1024, 2048)
+    reads_areas = False
+    takes_paints = True
+
+    def __init__(self, config: Config) -> None:
+        super().__init__(config)
+        self.settings = config.generator_as(StreetHdSettings)
+        self.generator.append(StreetNetwork(self.settings.classes, carries_places=self.settings.carries_places))
+        self.size_multiple = BLOCK_PX
+        self.remembered_inputs = ()
+        self.add_patch_discriminators()
+        self.add_feature_discriminator()
+        self.add_warp_error_discriminator()
+
+    @property
+    def network(self) -> StreetNetwork:
+        """The generator's only scale."""
+        network = self.generator[0]
+        assert isinstance(network, StreetNetwork)
+        return network
+
+    # -- drawing ------------------------------------------------------------------------------------------------------
+
+    def first_memory(self, size: tuple[int, int]) -> dict[str, Tensor]:
+        return {**first_memory(size), "town": torch.zeros(1, 1)}
+
+    def draw(self, inputs: FrameInputs) -> Drawing:
+        labels, memory = inputs.now["labels"], inputs.memory
+        is_first = memory["town"][:, 0] == 0
+        if inputs.raw_only is not None:
+            is_first = is_first | inputs.raw_only.flatten()
+
+        # In training, each clip draws its own seed.
+        town = torch.ones_like(memory["town"])
+        if inputs.training is not None:
+            town = memory["town"] if inputs.frame_number else town + torch.randint(2**20, ())
+        seed = int(town[0]) if inputs.training is not None else noise.seed_of(inputs.now["noise"]) if "noise" in inputs.now else 0
+        chances = noise.uniform_of_video([NUM_CHANCES], seed, offset=0).to(labels.device)
+
+        parts = self.network(
+            labels, inputs.now.get("instances"), inputs.previous, memory, is_first, chances, inputs.now.get("brush")
+        )
+        extras = {"surfaces": parts.surfaces, "disparity": parts.disparity, "mask_logits": parts.mask_logits}
+        extras |= {"background": parts.background, "foreground": parts.foreground.colors, "opacity": parts.foreground.opacity}
+        extras |= {_MEMORY + name: value for name, value in parts.memory.items()}
+        mask = parts.mask if self.settings.blends else torch.ones_like(parts.mask)
+        memory = {**parts.memory, "town": town}
+        return Drawing(
+            parts.background, parts.flow, mask, parts.warped, Layer(*parts.foreground), memory, extras | {"chances": chances[None]}
+        )
+
+    def explain(self, condition: Condition, output: Output) -> dict[str, Tensor]:
+        assert output.flow is not None
+        assert output.mask is not None
+        extras, frame = {name: value[:, -1] for name, value in output.extras.items()}, output.frames[:, -1]
+        memory = {name.removeprefix(_MEMORY): value for name, value in extras.items() if name.startswith(_MEMORY)}
+        nearness = grids.resized((extras["disparity"] / _NEAR_DISPARITY).clamp(0, 1).sqrt(), (frame.shape[2], frame.shape[3]))
+        return {
+            "depth": (2 * nearness - 1).expand_as(frame),
+            "places": self.network.places(condition.main[:, -1], extras["surfaces"], memory, extras["chances"][0]),
+            "background": extras["background"],
+            "foreground": extras["foreground"] * extras["opacity"],
+            "flow": flow_colors(output.flow[:, -1]),
+            "occlusion mask": (2 * output.mask[:, -1] - 1).expand_as(frame),
+            "frame": frame,
+        }
+
+    # -- training -----------------------------------------------------------------------------------------------------
+
+    @classmethod
+    def stages(cls, config: Config, steps_per_epoch: int) -> tuple[Stage, ...]:
+        settings = config.generator_as(StreetHdSettings)
+        lengths = {GLIMPSES: settings.geometry_steps, SWATCH_VIEWS: settings.texture_steps, PORTRAITS: settings.object_steps}
+        on_truth = [stage for source, num_steps in lengths.items() for stage in _stages_on(source, num_steps)]
+        return (*on_truth, *super().stages(config, steps_per_epoch))
+
+    def generator_phase(self, stage: Stage) -> Phase:
+        network = self.network
+        rates: dict[nn.Module, float] = {network.shader: 1.0, network.mask: 1.0}
+        if GLIMPSES in stage.mixture:
+            rates = {network.geometry: 1.0}
+        elif SWATCH_VIEWS in stage.mixture:
+            rates = {network.textures: 1.0}
+        elif PORTRAITS in stage.mixture:
+            rates = {network.foreground.places: 1.0, network.foreground.textures: _TEXTURE_RATE}
+        elif self.settings.tunes_textures:
+            rates[network.textures] = 1.0
+        return Phase("generator", tuple(rates), OptimizerSettings(betas=_BETAS, module_scales=tuple(rates.values())))
+
+    def rollout(self, batch: Batch, step: Step, carry: Carry | None = None) -> tuple[Output, Carry]:
+        truth, network = batch.condition.tensors, self.network
+        if GLIMPSES in step.stage.mixture:
+            found = losses.geometry_losses(*glimpse(network.geometry, truth["labels"], truth["object_ids"]), truth)
+        elif SWATCH_VIEWS in step.stage.mixture:
+            found = {"swatches": F.mse_loss(network.textures.texels(), truth["swatches"][0] / 127.5 - 1)}
+        elif PORTRAITS in step.stage.mixture:
+            crops = network.foreground.places(losses.objects_of(truth), truth["outline"])
+            found = losses.portrait_losses(crops, network.foreground.textures, truth)
+        else:
+            return super().rollout(batch, step, carry)
+        return Output(batch.window_target, extras={"losses": found}), Carry()
+
+    def generator_losses(self, step: Step, batch: Batch, output: Output, networks: Networks) -> Losses:
+        if step.stage.mixture:
+            return dict(output.extras["losses"])
+        return (
+            self.objective.frame_losses(step, batch, output, networks)
+            | self.temporal_losses(step, batch, output, networks)
+            | self._shading_losses(batch, output)
+            | self._blending_losses(batch, output)
+        )
+
+    def _shading_losses(self, batch: Batch, output: Output) -> Losses:
+        """Compare the background with the real frames where neither a random house nor an object is in the way."""
+        surfaces, opacity, drawn = (output.extras[name].flatten(0, 1) for name in ("surfaces", "opacity", "background"))
+        is_plain = background.is_one_of(surfaces, _PLAIN_SURFACES) & (
+            self.network.classes[batch.window_condition.main.flatten(0, 1)] == surfaces
+        )
+        errors = (drawn - fold_time(batch.window_target)).abs() * is_plain[:, None] * (opacity == 0)
+        found = {"shading": self.settings.shading_weight * errors.mean()}
+        if self.settings.tunes_textures:
+            found["colors"] = _COLOR_WEIGHT * _color_error(drawn, fold_time(batch.window_target), surfaces, opacity[:, 0] == 0)
+        return found
+
+    def _blending_losses(self, batch: Batch, output: Output) -> Losses:
+        """Ask for a background that stays near the new one, and follows the reference flow where that is trusted."""
+        if batch.start == 0 or batch.flow is None or batch.confidence is None or output.previous is None or output.mask is None:
+            return {}
+        assert output.warped is not None
+        flow, is_visible = (fold_time(maps[:, batch.start : batch.stop]) for maps in (batch.flow, batch.confidence))
+        drawn, opacity = (fold_time(output.extras[name]).detach() for name in ("background", "opacity"))
+        blended = torch.lerp(fold_time(output.warped).detach(), drawn, fold_time(output.mask))
+        change = is_visible * (blended - warp_bicubic(fold_time(output.previous), flow)).square()
+        errors = (blended - drawn).square() + self.settings.steadiness_weight * change
+
+        logits = fold_time(output.extras["mask_logits"])
+        is_hidden = 1 - grids.resized(is_visible, (logits.shape[2], logits.shape[3]))
+        return {
+            "blending": _BLENDING_WEIGHT * (errors * (opacity == 0)).mean(),
+            "occlusion": self.config.losses.occlusion_weight * (is_hidden * F.softplus(-logits)).mean(),
+        }
+
+
+def _color_error(drawn: Tensor, real: Tensor, surfaces: Tensor, is_visible: Tensor) -> Tensor:
+    """Compare the mean and the deviation of each surface's colors, which do not depend on where its windows or leaves lie."""
+    masks = (F.one_hot(surfaces, len(Surface)) * is_visible[..., None]).flatten(0, 2).float()
+    areas = masks.sum(0)
+
+    def moments(frames: Tensor) -> Tensor:
+        colors = frames.transpose(0, 1).flatten(1)
+        mean, square = (values @ masks / (areas + 1) for values in (colors, colors.square()))
+        return torch.cat([mean, (square - mean.square()).clamp(min=1e-6).sqrt()])
+
+    return (moments(drawn) - moments(real)).abs().mean(0) @ (areas / (areas.sum() + 1)).sqrt()
+
+
+def _stages_on(source: str, num_steps: int) -> Iterator[Stage]:
+    """Yield the stages that learn from one kind of truth: the learning rate rises, stays, and falls to zero."""
+    rate, num_frames = _LEARNING_RATES[source], 2 if source == GLIMPSES else 1
+    whole = Stage(_STAGE_NAMES[source], num_steps, rate, rate, num_frames, num_frames, adversarial=(0, 0), mixture={source: (1, 1)})
+    warmup, decay = int(_WARMUP_SHARE * num_steps), int(_DECAY_SHARE * num_steps)
+    stages = (
+        replace(whole, num_steps=warmup, learning_rate=rate / 10),
+        replace(whole, num_steps=num_steps - warmup - decay),
+        replace(whole, num_steps=decay, final_learning_rate=0.0),
+    )
+    return (stage for stage in stages if stage.num_steps)

@@ -1,0 +1,62 @@
+"""The settings of the generator of `street-hd`."""
+
+from __future__ import annotations
+
+from typing import Annotated, Literal, Self
+
+from pydantic import Field
+
+from vidgen.errors import ConfigError
+from vidgen.translators.settings import DataFacts, Weight
+from vidgen.types import Input
+from vidgen.vid2vid.generators.street_hd.catalog import NUM_CLASSES, Surface, class_of
+from vidgen.vid2vid.settings.base import BaseConfig, GeneratorSettings
+
+Steps = Annotated[int, Field(ge=0)]
+
+
+class StreetHdSettings(GeneratorSettings):
+    """A generator of streets that predicts places, and looks them up in learned textures.
+
+    Its first three stages learn from the truth that `vidgen data drive --pairs N --truth` writes. `schedules` then train its
+    shading and its occlusion mask on clips.
+    """
+
+    kind: Literal["street-hd"] = "street-hd"
+    classes: tuple[Annotated[int, Field(ge=0, lt=NUM_CLASSES)], ...] = ()
+    """What each label is drawn as. It follows from the names in the label table."""
+    geometry_steps: Steps = 0
+    """Steps in which it learns depth, the camera's motion, the lanes, and the boxes of objects."""
+    texture_steps: Steps = 0
+    """Steps in which it learns the textures of houses, trees and the ground."""
+    object_steps: Steps = 0
+    """Steps in which it learns the places on objects, and their textures."""
+    tunes_textures: bool = False
+    """Let the background's textures also learn from the clips. The model then holds pieces of their frames."""
+    carries_places: bool = True
+    """Move the places on walls and on the ground with the camera. Otherwise they are found anew in every frame."""
+    blends: bool = True
+    """Blend the background with the warped previous frame. Otherwise the occlusion mask is always 1."""
+    shading_weight: Weight = 10.0
+    """The difference from the real frame on the ground, the sky and poles, whose colors do not depend on a random texture."""
+    steadiness_weight: Weight = 1.5
+    """The change from the previous frame along the reference flow, relative to the change that blending makes to the new one."""
+
+    def check(self, config: BaseConfig) -> None:
+        super().check(config)
+        if config.num_input_frames != 2 or config.first_frame != "zeros":
+            raise ValueError("the generator street-hd needs num_input_frames 2 and first_frame zeros")
+        if self.classes and len(self.classes) != config.num_labels:
+            raise ValueError(f"generator.classes has {len(self.classes)} entries for {config.num_labels} labels")
+
+    def following(self, facts: DataFacts) -> Self:
+        self.check_data(facts)
+        classes = tuple(int(class_of(lineage)) for lineage in facts.label_lineages)
+        if Surface.ROAD not in classes or facts.condition_channels:
+            raise ConfigError(
+                "data.condition: the generator street-hd reads only label maps, whose table must have a class for the road"
+            )
+        return self.model_copy(update={"classes": classes})
+
+    def inputs(self, config: BaseConfig) -> tuple[Input, ...]:
+        return (*config.frame_inputs(), Input("noise", "noise", 1, per_frame=False))

@@ -2,16 +2,16 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Mapping
 from fractions import Fraction
 from functools import partial
 from pathlib import Path
 from typing import Annotated, Any, Literal
 
-from pydantic import AfterValidator, Field, model_validator
+from pydantic import Field, model_validator
 
 from vidgen import durable, progress
+from vidgen.commands.frame_sizes import FrameSize, rows_and_columns
 from vidgen.commands.functions import call
 from vidgen.errors import ConfigError
 from vidgen.media.frames import open_sink, output_place
@@ -20,21 +20,8 @@ from vidgen.system.platforms import quoted
 from vidgen.tasks import Option, Overwrite, Seed, Task, Unused
 
 _MAX_SECONDS = 24 * 3600
-_SIDES_PX = range(32, 4097)
 _PAIR_SIZE = "512x256"
 _MAX_DRIVES = 10_000
-
-
-def _checked_size(text: str) -> str:
-    found = re.fullmatch(r"(\d+)x(\d+)", text.lower())
-    if not found or any(int(side) not in _SIDES_PX for side in found.groups()):
-        raise ValueError(f"expected WIDTHxHEIGHT from {_SIDES_PX[0]} to {_SIDES_PX[-1]} pixels, such as 1024x512")
-    return found[0]
-
-
-def _rows_and_columns(size: str) -> tuple[int, int]:
-    width, height = map(int, size.split("x"))
-    return height, width
 
 
 class GenerateDrive(Task):
@@ -63,7 +50,7 @@ class GenerateDrive(Task):
     """Horizontal field of view of the camera in degrees.  [default: about 58]"""
     camera_height: Annotated[float, Field(ge=0.3, le=10)] = 1.35
     """Height of the camera above the road in meters."""
-    size: Annotated[Annotated[str, AfterValidator(_checked_size)], Option("WxH")] = "1024x512"
+    size: Annotated[FrameSize, Option("WxH")] = "1024x512"
     """Frame size."""
     fps: Annotated[float, Field(ge=1, le=120)] = 25.0
     """Frame rate."""
@@ -74,6 +61,9 @@ class GenerateDrive(Task):
     """With --pairs: also render a street for each video or folder of label maps in this folder."""
     plain_facades: Annotated[bool, Option(several="never")] = False
     """With --pairs: give all houses one of three similar facades, which a small network learns sooner."""
+    truth: Annotated[bool, Option(several="never")] = False
+    """With --pairs: also write what street-hd learns from: depth, camera motion, whole boxes, styles and places on objects. This
+    takes about half a minute and 10 MB for each drive."""
     seed: Seed = 0
     overwrite: Overwrite = False
 
@@ -89,7 +79,7 @@ class GenerateDrive(Task):
     def unused(self) -> Unused:
         """The options of a single drive, or those of a data set."""
         if self.pairs is None:
-            yield "without `pairs`", ("maps", "plain_facades")
+            yield "without `pairs`", ("maps", "plain_facades", "truth")
         else:
             yield "with `pairs`", ("instances", "overwrite")
 
@@ -123,6 +113,7 @@ class GenerateDrive(Task):
         from vidgen.data.rendered import files, writing
         from vidgen.data.rendered.facades import with_plain_facades
         from vidgen.data.rendered.shots import GeneratedShot
+        from vidgen.data.rendered.truth import files as truth_files
         from vidgen.inference.model import load
 
         root, street = self.out.expanduser(), load("street", device="cpu")
@@ -130,7 +121,7 @@ class GenerateDrive(Task):
         given = self._given("seconds", "road", "traffic", "side", "speed", "fov", "camera_height", "size", "fps")
         options = {"seed": self.seed, "size": _PAIR_SIZE, "plain_facades": self.plain_facades, **given}
         library = with_plain_facades(street.library) if self.plain_facades else street.library
-        size = _rows_and_columns(options["size"])
+        size = rows_and_columns(options["size"])
         choose = partial(GeneratedShot.choose, self.seed, size=size, seconds=given.get("seconds"), fixed=self._drive_fields())
         generated = {f"drive-{number:04}": choose(number) for number in range(num_drives)}
         labeled = {} if self.maps is None else writing.labeled_shots(self.maps.expanduser(), street.table, size, self.seed)
@@ -138,7 +129,10 @@ class GenerateDrive(Task):
         # The folder itself is not claimed, since its finished drives are kept.
         with durable.claim([root / files.DESCRIPTION], overwrite=True):
             files.begin(root, options)
-            return {"root": str(self.out), **writing.complete(root, [generated, labeled], library, street.table)}
+            counts = writing.complete(root, [generated, labeled], library, street.table)
+            if self.truth:
+                counts |= truth_files.complete(root, num_drives, self.seed, self._drive_fields(), street.library)
+            return {"root": str(self.out), **counts}
 
     def _write_maps(self, claim: durable.Claim) -> dict[str, Any]:
         """Write the maps, a frame at a time."""
@@ -146,7 +140,7 @@ class GenerateDrive(Task):
         from vidgen.data.drives.scene_file import write_scene
 
         num_frames, rate = max(1, round(self.seconds * self.fps)), Fraction(self.fps).limit_denominator(1001)
-        generated = Drive(self.seed, size=_rows_and_columns(self.size), **self._drive_fields())
+        generated = Drive(self.seed, size=rows_and_columns(self.size), **self._drive_fields())
         frames = generated.frames(num_frames)
         opened = partial(open_sink, time_base=1 / rate, frame_rate=rate, kind="labels", overwrite=self.overwrite, claim=claim)
         with opened(self.out) as labels, opened(self._instances()) as instances:

@@ -7,11 +7,13 @@ one frame, paired by name, or contains the image and its condition side by side.
 
 from __future__ import annotations
 
+import functools
 import itertools
 import threading
 from collections import OrderedDict
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING
 
 import numpy as np
 import torch
@@ -38,6 +40,10 @@ from vidgen.media.label_recognition import LabelReader
 from vidgen.media.labels import LabelTable
 from vidgen.streets.library import Library
 from vidgen.types import Batch, Condition, FlowEstimator, Stage
+from vidgen.vid2vid.generators.street_hd.catalog import TRUTH_SOURCES
+
+if TYPE_CHECKING:
+    from vidgen.data.rendered.truth.source import TruthSource
 
 CONFIDENCE_THRESHOLD = 0.02
 """Reference flow is trusted where the squared difference of frame and warped predecessor, summed over channels, is below this."""
@@ -184,6 +190,8 @@ class Clips:
             InputError: a frame cannot be read or holds an unknown label, or a sequence is too short.
         """
         samples = range(step * batch_size, (step + 1) * batch_size)
+        if kind := self._truth_of(stage):
+            return self._truth.batch(kind, step, [samples[index] for index in indices])
         shortest = min((self.sequences[self._sequence_of(sample)] for sample in samples), key=lambda item: item.num_frames)
         num_frames = _clip_frames(stage, shortest, primer_frames) + primer_frames
         cuts = [self._cut(stage, samples[index], num_frames, progress) for index in indices]
@@ -216,10 +224,23 @@ class Clips:
             ConfigError: a stage uses an unknown data source.
         """
         for stage in stages:
+            if self._truth_of(stage):
+                self._truth.check()
+                continue
             for sequence in self.sequences:
                 _clip_frames(stage, sequence, primer_frames)
             for name in stage.mixture:
                 self._source(name)
+
+    def _truth_of(self, stage: Stage) -> str | None:
+        """Return the kind of the renderer's truth from which a stage learns instead of clips, if any."""
+        return next((name for name in stage.mixture if name in TRUTH_SOURCES and name not in self._sources), None)
+
+    @functools.cached_property
+    def _truth(self) -> TruthSource:
+        from vidgen.data.rendered.truth.source import TruthSource  # it imports the renderer
+
+        return TruthSource(self.settings.root, self._seed)
 
     def _source(self, name: str) -> Clips:
         if name not in self._sources:

@@ -65,13 +65,13 @@ class Hood:
         rows, self._columns = np.indices(size, np.float32)
         below_edge_px = rows - (height - rise_px)
         self._label = label
-        self._mask = below_edge_px >= 0
+        self.mask = below_edge_px >= 0
         # A curved hood mirrors the whole street, from the road at its edge to the sky at the bottom of the frame.
         self._mirrored_rows = (rows - height * below_edge_px / rise_px.max()).astype(np.float32)
 
     def lay_over(self, pair: Pair) -> Pair:
         """Return the frame with the hood, which stands still in it."""
-        mask = self._mask
+        mask = self.mask
         mirrored = cv2.remap(pair.image, self._columns, self._mirrored_rows, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
         reflection = cv2.GaussianBlur(mirrored, (0, 0), _REFLECTION_BLUR * mask.shape[1])
         paint = cv2.convertScaleAbs(reflection, alpha=_HOOD_GLOSS, beta=_HOOD_PAINT)

@@ -44,11 +44,22 @@ _NUM_NEAR_VEHICLES = 6
 _PLATE_LETTERS = list("ABDEFHKLMNRSTVW")
 
 
-def render(vehicle: Vehicle, seed: int, camera_px: np.ndarray, size: tuple[int, ...], *, for_lighting: bool = False) -> Impostor:
+def render(
+    vehicle: Vehicle,
+    seed: int,
+    camera_px: np.ndarray,
+    size: tuple[int, ...],
+    *,
+    for_lighting: bool = False,
+    paint: np.ndarray | None = None,
+) -> Impostor:
     """Draw a vehicle for a view of (height, width), given the matrix from level coordinates to the pixels of that view.
 
-    Its paint and its plates follow from the seed and its identity.
+    Its plates follow from the seed and its identity. So does its paint, unless those reflectances [3] are given.
     """
+    if paint is None:
+        paints = _CAR_PAINTS if vehicle.shape.kind == "car" else _OTHER_PAINTS
+        paint = np.array(paints[(seed + vehicle.identity) % len(paints)])
     name, rotation = vehicle.shape.name, rotation_by(vehicle.pose.heading)
     camera_px, fine_size = supersample(camera_px, size)
     projection = camera_px @ np.column_stack([rotation * vehicle.scale, vehicle.pose.position_m])
@@ -69,7 +80,7 @@ def render(vehicle: Vehicle, seed: int, camera_px: np.ndarray, size: tuple[int, 
     normals = _normalize([cv2.addWeighted(x, cos, z, sin, 0), y, cv2.addWeighted(z, cos, x, -sin, 0)])
     mirrored, fresnel = _reflections(normals, camera_px)
     share = np.minimum(gloss * fresnel, _MAX_REFLECTANCE)
-    diffuse = _reflectances(vehicle, seed, column_px, row_px, is_painted, sample_m) * cv2.merge([light] * 3)
+    diffuse = _reflectances(vehicle, seed, paint, column_px, row_px, is_painted, sample_m) * cv2.merge([light] * 3)
     cv2.add(diffuse, np.full((1, 3), _BEYOND_WINDOWS), diffuse, (is_window & (body.depth_m == FAR_M)).view(np.uint8))
     cv2.copyTo(cv2.transform(diffuse, np.diag(_WINDOW_TINT)), is_window.view(np.uint8), diffuse)
     radiance = cv2.blendLinear(mirrored, diffuse, share, 1 - share)
@@ -119,15 +130,20 @@ def _tables(name: str) -> tuple[np.ndarray, np.ndarray]:
 
 
 def _reflectances(
-    vehicle: Vehicle, seed: int, column_px: np.ndarray, row_px: np.ndarray, is_painted: np.ndarray, sample_m: float
+    vehicle: Vehicle,
+    seed: int,
+    paint: np.ndarray,
+    column_px: np.ndarray,
+    row_px: np.ndarray,
+    is_painted: np.ndarray,
+    sample_m: float,
 ) -> np.ndarray:
     """Sample the atlas and paint it, float32 [h,w,3]."""
     halvings = min(int(np.log2(max(1, _TEXELS_PER_M * sample_m))), _MAX_HALVINGS)
     name, factor = vehicle.shape.name, 0.5**halvings
     atlas = _near_atlas(name, (seed % 2**64, vehicle.identity), halvings) if halvings < _MAX_HALVINGS else _far_atlas(name)
     roots = cv2.remap(atlas, column_px * factor - 0.5, row_px * factor - 0.5, cv2.INTER_LINEAR)
-    paints = _CAR_PAINTS if vehicle.shape.kind == "car" else _OTHER_PAINTS
-    painted = cv2.transform(roots, np.diag(np.sqrt(paints[(seed + vehicle.identity) % len(paints)])))
+    painted = cv2.transform(roots, np.diag(np.sqrt(paint)))
     return np.square(cv2.copyTo(painted, (is_painted > 0.5).view(np.uint8), roots) * np.float32(1 / 255))
 
 

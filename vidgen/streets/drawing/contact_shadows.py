@@ -11,7 +11,7 @@ from vidgen.imaging.masks import blurred
 from vidgen.streets.coordinates import grid, scaling, warped
 from vidgen.streets.drawing.views import into_window, window_of
 from vidgen.streets.planning.pinhole import Pinhole, Pose, rotation_by
-from vidgen.streets.planning.plan import Plan
+from vidgen.streets.planning.plan import Figure, Plan, Vehicle
 
 _VEHICLE_EXTENT, _FIGURE_EXTENT = np.array([1.7, 1.35]), np.array([2.2, 2.2])
 """Of a shadow's texture, in widths and lengths of what casts it."""
@@ -23,13 +23,17 @@ _CORNERS = np.array([(x, 0, z) for x in (-1, 1) for z in (-1, 1)])
 
 def cast_shadows(image: np.ndarray, ground: np.ndarray, plan: Plan) -> None:
     """Darken an image that has no objects yet, within a mask of the ground."""
+    casters: list[Vehicle | Figure] = [*plan.vehicles, *plan.figures]
+    for caster in casters:
+        _cast(image, ground, *shadow_of(caster), caster.pose, plan.pinhole)
+
+
+def shadow_of(caster: Vehicle | Figure) -> tuple[np.ndarray, np.ndarray]:
+    """Return the darkness under an object as seen from above, and how many meters that texture reaches aside and ahead."""
     of_vehicle, of_figure = _textures()
-    for vehicle in plan.vehicles:
-        reach_m = _VEHICLE_EXTENT * (vehicle.shape.hull_m * vehicle.scale).max(axis=0)[::2]
-        _cast(image, ground, of_vehicle, reach_m, vehicle.pose, plan.pinhole)
-    for figure in plan.figures:
-        reach_m = _FIGURE_EXTENT * (figure.kind.width, figure.kind.length) * figure.height_m / 2
-        _cast(image, ground, of_figure, reach_m, figure.pose, plan.pinhole)
+    if isinstance(caster, Vehicle):
+        return of_vehicle, _VEHICLE_EXTENT * (caster.shape.hull_m * caster.scale).max(axis=0)[::2]
+    return of_figure, _FIGURE_EXTENT * (caster.kind.width, caster.kind.length) * caster.height_m / 2
 
 
 @functools.cache

@@ -68,7 +68,7 @@ class Figures:
         projection = into_window(window, width) @ pinhole.matrix @ figure.placement
 
         surface, depths_m = rasterize(points, mesh.faces, mesh.surface, *supersample(projection, size))
-        samples = develop(_shade(mesh, surface), depths_m < FAR_M, len(surface) / size[0])
+        samples = develop(shade(mesh, surface), depths_m < FAR_M, len(surface) / size[0])
         colors, alpha = split_alpha(cv2.resize(samples, size[::-1]))
         foot_px = width * pinhole.project(figure.pose.position_m[None])[0, 1]
         if alpha[vehicles[window]].sum() > _MAX_ON_VEHICLES * alpha.sum():
@@ -106,7 +106,7 @@ class Figures:
         return cv2.merge(cv2.split(flow)[:2])
 
 
-def _shade(mesh: AnimatedMesh, surface: np.ndarray) -> np.ndarray:
+def shade(mesh: AnimatedMesh, surface: np.ndarray) -> np.ndarray:
     """Return the square roots of the radiances [h,w,3] of matte cloth."""
     across, down, light = cv2.split(surface)
     roots = cv2.remap(mesh.atlas, across * mesh.atlas.shape[1] - 0.5, down * len(mesh.atlas) - 0.5, cv2.INTER_LINEAR)

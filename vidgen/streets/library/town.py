@@ -42,10 +42,10 @@ def pixels(name: str) -> np.ndarray:
 @functools.cache
 def ground(name: str) -> Texture:
     """Return a texture of the ground. A frame sees it at many distances and angles at once."""
-    return Texture(_stained(pixels(name)) if name in names("asphalt") else pixels(name), num_levels=256)
+    return Texture(with_stains(pixels(name)) if name in names("asphalt") else pixels(name), num_levels=256)
 
 
-def _stained(asphalt: np.ndarray) -> np.ndarray:
+def with_stains(asphalt: np.ndarray) -> np.ndarray:
     """Add faint stains. Grain is too fine to follow at speed, and wheel tracks look alike at any, so the road would seem slow."""
     cell_m = min(_STAIN_M)
     cells = [round(side / GROUND_TEXELS_PER_M / cell_m) for side in asphalt.shape]

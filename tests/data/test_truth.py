@@ -1,0 +1,121 @@
+"""`vidgen data drive --pairs N --truth`: what street-hd learns from agrees with the label maps beside it."""
+
+import json
+import shutil
+from pathlib import Path
+
+import cv2
+import numpy as np
+import pytest
+import torch
+
+import vidgen
+from vidgen.commands.drive import drive
+from vidgen.data.drives import TABLE, Drive
+from vidgen.data.rendered.truth import examples, files
+from vidgen.data.rendered.truth.glimpses import SIZE, Glimpse, glimpses_of
+from vidgen.data.rendered.truth.portraits import PLACE_STEPS, Portrait
+from vidgen.data.rendered.truth.source import TruthSource
+from vidgen.errors import InputError
+from vidgen.vid2vid.generators.street_hd import catalog, grids
+from vidgen.vid2vid.generators.street_hd.camera import Camera
+from vidgen.weights.model_file import read_card
+
+pytestmark = pytest.mark.long
+OPTIONS = {"pairs": 2, "size": "128x64", "seconds": 0.3, "fps": 10, "road": "town"}
+
+
+@pytest.fixture(scope="module")
+def glimpses():
+    return list(glimpses_of(Drive(seed=5), 3.0, 5, np.random.default_rng(0)))
+
+
+@pytest.fixture(scope="module")
+def root(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("truth") / "drives"
+    with pytest.MonkeyPatch.context() as patch:
+        for name, count in (("GROUPS_PER_DRIVE", 1), ("GLIMPSES_PER_GROUP", 2), ("PORTRAITS_PER_GROUP", 6)):
+            patch.setattr(files, name, count)
+        assert drive(folder, truth=True, **OPTIONS)["glimpses"] == 4
+    return folder
+
+
+def test_each_object_lies_in_its_box(glimpses):
+    for glimpse in (*glimpses, *map(examples._mirrored, glimpses)):
+        x, y = grids.positions(torch.empty(SIZE), SIZE[0] / SIZE[1])
+        places = np.dstack(np.broadcast_arrays(*grids.onto_cylinder(x, y - float(glimpse.camera[1]))))
+        is_object = glimpse.instances > 0
+        boxes = glimpse.objects[glimpse.instances[is_object] - 1, 2:]
+        assert is_object.sum() > 100
+        assert (np.abs(places[is_object] - boxes[:, :2]) < boxes[:, 2:] / 2 + 0.003).all()
+
+
+def test_the_camera_and_the_depth_align_the_two_label_maps(glimpses):
+    before = after = 0
+    for glimpse in (*glimpses, *map(examples._mirrored, glimpses)):
+        camera = Camera.of(*torch.tensor(glimpse.camera[None, :5]).split([2, 3], dim=1))
+        disparity = torch.from_numpy(cv2.resize(glimpse.disparities[0].astype(np.float32), SIZE[::-1]))[None]
+        across, down = SIZE[1] * camera.flow(*grids.positions(disparity, SIZE[0] / SIZE[1]), disparity)[0].numpy()
+        rows, columns = np.indices(SIZE, np.float32)
+        earlier, now = np.ascontiguousarray(glimpse.labels)
+        moved = cv2.remap(earlier, columns + across, rows + down, cv2.INTER_NEAREST, borderMode=cv2.BORDER_REPLICATE)
+        is_scenery = (now == glimpse.scenery) & (now != TABLE.names.index("road"))
+        before, after = before + (earlier != now)[is_scenery].sum(), after + (moved != now)[is_scenery].sum()
+    assert after < before / 2
+
+
+def test_a_cropped_glimpse_keeps_its_horizon_and_gives_its_objects_peaks(glimpses):
+    example = examples.of_glimpse(glimpses[0], np.random.default_rng(1), 192)
+    assert example["labels"].shape == (2, 192, 512)
+    below_horizon = (192 - 2) / 512 - 192 / 1024 - example["camera"][1]
+    assert np.median(example["disparities"][1, -1]) == pytest.approx(below_horizon, rel=0.1)
+    scores, weights = example["scores"]
+    assert scores.max() == pytest.approx(1)
+    assert not scores[weights == 0].any()
+
+
+def test_the_places_of_a_portrait_run_down_its_object(root):
+    for path in files.list_records(root / "truth/train", Portrait):
+        portrait = files.read_record(path, Portrait)
+        rows, columns = np.nonzero(portrait.cover[..., 0] == 255)
+        assert np.corrcoef(rows, portrait.places[rows, columns, 1] / PLACE_STEPS)[0, 1] > 0.7
+
+
+def test_a_batch_depends_only_on_its_samples(root):
+    one, other = (TruthSource(root, seed=3).batch(catalog.GLIMPSES, 7, samples).condition.tensors for samples in ([8, 9], [9]))
+    assert all(torch.equal(one[name][1:], other[name]) for name in one)
+
+
+def test_a_damaged_record_is_named(root, tmp_path):
+    path = tmp_path / "glimpse-00.npz"
+    path.write_bytes(files.list_records(root / "truth/train", Glimpse)[0].read_bytes()[:500])
+    with pytest.raises(InputError, match=r"glimpse-00\.npz: is not a glimpse"):
+        files.read_record(path, Glimpse)
+
+
+def test_training_without_the_truth_says_how_to_add_it(root, tmp_path):
+    plain = shutil.copytree(root, tmp_path / "plain", ignore=shutil.ignore_patterns("truth"))
+    with pytest.raises(InputError, match="lacks the renderer's truth") as caught:
+        vidgen.train(Path("vid2vid/street_hd"), tmp_path / "run", sets=[f"data.root={plain}", "model.features=null"])
+    assert "--truth" in caught.value.hint
+
+
+def test_the_recipe_trains_each_part_in_its_own_stage_and_resumes_bit_for_bit(root, tmp_path):
+    sets = [
+        f"data.root={root}",
+        "model.features=null",
+        "train.batch_size=1",
+        "train.micro_batch_size=1",
+        "train.sample_every_steps=0",
+    ]
+    sets += [f"model.generator.{part}_steps=1" for part in ("geometry", "texture", "object")]
+
+    def trained(name, steps):
+        vidgen.train(Path("vid2vid/street_hd"), tmp_path / name, sets=sets, steps=steps, threads=1)
+        return {name: value for name, value in read_card(tmp_path / name)[1].tensors.items() if name.startswith("generator")}
+
+    early, resumed, whole = trained("parts", 2), trained("parts", 4), trained("whole", 4)
+    assert all(torch.equal(whole[name], resumed[name]) for name in whole)
+    assert {name.split(".")[2] for name in whole if not torch.equal(whole[name], early[name])} == {"foreground", "shader", "mask"}
+    steps = map(json.loads, (tmp_path / "whole/metrics.jsonl").read_text().splitlines())
+    assert [step["stage"] for step in steps if "losses" in step][:3] == ["geometry", "textures", "objects"]

@@ -1,0 +1,159 @@
+"""Turns glimpses and portraits into training examples, with the errors of a segmenter. `street_hd.losses` names the tensors."""
+
+from __future__ import annotations
+
+import cv2
+import numpy as np
+from numpy.random import Generator
+
+from vidgen.data.drives.solids import TABLE
+from vidgen.data.label_errors import LabelErrors, trembling
+from vidgen.data.rendered.pairs import Hood
+from vidgen.data.rendered.truth.glimpses import Glimpse
+from vidgen.data.rendered.truth.portraits import PLACE_STEPS, Portrait
+from vidgen.media.label_names import lineage
+from vidgen.vid2vid.generators.street_hd import catalog
+from vidgen.vid2vid.generators.street_hd.catalog import CELL_PX, Family, Surface
+
+Example = dict[str, np.ndarray]
+
+HEIGHTS = (160, 192, 256, 256, 256, 256, 288, 320)
+"""The rows of a batch of glimpses, from the wide frames of KITTI to nearly 4:3."""
+_CLASSES = np.array([catalog.class_of(tuple(lineage(name))) for name in TABLE.names], np.uint8)
+_ROAD, _PAINT, _HOOD = map(TABLE.names.index, ("road", "lane marking", "ego vehicle"))
+_RIGHT_HAND_SHARE = 0.85
+"""Outlines hardly tell a car's front from its rear, so the network should expect the more common side of traffic."""
+_UNMARKED_SHARE, _HOOD_SHARE, _ERROR_SHARE, _SMOOTHED_SHARE, _INSTANCE_SHARE = 0.7, 0.1, 0.75, 0.4, 0.25
+_MIN_OBJECT_PIXELS = 12
+"""An object that shows fewer pixels gets a lower score."""
+_PEAK_WIDTH = 0.75
+"""The deviation of an object's score, relative to that of its visible part."""
+_AREA_POWER = 0.4
+"""An object counts by this power of its area, so that neither a near bus nor a distant crowd outweighs the rest."""
+_VEHICLE_WEIGHT = 2.0
+
+
+def of_glimpse(glimpse: Glimpse, random: Generator, height: int) -> Example:
+    """Crop a glimpse to some rows, perhaps mirror it, and disturb its label maps. Classes become those of the catalog."""
+    if _keeps_right(glimpse) != (random.random() < _RIGHT_HAND_SHARE):
+        glimpse = _mirrored(glimpse)
+    top = CELL_PX * int(random.integers(1 + (len(glimpse.scenery) - height) // CELL_PX))
+    glimpse = _cropped(glimpse, top, height)
+    labels, instances, scenery, lanes = (
+        glimpse.labels.copy(),
+        glimpse.instances.copy(),
+        glimpse.scenery.copy(),
+        glimpse.lanes.copy(),
+    )
+
+    if random.random() < _UNMARKED_SHARE:
+        labels[labels == _PAINT] = scenery[scenery == _PAINT] = _ROAD
+    elif (labels == _PAINT).any():
+        lanes[-len(catalog.LINES) :] = 0  # labeled markings need no others
+    if random.random() < _HOOD_SHARE:
+        hood = Hood(_HOOD, scenery.shape, random).mask
+        labels[:, hood], scenery[hood], instances[hood] = _HOOD, _HOOD, 0
+    if random.random() < _ERROR_SHARE:
+        errors = LabelErrors(TABLE.names, random)
+        labels = np.stack([errors.apply({"labels": one})["labels"] for one in labels]).astype(np.uint8)
+    if random.random() < _SMOOTHED_SHARE:
+        labels = np.stack([_smoothed(one) for one in labels])
+
+    return {
+        "labels": _CLASSES[labels].astype(np.int64),
+        "object_ids": instances.astype(np.int64) * (random.random() < _INSTANCE_SHARE),
+        "surfaces_behind": _CLASSES[scenery].clip(max=len(Surface) - 1).astype(np.int64),
+        "disparities": glimpse.disparities.astype(np.float32),
+        "camera": glimpse.camera,
+        "lanes": lanes,
+        **_votes(instances, glimpse.objects),
+    }
+
+
+def _keeps_right(glimpse: Glimpse) -> bool:
+    """Tell whether vehicles on the right mostly point away from the camera."""
+    kinds, views, angles = glimpse.objects[:, :3].T
+    return bool(np.sum(_is_vehicle(kinds) * np.cos(views + angles) * np.tanh(10 * angles)) >= 0)
+
+
+def _is_vehicle(kinds: np.ndarray) -> np.ndarray:
+    return np.array([kind.family == Family.VEHICLE for kind in catalog.KINDS])[kinds.astype(int)]
+
+
+def _mirrored(glimpse: Glimpse) -> Glimpse:
+    left_m, slope, curvature, *exists = glimpse.lanes
+    labels, instances, scenery, disparities = (maps[..., ::-1] for maps in glimpse[:4])
+    lanes = np.array([-left_m - catalog.LANE_M, -slope, -curvature, *exists[::-1]], np.float32)
+    camera, objects = glimpse.camera * np.float32([-1, 1, 1, -1, 1, 1]), glimpse.objects * np.float32([1, -1, -1, 1, 1, 1])
+    return Glimpse(labels, instances, scenery, disparities, camera, lanes, objects)
+
+
+def _cropped(glimpse: Glimpse, top: int, height: int) -> Glimpse:
+    rows, cells = slice(top, top + height), slice(top // CELL_PX, (top + height) // CELL_PX)
+    camera = glimpse.camera.copy()
+    camera[1] -= (top + (height - len(glimpse.scenery)) / 2) / catalog.WORKING_WIDTH
+    maps = glimpse.labels[:, rows], glimpse.instances[rows], glimpse.scenery[rows], glimpse.disparities[:, cells]
+    return Glimpse(*maps, camera, glimpse.lanes, glimpse.objects)
+
+
+def _smoothed(labels: np.ndarray) -> np.ndarray:
+    """Fill the gaps between spokes and legs, and round the corners of objects, as segmenters do."""
+    is_object = (_CLASSES[labels] >= len(Surface)).view(np.uint8)
+    blobs = cv2.GaussianBlur(255 * is_object, (7, 7), 0) > 100
+    return np.where(blobs & (is_object == 0), cv2.dilate(labels * is_object, np.ones((5, 5), np.uint8)), labels)
+
+
+def _votes(instances: np.ndarray, objects: np.ndarray) -> Example:
+    """Return the object that each cell should vote for, its score there, and the weight of that cell."""
+    owners = cv2.dilate(instances, np.ones((CELL_PX, CELL_PX), np.uint8))[CELL_PX // 2 :: CELL_PX, CELL_PX // 2 :: CELL_PX]
+    count = 1 + len(objects)
+    rows, columns = np.nonzero(instances)
+    ids = instances[rows, columns]
+    areas = np.bincount(ids, minlength=count)
+
+    # The score falls off from the middle of the visible part.
+    distances = np.zeros(owners.shape)
+    for pixels, cells in zip((rows, columns), np.indices(owners.shape), strict=True):
+        means, squares = (np.bincount(ids, (pixels + 0.5) ** power, count) / areas.clip(min=1) for power in (1, 2))
+        variances = _PEAK_WIDTH**2 * (squares - means**2) + (CELL_PX / 2) ** 2
+        distances += (CELL_PX * (cells + 0.5) - means[owners]) ** 2 / variances[owners]
+    nearest = np.full(count, np.inf)
+    np.minimum.at(nearest, owners, distances)
+    scores = np.exp((nearest[owners] - distances) / 2) * (areas / _MIN_OBJECT_PIXELS).clip(max=1)[owners]
+
+    objects = np.vstack([np.ones(6, np.float32), objects])
+    importance = (areas / CELL_PX**2) ** _AREA_POWER * np.where(_is_vehicle(objects[:, 0]), _VEHICLE_WEIGHT, 1)
+    weights = (importance / np.bincount(owners.ravel(), minlength=count).clip(min=1))[owners]
+    return {"scores": np.float32([scores, weights]), "objects": objects[owners].transpose(2, 0, 1)}
+
+
+def of_portrait(portrait: Portrait, random: Generator) -> Example:
+    """Add the signed distance to the object's edge, and the outline that a label map would show of it."""
+    cover = portrait.cover.transpose(2, 0, 1) / np.float32(255)
+    is_inside = cover[0] > 0.5
+    inward_px, outward_px = (cv2.distanceTransform(mask.view(np.uint8), cv2.DIST_L2, 3) for mask in (is_inside, ~is_inside))
+    cell_px = len(is_inside) / catalog.CROP_SIZE[0]
+    return {
+        "colors": portrait.colors.transpose(2, 0, 1) / np.float32(127.5) - 1,
+        "cover": cover,
+        "distances": np.where(is_inside, inward_px - 0.5, 0.5 - outward_px)[None] / np.float32(cell_px),
+        "places": portrait.places.transpose(2, 0, 1) / np.float32(PLACE_STEPS),
+        "outline": _rough_outline(cover[0], random)[None],
+        "object_style": portrait.style,
+        "pose": portrait.pose,
+        "paint": portrait.paint,
+    }
+
+
+def _rough_outline(opacity: np.ndarray, random: Generator) -> np.ndarray:
+    """Imitate the labels of a figure: coarse, trembling, perhaps partly hidden, and perhaps merged with a neighbor."""
+    height, width = catalog.CROP_SIZE
+    (outline,) = trembling([cv2.resize(opacity, (width, height), interpolation=cv2.INTER_AREA)], random.uniform(0, 1.5), 12, random)
+    if random.random() < 0.25:
+        shift = np.float32([[1, 0, random.choice([-1, 1]) * random.uniform(0.4, 0.9) * width], [0, 1, random.normal(0, 2)]])
+        outline = np.maximum(outline, cv2.warpAffine(outline[:, ::-1], shift, (width, height)))
+    if random.random() < 0.25:
+        outline[int(random.uniform(0.3, 0.8) * height) :, slice(*np.sort(random.integers(-width, 2 * width, 2).clip(0)))] = 0
+    blur = random.uniform(0.3, 2.5)
+    filled = cv2.GaussianBlur(outline, (0, 0), sigmaX=2 * blur, sigmaY=blur / 2) > random.uniform(0.2, 0.5)
+    return cv2.GaussianBlur(filled.astype(np.float32), (0, 0), sigmaX=1.5 * blur, sigmaY=blur / 2)

@@ -1,0 +1,77 @@
+"""Batches of the renderer's truth, for the stages of training that ask for it. Each depends only on the seed and on the step."""
+
+from __future__ import annotations
+
+import functools
+from collections.abc import Sequence
+from pathlib import Path
+
+import numpy as np
+import torch
+
+from vidgen.data.rendered.truth import examples, files
+from vidgen.data.rendered.truth.examples import Example
+from vidgen.data.rendered.truth.glimpses import Glimpse
+from vidgen.data.rendered.truth.portraits import Portrait
+from vidgen.errors import InputError
+from vidgen.media import images, paths
+from vidgen.types import Batch, Condition
+from vidgen.vid2vid.generators.street_hd.catalog import GLIMPSES, PORTRAITS, SWATCH_HEIGHT, SWATCHES
+
+_PORTRAITS_PER_SAMPLE = 4
+"""A portrait is much smaller than a frame, so each place in a batch holds several."""
+
+
+class TruthSource:
+    """The truth of the rendered data set in a folder."""
+
+    def __init__(self, root: Path, seed: int) -> None:
+        self._folder, self._seed = root / files.FOLDER, seed
+        self._glimpses = files.list_records(self._folder / "train", Glimpse)
+        self._portraits = files.list_records(self._folder / "train", Portrait)
+
+    def check(self) -> None:
+        """Check that the data set has any truth.
+
+        Raises:
+            InputError: it has none.
+        """
+        if not (self._glimpses and self._portraits and (self._folder / files.SWATCHES).is_dir()):
+            raise InputError(
+                f"{paths.display(self._folder.parent)}: lacks the renderer's truth, from which this model learns first",
+                hint="repeat the command that made it with --truth, as in: vidgen data drive -o FOLDER --pairs 32 --truth",
+            )
+
+    def batch(self, source: str, step: int, samples: Sequence[int]) -> Batch:
+        """Return some samples of a step, which are numbered through the whole training."""
+        if source == GLIMPSES:
+            height = int(np.random.default_rng([self._seed, 0, step]).choice(examples.HEIGHTS))
+            return _batch([examples.of_glimpse(*self._read(self._glimpses, Glimpse, sample), height) for sample in samples])
+        if source == PORTRAITS:
+            numbers = [_PORTRAITS_PER_SAMPLE * sample + index for sample in samples for index in range(_PORTRAITS_PER_SAMPLE)]
+            return _batch([examples.of_portrait(*self._read(self._portraits, Portrait, number)) for number in numbers])
+        return _batch([{"swatches": self._swatches}])
+
+    def _read(self, found: list[Path], kind: type[files.Record], sample: int) -> tuple[files.Record, np.random.Generator]:
+        """Read each record once in an epoch, in random order. Also returns the random numbers for its augmentation."""
+        epoch, place = divmod(sample, len(found))
+        number = np.random.default_rng([self._seed, 1, epoch]).permutation(len(found))[place]
+        return files.read_record(found[number], kind), np.random.default_rng([self._seed, 2, sample])
+
+    @functools.cached_property
+    def _swatches(self) -> np.ndarray:
+        """All swatches side by side, uint8 [3,H,W]."""
+        pictures = []
+        for swatch in SWATCHES:
+            path = self._folder / files.SWATCHES / f"{swatch.name}.png"
+            pictures.append(images.read_image(path))
+            if pictures[-1].shape[:2] != (SWATCH_HEIGHT, swatch.width):
+                raise InputError(f"{paths.display(path)}: must have {swatch.width}x{SWATCH_HEIGHT} pixels")
+        return np.hstack(pictures).transpose(2, 0, 1)
+
+
+def _batch(chosen: list[Example]) -> Batch:
+    """Stack examples. Only the label maps of glimpses have a time axis; the others get blank ones, and all get a blank target."""
+    tensors = {name: torch.from_numpy(np.stack([example[name] for example in chosen])) for name in chosen[0]}
+    labels = tensors.pop("labels", torch.zeros(len(chosen), 1, 1, 1, dtype=torch.int64))
+    return Batch(Condition(whole_video=tensors.keys(), labels=labels, **tensors), torch.zeros(*labels.shape[:2], 3, 1, 1))

@@ -1,0 +1,95 @@
+"""Flat views of the renderer's houses, trees and ground, in the light of its drives and at the sizes of the catalog."""
+
+from __future__ import annotations
+
+import cv2
+import numpy as np
+
+from vidgen.data.drives import Drive
+from vidgen.data.drives.planner import DrivePlanner
+from vidgen.streets.drawing.backdrops import Backdrop
+from vidgen.streets.library import Library, town
+from vidgen.streets.library.light import Light, casts_of
+from vidgen.streets.library.retrieval import Retrieval
+from vidgen.streets.library.shading import shaded_house, shaded_leaves
+from vidgen.streets.planning.pinhole import Pinhole
+from vidgen.streets.planning.world.view import View
+from vidgen.streets.textures import seamless
+from vidgen.vid2vid.generators.street_hd import catalog
+
+_LIGHT = 0
+"""The photo of the library that lights all rendered drives."""
+_HOUSES = tuple(f"house-ahead-{number}" for number in range(catalog.NUM_HOUSES))
+"""These are rendered from the front, so they suit both sides of a street."""
+_OWN_COLOR = 0.5
+"""How far a wall keeps its own mean color; the rest is that of its class."""
+_PAINT_GAIN = 1.8
+_HOOD_LEVEL = 34
+
+
+def swatches(library: Library) -> dict[str, np.ndarray]:
+    """Return an image uint8 [H,W,3] for each of `catalog.SWATCHES`, by name."""
+    light = Light(library, casts_of(library), _LIGHT)
+
+    def color_of(name: str) -> np.ndarray:
+        return light.color(library.class_names.index(name))
+
+    def wall(pixels: np.ndarray, name: str) -> np.ndarray:
+        return pixels * (color_of(name) / pixels.mean(axis=(0, 1))) ** (1 - _OWN_COLOR)
+
+    def ground(levels: np.ndarray, name: str) -> np.ndarray:
+        return levels.T[..., None] * color_of(name) / town.NEUTRAL
+
+    houses = [wall(shaded_house(town.with_floors(town.pixels(name), 2)), "building") for name in _HOUSES]
+    road = ground(_asphalt(), "road")
+    pictures = {
+        **{f"house-{number}": _with_standard_roof(house) for number, house in enumerate(houses)},
+        "sky": _sky(library),
+        "foliage": wall(seamless(shaded_leaves(town.pixels("foliage-0"))), "tree"),
+        "fence": wall(_first_half(town.pixels("fence-0")), "fence"),
+        "wall": wall(_first_half(town.pixels("wall-0")), "wall"),
+        "road": road,
+        "pavement": ground(town.pixels("paving-0"), "pavement"),
+        "terrain": ground(town.pixels("grass-0"), "terrain"),
+        "hood": np.full((1, 1, 3), _HOOD_LEVEL),
+        "pole": color_of("pole")[None, None],
+        "paint": _PAINT_GAIN * road,
+    }
+    return {swatch.name: _resized(pictures[swatch.name], swatch.width) for swatch in catalog.SWATCHES}
+
+
+def _with_standard_roof(house: np.ndarray) -> np.ndarray:
+    """Stretch the roof of a house to the height that the catalog expects."""
+    below_eaves_px = round((catalog.HOUSE_M - catalog.ROOF_M) * town.WALL_TEXELS_PER_M)
+    roof = cv2.resize(house[:-below_eaves_px], (house.shape[1], round(catalog.ROOF_M * town.WALL_TEXELS_PER_M)))
+    return np.vstack([roof, house[-below_eaves_px:]])
+
+
+def _asphalt() -> np.ndarray:
+    """Cut a piece from the asphalt that repeats both ways; uint8 [along,across]."""
+    (swatch,) = (swatch for swatch in catalog.SWATCHES if swatch.name == "road")
+    along_px, across_px = (round(side_m * town.GROUND_TEXELS_PER_M * 8 / 7) for side_m in swatch.size_m)  # an eighth overlaps
+    piece = town.with_stains(town.pixels("asphalt-0"))[:along_px, :across_px]
+    return seamless(np.ascontiguousarray(seamless(piece).T)).T
+
+
+def _sky(library: Library) -> np.ndarray:
+    """Draw the sky from the horizon up, so that it repeats around the camera."""
+    level = Pinhole(frame_height=0.5, horizon=0.5)
+    first = DrivePlanner(Drive(size=(32, 64)), library.class_names).plan(0, is_cut=True).geometry
+    backdrop = Backdrop(library.class_names.index("sky"), Retrieval(library, first, seed=0, own=_LIGHT))
+    image = np.zeros((128, 256, 3), np.uint8)
+    backdrop.draw(image, np.ones(image.shape[:2], bool), View.at_origin(level))
+    return seamless(image)
+
+
+def _first_half(pixels: np.ndarray) -> np.ndarray:
+    return seamless(pixels[:, : pixels.shape[1] * 4 // 7])
+
+
+def _resized(picture: np.ndarray, width: int) -> np.ndarray:
+    levels = picture.clip(0, 255).astype(np.float32)
+    for size in ((width, len(levels)), (width, catalog.SWATCH_HEIGHT)):  # one side may shrink while the other grows
+        is_shrinking = size[0] * size[1] < levels.shape[0] * levels.shape[1]
+        levels = cv2.resize(levels, size, interpolation=cv2.INTER_AREA if is_shrinking else cv2.INTER_CUBIC)
+    return cv2.convertScaleAbs(levels.clip(min=0))

@@ -14,6 +14,7 @@ _PAPER = re.compile(r".*?\b(19|20)[0-9]{2}\b")
 """A citation, up to its year."""
 _TRANSLATORS = Path(vidgen.__file__).parent / "translators"
 _FIRST = (
+    "street-hd",
     "street",
     "street-gan",
     "street-world",

@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Annotated, Any, ClassVar, Literal
 
 from vidgen import durable
+from vidgen.commands.frame_sizes import FrameSize, rows_and_columns
 from vidgen.commands.functions import call
 from vidgen.errors import ConfigError
 from vidgen.tasks import Argument, Checkpoint, Conditioning, Option, Overwrite, Source, Unused
@@ -42,6 +43,8 @@ class Export(Conditioning):
     """Also compare with PyTorch on the first frames of this input."""
     precision: Literal["fp32", "int8"] = "fp32"
     """Precision of the wide layers; int8 is calibrated on --check-on, and is faster but changes the frames a little."""
+    size: Annotated[FrameSize | None, Option("WxH")] = None
+    """For street-hd, whose graph has one frame size: that size.  [default: 1024x512]"""
     checkpoint: Checkpoint = "auto"
     overwrite: Overwrite = False
 
@@ -74,7 +77,7 @@ class Export(Conditioning):
     def run(self, claim: durable.Claim) -> dict[str, Any]:
         """Write one step of the model and compare it with torch; see `vidgen.inference.export`."""
         from vidgen.commands.inputs import further_inputs
-        from vidgen.inference.export import export
+        from vidgen.inference.export import export, with_graph_size
         from vidgen.inference.loading import GRAPH_SUFFIX
         from vidgen.inference.model import Model
         from vidgen.inference.streaming import conditions_of
@@ -84,6 +87,7 @@ class Export(Conditioning):
             hint = "export the run or weights file that it was made from"
             raise ConfigError(f"{self.model}: is already an exported model", hint=hint)
         loaded = Model.load(self.model, device="cpu", precision="fp32", weights=self.checkpoint)
+        loaded.facts = with_graph_size(loaded.facts, None if self.size is None else rows_and_columns(self.size))
         arrays = []
         if self.check_on is not None:
             opened = loaded.open(self.check_on, further=further_inputs(loaded, self.input, instances=self.instances))

@@ -131,6 +131,9 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
     """For street models: the camera's horizontal field of view.  [default: estimated]"""
     camera_height: Annotated[float | None, pydantic.Field(ge=0.3, le=25), Option("METERS")] = None
     """For street models: the camera's height above the road.  [default: estimated]"""
+    paint: Annotated[tuple[str, ...], Option("X,Y[@FRAME]=COLOR")] = ()
+    """For street-hd: the paint of the vehicle at this pixel of the first frame, or of another frame; repeatable. COLOR is a name
+    such as red, or #rrggbb."""
     first_frame: Annotated[Path | None, Option(several="each")] = None
     """Image or video to continue, or an image model that generates the first frame."""
     label_encoding: Annotated[str | None, Option(ENCODINGS)] = None
@@ -380,7 +383,7 @@ class Translator:
         from vidgen.inference.session import class_number
 
         # Exported graphs do not include the encoder for the reference, nor the parts of a frame.
-        backend = "torch" if (task.reference or task.explain) and task.backend == "auto" else task.backend
+        backend = "torch" if (task.reference or task.explain or task.paint) and task.backend == "auto" else task.backend
         self.model = load_model(
             task.model,
             task,
@@ -453,6 +456,7 @@ class Translator:
             depth_encoding=task.depth_encoding,
             fov=task.fov,
             camera_height=task.camera_height,
+            paints=task.paint,
         )
         translation = self.model.translate(opened, options=chosen)
         if task.explain:

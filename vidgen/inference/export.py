@@ -2,6 +2,7 @@
 
 Inputs are what the model reads for one frame (labels as ids, not one-hot), its noise and its state; outputs are the frame
 and the next state. Heights and widths are any multiples of the model's; models of a single image have one size.
+So has the graph of `street-hd`, whose networks work at a size that is not proportional to the frame's.
 """
 
 from __future__ import annotations
@@ -11,7 +12,7 @@ import io
 import tempfile
 import warnings
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any, Literal
 
@@ -37,6 +38,7 @@ from vidgen.inference.graph import (
 )
 from vidgen.inference.optional_inputs import OPTIONAL, add_default
 from vidgen.inference.quantization import quantize
+from vidgen.inference.session import at_most
 from vidgen.networks import noise
 from vidgen.system.telemetry import import_openvino
 from vidgen.translators.base import Translator
@@ -52,6 +54,8 @@ OUTLIERS = 1e-3
 """Share of values that may differ by more: rounding may fetch the neighbor of a label's pixel along the flow."""
 PROBE_SIDE = 64
 """Minimum height of the frames for comparison."""
+DEFAULT_SIZE = (512, 1024)
+"""Of a graph that has one size."""
 _FRAMES_BEFORE_INT8 = 3
 """Of the input for calibration, only this many frames are also compared with torch."""
 _LEAST_OF_PROGRAMS = 2
@@ -131,7 +135,7 @@ class _Plan:
 
     def dynamic_shapes(self, least: int = 1) -> dict[str, Any] | None:
         """For torch.export: sides as multiples of two free numbers, which are at least `least`."""
-        if self.facts.fixed_size:
+        if self.facts.fixed_size or self.facts.only_size:
             return None
         multiple = self.facts.size_multiple
         sides = {name: torch.export.Dim(name[0], min=least, max=65536 // multiple) for name in ("height", "width")}
@@ -182,6 +186,7 @@ def export(
             raise ConfigError("`precision` int8: needs input to calibrate on", hint="add `check_on` with a typical input")
         require_engine("onnxruntime")
     require_libraries(form)
+    facts = with_graph_size(facts, facts.only_size)
     size = sum(value.numel() * value.element_size() for value in translator.generator.state_dict().values())
     if size > _LARGEST and form != "pt2":
         raise ConfigError(
@@ -218,6 +223,25 @@ def export(
                 return _write_openvino(draft, card, path)
             durable.write_bytes(path, draft.read_bytes())
             return Exported(card, {"graph": path})
+
+
+def with_graph_size(facts: Facts, size: tuple[int, int] | None) -> Facts:
+    """Return the facts of a model's graph, given the (height, width) that the user wants it to have, if any.
+
+    Raises:
+        ConfigError: the model cannot have that size, or its graph takes any size.
+    """
+    if facts.max_size is None:
+        if size is not None:
+            raise ConfigError("`size`: has no effect, since the graph of this model takes frames of any size")
+        return facts
+    height, width = size = size or DEFAULT_SIZE
+    if height % facts.size_multiple or width % facts.size_multiple or at_most(size, facts.max_size) != size:
+        largest = f"{facts.max_size[1]}x{facts.max_size[0]}"
+        raise ConfigError(
+            f"`size` {width}x{height}: both sides must be multiples of {facts.size_multiple}, with at most the pixels of {largest}"
+        )
+    return replace(facts, only_size=size)
 
 
 def require_libraries(form: Form) -> None:
@@ -305,10 +329,11 @@ def _input_port(item: Input, other: Port | None, facts: Facts) -> Port:
         style = facts.condition.style if item.kind == "style_picture" else None
         shape = (1,) if style is None else (1, item.channels, style.size, style.size)
         return Port(item.name, dtype, shape, {"kind": item.kind, "range": limits, "per_frame": False})
+    sides: tuple[int | str, ...] = facts.only_size or ("height", "width")
     if dtype == "int64":
-        return Port(item.name, dtype, (1, "height", "width"), {"kind": item.kind, "range": limits})
+        return Port(item.name, dtype, (1, *sides), {"kind": item.kind, "range": limits})
     before = 0 if other is None else int(other.shape[1])  # images and edges are channels of one tensor
-    return Port(item.name, dtype, (1, before + item.channels, "height", "width"), {"kind": item.kind, "range": limits})
+    return Port(item.name, dtype, (1, before + item.channels, *sides), {"kind": item.kind, "range": limits})
 
 
 def _dtype(value: Tensor) -> str:
@@ -320,8 +345,8 @@ def _trace_sizes(facts: Facts) -> tuple[tuple[int, int], tuple[int, int]]:
 
     Tracing fixes any side of one pixel, and the lean flow branch works at half the size of the coarsest level.
     """
-    if facts.fixed_size:
-        return facts.size, facts.size
+    if facts.fixed_size or facts.only_size:
+        return (facts.only_size or facts.size,) * 2
     multiple = facts.size_multiple * max(1, -(-16 // facts.size_multiple))
     return (4 * multiple, 6 * multiple), (8 * multiple, 18 * multiple)
 
@@ -375,8 +400,8 @@ def _condition(plan: _Plan, given: Mapping[str, Any]) -> Condition:
 
 def _probe_size(facts: Facts, least: int) -> tuple[int, int]:
     """Size of the frames for comparison; sides are at least `least` times the model's multiple."""
-    if facts.fixed_size:
-        return facts.size
+    if facts.fixed_size or facts.only_size:
+        return facts.only_size or facts.size
     rows = max(least, -(-PROBE_SIDE // facts.size_multiple))
     return rows * facts.size_multiple, (rows + 1) * facts.size_multiple
 
@@ -385,6 +410,8 @@ def _probe_videos(plan: _Plan, probe: tuple[int, int]) -> list[list[Mapping[str,
     """Two short videos: one of blocks, and one of noise at another size."""
     if plan.facts.fixed_size:
         return [[{}, {}, {}]]
+    if plan.facts.only_size:
+        return [[probe_inputs(plan.inputs, probe, index) for index in range(2)]]
     other = probe[0] + plan.facts.size_multiple, probe[1]
     return [
         [probe_inputs(plan.inputs, probe, index) for index in range(3)],
@@ -425,6 +452,7 @@ def _to_onnx(step: _Step, plan: _Plan, facts: Facts) -> Any:
                 dynamic_shapes=plan.dynamic_shapes(),
                 input_names=[port.name for port in plan.ports],
                 output_names=plan.output_names,
+                optimize=facts.only_size is None,  # for street-hd, the optimizer takes minutes, and loses a constant
                 verbose=False,
             )
         except Exception as error:  # the exporter wraps any error of the translator's code

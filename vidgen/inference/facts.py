@@ -25,6 +25,9 @@ class Facts:
         style_regions: the regions that have one style each, for models with a style encoder.
         num_style_channels: length of the vector that describes a style; 0 without an encoder.
         fixed_size: whether the network only accepts frames of `size`.
+        max_size: if it draws at the size of its input, the largest such size; larger inputs are reduced to as many pixels.
+        only_size: the size at which its exported graph draws, if that graph accepts no other.
+        reads_areas: whether missing instance maps are replaced by the connected areas of each class, and not by zeros.
         keeps_frames: whether it stores real frames of `size`, with which new ones must be aligned.
         reads_surfaces: whether it draws with textures on the surfaces of a street.
     """
@@ -40,6 +43,9 @@ class Facts:
     fixed_size: bool = False
     keeps_frames: bool = False
     reads_surfaces: bool = False
+    max_size: Size | None = None
+    only_size: Size | None = None
+    reads_areas: bool = True
 
     def to_dict(self) -> dict[str, Any]:
         """JSON values."""
@@ -58,11 +64,16 @@ class Facts:
             ConfigError: the condition is not valid.
             KeyError, TypeError, ValueError: something else is missing or of another type.
         """
-        height, width = values["size"]
         read = {
             **values,
             "condition": config.from_data(values["condition"], ConditionSettings, where),
             "table": None if values["table"] is None else LabelTable.from_dict(values["table"]),
-            "size": (int(height), int(width)),
+            "size": _size_of(values["size"]),
+            **{name: _size_of(values[name]) for name in ("max_size", "only_size") if values.get(name) is not None},
         }
         return cls(**read)
+
+
+def _size_of(sides: Any) -> Size:
+    height, width = sides
+    return int(height), int(width)

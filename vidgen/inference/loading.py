@@ -135,6 +135,8 @@ def _of_weights(
         translator.num_past_frames,
         translator.style_regions,
         next((item.channels for item in card.inputs if item.kind == "styles"), 0),
+        max_size=translator.max_size,
+        reads_areas=translator.reads_areas,
         fixed_size=not card.inputs,
         keeps_frames=translator.keeps_frames,
         reads_surfaces=any(item.kind == "surfaces" for item in card.inputs),
@@ -175,6 +177,8 @@ def _graph(path: Path, weights: Prefer, sha256: str) -> Path:
 
         model = _of_weights(path, "cpu", "fp32", weights, None, "", None, None)
         assert model.torch is not None
+        if model.facts.max_size is not None:
+            raise ConfigError(f"{path}: a graph of this model has one frame size", hint="export it with `size`, and use that file")
         card = model.torch.card
         export(model.torch.translator, model.facts, card.inputs, place, hashes={"weights": sha256, **card.pretrained})
     return place

@@ -32,7 +32,8 @@ from vidgen.inference.facts import Facts
 from vidgen.inference.inputs import Inputs, Video, check_further, only_frame, open_input, read_first_frames
 from vidgen.inference.loading import Prefer, TorchParts, load_parts
 from vidgen.inference.options import OPTION_KEYWORDS, Options, refuse_options
-from vidgen.inference.session import UNEDITED, Arrays, Backend, Session, WorkSize, fit, image_array, regions, working_size
+from vidgen.inference.paints import Stroke
+from vidgen.inference.session import UNEDITED, Arrays, Backend, Session, WorkSize, at_most, fit, image_array, regions, working_size
 from vidgen.inference.streaming import Destination, LayOut, Translated, generate, reporting, write_frames
 from vidgen.inference.street.annotation_options import AnnotationOptions
 from vidgen.inference.styles import ObjectFeatures, StyleAssignment, object_features
@@ -286,6 +287,7 @@ class Model:
         class_name: str | None = None,
         inverted: bool = False,
         use_footage: bool = True,
+        paints: Sequence[str] = (),
         **specific: Any,
     ) -> Session:
         """Start a video with inputs of `size` (height, width): one frame in, one frame out.
@@ -298,6 +300,7 @@ class Model:
             class_name: what the video shows, for models of several classes.
             inverted: whether sketches are light on dark.
             use_footage: whether to take texture from the real frames that the model keeps, if it keeps any.
+            paints: see `Options`.
             specific: the keywords that a subclass adds.
 
         Raises:
@@ -310,6 +313,8 @@ class Model:
                 hint="use the model it was exported from",
             )
         refuse_options(self.path, **specific)
+        if paints and not self.takes_paints:
+            raise ConfigError(f"`paint`: is for street-hd on torch, but {self.path} is another kind of model")
         return Session(
             self,
             self.backend,
@@ -321,7 +326,13 @@ class Model:
             class_name=class_name,
             inverted=inverted,
             footage=self.footage if use_footage else None,
+            strokes=[Stroke.parse(text, size) for text in paints],
         )
+
+    @property
+    def takes_paints(self) -> bool:
+        """Whether the user can choose the paints of its vehicles."""
+        return self._parts is not None and self._parts.translator.takes_paints
 
     def label_reader(
         self, table: LabelTable | LabelReader | None, maps: FrameSource | None = None
@@ -455,6 +466,10 @@ class Model:
         Raises:
             InputError: it is too small.
         """
+        if self.facts.only_size is not None:
+            return self.facts.only_size
+        if self.facts.max_size is not None and work_size == "auto":
+            size, work_size = at_most(size, self.facts.max_size), "input"
         return working_size(size, self.trained_size, self.size_multiple, work_size, keeps_frames=self.facts.keeps_frames)
 
     def preview(self, frame: Frame, arrays: Arrays, size: Size, work: Size) -> np.ndarray:

@@ -28,6 +28,8 @@ class Options:
             as "m-ray:90" for distances along the rays of that field of view. By default it is recognized.
         fov: the horizontal field of view of a street's camera, from 10 to 150 degrees. By default it is estimated.
         camera_height: its height above the road, from 0.3 to 25 meters. By default it is estimated.
+        paints: for street-hd, the paints of single vehicles, such as "520,300=red" for the one at that pixel of the first frame, or
+            "520,300@12=#203060" for frame 12.
     """
 
     seed: int = 0
@@ -44,6 +46,7 @@ class Options:
     depth_encoding: str | None = None
     fov: float | None = None
     camera_height: float | None = None
+    paints: tuple[str, ...] = ()
 
 
 _STREET_KEYWORDS = (

@@ -6,6 +6,7 @@ Arrays are numpy's here, so that an exported graph runs without loading torch.
 from __future__ import annotations
 
 import difflib
+import math
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any, Literal, Protocol
@@ -18,6 +19,7 @@ from vidgen.data.settings import ConditionSettings, Size
 from vidgen.errors import InputError
 from vidgen.imaging import conditions, pixels
 from vidgen.inference.facts import Facts
+from vidgen.inference.paints import Stroke, brush_for
 from vidgen.inference.styles import StyleAssignment
 from vidgen.media.frames import Frame
 from vidgen.media.label_recognition import LabelReader
@@ -102,16 +104,21 @@ class Session:
         class_name: str | None = None,
         inverted: bool = False,
         footage: Footage | None = None,
+        strokes: Sequence[Stroke] = (),
     ) -> None:
         self._model = model
         self._backend = backend
         condition = with_polarity(model.facts.condition, inverted=inverted)
         self._table = table or model.facts.table
-        self._builder = ConditionBuilder(condition, self._table, is_video=True, finds_objects=True)
+        self._builder = ConditionBuilder(
+            condition, self._table, is_video=True, finds_objects=True, numbers_areas=model.facts.reads_areas
+        )
         self._class = class_number(model.facts.condition, class_name)
         self._style = style
         self._seed = seed
         self._state: Any = None
+        self._strokes = strokes
+        self._num_frames = 0
         self._whole_video: dict[str, Frame] = {}
         self._texturer = Texturer.of(footage, size, model.facts.table)
         self._camera = self._new_camera()
@@ -137,6 +144,7 @@ class Session:
     def reset(self) -> None:
         """Start another video."""
         self._state = None
+        self._num_frames = 0
         self._texturer = self._texturer and self._texturer.restarted()
         self._camera = self._new_camera()
         self._whole_video.clear()
@@ -228,6 +236,9 @@ class Session:
     def _condition(self, arrays: Arrays) -> Arrays:
         """What the network reads of the next frame."""
         condition = {name: array for name, array in arrays.items() if name != UNEDITED}
+        if (brush := brush_for(self._strokes, self._num_frames, self.work_size, self._model.facts.size_multiple)) is not None:
+            condition["brush"] = brush[None, None]
+        self._num_frames += 1
         if self._camera is not None:
             geometry = self._camera.step(arrays["labels"][0, 0, : self.work_size[0], : self.work_size[1]])
             condition["camera_flow"] = flow_array(geometry.flow, self._model.facts.size_multiple)[None, None]
@@ -307,6 +318,12 @@ def working_size(
         scaled = "" if (height, width) == size else f", or {width}x{height} at the model's scale"
         raise InputError(f"the input is {size[1]}x{size[0]}{scaled}; this model needs at least {size_multiple}x{size_multiple}")
     return height, width
+
+
+def at_most(size: Size, largest: Size) -> Size:
+    """Reduce a (height, width) in proportion until it has no more pixels than another."""
+    factor = min(1.0, math.sqrt(math.prod(largest) / math.prod(size)))
+    return round(factor * size[0]), round(factor * size[1])
 
 
 def fit(image: np.ndarray, work: Size, size: Size) -> np.ndarray:

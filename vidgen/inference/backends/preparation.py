@@ -84,6 +84,8 @@ def why_torch_is_faster(weights: Path, sha256: str, num_frames: int | None) -> s
     """Why a graph would not pay off for a weights file; empty if it would."""
     if has_tensor(weights, "references.pictures"):
         return "the model keeps real frames, which a graph would search for every frame"
+    if has_tensor(weights, "generator.0.foreground.textures.colors"):
+        return "a graph would have one frame size, and would draw the objects' layers everywhere"
     if not is_worth_preparing(sha256, num_frames):
         return "the clip is short, and preparing the model for OpenVINO would take longer"
     if choice.lacks_bf16():

@@ -213,6 +213,8 @@ class StreetModel(Model):
     def _start(self, size: Size, options: Options, fps: float, look_ahead: int, inputs: Inputs | None = None) -> StreetSession:
         if not options.use_footage:
             raise ConfigError(f"{self.path}: footage cannot be turned off for a street model, which takes its textures from it")
+        if options.paints:
+            raise ConfigError(f"`paint`: is for street-hd, but {self.path} is another kind of model")
         if options.light is not None and options.light not in DAYLIGHTS:
             raise ConfigError(f"`light` {options.light}: expected one of {', '.join(DAYLIGHTS)}")
         if not 0 < fps < math.inf:

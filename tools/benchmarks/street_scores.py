@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import functools
 import itertools
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Any
 
@@ -28,6 +28,7 @@ SIMILARITY_STRIDE, DETECTION_STRIDE = 3, 5
 """These networks see only every so many frames."""
 DETECTOR, DETECTOR_REVISION = "facebook/detr-resnet-50", "1d5f47bd3bdd2c4bbfa585418ffe6da5028b4c0b"
 DETECTOR_ROWS = 480
+MIN_CAR_PX, CAR_SIZE = 40, (112, 140)
 DETECTED = ("car", "person", "bicycle", "traffic light")
 MIN_REAL_SCORE, MIN_FOUND_SCORE, MIN_BOX_OVERLAP, MIN_OBJECT_PX = 0.7, 0.5, 0.5, 20
 
@@ -130,6 +131,17 @@ def road_scores(result: Measured, real: Measured, road: np.ndarray) -> dict[str,
 def similarity(result: Measured, real: Measured) -> float:
     """The mean cosine between DINOv2's patch features."""
     return float(torch.cosine_similarity(result.features, real.features).mean())
+
+
+def car_likeness(frames: np.ndarray, real: np.ndarray, cars: np.ndarray) -> Iterator[float]:
+    """Compare the box of each large car in both videos by the mean cosine of DINOv2's patches, given ids that are 0 elsewhere."""
+    network = hub.load(hub.DINOV2)
+    for number in range(DETECTION_STRIDE - 1, len(frames), DETECTION_STRIDE):
+        for car in np.unique(cars[number][cars[number] > 0]):
+            left, top, width, height = cv2.boundingRect((cars[number] == car).view(np.uint8))
+            if min(width, height) >= MIN_CAR_PX and top < ABOVE_THE_HOOD * len(real[number]):
+                crops = [resize_image(video[number, top : top + height, left : left + width], CAR_SIZE) for video in (frames, real)]
+                yield float(torch.cosine_similarity(*network(to_tensor(np.stack(crops))), dim=0).mean())
 
 
 def objects_found(result: Measured, real: Measured) -> float:

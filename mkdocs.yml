@@ -83,6 +83,7 @@ nav:
       - Remove flicker: recipes/deflicker.md
   - Models:
       - Train a model: recipes/training.md
+      - Learn from paired video: recipes/paired-video.md
       - Train on your own video: recipes/own-video.md
       - Image-to-image models: recipes/image-models.md
       - Sketches and line drawings: recipes/drawings.md

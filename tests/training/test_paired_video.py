@@ -3,6 +3,7 @@
 import json
 from pathlib import Path
 
+import cv2
 import numpy as np
 import pytest
 
@@ -11,6 +12,7 @@ from tests.paired_scenes import panning, write_frames, write_pairs
 from vidgen import cli
 from vidgen.commands.export import export
 from vidgen.errors import ConfigError
+from vidgen.media.frames import open_source
 from vidgen.media.images import read_size
 from vidgen.vid2vid.generators import paired
 
@@ -66,8 +68,22 @@ def test_an_exported_graph_holds_the_flow_and_runs_at_any_size(result, tmp_path)
     export(Path(result["run"]), tmp_path / "model.onnx")
     noisy = darkened(panning(3, (150, 200)))
     graph = vidgen.load(tmp_path / "model.onnx", backend="onnxruntime", precision="fp32")
-    assert graph.choice.backend == "onnxruntime"
+    assert (graph.choice.backend, graph.working_size((150, 200))) == ("onnxruntime", (150, 200))
     assert error(graph.translate(noisy), list(vidgen.load(result["run"], precision="fp32").translate(noisy))) < 0.5
+
+
+def test_footage_of_16_bits_keeps_its_depth(result, tmp_path):
+    ramp = np.linspace(8000, 14000, 96).astype(np.uint16)[None, :, None].repeat(64, 0).repeat(3, 2)
+    (tmp_path / "deep").mkdir()
+    for name in ("0.png", "1.png"):
+        (tmp_path / "deep" / name).write_bytes(cv2.imencode(".png", ramp)[1].tobytes())
+    translation = vidgen.load(result["run"]).translate(tmp_path / "deep")
+    translation.save(tmp_path / "out")
+    saved = open_source(tmp_path / "out")
+    levels = next(iter(saved.native())).pixels
+    assert saved.color.bits == 16
+    assert len(np.unique(levels[32, :, 1])) > 90, "8 bits have 24 levels in this ramp"
+    assert error([levels], next(iter(translation))) < 1.5
 
 
 def test_a_run_resumes_bit_for_bit_within_its_clips(pairs, tmp_path):

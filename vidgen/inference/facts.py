@@ -30,6 +30,7 @@ class Facts:
         reads_areas: whether missing instance maps are replaced by the connected areas of each class, and not by zeros.
         keeps_frames: whether it stores real frames of `size`, with which new ones must be aligned.
         reads_surfaces: whether it draws with textures on the surfaces of a street.
+        changes_footage: whether its result is its input image with changes, and so keeps that image's size and bit depth.
     """
 
     kind: str
@@ -46,6 +47,7 @@ class Facts:
     max_size: Size | None = None
     only_size: Size | None = None
     reads_areas: bool = True
+    changes_footage: bool = False
 
     def to_dict(self) -> dict[str, Any]:
         """JSON values."""

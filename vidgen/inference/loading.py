@@ -139,6 +139,7 @@ def _of_weights(
         reads_areas=translator.reads_areas,
         fixed_size=not card.inputs,
         keeps_frames=translator.keeps_frames,
+        changes_footage=translator.changes_footage,
         reads_surfaces=any(item.kind == "surfaces" for item in card.inputs),
     )
     has_noise = any(item.kind == "noise" for item in card.inputs)

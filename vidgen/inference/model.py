@@ -28,6 +28,7 @@ from vidgen.errors import ConfigError, InputError
 from vidgen.imaging import conditions, pixels
 from vidgen.inference.backends.choice import BackendName, Choice
 from vidgen.inference.backends.graphs import TITLES, GraphBackend
+from vidgen.inference.deep_color import UnroundedSource, in_color
 from vidgen.inference.facts import Facts
 from vidgen.inference.inputs import Inputs, Video, check_further, only_frame, open_input, read_first_frames
 from vidgen.inference.loading import Prefer, TorchParts, load_parts
@@ -38,6 +39,7 @@ from vidgen.inference.streaming import Destination, LayOut, Translated, generate
 from vidgen.inference.street.annotation_options import AnnotationOptions
 from vidgen.inference.styles import ObjectFeatures, StyleAssignment, object_features
 from vidgen.media.arrays import UNIT_RANGE, ArrayFormat, ValueRange, to_tensor
+from vidgen.media.color import SRGB
 from vidgen.media.frames import (
     FOLDER_FRAME_RATE,
     Frame,
@@ -51,6 +53,7 @@ from vidgen.media.frames import (
 from vidgen.media.label_recognition import LabelReader
 from vidgen.media.labels import LabelTable
 from vidgen.media.paths import expanded
+from vidgen.media.sinks import storable_color
 from vidgen.scene.footage import Footage
 
 if TYPE_CHECKING:
@@ -367,7 +370,9 @@ class Model:
         refuse_options(self.path, look_ahead=options.look_ahead_seconds or None)
         chosen = {name: value for name, value in vars(options).items() if name not in ("smoothing", "look_ahead_seconds")}
         chosen["table"] = self.label_reader(options.table, inputs.main)
-        yield from generate(self.session(inputs.main.size, **chosen), inputs, self.preview, options.smoothing)
+        session = self.session(inputs.main.size, **chosen)
+        session.is_unrounded = isinstance(inputs.main, UnroundedSource)
+        yield from generate(session, inputs, self.preview, options.smoothing)
 
     def _check_smoothing(self, options: Options) -> None:
         if options.smoothing and self.facts.num_past_frames:
@@ -470,6 +475,7 @@ class Model:
             return self.facts.only_size
         if self.facts.max_size is not None and work_size == "auto":
             size, work_size = at_most(size, self.facts.max_size), "input"
+        work_size = "input" if self.facts.changes_footage else work_size
         return working_size(size, self.trained_size, self.size_multiple, work_size, keeps_frames=self.facts.keeps_frames)
 
     def preview(self, frame: Frame, arrays: Arrays, size: Size, work: Size) -> np.ndarray:
@@ -572,11 +578,15 @@ class Translation:
         places = [place, sidecar_place(path), *filter(None, [folder])]
         with nullcontext(claim) if claim else durable.claim(places, inputs=self.inputs.files, overwrite=overwrite) as held:
             started = time.monotonic()
-            sink = sink_like(main, path, audio=main.audio, quality=quality, single=main.single, claim=held)
             model, lay_out = self._prepare(side_by_side=side_by_side)
+            inputs, color = self.inputs, SRGB
+            if model.facts.changes_footage and main.color.bits > SRGB.bits and not (side_by_side or self.options.smoothing):
+                inputs, color = replace(inputs, main=UnroundedSource(main)), storable_color(main.color, path)
+                lay_out = lambda frame: in_color(frame.pixels, color)  # noqa: E731
+            sink = sink_like(main, path, audio=main.audio, quality=quality, single=main.single, claim=held, color=color)
             settings = [type(self).__name__, side_by_side, quality, folder is not None, bool(formats.formats)]
             destination = Destination(place, sink, lay_out, folder, formats, settings, report, on_frame)
-            count, num_resumed = model._write(self.inputs, self.options, destination)
+            count, num_resumed = model._write(inputs, self.options, destination)
             details = self.describe(count - num_resumed, time.monotonic() - started, side_by_side)
             details |= {"frames": count, "frames_resumed": num_resumed} if num_resumed else {}
             details |= {} if annotations is None else {"annotations": str(annotations)}

@@ -89,7 +89,10 @@ class Session:
     Attributes:
         size: (height, width) of the inputs and of the results.
         work_size: at which the network runs.
+        is_unrounded: whether results are float32 in 0..255, for footage of more than 8 bits.
     """
+
+    is_unrounded = False
 
     def __init__(
         self,
@@ -198,9 +201,10 @@ class Session:
         return self.finish(self.draw(arrays), arrays)
 
     def draw(self, arrays: Arrays) -> np.ndarray:
-        """The first half of `step`: the frame of the network, uint8 [H,W,3]."""
+        """The first half of `step`: the frame of the network, uint8 [H,W,3], or float32 if `is_unrounded`."""
         frame, self._state = self._backend.step(self._condition(arrays), self._state, self._seed)
-        return fit(pixels.quantize(frame).transpose(1, 2, 0), self.work_size, self.size)
+        levels = (frame + 1) * np.float32(255 / 2) if self.is_unrounded else pixels.quantize(frame)
+        return fit(levels.transpose(1, 2, 0), self.work_size, self.size)
 
     def finish(self, picture: np.ndarray, arrays: Arrays) -> np.ndarray:
         """The second half: a drawn frame with the texture of the footage. Another thread may already draw the next ones."""

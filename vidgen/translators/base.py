@@ -54,6 +54,7 @@ class Translator(nn.Module, ABC, Generic[CarryT]):
         max_size: (height, width), if it draws at the size of its input up to so many pixels, whatever the size of its training.
         reads_areas: whether missing instance maps are replaced by the connected areas of each class, and not by zeros.
         takes_paints: whether it reads a "brush" that chooses the paints of vehicles.
+        changes_footage: whether its frames are its input images with changes, so that they keep their size and bit depth.
         style_regions: the regions that have a style each, for translators with a style encoder.
     """
 
@@ -66,6 +67,7 @@ class Translator(nn.Module, ABC, Generic[CarryT]):
     max_size: tuple[int, int] | None = None
     reads_areas: bool = True
     takes_paints: bool = False
+    changes_footage: bool = False
     style_regions: Literal["instances", "labels"] = "instances"
 
     @property

@@ -157,6 +157,7 @@ VALUES = {
     "num_streets": "1",
 }
 """Other texts and paths get a word that means nothing. Whatever reads it fails, or writes a file of that name."""
+VALUES_OF_COMMANDS = {"export": {"size": "64x32"}}
 
 
 def tasks_of(rows, prefix=""):
@@ -185,12 +186,13 @@ def options_of(command):
     return {field: flags[flag] for name, field in fields.items() if (flag := f"--{name.replace('_', '-')}") in flags}
 
 
-def other_values(name, option, default):
+def other_values(command, name, option):
     """Some ways to set an option to something else than its default, as words."""
     if option.is_flag:
         return [[]]
-    if name in VALUES:
-        return [[VALUES[name]]]
+    if name in (values := VALUES | VALUES_OF_COMMANDS.get(command, {})):
+        return [[values[name]]]
+    default = TASKS[command].model_fields[name].default
     if isinstance(option.type, click.Choice):
         return [[choice] for choice in option.type.choices if choice not in (default, "auto", "fp32")]
     if isinstance(option.type, click.types.IntParamType):
@@ -293,7 +295,7 @@ def test_each_option_takes_effect_or_is_named(line, run, monkeypatch):
         flag = f"--{name.removesuffix('_').replace('_', '-')}"
         if flag in words or name in CONDITIONAL or name == "method" or name in unseen:
             continue
-        settings = [[flag, *value] for value in other_values(name, option, TASKS[command].model_fields[name].default)]
+        settings = [[flag, *value] for value in other_values(command, name, option)]
         task = task_of([*words, *settings[0]], run, monkeypatch)
         assert task is not None, f"{flag} needs an entry in VALUES"
         if is_unused(task, name):

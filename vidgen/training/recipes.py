@@ -29,6 +29,7 @@ OF_LABELS, OF_EDGES, OF_STILLS = "vid2vid/one_clip_lean", "vid2vid/one_clip", "p
 """The included configurations to choose from."""
 OF_STREETS, OF_RETOUCHING = "vid2vid/street_enhancer", "sims/street"
 OF_RENDERED_DRIVES, OF_FILMED_DRIVES = "vid2vid/street_gan", "vid2vid/street_gan_tuning"
+OF_RENDERED_TRUTH, OF_FILMED_TEXTURES = "vid2vid/street_hd", "vid2vid/street_hd_tuning"
 OF_PAIRS, OF_TEXTURED_PAIRS = "vid2vid/paired", "vid2vid/paired_texture"
 _STREET_CANVASES = 96
 _STREET_STILL_EPOCHS = 2000
@@ -194,7 +195,7 @@ def choose(
         return _for_pairs(path, found, OF_TEXTURED_PAIRS if texture else OF_PAIRS)
     if texture:
         raise ConfigError(f"`texture`: is for paired video, but {paths.display(path)} is not trained as such")
-    return _for_rendered_drives(path) if found is None else _for_clips(path, found, streets)
+    return for_rendered_drives(path) if found is None else _for_clips(path, found, streets)
 
 
 def _for_pairs(path: Path, found: Found, configuration: str) -> Recipe:
@@ -269,18 +270,18 @@ def _for_clips(path: Path, found: Found, streets: bool) -> Recipe:
     return Recipe(_name_of(path), configuration, values, material, (*found.notes, *motion), other_inputs=found.other_inputs)
 
 
-def _for_rendered_drives(root: Path) -> Recipe:
+def for_rendered_drives(root: Path, configuration: str = OF_RENDERED_DRIVES) -> Recipe:
     """Choose the configuration for a data set of the street renderer, whose flow and occlusion are known."""
-    plain = Recipe(_name_of(root), OF_RENDERED_DRIVES, {"data.root": str(root)})
+    plain = Recipe(_name_of(root), configuration, {"data.root": str(root)})
     drives = find_sequences(plain.settings().data)
     height, width = (max(2 * _TWO_SCALE_STEP, side - side % _TWO_SCALE_STEP) for side in drives[0].target.size)
     frames = f"{sum(drive.num_frames for drive in drives)} rendered frames with their true flow"
-    material = f"{paths.display(root)}: {frames}; the model reads their label maps ({OF_RENDERED_DRIVES})"
+    material = f"{paths.display(root)}: {frames}; the model reads their label maps ({configuration})"
     return replace(plain, values={**plain.values, "data.width": width, "data.height": height}, material=material)
 
 
 def for_driving_model(where: Path, rows: int, generator: Mapping[str, Any]) -> Recipe:
-    """Choose the configuration that fine-tunes a model with `ego_motion` on labeled drives.
+    """Choose the configuration that fine-tunes a model like `street-gan` or `street-hd` on labeled drives.
 
     Args:
         rows, generator: the height at which that model was trained, and the settings of its generator.
@@ -302,18 +303,18 @@ def for_driving_model(where: Path, rows: int, generator: Mapping[str, Any]) -> R
     assert table is not None
     shown_height, shown_width = sequences[0].target.size
     values = {key: value for key, value in usual.values.items() if key.startswith("data.") and not key.startswith("data.crop")}
-    values |= {f"model.generator.{key}": value for key, value in generator.items()}
+    configuration = OF_FILMED_TEXTURES if generator["kind"] == "street-hd" else OF_FILMED_DRIVES
+    if configuration == OF_FILMED_DRIVES:
+        values |= {f"model.generator.{key}": value for key, value in generator.items()}
+        values["model.generator.foreground_labels"] = _labels_of(table, Role.TRAFFIC)
     values |= {
-        "model.generator.foreground_labels": _labels_of(table, Role.TRAFFIC),
         "data.condition.instances": values["data.condition.labels.folder"],
         "data.width": _TWO_SCALE_STEP * max(2, round(rows * shown_width / shown_height / _TWO_SCALE_STEP)),
         "data.height": rows,
     }
     if validation := values["data.validation"]:
         values["data.validation"] = {**validation, "instances": validation["labels"]}
-    return replace(
-        usual, configuration=OF_FILMED_DRIVES, values=values, material=usual.material.replace(OF_LABELS, OF_FILMED_DRIVES)
-    )
+    return replace(usual, configuration=configuration, values=values, material=usual.material.replace(OF_LABELS, configuration))
 
 
 def _labels_of(table: LabelTable, *roles: Role) -> list[int]:

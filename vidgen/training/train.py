@@ -56,6 +56,7 @@ from vidgen.translators.base import Networks, Translator
 from vidgen.translators.settings import sims, vid2vid
 from vidgen.types import Batch, Stage
 from vidgen.vid2vid.settings.paired import PairedSettings
+from vidgen.vid2vid.settings.street_hd import StreetHdSettings
 from vidgen.weights import checkpoints, pretrained
 from vidgen.weights.model_file import ModelCard, read_card, start_from
 
@@ -365,7 +366,11 @@ def _suited(recipe: Recipe, material: Path, sets: Sequence[str], init: Path | No
     initial = None if card is None else card.model
     generator = initial.generator if isinstance(initial, vid2vid.Config) else None
     is_filmed = recipe.configuration != recipes.OF_RENDERED_DRIVES
-    if is_filmed and card is not None and isinstance(generator, vid2vid.Generator) and generator.ego_motion:
+    has_places = isinstance(generator, StreetHdSettings)
+    if has_places and not is_filmed:
+        return recipes.for_rendered_drives(material, recipes.OF_RENDERED_TRUTH)
+    has_ego_motion = isinstance(generator, vid2vid.Generator) and generator.ego_motion
+    if is_filmed and card is not None and generator is not None and (has_places or has_ego_motion):
         return recipes.for_driving_model(material, card.size[0], generator.model_dump(mode="json"))
     if recipe.configuration == recipes.OF_PAIRS and _asks_for_another_generator(values, initial):
         return recipes.choose(material, target=target, paired_generator=False)

@@ -37,6 +37,7 @@ from bench_street_speed import join_drives
 from bench_streets import TABLE, Drive, drives_in, show, stills_of
 from street_drives import DRIVES
 from street_scores import Measured, car_likeness
+from torch.nn import functional as F
 
 import vidgen
 from vidgen.data import drives as generated
@@ -44,11 +45,14 @@ from vidgen.data.rendered.shots import GeneratedShot
 from vidgen.evaluation.look import look_tokens
 from vidgen.media import images
 from vidgen.media.label_names import nearest_classes
+from vidgen.networks import noise
 from vidgen.streets.roles import is_kind_of
 from vidgen.vid2vid.generators.street_hd import grids
 from vidgen.vid2vid.generators.street_hd.camera import Camera
-from vidgen.vid2vid.generators.street_hd.catalog import Family
+from vidgen.vid2vid.generators.street_hd.catalog import CROP, CROP_SIZE, Family
+from vidgen.vid2vid.generators.street_hd.foreground import objects_of
 from vidgen.vid2vid.generators.street_hd.model import StreetHdModel
+from vidgen.vid2vid.generators.street_hd.network import NUM_CHANCES
 from vidgen.vid2vid.generators.street_hd.tracks import Tracks, families_of
 
 PARTS = ("real", "generated", "cars", "minute", "speed")
@@ -92,6 +96,8 @@ def generated_scores(videos: list[np.ndarray]) -> dict[str, float]:
 def drawn_vehicles(model: vidgen.Model, labels: list[np.ndarray]) -> Iterator[street_tracks.Drawn]:
     """Yield the outlines of the vehicles that a model like street-hd draws as a map of ids, with the heading and look of each."""
     session = model.session(labels[0].shape, table=TABLE)
+    chances = noise.uniform_of_video([NUM_CHANCES], 0, offset=0).view(-1, 3)[:, :2]
+    left, top, right, bottom = CROP
     for one in labels:
         session.step(one)
         memory = session._state.memory
@@ -100,14 +106,17 @@ def drawn_vehicles(model: vidgen.Model, labels: list[np.ndarray]) -> Iterator[st
         x, y = grids.positions(ids, len(one) / one.shape[1])
         angles, drops = grids.onto_cylinder(x, y - camera.horizon[0])
         is_drawn = (tracks.opacity[0, :, 0] > 0.5) & (families_of(tracks.kind)[0, :, Family.VEHICLE] > 0)
+        objects = objects_of(tracks, chances)
+        with torch.inference_mode():
+            distances = model.translator.network.foreground.places(objects, torch.zeros(len(objects.style), 1, *CROP_SIZE)).distance
         for row in reversed(is_drawn.nonzero()[:, 0].tolist()):
-            (angle, drop), (width, height) = tracks.box[0, row, :2], tracks.box[0, row, 2:].exp()
-            ids[(2 * (angles - angle).abs() < width) & (2 * (drops - drop).abs() < height)] = 1 + row
-            cos, sin = tracks.view[0, row]
-            vehicles[1 + row] = (
-                float(torch.atan2(sin, cos) + angle),
-                (int(tracks.identity[0, row]), int(tracks.kind[0, row].argmax())),
-            )
+            angle, drop, width, height = objects.box[row]
+            across = ((angles - angle) / width - left) / (right - left)
+            down = ((drops - drop) / height - top) / (bottom - top)
+            grid = 2 * torch.stack([across.expand_as(down), down], dim=-1) - 1
+            ids[F.grid_sample(distances[None, None, row], grid[None], align_corners=False)[0, 0] > 0] = 1 + row
+            look = int(tracks.identity[0, row]), int(objects.style[row])
+            vehicles[1 + row] = float(objects.view[row] + angle), look
         yield ids.numpy(), vehicles
 
 

@@ -116,7 +116,10 @@ class Foreground(nn.Module):
     def _sheet(self, objects: Objects, opacity: Tensor, shares: Tensor, horizon: Tensor, size: tuple[int, int]) -> _Sheet:
         outline, is_labeled = _labels_in_crops(objects.box, shares, horizon, size[0] / size[1])
         crops: Crops = self.places(objects, outline[:, None])
+        cover = (crops.distance > 0).to(is_labeled.dtype)
+        labeled_share = (cover * is_labeled).mean((1, 2), keepdim=True) / cover.mean((1, 2), keepdim=True).clamp(min=1e-3)
         crops = crops._replace(
+            shadow=crops.shadow * labeled_share,
             across=crops.across + turn_of(objects)[:, None, None],
             distance=torch.minimum(crops.distance, _GATE_CELLS * (is_labeled - 0.5)),
         )

@@ -126,10 +126,10 @@ def _join_annotations(folders: Sequence[Path], out: Path) -> None:
         camera = json.loads((folder / _CAMERAS).read_bytes())
         cameras.append(json.dumps(camera | {"file_name": f"{folder.name}.png", "shot": shot}))
         for file in filter(Path.is_file, folder.glob("*/**/*")):
-            name = file.relative_to(folder)
-            name = name.with_stem(folder.name) if name.stem == Path(camera["file_name"]).stem else name
-            if name.as_posix() not in _COCO_FILES and not (out / name).exists():  # all have the same data.yaml
-                link_or_copy(file, out / name)
+            path = file.relative_to(folder)
+            path = path.with_stem(folder.name) if path.stem == Path(camera["file_name"]).stem else path
+            if path.as_posix() not in _COCO_FILES and not (out / path).exists():  # all have the same data.yaml
+                link_or_copy(file, out / path)
     write_lines(out / _CAMERAS, cameras)
     for name in _COCO_FILES:
         if (folders[0] / name).is_file():

@@ -72,7 +72,8 @@ def _sample(clip: Clip, index: int, reach: int) -> _Sample:
 
 
 def _is_unchanged(clip: Clip) -> bool:
-    return all(np.array_equal(*(frame.pixels for frame in pair.values())) for pair in clip.frames())
+    pairs = (pair.values() for pair in clip.frames())
+    return all(np.array_equal(first.pixels, second.pixels) for first, second in pairs)
 
 
 def _is_gray(pixels: np.ndarray) -> bool:

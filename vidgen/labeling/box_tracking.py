@@ -144,7 +144,7 @@ def tighten(tracks: Sequence[BoxTrack], index: int, detections: Sequence[FrameDe
     for track, row in zip(tracks, holds, strict=True):
         if row.sum() != 1 or holds[:, row.argmax()].sum() != 1 or index not in track.span:
             continue
-        one, box = detections[row.argmax()], track.boxes[index]
+        one, box = detections[int(row.argmax())], track.boxes[index]
         usual = min(track.detections, key=lambda own: abs(own.index - index)).area
         if (box[2:] - box[:2]).prod() > _MAX_GROWTH * one.area and one.area * _MAX_GROWTH > usual:
             track.boxes[index] = np.array(one.box)

@@ -84,7 +84,8 @@ def _mirrored(glimpse: Glimpse) -> Glimpse:
     left_m, slope, curvature, *exists = glimpse.lanes
     labels, instances, scenery, disparities = (maps[..., ::-1] for maps in glimpse[:4])
     lanes = np.array([-left_m - catalog.LANE_M, -slope, -curvature, *exists[::-1]], np.float32)
-    camera, objects = glimpse.camera * np.float32([-1, 1, 1, -1, 1, 1]), glimpse.objects * np.float32([1, -1, -1, 1, 1, 1])
+    camera = glimpse.camera * np.array([-1, 1, 1, -1, 1, 1], np.float32)
+    objects = glimpse.objects * np.array([1, -1, -1, 1, 1, 1], np.float32)
     return Glimpse(labels, instances, scenery, disparities, camera, lanes, objects)
 
 
@@ -105,7 +106,8 @@ def _smoothed(labels: np.ndarray) -> np.ndarray:
 
 def _votes(instances: np.ndarray, objects: np.ndarray) -> Example:
     """Return the object that each cell should vote for, its score there, and the weight of that cell."""
-    owners = cv2.dilate(instances, np.ones((CELL_PX, CELL_PX), np.uint8))[CELL_PX // 2 :: CELL_PX, CELL_PX // 2 :: CELL_PX]
+    dilated: np.ndarray = cv2.dilate(instances, np.ones((CELL_PX, CELL_PX), np.uint8))
+    owners = dilated[CELL_PX // 2 :: CELL_PX, CELL_PX // 2 :: CELL_PX]
     count = 1 + len(objects)
     rows, columns = np.nonzero(instances)
     ids = instances[rows, columns]
@@ -124,7 +126,7 @@ def _votes(instances: np.ndarray, objects: np.ndarray) -> Example:
     objects = np.vstack([np.ones(6, np.float32), objects])
     importance = (areas / CELL_PX**2) ** _AREA_POWER * np.where(_is_vehicle(objects[:, 0]), _VEHICLE_WEIGHT, 1)
     weights = (importance / np.bincount(owners.ravel(), minlength=count).clip(min=1))[owners]
-    return {"scores": np.float32([scores, weights]), "objects": objects[owners].transpose(2, 0, 1)}
+    return {"scores": np.array([scores, weights], np.float32), "objects": objects[owners].transpose(2, 0, 1)}
 
 
 def of_portrait(portrait: Portrait, random: Generator) -> Example:
@@ -150,7 +152,9 @@ def _rough_outline(opacity: np.ndarray, random: Generator) -> np.ndarray:
     height, width = catalog.CROP_SIZE
     (outline,) = trembling([cv2.resize(opacity, (width, height), interpolation=cv2.INTER_AREA)], random.uniform(0, 1.5), 12, random)
     if random.random() < 0.25:
-        shift = np.float32([[1, 0, random.choice([-1, 1]) * random.uniform(0.4, 0.9) * width], [0, 1, random.normal(0, 2)]])
+        shift = np.array(
+            [[1, 0, random.choice([-1, 1]) * random.uniform(0.4, 0.9) * width], [0, 1, random.normal(0, 2)]], np.float32
+        )
         outline = np.maximum(outline, cv2.warpAffine(outline[:, ::-1], shift, (width, height)))
     if random.random() < 0.25:
         outline[int(random.uniform(0.3, 0.8) * height) :, slice(*np.sort(random.integers(-width, 2 * width, 2).clip(0)))] = 0

@@ -125,7 +125,9 @@ def portrait(library: Library, random: Generator) -> Portrait:
         places[..., 0] = (places[..., 0] - picture.view / math.tau) % 1
     places = np.rint(PLACE_STEPS * places.clip(0, 1) * (alpha > 0)[..., None]).astype(np.int16)
     cover = cv2.convertScaleAbs(np.dstack([alpha, picture.shadow]), alpha=255)
-    return Portrait(colors, cover, places, np.array(style), np.float32([picture.view, *picture.box]), paint.astype(np.float32))
+    return Portrait(
+        colors, cover, places, np.array(style), np.array([picture.view, *picture.box], np.float32), paint.astype(np.float32)
+    )
 
 
 def _vehicle(kind: Kind, number: int, paint: np.ndarray, random: Generator) -> _Picture:
@@ -157,7 +159,7 @@ def _plate(source: int | str, library: Library) -> _Picture:
     """A plate is flat and faces the camera, so its pose does not matter."""
     straight = library.cutout(source) if isinstance(source, int) else cv2.cvtColor(town.pixels(source), cv2.COLOR_RGB2RGBA)
     places = np.dstack(_shares_of_box()).astype(np.float32) + 0.5
-    texels = places * np.float32(straight.shape[1::-1]) - 0.5
+    texels = places * np.array(straight.shape[1::-1], np.float32) - 0.5
     pixels = cv2.remap(cv2.cvtColor(straight, cv2.COLOR_RGBA2mRGBA), texels, None, cv2.INTER_LINEAR)  # type: ignore[call-overload]
     return _Picture(pixels, np.zeros(SIZE, np.float32), places, 0.0, np.ones(4))
 

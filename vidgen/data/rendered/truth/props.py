@@ -47,7 +47,8 @@ class Props:
         if random.random() < 0.45:
             yield from self._row_of_trees()
         for _ in range(random.integers(8)):
-            house = models.house(random, *random.uniform(10, 45, 2), random.uniform(8, 35))
+            width_m, depth_m = random.uniform(10, 45, 2)
+            house = models.house(random, width_m, depth_m, random.uniform(8, 35))
             yield house.at(self._beside((30, 200), (35, 90), random.uniform(0, math.pi)))
         for _ in range(random.integers(7)):
             yield self._tree(random.uniform(3, 18)).at(self._beside((8, 120), (1, 25)))

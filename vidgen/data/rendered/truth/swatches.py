@@ -88,7 +88,7 @@ def _first_half(pixels: np.ndarray) -> np.ndarray:
 
 
 def _resized(picture: np.ndarray, width: int) -> np.ndarray:
-    levels = picture.clip(0, 255).astype(np.float32)
+    levels: np.ndarray = picture.clip(0, 255).astype(np.float32)
     for size in ((width, len(levels)), (width, catalog.SWATCH_HEIGHT)):  # one side may shrink while the other grows
         is_shrinking = size[0] * size[1] < levels.shape[0] * levels.shape[1]
         levels = cv2.resize(levels, size, interpolation=cv2.INTER_AREA if is_shrinking else cv2.INTER_CUBIC)

@@ -5,6 +5,8 @@ Each function gives the result of its namesake in `background` or `decoder`, whi
 
 from __future__ import annotations
 
+from types import SimpleNamespace
+
 import torch
 from torch import Tensor
 from torch.nn import functional as F
@@ -118,7 +120,7 @@ def _draw(
 
     def on_ground(n: Value, row: Value, span: Span, surface: Value) -> list[Value]:
         """The last result is the share that markings cover."""
-        line = Rows(*(rows[n, row, 2 + field] for field in range(len(Rows._fields))))  # type: ignore[arg-type]
+        line = SimpleNamespace(**{name: rows[n, row, 2 + field] for field, name in enumerate(Rows._fields)})
         x = (span.places() + 0.5) / width - 0.5
         along_m, across_m = x * line.along_slope + line.along_m + road[n, 0], x * line.across_slope + line.across_m
         step_across_m = maximum(abs(across_m) * line.growth, line.pixel_m)

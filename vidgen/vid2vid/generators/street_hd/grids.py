@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 import torch
 from torch import Tensor
 from torch.nn import functional as F
@@ -62,10 +64,10 @@ def _every_nth(ids: Tensor, axis: int, wanted: int) -> Tensor:
     return ids[..., step // 2 :: step] if axis == -1 else ids[..., step // 2 :: step, :]
 
 
-def resized(maps: Tensor, size: tuple[int, int]) -> Tensor:
+def resized(maps: Tensor, size: Sequence[int]) -> Tensor:
     """Resize maps [N,C,h,w] bilinearly."""
     factor = size[1] // maps.shape[3]
-    if size != (factor * maps.shape[2], factor * maps.shape[3]):
+    if tuple(size) != (factor * maps.shape[2], factor * maps.shape[3]):
         return F.interpolate(maps, size, mode="bilinear")
     return maps if factor == 1 else planes.enlarge(maps, factor)
 

@@ -250,7 +250,7 @@ def _scenery(memory: Memory, chances: Tensor, width: int) -> Scenery:
 
 def _road_of(memory: Memory) -> Road:
     *numbers, lines = memory["road"].split([*[1] * (len(Road._fields) - 1), len(LINES)], dim=1)
-    return Road(*(number[:, 0] for number in numbers), lines)
+    return Road._make([*(number[:, 0] for number in numbers), lines])
 
 
 def _either(is_first: Tensor, first: State, other: State) -> State:

@@ -97,7 +97,8 @@ class PlaceNetwork(nn.Module):
         hints = torch.cat([outline * grids.per_video(is_figure, outline), across, down], dim=1)
 
         features = self.layout(code).reshape(len(code), _WIDTHS[0], CROP_SIZE[0] // 8, CROP_SIZE[1] // 8)
-        for level, (first, second) in enumerate(self.blocks):  # type: ignore[misc]
+        for level, block in enumerate(self.blocks):
+            first, second = block.children()
             if level:
                 features = F.interpolate(self.ups[level - 1](features), scale_factor=2, mode="bilinear")
             features = (features + self.outlines[level](hints)).contiguous(memory_format=torch.channels_last)

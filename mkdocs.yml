@@ -61,7 +61,8 @@ nav:
       - Coming from vid2vid: migrating.md
   - Streets:
       - Streets from label maps: recipes/streets.md
-      - Draw a street with vid2vid: recipes/street-gan.md
+      - Draw a sharp street with vid2vid: recipes/street-hd.md
+      - Draw every pixel with vid2vid: recipes/street-gan.md
       - Generate a drive: recipes/drives.md
       - Weather and ground truth: recipes/weather.md
       - Your own drive in any weather: recipes/own-drive.md

@@ -22,6 +22,9 @@ def zeros(port: dict) -> np.ndarray:
 
 
 inputs = {port["name"]: zeros(port) for port in card["inputs"] + card["noise"] + card["states"]}  # a video begins with zeros
+for port in card["noise"]:
+    if port["distribution"] == "uniform":  # street-hd chooses its houses and cars with these numbers
+        inputs[port["name"]] = np.random.default_rng(0).random(inputs[port["name"]].shape, np.float32)
 for label_map in maps:
     inputs |= {name: label_map[None] for name in ("labels", "instances") if name in inputs}  # each class is one instance
     outputs = dict(zip([item.name for item in session.get_outputs()], session.run(None, inputs), strict=True))

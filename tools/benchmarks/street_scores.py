@@ -141,7 +141,8 @@ def car_likeness(frames: np.ndarray, real: np.ndarray, cars: np.ndarray) -> Iter
             left, top, width, height = cv2.boundingRect((cars[number] == car).view(np.uint8))
             if min(width, height) >= MIN_CAR_PX and top < ABOVE_THE_HOOD * len(real[number]):
                 crops = [resize_image(video[number, top : top + height, left : left + width], CAR_SIZE) for video in (frames, real)]
-                yield float(torch.cosine_similarity(*network(to_tensor(np.stack(crops))), dim=0).mean())
+                drawn, filmed = (network(to_tensor(crop[None]))[0] for crop in crops)
+                yield float(torch.cosine_similarity(drawn, filmed, dim=0).mean())
 
 
 def objects_found(result: Measured, real: Measured) -> float:

@@ -100,7 +100,7 @@ HEADINGS: Mapping[str, Mapping[str, Row | Table]] = {
             {
                 "list": Row("config:ListConfigurations", "List the included configurations."),
                 "check": Row("config:CheckConfiguration", "Validate a configuration file and list every error."),
-                "show": Row("config:ShowConfiguration", "Print all settings, defaults included."),
+                "show": Row("config:ShowConfiguration", "Print all settings, with inherited ones and defaults."),
                 "new": Row("config:NewConfiguration", "Write a commented configuration template."),
                 "schema": Row("config:Schema", "Print the JSON schema, for completion in editors."),
             },

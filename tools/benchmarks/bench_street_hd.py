@@ -9,7 +9,7 @@
     generated   on three drives that no model has seen, the share of the true motion that optical flow finds
     cars        the vehicles that change their appearance, scored as by street_tracks.py; only for models like street-hd
     minute      the first and the last second of a generated drive of one minute, at 512x256
-    speed       `vidgen translate` from file to file, in processes of its own; the machine should be idle
+    speed       `vidgen translate` from file to file, in processes of its own; on an idle Linux machine
 """
 
 from __future__ import annotations
@@ -18,6 +18,7 @@ import argparse
 import functools
 import json
 import os
+import re
 import subprocess
 import sys
 import tempfile
@@ -64,6 +65,7 @@ NUM_UNSEEN_FRAMES, FIRST_UNSEEN_FRAME = 12, 100
 CROPS = {"building": 192, "car": 192, "person": 96}
 """The side of the crops of each class, in pixels."""
 NUM_CROPS = 8
+POLL_SECONDS = 0.05
 
 
 @functools.cache
@@ -153,9 +155,13 @@ def timed_translation(model: Path, labels: str, folder: Path) -> tuple[float, fl
     started = time.perf_counter()
     with subprocess.Popen(line, stdout=subprocess.PIPE) as process:
         assert process.stdout is not None
-        answer = process.stdout.read()
-        _, _, usage = os.wait4(process.pid, 0)
-    return time.perf_counter() - started, usage.ru_utime + usage.ru_stime, usage.ru_maxrss / 1024, json.loads(answer)["frames"]
+        peak_kib = 0
+        while not (ended := os.wait4(process.pid, os.WNOHANG))[0]:  # its ru_maxrss would count the memory of this process
+            found = re.search(r"VmHWM:\s*(\d+)", Path(f"/proc/{process.pid}/status").read_text(encoding="utf-8"))
+            peak_kib = int(found[1]) if found else peak_kib
+            time.sleep(POLL_SECONDS)
+        usage, answer = ended[2], process.stdout.read()
+    return time.perf_counter() - started, usage.ru_utime + usage.ru_stime, peak_kib / 1024, json.loads(answer)["frames"]
 
 
 class Benchmark:

@@ -24,6 +24,7 @@ from flow.network import FlowNetwork
 from flow.refinement import refine
 from flow.warp import in_frame
 from vidgen.networks import planes
+from vidgen.networks.compact_layers import enlarged
 from vidgen.networks.encoding import fold_time
 from vidgen.networks.fast_convolution import convolved
 from vidgen.networks.warps import warp_bicubic
@@ -132,7 +133,7 @@ class UNet(nn.Module):
             skips.append(features)
             features = block(features)
         for narrow, conv in zip(self.narrow, self.up, strict=True):
-            features = skips.pop() + _doubled(narrow(features))
+            features = skips.pop() + enlarged(narrow(features))
             features = features + convolved(conv, features, slope=0)
         gain, residual = F.pixel_shuffle(_HEAD_SCALE * self.head(features).float().contiguous(), 2).split([1, 3], dim=1)
         return gain, residual
@@ -161,7 +162,7 @@ class Gate(nn.Module):
         fine = torch.log1p(_MISMATCH_GAIN * self.mismatch(_channels_last(differences)).abs())
         coarse = F.relu(self.down(_channels_last(torch.cat([fine, planes.halve(kept_before).to(fine.dtype)], dim=1))))
         coarse = coarse + F.relu(self.context(coarse))
-        kept, followed = self.head(F.relu(fine + _doubled(self.narrow(coarse)))).float().split(1, dim=1)
+        kept, followed = self.head(F.relu(fine + enlarged(self.narrow(coarse)))).float().split(1, dim=1)
         return planes.enlarge(_MOST_KEPT * torch.sigmoid(2 * kept - 2), 2), planes.enlarge(1 + followed / 2, 2)
 
 
@@ -333,10 +334,6 @@ def _starting_at_zero(conv: nn.Conv2d) -> nn.Conv2d:
     for parameter in conv.parameters():
         nn.init.zeros_(parameter)
     return conv
-
-
-def _doubled(features: Tensor) -> Tensor:
-    return F.interpolate(features, scale_factor=2.0, mode="bilinear")
 
 
 def _channels_last(images: Tensor) -> Tensor:

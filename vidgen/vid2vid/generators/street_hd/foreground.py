@@ -28,6 +28,7 @@ from vidgen.vid2vid.generators.street_hd.catalog import (
 from vidgen.vid2vid.generators.street_hd.places import Crops, Objects, PlaceNetwork, object_textures, shaded, shares_of_box, turn_of
 from vidgen.vid2vid.generators.street_hd.textures import Places
 from vidgen.vid2vid.generators.street_hd.tracks import Tracks
+from vidgen.vid2vid.recurrence import Layer
 
 BLOCK_PX = 8
 _NUM_LAYERS = 3
@@ -40,18 +41,6 @@ _BOTTOM = 0.999
 """Textures repeat, so a place below this would show the roof."""
 _GATE_CELLS = 6.0
 """How steeply an object ends where no object is labeled nearby."""
-
-
-class Layer(NamedTuple):
-    """The foreground of N frames.
-
-    Attributes:
-        colors: [N,3,H,W] in -1..1. Shadows are black.
-        opacity: [N,1,H,W].
-    """
-
-    colors: Tensor
-    opacity: Tensor
 
 
 class _Sheet(NamedTuple):
@@ -79,7 +68,7 @@ class Foreground(nn.Module):
     def forward(
         self, tracks: Tracks, chances: Tensor, shares: Tensor, surfaces: Tensor, horizon: Tensor, *, shows_places: bool = False
     ) -> Layer:
-        """Draw the objects of N frames.
+        """Draw the objects of N frames. Their shadows are black, and partly opaque.
 
         Args:
             tracks: from near to far.
@@ -182,8 +171,10 @@ def _in_use(tracks: Tracks) -> Tracks:
 
 def _chosen(is_used: Tensor) -> Tensor:
     """Return the numbers of the blocks in use; for an exported graph, those of all blocks."""
-    if torch.compiler.is_compiling() or not is_used.any():
-        return torch.arange(len(is_used) if torch.compiler.is_compiling() else 1, device=is_used.device)
+    if torch.compiler.is_compiling():
+        return torch.arange(len(is_used), device=is_used.device)
+    if not is_used.any():
+        return torch.arange(1, device=is_used.device)
     return is_used.nonzero()[:, 0]
 
 

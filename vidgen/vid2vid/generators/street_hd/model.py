@@ -26,7 +26,7 @@ from vidgen.vid2vid.generators.street_hd.catalog import GLIMPSES, PORTRAITS, SWA
 from vidgen.vid2vid.generators.street_hd.foreground import BLOCK_PX
 from vidgen.vid2vid.generators.street_hd.network import NUM_CHANCES, StreetNetwork, first_memory, glimpse
 from vidgen.vid2vid.model import Vid2Vid
-from vidgen.vid2vid.recurrence import Carry, Drawing, FrameInputs, Layer
+from vidgen.vid2vid.recurrence import Carry, Drawing, FrameInputs
 from vidgen.vid2vid.settings import Config
 from vidgen.vid2vid.settings.street_hd import StreetHdSettings
 
@@ -81,23 +81,24 @@ class StreetHdModel(Vid2Vid):
         if inputs.raw_only is not None:
             is_first = is_first | inputs.raw_only.flatten()
 
-        # In training, each clip draws its own seed.
         town = torch.ones_like(memory["town"])
-        if inputs.training is not None:
+        if inputs.training is None:
+            seed = noise.seed_of(inputs.now["noise"]) if "noise" in inputs.now else 0
+        else:  # each clip draws its own seed
             town = memory["town"] if inputs.frame_number else town + torch.randint(2**20, ())
-        seed = int(town[0]) if inputs.training is not None else noise.seed_of(inputs.now["noise"]) if "noise" in inputs.now else 0
+            seed = int(town[0])
         chances = noise.uniform_of_video([NUM_CHANCES], seed, offset=0).to(labels.device)
 
         parts = self.network(
             labels, inputs.now.get("instances"), inputs.previous, memory, is_first, chances, inputs.now.get("brush")
         )
         extras = {"surfaces": parts.surfaces, "disparity": parts.disparity, "mask_logits": parts.mask_logits}
-        extras |= {"background": parts.background, "foreground": parts.foreground.colors, "opacity": parts.foreground.opacity}
+        extras |= {"background": parts.background, "foreground": parts.foreground.image, "opacity": parts.foreground.mask}
         extras |= {_MEMORY + name: value for name, value in parts.memory.items()}
         mask = parts.mask if self.settings.blends else torch.ones_like(parts.mask)
         memory = {**parts.memory, "town": town}
         return Drawing(
-            parts.background, parts.flow, mask, parts.warped, Layer(*parts.foreground), memory, extras | {"chances": chances[None]}
+            parts.background, parts.flow, mask, parts.warped, parts.foreground, memory, extras | {"chances": chances[None]}
         )
 
     def explain(self, condition: Condition, output: Output) -> dict[str, Tensor]:

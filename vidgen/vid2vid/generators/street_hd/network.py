@@ -24,12 +24,13 @@ from vidgen.vid2vid.generators.street_hd import background, decoder, fast, grids
 from vidgen.vid2vid.generators.street_hd.background import Scenery
 from vidgen.vid2vid.generators.street_hd.camera import NUM_OUTLINE_CHANNELS, Camera, Fit, fit_motion, outlines
 from vidgen.vid2vid.generators.street_hd.catalog import CELL_PX, FOCAL_LENGTH, LINES, LOT_M, SWATCH_HEIGHT, SWATCHES, Group, Surface
-from vidgen.vid2vid.generators.street_hd.foreground import Foreground, Layer
+from vidgen.vid2vid.generators.street_hd.foreground import Foreground
 from vidgen.vid2vid.generators.street_hd.geometry import Geometry, GeometryNetwork
 from vidgen.vid2vid.generators.street_hd.ground import Road
 from vidgen.vid2vid.generators.street_hd.textures import Textures
 from vidgen.vid2vid.generators.street_hd.tracks import Tracks
 from vidgen.vid2vid.generators.street_hd.walls import Walls
+from vidgen.vid2vid.recurrence import Layer
 
 Memory = Mapping[str, Tensor]
 State = TypeVar("State", Walls, Road, Camera)
@@ -160,8 +161,8 @@ class StreetNetwork(nn.Module):
         image = background.places_of(surfaces, background.layout_of(scenery, labels.shape[1]))[0].as_colors().transpose(0, 1)
         shares, _ = _read(self.classes[labels], None)
         objects, of_objects = Tracks.of_table(memory["tracks"]), chances.view(-1, 3)[:, :2]
-        layer = self.foreground(objects, of_objects, shares, surfaces, scenery.camera.horizon, shows_places=True)
-        return torch.lerp(image, *layer)
+        layer: Layer = self.foreground(objects, of_objects, shares, surfaces, scenery.camera.horizon, shows_places=True)
+        return layer.over(image)
 
 
 def first_memory(size: tuple[int, int]) -> dict[str, Tensor]:

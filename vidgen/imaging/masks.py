@@ -36,6 +36,11 @@ class Component:
         left, top, right, bottom = self.box.tolist()
         return slice(top, bottom), slice(left, right)
 
+    def window_with_margin(self, margin_px: int) -> tuple[slice, slice]:
+        """The same with a margin on every side, as far as the frame reaches."""
+        left, top, right, bottom = self.box.tolist()
+        return slice(max(0, top - margin_px), bottom + margin_px), slice(max(0, left - margin_px), right + margin_px)
+
     @property
     def num_pixels(self) -> int:
         """Its area."""

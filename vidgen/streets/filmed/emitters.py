@@ -72,7 +72,7 @@ def find_signals(image: np.ndarray, traffic_lights: np.ndarray) -> np.ndarray:
     core = np.ones((_BURNED_CORE_PX, _BURNED_CORE_PX), np.uint8)
     for area in components(traffic_lights):
         span_px = 1 | int(np.clip(_LENS_SPAN * max(area.mask.shape), *_LENS_SPANS_PX))
-        window = tuple(slice(max(0, side.start - span_px), side.stop + span_px) for side in area.window)
+        window = area.window_with_margin(span_px)
         hue, saturation, level = cv2.split(cv2.cvtColor(image[window].astype(np.float32), cv2.COLOR_RGB2HSV))
         contrast = level - cv2.erode(cv2.blur(level, (2, 2)), np.ones((span_px, span_px), np.uint8))
         brightness = area.in_frame(image.shape[:2])[window] * ramp(level, *_SIGNAL_LEVELS) * ramp(contrast, *_LENS_CONTRAST)

@@ -84,7 +84,7 @@ def false_patches(image: np.ndarray, labeled: np.ndarray) -> np.ndarray:
     sky_colors = np.array([pixels[mask].mean(axis=0) for pixels, mask in rows])
     reach_px = math.ceil(2 * _LABEL_ERROR * image.shape[1])
     for patch in patches:
-        window = tuple(slice(max(0, side.start - reach_px), side.stop + reach_px) for side in patch.window)
+        window = patch.window_with_margin(reach_px)
         inside = patch.in_frame(labeled.shape)[window]
         color, around = (np.median(image[window][mask], axis=0) for mask in (inside, grown(inside, reach_px) & ~labeled[window]))
         from_sky = np.linalg.norm(sky_colors - color, axis=1).min()

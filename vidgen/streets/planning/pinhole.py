@@ -110,3 +110,7 @@ class Pose:
     def place(self, points_m: np.ndarray) -> np.ndarray:
         """Move points [N,3] from its own coordinates into level ones."""
         return points_m @ rotation_by(self.heading).T + self.position_m
+
+    def local(self, points_m: np.ndarray) -> np.ndarray:
+        """Move points [...,3] back into its own coordinates."""
+        return (points_m - self.position_m) @ rotation_by(self.heading)

@@ -78,7 +78,7 @@ class Viewpoint:
 
     def from_world(self, point_m: np.ndarray) -> np.ndarray:
         """Return a point of the world in level coordinates."""
-        return (point_m - self.pose.position_m) @ rotation_by(self.pose.heading)
+        return self.pose.local(point_m)
 
 
 @dataclass(frozen=True)

@@ -79,10 +79,6 @@ class _View(NamedTuple):
     pinhole: Pinhole
     pose: Pose
 
-    def level(self, points_m: np.ndarray) -> np.ndarray:
-        """Move points [N,3] of the world into the camera's level coordinates."""
-        return (points_m - self.pose.position_m) @ rotation_by(self.pose.heading)
-
     def scenery(self, solid: Solid) -> _Maps:
         """Draw what stands still, on endless grass."""
         triangles, disparity = self._render(solid)
@@ -199,7 +195,7 @@ class _Moment:
 
     def _may_show(self, pose: Pose) -> bool:
         """Tell whether an object lies roughly in view, and not where the camera's own car is."""
-        ((right_m, _, ahead_m),) = self._now.level(pose.position_m[None])
+        ((right_m, _, ahead_m),) = self._now.pose.local(pose.position_m[None])
         is_in_view = ahead_m < _SIGHT_M and abs(right_m) < (ahead_m + 8) * 0.55 / self._now.pinhole.focal_length
         return bool(is_in_view and (abs(right_m) > 2 or ahead_m > 5))
 
@@ -213,12 +209,12 @@ class _Moment:
     def _nominal(self, points_m: np.ndarray) -> np.ndarray:
         """Return points [N,3] of the world as the camera of the catalog would have them, if it saw the same picture."""
         pinhole = self._now.pinhole
-        x, y, depth_m = (self._now.level(points_m) @ pinhole.matrix.T).T
+        x, y, depth_m = (self._now.pose.local(points_m) @ pinhole.matrix.T).T
         level_m = np.column_stack([x - depth_m / 2, y - depth_m * pinhole.horizon, depth_m * catalog.FOCAL_LENGTH])
         return level_m * catalog.CAMERA_HEIGHT_M / (pinhole.focal_length * pinhole.height_m)
 
     def _describe(self, actor: Actor, solid: Solid) -> list[float]:
-        ((right_m, _, ahead_m),) = self._now.level(actor.pose.position_m[None])
+        ((right_m, _, ahead_m),) = self._now.pose.local(actor.pose.position_m[None])
         view = actor.pose.heading - self._now.pose.heading - math.atan2(right_m, ahead_m)
         return [catalog.KIND_NAMES.index(actor.kind), view, *box_on_cylinder(self._nominal(solid.corners_m.reshape(-1, 3)))]
 

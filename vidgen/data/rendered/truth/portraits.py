@@ -19,7 +19,7 @@ from vidgen.streets.drawing.outfits import outfit_of
 from vidgen.streets.drawing.rasterizer import FAR_M, rasterize
 from vidgen.streets.drawing.views import develop, split_alpha
 from vidgen.streets.library import Library, fleet, town
-from vidgen.streets.planning.pinhole import Pose, rotation_by
+from vidgen.streets.planning.pinhole import Pose
 from vidgen.streets.planning.plan import Figure, Vehicle
 from vidgen.vid2vid.generators.street_hd import catalog
 from vidgen.vid2vid.generators.street_hd.catalog import Family, Kind
@@ -91,7 +91,7 @@ class _Crop:
         """Return the darkness of the ground along each ray."""
         darkness, reach_m = shadow_of(caster)
         ground_m = self.rays * caster.pose.position_m[1] / self.rays[..., 1:2].clip(min=1e-4)
-        texels = (_own(ground_m, caster.pose)[..., ::2] / reach_m + 1) * len(darkness) / 2 - 0.5
+        texels = (caster.pose.local(ground_m)[..., ::2] / reach_m + 1) * len(darkness) / 2 - 0.5
         return cv2.remap(darkness, texels.clip(-2, len(darkness) + 1).astype(np.float32), None, cv2.INTER_LINEAR)  # type: ignore[call-overload]
 
 
@@ -136,7 +136,7 @@ def _vehicle(kind: Kind, number: int, paint: np.ndarray, random: Generator) -> _
     crop = _Crop(vehicle.pose.place(fleet.mesh(shape.name).corners_m.reshape(-1, 3)))
     rendered = bodywork.render(vehicle, 0, crop.camera_px, _RENDERED_PX, paint=paint**2)
     depth_m = crop.resample(rendered.depth_m, cv2.INTER_NEAREST)
-    points_m = _own(crop.rays * (depth_m / crop.rays[..., 2].clip(min=1e-3))[..., None], vehicle.pose)
+    points_m = vehicle.pose.local(crop.rays * (depth_m / crop.rays[..., 2].clip(min=1e-3))[..., None])
     places = _places(points_m, shape.hull_m, kind)
     return _Picture(crop.resample(rendered.samples), crop.shadow(vehicle), places, vehicle.pose.heading, crop.box)
 
@@ -179,11 +179,6 @@ def _random_pose(points_m: np.ndarray, random: Generator) -> Pose:
         pose = Pose(np.array([0, random.uniform(1.0, 1.9), distance_m]), float(view))
         if pose.place(points_m)[:, 2].min() > _MIN_DEPTH_M:
             return pose
-
-
-def _own(points_m: np.ndarray, pose: Pose) -> np.ndarray:
-    """Move points [...,3] from level coordinates into those of an object."""
-    return (points_m - pose.position_m) @ rotation_by(pose.heading)
 
 
 def _places(points: np.ndarray, hull: np.ndarray, kind: Kind) -> np.ndarray:

@@ -98,8 +98,9 @@ def items(task: PhotoTask) -> Iterator[Item]:
     if not roles.photos:
         raise InputError(f"{printable(task.clip)}: holds label maps or masks, but no photo", hint="leave out `photos`")
     _tell_roles(printable(task.clip), roles)
+    copies = _copies(task)
     for name in roles.photos:
-        for folder, (weathers, seed) in _copies(task).items():
+        for folder, (weathers, seed) in copies.items():
             yield Item(str(data_set.root / name), _drawn_options(name, weathers, seed), str(folder / name))
 
 

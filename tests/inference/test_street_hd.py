@@ -94,6 +94,10 @@ def test_it_draws_at_the_size_of_its_input_up_to_a_limit(model):
     assert model.working_size((2048, 4096)) == (1024, 2048)
 
 
+def test_its_generator_becomes_the_same_model_again(model):
+    assert nn.SequentialGenerator.from_pretrained("street-hd").to_model().facts == model.facts
+
+
 def test_the_seed_chooses_the_town(model):
     labels = drive(5)[0].labels
     one, again, other = (drawn(model, labels, seed=seed)[0] for seed in (1, 1, 2))

@@ -135,7 +135,7 @@ class _Plan:
 
     def dynamic_shapes(self, least: int = 1) -> dict[str, Any] | None:
         """For torch.export: sides as multiples of two free numbers, which are at least `least`."""
-        if self.facts.fixed_size or self.facts.only_size:
+        if self.facts.graph_size:
             return None
         multiple = self.facts.size_multiple
         sides = {name: torch.export.Dim(name[0], min=least, max=65536 // multiple) for name in ("height", "width")}
@@ -345,8 +345,8 @@ def _trace_sizes(facts: Facts) -> tuple[tuple[int, int], tuple[int, int]]:
 
     Tracing fixes any side of one pixel, and the lean flow branch works at half the size of the coarsest level.
     """
-    if facts.fixed_size or facts.only_size:
-        return (facts.only_size or facts.size,) * 2
+    if facts.graph_size:
+        return facts.graph_size, facts.graph_size
     multiple = facts.size_multiple * max(1, -(-16 // facts.size_multiple))
     return (4 * multiple, 6 * multiple), (8 * multiple, 18 * multiple)
 
@@ -400,8 +400,8 @@ def _condition(plan: _Plan, given: Mapping[str, Any]) -> Condition:
 
 def _probe_size(facts: Facts, least: int) -> tuple[int, int]:
     """Size of the frames for comparison; sides are at least `least` times the model's multiple."""
-    if facts.fixed_size or facts.only_size:
-        return facts.only_size or facts.size
+    if facts.graph_size:
+        return facts.graph_size
     rows = max(least, -(-PROBE_SIDE // facts.size_multiple))
     return rows * facts.size_multiple, (rows + 1) * facts.size_multiple
 

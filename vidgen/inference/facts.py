@@ -49,6 +49,11 @@ class Facts:
     reads_areas: bool = True
     changes_footage: bool = False
 
+    @property
+    def graph_size(self) -> Size | None:
+        """The one size that its exported graph has, or None if the graph takes any."""
+        return self.only_size or (self.size if self.fixed_size else None)
+
     def to_dict(self) -> dict[str, Any]:
         """JSON values."""
         return {

@@ -101,6 +101,27 @@ def load_parts(
     )
 
 
+def facts_of(card: ModelCard, translator: Translator[Any], where: str) -> Facts:
+    """Describe a translator with its card. `where` names them in errors."""
+    height, width = (side // translator.size_divisor for side in card.size)
+    return Facts(
+        card.kind,
+        config.from_data(card.condition, ConditionSettings, where),
+        card.table,
+        (height, width),
+        translator.size_multiple,
+        translator.num_past_frames,
+        translator.style_regions,
+        next((item.channels for item in card.inputs if item.kind == "styles"), 0),
+        max_size=translator.max_size,
+        reads_areas=translator.reads_areas,
+        fixed_size=not card.inputs,
+        keeps_frames=translator.keeps_frames,
+        changes_footage=translator.changes_footage,
+        reads_surfaces=any(item.kind == "surfaces" for item in card.inputs),
+    )
+
+
 def _of_weights(
     path: Path,
     device: str,
@@ -125,23 +146,7 @@ def _of_weights(
     fill(translator, found, file)
     runtime.prepare(translator)
     runtime.prepare_for_use(translator)
-    height, width = (side // translator.size_divisor for side in card.size)
-    facts = Facts(
-        card.kind,
-        config.from_data(card.condition, ConditionSettings, str(file)),
-        card.table,
-        (height, width),
-        translator.size_multiple,
-        translator.num_past_frames,
-        translator.style_regions,
-        next((item.channels for item in card.inputs if item.kind == "styles"), 0),
-        max_size=translator.max_size,
-        reads_areas=translator.reads_areas,
-        fixed_size=not card.inputs,
-        keeps_frames=translator.keeps_frames,
-        changes_footage=translator.changes_footage,
-        reads_surfaces=any(item.kind == "surfaces" for item in card.inputs),
-    )
+    facts = facts_of(card, translator, str(file))
     has_noise = any(item.kind == "noise" for item in card.inputs)
     chosen = Choice("torch", "bf16" if runtime.use_bf16 else "fp32", why)
     torch_backend = TorchBackend(translator, runtime, has_noise, compiler)

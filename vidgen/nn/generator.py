@@ -18,9 +18,8 @@ from vidgen.data.settings import ConditionSettings, LabelSettings
 from vidgen.errors import CheckpointError, ConfigError, InputError
 from vidgen.inference.backends.choice import Choice
 from vidgen.inference.backends.pytorch import TorchBackend
-from vidgen.inference.facts import Facts
 from vidgen.inference.inputs import Video
-from vidgen.inference.loading import TorchParts
+from vidgen.inference.loading import TorchParts, facts_of
 from vidgen.inference.model import Model, load
 from vidgen.inference.session import Backend
 from vidgen.media.labels import LabelTable, plain
@@ -219,20 +218,11 @@ class SequentialGenerator(nn.Module):
             ConfigError: as for `save`, or the generator reads rendered canvases.
         """
         card = self._card_with(size, table)
-        condition = config.from_data(card.condition, ConditionSettings, type(self).__name__)
-        if condition.canvas is not None:
+        facts = facts_of(card, self.translator, type(self).__name__)
+        if facts.condition.canvas is not None:
             raise ConfigError("this generator reads rendered canvases", hint="save it, and open the file with vidgen.load")
         translator = copy.deepcopy(self.translator).to("cpu", torch.float32).requires_grad_(False).eval()
         runtime = Runtime.choose("cpu", "fp32")
-        facts = Facts(
-            card.kind,
-            condition,
-            card.table,
-            card.size,
-            translator.size_multiple,
-            translator.num_past_frames,
-            keeps_frames=translator.keeps_frames,
-        )
         backend = TorchBackend(translator, runtime, has_noise=any(item.kind == "noise" for item in self._inputs))
         sha256 = hashlib.sha256(pack(translator.state_dict(), {})).hexdigest()
         name = Path(type(self.network).__name__)

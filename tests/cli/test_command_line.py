@@ -269,7 +269,7 @@ def test_the_schema_accepts_every_shipped_configuration(capsys: pytest.CaptureFi
     assert cli.main(["config", "schema"]) == 0
     schema = json.loads(capsys.readouterr().out)
     assert schema["additionalProperties"] is False
-    assert {"model", "data", "train"} == set(schema["properties"])
+    assert {"extends", "model", "data", "train"} == set(schema["properties"])
     validator = jsonschema.Draft202012Validator(schema)
     for path in sorted(Path(__file__).parents[2].glob("configs/*/*.yaml")):
         validator.validate(config.read(path).data)

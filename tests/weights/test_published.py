@@ -16,6 +16,7 @@ from vidgen.errors import CheckpointError, ConfigError, OutputError
 from vidgen.inference.style_choice import choose_style
 from vidgen.media.images import write_png
 from vidgen.types import Condition
+from vidgen.vid2vid.recurrence import compose
 from vidgen.weights import published
 from vidgen.weights.checkpoints import find_weights
 
@@ -59,7 +60,7 @@ def test_an_imported_vid2vid_generator_gives_the_originals_output(parity_root: P
             made = model.translator.generator[0](
                 values["input/condition"], values["input/previous"], foreground_mask=values.get("input/foreground_mask")
             )
-        torch.testing.assert_close(made.frame, values["output/frame"], atol=1e-4, rtol=0)
+        torch.testing.assert_close(compose(made).frame, values["output/frame"], atol=1e-4, rtol=0)
         torch.testing.assert_close(made.flow, values["output/flow"], atol=1e-4, rtol=0)
 
 

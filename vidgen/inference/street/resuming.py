@@ -166,7 +166,7 @@ def _hash_job(inputs: Inputs, settings: Any) -> str:
     table = table_beside(inputs.main)
     description = [settings, metadata.version("av"), table and table[1].to_dict(), *map(_identify, inputs.sources)]
     digest = hashlib.sha256(json.dumps(description, default=str).encode())
-    for package in ("streets", "imaging", "inference"):
+    for package in ("streets", "imaging", "inference", "media"):
         for file in sorted(Path(vidgen.__file__).with_name(package).rglob("*.py")):
             digest.update(file.read_bytes())
     return digest.hexdigest()

@@ -21,8 +21,10 @@ model:
     feature_matching_weight: 0
     warp_error_gan_weight: 0.05
   schedules:
-    - epochs: 2
+    - epochs: 26
       decay_epochs: 4
+      frame_only_epochs: 25  # the shading learns from single frames first, which is several times cheaper
+      adversarial_from_epoch: 25
       learning_rate: 4.0e-3
       clip_frames: 4
       max_clip_frames: 4
@@ -36,7 +38,7 @@ data:
     labels: {folder: train/labels, table: labels.table.json}
     instances: train/instances
   validation: {target: val/images, labels: val/labels, instances: val/instances}
-  augment: {label_errors: 0.75}
+  augment: {label_errors: 0.3}
 train:
   optimizer: muon
   muon_momentum: 0.9

@@ -107,6 +107,8 @@ def test_the_recipe_trains_each_part_in_its_own_stage_and_resumes_bit_for_bit(ro
         "train.batch_size=1",
         "train.micro_batch_size=1",
         "train.sample_every_steps=0",
+        "train.steps_per_epoch=1",
+        "model.schedules=[{epochs: 2, frame_only_epochs: 1, adversarial_from_epoch: 1, clip_frames: 3, max_clip_frames: 3}]",
     ]
     sets += [f"model.generator.{part}_steps=1" for part in ("geometry", "texture", "object")]
 
@@ -114,7 +116,7 @@ def test_the_recipe_trains_each_part_in_its_own_stage_and_resumes_bit_for_bit(ro
         vidgen.train(Path("vid2vid/street_hd"), tmp_path / name, sets=sets, steps=steps, threads=1)
         return {name: value for name, value in read_card(tmp_path / name)[1].tensors.items() if name.startswith("generator")}
 
-    early, resumed, whole = trained("parts", 2), trained("parts", 4), trained("whole", 4)
+    early, resumed, whole = trained("parts", 2), trained("parts", 5), trained("whole", 5)
     assert all(torch.equal(whole[name], resumed[name]) for name in whole)
     assert {name.split(".")[2] for name in whole if not torch.equal(whole[name], early[name])} == {"foreground", "shader", "mask"}
     steps = map(json.loads, (tmp_path / "whole/metrics.jsonl").read_text().splitlines())

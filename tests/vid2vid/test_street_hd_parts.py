@@ -175,12 +175,12 @@ def test_the_compiled_steps_give_the_results_of_the_plain_ones():
     classes, confirmed = torch.randint(catalog.NUM_CLASSES, (1, *size)), torch.rand(1, ROWS, COLUMNS, catalog.NUM_CLASSES).round()
     confirmed[..., len(Surface) :] = 0
     likeliest = torch.randint(len(Surface), (1, 2 * ROWS, 2 * COLUMNS))
-    shading = decoder.Shading(0.5 + torch.rand(1, 1, 48, 100), torch.rand(1, 1, 24, 50), torch.empty(0))
+    shading = decoder.Shading(0.5 + torch.rand(1, 5, 24, 50), torch.rand(1, 1, 24, 50), torch.empty(0))
 
     surfaces, layout = background.surfaces_of(classes, confirmed, likeliest), background.layout_of(scenery, size[0])
     colors = background.draw(textures, surfaces, layout)
     with torch.inference_mode():
         assert torch.equal(fast.surfaces_of(classes, confirmed, likeliest), surfaces)
         assert ((fast.draw(textures, surfaces, layout) - colors).abs() > 2e-3).float().mean() < 1e-3  # rounding may choose a mipmap
-        compiled = fast.shaded(colors, shading)
-    torch.testing.assert_close(compiled, decoder.shaded(colors, shading))
+        compiled = fast.shaded(colors, surfaces, shading)
+    torch.testing.assert_close(compiled, decoder.shaded(colors, surfaces, shading))

@@ -39,6 +39,8 @@ class StreetHdSettings(GeneratorSettings):
     """Blend the background with the warped previous frame. Otherwise the occlusion mask is always 1."""
     shading_weight: Weight = 10.0
     """The difference from the real frame on the ground, the sky and poles, whose colors do not depend on a random texture."""
+    color_weight: Weight = 5.0
+    """The difference in the mean and the deviation of each surface's colors, which also holds for houses and trees."""
     steadiness_weight: Weight = 1.5
     """The change from the previous frame along the reference flow, relative to the change that blending makes to the new one."""
 

@@ -18,7 +18,9 @@ from vidgen.vid2vid.generators.street_hd.catalog import Surface
 from vidgen.vid2vid.generators.street_hd.geometry import SLOPE
 
 _WIDTH, _CONTEXT_WIDTH, _MASK_WIDTH = 16, 32, 8
-_CONTEXT_STRIDE = 8
+_CONTEXT_STRIDE = 4
+OWN_GAINS = (Surface.SKY, Surface.ROAD, Surface.PAVEMENT, Surface.POLE)
+"""These surfaces have a gain of their own, so that the light can change sharply at their outlines. All others share one."""
 _GAIN_RANGE = 0.7
 """The logarithm of the strongest shading."""
 _DISPARITY_GAIN, _DIFFERENCE_GAIN, _SPEED_GAIN = 6.0, 4.0, 100.0
@@ -30,12 +32,12 @@ class Shading(NamedTuple):
     """The result of `Shader`.
 
     Attributes:
-        gain: [N,1,2h,2w], the factor on the light of each working pixel.
+        gains: [N,1+len(OWN_GAINS),h,w], the factor on the light. The shared one comes first.
         softness: [N,1,h,w] in 0..1, how far the image is blurred there.
         features: [N,C,h,w], for the occlusion mask.
     """
 
-    gain: Tensor
+    gains: Tensor
     softness: Tensor
     features: Tensor
 
@@ -50,7 +52,7 @@ class Shader(nn.Module):
             [nn.Conv2d(_WIDTH, _CONTEXT_WIDTH, 3, padding=1), nn.Conv2d(_CONTEXT_WIDTH, _WIDTH, 3, padding=1)]
         )
         self.mix = nn.Conv2d(_WIDTH, _WIDTH, 3, padding=1)
-        self.head = nn.Conv2d(_WIDTH, 4 + 1, 1)
+        self.head = nn.Conv2d(_WIDTH, 1 + len(OWN_GAINS) + 1, 1)
         nn.init.normal_(self.head.weight, 0.0, _HEAD_DEVIATION)
         nn.init.zeros_(self.head.bias)  # type: ignore[arg-type]
 
@@ -64,9 +66,8 @@ class Shader(nn.Module):
         features = convolved(
             self.mix, features, plus=F.interpolate(context, scale_factor=_CONTEXT_STRIDE, mode="bilinear"), slope=SLOPE
         )
-        light, softness = self.head(features).float().contiguous().split([4, 1], dim=1)
-        gain = torch.exp(_GAIN_RANGE * torch.tanh(F.pixel_shuffle(light, 2)))
-        return Shading(gain, torch.sigmoid(4 * softness - 2), features)
+        light, softness = self.head(features).float().contiguous().tensor_split([-1], dim=1)
+        return Shading(torch.exp(_GAIN_RANGE * torch.tanh(light)), torch.sigmoid(4 * softness - 2), features)
 
 
 class MaskNetwork(nn.Module):
@@ -91,12 +92,14 @@ class MaskNetwork(nn.Module):
         return self.head(convolved(self.evidence, evidence, plus=self.features(features), slope=SLOPE)).float()
 
 
-def shaded(colors: Tensor, shading: Shading) -> Tensor:
-    """Apply a shading to colors [N,3,H,W] in -1..1."""
+def shaded(colors: Tensor, surfaces: Tensor, shading: Shading) -> Tensor:
+    """Apply a shading to the colors [N,3,H,W] in -1..1 of some surfaces [N,H,W]."""
     size = colors.shape[2], colors.shape[3]
     padded = F.pad(colors, (1, 1, 1, 1), mode="replicate")
     rows = padded[..., :-2, :] + padded[..., 1:-1, :] + padded[..., 2:, :]
     blurred = (rows[..., :-2] + rows[..., 1:-1] + rows[..., 2:]) / 9
     softened = torch.lerp(colors, blurred, grids.resized(shading.softness, size))
-    gain = grids.resized(shading.gain, size)
+    gain, *own_gains = grids.resized(shading.gains, size).split(1, dim=1)
+    for surface, own in zip(OWN_GAINS, own_gains, strict=True):
+        gain = torch.where(surfaces[:, None] == surface, own, gain)
     return torch.addcmul(gain - 1, softened, gain).clamp(-1, 1)

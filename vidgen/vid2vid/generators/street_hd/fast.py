@@ -66,12 +66,13 @@ def draw(textures: Textures, surfaces: Tensor, layout: Layout) -> Tensor:
     return result
 
 
-def shaded(colors: Tensor, shading: Shading) -> Tensor:
+def shaded(colors: Tensor, surfaces: Tensor, shading: Shading) -> Tensor:
     """See `decoder.shaded`."""
     if not compiler.suit(colors):
-        return decoder.shaded(colors, shading)
-    softness, gain = (dense(grids.resized(maps, (colors.shape[2], colors.shape[3]))) for maps in (shading.softness, shading.gain))
-    _shade(F.pad(colors, (1, 1, 1, 1), mode="replicate").contiguous(), softness, gain, result := colors.new_empty(colors.shape))
+        return decoder.shaded(colors, surfaces, shading)
+    softness, gains = (dense(grids.resized(maps, colors.shape[2:])) for maps in (shading.softness, shading.gains))
+    padded = F.pad(colors, (1, 1, 1, 1), mode="replicate").contiguous()
+    _shade(padded, dense(surfaces), softness, gains, result := colors.new_empty(colors.shape))
     return result
 
 
@@ -176,17 +177,21 @@ def _draw(
 
 
 @Kernel
-def _shade(padded: Array, softness: Array, gain: Array, result: Array) -> None:
+def _shade(padded: Array, surfaces: Array, softness: Array, gains: Array, result: Array) -> None:
     count, num_channels, height, width = result.shape
     require_shape(padded, count, num_channels, height + 2, width + 2)
-    for maps in (softness, gain):
-        require_shape(maps, count, 1, height, width)
+    require_shape(surfaces, count, height, width)
+    require_shape(softness, count, 1, height, width)
+    require_shape(gains, count, 1 + len(decoder.OWN_GAINS), height, width)
     for n, row in rows_of(result):
-        for channel in loop(num_channels):
-            for span in spans(width):
+        for span in spans(width):
+            surface, gain = surfaces[n, row, span].to(INT), gains[n, 0, row, span]
+            for number, own in enumerate(decoder.OWN_GAINS, start=1):
+                gain = where(surface.equals(int(own)), gains[n, number, row, span], gain)
+            for channel in loop(num_channels):
                 around = [padded[n, channel, row + down, span.shifted(right)] for down in range(3) for right in range(3)]
                 softened = lerp(around[4], total(around) / 9.0, softness[n, 0, row, span])
-                result[n, channel, row, span] = ((softened + 1) * gain[n, 0, row, span] - 1).clamp(-1, 1)
+                result[n, channel, row, span] = ((softened + 1) * gain - 1).clamp(-1, 1)
 
 
 def _remainder(number: Value, period: float) -> Value:

@@ -1,4 +1,4 @@
-"""The losses that compare the predictions of `street-hd` with the renderer's truth.
+"""The losses that compare the predictions of `street-hd` with the renderer's truth, and its background with real frames.
 
 The truth of N glimpses, whose maps have pixels [H,W] or cells [h,w]:
 
@@ -31,6 +31,7 @@ from torch.nn import functional as F
 
 from vidgen.types import Losses
 from vidgen.vid2vid.generators.street_hd import grids
+from vidgen.vid2vid.generators.street_hd.background import is_one_of
 from vidgen.vid2vid.generators.street_hd.catalog import CELL_PX, KINDS, MIN_DISPARITY, Family, Surface
 from vidgen.vid2vid.generators.street_hd.geometry import Geometry
 from vidgen.vid2vid.generators.street_hd.places import Crops, Objects, shaded, turn_of
@@ -53,6 +54,9 @@ _EDGE_CELLS = 1.0
 """The distance to an object's edge matters mostly within this reach."""
 _NUM_COLOR_SAMPLES = 4096
 """Of each portrait."""
+_PLAIN_SURFACES = (Surface.SKY, Surface.ROAD, Surface.PAVEMENT, Surface.TERRAIN, Surface.HOOD, Surface.POLE, Surface.PAINT)
+_CURB_WEIGHT = 30.0
+"""Curbs cover so little of a frame that the shading would not learn them otherwise."""
 
 
 def geometry_losses(geometry: Geometry, motion: Tensor, truth: Truth) -> Losses:
@@ -162,3 +166,28 @@ def portrait_losses(crops: Crops, textures: Textures, truth: Truth) -> Losses:
         "colors": 4 * F.smooth_l1_loss(drawn, colors, beta=0.05),
         "light": 0.2 * (found.gain - 1).square().mean() + 0.2 * found.sheen.square().mean(),
     }
+
+
+def shading_error(drawn: Tensor, real: Tensor, surfaces: Tensor, is_visible: Tensor) -> Tensor:
+    """Compare frames [N,3,H,W] on those of their surfaces [N,H,W] whose colors do not depend on a random texture."""
+
+    def is_near(surface: Surface) -> Tensor:
+        cells = F.avg_pool2d((surfaces == surface)[:, None].float(), CELL_PX)
+        return F.interpolate(F.max_pool2d(cells, 3, stride=1, padding=1), surfaces.shape[1:])[:, 0] > 0
+
+    is_curb = is_near(Surface.ROAD) & is_near(Surface.PAVEMENT)
+    weights = (1 + _CURB_WEIGHT * is_curb) * (is_visible & is_one_of(surfaces, _PLAIN_SURFACES))
+    return ((drawn - real).abs() * weights[:, None]).mean()
+
+
+def color_error(drawn: Tensor, real: Tensor, surfaces: Tensor, is_visible: Tensor) -> Tensor:
+    """Compare the mean and the deviation of each surface's colors, which do not depend on where its windows or leaves lie."""
+    masks = (F.one_hot(surfaces, len(Surface)) * is_visible[..., None]).flatten(0, 2).float()
+    areas = masks.sum(0)
+
+    def moments(frames: Tensor) -> Tensor:
+        colors = frames.transpose(0, 1).flatten(1)
+        mean, square = (values @ masks / (areas + 1) for values in (colors, colors.square()))
+        return torch.cat([mean, (square - mean.square()).clamp(min=1e-6).sqrt()])
+
+    return (moments(drawn) - moments(real)).abs().mean(0) @ (areas / (areas.sum() + 1)).sqrt()

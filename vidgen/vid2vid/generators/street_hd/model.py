@@ -3,7 +3,8 @@
 geometry     glimpses: depth, motion, lanes and boxes against the renderer's truth
 textures     swatches: the background's textures against flat views of the renderer's surfaces
 objects      portraits: places, outlines, shadows and textures of single objects
-clips        the shading and the occlusion mask, against real frames and the image and temporal discriminators
+frames       the shading, against real frames
+clips        the shading and the occlusion mask, also against the image and temporal discriminators
 """
 
 from __future__ import annotations
@@ -21,8 +22,8 @@ from vidgen.networks.warps import warp_bicubic
 from vidgen.translators.base import Networks
 from vidgen.types import Batch, Condition, Losses, OptimizerSettings, Output, Phase, Stage, Step
 from vidgen.vid2vid.explanation import flow_colors
-from vidgen.vid2vid.generators.street_hd import background, grids, losses
-from vidgen.vid2vid.generators.street_hd.catalog import GLIMPSES, PORTRAITS, SWATCH_VIEWS, Surface
+from vidgen.vid2vid.generators.street_hd import grids, losses
+from vidgen.vid2vid.generators.street_hd.catalog import GLIMPSES, PORTRAITS, SWATCH_VIEWS
 from vidgen.vid2vid.generators.street_hd.foreground import BLOCK_PX
 from vidgen.vid2vid.generators.street_hd.network import NUM_CHANCES, StreetNetwork, first_memory, glimpse
 from vidgen.vid2vid.model import Vid2Vid
@@ -36,8 +37,6 @@ _WARMUP_SHARE, _DECAY_SHARE = 0.01, 0.6
 _BETAS = (0.9, 0.99)
 _TEXTURE_RATE = 8.0
 """Few pixels meet each texel in a step, so textures learn this much faster than networks."""
-_PLAIN_SURFACES = (Surface.SKY, Surface.ROAD, Surface.PAVEMENT, Surface.TERRAIN, Surface.HOOD, Surface.POLE, Surface.PAINT)
-_COLOR_WEIGHT = 5.0
 _BLENDING_WEIGHT = 300.0
 """Both terms of the blend are squares of small differences."""
 _NEAR_DISPARITY = 0.15
@@ -155,6 +154,8 @@ class StreetHdModel(Vid2Vid):
     def generator_losses(self, step: Step, batch: Batch, output: Output, networks: Networks) -> Losses:
         if step.stage.mixture:
             return dict(output.extras["losses"])
+        if not step.stage.uses_past and not any(step.stage.adversarial):
+            return self._shading_losses(batch, output)
         return (
             self.objective.frame_losses(step, batch, output, networks)
             | self.temporal_losses(step, batch, output, networks)
@@ -163,16 +164,14 @@ class StreetHdModel(Vid2Vid):
         )
 
     def _shading_losses(self, batch: Batch, output: Output) -> Losses:
-        """Compare the background with the real frames where neither a random house nor an object is in the way."""
+        """Compare the background with the real frames wherever no object is in the way."""
         surfaces, opacity, drawn = (output.extras[name].flatten(0, 1) for name in ("surfaces", "opacity", "background"))
-        is_plain = background.is_one_of(surfaces, _PLAIN_SURFACES) & (
-            self.network.classes[batch.window_condition.main.flatten(0, 1)] == surfaces
-        )
-        errors = (drawn - fold_time(batch.window_target)).abs() * is_plain[:, None] * (opacity == 0)
-        found = {"shading": self.settings.shading_weight * errors.mean()}
-        if self.settings.tunes_textures:
-            found["colors"] = _COLOR_WEIGHT * _color_error(drawn, fold_time(batch.window_target), surfaces, opacity[:, 0] == 0)
-        return found
+        real, is_visible = fold_time(batch.window_target), opacity[:, 0] == 0
+        is_labeled = self.network.classes[batch.window_condition.main.flatten(0, 1)] == surfaces
+        return {
+            "shading": self.settings.shading_weight * losses.shading_error(drawn, real, surfaces, is_visible & is_labeled),
+            "colors": self.settings.color_weight * losses.color_error(drawn, real, surfaces, is_visible),
+        }
 
     def _blending_losses(self, batch: Batch, output: Output) -> Losses:
         """Ask for a background that stays near the new one, and follows the reference flow where that is trusted."""
@@ -191,19 +190,6 @@ class StreetHdModel(Vid2Vid):
             "blending": _BLENDING_WEIGHT * (errors * (opacity == 0)).mean(),
             "occlusion": self.config.losses.occlusion_weight * (is_hidden * F.softplus(-logits)).mean(),
         }
-
-
-def _color_error(drawn: Tensor, real: Tensor, surfaces: Tensor, is_visible: Tensor) -> Tensor:
-    """Compare the mean and the deviation of each surface's colors, which do not depend on where its windows or leaves lie."""
-    masks = (F.one_hot(surfaces, len(Surface)) * is_visible[..., None]).flatten(0, 2).float()
-    areas = masks.sum(0)
-
-    def moments(frames: Tensor) -> Tensor:
-        colors = frames.transpose(0, 1).flatten(1)
-        mean, square = (values @ masks / (areas + 1) for values in (colors, colors.square()))
-        return torch.cat([mean, (square - mean.square()).clamp(min=1e-6).sqrt()])
-
-    return (moments(drawn) - moments(real)).abs().mean(0) @ (areas / (areas.sum() + 1)).sqrt()
 
 
 def _stages_on(source: str, num_steps: int) -> Iterator[Stage]:

@@ -143,7 +143,7 @@ class StreetNetwork(nn.Module):
 
         # Shade it, and decide where the past is of use.
         shading = self.shader(grids.class_shares(coarse, CELL_PX // 2, len(Surface)), disparity[:, None])
-        drawn = fast.shaded(colors, shading)
+        drawn = fast.shaded(colors, surfaces, shading)
         warped = warp_bicubic(previous, flow)
         difference = grids.resized((drawn - warped).detach().abs().amax(1, keepdim=True), shares.shape[2:])
         is_inside = in_frame(coarse_flow * shares.shape[3]).float()

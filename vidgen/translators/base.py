@@ -92,6 +92,10 @@ class Translator(nn.Module, ABC, Generic[CarryT]):
     def translate(self, condition: Condition, carry: CarryT | None = None) -> tuple[Output, CarryT | None]:
         """Generate the T frames of `condition`. With the carry passed on, windows of any length give the same video."""
 
+    def compact(self, name: str, value: Tensor) -> Tensor:
+        """Return a tensor of its state as a slim model file stores it: matrices and convolutions in half precision."""
+        return value.half() if value.ndim >= 2 and value.is_floating_point() else value
+
     def prime(self, condition: Condition, frames: Tensor) -> CarryT | None:
         """The carry of a video that starts with known `frames` [B,K,3,H,W] and their K frames of `condition`."""
         return None

@@ -23,7 +23,6 @@ from vidgen.media.labels import LabelTable
 from vidgen.translators.base import Networks, Translator
 from vidgen.translators.settings import ModelConfig
 from vidgen.types import Input, Pretrained
-from vidgen.vid2vid.generators.street_hd.textures import TEXELS, Textures, as_bytes
 from vidgen.weights import lite0, pretrained
 from vidgen.weights.checkpoints import find_weights
 from vidgen.weights.files import Weights, load_into
@@ -236,16 +235,8 @@ def for_use(card: ModelCard, weights: Weights, where: Path) -> Weights:
     slim = replace(card, model=card.model.for_use(), pretrained=hashes)
     translator = slim.build_for(weights, where)
     names = translator.state_dict().keys()
-    atlases = [name for name, part in translator.named_modules() if isinstance(part, Textures)]
-    texels = {f"{prefix}.{name}" for prefix in atlases for name in TEXELS}
-    tensors = {name: _compact(value, is_texels=name in texels) for name, value in weights.tensors.items() if name in names}
+    tensors = {name: translator.compact(name, value) for name, value in weights.tensors.items() if name in names}
     return Weights(packed(tensors), slim.metadata())
-
-
-def _compact(value: torch.Tensor, *, is_texels: bool) -> torch.Tensor:
-    if value.ndim < 2 or not value.is_floating_point():
-        return value
-    return as_bytes(value) if is_texels else value.half()
 
 
 _LARGEST_MISFIT = 0.5

@@ -26,6 +26,7 @@ from vidgen.vid2vid.generators.street_hd import grids, losses
 from vidgen.vid2vid.generators.street_hd.catalog import GLIMPSES, PORTRAITS, SWATCH_VIEWS
 from vidgen.vid2vid.generators.street_hd.foreground import BLOCK_PX
 from vidgen.vid2vid.generators.street_hd.network import NUM_CHANCES, StreetNetwork, first_memory, glimpse
+from vidgen.vid2vid.generators.street_hd.textures import TEXELS, Textures, as_bytes
 from vidgen.vid2vid.model import Vid2Vid
 from vidgen.vid2vid.recurrence import Carry, Drawing, FrameInputs
 from vidgen.vid2vid.settings import Config
@@ -68,6 +69,11 @@ class StreetHdModel(Vid2Vid):
         network = self.generator[0]
         assert isinstance(network, StreetNetwork)
         return network
+
+    def compact(self, name: str, value: Tensor) -> Tensor:
+        owner, _, parameter = name.rpartition(".")
+        is_texels = parameter in TEXELS and isinstance(self.get_submodule(owner), Textures)
+        return as_bytes(value) if is_texels else super().compact(name, value)
 
     # -- drawing ------------------------------------------------------------------------------------------------------
 

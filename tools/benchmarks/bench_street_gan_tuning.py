@@ -1,9 +1,11 @@
 """Fine-tune `street-gan` on a filmed drive, and compare that with three times as long a training from scratch.
 
     python tools/benchmarks/bench_street_gan_tuning.py data/camvid -o runs/tuning
+    python tools/benchmarks/bench_street_gan_tuning.py data/camvid -o runs/tuning --init street-hd
 
 The folder has images/ and labels/ of one drive. Both runs learn from its first half with the same recipe on one thread, which
 needs a core to itself. They are measured on its last quarter. The frames in between are not used.
+Other models are only fine-tuned: `street-hd` cannot learn its geometry from a filmed drive.
 """
 
 from __future__ import annotations
@@ -52,6 +54,7 @@ def main() -> None:
     parser.add_argument("drive", type=Path)
     parser.add_argument("-o", "--out", type=Path, required=True, help="a new folder")
     parser.add_argument("--minutes", type=float, default=10, help="of the fine-tuning")
+    parser.add_argument("--init", type=Path, default=START, help="the model to fine-tune")
     options = parser.parse_args()
     out, seconds = options.out, 60 * options.minutes
     if out.exists():
@@ -59,13 +62,16 @@ def main() -> None:
     split(options.drive, out)
 
     tuned, scratch = out / "fine-tuned", out / "from-scratch"
-    vidgen.train(out / "train", out=tuned, init=START, time_limit_seconds=seconds, threads=1)
-    recipe = Path(shutil.copyfile(tuned / "config.yaml", out / "recipe.yaml"))
-    vidgen.train(recipe, out=scratch, sets=FROM_SCRATCH, time_limit_seconds=SCRATCH_FACTOR * seconds, threads=1)
+    vidgen.train(out / "train", out=tuned, init=options.init, time_limit_seconds=seconds, threads=1)
+    models = [options.init, tuned]
+    if options.init == START:
+        recipe = Path(shutil.copyfile(tuned / "config.yaml", out / "recipe.yaml"))
+        vidgen.train(recipe, out=scratch, sets=FROM_SCRATCH, time_limit_seconds=SCRATCH_FACTOR * seconds, threads=1)
+        models.append(scratch)
 
     real = Measured(np.stack([frame.pixels for frame in open_source(out / "test/images")]))
     last_frames = [real.frames[-1]]
-    for path in (START, tuned, scratch):
+    for path in models:
         frames = np.stack(list(vidgen.Model.load(path, threads=1).translate(out / "test/labels")))
         show(path.name, "held out", scores_of(Measured(frames), real))
         last_frames.append(frames[-1])

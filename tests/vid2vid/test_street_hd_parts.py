@@ -5,7 +5,19 @@ import pytest
 import torch
 
 from vidgen.kernels import compiler
-from vidgen.vid2vid.generators.street_hd import background, camera, catalog, decoder, fast, grids, ground, tracks, walls
+from vidgen.vid2vid.generators.street_hd import (
+    background,
+    camera,
+    catalog,
+    decoder,
+    fast,
+    grids,
+    ground,
+    layers,
+    places,
+    tracks,
+    walls,
+)
 from vidgen.vid2vid.generators.street_hd.camera import Camera
 from vidgen.vid2vid.generators.street_hd.catalog import CAMERA_HEIGHT_M, FOCAL_LENGTH, KIND_NAMES, KINDS, Surface
 from vidgen.vid2vid.generators.street_hd.geometry import Geometry
@@ -160,14 +172,20 @@ def test_textures_load_from_bytes_and_forget_their_earlier_mipmaps():
     torch.testing.assert_close(textures.mipmaps(), stripes().mipmaps(), atol=0.005, rtol=0)
 
 
+needs_kernels = pytest.mark.skipif(not compiler.is_supported(), reason="kernels need AVX2, on Linux or Windows")
+BYTES = 0.02
+"""What rounding to 8 bits, again in each mipmap, may change in a texture whose values span about 2."""
+
+
 @pytest.mark.long
-@pytest.mark.skipif(not compiler.is_supported(), reason="kernels need AVX2, on Linux or Windows")
+@needs_kernels
 @pytest.mark.usefixtures("checked_kernels")
-def test_the_compiled_steps_give_the_results_of_the_plain_ones():
+def test_the_compiled_background_is_the_plain_one():
     torch.manual_seed(0)
     size = (96, 200)
     textures = Textures([64] * len(catalog.SWATCHES), 64, num_halvings=4).requires_grad_(False)
     textures.colors.uniform_(-0.5, 0.5)
+    textures.tones.uniform_(-0.02, 0.02)
     road = ground.observe(torch.tensor([[-1.6, 0.1, 0.002]]), torch.tensor([[9.0, 9, 0, -9]]), torch.tensor([5.0, 7]))
     scenery = background.Scenery(
         moving(), torch.ones(1, 1, 1), walls.lots_of(corridor(), size[1]), road, torch.rand(walls.NUM_LOTS)
@@ -175,12 +193,57 @@ def test_the_compiled_steps_give_the_results_of_the_plain_ones():
     classes, confirmed = torch.randint(catalog.NUM_CLASSES, (1, *size)), torch.rand(1, ROWS, COLUMNS, catalog.NUM_CLASSES).round()
     confirmed[..., len(Surface) :] = 0
     likeliest = torch.randint(len(Surface), (1, 2 * ROWS, 2 * COLUMNS))
-    shading = decoder.Shading(0.5 + torch.rand(1, 5, 24, 50), torch.rand(1, 1, 24, 50), torch.empty(0))
+    shading = decoder.Shading(0.5 + torch.rand(1, 1 + len(decoder.OWN_GAINS), 24, 50), torch.rand(1, 1, 24, 50), torch.empty(0))
 
     surfaces, layout = background.surfaces_of(classes, confirmed, likeliest), background.layout_of(scenery, size[0])
     colors = background.draw(textures, surfaces, layout)
     with torch.inference_mode():
         assert torch.equal(fast.surfaces_of(classes, confirmed, likeliest), surfaces)
-        assert ((fast.draw(textures, surfaces, layout) - colors).abs() > 2e-3).float().mean() < 1e-3  # rounding may choose a mipmap
+        errors = (fast.background_of(textures, surfaces, layout) - colors).abs()
         compiled = fast.shaded(colors, surfaces, shading)
+    assert 0 < errors.mean() < BYTES / 10
+    assert (errors > BYTES).float().mean() < 1e-3  # rounding may choose another mipmap
     torch.testing.assert_close(compiled, decoder.shaded(colors, surfaces, shading))
+
+
+def crowd(count):
+    """Objects of all styles, many of which overlap or leave the frame."""
+    boxes = (torch.rand(count, 4) - torch.tensor([0.5, 0.5, -0.1, -0.1])) * torch.tensor([1.0, 0.3, 0.5, 0.3])
+    return places.Objects(torch.randint(len(catalog.STYLE_KINDS), (count,)), 6 * torch.rand(count), boxes, torch.rand(count, 3))
+
+
+@pytest.mark.long
+@needs_kernels
+@pytest.mark.usefixtures("checked_kernels")
+def test_the_compiled_foreground_is_the_plain_one():
+    torch.manual_seed(0)
+    textures = Textures([64] * len(catalog.STYLE_KINDS), 32, num_halvings=4, has_paint=True).requires_grad_(False)
+    textures.colors.uniform_(-0.3, 0.3)
+    textures.detail.uniform_(0, 0.3)
+    count = 2 * 14
+    maps = torch.rand(count, 8, 5, 8) * torch.tensor([1, 1, 8, 0.3, 1, 0.3, 0.1, 0.1]).view(8, 1, 1)
+    maps[:, 2:4] = (maps[:, 2:4] - torch.tensor([5, 0.2]).view(2, 1, 1)).clamp(min=torch.tensor([-9, 0]).view(2, 1, 1))
+    maps = grids.resized(maps, catalog.CROP_SIZE).transpose(0, 1).flatten(1, 2)[None]
+    opacity = (2 * torch.rand(count) - 0.3).clamp(0, 1)
+    sheet = layers.Sheet(crowd(count), opacity, maps, 1 + 9 * torch.rand(count), torch.tensor([0.0, -0.03]).view(2, 1, 1))
+    surfaces = torch.randint(len(Surface), (2, 96, 200))
+
+    plain = layers.draw(textures, sheet, surfaces)
+    with torch.inference_mode():
+        compiled = fast.foreground_of(textures, sheet, surfaces)
+    assert (plain.mask > 0.9).float().mean() > 0.1
+    assert ((compiled.mask - plain.mask).abs() > 1e-3).float().mean() < 1e-3
+    errors = (compiled.over(torch.zeros(1)) - plain.over(torch.zeros(1))).abs()
+    assert 0 < errors.mean() < BYTES / 10
+    assert (errors > BYTES).float().mean() < 1e-3
+
+
+def test_the_kept_maps_of_plates_are_those_of_any_pose_and_follow_the_weights():
+    torch.manual_seed(0)
+    network, objects, outline = places.PlaceNetwork(), crowd(8), torch.rand(8, 1, *catalog.CROP_SIZE)
+    for _ in range(2):
+        with torch.inference_mode():
+            kept = network(objects, outline)
+        with torch.no_grad():
+            torch.testing.assert_close(kept, network(objects, outline), atol=1e-4, rtol=1e-4)
+            network.styles.weight.normal_()

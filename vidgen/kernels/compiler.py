@@ -14,14 +14,14 @@ from torch import Tensor, nn
 
 from flow.warp import is_plain_inference
 from vidgen.kernels import machine_code, openmp
-from vidgen.kernels.language import FLOAT, INDEX, LANES
+from vidgen.kernels.language import FLOAT, INDEX, INT, LANES
 
 log = logging.getLogger(__name__)
 
 LEAST_VALUES = 20_000
 """Smaller tensors are not worth the time to compile a kernel."""
 
-_KINDS = {torch.float32: FLOAT, torch.int64: INDEX}
+_KINDS = {torch.float32: FLOAT, torch.int64: INDEX, torch.int32: INT}
 
 
 def is_supported() -> bool:
@@ -100,7 +100,7 @@ def _pack(argument: Tensor | PerThread | float, words: array.array[int]) -> mach
     tensor = argument.entries if isinstance(argument, PerThread) else argument
     shape, (*strides, last) = tensor.shape, tensor.stride()
     if not tensor.is_cpu or tensor.dtype not in _KINDS or (last != 1 and shape[-1] > 1):
-        raise TypeError(f"kernels take dense float32 or int64 on a CPU, got {tensor.type()} with strides {tensor.stride()}")
+        raise TypeError(f"kernels take dense float32, int32 or int64 on a CPU, got {tensor.type()} with strides {tensor.stride()}")
     words.extend((tensor.data_ptr(), *shape, *strides))
     return machine_code.Parameter(_KINDS[tensor.dtype], len(shape), is_per_thread=tensor is not argument)
 

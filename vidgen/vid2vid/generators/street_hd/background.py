@@ -96,13 +96,13 @@ def corrections(shares: Tensor, probabilities: Tensor) -> tuple[Tensor, Tensor]:
     """Tell which labels the network confirms, and which surface it sees in their place otherwise.
 
     Args:
-        shares: see `grids.class_shares`, [N,C,2h,2w].
+        shares: see `grids.class_shares`, [N,C,h,w].
         probabilities: of the surfaces, [N,len(Surface),h,w].
 
     Returns:
         1 or 0 for each class in each cell, [N,h,w,NUM_CLASSES], and the likeliest broad surface, int64 [N,2h,2w].
     """
-    is_confirmed = probabilities > _MIN_CONFIRMED * F.avg_pool2d(shares, 2)[:, : len(Surface)]
+    is_confirmed = probabilities > _MIN_CONFIRMED * shares[:, : len(Surface)]
     broad = probabilities[:, : Surface.POLE].contiguous(memory_format=torch.channels_last)
     likeliest = F.interpolate(broad, scale_factor=2, mode="bilinear").permute(0, 2, 3, 1).argmax(3)
     return F.pad(is_confirmed.permute(0, 2, 3, 1).float(), (0, NUM_CLASSES - len(Surface))), likeliest

@@ -42,7 +42,7 @@ def off_cylinder(angle: Tensor, below_horizon: Tensor) -> tuple[Tensor, Tensor]:
     return FOCAL_LENGTH * torch.tan(angle), FOCAL_LENGTH * below_horizon / torch.cos(angle)
 
 
-def nearest(ids: Tensor, size: tuple[int, int]) -> Tensor:
+def nearest(ids: Tensor, size: Sequence[int]) -> Tensor:
     """Resize maps [...,H,W] of any type by taking the nearest pixel."""
     for axis, wanted in zip((-2, -1), size, strict=True):
         if ids.shape[axis] != wanted:

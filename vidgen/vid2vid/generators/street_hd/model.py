@@ -24,7 +24,7 @@ from vidgen.types import Batch, Condition, Losses, OptimizerSettings, Output, Ph
 from vidgen.vid2vid.explanation import flow_colors
 from vidgen.vid2vid.generators.street_hd import grids, losses
 from vidgen.vid2vid.generators.street_hd.catalog import GLIMPSES, PORTRAITS, SWATCH_VIEWS
-from vidgen.vid2vid.generators.street_hd.foreground import BLOCK_PX
+from vidgen.vid2vid.generators.street_hd.layers import BLOCK_PX
 from vidgen.vid2vid.generators.street_hd.network import NUM_CHANCES, StreetNetwork, first_memory, glimpse
 from vidgen.vid2vid.generators.street_hd.textures import TEXELS, Textures, as_bytes
 from vidgen.vid2vid.model import Vid2Vid

@@ -20,7 +20,7 @@ from flow.warp import in_frame
 from vidgen.networks import planes
 from vidgen.networks.layers import without_autocast
 from vidgen.networks.warps import warp_bicubic
-from vidgen.vid2vid.generators.street_hd import background, decoder, fast, grids, ground, tracks, walls
+from vidgen.vid2vid.generators.street_hd import background, decoder, fast, grids, ground, layers, tracks, walls
 from vidgen.vid2vid.generators.street_hd.background import Scenery
 from vidgen.vid2vid.generators.street_hd.camera import NUM_OUTLINE_CHANNELS, Camera, Fit, fit_motion, outlines
 from vidgen.vid2vid.generators.street_hd.catalog import CELL_PX, FOCAL_LENGTH, LINES, LOT_M, SWATCH_HEIGHT, SWATCHES, Group, Surface
@@ -100,7 +100,7 @@ class StreetNetwork(nn.Module):
         """Draw one frame of N videos.
 
         Args:
-            labels, instances: int64 [N,H,W], with sides that are multiples of `foreground.BLOCK_PX`.
+            labels, instances: int64 [N,H,W], with sides that are multiples of `layers.BLOCK_PX`.
             previous: the previous frame [N,3,H,W].
             memory: from the previous frame, or `first_memory`.
             is_first: bool [N], True where a video begins.
@@ -113,7 +113,8 @@ class StreetNetwork(nn.Module):
 
         # Read the label map, and find how the camera has moved.
         shares, seams = _read(classes, instances)
-        now = outlines(F.avg_pool2d(shares, 2))
+        cells = F.avg_pool2d(shares, 2)
+        now = outlines(cells)
         before = torch.where(grids.per_video(is_first, now), now, memory["outlines"])
         geometry: Geometry = self.geometry(shares, seams, now - before, frame_height)
         with without_autocast(now):
@@ -129,8 +130,8 @@ class StreetNetwork(nn.Module):
             objects = objects if brush is None else tracks.painted(objects, brush, camera, frame_height)
 
             # Look up the background.
-            surfaces = fast.surfaces_of(classes, *background.corrections(shares, probabilities))
-            colors = fast.draw(self.textures, surfaces, background.layout_of(scenery, size[0]))
+            surfaces = fast.surfaces_of(classes, *background.corrections(cells, probabilities))
+            colors = fast.background_of(self.textures, surfaces, background.layout_of(scenery, size[0]))
 
             # The flow follows from the depth at which the background is drawn.
             coarse = grids.nearest(surfaces, grids.working_size(size))
@@ -145,12 +146,15 @@ class StreetNetwork(nn.Module):
         shading = self.shader(grids.class_shares(coarse, CELL_PX // 2, len(Surface)), disparity[:, None])
         drawn = fast.shaded(colors, surfaces, shading)
         warped = warp_bicubic(previous, flow)
-        difference = grids.resized((drawn - warped).detach().abs().amax(1, keepdim=True), shares.shape[2:])
+        difference = grids.nearest(drawn.detach(), disparity.shape[1:]) - grids.nearest(warped.detach(), disparity.shape[1:])
         is_inside = in_frame(coarse_flow * shares.shape[3]).float()
-        mask_logits = self.mask(shading.features.detach(), difference, coarse_flow, is_inside)
+        mask_logits = self.mask(shading.features.detach(), difference.abs().amax(1, keepdim=True), coarse_flow, is_inside)
         mask = torch.where(grids.per_video(is_new, is_inside) | (is_inside == 0), 1.0, torch.sigmoid(mask_logits))
 
-        foreground = self.foreground(objects, chances.view(-1, 3)[:, :2], shares, surfaces, camera.horizon)
+        # Find the places on the objects, and look them up.
+        sheet = self.foreground(objects, chances.view(-1, 3)[:, :2], shares, camera.horizon, size)
+        foreground = fast.foreground_of(self.foreground.textures, sheet, surfaces)
+
         memory = {**state, "outlines": now, "precision": precision, "tracks": objects.table, "num_born": num_born}
         past = planes.clamp_to_neighbors(warped, drawn.detach())
         return Parts(drawn, foreground, flow, past, grids.resized(mask, size), disparity[:, None], mask_logits, surfaces, memory)
@@ -161,8 +165,8 @@ class StreetNetwork(nn.Module):
         image = background.places_of(surfaces, background.layout_of(scenery, labels.shape[1]))[0].as_colors().transpose(0, 1)
         shares, _ = _read(self.classes[labels], None)
         objects, of_objects = Tracks.of_table(memory["tracks"]), chances.view(-1, 3)[:, :2]
-        layer: Layer = self.foreground(objects, of_objects, shares, surfaces, scenery.camera.horizon, shows_places=True)
-        return layer.over(image)
+        sheet = self.foreground(objects, of_objects, shares, scenery.camera.horizon, labels.shape[1:])
+        return layers.draw(self.foreground.textures, sheet, surfaces, shows_places=True).over(image)
 
 
 def first_memory(size: tuple[int, int]) -> dict[str, Tensor]:

@@ -16,6 +16,9 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
+from vidgen.networks import planes
+from vidgen.networks.derived import derived
+from vidgen.networks.layers import is_plain_inference
 from vidgen.vid2vid.generators.street_hd import grids
 from vidgen.vid2vid.generators.street_hd.catalog import CHART_HEIGHT, CROP, CROP_SIZE, KINDS, STYLE_KINDS, Family
 from vidgen.vid2vid.generators.street_hd.geometry import SLOPE
@@ -27,7 +30,7 @@ _WIDTHS = (48, 48, 32)
 """At an eighth, a quarter and half of the crop's size."""
 _PLACE_UNIT, _DISTANCE_UNIT, _LIGHT_UNIT = 0.2, 3.0, 0.3
 """These keep the network's raw results near 1."""
-_UNTRAINED_LEVEL = 0.4
+UNTRAINED_LEVEL = 0.4
 """Texels of 0 are dark gray, which suits the underside that no portrait shows."""
 
 
@@ -89,6 +92,25 @@ class PlaceNetwork(nn.Module):
 
     def forward(self, objects: Objects, outline: Tensor) -> Crops:
         """Return maps [M,*CROP_SIZE], given the share [M,1,*CROP_SIZE] of each cell that has an object's labels."""
+        if not is_plain_inference():
+            return self._predict(objects, outline)
+
+        # A plate has the same maps in every pose, and about half of all objects are plates.
+        maps = derived(self, PlaceNetwork._of_each_style)[:, objects.style]
+        solid = _is_solid(objects.style).nonzero()[:, 0]
+        if len(solid):
+            solids = Objects(*(field[solid] for field in objects))
+            maps[:, solid] = torch.stack(self._predict(solids, outline[solid]))
+        return Crops(*maps)
+
+    def _of_each_style(self) -> Tensor:
+        """Return the maps [C,len(STYLE_KINDS),*CROP_SIZE] of all styles in some pose."""
+        styles = torch.arange(len(STYLE_KINDS), device=self.styles.weight.device)
+        ones = self.styles.weight.new_ones(len(styles), 4)
+        objects = Objects(styles, view=ones[:, 0], box=ones, paint=ones[:, :3])
+        return torch.stack(self._predict(objects, ones.new_zeros(len(styles), 1, *CROP_SIZE)))
+
+    def _predict(self, objects: Objects, outline: Tensor) -> Crops:
         code = F.leaky_relu(self.styles(objects.style) + self.poses(_pose_features(objects)), SLOPE)[..., None, None]
         for layer in self.mixing:
             code = code + F.leaky_relu(layer(code), SLOPE)
@@ -107,7 +129,7 @@ class PlaceNetwork(nn.Module):
         smooth, subpixels = self.head(features).float().split([len(Crops._fields), 4], dim=1)
 
         # Only the edge has detail at the full size of the crop.
-        shift, drop, distance, shadow, gain, sheen = F.interpolate(smooth, scale_factor=2, mode="bilinear").unbind(1)
+        shift, drop, distance, shadow, gain, sheen = planes.enlarge(smooth, 2).unbind(1)
         return Crops(
             across=0.5 + across[:, 0] / 2 + _PLACE_UNIT * shift,
             down=0.5 + down[:, 0] + _PLACE_UNIT * drop,
@@ -130,7 +152,7 @@ def turn_of(objects: Objects) -> Tensor:
 
 def shaded(texels: Tensor, paint: Tensor, gain: Tensor, sheen: Tensor) -> Tensor:
     """Return colors [3,...] in -1..1, given texels [4,...], a paint [3,...] and the light [...] of `Crops`."""
-    reflectance = torch.addcmul(texels[:3] + _UNTRAINED_LEVEL, texels[3:], 2 * paint)
+    reflectance = torch.addcmul(texels[:3] + UNTRAINED_LEVEL, texels[3:], 2 * paint)
     return torch.addcmul(sheen - 1, reflectance, gain)
 
 
@@ -152,5 +174,8 @@ def _pose_features(objects: Objects) -> Tensor:
     _, middle, _, height = objects.box.unbind(1)
     nearness, drop = height.clamp(max=1.5), (middle / height).clamp(-0.5, 1.5)
     others = torch.stack([3 * nearness - 0.7, 3 * drop - 1, 4 * nearness * drop, 3 * objects.paint.mean(1) - 1], dim=1)
-    is_solid = of_kinds(objects.style, [kind.family != Family.PLATE for kind in KINDS])
-    return torch.cat([angles.cos(), angles.sin(), others], dim=1) * is_solid[:, None]
+    return torch.cat([angles.cos(), angles.sin(), others], dim=1) * _is_solid(objects.style)[:, None]
+
+
+def _is_solid(styles: Tensor) -> Tensor:
+    return of_kinds(styles, [kind.family != Family.PLATE for kind in KINDS])

@@ -9,7 +9,7 @@ Source: Thies et al., "Deferred Neural Rendering", SIGGRAPH 2019; Williams, "Pyr
 from __future__ import annotations
 
 import itertools
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple
 
 import torch
@@ -17,6 +17,7 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 
 from vidgen.networks.atlas import sample_atlas
+from vidgen.networks.derived import derived
 
 TEXELS = ("colors", "detail")
 """The parameters that hold texels."""
@@ -74,7 +75,6 @@ class Textures(nn.Module):
         )
         lefts = itertools.accumulate(widths[:-1], initial=0)
         self.register_buffer("regions", torch.tensor([list(lefts), list(widths)], dtype=torch.float32), persistent=False)
-        self._mipmaps: tuple[tuple[int, ...], Tensor] | None = None
 
     def forward(self, places: Places) -> Tensor:
         """Look up places of the shape [h,w]; returns [C,h,w]."""
@@ -90,33 +90,33 @@ class Textures(nn.Module):
     def texels(self) -> Tensor:
         """Return the atlas without its `tones`, [C,H,W]."""
         brightness, paint = self.detail[:1].float(), self.detail[1:].float()
-        return torch.cat([_doubled(self.colors.float()) + brightness, paint])
+        colors = _doubled(self.colors.float()).add_(brightness)
+        return torch.cat([colors, paint]) if len(paint) else colors
+
+    def toned(self) -> Iterator[Tensor]:
+        """Yield each channel [H,W] of the atlas with its `tones`."""
+        colors, paint = self.texels().tensor_split([3])
+        for channel, tone in zip(colors, _TONE_RATE * self.tones.float()[:, :, self.owners], strict=True):
+            toned = channel + tone.sum(0)
+            for color, share in zip(colors, tone[:3], strict=True):
+                toned = torch.addcmul(toned, share, color)
+            yield toned
+        yield from paint
 
     def mipmaps(self) -> Tensor:
         """Return all halvings of the atlas in one image: narrower copies lie to the right, and lower ones below."""
         if torch.compiler.is_compiling() or (torch.is_grad_enabled() and self.detail.requires_grad):
             return self._halved()
-        state = tuple(part for tensor in self.parameters() for part in (tensor.data_ptr(), tensor._version))
-        kept = self._mipmaps  # another thread may replace it
-        if kept is None or kept[0] != state:
-            with torch.inference_mode(False), torch.no_grad():
-                kept = self._mipmaps = state, self._halved()
-        return kept[1]
+        return derived(self, Textures._halved)
 
     def _halved(self) -> Tensor:
-        colors, paint = self.texels().tensor_split([3])
-        tones = _TONE_RATE * self.tones.float()[:, :, None, self.owners]
-        toned = colors + tones[:, 3] + sum(tones[:, channel] * (colors[channel] + 1) for channel in range(3))
-        image = torch.cat([toned, paint])[None]
+        image = torch.stack(list(self.toned()))[None]
         for axis, window in ((3, (1, 2)), (2, (2, 1))):
             copies = [image]
             for _ in range(self.num_halvings):
                 copies.append(F.avg_pool2d(copies[-1], window))
             image = torch.cat(copies, dim=axis)
         return image[0]
-
-    def __getstate__(self) -> dict[str, Any]:
-        return {**super().__getstate__(), "_mipmaps": None}
 
     def _load_from_state_dict(self, state_dict: dict[str, Any], prefix: str, *arguments: Any, **options: Any) -> None:
         for name in (prefix + name for name in TEXELS):

@@ -84,14 +84,15 @@ def observe(surfaces: Tensor, log_disparity: Tensor, camera: Camera, start_m: Te
     shares = torch.stack([surfaces[:, list(layer)].sum(1) for layer in LAYERS], dim=1)
     weights = shares.square()
     amount, total = (_as_columns(maps.sum(2)) for maps in (weights, weights * log_disparity))
-    disparity = _smoothed(total, amount).exp().clamp(MIN_DISPARITY, _MAX_DISPARITY)
+    blur = _blur(total)
+    disparity = _smoothed(total, amount, blur).exp().clamp(MIN_DISPARITY, _MAX_DISPARITY)
 
     # A wall ends below the cells in which none of it has begun. Unless the sky lies there, its roof is higher.
     begun = weights.cumsum(2).clamp(max=1)
     top = frame_height * ((1 - begun).mean(2) - 0.5)
     has_skyline = ((begun[:, :, 1:] - begun[:, :, :-1]) * surfaces[:, Surface.SKY, None, :-1]).sum(2).clamp(max=0.5) * 2
     known = torch.tanh(amount / 2)
-    rise, hidden = (_smoothed(known * _as_columns(values), known) for values in (camera.horizon - top, 1 - has_skyline))
+    rise, hidden = (_smoothed(known * _as_columns(values), known, blur) for values in (camera.horizon - top, 1 - has_skyline))
     top_m = CAMERA_HEIGHT_M * (1 + rise / disparity) + 2 * ROOF_M * hidden
     return Walls(disparity, (start_m + _widths_m(disparity).cumsum(2)) % _PERIOD_M, top_m, known)
 
@@ -206,12 +207,16 @@ def _as_columns(values: Tensor) -> Tensor:
     return F.pad(F.interpolate(values, COLUMNS_PER_WIDTH, mode="linear"), (_MARGIN, _MARGIN))
 
 
-def _smoothed(total: Tensor, amount: Tensor) -> Tensor:
-    """Return the local mean of values, given their weighted total and their weight in each column."""
-    columns = torch.arange(NUM_COLUMNS, dtype=total.dtype, device=total.device)
+def _blur(like: Tensor) -> Tensor:
+    """Return the weight of each column in each other one, [NUM_COLUMNS,NUM_COLUMNS]."""
+    columns = torch.arange(NUM_COLUMNS, dtype=like.dtype, device=like.device)
     distances = (columns - columns[:, None]).abs()
-    kernel = torch.exp(-(distances / _NEAR_BLUR).clamp(max=8).square() / 2) + _FAR_SHARE * torch.exp(-distances / _FAR_BLUR)
-    return (total @ kernel) / (amount @ kernel + 1e-20)
+    return torch.exp(-(distances / _NEAR_BLUR).clamp(max=8).square() / 2) + _FAR_SHARE * torch.exp(-distances / _FAR_BLUR)
+
+
+def _smoothed(total: Tensor, amount: Tensor, blur: Tensor) -> Tensor:
+    """Return the local mean of values, given their weighted total and their weight in each column."""
+    return (total @ blur) / (amount @ blur + 1e-20)
 
 
 def _interpolated(values: Tensor, columns: Tensor) -> Tensor:

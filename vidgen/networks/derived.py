@@ -1,0 +1,27 @@
+"""Values that follow from a module's weights alone, such as mipmaps, and are kept until those weights change."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any, TypeVar
+from weakref import WeakKeyDictionary
+
+import torch
+from torch import nn
+
+Module = TypeVar("Module", bound=nn.Module)
+Result = TypeVar("Result")
+
+_kept: WeakKeyDictionary[nn.Module, dict[Callable[..., Any], tuple[tuple[int, ...], Any]]] = WeakKeyDictionary()
+
+
+def derived(module: Module, compute: Callable[[Module], Result]) -> Result:
+    """Return `compute(module)`, without gradients. It is computed again once a parameter has been changed or moved."""
+    version = tuple(part for tensor in module.parameters() for part in (tensor.data_ptr(), tensor._version))
+    results = _kept.setdefault(module, {})
+    found = results.get(compute)  # another thread may replace it
+    if found is None or found[0] != version:
+        with torch.inference_mode(False), torch.no_grad():
+            found = results[compute] = version, compute(module)
+    result: Result = found[1]
+    return result

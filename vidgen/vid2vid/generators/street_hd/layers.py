@@ -48,9 +48,10 @@ class Sheet(NamedTuple):
 
     @property
     def inside_px(self) -> Tensor:
-        """The pixels by which each cell lies inside its object, and 0 in its shadow; [M,h,w]."""
+        """The pixels by which each cell lies inside its object, [M,h,w]. From the top of its shadow downward, this is 0."""
         crops = Crops(*self.maps[0, : len(Crops._fields)].unflatten(1, (-1, CROP_SIZE[0])))
-        return torch.where(crops.shadow > _FAINT_SHADOW, 0, crops.distance * self.cell_px[:, None, None])
+        may_be_shaded = (crops.shadow.amax(2, keepdim=True) > _FAINT_SHADOW).cumsum(1) > 0
+        return torch.where(may_be_shaded, 0, crops.distance * self.cell_px[:, None, None])
 
     def on_cylinder(self, like: Tensor) -> tuple[Tensor, Tensor]:
         """Return the angles [w] and the drops below the horizon [N,h,w] of the middles of a map's square cells."""

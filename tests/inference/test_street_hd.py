@@ -2,6 +2,7 @@
 
 from pathlib import Path
 
+import cv2
 import numpy as np
 import pytest
 import torch
@@ -96,6 +97,28 @@ def test_it_draws_at_the_size_of_its_input_up_to_a_limit(model):
 
 def test_its_generator_becomes_the_same_model_again(model):
     assert nn.SequentialGenerator.from_pretrained("street-hd").to_model().facts == model.facts
+
+
+def test_markings_are_only_added_to_label_maps_that_have_none(model):
+    (scene,) = Drive(seed=4242, size=SIZE, traffic="none", pitch=0).frames(1)
+    is_marking = scene.labels == TABLE.names.index("lane marking")
+    is_asphalt = cv2.erode((scene.labels == ROAD).view(np.uint8), np.ones((5, 5), np.uint8)) > 0
+
+    def bright_asphalt(labels):
+        return np.count_nonzero(drawn(model, labels)[0, ..., 1][is_asphalt] > 100)
+
+    assert bright_asphalt(scene.labels) == 0
+    assert bright_asphalt(np.where(is_marking, ROAD, scene.labels)) > 20
+
+
+def test_a_shadow_fades_out_without_a_step(model):
+    labels, (column, _) = with_a_car()
+    generator = nn.SequentialGenerator.from_pretrained("street-hd")
+    with torch.no_grad():
+        output, _ = generator(**nn.generator_inputs(model, labels[None], table=TABLE))
+    opacity = output.extras["opacity"][0, 0, 0, :, column]
+    last = int(opacity.nonzero().max())
+    assert opacity[last] < 0.02
 
 
 def test_the_seed_chooses_the_town(model):

@@ -43,6 +43,7 @@ _SPEED_MEMORY = 0.75
 """The share of the evidence for the speed that carries over to the next frame."""
 _HORIZON_GAIN, _ASIDE_GAIN = 0.05, 0.02
 """The share of each frame's prediction in the vanishing point."""
+_NEVER_LOGIT = -20.0
 
 
 class Parts(NamedTuple):
@@ -117,6 +118,7 @@ class StreetNetwork(nn.Module):
         now = outlines(cells)
         before = torch.where(grids.per_video(is_first, now), now, memory["outlines"])
         geometry: Geometry = self.geometry(shares, seams, now - before, frame_height)
+        geometry = _without_second_markings(geometry, cells)
         with without_autocast(now):
             camera, precision, is_new = _follow_camera(geometry, before, now, memory, is_first, frame_height)
 
@@ -204,6 +206,12 @@ def _read(classes: Tensor, instances: Tensor | None) -> tuple[Tensor, Tensor]:
     if instances is None:
         return shares, torch.zeros_like(shares[:, :1, ::2, ::2])
     return shares, grids.seams_between(grids.nearest(instances, size), classes >= len(Surface))
+
+
+def _without_second_markings(geometry: Geometry, shares: Tensor) -> Geometry:
+    """Predict no lane markings where the label maps have their own."""
+    is_labeled = shares[:, Surface.PAINT].flatten(1).amax(1, keepdim=True) > 0
+    return geometry._replace(line_logits=torch.where(is_labeled, _NEVER_LOGIT, geometry.line_logits))
 
 
 def _fit(geometry: Geometry, before: Tensor, now: Tensor, expected: Camera, precision: Tensor, frame_height: float) -> Fit:

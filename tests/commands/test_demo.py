@@ -14,6 +14,7 @@ from tests.media_clips import write_clip
 from vidgen import cli
 from vidgen.commands import demo, demo_street
 from vidgen.errors import OutputError, OutputExistsError
+from vidgen.evaluation import answer, evaluate
 from vidgen.labeling.painted import read_painted, with_names
 from vidgen.media import images
 from vidgen.media.frames import open_source
@@ -40,10 +41,13 @@ def test_the_demo_films_a_clip_anew_from_one_painted_frame(tmp_path: Path, monke
 def test_the_demo_shows_the_three_jobs_without_training(tmp_path: Path) -> None:
     assert cli.main(["demo", "-o", str(tmp_path / "demo")]) == 0
     page = (tmp_path / "demo" / "index.html").read_text(encoding="utf-8")
-    assert page.count("<video src=") == 11
+    sections = re.findall(r"(?s)<section.*?</section>", page)
+    assert [section.count("<video src=") for section in sections] == [2, 1, 2]
+    assert all(section.index("<h2") < section.index("<video") < section.index("<p>") for section in sections)
     assert "vidgen studio" in page
-    assert re.search(r"frame 15 was brightened, steady\?</h2>\s*<p>(?!Steady)", page)
-    assert re.findall(r"the (street|photo) steady\?</h2>\s*<p>Steady", page) == ["street", "photo"]
+    assert re.search(r"found flicker from .*, and boiling", sections[2])
+    for name in ("translated.mp4", "lake.mp4"):
+        assert answer(evaluate(tmp_path / "demo" / name, consistency=False))[0].startswith("Steady")
     demo.check_place(tmp_path / "demo", overwrite=True)
 
 
@@ -59,7 +63,7 @@ def test_the_clip_and_its_painted_frame_come_with_vidgen(tmp_path: Path) -> None
 
 
 def test_the_demo_of_an_earlier_release_can_be_overwritten(tmp_path: Path) -> None:
-    for name in ("drive.mp4", "car.mp4", "mountains.mp4", "mountains.labels.mkv"):
+    for name in ("drive.mp4", "rain.mp4", "vid2vid-flow.mp4", "car.mp4", "mountains.mp4", "mountains.labels.mkv"):
         (tmp_path / name).touch()
     with pytest.raises(OutputExistsError, match="contains an earlier demo"):
         demo.check_place(tmp_path, overwrite=False)

@@ -51,10 +51,13 @@ _OF_EDITS = {
 _OTHERS = {CLIP, PAINTED, "LICENSE", "drive.paint", "again.mp4", "again.mp4.json", "index.html", "preview.png", "run"}
 _OF_TOUR = {
     *("instances.mkv", "segmentation.mkv", "segmentation.mkv.table.json", "segmentation.mkv.scene.json"),
-    *("translated.mp4", "translated.mp4.json", "rain.mp4", "flash.mp4", "lake.mp4"),
+    *("translated.mp4", "translated.mp4.json", "lake.jpg", "lake.mp4", "flicker.mp4", "heat.mp4"),
+}
+_OF_EARLIER_TOURS = {
+    *("rain.mp4", "flash.mp4"),
     *(f"vid2vid-{part}.mp4" for part in ("frame", "flow", "warped-past", "occlusion-mask", "foreground", "background")),
 }
-WRITTEN = _OTHERS | _OF_TOUR | _OF_LABELS | _OF_EDITS
+WRITTEN = _OTHERS | _OF_TOUR | _OF_EARLIER_TOURS | _OF_LABELS | _OF_EDITS
 """The files in the folder of a demo."""
 
 

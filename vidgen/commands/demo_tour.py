@@ -1,135 +1,122 @@
-"""The quick demo: a rendered and a generated street, a photo that moves, and a fault that is found. Nothing is trained."""
+"""The quick demo, which shows the three jobs: a street from label maps, a photo that moves, and flicker that is found."""
 
 from __future__ import annotations
 
 import logging
-from collections.abc import Iterable, Iterator
-from fractions import Fraction
-from functools import partial
 from pathlib import Path
-
-import cv2
-import numpy as np
+from typing import Any, NamedTuple
 
 import vidgen
 from vidgen import durable, progress
 from vidgen.commands.drive import drive
-from vidgen.evaluation import answer, evaluate
-from vidgen.inference.explanation import Explanation
-from vidgen.inference.model import Options
-from vidgen.inference.street.model import STREET, StreetModel
-from vidgen.inference.street.stream import StreetFrame
+from vidgen.evaluation import evaluate
+from vidgen.evaluation.report import Finding
 from vidgen.media.frames import open_sink, open_source
 from vidgen.pages import players, templates
+from vidgen.pages.findings import with_heat
 from vidgen.single_image.cinemagraph.steering import Steering
 
 log = logging.getLogger(__name__)
 
 HEIGHT = 384
 FPS = 15
-NUM_FRAMES = 30
-_FIRST_DRIVE = 13
-_NETWORK = "street-gan"
-_NETWORK_PARTS = ("frame", "foreground", "background", "flow", "warped past", "occlusion mask")
-_FLASH_GAIN = 1.3
-_BOX_COLOR = (255, 214, 10)
-_MIN_BOX_PX = 14
+SECONDS = 5
+_FIRST_DRIVE = 15
+"""The seed of a drive with an open view."""
 _EXAMPLES = Path(vidgen.__file__).parent / "data" / "examples"
-_COMMANDS = """\
-vidgen studio
-vidgen data drive -o drive.mkv --road junctions
-vidgen translate street drive.mkv --instances drive.instances.mkv --weather snow --annotations truth -o snow.mp4
-vidgen translate street-gan drive.mkv --explain -o parts.mp4
-vidgen animate photo.jpg --loop
-vidgen evaluate snow.mp4 --source drive.mkv"""
+
+
+class Job(NamedTuple):
+    """A section of the page.
+
+    Attributes:
+        videos: by their captions. They play together.
+        command: how to do the same with other files.
+    """
+
+    title: str
+    videos: dict[str, Path]
+    sentence: str
+    command: str
 
 
 def tour(out: Path, seed: int, max_video_bytes: float) -> None:
     """Write the videos and `index.html` into a folder, replacing those of an earlier demo."""
-    maps, instances = out / "segmentation.mkv", out / "instances.mkv"
-    sun, rain, lake, flash = (out / f"{name}.mp4" for name in ("translated", "rain", "lake", "flash"))
-    log.info("1 of 3: generating the label maps of a street video, and translating them with the models street and street-gan")
-    size = f"{2 * HEIGHT}x{HEIGHT}"
-    drive(maps, instances=instances, seconds=NUM_FRAMES / FPS, fps=FPS, size=size, seed=_FIRST_DRIVE + seed, overwrite=True)
-    model = vidgen.load(STREET, backend="torch")
-    assert isinstance(model, StreetModel)
-    inputs = model.open(maps, instances=instances, keep_plans=True)
-    with progress.task(f"writing {sun.name}", NUM_FRAMES) as report:
-        model.translate(inputs, seed=seed, weather="sun").save(sun, overwrite=True, report=report)
-    _write(rain, map(_with_boxes, model.stream(inputs, Options(seed=seed, weather="rain", light="night"))))
-    network = _write_network_parts(out, maps, instances)
-
+    log.info("1 of 3: generating the label maps of a drive, and translating them")
+    street = _street(out, seed)
     log.info("2 of 3: animating a photo")
-    vidgen.animate(_EXAMPLES / "lake.jpg", steering=Steering(mask=_EXAMPLES / "lake-mask.png")).save(lake, overwrite=True)
-
-    log.info("3 of 3: evaluating both videos, and a copy of the street video in which one frame is too bright")
-    _write(flash, _with_a_flash(sun))
-    measure = partial(evaluate, consistency=False)  # or it would take much longer where DINOv2 is already downloaded
-    answers = {
-        "the street": answer(measure(sun, source=maps)),
-        f"the test copy, in which frame {NUM_FRAMES // 2} was brightened,": answer(measure(flash)),
-        "the photo": answer(measure(lake)),
-    }
-    street = {
-        "in the sun": sun,
-        "on a rainy night, with bounding boxes": rain,
-        "label maps": maps,
-        "test: one frame brightened": flash,
-    }
-    _write_page(out / "index.html", {"main": street, "network": network, "photo": {"the photo": lake}}, answers, max_video_bytes)
+    photo = _photo(out)
+    log.info("3 of 3: evaluating a video that flickers")
+    flicker = _flicker(out)
+    _write_page(out / "index.html", [street, photo, flicker], max_video_bytes)
 
 
-def _write_network_parts(out: Path, maps: Path, instances: Path) -> dict[str, Path]:
-    """Let vid2vid draw the drive, and return a video of each of its parts by name."""
-    model = vidgen.load(_NETWORK, backend="torch")
-    explanation = Explanation(model, model.open(maps, instances=instances), Options())
-    frames = list(progress.follow(explanation.panels(), f"drawing with {_NETWORK}", NUM_FRAMES))
-    videos = {part: out / f"vid2vid-{part.replace(' ', '-')}.mp4" for part in _NETWORK_PARTS}
-    for part, path in videos.items():
-        _write(path, (panels[part] for panels in frames))
-    return videos
-
-
-def _write(path: Path, frames: Iterable[np.ndarray]) -> None:
-    with open_sink(path, time_base=Fraction(1, FPS), frame_rate=Fraction(FPS), overwrite=True) as sink:
-        for number, pixels in enumerate(progress.follow(frames, f"writing {path.name}", NUM_FRAMES)):
-            sink.write(pixels, number)
-
-
-def _with_boxes(frame: StreetFrame) -> np.ndarray:
-    pixels = frame.pixels.copy()
-    ids = cv2.resize(frame.painting.ids, pixels.shape[1::-1], interpolation=cv2.INTER_NEAREST_EXACT)
-    for identity in np.unique(ids[ids > 0]):
-        box = cv2.boundingRect((ids == identity).view(np.uint8))
-        if max(box[2:]) >= _MIN_BOX_PX:
-            cv2.rectangle(pixels, box, _BOX_COLOR)
-    return pixels
-
-
-def _with_a_flash(video: Path) -> Iterator[np.ndarray]:
-    for number, frame in enumerate(open_source(video)):
-        yield cv2.convertScaleAbs(frame.pixels, alpha=_FLASH_GAIN) if number == NUM_FRAMES // 2 else frame.pixels
-
-
-def _write_page(path: Path, groups: dict[str, dict[str, Path]], answers: dict[str, list[str]], max_video_bytes: float) -> None:
-    """Give each group of captioned videos a player."""
-    videos, timing = {}, {}
-    for key, group in groups.items():
-        sources = {caption: open_source(video) for caption, video in group.items()}
-        clips = players.embed(sources, lead=next(iter(group)), max_bytes=max_video_bytes / len(groups), max_height=HEIGHT)
-        videos[key] = [{"name": caption, "color": None, "uri": clips.uri(caption)} for caption in group]
-        timing[key] = {"times": clips.times, "cuts": []}
-    page = templates.render(
-        "demo.html.j2",
-        version=vidgen.__version__,
-        title="A street from label maps, and a photo that moves",
-        intro="All of this was just made on your machine. To try it with the mouse, run 'vidgen studio'.",
-        answers=answers,
-        videos=videos["main"],
-        network=videos["network"],
-        photo=videos["photo"],
-        payload={"players": timing},
-        scores=[],
-        commands=_COMMANDS,
+def _street(out: Path, seed: int) -> Job:
+    maps, instances, video = out / "segmentation.mkv", out / "instances.mkv", out / "translated.mp4"
+    size = f"{2 * HEIGHT}x{HEIGHT}"
+    drive(maps, instances=instances, seconds=SECONDS, fps=FPS, size=size, seed=_FIRST_DRIVE + seed, overwrite=True)
+    model = vidgen.load("street-hd")
+    model.translate(maps, instances=instances, seed=seed).save(video, overwrite=True)
+    return Job(
+        "Turn a segmentation video into a street",
+        {"the result": video, "its label maps": maps},
+        "The vid2vid model street-hd drew each frame from its label map and from the frame before it.",
+        "vidgen translate street-hd labels.mkv -o street.mp4",
     )
+
+
+def _photo(out: Path) -> Job:
+    photo, video = _copied("lake.jpg", out), out / "lake.mp4"
+    vidgen.animate(photo, steering=Steering(mask=_EXAMPLES / "lake-mask.png")).save(video, overwrite=True)
+    return Job(
+        "Animate a photo",
+        {"the result": video},
+        "One photo became a seamless loop, in which the lake ripples and the clouds drift.",
+        "vidgen animate photo.jpg --loop -o loop.mp4",
+    )
+
+
+def _flicker(out: Path) -> Job:
+    video, heat = _copied("flicker.mp4", out), out / "heat.mp4"
+    report = evaluate(video, consistency=False)  # or it would take much longer where DINOv2 is already downloaded
+    findings = sorted((group[0] for group in report.grouped_findings()), key=lambda finding: finding.start)
+    _write_heat_maps(video, findings, heat)
+    found = ", and ".join(f"{each.title} from {each.start:.1f} to {each.end:.1f} seconds" for each in findings)
+    return Job(
+        "Measure temporal consistency",
+        {"the heat map": heat, "a drive with two added faults": video},
+        f"vidgen found {found or 'no fault'}.",
+        "vidgen report clip.mp4 -o report.html",
+    )
+
+
+def _copied(name: str, out: Path) -> Path:
+    """Put an included input beside its result, so that the README's commands find it after any kind of installation."""
+    durable.write_bytes(out / name, (_EXAMPLES / name).read_bytes())
+    return out / name
+
+
+def _write_heat_maps(video: Path, findings: list[Finding], out: Path) -> None:
+    """Copy a video, and show the heat map of each finding for as long as that lasts."""
+    source = open_source(video)
+    with open_sink(out, time_base=source.time_base, frame_rate=source.frame_rate, overwrite=True) as sink:
+        for frame in progress.follow(source, f"writing {out.name}", source.num_frames):
+            pixels, seconds = frame.pixels, frame.pts * source.time_base
+            for finding in findings:
+                if finding.start <= seconds < finding.end:
+                    pixels = with_heat(pixels, finding)
+            sink.write(pixels, frame.pts)
+
+
+def _write_page(path: Path, jobs: list[Job], max_video_bytes: float) -> None:
+    """Give the videos of each job a player."""
+    sections: list[dict[str, Any]] = []
+    timing = {}
+    for number, job in enumerate(jobs, start=1):
+        sources = {caption: open_source(video) for caption, video in job.videos.items()}
+        clips = players.embed(sources, lead=next(iter(sources)), max_bytes=max_video_bytes / len(jobs), max_height=HEIGHT)
+        videos = [{"name": caption, "color": None, "uri": clips.uri(caption)} for caption in sources]
+        sections.append({**job._asdict(), "key": f"job-{number}", "videos": videos})
+        timing[f"job-{number}"] = {"times": clips.times, "cuts": []}
+    page = templates.render("tour.html.j2", version=vidgen.__version__, jobs=sections, payload={"players": timing})
     durable.write_text(path, page)

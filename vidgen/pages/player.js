@@ -23,7 +23,7 @@ class Player {
       video.addEventListener("loadedmetadata", () => { video.currentTime = this.middle(this.index); });
       video.addEventListener("error", () => this.drop(video));
     }
-    if (this.videos.length > 1) this.prepareViews();
+    if (root.querySelector(".views")) this.prepareViews();
     this.seek(0);
   }
 

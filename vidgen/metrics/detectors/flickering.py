@@ -3,18 +3,21 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from functools import partial
 
 import numpy as np
 
 from vidgen.metrics import nature
 from vidgen.metrics.cells import frame_means, frame_medians, length, regions, windows
 from vidgen.metrics.changes import Changes
-from vidgen.metrics.detectors.cues import MAX_SPEED, MAX_STRAIN, TRACKED
+from vidgen.metrics.detectors.cues import BLACK_LEVELS, MAX_SPEED, MAX_STRAIN, TRACKED
 from vidgen.metrics.detectors.evidence import MIN_AREA, Evidence, or_else, widespread
 
 BRIGHTNESS_FLICKER = 1.3
 COLOR_FLICKER = 1.0
 """Levels per frame that are taken back; automatic exposure and compression stay below."""
+MIN_TINT = 0.5
+"""Levels of color for each level of brightness, beyond those that exposure explains, from which color flickers."""
 LOCAL_FLICKER = 3.0
 """Times those limits, from which flicker counts although it is not widespread."""
 FAINT_FLICKER = 0.6
@@ -29,7 +32,8 @@ def flicker(changes: Changes) -> Iterator[Evidence]:
     """Brightness or color that goes back and forth along the motion; fades and switched lights go one way."""
     swings, even_swings = _swings(changes)
     is_firelit = nature.is_firelit(changes)
-    for kind, part, limit in (("brightness_flicker", _brightness, BRIGHTNESS_FLICKER), ("color_flicker", _color, COLOR_FLICKER)):
+    color = partial(_color, saturation=length(changes.color[..., 1:]) / changes.color[..., 0].clip(BLACK_LEVELS))
+    for kind, part, limit in (("brightness_flicker", _brightness, BRIGHTNESS_FLICKER), ("color_flicker", color, COLOR_FLICKER)):
         levels = part(even_swings)
         counted = levels * ~(is_firelit | nature.is_fluid(changes, levels, limit))
         is_plain = widespread(counted > limit, changes) | regions(counted > LOCAL_FLICKER * limit, MIN_AREA)
@@ -57,9 +61,10 @@ def _brightness(levels: np.ndarray) -> np.ndarray:
     return np.abs(levels[..., 0])
 
 
-def _color(levels: np.ndarray) -> np.ndarray:
+def _color(levels: np.ndarray, saturation: np.ndarray) -> np.ndarray:
+    """The same for color, where it changes clearly more than exposure explains. That scales chroma and brightness alike."""
     color = length(levels[..., 1:])
-    return color * (color > _brightness(levels) / 2)  # exposure scales colors too
+    return color * (color > (saturation + MIN_TINT) * _brightness(levels))
 
 
 def swing(steps: np.ndarray) -> np.ndarray:

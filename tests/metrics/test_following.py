@@ -46,6 +46,15 @@ def test_a_chase_is_steady_and_its_flicker_is_found() -> None:
 
 
 @pytest.mark.long
+def test_motion_blur_that_comes_and_goes_costs_less_than_the_same_blur_at_rest() -> None:
+    def blurred_at_times(frames: np.ndarray) -> np.ndarray:
+        return np.stack([cv2.blur(frame, (1 + 8 * (index % 2), 1)) for index, frame in enumerate(frames)])
+
+    moving, resting = (inspect(blurred_at_times(pan(9, speed))).steadiness for speed in (14, 0))
+    assert moving > resting + 30
+
+
+@pytest.mark.long
 def test_a_video_that_is_redrawn_does_not_escape_by_being_unmatched() -> None:
     assert inspect(corrupt.redrawn(pan(10, speed=10))).steadiness < 30
 

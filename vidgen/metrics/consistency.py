@@ -7,7 +7,8 @@ similar patch near the place to which the optical flow leads. VBench's subject c
 frames instead, which any pan changes. Intervals in which nothing changes are left out, and `stalled` is the share of frozen frames.
 
 A patch's features also change when a thing only moves across the grid of patches, about as much as when it is drawn anew. So since
-version 2 of the formula, the distance is discounted where the flow has followed the pixels through every frame of the interval.
+version 2 of the formula, the distance is discounted where motion explains every step of the interval: the flow follows the pixels,
+or they move too fast for that. What stays in its place and still cannot be followed was drawn anew, and counts in full.
 """
 
 from __future__ import annotations
@@ -23,7 +24,7 @@ import numpy as np
 
 from vidgen.imaging.motion import resized_flow, stays_inside, warp
 from vidgen.metrics.changes import CELL, REPEAT_LEVELS, Changes
-from vidgen.metrics.following import MOTION_DISCOUNT, followed
+from vidgen.metrics.following import MOTION_DISCOUNT, followed, haste
 from vidgen.metrics.score import Score
 
 INTERVAL_SECONDS = 0.3
@@ -31,8 +32,8 @@ NUM_PATCHES = 100
 """With this interval, they cost about as much as the rest of an evaluation."""
 SEARCH_PATCHES = 1.5
 """By which the flow may miss."""
-HALF = 0.2
-"""The distance that scores 50. Lively footage has about 0.08."""
+HALF = 0.16
+"""The distance that scores 50. Lively footage has about 0.07."""
 UNDISCOUNTED_HALF = 0.35
 """The same in version 1 of the formula, in which such footage has about 0.15."""
 STRUCTURE_LEVELS = 1.0
@@ -72,14 +73,14 @@ class _KeyFrame:
 
     Attributes:
         flow: from the current frame into this one.
-        followed: for each cell of the current frame, the worst `following.followed` on its way from this one.
+        explained: for each cell of the current frame, from 0 to 1, how well motion explains its worst step since this one.
     """
 
     index: int
     features: np.ndarray
     weights: np.ndarray
     flow: np.ndarray
-    followed: np.ndarray
+    explained: np.ndarray
 
 
 class ConsistencyMeter:
@@ -104,15 +105,18 @@ class ConsistencyMeter:
         self._slack_seconds = _EARLY_FRAMES / rate
         self._due_seconds = 0.0
         self._changed_levels = 0.0  # since the last key frame
+        self._last_step: Changes | None = None
         self._keys: deque[_KeyFrame] = deque(maxlen=MORPHING_INTERVALS)
         self._intervals: list[_Interval] = []
         self._morphings: list[Morphing] = []
 
     def add(self, index: int, seconds: float, pixels: np.ndarray, changes: Changes, flow: np.ndarray) -> None:
         """Take the next frame, uint8 [H,W,3], with its flow into the one before it."""
+        last, self._last_step = self._last_step or changes, changes
+        explained = np.maximum(np.sqrt(followed(changes.match, changes.strain)), haste(last, changes, last))
         for key in self._keys:
             key.flow = flow + warp(key.flow, flow)
-            key.followed = np.minimum(warp(key.followed, changes.flow / CELL), followed(changes.match, changes.strain))
+            key.explained = np.minimum(warp(key.explained, changes.flow / CELL), explained)
         self._changed_levels += float(changes.difference.max())
         if seconds + self._slack_seconds < self._due_seconds:
             return
@@ -146,8 +150,7 @@ class ConsistencyMeter:
     def _measure_interval(self, before: _KeyFrame, now: _KeyFrame) -> None:
         flow = resized_flow(before.flow, self._grid)
         new, _ = match_patches(now.features, before.features, flow)
-        is_same = cv2.resize(np.sqrt(before.followed), self._grid[::-1], interpolation=cv2.INTER_AREA)
-        new *= 1 - self._discount * is_same
+        new *= 1 - self._discount * cv2.resize(before.explained, self._grid[::-1], interpolation=cv2.INTER_AREA)
         weights = now.weights * self._uncovered * stays_inside(flow, slack=0.5)
         if weights.sum() >= 1:
             self._intervals.append(_Interval(before.index, now.index, float(np.average(new, weights=weights))))

@@ -107,7 +107,9 @@ def unrest(before: Changes, step: Changes, after: Changes, hastes: np.ndarray | 
     light = np.sqrt((light**2 - hastes * MISPLACED_LIGHT**2 * residual_variance).clip(0))
     transient = np.mean([each.soft_transient for each in (before, step, after)], axis=0)
     sparkle = np.mean([each.soft_sparkle for each in (before, step, after)], axis=0)
-    redrawn_variance = (transient - sparkle.clip(0)).clip(0)
+    # Motion blur that comes and goes changes the contrast of a texture, but draws no new one.
+    blur_variance = np.mean([(each.fine - each.fine_before) ** 2 for each in (before, step, after)], axis=0)
+    redrawn_variance = (transient - sparkle.clip(0) - hastes * blur_variance).clip(0)
     gradual = GRADUAL_WEIGHT * step.soft_residual * (1 - MOTION_DISCOUNT * hastes)
     return np.stack([light, np.sqrt(redrawn_variance), gradual])
 

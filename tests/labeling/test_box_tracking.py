@@ -44,6 +44,19 @@ def test_a_face_is_covered_in_every_frame_although_looks_miss_it(detected):
         assert mask.sum() < 3 * 28**2
 
 
+@pytest.mark.parametrize("order", [1, -1], ids=["lost forward", "lost backward"])
+def test_a_path_that_is_lost_does_not_enlarge_the_box_if_the_other_one_arrives(order, monkeypatch):
+    head = np.array([true_box(index) for index in range(9)], float)
+    lost = head[::order][0] + np.outer(range(9), [0, 12, 0, 12])
+    paths = iter([lost, head[::-1]] if order == 1 else [head, lost])
+    tracker = BoxTracker(frames(), 0)
+    tracker.update(0, [FrameDetection("face", 0, 0.5, true_box(0))])
+    monkeypatch.setattr(tracker, "_follow", lambda *_: next(paths))
+    tracker.update(8, [FrameDetection("face", 8, 0.5, true_box(8))])
+    (track,) = tracker.tracks
+    assert np.allclose([track.boxes[index] for index in range(9)], head)
+
+
 def test_a_box_that_is_not_detected_again_ends():
     assert sorted(tracks([0])[0].boxes) == list(range(17))
 

@@ -158,10 +158,16 @@ def _blend(forward: np.ndarray, backward: np.ndarray) -> np.ndarray:
     """Fade from one path [T,4] to another.
 
     Either may have stuck to the background, so the box holds both halfway, and also the first with its drift spread evenly.
+    If only one of them reaches the box from which the other starts, the other is known to be lost, and is left out.
     """
     time = np.linspace(0, 1, len(forward))[:, None]
-    early, late = (forward + weight.clip(0, 1) * (backward - forward) for weight in (2 * time, 2 * time - 1))
     corrected = forward + time * (backward[-1] - forward[-1])
+    backward_arrives, forward_arrives = (box_overlaps(forward[[end]], backward[[end]]).any() for end in (0, -1))
+    if backward_arrives and not forward_arrives:
+        forward = corrected = backward + (1 - time) * (forward[0] - backward[0])
+    elif forward_arrives and not backward_arrives:
+        backward = corrected
+    early, late = (forward + weight.clip(0, 1) * (backward - forward) for weight in (2 * time, 2 * time - 1))
     paths = np.stack([early, late, corrected])
     return np.hstack([paths.min(axis=0)[:, :2], paths.max(axis=0)[:, 2:]])
 

@@ -3,9 +3,12 @@
 from __future__ import annotations
 
 import ast
+import importlib
+import inspect
 import re
 import shlex
 import tomllib
+from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from fractions import Fraction
 from functools import cache
@@ -14,9 +17,11 @@ from typing import Any, NamedTuple
 import click
 import pytest
 
+import vidgen.nn
 from tests import media_clips
 from tests.conftest import REPOSITORY
 from vidgen import cli
+from vidgen.cli.options import as_typed
 from vidgen.commands.deflicker import Deflicker
 from vidgen.errors import InputError
 from vidgen.media.arrays import ArrayFormat
@@ -24,15 +29,24 @@ from vidgen.media.frames import open_sink
 from vidgen.tasks import Task
 from vidgen.training.settings import run_schema
 
+OPTION = re.compile(r"(?<![\w-])--[a-z][\w-]+")
+PARAMETER = re.compile(r"`(\w+)`")
+
 
 class Hint(NamedTuple):
-    """What one place of the code advises; `...` stands for what is filled in."""
+    """What one place of the code says, as advice or as a message; `...` stands for what is filled in."""
 
     place: str
     text: str
+    is_advice: bool
 
 
-def hints() -> Iterator[Hint]:
+@cache
+def hints() -> list[Hint]:
+    return list(find_hints())
+
+
+def find_hints() -> Iterator[Hint]:
     for package in ("vidgen", "flow"):
         for path in sorted((REPOSITORY / package).rglob("*.py")):
             tree = ast.parse(path.read_text(encoding="utf-8"))
@@ -45,13 +59,12 @@ def hints() -> Iterator[Hint]:
             }
             for node in ast.walk(tree):
                 values = [word.value for word in getattr(node, "keywords", []) if word.arg == "hint"]
-                if isinstance(node, ast.Call) and says_something(node.func):
-                    values += node.args[:1]
                 if isinstance(node, ast.Assign) and any(isinstance(to, ast.Name) and to.id == "hint" for to in node.targets):
                     values.append(node.value)
-                for value in values:
+                messages = node.args[:1] if isinstance(node, ast.Call) and says_something(node.func) else []
+                for value in (*values, *messages):
                     for text in texts(value, constants):
-                        yield Hint(f"{path.relative_to(REPOSITORY)}:{value.lineno}", text)
+                        yield Hint(f"{path.relative_to(REPOSITORY).as_posix()}:{value.lineno}", text, value in values)
 
 
 def says_something(function: ast.expr) -> bool:
@@ -168,16 +181,90 @@ def faults(text: str) -> Iterator[str]:
                 break
             command = command.commands[name]
         yield from (f"{command.name} has no {word}" for word in words if word.startswith("-") and word not in options_of(command))
-    yield from (f"no option {option}" for option in re.findall(r"(?<![\w-])--[a-z][\w-]+", text) if option not in all_options())
-    yield from (f"no parameter {name}" for name in re.findall(r"`(\w+)`", text) if name not in all_names())
+    yield from (f"no option {option}" for option in OPTION.findall(text) if option not in all_options())
+    yield from (f"no parameter {name}" for name in PARAMETER.findall(text) if name not in all_names())
     keys = re.findall(r"(?<![\w./])(?:data|train|model)\.[a-z_]+(?:\.[a-z_]+)*", text)
     yield from (f"no key {key}" for key in keys if key not in configuration_keys() and not key.endswith((".yaml", ".json")))
 
 
 def test_every_hint_names_what_is_there():
-    given = list(hints())
+    given = hints()
     assert len(given) > 150
     found = [f"{hint.place}: {hint.text!r}: {fault}" for hint in given for fault in faults(hint.text)]
+    assert not found, "\n".join(found)
+
+
+# --- whose option a hint names -------------------------------------------------------------------------------------------------
+
+
+def module_at(place: str) -> str:
+    return place.partition(".py")[0].removesuffix("/__init__").replace("/", ".")
+
+
+@cache
+def importers() -> dict[str, set[str]]:
+    """For each module, those that import it, also within a function."""
+    found = defaultdict(set)
+    for path in (REPOSITORY / "vidgen").rglob("*.py"):
+        for node in ast.walk(ast.parse(path.read_text(encoding="utf-8"))):
+            if isinstance(node, ast.ImportFrom):
+                for name in (node.module, *(f"{node.module}.{alias.name}" for alias in node.names)):
+                    found[name].add(module_at(path.relative_to(REPOSITORY).as_posix()))
+    return found
+
+
+def tasks_in(modules: set[str]) -> list[type[Task]]:
+    """The tasks that those of some modules define which hold commands."""
+    own = [importlib.import_module(name) for name in modules if name.startswith("vidgen.commands.")]
+    classes = [
+        kind for module in own for _, kind in inspect.getmembers(module, inspect.isclass) if kind.__module__ == module.__name__
+    ]
+    return [kind for kind in classes if issubclass(kind, Task)]
+
+
+def nearest_tasks(module: str) -> list[type[Task]]:
+    """The commands from which the fewest imports lead to a module, or one more. A command's own module has only its own."""
+    levels = [{module}]
+    while levels[-1] and not tasks_in(levels[-1]):
+        levels.append(set().union(*map(importers().__getitem__, levels[-1])).difference(*levels))
+    further = map(importers().__getitem__, levels[-1]) if len(levels) > 1 else ()
+    return tasks_in(levels[-1].union(*further))
+
+
+def is_taken(text: str, kind: type[Task]) -> bool:
+    """Whether a command has each option that a hint names, other than those in a command line that it quotes."""
+    typed = as_typed(kind, text)
+    quoted = " ".join(re.findall(r"\b(?:vidgen|pip|ray) [a-z][^']*", typed))
+    options = {f"--{name.removesuffix('_').replace('_', '-')}" for name in kind.options()}
+    return not PARAMETER.search(typed) and set(OPTION.findall(typed)) <= options.union(OPTION.findall(quoted))
+
+
+def test_every_hint_names_options_of_the_command_that_gives_it():
+    given = [(hint, nearest_tasks(module_at(hint.place))) for hint in hints() if hint.is_advice]
+    assert sum(bool(kinds) for _, kinds in given) > 150
+    found = [f"{hint}: {kinds}" for hint, kinds in given if kinds and not any(is_taken(hint.text, kind) for kind in kinds)]
+    assert not found, "\n".join(found)
+
+
+def parameters_of(thing: Any) -> set[str]:
+    """The parameters of a function, or those of a class and its own methods."""
+    methods = [
+        method
+        for _, method in inspect.getmembers(thing, inspect.isroutine)
+        if inspect.getmodule(method) is inspect.getmodule(thing)
+    ]
+    names = {name for each in (thing, *methods) for name in inspect.signature(each).parameters}
+    return names.union(*(kind.options() for kind in tasks_in({thing.__module__})))  # which it takes as **options
+
+
+def test_every_hint_beside_a_public_function_names_its_parameters():
+    taken = defaultdict(set)
+    for package in (vidgen, vidgen.nn):
+        for thing in filter(callable, (getattr(package, name) for name in package.__all__)):
+            taken[thing.__module__] |= parameters_of(thing)
+    taken["vidgen.evaluation.report"] |= taken["vidgen.evaluation.measure"]  # it reads the gates of `evaluate`
+    given = [hint for hint in hints() if hint.is_advice and module_at(hint.place) in taken]
+    found = [f"{hint}" for hint in given if not taken[module_at(hint.place)] >= set(PARAMETER.findall(hint.text))]
     assert not found, "\n".join(found)
 
 

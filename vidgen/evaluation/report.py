@@ -41,7 +41,7 @@ from vidgen.errors import ConfigError, InputError, PartialFailure, QualityGateEr
 from vidgen.evaluation.kinds import KINDS, Severity
 from vidgen.media import paths
 from vidgen.media.tables import to_csv
-from vidgen.metrics.score import METRICS, NO_TEXTURE, RENAMED, Better, Score, base_of, metric_of
+from vidgen.metrics.score import LIST_METRICS, METRICS, NO_TEXTURE, RENAMED, Better, Score, base_of, metric_of
 
 SCHEMA_VERSION = 1
 SCHEMA_FILE = Path(__file__).with_name("scores.schema.json")
@@ -563,7 +563,7 @@ class Gate:
                 f"`fail_if` {text!r}: expected KEY, one of < <= > >=, and a number", hint="`fail_if` 'warp_error@1>0.02'"
             )
         if base_of(gate.key) not in METRICS and gate.key not in INSPECTED_SCORES:
-            raise ConfigError(f"`fail_if` {text!r}: no metric is called {gate.key!r}", hint="`list_metrics` shows them all")
+            raise ConfigError(f"`fail_if` {text!r}: no metric is called {gate.key!r}", hint=LIST_METRICS)
         return gate
 
     def is_undecided(self, metrics: Mapping[str, MetricValue]) -> bool:

@@ -219,7 +219,7 @@ def _condition(num_channels: int, labels: str | None) -> tuple[dict[str, Any], d
         if num_edges > 1:
             raise ConfigError(
                 f"the model reads {num_channels} channels, but RGB inputs need a multiple of three, plus at most one for edges",
-                hint="see --labels",
+                hint="if it reads label maps, give their classes with `label_table`",
             )
         names = [f"condition{index + 1}" if num_pictures > 1 else "condition" for index in range(num_pictures)]
         return {"pictures": names, "edges": {} if num_edges else None}, {"condition_channels": num_channels}, None

@@ -91,7 +91,7 @@ class Steering:
         if self.velocity is not None and any(movement not in ("auto", "flow", "still") for _, movement in self.pointers):
             raise ConfigError(
                 "a velocity only applies to flowing regions, and cannot be combined with sway or other movements",
-                hint="steer with `arrow` instead",
+                hint="steer with arrows instead, as with 'vidgen animate --arrow'",
             )
         if self.camera not in get_args(CameraChoice):
             raise ConfigError(f"`camera` {self.camera!r}: expected one of {', '.join(get_args(CameraChoice))}")
@@ -176,7 +176,7 @@ def steered_motion(
             log.warning("%s: is a single flat color, so no motion will show", photo.name)
     stands = (camera is None and not motion.regions.any() and not motion.journeys) or (frozen is not None and frozen.all())
     if stands and not may_stand:
-        hint = "move the `camera`, or `click` on what should move" if frozen is None else None
+        hint = "move the `camera`, or point at what should move, as with 'vidgen animate --click'" if frozen is None else None
         raise NothingFoundError(
             f"{photo.name}: nothing moves: found nothing to animate, or all of it is set to stay still", hint=hint
         )

@@ -1,4 +1,4 @@
-"""Write drives on all roads, a rendered data set with a run's settings, scores and foggy photos: `python stored_roads.py FOLDER`.
+"""Write drives on all roads, a rendered data set with a run, scores, foggy photos and projects: `python stored_roads.py FOLDER`.
 
 `tests/fixtures/stored/roads` was written by the code of commit 097ee85. All its pixels are rendered.
 """
@@ -6,13 +6,21 @@
 from __future__ import annotations
 
 import contextlib
+import hashlib
+import json
 import shutil
 import sys
 from pathlib import Path
 
 import numpy as np
+from safetensors import safe_open
+from safetensors.numpy import save_file
 
 from tests.stored import run
+from tests.studio.test_edits import Client, finish, until
+from tests.studio.test_jobs import dropped
+from tests.studio.test_server import ask, serving
+from vidgen.commands.drive import GenerateDrive
 from vidgen.data.drives import Drive
 from vidgen.media import images
 
@@ -21,11 +29,20 @@ STREET = "translate street maps/turns.mkv --instances maps/turns.instances.mkv -
 SCORES = "evaluate street.mp4 --target street.mp4 --protocol full-size --no-consistency --no-cache --json"
 PAIRS = "data drive -o pairs --size 128x64 --seconds 0.2 --fps 15 --plain-facades --json --pairs"
 PHOTOS = "translate street photos --photos --weather rain,fog:0.3-0.9 --random-weather --seed 1 -o mixed/ --json"
+DRAW = "translate run pairs/val/labels/drive-0001 --instances pairs/val/instances/drive-0001 --precision fp32 --threads 1 -o"
+LOOP = {
+    "camera": "drive",
+    "strengths": {"boats": 2.0},
+    "words": [{"text": "dog", "movement": "breathe"}],
+    "clicks": [{"x": 20, "y": 30, "movement": "rock"}, {"x": 60, "y": 10, "movement": "steam"}],
+}
+_PERIOD = 251
+"""Of the values of a large tensor; a prime, so that its filters differ."""
 _STAGE = "{epochs: 1, decay_epochs: 0, clip_frames: 3, max_clip_frames: 3}"
 _TINY = (
     f"data.root=pairs 'model.schedules=[{_STAGE}]' model.generator.num_scales=1 model.generator.size=small "
     "model.generator.width=0.25 model.features=null model.losses.warp_error_gan_weight=0 "
-    "train.batch_size=1 train.micro_batch_size=1 train.sample_every_steps=0"
+    "train.batch_size=1 train.micro_batch_size=1 train.sample_every_steps=0 train.precision=fp32"
 )
 
 
@@ -41,6 +58,38 @@ def views_of(road: str) -> np.ndarray:
     return np.array([[frame.labels, frame.instances] for frame in frames], np.uint16)
 
 
+def write_run() -> None:
+    """Write `run.tar.xz`, a run of vid2vid/street_gan, and what it draws. Its 9 MB pack small, since their values repeat."""
+    run(f"train vid2vid/street_gan -o run --steps 2 --threads 1 --set {_TINY}")
+    shutil.copy("run/config.yaml", "config.yaml")
+    (checkpoint,) = Path("run/checkpoints").iterdir()
+    manifest = json.loads((checkpoint / "manifest.json").read_text())
+    for path in checkpoint.glob("*.safetensors"):
+        with safe_open(path, "np") as file:
+            tensors, metadata = {name: file.get_tensor(name) for name in file.keys()}, file.metadata()  # noqa: SIM118
+        save_file({name: np.resize(value.flat[:_PERIOD], value.shape) for name, value in tensors.items()}, path, metadata)
+        manifest["files"][path.name] = [path.stat().st_size, hashlib.sha256(path.read_bytes()).hexdigest()]
+    (checkpoint / "manifest.json").write_text(json.dumps(manifest))
+    Path("run/config.yaml").write_text(Path("config.yaml").read_text().replace(f"{Path.cwd()}/", ""))
+    run(f"{DRAW} drawn/")
+    shutil.make_archive("run", "xztar", base_dir="run")
+    shutil.rmtree("run")
+
+
+def write_projects() -> None:
+    """Write a generated drive with a checked street, and a photo with the motions and the camera that were new."""
+    with serving(Path("projects"), tasks=[GenerateDrive]) as address:
+        client = Client(address)
+        options = json.dumps({"road": "bends", "size": "128x64", "seconds": 0.2, "fps": 15}).encode()
+        ask(address, "api/commands/generate-drive", data=options, method="POST", **{"Content-Type": "application/json"})
+        until(lambda: b'"running"' not in ask(address, "api/pictures")[2])
+        finish(client, "generated-drive", "street", {"annotations": True, "annotation_format": "coco", "num_frames": 2})
+        finish(client, "generated-drive", "checks", {"videos": ["001"]})
+
+        dropped(client, {"photo.png": Path("truth/images/00000.png")})
+        assert client.send("PUT", "/photo/loop?version=0", LOOP).status == 200
+
+
 def write() -> None:
     np.savez_compressed("views.npz", **{road: views_of(road) for road in ROADS})
     for seed, road in enumerate(ROADS):
@@ -48,9 +97,8 @@ def write() -> None:
     run(STREET)
     Path("scores.json").write_text(run(SCORES))
     run(f"{PAIRS} 2")
-    run(f"train vid2vid/street_gan -o run --steps 2 --threads 1 --set {_TINY}")
-    shutil.move("run/config.yaml", "config.yaml")
-    shutil.rmtree("run")  # it has 9 MB; street_gan.npz holds what this generator draws
+    write_run()
+    write_projects()
     Path("street.mp4.json").unlink()
 
     shutil.copytree("truth/images", "photos/images")

@@ -1,14 +1,19 @@
-"""Scene files, rendered data sets, their configurations, scores with a protocol and batches of photos open whole."""
+"""Scene files, rendered data sets, their runs, scores with a protocol, batches of photos and generated projects open whole."""
 
 import json
 import shutil
+import tarfile
+import zipfile
 from pathlib import Path
 
 import numpy as np
 import pytest
 
-from tests.compatibility.stored_roads import PAIRS, PHOTOS, ROADS, SCORES, STREET, views_of
+from tests.compatibility.stored_roads import DRAW, LOOP, PAIRS, PHOTOS, ROADS, SCORES, STREET, views_of
 from tests.stored import run
+from tests.studio.test_edits import Client, frames_of
+from tests.studio.test_jobs import frame_of
+from tests.studio.test_server import serving
 from vidgen.data.drives.scene_file import scene_beside
 from vidgen.evaluation.report import Report
 from vidgen.media.frames import open_source
@@ -69,6 +74,30 @@ def test_the_configuration_of_a_run_on_rendered_drives_is_read_and_fits_them(in_
     settings = load_run_config(Path("config.yaml"), [])
     assert settings.model.generator.ego_motion
     assert find_problems(settings) == []
+
+
+@pytest.mark.long
+def test_a_run_on_rendered_drives_draws_the_frames_that_it_drew_and_resumes(in_a_copy):
+    with tarfile.open("run.tar.xz") as archive:
+        archive.extractall(filter="data")
+    run(f"{DRAW} found/")
+    expected = frames_of(Path("drawn"))
+    assert expected.std(axis=(1, 2)).min() > 5
+    assert np.abs(frames_of(Path("found")).astype(int) - expected).mean() < 0.3
+    assert json.loads(run("train -o run --resume --steps 3 --threads 1 --json"))["steps"] == 3
+
+
+def test_the_studio_shows_a_generated_drive_with_its_check_and_a_photo_with_its_motions(in_a_copy):
+    with serving(Path("projects")) as address:
+        client = Client(address)
+        maps, street = client.get("/generated-drive").json["reels"]
+        assert [frame_of(client, reel, 1).shape for reel in (maps, street)] == [(64, 128, 3)] * 2
+        assert [video["id"] for video in client.get("/generated-drive/checks").json["videos"]] == ["001"]
+        loop = client.get("/photo").json["loop"]
+    assert street["settings"].items() >= {"annotations": True, "annotation_format": "coco"}.items()
+    assert {key: loop[key] for key in LOOP} == LOOP
+    with zipfile.ZipFile(Path("projects/generated-drive/films", street["companions"][0])) as archive:
+        assert "cameras.jsonl" in archive.namelist()
 
 
 def test_a_batch_of_photos_is_known_to_be_done_and_keeps_its_weathers(in_a_copy):

@@ -2,8 +2,11 @@
 
 The graph pads the input with zeros to the size of the frame. If a program leaves it out, ONNX Runtime takes its initializer, which
 is one pixel of zeros, and OpenVINO takes an empty tensor. OpenVINO's graph has no initializer, since it would turn the input into a
-constant. ONNX's other forms of defaults fail more widely: its shape inference rejects a sparse initializer, and OpenVINO cannot
-load a graph that reads an input of the type `optional`.
+constant.
+
+No single file serves both fully. ONNX Runtime lets a program leave out only three kinds of input. One has a dense initializer, and
+OpenVINO cannot feed it. One has a sparse initializer, which onnx's shape inference rejects, and with it the full check and
+quantization. One has the type `optional`, and OpenVINO lacks the operators that read it.
 """
 
 from __future__ import annotations

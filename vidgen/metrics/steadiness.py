@@ -18,6 +18,7 @@ from array import array
 from collections import deque
 from functools import partial
 
+import cv2
 import numpy as np
 
 from vidgen.metrics.cells import largest_nearby, length
@@ -103,15 +104,22 @@ def unrest(before: Changes, step: Changes, after: Changes, hastes: np.ndarray | 
     bend = (2 * step.shift - before.shift - after.shift) / 3  # 0 in a fade; in random flicker, as large as the steps
     tint = length(step.shift[..., 1:]) - np.abs(step.shift[..., 0])  # a fade takes colors along
     light = np.max([np.abs(bend[..., 0]), length(bend[..., 1:]), tint], axis=0)
-    residual_variance = np.mean([each.soft_residual**2 for each in (before, step, after)], axis=0)
-    light = np.sqrt((light**2 - hastes * MISPLACED_LIGHT**2 * residual_variance).clip(0))
     transient = np.mean([each.soft_transient for each in (before, step, after)], axis=0)
     sparkle = np.mean([each.soft_sparkle for each in (before, step, after)], axis=0)
-    # Motion blur that comes and goes changes the contrast of a texture, but draws no new one.
-    blur_variance = np.mean([(each.fine - each.fine_before) ** 2 for each in (before, step, after)], axis=0)
+    blur_variance = np.mean([_blurring(each) ** 2 for each in (before, step, after)], axis=0)
     redrawn_variance = (transient - sparkle.clip(0) - hastes * blur_variance).clip(0)
-    gradual = GRADUAL_WEIGHT * step.soft_residual * (1 - MOTION_DISCOUNT * hastes)
+
+    # Motion excuses only the part of a change that is no new texture, which a step has twice: one goes, and another comes.
+    residual_variance = np.mean([each.soft_residual**2 for each in (before, step, after)], axis=0)
+    excused = hastes * (1 - 2 * redrawn_variance / (residual_variance + _TINY)).clip(0)
+    light = np.sqrt((light**2 - excused * MISPLACED_LIGHT**2 * residual_variance).clip(0))
+    gradual = GRADUAL_WEIGHT * step.soft_residual * (1 - MOTION_DISCOUNT * excused)
     return np.stack([light, np.sqrt(redrawn_variance), gradual])
+
+
+def _blurring(step: Changes) -> np.ndarray:
+    """Gray levels [h,w] of fine contrast that motion blur takes or gives back. Unlike new texture, it changes neighbors alike."""
+    return cv2.blur(step.fine_before - step.fine, (3, 3))
 
 
 def jump(before: Changes, step: Changes, after: Changes) -> np.ndarray:

@@ -28,6 +28,7 @@ from vidgen.imaging.panels import add_caption, grid
 from vidgen.inference.model import Model
 from vidgen.media.frames import open_source
 from vidgen.media.images import write_png
+from vidgen.system import heap
 
 _SHOWN_FRAMES, _SHOWN_COLUMNS = slice(12, 20), slice(96, 336)
 _TRAINING = """
@@ -92,6 +93,7 @@ def main() -> None:
     parser.add_argument("--set", action="append", default=[], help="a change to vidgen's configuration")
     options = parser.parse_args()
     torch.set_num_threads(1)
+    heap.keep_freed_memory()  # for the U-Net, as in vidgen's own training
 
     print("| PSNR; flicker | input | U-Net | U-Net, deflickered | vidgen | dB over the best | flicker | dB where uncovered |")
     print("|---" * 8 + "|")

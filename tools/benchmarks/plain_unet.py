@@ -13,7 +13,8 @@ from torch.nn import functional as F
 from vidgen.imaging.pixels import normalize, quantize
 
 _WIDTHS = (24, 48, 96)
-_BATCH_SIZE, _CROP = 4, 128
+_BATCH_SIZE, _CROP = 4, 64
+"""In a few CPU minutes, more steps on small crops teach more than fewer on large ones."""
 _LEARNING_RATE = 1e-3
 _WARM_UP_SHARE = 0.03
 
@@ -24,10 +25,15 @@ def _block(in_channels: int, out_channels: int, stride: int = 1) -> nn.Sequentia
 
 
 class PlainUNet(nn.Module):
-    """Works at a half, a quarter and an eighth of the size, and adds its result to the input."""
+    """Works at a half, a quarter and an eighth of the size, and adds its result to the input.
 
-    def __init__(self) -> None:
+    Args:
+        mean, deviation: of the inputs, which it standardizes.
+    """
+
+    def __init__(self, mean: float, deviation: float) -> None:
         super().__init__()
+        self.mean, self.deviation = mean, deviation
         fine, middle, coarse = _WIDTHS
         self.down = nn.ModuleList([_block(3, fine, 2), _block(fine, middle, 2), _block(middle, coarse, 2)])
         self.up = nn.ModuleList([_block(coarse + middle, middle), _block(middle + fine, fine)])
@@ -35,7 +41,7 @@ class PlainUNet(nn.Module):
 
     def forward(self, images: Tensor) -> Tensor:
         """Translate [N,3,H,W] in -1..1; the sides are multiples of 8."""
-        skips, features = [], images
+        skips, features = [], (images - self.mean) / self.deviation
         for block in self.down:
             features = block(features)
             skips.append(features)
@@ -52,7 +58,9 @@ def train_unet(inputs: np.ndarray, targets: np.ndarray, cpu_seconds: float) -> P
     """Train on random crops of two clips, uint8 [T,H,W,3], with L1, Adam and a cosine schedule."""
     torch.manual_seed(0)
     random = np.random.default_rng(0)
-    network = PlainUNet().to(memory_format=torch.channels_last)  # type: ignore[call-overload]
+    sample = _as_tensor(inputs[::10])
+    network = PlainUNet(float(sample.mean()), float(sample.std()))
+    network.to(memory_format=torch.channels_last)  # type: ignore[call-overload]
     optimizer = torch.optim.Adam(network.parameters(), fused=True)
     pairs = np.concatenate([inputs, targets], axis=3)
     num_frames, height, width = pairs.shape[:3]

@@ -31,6 +31,8 @@ Engine = Callable[[Tensor, Tensor], Tensor]
 """(first, second), both float [N,3,H,W] in -1..1 -> float32 [N,2,H,W], pixels, from the grid of `first` into `second`."""
 
 SHIPPED_WEIGHTS = Path(__file__).parent / "weights" / "network.safetensors"
+VIDEO_WEIGHTS = SHIPPED_WEIGHTS.with_name("video.safetensors")
+"""The same network, trained further on large motion and noise."""
 _OPENCV_MIN_SIZE = 16
 _PARAMETERS = {
     "dis": "(medium preset, finest scale 0, 10 variational iterations)",

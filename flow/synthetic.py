@@ -98,6 +98,7 @@ class Scenes:
         photometric_scale: strength of exposure changes, blur and noise; 0 for none.
         known_pairs: pairs to mix in, each at least as large as the images.
         known_share: share of pairs that are crops of `known_pairs`, 0..1.
+        max_noise: the largest deviation of the noise, as a share of the range of values.
 
     Raises:
         FlowError: one of `known_pairs` cannot be used.
@@ -113,6 +114,7 @@ class Scenes:
     photometric_scale: float = 1.0
     known_pairs: Sequence[KnownPair] = ()
     known_share: float = 0.3
+    max_noise: float = 0.03
 
     def __post_init__(self) -> None:
         for number, known in enumerate(self.known_pairs):
@@ -137,7 +139,7 @@ class Scenes:
         else:
             first, second, flow, visible = _compose(self._layers(random), self.height, self.width)
         untouched = random.random() < _UNTOUCHED_SHARE
-        first, second = _photograph(first, second, random, 0.0 if untouched else self.photometric_scale)
+        first, second = _photograph(first, second, random, 0.0 if untouched else self.photometric_scale, self.max_noise)
         return (
             _to_tensor(first * 2 - 1),
             _to_tensor(second * 2 - 1),
@@ -363,7 +365,9 @@ def _compose(layers: list[_Layer], height: int, width: int) -> tuple[np.ndarray,
     return first, second, flow, visible
 
 
-def _photograph(first: np.ndarray, second: np.ndarray, random: np.random.Generator, scale: float) -> tuple[np.ndarray, np.ndarray]:
+def _photograph(
+    first: np.ndarray, second: np.ndarray, random: np.random.Generator, scale: float, max_noise: float
+) -> tuple[np.ndarray, np.ndarray]:
     """Simulate cameras and codecs: tone and color for both, with small differences for the second, blur and noise."""
     gamma, gain = np.exp(scale * random.normal(0, 0.3)), np.exp(scale * random.normal(0, 0.15, 3))
     offset = scale * random.normal(0, 0.05)
@@ -371,7 +375,7 @@ def _photograph(first: np.ndarray, second: np.ndarray, random: np.random.Generat
     if random.random() < 0.5:
         change, drift = np.exp(scale * random.normal(0, 0.05, 3)), scale * random.normal(0, 0.03)
     blur = scale * random.uniform(0.4, 1.2) if random.random() < 0.15 else 0.0
-    noise = scale * random.uniform(0, 0.03) if random.random() < 0.6 else 0.0
+    noise = scale * random.uniform(0, max_noise) if random.random() < 0.6 else 0.0
 
     def expose(image: np.ndarray, gain: np.ndarray, offset: float) -> np.ndarray:
         image = np.clip(image, 0, 1) ** np.float32(gamma) * gain.astype(np.float32) + np.float32(offset)

@@ -64,7 +64,7 @@ class TrainConfig:
         height, width: of the training images or crops, multiples of 16.
         learning_rate: maximum, reached after `warmup_steps`.
         weight_decay: for AdamW.
-        motion_scale, known_share: see `Scenes`; synthetic training only.
+        motion_scale, known_share, max_noise: see `Scenes`; synthetic training only.
         smoothness_weight: see `unsupervised_loss`; fine-tuning only.
         precision: "bfloat16" is used for convolutions on CPUs where it is fast; costs and losses stay float32.
         seed: seed of the run.
@@ -84,6 +84,7 @@ class TrainConfig:
     precision: Literal["float32", "bfloat16"] = "float32"
     seed: int = 0
     checkpoint_every_steps: int = 500
+    max_noise: float = 0.03
 
     def __post_init__(self) -> None:
         for name in ("num_steps", "batch_size", "height", "width", "learning_rate", "checkpoint_every_steps"):
@@ -132,6 +133,7 @@ def train_supervised(
         motion_scale=config.motion_scale,
         known_pairs=known_pairs,
         known_share=config.known_share,
+        max_noise=config.max_noise,
     )
     held_out = Scenes(config.height, config.width, (), config.seed + 1).batch(0, _NUM_HELD_OUT)
 
@@ -304,6 +306,7 @@ def _resume(folder: Path, config: TrainConfig, network: FlowNetwork, optimizer: 
             step, before = int(metadata["step"]), json.loads(metadata["config"])
     except Exception as error:
         raise FlowError(f"{path}: not a checkpoint of a flow training ({type(error).__name__})") from error
+    before = {"max_noise": TrainConfig.max_noise, **before}  # earlier releases had no such setting
     changed = [f"{name} was {before.get(name)}, is {value}" for name, value in asdict(config).items() if before.get(name) != value]
     if changed:
         raise FlowError(f"{path}: was started with another configuration ({'; '.join(changed)})", hint="choose another folder")

@@ -12,10 +12,12 @@ from flow.files import read_flow
 from vidgen import cli
 from vidgen.commands import data
 from vidgen.commands.drive import drive
+from vidgen.commands.flow import train as train_flow
 from vidgen.data.rendered import files
 from vidgen.data.rendered.pairs import Hood, Pair
 from vidgen.data.rendered.shots import GeneratedShot
 from vidgen.data.street import Street
+from vidgen.data.street_pairs import rendered_pairs
 from vidgen.errors import InputError, OutputError
 from vidgen.imaging.motion import warp
 from vidgen.media import images
@@ -161,3 +163,15 @@ def test_train_reads_it_as_it_is_through_both_scales_and_the_model_is_fine_tuned
     shutil.rmtree(clip / "labels")
     with pytest.raises(InputError, match="has no label maps"):
         vidgen.train(clip, tmp_path / "unlabeled", init=tmp_path / "run")
+
+
+@pytest.mark.long
+def test_the_flow_network_learns_from_its_pairs(root, tmp_path):
+    pairs = rendered_pairs(root)
+    assert len(pairs) == 3
+    for now, before, flow, is_visible in pairs:
+        moved, still = (np.abs(now.astype(int) - other)[is_visible].mean() for other in (warp(before, np.float32(flow)), before))
+        assert moved < 0.8 * still
+    assert Path(train_flow(tmp_path / "run", drives=root, steps=1, height=64, width=64, max_noise=0.1)["weights"]).is_file()
+    with pytest.raises(InputError, match="holds no rendered drives"):
+        rendered_pairs(tmp_path)

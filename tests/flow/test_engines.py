@@ -13,7 +13,7 @@ import pytest
 import torch
 from safetensors.torch import load_file, save_file
 
-from flow.engines import ENGINES, SHIPPED_WEIGHTS, Dis, Learned, create_engine, describe, estimate, estimate_video
+from flow.engines import ENGINES, SHIPPED_WEIGHTS, VIDEO_WEIGHTS, Dis, Learned, create_engine, describe, estimate, estimate_video
 from flow.errors import FlowError
 from flow.files import read_flow, write_flow
 from flow.losses import endpoint_error
@@ -267,6 +267,7 @@ def test_the_shipped_weights_are_small_and_have_a_card():
     card = (SHIPPED_WEIGHTS.parent / "README.md").read_text()
     assert hashlib.sha256(SHIPPED_WEIGHTS.read_bytes()).hexdigest() in card
     assert hashlib.sha256(SHIPPED_WEIGHTS.read_bytes()).hexdigest() in describe("learned")
+    assert hashlib.sha256(VIDEO_WEIGHTS.read_bytes()).hexdigest() in card
 
 
 @pytest.mark.long

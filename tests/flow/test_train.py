@@ -1,7 +1,7 @@
 from __future__ import annotations
 
 import json
-from dataclasses import replace
+from dataclasses import asdict, replace
 
 import pytest
 import torch
@@ -64,6 +64,16 @@ def test_a_finished_run_leaves_weights_a_log_and_nothing_half_written(tmp_path):
     before = (tmp_path / CHECKPOINT).read_bytes()
     assert train(tmp_path) == weights
     assert (tmp_path / CHECKPOINT).read_bytes() == before
+
+
+@pytest.mark.long
+def test_a_run_from_before_the_setting_for_noise_resumes(tmp_path):
+    config = replace(TINY, num_steps=1)
+    weights = train(tmp_path, config).read_bytes()
+    earlier = {name: value for name, value in asdict(config).items() if name != "max_noise"}
+    tensors = {name: value.clone() for name, value in load_file(tmp_path / CHECKPOINT).items()}
+    save_file(tensors, tmp_path / CHECKPOINT, {"training": json.dumps({"step": 1, "config": earlier})})
+    assert train(tmp_path, config).read_bytes() == weights
 
 
 @pytest.mark.long

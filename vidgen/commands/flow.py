@@ -277,6 +277,12 @@ class Train(Task):
     """Start from these weights."""
     num_streets: Annotated[int, Field(ge=0)] = 0
     """Number of procedural streets to mix in."""
+    drives: Annotated[Path | None, Option("FOLDER")] = None
+    """Rendered drives to mix in, from 'vidgen data drive --pairs'."""
+    motion_scale: Annotated[float, Field(gt=0), Option("PIXELS")] = 3.0
+    """Typical motion in the synthetic scenes."""
+    max_noise: Annotated[float, Field(ge=0, le=1), Option("SHARE")] = 0.03
+    """Strongest noise, as a share of the range of values."""
     measure: Annotated[Path | None, Option("FOLDER")] = None
     """Ground-truth pairs to evaluate at every checkpoint."""
     steps: Count = 10000
@@ -298,7 +304,7 @@ class Train(Task):
     def unused(self) -> Unused:
         """What belongs to synthetic scenes."""
         if self.video is not None:
-            yield "with a `video`", ("textures", "num_streets")
+            yield "with a `video`", ("textures", "num_streets", "drives", "motion_scale", "max_noise")
 
     def run(self, claim: durable.Claim) -> dict[str, Any]:
         """Train on synthetic pairs, or fine-tune on a video, which must fit in memory."""
@@ -314,6 +320,7 @@ class Train(Task):
 
         device = str(choose_device(self.device))
         names: dict[str, Literal["float32", "bfloat16"]] = {"fp32": "float32", "bf16": "bfloat16"}
+        of_scenes = {} if self.video else {"motion_scale": self.motion_scale, "max_noise": self.max_noise}
         config = TrainConfig(
             num_steps=self.steps,
             height=self.height,
@@ -321,7 +328,7 @@ class Train(Task):
             batch_size=self.batch_size,
             learning_rate=self.learning_rate,
             precision=names[self.precision],
-            **settings,
+            **(of_scenes | settings),
         )
         pairs = {} if self.measure is None else read_pairs(self.measure)
 
@@ -350,12 +357,13 @@ class Train(Task):
 
         from flow.synthetic import read_textures
         from flow.train import fine_tune, train_supervised
-        from vidgen.data.street_pairs import street_pairs, training_streets
+        from vidgen.data.street_pairs import rendered_pairs, street_pairs, training_streets
         from vidgen.media.frames import open_source
 
         if self.video is None:
             streets = training_streets(self.num_streets, config.height, config.width)
             made = [pair for street in streets for _, pair in street_pairs(street, _FIRST_STREET_FRAME, _PAIRS_PER_STREET)]
+            made += rendered_pairs(self.drives) if self.drives else []
             worn = read_textures(self.textures) if self.textures else ()
             return train_supervised(self.out, config, textures=worn, known_pairs=made, **options)
         clip = torch.stack([torch.from_numpy(frame.pixels).permute(2, 0, 1) for frame in open_source(self.video)])

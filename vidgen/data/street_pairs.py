@@ -3,13 +3,22 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from pathlib import Path
 
 import numpy as np
 
+from flow.files import read_flow
 from flow.synthetic import KnownPair
+from vidgen import progress
+from vidgen.data.rendered import files as rendered
 from vidgen.data.street import CLASSES, Street, StreetFrame
+from vidgen.errors import InputError
 from vidgen.imaging.conditions import canny_edges
+from vidgen.media import images, paths
+from vidgen.media.sampling import spread_over
 
+_MOST_RENDERED_PAIRS = 1000
+"""They are held in memory: 1.4 GB at 512x256."""
 _PALETTE = np.array([color for _, color in CLASSES], np.uint8)
 
 
@@ -46,6 +55,29 @@ def street_pairs(
             for look in looks:
                 yield look, KnownPair(LOOKS[look](frame), LOOKS[look](before), flow, visible)
         before = frame
+
+
+def rendered_pairs(root: Path) -> list[KnownPair]:
+    """Read pairs of consecutive frames from all over the training split of a data set of rendered drives.
+
+    Raises:
+        InputError: the folder holds no such data set, or a frame cannot be read.
+    """
+    split = root / "train"
+    flow_files = sorted(split.glob("flow/*/[0-9]*.png"))
+    if rendered.options_of(root) is None or not flow_files:
+        raise InputError(
+            f"{paths.display(root)}: holds no rendered drives", hint="render some: vidgen data drive --pairs 30 -o FOLDER"
+        )
+
+    def read(flow_file: Path) -> KnownPair:
+        drive, number = flow_file.parent.name, int(flow_file.stem)
+        now, before = (images.read_image(split / "images" / drive / f"{each:05}.png") for each in (number, number - 1))
+        is_visible = images.read_labels(split / "occlusion" / drive / flow_file.name) == 0
+        return KnownPair(now, before, read_flow(flow_file)[0].permute(1, 2, 0).numpy().astype(np.float16), is_visible)
+
+    chosen = spread_over(flow_files, _MOST_RENDERED_PAIRS)
+    return [read(file) for file in progress.follow(chosen, f"reading {paths.display(root)}", len(chosen))]
 
 
 def training_streets(num_streets: int, min_height: int, min_width: int) -> Iterable[Street]:

@@ -52,7 +52,7 @@ def test_the_past_removes_noise_and_leaves_no_ghost_after_a_cut(result):
     noisy = darkened(clean)
     in_sequence = list(model.translate(noisy))
     alone = [model.session((64, 96)).step(frame) for frame in noisy]
-    assert error(in_sequence[3:6], clean[3:6]) < 0.95 * error(alone[3:6], clean[3:6])
+    assert error(in_sequence[3:6], clean[3:6]) < 0.9 * error(alone[3:6], clean[3:6])
     assert error(in_sequence[6:], clean[6:]) < 1.15 * error(alone[6:], clean[6:])
 
 

@@ -45,6 +45,16 @@ def test_gray_and_blank_inputs_give_a_moderate_color_map(frames):
     assert translated(model, frames).isfinite().all()
 
 
+def test_an_untrained_gate_keeps_the_past_only_where_it_agrees():
+    network, image, flow = untrained().network, CLIP[:, 0], torch.zeros(1, 2, 32, 48)
+    changed = image.clone()
+    changed[..., 24:] += 0.5
+    past = torch.cat([changed, image, torch.zeros(1, 1, 32, 48)], dim=1)
+    mask = network.carry_over(image, image, past, flow).mask
+    assert mask[..., 4:-4, 4:16].max() < 0.1
+    assert mask[..., 4:-4, 32:-4].min() > 0.9
+
+
 def test_it_learns_in_a_plain_loop_and_leaves_its_flow_network_alone():
     generator = nn.SequentialGenerator(condition_channels=3, kind="paired", channels=[8, 8], flow_width=128, flow_height=128)
     output, _ = generator(frames=CLIP[:, :2])

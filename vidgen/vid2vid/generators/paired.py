@@ -19,7 +19,7 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
-from flow.engines import SHIPPED_WEIGHTS, load_network
+from flow.engines import VIDEO_WEIGHTS, load_network
 from flow.network import FlowNetwork
 from flow.refinement import refine
 from flow.warp import in_frame
@@ -44,6 +44,12 @@ _HEAD_SCALE = 0.25
 """Corrections are small, so the last layer takes smaller steps."""
 _MOST_KEPT = 0.95
 """The largest share of the past in a pixel. Whatever is wrong in it fades within about 20 frames."""
+_AGREEMENT = 0.06
+"""An untrained gate keeps about half of a past that differs from the drawn frame by this much."""
+_LEAST_DISAGREEMENT = 0.01
+"""About one level of 255. Smaller differences say nothing more."""
+_MOST_TRUST = 3.0
+"""The gate changes the log odds of keeping the past by at most this. A gate that had shut would never learn again."""
 _MISMATCH_GAIN = 30.0
 """The gate sees differences on a logarithmic scale, from a few levels of 255 on."""
 _CUT_SHARE = 0.05
@@ -151,9 +157,9 @@ class Gate(nn.Module):
         self.head = _starting_at_zero(nn.Conv2d(16, 2, 3, padding=1))
 
     def forward(self, differences: Tensor, kept_before: Tensor) -> tuple[Tensor, Tensor]:
-        """Return the share of the past in each pixel, and the share of the input's change that the past follows; [N,1,H,W] each.
+        """Return the trust in the past, [N,1,H/2,W/2], and the share of the input's change that the past follows, [N,1,H,W].
 
-        An untrained gate keeps an eighth, and follows the whole change.
+        An untrained gate has a trust of 0, and follows the whole change.
 
         Args:
             differences: [N,9,H,W], three differences between the present and the warped past.
@@ -162,8 +168,18 @@ class Gate(nn.Module):
         fine = torch.log1p(_MISMATCH_GAIN * self.mismatch(_channels_last(differences)).abs())
         coarse = F.relu(self.down(_channels_last(torch.cat([fine, planes.halve(kept_before).to(fine.dtype)], dim=1))))
         coarse = coarse + F.relu(self.context(coarse))
-        kept, followed = self.head(F.relu(fine + enlarged(self.narrow(coarse)))).float().split(1, dim=1)
-        return planes.enlarge(_MOST_KEPT * torch.sigmoid(2 * kept - 2), 2), planes.enlarge(1 + followed / 2, 2)
+        trust, followed = self.head(F.relu(fine + enlarged(self.narrow(coarse)))).float().split(1, dim=1)
+        return _MOST_TRUST * torch.tanh(_HEAD_SCALE * trust / _MOST_TRUST), planes.enlarge(1 + _HEAD_SCALE * followed, 2)
+
+
+def _share_of_past(disagreement: Tensor, trust: Tensor) -> Tensor:
+    """Return how much to keep of a past that differs from the drawn frame by [N,3,H,W]; [N,1,H,W].
+
+    The share falls with the fourth power of the difference. That drops the past behind objects and after cuts, whatever the trust.
+    """
+    local = F.avg_pool2d(planes.halve(disagreement.abs().mean(dim=1, keepdim=True)), 3, stride=1, padding=1)
+    log_odds = trust - 4 * torch.log((local + _LEAST_DISAGREEMENT) / _AGREEMENT)
+    return planes.enlarge(_MOST_KEPT * torch.sigmoid(log_odds), 2)
 
 
 class InputFlow(nn.Module):
@@ -176,7 +192,7 @@ class InputFlow(nn.Module):
         super().__init__()
         self.size = size
         has_values = torch.empty(0).device.type != "meta"
-        self.network = load_network(SHIPPED_WEIGHTS) if has_values else FlowNetwork()
+        self.network = load_network(VIDEO_WEIGHTS) if has_values else FlowNetwork()
 
     def forward(self, now: Tensor, before: Tensor, color: ColorMap) -> Tensor:
         """Return the flow [N,2,H,W] in pixels from one input [N,3,H,W] into the one before."""
@@ -215,8 +231,9 @@ class PairedNetwork(nn.Module):
         input_change = image - image_before
         expected_change, drawn_change = self.color.of_change(input_change), drawn - frame_before
         differences = torch.cat([input_change / self.color.deviation, drawn_change, drawn_change - expected_change], dim=1)
-        kept, followed = self.gate(differences, kept_before)
+        trust, followed = self.gate(differences, kept_before)
         warped = torch.addcmul(frame_before, followed, expected_change).clamp(-1, 1)
+        kept = _share_of_past((drawn - warped).detach(), trust)
         return Drawing(drawn, flow, 1 - kept * in_frame(flow), warped, extras={"frame_before": frame_before})
 
 
@@ -287,7 +304,7 @@ class PairedModel(Vid2Vid):
         """Return the schedule on single frames, and then the stage on clips."""
         (schedule,), settings = config.schedules, config.generator_as(PairedSettings)
         drawing = [schedule.stage("single frames", *ends, steps_per_epoch, uses_past=False) for ends in schedule.stretches()]
-        if config.num_input_frames == 1:
+        if config.num_input_frames == 1 or not settings.steadying_share:
             return tuple(drawing)
         num_steps = max(1, round(settings.steadying_share * schedule.total_epochs * steps_per_epoch))
         steadying = Stage("steadying", num_steps, schedule.learning_rate, 0.0, clip_frames=schedule.clip_frames)
@@ -309,7 +326,8 @@ class PairedModel(Vid2Vid):
         if not step.stage.uses_past:
             return losses | self.objective.frame_losses(step, batch, output, networks)
         if batch.start > 0:
-            losses["flicker"] = self.settings.flicker_weight * _flicker(batch, output)
+            warp_error, flicker = _errors_along_flow(batch, output)
+            losses |= {"warp": self.settings.pixel_weight * warp_error, "flicker": self.settings.flicker_weight * flicker}
         return losses | self.temporal_losses(step, batch, output, networks)
 
 
@@ -319,15 +337,20 @@ def _sampled_colors(batch: Batch) -> Tensor:
     return pairs[:, :: max(1, pairs.shape[1] // _NUM_FITTED_PIXELS) | 1].clone()  # an odd step meets all columns
 
 
-def _flicker(batch: Batch, output: Output) -> Tensor:
-    """Return the mean change of the error since the previous frame, where the target shows the same surface as there."""
+def _errors_along_flow(batch: Batch, output: Output) -> tuple[Tensor, Tensor]:
+    """Return the mean error of the warped past, and the mean change of the frame's error since the previous frame.
+
+    Both count where the target shows the same surface as there. The first teaches a past that is worth keeping, even while
+    the gate keeps little.
+    """
     assert output.flow is not None
+    assert output.warped is not None
     flow, target = fold_time(output.flow), fold_time(batch.window_target)
     target_before = warp_bicubic(fold_time(batch.previous_target), flow)
     is_followed = in_frame(flow) & ~fold_time(output.extras["is_cut"])
     weight = is_followed * torch.exp(-(target - target_before).square().sum(dim=1, keepdim=True) / _SAME_SURFACE)
     error, error_before = fold_time(output.frames) - target, fold_time(output.extras["frame_before"]) - target_before
-    return (weight * (error - error_before).abs()).mean()
+    return (weight * (fold_time(output.warped) - target).abs()).mean(), (weight * (error - error_before).abs()).mean()
 
 
 def _starting_at_zero(conv: nn.Conv2d) -> nn.Conv2d:

@@ -29,7 +29,7 @@ class PairedSettings(GeneratorSettings):
     """The root mean square error of each crop."""
     flicker_weight: Weight = 1.0
     """The change of the error from frame to frame, along the flow. More gives steadier frames, which follow the input later."""
-    steadying_share: Annotated[float, Field(gt=0)] = 0.02
+    steadying_share: Annotated[float, Field(ge=0)] = 0.03
     """The steps on clips that follow the schedule, as a share of its steps. They teach what to keep of the previous frame."""
 
     def check_data(self, facts: DataFacts) -> None:

@@ -36,7 +36,8 @@ def notes_on(root: Path, inputs: np.ndarray, targets: np.ndarray) -> list[str]:
 
 @pytest.mark.mostly_long
 @pytest.mark.parametrize(
-    "names", [("train_A", "train_B"), ("source", "target"), ("before", "after"), ("noisy", "clean"), ("lq", "gt"), ("x", "images")]
+    "names",
+    [("train_A", "train_B"), ("source", "target"), ("before", "after"), ("noisy", "clean"), ("lq", "gt"), ("src", "images")],
 )
 def test_check_and_training_translate_the_same_folders(tmp_path, names):
     write_pairs(tmp_path, GRAY, COLOR, names)
@@ -73,6 +74,20 @@ def test_a_folder_that_training_does_not_read_is_named(tmp_path):
     (warning,) = recipe.warnings(recipe.settings())
     assert "depth: is not read in training" in warning
     assert warning in check(tmp_path)["notes"]
+
+
+def test_images_beside_a_folder_without_a_role_are_learned_from_their_edges(tmp_path):
+    recipe = vidgen.choose(write_pairs(tmp_path, GRAY, COLOR, ("depth", "images")))
+    assert (recipe.configuration, recipe.settings().data.condition.pictures) == ("vid2vid/one_clip", ())
+    (warning,) = recipe.warnings(recipe.settings())
+    assert "depth: is not read in training" in warning
+    assert "translates" not in check(tmp_path)
+
+
+def test_a_clip_with_a_few_corrected_frames_is_sent_to_keyframes(tmp_path):
+    with pytest.raises(InputError) as caught:
+        vidgen.choose(write_video(tmp_path / "clip.mkv", GRAY), target=write_frames(tmp_path / "corrected", COLOR[::4]))
+    assert "vidgen keyframes" in caught.value.hint
 
 
 def test_texture_needs_paired_video(tmp_path):

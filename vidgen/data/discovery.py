@@ -15,9 +15,9 @@ import numpy as np
 
 from flow.consistency import Tolerance
 from vidgen import file_types
-from vidgen.data.inspection import downloaded, guess, paired_entries
+from vidgen.data.inspection import downloaded, guess, is_named_as_real, paired_entries
 from vidgen.data.layouts import SPLITS, split_of
-from vidgen.data.paired_names import find_pair, settings_of_pair
+from vidgen.data.paired_names import find_pair, names_a_role, settings_of_pair
 from vidgen.data.sequences import Sequence as Clip
 from vidgen.data.sequences import find_sequences, survey, validation_of
 from vidgen.data.settings import DataSettings, label_table
@@ -33,10 +33,12 @@ from vidgen.media.label_reports import LabelReport, clip_fingerprint
 from vidgen.media.labels import LabelTable, is_named, named
 from vidgen.media.places import LABELS_MARK, is_generated, labels_beside
 from vidgen.media.sampling import spread_over
+from vidgen.system.platforms import quoted
 
 log = logging.getLogger(__name__)
 
 _NUM_COMPARED = 12
+_MOST_CORRECTED_FRAMES = 32
 _UNLIKE_LEVELS = 25.0
 """Of `frame_difference`, from which neighboring images show different things."""
 _FLOW_SIZE = (160, 120)
@@ -95,14 +97,17 @@ def discover(path: Path, target: Path | None = None) -> Found:
 def paired_input(data: DataSettings) -> str | None:
     """Return the folder of images that training translates into the target of a data set that was guessed, if there is one.
 
-    Its name says so, or it is the only other folder and matches the target frame by frame. Label maps take precedence.
+    Its name says so, or it is the only other folder and matches the target frame by frame. Label maps take precedence. A folder
+    such as `images` is a data set by itself, so what lies beside it counts only if it is named as an input.
     """
     folders = data.condition.pictures
     if data.condition.labels is not None:
         return None
     if (pair := find_pair([data.target, *folders])) is not None and pair[1] == data.target:
         return pair[0]
-    return folders[0] if len(folders) == 1 and not survey(data).faults else None
+    if len(folders) != 1 or (is_named_as_real(data.target) and not names_a_role(folders[0], data.target)):
+        return None
+    return None if survey(data).faults else folders[0]
 
 
 def describe_pair(data: DataSettings, source: str | None = None) -> str:
@@ -114,7 +119,8 @@ def describe_pair(data: DataSettings, source: str | None = None) -> str:
 
 def describe_unread(data: DataSettings, folder: str) -> str:
     """Say that training passes over a folder of inputs, and how to change that."""
-    return f"{paths.display(data.root / folder)}: is not read in training, unless a configuration names it in data.condition"
+    given, target = (paths.display(data.root / name) for name in (folder, data.target))
+    return f"{given}: is not read in training; to learn from it: vidgen train {quoted(given)} --target {quoted(target)}"
 
 
 def are_consecutive(sequences: Sequence[Clip]) -> bool:
@@ -130,8 +136,22 @@ def are_consecutive(sequences: Sequence[Clip]) -> bool:
 
 
 def _of_pairs(data: DataSettings) -> Found:
-    sequences = find_sequences(data)
+    try:
+        sequences = find_sequences(data)
+    except InputError as error:
+        if not _has_few_targets(data):
+            raise
+        raise InputError(str(error), hint="to learn from a few corrected frames of a clip: vidgen keyframes CLIP FRAMES") from error
     return Found(data, sequences, are_consecutive(sequences))
+
+
+def _has_few_targets(data: DataSettings) -> bool:
+    """Tell whether the targets are a few images, and the input is a clip that is several times as long."""
+    try:
+        given, target = (open_source(data.root / name) for name in (data.condition.pictures[0], data.target))
+        return not target.has_clock and target.count() <= min(_MOST_CORRECTED_FRAMES, given.count() // 2)
+    except InputError:
+        return False
 
 
 def _of_data_set(data: DataSettings, path: Path) -> Found:

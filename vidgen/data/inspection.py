@@ -173,6 +173,11 @@ def _kind_by_name(name: str) -> str | None:
     return None
 
 
+def is_named_as_real(name: str) -> bool:
+    """Tell whether a folder's name says that it holds the real images, as `images` does."""
+    return _kind_by_name(name.partition("/")[0]) == "target"
+
+
 def _has_masks_beside(folder: Path) -> bool:
     """Whether a folder holds photos and their masks, as `x.jpg` and `x_mask.png`."""
     return bool(masks_beside.find_masks(_images_of(folder)))

@@ -22,6 +22,12 @@ def find_pair(names: Sequence[str]) -> tuple[str, str] | None:
     return pairs[0] if len(pairs) == 1 else None
 
 
+def names_a_role(source: str, target: str) -> bool:
+    """Tell whether one of two names says that it is an input, or the other that it is a target."""
+    of_source, of_target = (set(words_of(name.partition("/")[0])) for name in (source, target))
+    return bool(of_source & _INPUT_WORDS or of_target & {"target", "targets"})
+
+
 def _is_pair(first: str, second: str) -> bool:
     own, other = (set(words_of(name.partition("/")[0])) for name in (first, second))
     only_first, only_second = own - other, other - own

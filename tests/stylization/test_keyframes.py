@@ -8,12 +8,15 @@ import pytest
 
 import vidgen
 from tests.media_clips import write_clip
+from tests.paired_scenes import gray, panning
+from tools.benchmarks.brushwork import painted
 from vidgen import cli
 from vidgen.errors import InputError
 from vidgen.media.frames import open_source
-from vidgen.media.images import write_png
+from vidgen.media.images import decode, encode_jpeg, write_png
 from vidgen.media.sources import ArraySource
 from vidgen.stylization import propagation
+from vidgen.stylization.correction import keeps_detail
 from vidgen.stylization.keyframes import read_keys
 
 
@@ -57,6 +60,25 @@ def test_strokes_fade_in_where_the_reach_of_a_key_frame_begins(monkeypatch):
     monkeypatch.setattr(propagation, "_FADE", 2)
     keys = dict.fromkeys((5, 6), np.full((64, 96, 3), 200, np.uint8))
     assert [frame[32, 48, 0] for frame in carry(pan(0), keys)] == [0, 100, 200, 200, 200, 200, 200]
+
+
+def test_with_a_detail_map_each_frame_keeps_its_own_detail():
+    grain = np.random.default_rng(0).integers(-6, 7, (7, 64, 96, 1))
+    frames = list((np.array(pan(0)) // 2 + 20 + grain).astype(np.uint8))
+    source, keys = ArraySource(frames, name="clip"), {3: frames[3] + 50}
+    result = propagation.propagated(source, keys, lambda frame: frame + 40, detail_map=np.eye(3, dtype=np.float32))
+    for found, frame in zip(result, frames, strict=True):
+        assert cv2.absdiff(found, frame + 50)[:, 16:-16].mean() < 1
+
+
+def test_only_key_frames_with_the_detail_of_the_clip_are_corrections():
+    frames = panning(2)
+    source = ArraySource(list(gray(frames)), name="clip")
+    tinted = (gray(frames)[1] * np.array([1, 0.8, 0.5])).astype(np.uint8)
+    assert keeps_detail(source, {1: tinted})
+    assert keeps_detail(source, {1: decode(encode_jpeg(tinted), "key.jpg")})
+    assert not keeps_detail(source, {1: painted(frames[1])})
+    assert not keeps_detail(source, {1: np.insert(gray(frames)[1], 3, 255, axis=2)})
 
 
 @pytest.fixture
@@ -113,11 +135,13 @@ def test_a_transparent_layer_restyles_only_what_it_covers(tmp_path, opacity):
 
 
 @pytest.mark.long
-def test_the_command_writes_the_film_and_a_model_of_the_look(clip, capsys):
-    wanted = [(frame * [1, 0.2, 0.2]).astype(np.uint8) for frame in pan(0)]
+@pytest.mark.parametrize(("options", "method"), [(["--method", "strokes"], "strokes"), ([], "correction")])
+def test_the_command_writes_the_film_and_a_model_of_the_look(clip, capsys, options, method):
+    wanted = [(frame.pixels * [1, 0.2, 0.2]).astype(np.uint8) for frame in open_source(clip)]
     write_png(clip.with_name("3.png"), wanted[3])
-    assert cli.main(["--json", "keyframes", str(clip), str(clip.with_name("3.png")), "--steps", "12"]) == 0
-    assert json.loads(capsys.readouterr().out)["key_frames"] == [3]
+    assert cli.main(["--json", "keyframes", str(clip), str(clip.with_name("3.png")), "--steps", "12", *options]) == 0
+    result = json.loads(capsys.readouterr().out)
+    assert (result["key_frames"], result["method"]) == ([3], method)
     for frame, truth in zip(open_source(clip.with_name("clip-styled.mp4")), wanted, strict=True):
         assert cv2.absdiff(frame.pixels, truth).mean() < 10
     red, green, _ = vidgen.load(clip.with_name("clip-styled.look.safetensors")).session((64, 96)).step(pan(9)[0]).mean((0, 1))

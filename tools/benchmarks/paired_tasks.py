@@ -104,11 +104,16 @@ def day_and_night(seed: str) -> tuple[np.ndarray, np.ndarray]:
         return read_frames(folder / "day"), read_frames(folder / "night")
 
 
+def read_davis(data: Path, clip: str) -> np.ndarray:
+    """Return a clip of DAVIS at the benchmark's size, uint8 [T,H,W,3]."""
+    return np.stack([resize_image(frame.pixels, SIZE) for frame in open_source(data / "davis" / clip / "clip.mp4")])
+
+
 def make_pairs(task: str, clip: str, data: Path) -> tuple[np.ndarray, np.ndarray]:
     """Return the inputs and targets of a task, uint8 [T,H,W,3]."""
     if task == "night":
         return day_and_night(clip)
-    real = np.stack([resize_image(frame.pixels, SIZE) for frame in open_source(data / "davis" / clip / "clip.mp4")])
+    real = read_davis(data, clip)
     return (real, watercolor(real)) if task == "paint" else (_DAMAGE_OF_TASK[task](real), real)
 
 

@@ -3,16 +3,20 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from pathlib import Path
-from typing import Annotated, Any
+from typing import Annotated, Any, Literal
+
+import numpy as np
 
 from vidgen import durable, progress
 from vidgen.commands import answers
 from vidgen.errors import ConfigError, printable
-from vidgen.media.frames import files_read, folder_rate, open_source, output_place, write_edited
+from vidgen.media.frames import FrameSource, files_read, folder_rate, open_source, output_place, write_edited
 from vidgen.media.places import look_path, result_beside
-from vidgen.stylization.keyframes import checked_cuts, read_keys
+from vidgen.stylization import correction
+from vidgen.stylization.keyframes import Keys, checked_cuts, read_keys
 from vidgen.stylization.look import NUM_STEPS, learned_look
 from vidgen.stylization.propagation import propagated
 from vidgen.tasks import (
@@ -38,7 +42,8 @@ class Keyframes(Cut, Compute, ClipTask):
     """Give a whole clip the style of a few frames that you painted over.
 
     STYLED are frames of the clip, restyled by hand or by any program. Each is placed by its edges, and by the frame number in
-    its name. The style is also saved as a small model for 'vidgen translate' and 'vidgen live'.
+    its name. If they only correct the clip's colors or light, it keeps its own detail. The style is also saved as a small
+    model for 'vidgen translate' and 'vidgen live'.
     """
 
     examples = "vidgen keyframes clip.mp4 styled/3.png\nvidgen keyframes clip.mp4 styled/ -o painted.mp4 --time-limit 5m"
@@ -48,8 +53,10 @@ class Keyframes(Cut, Compute, ClipTask):
     at: Annotated[tuple[str, ...], Option("TIME")] = ()
     """Time of a styled frame, such as 12.4s; repeatable. [default: by its name]"""
     open_: Open = False
-    steps: Count = NUM_STEPS
-    """Training steps."""
+    method: Literal["auto", "strokes", "correction"] = "auto"
+    """Move the painted strokes, or keep the clip's detail and learn a correction."""
+    steps: Count | None = None
+    """Training steps. [default: 800 for strokes, 500 for a correction]"""
     time_limit: Duration | None = None
     """Train for this time instead, such as 90s, 5m."""
     quality: VideoQuality = "good"
@@ -94,11 +101,8 @@ class Keyframes(Cut, Compute, ClipTask):
         source = open_source(self.clip, start=self.start, end=self.end, frame_rate=folder_rate(self.fps))
         keys = read_keys(self.styled, source, at=self.at)
         cuts, look = checked_cuts(source, keys), look_path(self.output)
-        from vidgen.commands.inputs import load_model
-
-        compute = {"device": self.device, "precision": self.precision, "threads": self.threads}
-        with learned_look(source, keys, steps=self.steps, seed=self.seed, time_limit_seconds=self.time_limit, **compute) as model:
-            frames = propagated(source, keys, load_model(model, self).session(source.size).step, cuts)
+        is_correction = self.method == "correction" or (self.method == "auto" and correction.keeps_detail(source, keys))
+        with (self._corrected if is_correction else self._painted)(source, keys, cuts) as (model, frames):
             frames = progress.follow(frames, f"painting {source.name}", source.count())
             write_edited(source, frames, self.output, quality=self.quality, claim=claim)
             durable.write_bytes(look, model.read_bytes())
@@ -107,7 +111,30 @@ class Keyframes(Cut, Compute, ClipTask):
             "model": str(look),
             "frames": source.count(),
             "size": list(source.size),
+            "method": "correction" if is_correction else "strokes",
             "key_frames": list(keys),
             "cuts": cuts,
             "seconds": round(time.monotonic() - started, 1),
         }
+
+    @contextmanager
+    def _painted(self, source: FrameSource, keys: Keys, cuts: Sequence[int]) -> Iterator[tuple[Path, Iterator[np.ndarray]]]:
+        """Learn a look, and give its model file and the frames with the moved strokes."""
+        from vidgen.commands.inputs import load_model
+
+        with learned_look(source, keys, steps=self.steps or NUM_STEPS, **self._training) as model:
+            yield model, propagated(source, keys, load_model(model, self).session(source.size).step, cuts)
+
+    @contextmanager
+    def _corrected(self, source: FrameSource, keys: Keys, cuts: Sequence[int]) -> Iterator[tuple[Path, Iterator[np.ndarray]]]:
+        """Learn a correction, and give its model file and the corrected frames."""
+        from vidgen.commands.inputs import load_model
+
+        clip = correction.CorrectedClip(source, keys, cuts, load=lambda model: load_model(model, self))
+        with clip.learned(steps=self.steps or correction.NUM_STEPS, **self._training) as model:
+            yield model, clip.frames(model)
+
+    @property
+    def _training(self) -> dict[str, Any]:
+        compute = {"device": self.device, "precision": self.precision, "threads": self.threads}
+        return {"seed": self.seed, "time_limit_seconds": self.time_limit, **compute}

@@ -319,6 +319,8 @@ class PairedVideoSettings(Settings):
 
     num_held_out: Annotated[int, Field(ge=0)] = 8
     """Keep one pair in ten out of the training, but at most this many. The finished model is judged on them."""
+    is_checked: bool = True
+    """Check that the pairs differ and are aligned, and compare the finished model's results with the targets."""
 
 
 class DataSettings(Settings):
@@ -347,7 +349,7 @@ class DataSettings(Settings):
     same, but every image of `target` contains a pair, A on the left and B on the right; a condition with the same folder (an
     image by default) is the other half."""
     paired_video: PairedVideoSettings | None = None
-    """Take the optical flow from the input, check that the pairs are aligned, and compare results with targets at the end."""
+    """Train on crops at the full size, and take the optical flow from the input."""
     unpaired: bool = False
     """The condition's images have no partners among the real ones: names, numbers and sizes may differ. For the translator
     cut."""

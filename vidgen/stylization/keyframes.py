@@ -6,7 +6,7 @@ import itertools
 import logging
 import math
 import re
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 
@@ -34,6 +34,9 @@ _CHANCE = 0.03
 """Correlation with the difference between two frames that the strokes of a painting reach by chance."""
 _LEAST_FIT = 0.2
 """Correlation of edge directions below which an image shows something else."""
+
+Keys = Mapping[int, np.ndarray]
+"""Styled images by the index of their frame; see `read_keys`."""
 
 
 def read_keys(given: Sequence[str | Path], source: FrameSource, *, at: Sequence[str] = ()) -> dict[int, np.ndarray]:

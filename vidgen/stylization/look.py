@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import tempfile
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
@@ -25,10 +25,6 @@ _MOST_PIXELS = 960 * 540
 @contextmanager
 def learned_look(source: FrameSource, keys: Mapping[int, np.ndarray], *, steps: int, seed: int, **options: Any) -> Iterator[Path]:
     """The model file of the look, which exists inside the `with` block; `options` are those of `train`."""
-    from vidgen.training.train import train
-    from vidgen.weights.files import pack
-    from vidgen.weights.model_file import for_use, read_card
-
     scale = min(1.0, (_MOST_PIXELS / (source.size[0] * source.size[1])) ** 0.5)
     size = round(source.size[0] * scale), round(source.size[1] * scale)
     crop = min(64, min(size) // 8 * 8)
@@ -37,13 +33,21 @@ def learned_look(source: FrameSource, keys: Mapping[int, np.ndarray], *, steps: 
         for index, painting in keys.items():
             for role, pixels in (("frames", source.read(index, index + 1)[0].pixels), ("styled", painting[..., :3])):
                 write_png(Path(folder, role, f"{index}.png"), resize_image(pixels, size))
-        sets = [f"data.root={json.dumps(str(folder))}", f"data.crop_width={crop}", f"data.crop_height={crop}"]
-        sets += [f"train.seed={seed % 2**63}", f"train.stretch={steps / NUM_STEPS}", "train.sample_every_steps=0"]
-        run = Path(folder, "run")
-        try:
-            train(_CONFIGURATION, run, sets=sets, **options)
-        except (KeyboardInterrupt, Terminated) as error:  # their hint to resume names the temporary run
-            raise type(error)("nothing was written") from None
-        slim = for_use(*read_card(run))
-        durable.write_bytes(folder / "look.safetensors", pack(slim.tensors, slim.metadata))
-        yield folder / "look.safetensors"
+        yield trained_in(folder, _CONFIGURATION, [f"train.stretch={steps / NUM_STEPS}"], crop=crop, seed=seed, **options)
+
+
+def trained_in(folder: Path, configuration: str, sets: Sequence[str], *, crop: int, seed: int, **options: Any) -> Path:
+    """Train on the pairs in a temporary folder, and return the model file, which lies there too; `options` are those of `train`."""
+    from vidgen.training.train import train
+    from vidgen.weights.files import pack
+    from vidgen.weights.model_file import for_use, read_card
+
+    of_data = [f"data.root={json.dumps(str(folder))}", f"data.crop_width={crop}", f"data.crop_height={crop}"]
+    run, model = folder / "run", folder / "look.safetensors"
+    try:
+        train(configuration, run, sets=[*of_data, f"train.seed={seed % 2**63}", "train.sample_every_steps=0", *sets], **options)
+    except (KeyboardInterrupt, Terminated) as error:  # their hint to resume names the temporary run
+        raise type(error)("nothing was written") from None
+    slim = for_use(*read_card(run))
+    durable.write_bytes(model, pack(slim.tensors, slim.metadata))
+    return model

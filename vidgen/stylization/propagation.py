@@ -34,6 +34,8 @@ _MOST_STRAIN = 0.9
 _RECOVERY = 0.15
 """How much confidence may grow in a frame; strokes that came and went at once would flicker."""
 
+Draw = Callable[[np.ndarray], np.ndarray]
+
 
 @dataclass(frozen=True)
 class _Key:
@@ -70,7 +72,13 @@ class _Track:
 
 
 def propagated(
-    source: FrameSource, paintings: Mapping[int, np.ndarray], draw: Callable[[np.ndarray], np.ndarray], cuts: Sequence[int] = ()
+    source: FrameSource,
+    paintings: Mapping[int, np.ndarray],
+    draw: Draw,
+    cuts: Sequence[int] = (),
+    *,
+    draw_alone: Draw | None = None,
+    detail_map: np.ndarray | None = None,
 ) -> Iterator[np.ndarray]:
     """The clip in the look of its key frames, which it shows exactly.
 
@@ -79,6 +87,9 @@ def propagated(
             what it covers.
         draw: the network, from a frame to its image, uint8 [H,W,3] each.
         cuts: indices at which scenes begin, in order; no stroke crosses one.
+        draw_alone: draws a frame out of order, if `draw` remembers the frames before.
+        detail_map: float32 [3,3], the linear map from the clip's fine detail to that of the paintings. Each frame then keeps its
+            own detail, and only the rest of a painting is moved.
     """
     scale = min(1.0, (_MOTION_PIXELS / (source.size[0] * source.size[1])) ** 0.5)
     size = max(_LEAST_SIDE, round(source.size[0] * scale)), max(_LEAST_SIDE, round(source.size[1] * scale))
@@ -92,12 +103,17 @@ def propagated(
         if index in reached:
             number = reached[index]
             real = source.read(number, number + 1)[0].pixels
-            after = _Key(number, resize_image(real, size), paintings[number], resize_image(draw(real), size))
+            painting, drawn = (
+                _without_detail(image, real, detail_map) for image in (paintings[number], (draw_alone or draw)(real))
+            )
+            after = _Key(number, resize_image(real, size), painting, resize_image(drawn, size))
             backwards = _Track(after)
             earlier = [resize_image(other.pixels, size) for other in source.between(index, number)] if number > index else []
             ahead = [backwards.step(earlier.pop()) for _ in range(len(earlier))]
         if index in paintings:
             before = _Track(after)
+            if draw_alone is not None:
+                draw(frame.pixels)  # the past of the next frame
             yield paintings[index][..., :3]
             continue
         layers = [] if before is None else [(before.key, before.step(resize_image(frame.pixels, size)))]
@@ -105,13 +121,20 @@ def propagated(
             motion = ahead.pop()
             layers.append((after, replace(motion, confidence=motion.confidence * min(1.0, (REACH - len(ahead)) / _FADE))))
         if layers:
-            yield _blended(frame.pixels, draw(frame.pixels), layers, index)
+            drawn = draw(frame.pixels)
+            rest = _without_detail(drawn, frame.pixels, detail_map)
+            yield to_uint8(_blended(frame.pixels, rest, layers, index) + cv2.subtract(drawn, rest, dtype=cv2.CV_32F))
         else:
             yield draw(frame.pixels) if any(painting.shape[2] == 3 for painting in paintings.values()) else frame.pixels
 
 
+def _without_detail(image: np.ndarray, frame: np.ndarray, detail_map: np.ndarray | None) -> np.ndarray:
+    """Return what an image adds to the mapped colors of its frame, as float32; without a map, the image itself."""
+    return image if detail_map is None else image - cv2.transform(frame.astype(np.float32), detail_map)
+
+
 def _blended(frame: np.ndarray, drawn: np.ndarray, layers: Sequence[tuple[_Key, FlowField]], index: int) -> np.ndarray:
-    """The network's image under the moved key frames, of which the nearer and better one counts more."""
+    """The network's image under the moved key frames, of which the nearer and better one counts more; float32."""
     (height, width), (rows, columns) = drawn.shape[:2], layers[0][1].confidence.shape
     weights = [np.square(motion.confidence / abs(index - key.index)) + 1e-20 for key, motion in layers]
     covered = np.maximum.reduce([motion.confidence for _, motion in layers])
@@ -127,4 +150,4 @@ def _blended(frame: np.ndarray, drawn: np.ndarray, layers: Sequence[tuple[_Key, 
             to_frame = cv2.resize(weight / sum(weights), (width, height))[..., None] * cv2.subtract(frame, drawn, dtype=cv2.CV_32F)
             change += (1 - painting[..., 3:] / np.float32(255)) * (to_frame - change)
         result += change
-    return to_uint8(result)
+    return result

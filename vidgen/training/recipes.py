@@ -207,14 +207,18 @@ def _for_pairs(path: Path, found: Found, configuration: str) -> Recipe:
     if found.has_motion and max(counts) >= MIN_FRAMES:
         most_pixels = max(math.prod(sequence.target.size) for sequence in found.sequences)
         values["data.max_kept_frames"] = min(_MOST_KEPT, max(1, _PAIRS_BYTES // (_BYTES_PER_PAIR_OF_PIXELS * most_pixels)))
-        flow_size = work_size((height, width), min(_FLOW_PIXELS, height * width), _FLOW_SIDES)
-        values["model.generator.flow_width"], values["model.generator.flow_height"] = flow_size
+        values["model.generator.flow_width"], values["model.generator.flow_height"] = flow_size((height, width))
     else:
         values["model.num_input_frames"] = 1
         notes.append(f"there are no {MIN_FRAMES} consecutive pairs to learn steadiness from, so it translates each frame alone")
     pairs = f"{sum(counts)} pair{'s' * (sum(counts) > 1)} of {width}x{height}"
     material = f"{pairs}; the model translates {describe_pair(data)} ({configuration})"
     return Recipe(_name_of(path), configuration, values, material, tuple(notes), other_inputs=found.other_inputs)
+
+
+def flow_size(size: tuple[int, int]) -> tuple[int, int]:
+    """Return the (width, height) at which a model of paired video estimates the flow of frames of `size` (height, width)."""
+    return work_size(size, min(_FLOW_PIXELS, size[0] * size[1]), _FLOW_SIDES)
 
 
 def _values_of_data(data: DataSettings) -> dict[str, Any]:

@@ -200,7 +200,7 @@ def train(
             preflight.check_label_table(settings, sequences, table)
         if recipe is not None and is_new and parallel.rank() == 0:
             _explain(recipe, settings)
-        if settings.data.paired_video is not None and is_new and parallel.rank() == 0:
+        if _checks_pairs(settings) and is_new and parallel.rank() == 0:
             for doubt in check_pairs(sequences, are_consecutive=are_consecutive(sequences)):
                 log.warning("%s", doubt)
         seed = settings.train.seed
@@ -656,12 +656,17 @@ def _run(driver: Driver, clips: Clips, stop_after_seconds: float | None, requeue
         "of_steps": trainer.total_steps,
         "minutes": round(trainer.progress.seconds / 60, 2),
         "ended": _ending(driver.settings, trainer, driver.limit),
-        **({"comparison": _compared(driver, clips)} if isinstance(clips, PairedClips) and parallel.rank() == 0 else {}),
+        **({"comparison": _compared(driver, clips)} if _checks_pairs(driver.settings) and parallel.rank() == 0 else {}),
     }
 
 
-def _compared(driver: Driver, clips: PairedClips) -> dict[str, Any]:
+def _checks_pairs(settings: RunSettings) -> bool:
+    return settings.data.paired_video is not None and settings.data.paired_video.is_checked
+
+
+def _compared(driver: Driver, clips: Clips) -> dict[str, Any]:
     """Judge a model of paired video on its held-out pairs, or else on those of its training."""
+    assert isinstance(clips, PairedClips)
     return compare(driver.trainer, clips.held_out or clips.sequences, driver.folder.comparison, are_held_out=bool(clips.held_out))
 
 

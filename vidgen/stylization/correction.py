@@ -1,0 +1,162 @@
+"""Learns a correction of color or light from a few corrected frames, with the generator for paired video.
+
+The generator first learns from the key frames alone. Its results for the frames around them, improved by the propagated key
+frames, then serve as the targets of a second training. That teaches it further poses, and what to keep of the previous frame.
+"""
+
+from __future__ import annotations
+
+import bisect
+import tempfile
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+import cv2
+import numpy as np
+
+from vidgen import progress
+from vidgen.errors import InputError
+from vidgen.media.frames import FrameSource
+from vidgen.media.images import write_png
+from vidgen.media.sampling import spread_over
+from vidgen.media.sources import ArraySource
+from vidgen.stylization.keyframes import Keys
+from vidgen.stylization.look import trained_in
+from vidgen.stylization.propagation import propagated
+from vidgen.training import recipes
+
+if TYPE_CHECKING:
+    from vidgen.inference.model import Model
+
+NUM_STEPS = 500
+_STEPS_OF_RECIPE = 2500
+_FIRST_SHARE = 0.7
+"""Of the steps or the time, for the key frames alone."""
+_UNCHECKED = ("data.paired_video.num_held_out=0", "data.paired_video.is_checked=false")
+_FIRST_TRAINING = ("model.generator.steadying_share=0", "data.pairs=stills")
+_SECOND_TRAINING = ("model.generator.steadying_share=0.08", "model.schedules.0.learning_rate=2e-3")
+_NUM_NEIGHBORS = 5
+"""So many frames before and after a key frame teach steadiness."""
+_MOST_TAUGHT_PIXELS = 4 * 1920 * 1080
+"""Limits how many key frames' neighbors do so, by the pixels of those key frames."""
+_CROP, _SIZE_MULTIPLE = 96, 16
+
+_DETAIL_PIXELS = 1.5
+"""Detail is what a blur of this radius removes."""
+_NUM_FITTED_PIXELS = 100_000
+_RIDGE = 1e-3
+_LEAST_KEPT_DETAIL = 0.8
+"""In a correction, a linear map of the frames' detail explains at least this share of the variance of the key frames' detail."""
+
+
+def keeps_detail(source: FrameSource, keys: Keys) -> bool:
+    """Tell whether all key frames are whole images that show the clip's own detail, as after colorizing or grading."""
+    if any(key.shape[2] == 4 for key in keys.values()):
+        return False
+    given, wanted = _details(source, keys)
+    unexplained = wanted - given @ _fitted_map(given, wanted).T
+    return bool(np.square(unexplained).sum() < (1 - _LEAST_KEPT_DETAIL) * np.square(wanted).sum())
+
+
+class CorrectedClip:
+    """A clip with some corrected frames.
+
+    Args:
+        cuts: the indices at which scenes begin, in order.
+        load: opens a model file.
+
+    Raises:
+        InputError: a key frame is a transparent layer.
+    """
+
+    def __init__(self, source: FrameSource, keys: Keys, cuts: Sequence[int], load: Callable[[Path], Model]) -> None:
+        if any(key.shape[2] == 4 for key in keys.values()):
+            raise InputError("a correction needs whole frames, but a key frame is transparent", hint="use `method` strokes")
+        self._source, self._keys, self._cuts, self._load = source, keys, cuts, load
+        self._detail_map = _fitted_map(*_details(source, keys))
+
+    @contextmanager
+    def learned(self, *, steps: int, time_limit_seconds: float | None, **options: Any) -> Iterator[Path]:
+        """Give the model file, which exists inside the `with` block; `options` are the seed and those of `train`."""
+        crop = min(_CROP, min(self._source.size) // _SIZE_MULTIPLE * _SIZE_MULTIPLE)
+        flow_width, flow_height = recipes.flow_size(self._source.size)
+        of_flow = f"model.generator.flow_width={flow_width}", f"model.generator.flow_height={flow_height}"
+
+        def train(folder: Path, share: float, *sets: str, init: Path | None = None) -> Path:
+            length = f"train.stretch={share * steps / _STEPS_OF_RECIPE}"
+            limit = None if time_limit_seconds is None else share * time_limit_seconds
+            given = {"crop": crop, "init": init, "time_limit_seconds": limit, **options}
+            return trained_in(folder, recipes.OF_PAIRS, [*_UNCHECKED, *of_flow, length, *sets], **given)
+
+        stretches = self._stretches()
+        with tempfile.TemporaryDirectory(prefix="vidgen-keyframes-") as temporary:
+            first, second = Path(temporary, "keys"), Path(temporary, "neighbors")
+            for index, key in self._keys.items():
+                _write_pair(first, f"{index}.png", self._source.read(index, index + 1)[0].pixels, key)
+            model = train(first, _FIRST_SHARE if stretches else 1, *_FIRST_TRAINING)
+            if stretches:
+                self._write_neighbors(second, stretches, self._load(model))
+                model = train(second, 1 - _FIRST_SHARE, *_SECOND_TRAINING, init=model)
+            yield model
+
+    def frames(self, model: Path) -> Iterator[np.ndarray]:
+        """Correct the whole clip with a learned model and the propagated key frames."""
+        return self._propagated(self._source, self._keys, self._load(model), self._cuts)
+
+    def _propagated(self, source: FrameSource, keys: Keys, model: Model, cuts: Sequence[int] = ()) -> Iterator[np.ndarray]:
+        def draw_alone(frame: np.ndarray) -> np.ndarray:
+            return model.session(source.size).step(frame)
+
+        return propagated(source, keys, model.session(source.size).step, cuts, draw_alone=draw_alone, detail_map=self._detail_map)
+
+    def _stretches(self) -> list[range]:
+        """Return the frames around key frames, within their scenes, where they are enough to learn motion from."""
+        bounds = [0, *self._cuts, self._source.count()]
+        stretches = []
+        for index in self._keys:
+            scene = bisect.bisect(bounds, index)
+            stretch = range(max(bounds[scene - 1], index - _NUM_NEIGHBORS), min(bounds[scene], index + _NUM_NEIGHBORS + 1))
+            if len(stretch) >= recipes.MIN_FRAMES and stretch not in stretches:
+                stretches.append(stretch)
+        height, width = self._source.size
+        return spread_over(stretches, max(1, _MOST_TAUGHT_PIXELS // (height * width)))
+
+    def _write_neighbors(self, folder: Path, stretches: Sequence[range], model: Model) -> None:
+        """Write each stretch as a pair of clips. A key frame outside of them becomes a still clip, so that it is not forgotten."""
+        for number, stretch in enumerate(progress.follow(stretches, "correcting the key frames' neighbors", len(stretches))):
+            frames = [frame.pixels for frame in self._source.between(stretch.start, stretch.stop)]
+            keys = {index - stretch.start: key for index, key in self._keys.items() if index in stretch}
+            corrected = self._propagated(ArraySource(frames, name=self._source.name), keys, model)
+            for time, pair in enumerate(zip(frames, corrected, strict=True)):
+                _write_pair(folder, f"stretch-{number}/{time}.png", *pair)
+        for index, key in self._keys.items():
+            if not any(index in stretch for stretch in stretches):
+                frame = self._source.read(index, index + 1)[0].pixels
+                for time in range(recipes.MIN_FRAMES):
+                    _write_pair(folder, f"still-{index}/{time}.png", frame, key)
+
+
+def _write_pair(folder: Path, name: str, given: np.ndarray, wanted: np.ndarray) -> None:
+    write_png(folder / "train_A" / name, given)
+    write_png(folder / "train_B" / name, wanted)
+
+
+def _details(source: FrameSource, keys: Keys) -> tuple[np.ndarray, np.ndarray]:
+    """Return the fine detail at some pixels of the clip, and at the same pixels of its key frames; float32 [P,3] each."""
+
+    def detail(image: np.ndarray) -> np.ndarray:
+        pixels = image.astype(np.float32)
+        fine = (pixels - cv2.GaussianBlur(pixels, (0, 0), _DETAIL_PIXELS)).reshape(-1, 3)
+        return fine[:: max(1, len(fine) // _NUM_FITTED_PIXELS) | 1].copy()  # an odd step meets all columns
+
+    given = [detail(source.read(index, index + 1)[0].pixels) for index in keys]
+    return np.concatenate(given), np.concatenate([detail(key) for key in keys.values()])
+
+
+def _fitted_map(given: np.ndarray, wanted: np.ndarray) -> np.ndarray:
+    """Return the matrix, float32 [3,3], that brings colors [P,3] closest to others. A ridge keeps it moderate for gray clips."""
+    products = given.T.astype(np.float64) @ given
+    ridge = _RIDGE * (products.trace() + 1) * np.eye(3)
+    return np.linalg.solve(products + ridge, given.T.astype(np.float64) @ wanted).T.astype(np.float32)

@@ -104,7 +104,9 @@ def _in_memory(sequences: Listed[Sequence], max_frames: int) -> list[Sequence]:
     scenes = excerpts(chosen, largest, max_frames=max_frames)
     num_kept, num_given = (sum(each.num_frames for each in some) for some in (scenes, sequences))
     if num_kept < num_given:
-        log.info("it reads %d of the %d pairs; data.max_kept_frames limits how many are kept in memory", num_kept, num_given)
+        is_limited = num_given > max_frames
+        why = "data.max_kept_frames limits how many are kept in memory" if is_limited else "very short scenes are left out"
+        log.info("it reads %d of the %d pairs; %s", num_kept, num_given, why)
     return scenes
 
 

@@ -144,5 +144,7 @@ def test_the_command_writes_the_film_and_a_model_of_the_look(clip, capsys, optio
     assert (result["key_frames"], result["method"]) == ([3], method)
     for frame, truth in zip(open_source(clip.with_name("clip-styled.mp4")), wanted, strict=True):
         assert cv2.absdiff(frame.pixels, truth).mean() < 10
-    red, green, _ = vidgen.load(clip.with_name("clip-styled.look.safetensors")).session((64, 96)).step(pan(9)[0]).mean((0, 1))
+    model = vidgen.load(clip.with_name("clip-styled.look.safetensors"))
+    assert [item.name for item in model.inputs] == ["frames"]
+    red, green, _ = model.session((64, 96)).step(pan(9)[0]).mean((0, 1))
     assert red > 2 * green

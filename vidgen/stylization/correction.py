@@ -34,7 +34,12 @@ NUM_STEPS = 500
 _STEPS_OF_RECIPE = 2500
 _FIRST_SHARE = 0.7
 """Of the steps or the time, for the key frames alone."""
-_UNCHECKED = ("data.paired_video.num_held_out=0", "data.paired_video.is_checked=false")
+_OF_DATA = (
+    "data.condition.pictures=[frames]",
+    "data.target=styled",
+    "data.paired_video.num_held_out=0",
+    "data.paired_video.is_checked=false",
+)
 _FIRST_TRAINING = ("model.generator.steadying_share=0", "data.pairs=stills")
 _SECOND_TRAINING = ("model.generator.steadying_share=0.08", "model.schedules.0.learning_rate=2e-3")
 _NUM_NEIGHBORS = 5
@@ -88,7 +93,7 @@ class CorrectedClip:
             length = f"train.stretch={share * steps / _STEPS_OF_RECIPE}"
             limit = None if time_limit_seconds is None else share * time_limit_seconds
             given = {"crop": crop, "init": init, "time_limit_seconds": limit, **options}
-            return trained_in(folder, recipes.OF_PAIRS, [*_UNCHECKED, *of_flow, length, *sets], **given)
+            return trained_in(folder, recipes.OF_PAIRS, [*_OF_DATA, *of_flow, length, *sets], **given)
 
         stretches = self._stretches()
         with tempfile.TemporaryDirectory(prefix="vidgen-keyframes-") as temporary:
@@ -139,8 +144,8 @@ class CorrectedClip:
 
 
 def _write_pair(folder: Path, name: str, given: np.ndarray, wanted: np.ndarray) -> None:
-    write_png(folder / "train_A" / name, given)
-    write_png(folder / "train_B" / name, wanted)
+    write_png(folder / "frames" / name, given)
+    write_png(folder / "styled" / name, wanted)
 
 
 def _details(source: FrameSource, keys: Keys) -> tuple[np.ndarray, np.ndarray]:

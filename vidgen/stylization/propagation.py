@@ -103,9 +103,8 @@ def propagated(
         if index in reached:
             number = reached[index]
             real = source.read(number, number + 1)[0].pixels
-            painting, drawn = (
-                _without_detail(image, real, detail_map) for image in (paintings[number], (draw_alone or draw)(real))
-            )
+            painting = _without_detail(paintings[number], real, detail_map)
+            drawn = _without_detail((draw_alone or draw)(real), real, detail_map)
             after = _Key(number, resize_image(real, size), painting, resize_image(drawn, size))
             backwards = _Track(after)
             earlier = [resize_image(other.pixels, size) for other in source.between(index, number)] if number > index else []

@@ -172,6 +172,14 @@ def test_textures_load_from_bytes_and_forget_their_earlier_mipmaps():
     torch.testing.assert_close(textures.mipmaps(), stripes().mipmaps(), atol=0.005, rtol=0)
 
 
+@torch.inference_mode()
+def test_textures_that_are_made_in_inference_mode_follow_their_changes():
+    textures = stripes()
+    assert textures.mipmaps().any()
+    textures.detail.zero_()
+    assert not textures.mipmaps().any()
+
+
 needs_kernels = pytest.mark.skipif(not compiler.is_supported(), reason="kernels need AVX2, on Linux or Windows")
 BYTES = 0.02
 """What rounding to 8 bits, again in each mipmap, may change in a texture whose values span about 2."""

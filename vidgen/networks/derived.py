@@ -17,6 +17,8 @@ _kept: WeakKeyDictionary[nn.Module, dict[Callable[..., Any], tuple[tuple[int, ..
 
 def derived(module: Module, compute: Callable[[Module], Result]) -> Result:
     """Return `compute(module)`, without gradients. It is computed again once a parameter has been changed or moved."""
+    if any(tensor.is_inference() for tensor in module.parameters()):  # such tensors do not count their changes
+        return compute(module)
     version = tuple(part for tensor in module.parameters() for part in (tensor.data_ptr(), tensor._version))
     results = _kept.setdefault(module, {})
     found = results.get(compute)  # another thread may replace it

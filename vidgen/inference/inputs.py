@@ -82,7 +82,7 @@ def open_input(
     )
 
 
-def check_further(inputs: Sequence[FileInput], main: str, named: Mapping[str, Any]) -> None:
+def check_further(inputs: Sequence[FileInput], main: str, named: Mapping[str, Any], *, reads_areas: bool = True) -> None:
     """Check that `named` has just the inputs of a model that follow its first.
 
     Raises:
@@ -95,11 +95,8 @@ def check_further(inputs: Sequence[FileInput], main: str, named: Mapping[str, An
         raise InputError(f"{main}: this model has no further input {unknown}; {reads}")
     missing = next((item for item in inputs[1:] if item.name not in named), None)
     if missing is not None and missing.kind == "instances" and inputs[0].kind == "labels":
-        log.info(
-            "%s: without instance maps, each connected area of a class counts as one object, except in panoptic maps",
-            main,
-            extra=ONCE,
-        )
+        way = "each connected area of a class counts as one object" if reads_areas else "the model tells the objects apart"
+        log.info("%s: without instance maps, %s, except in panoptic maps", main, way, extra=ONCE)
     elif missing is not None:
         raise InputError(f"{main}: this model also needs {missing.description}", hint=f"`further` {missing.name}=PATH")
 

@@ -256,7 +256,7 @@ class Model:
         main: FrameSource = open_part(where, first, self.table, frame_rate=rate)
         named = {**(further or {}), **({} if instances is None else {"instances": instances})}
         others += [item for item in self._optional_inputs if item.name in named]
-        check_further((first, *others) if self.inputs else (), main.name, named)
+        check_further((first, *others) if self.inputs else (), main.name, named, reads_areas=self.facts.reads_areas)
         if inverted:
             if first.reading != "pictures":
                 raise InputError(f"{main.name}: is read as {first.description}, which cannot be inverted")

@@ -8,7 +8,7 @@ import pytest
 import torch
 
 import vidgen
-from vidgen import nn
+from vidgen import cli, nn
 from vidgen.data.drives import TABLE, Drive
 from vidgen.errors import ConfigError
 from vidgen.inference.explanation import Explanation
@@ -155,6 +155,14 @@ def test_it_draws_the_stored_frames(model):
     """Models that were fine-tuned from it must keep their frames, so the generator's arithmetic may not change."""
     with np.load(Path(__file__).parents[1] / "fixtures/stored/street_hd.npz") as stored:
         assert np.abs(drawn(model, *stored["labels"]) - stored["frames"]).mean() < 0.5
+
+
+@pytest.mark.slow
+def test_its_graph_draws_the_same_frames(model, tmp_path):
+    graph = tmp_path / "street.onnx"
+    assert cli.main(["export", "street-hd", "--size", f"{WIDTH}x{HEIGHT}", "-o", str(graph)]) == 0
+    maps = [scene.labels for scene in drive(8)]
+    assert np.abs(drawn(vidgen.load(graph, backend="onnxruntime"), *maps) - drawn(model, *maps)).mean() < 0.5
 
 
 def test_the_file_is_small():

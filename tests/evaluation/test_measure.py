@@ -428,7 +428,7 @@ def test_the_command_line_names_its_own_options(output: Path, truth: Path, capsy
     assert main(["evaluate", str(output), "--metrics", "lpips", "--target", str(truth)]) == 2
     assert "--metrics lpips: needs --pretrained lpips=FILE" in capsys.readouterr().err
     assert main(["evaluate", str(output), "--metrics", "psnt"]) == 2
-    assert "hint: 'vidgen evaluate --list-metrics' shows them all" in capsys.readouterr().err
+    assert "hint: --list-metrics shows them all" in capsys.readouterr().err
 
 
 def test_frames_with_gaps_at_different_places_are_not_compared(tmp_path: Path) -> None:

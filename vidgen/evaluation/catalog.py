@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from vidgen.errors import ConfigError
-from vidgen.metrics.score import LIST_METRICS, METRICS, RENAMED, Need, base_of
+from vidgen.metrics.score import METRICS, RENAMED, Need, base_of
 
 DOWNLOADING_METRICS = {"dino_consistency", "look_distance", "graded_look_distance"}
 """Without a weights file, they are measured only if they are named, with a network of the hub."""
@@ -122,7 +122,7 @@ def named_metrics(metrics: str | Sequence[str]) -> set[str]:
     names = metrics.split(",") if isinstance(metrics, str) else metrics
     chosen = {base_of(RENAMED.get(name.strip(), name.strip())) for name in names if name.strip()}
     if not chosen:
-        raise ConfigError(f"`metrics` {metrics!r}: does not name a metric", hint=LIST_METRICS)
+        raise ConfigError(f"`metrics` {metrics!r}: does not name a metric", hint="`list_metrics` shows them all")
     if unknown := chosen - METRICS.keys():
-        raise ConfigError(f"`metrics`: no metric is called {min(unknown)!r}", hint=LIST_METRICS)
+        raise ConfigError(f"`metrics`: no metric is called {min(unknown)!r}", hint="`list_metrics` shows them all")
     return chosen

@@ -6,6 +6,7 @@ do not know.  `scores.schema.json` is the shipped copy of `json_schema()`.
 
 from __future__ import annotations
 
+import difflib
 import json
 import math
 import os
@@ -41,7 +42,7 @@ from vidgen.errors import ConfigError, InputError, PartialFailure, QualityGateEr
 from vidgen.evaluation.kinds import KINDS, Severity
 from vidgen.media import paths
 from vidgen.media.tables import to_csv
-from vidgen.metrics.score import LIST_METRICS, METRICS, NO_TEXTURE, RENAMED, Better, Score, base_of, metric_of
+from vidgen.metrics.score import METRICS, NO_TEXTURE, RENAMED, Better, Score, base_of, metric_of
 
 SCHEMA_VERSION = 1
 SCHEMA_FILE = Path(__file__).with_name("scores.schema.json")
@@ -563,7 +564,8 @@ class Gate:
                 f"`fail_if` {text!r}: expected KEY, one of < <= > >=, and a number", hint="`fail_if` 'warp_error@1>0.02'"
             )
         if base_of(gate.key) not in METRICS and gate.key not in INSPECTED_SCORES:
-            raise ConfigError(f"`fail_if` {text!r}: no metric is called {gate.key!r}", hint=LIST_METRICS)
+            nearest = ", ".join(difflib.get_close_matches(gate.key, [*INSPECTED_SCORES, *METRICS], cutoff=0))
+            raise ConfigError(f"`fail_if` {text!r}: no metric is called {gate.key!r}", hint=f"the most similar names are {nearest}")
         return gate
 
     def is_undecided(self, metrics: Mapping[str, MetricValue]) -> bool:

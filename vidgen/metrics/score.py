@@ -193,8 +193,6 @@ class Score:
 NO_TEXTURE = "the {} has no texture to divide by"
 """Why a video with this role has no relative warping error."""
 
-LIST_METRICS = "'vidgen evaluate --list-metrics' shows them all"
-"""The hint for a name that is no metric."""
 RENAMED = {"colour_distance": "color_distance"}
 """Names that scores of vidgen 0.1 used, and those of today."""
 

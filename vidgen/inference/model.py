@@ -375,7 +375,8 @@ class Model:
         yield from generate(session, inputs, self.preview, options.smoothing)
 
     def _check_smoothing(self, options: Options) -> None:
-        if options.smoothing and self.facts.num_past_frames:
+        """Refuse it for sequential models, except those that `keyframes` may save in place of a per-frame one."""
+        if options.smoothing and self.facts.num_past_frames and not self.facts.changes_footage:
             raise ConfigError(
                 f"smoothing: {self.kind} sees its own earlier frames as input, so it needs no temporal smoothing; leave it out"
             )

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from fractions import Fraction
 from pathlib import Path
 
 import cv2
@@ -10,11 +11,11 @@ import pytest
 import skimage.data
 
 from tests.evaluation.test_findings import PHOTO, inspect, pan
-from tests.metrics.test_packaging import saved
 from tools.benchmarks import corrupt
 from vidgen.cli import main
 from vidgen.errors import ConfigError
 from vidgen.evaluation import answer, read_reports
+from vidgen.media.frames import open_sink
 from vidgen.metrics.changes import ChangeTracker
 
 
@@ -73,11 +74,14 @@ def test_consistency_tells_motion_from_redrawing(real_weights: None) -> None:
 
 @pytest.mark.long
 def test_the_earlier_formula_gives_its_earlier_scores(real_weights: None, tmp_path: Path) -> None:
-    video = saved(tmp_path / "chase.mkv", chase(speed=35), 8)
+    video = tmp_path / "chase.mkv"
+    with open_sink(video, time_base=Fraction(1, 8), frame_rate=Fraction(8), quality="lossless") as sink:
+        for number, frame in enumerate(chase(speed=35)):
+            sink.write(frame, number)
     assert main(["evaluate", str(video), "--formula", "2", "-o", str(tmp_path / "scores")]) == 0
     report = read_reports(tmp_path / "scores/chase.json")[None]
     assert report.inspection.formulas == {"steadiness": 2, "consistency": 1, "motion": 1}
-    assert [report.steadiness, report.consistency, report.motion] == pytest.approx([93.0, 81.7, 164.6], rel=0.03)
+    assert [report.steadiness, report.consistency, report.motion] == pytest.approx([92.1, 83.1, 163.8], rel=0.03)
 
 
 def test_an_unknown_formula_is_refused() -> None:

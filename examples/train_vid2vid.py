@@ -27,7 +27,7 @@ from vidgen.errors import InputError
 from vidgen.nn.metrics import MotionError, VideoMetric, WarpingError
 
 SIZE = (64, 128)
-NUM_STEPS = 2000
+NUM_STEPS = 1500
 TRAINING_FRAMES, VALIDATION_FRAMES = 3, 12
 STREET = Path.home() / ".cache/vidgen/example-street"
 STREET_SEEDS = {"train": range(32), "val": range(100, 104)}
@@ -185,6 +185,8 @@ def main(
 ) -> None:
     """Train, save, load and score one generator for each seed. The files are those of the last one."""
     clips, training, validation = split_clips(data or generated_street())
+    if data is None:  # the street fits into memory, so its flow is estimated only once
+        training = Subset(list(training), range(len(training)))
     runs = []
     for seed in seeds:
         torch.manual_seed(seed)

@@ -411,8 +411,8 @@ def test_a_photo_moves_where_it_is_brushed_and_along_the_arrow(chromium: Browser
         click(chromium, "#save")
         reach(chromium, "result")
         until(lambda: is_downloaded(tmp_path / "photo-001.mp4"))
-    first, later = frames_of(tmp_path / "photo-001.mp4")[[0, 8]].mean(-1)
-    assert cv2.phaseCorrelate(first[6:32, 40:120], later[6:32, 40:120])[0] == pytest.approx((-4, 0), abs=1.5)
+    first, later = frames_of(tmp_path / "photo-001.mp4")[[0, 4]].mean(-1)  # frame 8 is halfway through a cross-fade
+    assert cv2.phaseCorrelate(first[6:32, 40:120], later[6:32, 40:120])[0] == pytest.approx((-2, 0), abs=1)
     assert np.abs(first[60:] - later[60:]).mean() < 1
 
 

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from typing import Any, TypeVar
 from weakref import WeakKeyDictionary
 
 import torch
-from torch import nn
+from torch import Tensor, nn
 
 Module = TypeVar("Module", bound=nn.Module)
 Result = TypeVar("Result")
@@ -15,11 +15,16 @@ Result = TypeVar("Result")
 _kept: WeakKeyDictionary[nn.Module, dict[Callable[..., Any], tuple[tuple[int, ...], Any]]] = WeakKeyDictionary()
 
 
+def version_of(tensors: Iterable[Tensor]) -> tuple[int, ...]:
+    """Return numbers that differ once any of the tensors has been changed or moved."""
+    return tuple(part for tensor in tensors for part in (tensor.data_ptr(), tensor._version))
+
+
 def derived(module: Module, compute: Callable[[Module], Result]) -> Result:
     """Return `compute(module)`, without gradients. It is computed again once a parameter has been changed or moved."""
     if any(tensor.is_inference() for tensor in module.parameters()):  # such tensors do not count their changes
         return compute(module)
-    version = tuple(part for tensor in module.parameters() for part in (tensor.data_ptr(), tensor._version))
+    version = version_of(module.parameters())
     results = _kept.setdefault(module, {})
     found = results.get(compute)  # another thread may replace it
     if found is None or found[0] != version:

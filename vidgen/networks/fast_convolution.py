@@ -23,6 +23,7 @@ from torch.nn.modules.conv import _ConvNd
 from vidgen.kernels import compiler, winograd
 from vidgen.kernels.borders import Stem
 from vidgen.networks import onednn
+from vidgen.networks.derived import version_of
 from vidgen.networks.encoding import IdWindow
 from vidgen.networks.layers import is_plain_inference
 from vidgen.networks.onednn import per_sample
@@ -112,7 +113,7 @@ class _Shortcut(_ConvNd):
     def _kept(self, x: Tensor, part: tuple[int, ...], prepare: Callable[[int, int], _Convolve], *further: Tensor) -> _Convolve:
         """One prepared convolution for each `part`, until the size, the weights or the `further` ones change."""
         tensors = (tensor for tensor in (self.weight, self.bias, *further) if tensor is not None)
-        state = (*x.shape[-2:], torch.get_num_threads(), *(part for each in tensors for part in (each.data_ptr(), each._version)))
+        state = (*x.shape[-2:], torch.get_num_threads(), *version_of(tensors))
         prepared = self._prepared  # another thread may replace it for another size
         if prepared is None or prepared[0] != state:
             prepared = self._prepared = state, {}

@@ -6,7 +6,7 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
-from vidgen.vid2vid.generators.street_hd import grids
+from vidgen.vid2vid.generators.street_hd import fast, grids
 from vidgen.vid2vid.generators.street_hd.catalog import (
     CROP,
     CROP_SIZE,
@@ -19,7 +19,7 @@ from vidgen.vid2vid.generators.street_hd.catalog import (
     Surface,
 )
 from vidgen.vid2vid.generators.street_hd.layers import Sheet
-from vidgen.vid2vid.generators.street_hd.places import Crops, Objects, PlaceNetwork, object_textures, shares_of_box, turn_of
+from vidgen.vid2vid.generators.street_hd.places import Objects, PlaceNetwork, object_textures, shares_of_box, turn_of
 from vidgen.vid2vid.generators.street_hd.tracks import Tracks
 
 _MAX_ANGLE = 1.2
@@ -48,7 +48,7 @@ class Foreground(nn.Module):
         tracks = _in_use(tracks)
         objects = objects_of(tracks, chances)
         outline, is_labeled = _labels_in_crops(objects.box, shares, horizon, size[0] / size[1])
-        crops: Crops = self.places(objects, outline[:, None])
+        crops = fast.crops_of(self.places, objects, outline[:, None])
 
         # An object ends where nothing is labeled, and its shadow fades with it.
         cover = (crops.distance > 0).to(is_labeled.dtype)

@@ -17,8 +17,6 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 
 from vidgen.networks import planes
-from vidgen.networks.derived import derived
-from vidgen.networks.layers import is_plain_inference
 from vidgen.vid2vid.generators.street_hd import grids
 from vidgen.vid2vid.generators.street_hd.catalog import CHART_HEIGHT, CROP, CROP_SIZE, KINDS, STYLE_KINDS, Family
 from vidgen.vid2vid.generators.street_hd.geometry import SLOPE
@@ -92,25 +90,6 @@ class PlaceNetwork(nn.Module):
 
     def forward(self, objects: Objects, outline: Tensor) -> Crops:
         """Return maps [M,*CROP_SIZE], given the share [M,1,*CROP_SIZE] of each cell that has an object's labels."""
-        if not is_plain_inference():
-            return self._predict(objects, outline)
-
-        # A plate has the same maps in every pose, and about half of all objects are plates.
-        maps = derived(self, PlaceNetwork._of_each_style)[:, objects.style]
-        solid = _is_solid(objects.style).nonzero()[:, 0]
-        if len(solid):
-            solids = Objects(*(field[solid] for field in objects))
-            maps[:, solid] = torch.stack(self._predict(solids, outline[solid]))
-        return Crops(*maps)
-
-    def _of_each_style(self) -> Tensor:
-        """Return the maps [C,len(STYLE_KINDS),*CROP_SIZE] of all styles in some pose."""
-        styles = torch.arange(len(STYLE_KINDS), device=self.styles.weight.device)
-        ones = self.styles.weight.new_ones(len(styles), 4)
-        objects = Objects(styles, view=ones[:, 0], box=ones, paint=ones[:, :3])
-        return torch.stack(self._predict(objects, ones.new_zeros(len(styles), 1, *CROP_SIZE)))
-
-    def _predict(self, objects: Objects, outline: Tensor) -> Crops:
         code = F.leaky_relu(self.styles(objects.style) + self.poses(_pose_features(objects)), SLOPE)[..., None, None]
         for layer in self.mixing:
             code = code + F.leaky_relu(layer(code), SLOPE)
@@ -174,8 +153,9 @@ def _pose_features(objects: Objects) -> Tensor:
     _, middle, _, height = objects.box.unbind(1)
     nearness, drop = height.clamp(max=1.5), (middle / height).clamp(-0.5, 1.5)
     others = torch.stack([3 * nearness - 0.7, 3 * drop - 1, 4 * nearness * drop, 3 * objects.paint.mean(1) - 1], dim=1)
-    return torch.cat([angles.cos(), angles.sin(), others], dim=1) * _is_solid(objects.style)[:, None]
+    return torch.cat([angles.cos(), angles.sin(), others], dim=1) * is_solid(objects.style)[:, None]
 
 
-def _is_solid(styles: Tensor) -> Tensor:
+def is_solid(styles: Tensor) -> Tensor:
+    """Tell which styles look different from another side; plates do not."""
     return of_kinds(styles, [kind.family != Family.PLATE for kind in KINDS])

@@ -187,13 +187,21 @@ class Benchmark:
             "warping": np.mean([Measured(video).warping_error / drive.real.warping_error for video, drive in pairs]),
         }
         show(name, "real", scores)
-        for video, drive in pairs if self._pictures else ():
-            images.write_png(self._pictures / f"{drive.name} {name}.png", video[len(video) // 2])
-            images.write_png(self._pictures / f"{drive.name} {name} crops.png", crops_of(video, drive.classes))
+        self._write_pictures(name, videos, self._drives)
 
     def generated(self, name: str, model: vidgen.Model) -> None:
         """Compare with the true motion."""
-        show(name, "generated", generated_scores([draw(model, truth.drive.classes) for truth in unseen_drives()]))
+        drives = [truth.drive for truth in unseen_drives()]
+        videos = [draw(model, drive.classes) for drive in drives]
+        show(name, "generated", generated_scores(videos))
+        self._write_pictures(name, videos, drives)
+
+    def _write_pictures(self, name: str, videos: list[np.ndarray], drives: list[Drive]) -> None:
+        if self._pictures is None:
+            return
+        for video, drive in zip(videos, drives, strict=True):
+            images.write_png(self._pictures / f"{drive.name} {name}.png", video[len(video) // 2])
+            images.write_png(self._pictures / f"{drive.name} {name} crops.png", crops_of(video, drive.classes))
 
     def cars(self, name: str, model: vidgen.Model) -> None:
         """Follow the true vehicles of the drives of street_tracks.py, without its traffic jam."""

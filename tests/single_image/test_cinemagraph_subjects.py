@@ -9,14 +9,14 @@ import skimage.data
 import vidgen
 from tests.single_image.test_cinemagraph_bodies import detecting, with_red
 from tests.single_image.test_cinemagraph_fluids import PHOTO, SIZE, flows
-from tests.single_image.test_cinemagraph_wind_flames_camera import NOTHING, box, filmed, loop, recognizing
+from tests.single_image.test_cinemagraph_wind_flames_camera import NOTHING, box, filmed, loop, recognizing, standing
 from vidgen.errors import ConfigError, InputError
-from vidgen.imaging.masks import Component, components, overlap
+from vidgen.imaging.masks import components, overlap
 from vidgen.labeling.street import TABLE, StreetLabels
 from vidgen.single_image.cinemagraph import head
 from vidgen.single_image.cinemagraph.contents import PhotoContents
 from vidgen.single_image.cinemagraph.corridor import Corridor, Drive
-from vidgen.single_image.cinemagraph.depth import estimate_layers
+from vidgen.single_image.cinemagraph.depth import under
 from vidgen.single_image.cinemagraph.grids import box_mask
 from vidgen.single_image.cinemagraph.journeys import Journey, Traveler, plate_without
 from vidgen.single_image.cinemagraph.outlining import Outline, Outliner
@@ -233,7 +233,7 @@ def test_steam_from_a_corner_stays_near_it(corner):
 
 def test_steam_rises_from_the_top_of_a_mug_or_from_a_clicked_spout():
     mug = THING | box((80, 84), (140, 170))
-    assert np.argwhere(mouth_of(mug, np.array([110, 110]))).mean(0) == pytest.approx((65, 120), abs=4)
+    assert np.argwhere(mouth_of(mug, np.array([110, 110]))).mean(0) == pytest.approx((62, 120), abs=4)
     assert np.argwhere(mouth_of(mug, np.array([168, 81]))).mean(0) == pytest.approx((81, 168), abs=1)
 
 
@@ -302,10 +302,9 @@ def test_a_drive_into_a_bend_neither_folds_nor_looks_beyond_the_photo(strength):
     assert np.diff(seen, axis=1).min() >= 0
 
 
-def test_all_camera_moves_use_the_depth_of_a_street_and_a_room_has_no_drive(monkeypatch):
+def test_a_street_has_a_drive_and_a_room_has_none(monkeypatch):
     recognizing(monkeypatch, ground=np.s_[8:])
     labeling(monkeypatch, STREET)
-    assert animated(PHOTO, 1, camera="pan")[1].camera.layers.corridor is not None
     snowy = vidgen.animate(PHOTO, steering=Steering(camera="drive"), weather="snow")
     assert snowy.motion.description == "the camera drives down the street"
     labeling(monkeypatch, np.zeros_like(STREET))
@@ -316,8 +315,8 @@ def test_all_camera_moves_use_the_depth_of_a_street_and_a_room_has_no_drive(monk
 @pytest.mark.parametrize("path", ["push", "pan", "orbit"])
 def test_the_camera_does_not_crop_a_subject_near_the_edge(path):
     subject = box((30, 156), (5, 100))
-    for frame in filmed(with_red(subject), path, estimate_layers([subject], NOTHING, subject)):
-        height, width = Component.of(frame[..., 0] > 127).mask.shape
+    for frame in filmed(with_red(subject), path, standing(subject)):
+        height, width = frame[:, 50, 0].sum(), frame[90, :, 0].sum()  # finer than whole pixels
         assert height / width == pytest.approx(126 / 95, abs=0.015)
 
 
@@ -333,14 +332,14 @@ def test_a_subject_whose_outline_is_disputed_is_not_cut_out(monkeypatch):
     monkeypatch.setattr(PhotoContents, "subjects", [THING | box((40, 60), (130, 140))])
     layers = animated(photo, 1, camera="push")[1].camera.layers
     assert not layers.cards
-    assert np.ptp(layers.background[THING]) == 0 < layers.background.max() < 0.5
+    assert np.ptp(under(THING, layers.background)) < 0.2 < under(THING, layers.background).min() - layers.background[:5].max()
 
 
 def test_a_rail_behind_an_uncut_subject_does_not_bend(monkeypatch):
     photo = thing_on_ground(monkeypatch)
     photo[20:26, 10:230] = 0
     monkeypatch.setattr(PhotoContents, "subjects", [])
-    assert np.ptp(animated(photo, 1, camera="push")[1].camera.layers.background[23, 10:230]) == 0
+    assert np.ptp(under(box((23, 24), (10, 230)), animated(photo, 1, camera="push")[1].camera.layers.background)) < 0.03
 
 
 @pytest.mark.parametrize(("side", "moves"), [(8, True), (40, False)])

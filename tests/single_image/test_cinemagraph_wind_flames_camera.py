@@ -21,7 +21,8 @@ from vidgen.single_image.cinemagraph import head
 from vidgen.single_image.cinemagraph.bodies import away_from_pole
 from vidgen.single_image.cinemagraph.contents import PhotoContents
 from vidgen.single_image.cinemagraph.cutouts import plate_behind
-from vidgen.single_image.cinemagraph.depth import Card, DepthLayers, estimate_layers, layers_of_map, read_disparity
+from vidgen.single_image.cinemagraph.depth import Card, DepthLayers, layers_of_map
+from vidgen.single_image.cinemagraph.depth_maps import read_disparity
 from vidgen.single_image.cinemagraph.foliage import Foliage
 from vidgen.single_image.cinemagraph.framing import frame_around
 from vidgen.single_image.cinemagraph.lights import is_like_a_candle
@@ -50,8 +51,16 @@ def loop(photo, regions, num_frames=24, **changes):
     return np.stack(list(render_loop(photo, replace(estimate_motion(photo, regions), **changes), num_frames)))
 
 
-def filmed(photo, path, layers, num_frames=8):
-    motion = PhotoMotion(NOTHING.astype(np.uint8), np.zeros((*SIZE, 2), np.float32), camera=CameraMove(path, layers))
+def standing(*subjects, horizon=80):
+    """Return the layers of subjects that stand on a ground, which rises from the horizon to 1 at row 130."""
+    disparity = np.tile(((np.arange(160, dtype=np.float32) - horizon) / (130 - horizon)).clip(0)[:, None], (1, 240))
+    for subject in subjects:
+        disparity[subject] = 1
+    return layers_of_map(disparity, subjects, NOTHING)
+
+
+def filmed(photo, path, layers, num_frames=8, is_one_way=False):
+    motion = PhotoMotion(NOTHING.astype(np.uint8), np.zeros((*SIZE, 2), np.float32), camera=CameraMove(path, layers, is_one_way))
     return list(render_loop(photo, motion, num_frames))
 
 
@@ -66,15 +75,20 @@ def unlikeness(first, second, window):
     return np.abs(cv2.warpAffine(second[..., 0], fit, part.shape[::-1], flags=cv2.INTER_CUBIC | cv2.WARP_INVERSE_MAP) - part).mean()
 
 
-def recognizing(monkeypatch, bloom=np.s_[:0], **boxes):
-    """Stands in for the head: each class is certain in its box of patches, and the rest is still."""
+def recognizing(monkeypatch, bloom=np.s_[:0], wall=np.s_[:0], opening=np.s_[:0], **boxes):
+    """Stands in for the heads: each class is certain in its box of patches, and the rest is still. Things stand on the ground."""
     classes = np.zeros((16, 24), int)
     for name, patches in boxes.items():
         classes[patches] = head.CLASSES.index(name)
     probabilities = np.eye(len(head.CLASSES), dtype=np.float32)[classes]
     blooms = np.zeros(classes.shape, np.float32)
     blooms[bloom] = 1
-    recognition = head.Recognition(probabilities, blooms, blooms, features=probabilities, salience=np.ones_like(blooms))
+    disparity = np.linspace(-1, 1, 16, dtype=np.float32).clip(0)[:, None] * head.probability_of(probabilities, "ground")
+    disparity[head.probability_of(probabilities, "being", "thing") > 0] = 0.5
+    parts = np.zeros_like(classes)
+    parts[wall], parts[opening] = 1, 2
+    vessel = np.eye(3, dtype=np.float32)[parts]
+    recognition = head.Recognition(probabilities, blooms, blooms, probabilities, np.ones_like(blooms), disparity, vessel)
     monkeypatch.setattr(head, "recognize", lambda photo: recognition)
 
 
@@ -211,7 +225,7 @@ def test_the_camera_moves_a_subject_as_a_whole_against_its_background(path):
     subject = box((40, 130), (90, 150))
     photo = PHOTO.copy()
     photo[..., 2] = 200 * ~subject
-    frames = filmed(photo, path, estimate_layers([subject], box((80, 160), (0, 240)), subject), 16)
+    frames = filmed(photo, path, standing(subject), 16)
     assert max(unlikeness(frames[0], frame, np.s_[60:110, 100:140]) for frame in frames[2::4]) < 2
     assert loop_gap(frames) < 1.6
     field = flows(frames[:5]).sum(0)
@@ -223,36 +237,13 @@ def test_the_camera_moves_a_subject_as_a_whole_against_its_background(path):
         assert len(rows) > 0.93 * (np.ptp(rows) + 1) * (np.ptp(columns) + 1)
 
 
-@pytest.mark.parametrize("path", ["push", "pan", "orbit"])
+@pytest.mark.parametrize("path", ["push", "pan", "orbit", "dolly-zoom"])
 def test_the_camera_never_looks_beyond_the_photo(path):
     ramp = np.dstack([np.tile(np.arange(240, dtype=np.uint8), (160, 1))] * 3)
-    for frame in filmed(ramp, path, estimate_layers([], box((60, 160), (0, 240)), NOTHING)):
+    for frame in filmed(ramp, path, standing(horizon=60)):
         assert np.diff(frame[..., 0].astype(int), axis=1).min() >= 0
         assert (frame[:, 4] > frame[:, 0]).all()
         assert (frame[:, -1] > frame[:, -5]).all()
-
-
-def test_a_subject_stands_on_the_ground_which_begins_below_all_else():
-    subject = box((40, 130), (90, 150))
-    ground = box((70, 160), (0, 240))
-    layers = estimate_layers([subject], ground & ~box((0, 90), (0, 80)), subject)
-    assert layers.background[:90].max() == 0
-    assert layers.background[130, 0] == pytest.approx(layers.cards[0].disparity)
-    assert not estimate_layers([subject], ground, subject | box((140, 155), (0, 30))).background.any()
-
-
-def test_the_ground_does_not_begin_behind_a_pole(monkeypatch):
-    recognizing(monkeypatch, ground=np.s_[6:])
-    photo = PHOTO // 8 + 100
-    photo[20:110, 50:54] = 0
-    background = vidgen.animate(photo, steering=Steering(camera="pan")).motion.camera.layers.background
-    assert background[:106].max() == 0 < background[120].min()
-
-
-def test_a_depth_map_does_not_bend_what_is_protected():
-    slope = np.tile(np.linspace(0, 1, 240, dtype=np.float32), (160, 1))
-    face = box((50, 100), (100, 140))
-    assert np.ptp(layers_of_map(slope, [], face).background[face]) < 0.01
 
 
 def test_a_depth_map_of_any_size_and_range_moves_near_things_more(tmp_path):
@@ -384,7 +375,7 @@ def test_a_gif_of_one_frame_is_a_photo(tmp_path, monkeypatch, capsys):
 def test_every_kind_survives_a_saved_mask_and_shows_in_the_map():
     regions = np.tile(np.arange(240) % len(RegionKind), (160, 1)).astype(np.uint8)
     assert np.array_equal(read_regions(to_colors(regions), PHOTO), regions)
-    camera = CameraMove("push", DepthLayers(DepthLayers.flat(SIZE).background, [Card(MASK, 1)]))
+    camera = CameraMove("push", DepthLayers(DepthLayers.flat(SIZE).background, [Card(MASK, DepthLayers.flat(SIZE).background + 1)]))
     image = motion_map(PHOTO, replace(estimate_motion(PHOTO, LANDSCAPE), camera=camera))
     assert np.array_equal(image[70:90, 30:200], PHOTO[70:90, 30:200])
     assert image[80, 20].tolist() == [255, 255, 0]

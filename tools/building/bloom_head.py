@@ -67,15 +67,15 @@ def training_set(flowers: Path, photos: Path, cache: Path) -> Iterator[tuple[np.
             yield features, np.full(salience.shape, OTHER)
 
 
-def fit(features: torch.Tensor, labels: torch.Tensor) -> torch.nn.Linear:
+def fit(features: torch.Tensor, labels: torch.Tensor, weight_decay: float = WEIGHT_DECAY) -> torch.nn.Linear:
     """Logistic regression on features [N,C]."""
     torch.manual_seed(0)
-    layer = torch.nn.Linear(features.shape[1], len(head.PLANT_PARTS))
+    layer = torch.nn.Linear(features.shape[1], int(labels.max()) + 1)
     optimizer = torch.optim.LBFGS(layer.parameters(), max_iter=60, line_search_fn="strong_wolfe")
 
     def loss() -> torch.Tensor:
         optimizer.zero_grad()
-        value = F.cross_entropy(layer(features), labels, ignore_index=UNKNOWN) + WEIGHT_DECAY * layer.weight.square().sum()
+        value = F.cross_entropy(layer(features), labels, ignore_index=UNKNOWN) + weight_decay * layer.weight.square().sum()
         value.backward()
         return value.detach()
 

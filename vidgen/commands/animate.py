@@ -20,7 +20,7 @@ from vidgen.tasks import AllowTruncated, Argument, Clips, ClipTask, Open, Option
 if TYPE_CHECKING:
     from vidgen.single_image.cinemagraph.steering import Steering
     from vidgen.single_image.options import Purpose, SingleImageOptions, Walk
-    from vidgen.single_image.results import Plan
+    from vidgen.single_image.results import Animation, Plan
 
 _MOVEMENTS = ("sway", "flow", "flicker", "rock", "breathe", "steam", "smoke", "still")
 _OF_WALKS = ("start_scale", "alpha", "beta")
@@ -105,10 +105,14 @@ class Animate(Shaped, OneImage, ClipTask):
     scene."""
     only: tuple[Literal["sky", "water", "smoke", "fire", "plants", "cloth", "lightning", "boats"], ...] = ()
     """Move only this; can be repeated."""
-    camera: Literal["auto", "push", "pan", "orbit", "drive", "none"] = "auto"
+    camera: Literal["auto", "push", "pan", "orbit", "dolly-zoom", "drive", "none"] = "auto"
     """Move the camera, with parallax. Use drive for a photo of a street. With auto, it moves only if little else would."""
+    one_way: bool = False
+    """Move the camera in one direction, without returning. The video is then no loop."""
     depth: Annotated[Path | None, Option("IMAGE", several="each")] = None
-    """Depth map for the camera: gray, floats or a color map."""
+    """Depth map for the camera, instead of the estimated one: gray, floats or a color map."""
+    save_depth: Annotated[Path | None, Option("IMAGE", several=".png")] = None
+    """Also write the estimated depth map (.png; near is bright), which you can correct and pass as --depth."""
     click: Annotated[tuple[Annotated[str, AfterValidator(lambda text: _click(text) and text)], ...], Option("[HOW:]X,Y")] = ()
     """Move what is at X,Y; HOW is sway, flow, flicker, rock, breathe, steam, smoke or still. Can be repeated."""
     find: Annotated[tuple[Annotated[str, AfterValidator(lambda text: _word(text) and text)], ...], Option("[HOW:]WORD")] = ()
@@ -180,11 +184,13 @@ class Animate(Shaped, OneImage, ClipTask):
             raise ConfigError(f"`num_frames` {self.num_frames}: at most {_MAX_FRAMES}, except for a `method` that trains")
         if self.like:
             return
-        moves_camera = self.camera not in ("auto", "none")
+        moves_camera = self.camera not in ("auto", "none") or self.one_way
         if self.method != "auto" and not (self.direction or self.flow):
             for name, value in {
                 "arrow": self.arrow,
                 "save_mask": self.save_mask,
+                "save_depth": self.save_depth,
+                "one_way": self.one_way,
                 "camera": moves_camera,
                 "depth": self.depth,
                 "motion_of": self.motion_of,
@@ -213,7 +219,9 @@ class Animate(Shaped, OneImage, ClipTask):
         arrows = [_arrow(text) for text in self.arrow]
         pointers: list[tuple[tuple[float, float] | str, str]] = [*map(_word, self.find), *map(_click, self.click)]
         strengths = dict(map(_factor, self.motion_of))
-        return Steering(self.only, self.mask, self.freeze, arrows, velocity, pointers, self.camera, self.depth, strengths)
+        return Steering(
+            self.only, self.mask, self.freeze, arrows, velocity, pointers, self.camera, self.depth, strengths, self.one_way
+        )
 
     def placed(self) -> Animate:
         """Set the default output, next to the input."""
@@ -226,19 +234,21 @@ class Animate(Shaped, OneImage, ClipTask):
         return ".mp4"
 
     def places(self) -> list[durable.Output]:
-        """The animation and its mask."""
+        """The animation, its mask and its depth map."""
         from vidgen.media.frames import output_place
 
         if self.save_mask is not None and self.save_mask.suffix.lower() != ".png":
             raise ConfigError(f"`save_mask` {self.save_mask}: masks are written as .png")
-        return [output_place(self.output), *([durable.Output(self.save_mask)] if self.save_mask else [])]
+        if self.save_depth is not None and self.save_depth.suffix.lower() != ".png":
+            raise ConfigError(f"`save_depth` {self.save_depth}: depth maps are written as .png")
+        return [output_place(self.output), *(durable.Output(path) for path in (self.save_mask, self.save_depth) if path)]
 
     def to_text(self, result: Mapping[str, Any]) -> str | None:
         """The animation and what moves in it; None if there are scores."""
         from vidgen.commands.answers import written_video
 
         text = None if self.score else written_video(result)
-        return f"{text}\n{result['description']}" if text and "description" in result else text
+        return text and "\n".join([text, *(result[name] for name in ("description", "suggestion") if name in result)])
 
     def planned(self) -> tuple[str, Purpose]:
         """The source and the purpose."""
@@ -285,6 +295,8 @@ class Animate(Shaped, OneImage, ClipTask):
         regions = animation.regions if motion is None else motion.regions
         if self.save_mask is not None and regions is None:
             raise ConfigError(f"`save_mask`: all of {self.clip} is animated, so there is no mask", hint="leave it out")
+        if self.save_depth is not None:
+            self._write_depth(self.save_depth, animation)
         values: dict[str, Any] = {"frames": 0}
 
         def write_frames(write: Callable[[np.ndarray], None]) -> Iterator[np.ndarray]:
@@ -313,11 +325,27 @@ class Animate(Shaped, OneImage, ClipTask):
         if motion is not None:
             camera = "none" if motion.camera is None else motion.camera.path
             values.update(method="flow", camera=camera, description=motion.description)
+            if motion.suggestion is not None:
+                (x, y), movement = motion.suggestion
+                values["suggestion"] = f"To make it {movement}, add --click {movement}:{x},{y}"
         elif animation.method is not None:
             values.update(method=animation.method, description=animation.description)
         if self.weather is not None and "description" in values:
             values["description"] = f"{Weather.parse(self.weather).kind} falls, {values['description']}"
         return values
+
+    def _write_depth(self, path: Path, animation: Animation) -> None:
+        """Write the estimated depth at the size of the source."""
+        import numpy as np
+
+        from vidgen.media import images
+        from vidgen.media.frames import open_source
+        from vidgen.single_image.images import resize_mask
+
+        if animation.estimate_depth is None:
+            raise ConfigError("`save_depth`: depth is only estimated for the loop of a photo", hint="leave it out")
+        disparity = resize_mask(animation.estimate_depth(), open_source(self.clip).size)
+        images.write_png(path, np.rint(255 * disparity).astype(np.uint8))
 
 
 def animate_each(inputs: Sequence[str], out: str | None = None, **options: Any) -> dict[str, Any]:

@@ -130,7 +130,9 @@ def _animate(
         if added := [movement for _, movement in steering.pointers if movement in ADDED_MOVEMENTS]:
             raise ConfigError(f"{name} is a clip; only things in a still image can be made to {added[0]}")
         if steering.needs_flow:
-            raise ConfigError(f"{name} is a clip; only still images take an `arrow`, `direction`, `flow`, `camera` or `depth`")
+            raise ConfigError(
+                f"{name} is a clip; only still images take an `arrow`, `direction`, `flow`, `camera`, `one_way` or `depth`"
+            )
         if like is not None:
             raise ConfigError(f"`like`: needs a photo to animate, but {name} is a clip")
         clip = source if isinstance(source, ArraySource) else open_source(name, allow_truncated=allow_truncated)
@@ -172,6 +174,8 @@ def _still_in_walk(image: InputImage, steering: Steering) -> np.ndarray | None:
 def _cinemagraph(
     image: InputImage, walk: Walk, options: SingleImageOptions, steering: Steering, rate: Fraction, *, may_stand: bool
 ) -> Animation:
+    if walk.loop and steering.one_way:
+        raise ConfigError("`loop` and `one_way`: a camera that does not return cannot loop; give one of them")
     side = options.max_side or largest_side(image.size)
     if walk.shape.size is not None:
         height, width = walk.shape.size
@@ -186,7 +190,8 @@ def _cinemagraph(
     framing = Framing(np.s_[:, :], photo.size) if size is None else frame_around(contents.interest(motion.regions), size)
     num_frames = walk.length(rendering.NUM_FRAMES) if steering.velocity is None else walk.length()
     frames = rendering.render_loop(photo.pixels, motion, num_frames, seed=options.seed)
-    return Animation(map(framing.of, frames), rate, [framing.of(photo.pixels)], num_frames, motion)
+    original = [framing.of(photo.pixels)]
+    return Animation(map(framing.of, frames), rate, original, num_frames, motion, estimate_depth=lambda: contents.disparity)
 
 
 def sample(

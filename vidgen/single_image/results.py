@@ -85,6 +85,7 @@ class Animation:
         pixel_aspect: width of a pixel by its height.
         timing: of a loop whose frames differ in length; `frame_rate` is then their mean.
         native: the colors and bits of a loop that has more than 8-bit sRGB.
+        estimate_depth: for the loop of a photo, returns its disparity, float32 [H,W] from 0 for far to 1 for near.
     """
 
     frames: Iterator[np.ndarray]
@@ -98,6 +99,7 @@ class Animation:
     pixel_aspect: Fraction = Fraction(1)
     timing: Timing | None = None
     native: NativeFrames | None = None
+    estimate_depth: Callable[[], np.ndarray] | None = None
 
     def __iter__(self) -> Iterator[np.ndarray]:
         return iter(self.frames)

@@ -9,11 +9,11 @@ from typing import Literal
 import numpy as np
 
 from vidgen.errors import InputError
-from vidgen.imaging.areas import connected_to, flat_share
-from vidgen.imaging.masks import components, grown, union
+from vidgen.imaging.areas import connected_to
+from vidgen.imaging.masks import grown, union
 from vidgen.single_image.cinemagraph.contents import PhotoContents
 from vidgen.single_image.cinemagraph.corridor import Corridor, street_likelihood
-from vidgen.single_image.cinemagraph.depth import DepthLayers, estimate_layers, layers_of_map, layers_of_street, uncut_layers
+from vidgen.single_image.cinemagraph.depth import DepthLayers, layers_of_map, layers_of_street
 from vidgen.single_image.cinemagraph.grids import extent, grid_size
 from vidgen.single_image.cinemagraph.head import LIKELY, SUSPECTED
 from vidgen.single_image.cinemagraph.motion import PhotoMotion
@@ -26,7 +26,7 @@ from vidgen.weights.hub import OfflineError
 
 log = logging.getLogger(__name__)
 
-CameraChoice = Literal["auto", "push", "pan", "orbit", "drive", "none"]
+CameraChoice = Literal["auto", "push", "pan", "orbit", "dolly-zoom", "drive", "none"]
 
 _VISIBLE_LEVELS, _VISIBLE_FOLIAGE_LEVELS = 6, 40
 """The `contrast` from which motion shows. Swaying covers a much shorter way than drifting."""
@@ -39,13 +39,8 @@ _SUBJECT_AREA, _SCENERY_AREA = 0.01, 0.35
 _TRIAL_CELLS, _TRIAL_STEP = 320, 19
 _CHANGE_LEVELS, _MIN_CHANGED_AREA = 16, 0.03
 """In a small trial of the loop, this share of the photo must change by this much."""
-_DRAWING_SHARE = 0.7
-"""In a drawing, this share of the pixels equal their neighbors. It has no depth, and its lines would fray."""
-_MIN_GROUND_SHARE = 0.35
-"""A photo is labeled as a street only if this share of its lowest third is ground."""
-_STREET_SUBJECT_AREA = 0.15
-_POSSIBLE_STREET, _CLEAR_STREET = 0.82, 0.88
-"""These are the least `street_likelihood` if the user asks to drive, and if not."""
+_POSSIBLE_STREET = 0.82
+"""The camera drives into a photo from this `street_likelihood` on."""
 
 
 def shows_motion(photo: np.ndarray, regions: np.ndarray, min_area: float = _MIN_VISIBLE_AREA) -> bool:
@@ -94,7 +89,7 @@ def drive_into(contents: PhotoContents, name: str) -> CameraMove:
 def camera_move(
     choice: CameraChoice, photo: np.ndarray, contents: PhotoContents | None, motion: PhotoMotion, disparity: np.ndarray | None
 ) -> CameraMove:
-    """Return a push, a pan or an orbit. If the contents are unknown, the photo stays flat, unless the user gives its depth."""
+    """Return any move but a drive. If the contents are unknown, the photo stays flat, unless the user gives its depth."""
     layers = None
     try:
         layers = None if contents is None else _layers(contents, motion, disparity)
@@ -104,27 +99,20 @@ def camera_move(
         layers = (
             DepthLayers.flat(photo.shape) if disparity is None else layers_of_map(disparity, [], np.zeros_like(disparity, bool))
         )
-    return CameraMove(_path(choice, photo, layers), layers)
+    return CameraMove(_path(photo, layers) if choice in ("auto", "none") else choice, layers)
 
 
 def _layers(contents: PhotoContents, motion: PhotoMotion, disparity: np.ndarray | None) -> DepthLayers:
-    """Cut out the subjects whose outlines can be trusted. If the main one is not among them, nothing is cut."""
-    if disparity is None and flat_share(contents.photo) > _DRAWING_SHARE:
-        return replace(DepthLayers.flat(contents.size), subject=contents.main_subject)
-    if disparity is None and _is_street(contents):
-        return layers_of_street(Corridor.of(contents.street_labels.classes))
+    """Cut out the subjects whose outlines can be trusted. The others stay in the background, and keep their shape there."""
+    disparity = contents.disparity if disparity is None else disparity
     main = contents.main_subject
-    cards = [subject for subject in contents.subjects if _stays_in_outline(subject, motion) and contents.outliner.confirms(subject)]
-    rigid = contents.protected | union(contents.subjects, contents.size)
-    if disparity is not None:
-        layers = layers_of_map(disparity, cards, rigid)
-    elif main is None or union(cards, contents.size)[main].all():
-        layers = estimate_layers(cards, contents.is_level, rigid)
-    else:
-        layers = uncut_layers(main | rigid | contents.poles)
     if main is not None:  # an outline often lacks the feet or the tail
         main = main | connected_to(main, contents.probability("being") > SUSPECTED)
-    return replace(layers, subject=main)
+    if not disparity.any():
+        return replace(DepthLayers.flat(contents.size), subject=main)
+    cards = [subject for subject in contents.subjects if _stays_in_outline(subject, motion) and contents.outliner.confirms(subject)]
+    rigid = contents.protected | union([*contents.subjects, *([] if main is None else [main])], contents.size)
+    return replace(layers_of_map(disparity, cards, rigid, contents.poles), subject=main)
 
 
 def _stays_in_outline(subject: np.ndarray, motion: PhotoMotion) -> bool:
@@ -133,24 +121,8 @@ def _stays_in_outline(subject: np.ndarray, motion: PhotoMotion) -> bool:
     return not (is_frozen or motion.journeys or np.isin(motion.regions[subject], [*BODIES, RegionKind.CHEST]).any())
 
 
-def _is_street(contents: PhotoContents) -> bool:
-    """Tell whether a photo is about a street, and not about somebody or something in one."""
-    lowest_third = contents.probability("ground")[-contents.size[0] // 3 :]
-    things = components(contents.probability("thing", "being") > LIKELY)
-    has_subject = any(thing.num_pixels > _STREET_SUBJECT_AREA * extent(contents.size) ** 2 for thing in things)
-    if contents.is_portrait or has_subject or lowest_third.mean() < _MIN_GROUND_SHARE:
-        return False
-    try:
-        return street_likelihood(contents.street_labels) > _CLEAR_STREET
-    except OfflineError:
-        return False
-
-
-def _path(choice: CameraChoice, photo: np.ndarray, layers: DepthLayers) -> CameraPath:
+def _path(photo: np.ndarray, layers: DepthLayers) -> CameraPath:
     """An orbit shows depth best, but needs a subject, and something to see behind it."""
-    if choice in ("push", "pan", "orbit"):
-        return choice
-    if not layers.cards:
+    if layers.subject is None or not layers.has_parallax:
         return "push"
-    is_background = ~union((card.mask for card in layers.cards), photo.shape)
-    return "orbit" if shows_motion(photo, is_background * np.uint8(RegionKind.PAINTED)) else "push"
+    return "orbit" if shows_motion(photo, ~layers.subject * np.uint8(RegionKind.PAINTED)) else "push"

@@ -12,10 +12,11 @@ from functools import cached_property
 import cv2
 import numpy as np
 
-from vidgen.imaging.areas import connected_to
-from vidgen.imaging.masks import Component, blurred, components, distance_to, grown, union, without_small
+from vidgen.imaging.areas import connected_to, flat_share
+from vidgen.imaging.masks import Component, blurred, components, distance_to, grown, share_by_component, union, without_small
 from vidgen.labeling.street import StreetLabeler, StreetLabels
 from vidgen.single_image.cinemagraph import head
+from vidgen.single_image.cinemagraph.depth_maps import sharpened
 from vidgen.single_image.cinemagraph.detection import refined
 from vidgen.single_image.cinemagraph.grids import extent, sampled
 from vidgen.single_image.cinemagraph.head import CERTAIN, LIKELY, SUSPECTED
@@ -46,8 +47,6 @@ _POLE_EXTENTS = 0.1
 """No leaf has a straight edge of this length."""
 _POLE_OVERSHOOT = 0.3
 """Of that edge, by which a pole is taken to go on at both ends, where leaves hide it."""
-_UPRIGHT_SLOPE = 0.1
-"""Pixels across for each one down; a flatter edge may be a line on the ground."""
 
 _BLAZE_AREA = 0.02
 """Share of the photo from which a fire also has dim, red tongues."""
@@ -58,11 +57,15 @@ _MIN_SUBJECT_AREA, _MAX_SUBJECT_AREA = 0.01, 0.8
 """Shares of the photo. What fills it has no background to move against."""
 _PORTRAIT_AREA = 0.07
 """Share of the photo that people or animals take in a portrait."""
+_MIN_OPENING_PATCHES = 4
 _MAX_OUTLINES = 4
 _RING_PATCHES = (1, 1.5)
 """So far around an outline, the head should no longer see what is inside it."""
 _MAX_CUT_SHARE = 0.08
 """Of that ring, which may show people or lettering; so much is the head's own imprecision."""
+
+_DRAWING_SHARE = 0.7
+"""In a drawing, this share of the pixels equal their neighbors. It has no depth, and its lines would fray."""
 
 _MOTION_INTEREST, _ACCENT_INTEREST, _THING_INTEREST = 0.05, 2.0, 0.5
 """Of a pixel that moves, of one that catches the eye, and of one of a thing; that of a person is 1."""
@@ -121,6 +124,7 @@ class PhotoContents:
             regions[self.protected] = RegionKind.STILL
         self.loose_things.draw(self.loose_things.plants() + self.loose_things.hanging(), regions)
         self._unpin(regions)
+        regions[self._patterns(regions)] = RegionKind.STILL
         for cloth in self._cloths():
             regions[cloth | bodies_under(regions, cloth)] = RegionKind.CLOTH
         for thing in self.solids.floating:
@@ -135,18 +139,6 @@ class PhotoContents:
     def solids(self) -> Solids:
         """Looks for whole things."""
         return Solids(self.probability, self._fluids, self.outliner, self.finder)
-
-    @cached_property
-    def is_level(self) -> np.ndarray:
-        """Ground and water, without the rows that a pole crosses: it would be kinked where the ground begins."""
-        is_level = self.probability("ground", "lake", "sea", "river") > SUSPECTED
-        on_subjects = grown(union(self.subjects, self.size), self._patch_pixels)
-        last_pixel = np.subtract(self.size[::-1], 1)
-        for edge in straight_edges(self.photo, _POLE_EXTENTS * self._extent):
-            columns, rows = edge.astype(int).clip(0, last_pixel).T
-            if np.ptp(columns) < _UPRIGHT_SLOPE * np.ptp(rows) and not on_subjects[rows, columns].all():
-                is_level[rows.min() : rows.max()] = False
-        return is_level
 
     @cached_property
     def subjects(self) -> list[np.ndarray]:
@@ -173,6 +165,25 @@ class PhotoContents:
             suspected = connected_to(rough, (probability > SUSPECTED) & grown(rough, 2 * self._patch_pixels))
             outline = self.outliner.whole_in(Component.of(suspected).box)
         return outline if outline[rough].mean() > LIKELY else rough
+
+    @cached_property
+    def disparity(self) -> np.ndarray:
+        """The estimated depth, float32 [H,W], from 0 for far to 1 for near. All of a drawing or a flat wall is 0."""
+        if flat_share(self.photo) > _DRAWING_SHARE:
+            return np.zeros(self.size, np.float32)
+        return sharpened(self._recognized.disparity, self.photo, self.subjects)
+
+    @cached_property
+    def vessels(self) -> np.ndarray:
+        """Cups, bowls and pots, with their saucers."""
+        probability = 1 - resize_mask(self._recognized.vessel[..., head.VESSEL_PARTS.index("other")], self.size)
+        return without_small(connected_to(probability > CERTAIN, probability > LIKELY), _MIN_SUBJECT_AREA * self._area)
+
+    @cached_property
+    def openings(self) -> np.ndarray:
+        """What is seen of the vessels through their rims."""
+        is_opening = resize_mask(self._recognized.vessel[..., head.VESSEL_PARTS.index("opening")], self.size) > LIKELY
+        return without_small(is_opening & self.vessels, _MIN_OPENING_PATCHES * self._patch_pixels**2)
 
     @property
     def salience(self) -> np.ndarray:
@@ -233,6 +244,14 @@ class PhotoContents:
             is_seam = grown(np.isin(regions, BODIES), seam_pixels(self.size))
             regions[island & ~is_seam & (self.probability("being", "lettering") < CERTAIN)] = RegionKind.FOLIAGE
         self.loose_things.draw([thing for thing in things if thing.kind in BODIES], regions)
+
+    def _patterns(self, regions: np.ndarray) -> np.ndarray:
+        """Plants that are printed on a solid thing: most of them lies on a vessel, or is enclosed by the thing."""
+        is_solid = self.vessels | (self.probability("thing") > LIKELY)
+        frame = np.pad(np.zeros(np.subtract(self.size, 2).clip(0), bool), 1, constant_values=True)
+        is_enclosed = ~connected_to(frame, ~is_solid) & ~is_solid
+        is_plant = np.isin(regions, (RegionKind.PLANT, RegionKind.FOLIAGE))
+        return share_by_component(is_plant, self.vessels | is_enclosed) > LIKELY
 
     def _cloths(self) -> list[np.ndarray]:
         """Flags. One that a person wears or stands before stays still."""

@@ -123,14 +123,17 @@ def _rising(values: np.ndarray) -> np.ndarray:
 
 
 class Drive:
-    """Shows frames from a camera that drives down a corridor, and dissolves into its start at the end.
+    """Shows frames from a camera that drives down a corridor, and dissolves into its start at the end unless it goes one way.
 
     Args:
         frozen: what the caller lays over each frame afterward, bool [H,W].
     """
 
-    def __init__(self, photo: np.ndarray, corridor: Corridor, strength: float, frozen: np.ndarray | None = None) -> None:
+    def __init__(
+        self, photo: np.ndarray, corridor: Corridor, strength: float, frozen: np.ndarray | None = None, *, is_one_way: bool = False
+    ) -> None:
         self._corridor = corridor
+        self._is_one_way = is_one_way
         forward = strength * _DRIVE_M / (Pinhole.focal_length * Pinhole.height_m)
         self._forward = min(forward, _MAX_APPROACH / float(corridor.walls.min()))
         self._hood = blurred(corridor.hood, 1)
@@ -144,5 +147,5 @@ class Drive:
         axes = zip(self._corridor.offsets(frame.shape, forward), self._corridor.vanishing_point, strict=True)
         places = cv2.merge([(offsets * pixels + (width * origin - 0.5)).astype(np.float32) for offsets, origin in axes])
         street = frame if self._uncovering is None else cv2.add(frame, self._uncovering, dtype=cv2.CV_8U)
-        kept = self._hood.clip(dissolve_at(time))
+        kept = self._hood if self._is_one_way else self._hood.clip(dissolve_at(time))
         return cv2.blendLinear(sampled_sharply(street, places), frame, 1 - kept, kept)

@@ -119,6 +119,15 @@ def snapped(coarse: np.ndarray, photo: np.ndarray, cells: tuple[int, int] | None
     return belief
 
 
+def along_edges(coarse: np.ndarray, photo: np.ndarray) -> np.ndarray:
+    """Enlarge values [h,w] in 0..1 to the size of a photo, so that each pixel gets the mean of the nearby pixels of its color.
+
+    Source: Kopf et al., "Joint Bilateral Upsampling", SIGGRAPH 2007.
+    """
+    values = resize_mask(coarse, (photo.shape[0], photo.shape[1]))
+    return smoothed(_BilateralGrid(photo, coarse.shape).votes(np.dstack([values, 1 - values]))[..., 0], _SPECK_EXTENTS)
+
+
 class _BilateralGrid:
     """A coarse plane for each of a photo's main colors. The planes lie one below the other, so that one image holds them all."""
 

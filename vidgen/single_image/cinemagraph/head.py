@@ -22,6 +22,8 @@ CLASSES = (
 """Outputs of the head. "still" is walls, rock and trunks; a "being" is a person or an animal; a "thing" could be carried off."""
 PLANT_PARTS = ("other", "bloom", "leaf")
 """Outputs of a second head. A "leaf" is any green that is seen from near by; trees and lawns are "other"."""
+VESSEL_PARTS = ("other", "wall", "opening")
+"""Outputs of a third head, for cups, bowls and pots. The "wall" includes a handle, a lid and a saucer."""
 CERTAIN = 0.8
 LIKELY = 0.5
 SUSPECTED = 0.25
@@ -29,6 +31,8 @@ SUSPECTED = 0.25
 _NUM_PATCHES = 32
 """Along the extent of the photo."""
 PATCH_EXTENTS = 1 / _NUM_PATCHES
+_ROW_GAIN = 10
+"""The row is larger than a feature, so that weight decay hardly restrains it."""
 _MAX_ASPECT, _MAX_TILES = 3.5, 8
 """DINOv2 recognizes little in wider images; each tile takes about a second."""
 
@@ -41,6 +45,8 @@ class Recognition(NamedTuple):
         near, bloom: the probabilities [h,w] of any part of a plant that is seen from near by, and of a bloom.
         features: DINOv2's, [h,w,384].
         salience: [h,w], their cosine with the class token. It is highest on what the photo is about.
+        disparity: [h,w], which spans about 1 in a deep scene; its offset has no meaning.
+        vessel: the probabilities of `VESSEL_PARTS`, [h,w,3].
     """
 
     probabilities: np.ndarray
@@ -48,6 +54,8 @@ class Recognition(NamedTuple):
     bloom: np.ndarray
     features: np.ndarray
     salience: np.ndarray
+    disparity: np.ndarray
+    vessel: np.ndarray
 
 
 def recognize(photo: np.ndarray) -> Recognition:
@@ -58,13 +66,24 @@ def recognize(photo: np.ndarray) -> Recognition:
     """
     patches, salience = encode(photo)
     _, bloom, leaf = classify(patches, "blooms").transpose(2, 0, 1)
-    return Recognition(classify(patches, "head"), bloom + leaf, bloom, patches, salience)
+    disparity = depth_inputs(patches) @ _layer("depth")["weight"]
+    return Recognition(classify(patches, "head"), bloom + leaf, bloom, patches, salience, disparity, classify(patches, "vessels"))
+
+
+def _layer(name: str) -> dict[str, np.ndarray]:
+    return safetensors.numpy.load(Path(__file__).with_name(f"{name}.safetensors").read_bytes())
 
 
 def classify(patches: np.ndarray, name: str) -> np.ndarray:
     """The probabilities that one of the heads in this folder gives to features, [h,w,384] -> [h,w,K]."""
-    layer = safetensors.numpy.load(Path(__file__).with_name(f"{name}.safetensors").read_bytes())
+    layer = _layer(name)
     return torch.from_numpy(patches @ layer["weight"].T + layer["bias"]).softmax(2).numpy()
+
+
+def depth_inputs(patches: np.ndarray) -> np.ndarray:
+    """What the depth head reads, [h,w,C]: the features and the row, and their products, since only ground gets nearer downward."""
+    rows = np.broadcast_to(np.linspace(-1, 1, len(patches), dtype=np.float32)[:, None, None], (*patches.shape[:2], 1))
+    return np.dstack([patches, patches * rows, _ROW_GAIN * rows])
 
 
 def probability_of(probabilities: np.ndarray, *names: str) -> np.ndarray:

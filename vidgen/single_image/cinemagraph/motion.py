@@ -92,6 +92,7 @@ class PhotoMotion:
         factors: on the strength, for each kind.
         journeys: the solid things that travel, from far to near.
         notes: sentences about requests that could not be followed as they were given.
+        suggestion: if little but the camera moves, a pixel (x, y) of the original and the movement that could be asked for there.
     """
 
     regions: np.ndarray
@@ -103,6 +104,7 @@ class PhotoMotion:
     factors: tuple[float, ...] = (1.0,) * len(RegionKind)
     journeys: Sequence[Journey] = ()
     notes: Sequence[str] = ()
+    suggestion: tuple[tuple[int, int], str] | None = None
 
     def strength_of(self, kind: RegionKind) -> float:
         """The strength with which one kind moves."""

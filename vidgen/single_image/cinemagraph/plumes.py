@@ -13,7 +13,7 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
-from vidgen.imaging.masks import Component, blurred, depth_inside, grown
+from vidgen.imaging.masks import Component, blurred, components, depth_inside, grown
 from vidgen.scene.compositing import over
 from vidgen.single_image.cinemagraph.grids import coordinates, extent, grid_size, sampled, smoothstep, window_around
 from vidgen.single_image.cinemagraph.regions import RegionKind
@@ -71,28 +71,41 @@ _HANDLE_RADII = 0.55
 _RIM_SHARE = 0.93
 _MOUTH_SHARE = 0.7
 """The rim is the first row with that share of a vessel's width, and steam rises from this share of it."""
-_FRONT_RIMS = 1.4
-"""Steam begins in the near half of the opening, this many times as far below the top as that row."""
 _POINT_EXTENTS = 0.04
+_FLATNESS = 0.2
+"""A source is this much less high than wide."""
 
 
-def mouth_of(vessel: np.ndarray, point: np.ndarray | None = None) -> np.ndarray:
-    """Return the mask of the opening of a cup, a pot or a chimney. A pixel (x, y) off its body, as on a spout, is the opening."""
+def mouth_in(opening: np.ndarray) -> np.ndarray:
+    """Return the mask of the source of steam in the middle of a vessel's opening."""
+    area = max(components(opening), key=lambda area: area.num_pixels)
+    y, x = np.argwhere(area.mask).mean(0) + area.box[1::-1]
+    return _flat_ellipse(x, y, _MOUTH_SHARE * area.mask.shape[1], opening.shape) & area.in_frame(opening.shape)
+
+
+def mouth_of(vessel: np.ndarray, point: np.ndarray | None = None, openings: np.ndarray | None = None) -> np.ndarray:
+    """Return the mask of the source of steam on a cup, a pot or a chimney.
+
+    It lies in the vessel's part of the `openings`, or else on its top. A pixel (x, y) off its body, as on a spout, is the source.
+    """
     has_left, has_right = np.logical_or.accumulate(vessel, 1), np.logical_or.accumulate(vessel[:, ::-1], 1)[:, ::-1]
     vessel = has_left & has_right & np.logical_or.accumulate(vessel, 0)  # SAM leaves out the drink
     handle_pixels = _HANDLE_RADII * float(depth_inside(vessel).max())
     body = grown(depth_inside(vessel) > handle_pixels, handle_pixels + 1) & vessel
     if point is not None and not grown(body, handle_pixels / 2)[int(point[1]), int(point[0])]:
         return _flat_ellipse(point[0], point[1], _POINT_EXTENTS * extent(vessel.shape), vessel.shape)
+    if openings is not None and (openings & body).any():
+        return mouth_in(openings & vessel)
     area = Component.of(body)
     widths = area.mask[: 1 + min(area.mask.shape) // 3].sum(1)
     rim = int(np.argmax(widths >= _RIM_SHARE * widths.max()))
     x = area.box[0] + np.flatnonzero(area.mask[rim]).mean()
-    return _flat_ellipse(x, area.box[1] + _FRONT_RIMS * rim, _MOUTH_SHARE * widths[rim], vessel.shape)
+    width = _MOUTH_SHARE * widths[rim]
+    return _flat_ellipse(x, area.box[1] + rim - _FLATNESS * width / 2, width, vessel.shape)  # below that row is the wall
 
 
 def _flat_ellipse(x: float, y: float, width: float, size: tuple[int, ...]) -> np.ndarray:
-    radii = max(2, round(width / 2)), max(1, round(width / 10))
+    radii = max(2, round(width / 2)), max(1, round(_FLATNESS * width / 2))
     return cv2.ellipse(np.zeros(size, np.uint8), (int(x), int(y)), radii, 0, 0, 360, 1, cv2.FILLED).view(bool)
 
 

@@ -10,15 +10,16 @@ import numpy as np
 
 from vidgen.errors import ConfigError, InputError
 from vidgen.imaging.areas import connected_to
-from vidgen.imaging.masks import Component
+from vidgen.imaging.masks import Component, depth_inside
 from vidgen.single_image.cinemagraph.breathing import chest_of
 from vidgen.single_image.cinemagraph.contents import PhotoContents
 from vidgen.single_image.cinemagraph.grids import point_mask
 from vidgen.single_image.cinemagraph.head import LIKELY, SUSPECTED
-from vidgen.single_image.cinemagraph.plumes import mouth_of
+from vidgen.single_image.cinemagraph.plumes import mouth_in, mouth_of
 from vidgen.single_image.cinemagraph.regions import BODIES, RegionKind, bodies_under
 from vidgen.single_image.cinemagraph.solids import CHIMNEYS, VESSELS
 from vidgen.single_image.images import size_text
+from vidgen.weights.hub import OfflineError
 
 log = logging.getLogger(__name__)
 
@@ -99,6 +100,22 @@ def pointed(regions: np.ndarray, contents: PhotoContents, pointers: Sequence[Poi
     return regions
 
 
+def suggested_pointer(contents: PhotoContents, scale: np.ndarray) -> tuple[tuple[int, int], str] | None:
+    """Return a click that would add steam or breath, in pixels times `scale`. It needs no network that has not run already."""
+    try:
+        subject, openings = contents.main_subject, contents.openings
+    except OfflineError:
+        return None
+    if openings.any():
+        mask, movement = openings, "steam"
+    elif subject is not None and contents.probability("being")[subject].mean() > LIKELY and not subject[-1].any():
+        mask, movement = subject, "breathe"  # a photo that cuts it off may show no chest
+    else:
+        return None
+    row, column = np.unravel_index(depth_inside(mask).argmax(), mask.shape)
+    return (int(column * scale[0]), int(row * scale[1])), movement
+
+
 def _add_motion(regions: np.ndarray, pointer: Pointer, point: np.ndarray | None, contents: PhotoContents) -> None:
     """Give a motion to what is named, or to what is at a pixel (x, y) of the photo."""
     may_hang = pointer.movement in ("auto", "sway")
@@ -153,8 +170,10 @@ def _add_vapor(regions: np.ndarray, pointer: Pointer, point: np.ndarray | None, 
     is_bare_word = pointer.movement == "auto"
     vapor = word if is_bare_word else pointer.movement
     kind, names = _VAPORS[vapor]
+    openings = _openings(contents)
     if point is not None:
-        regions[mouth_of(_vessel_at(point, names, contents), point)] = kind
+        clicked = connected_to(point_mask(point, contents.size), openings)
+        regions[mouth_in(clicked) if clicked.any() else mouth_of(_vessel_at(point, names, contents), point, openings)] = kind
     elif is_bare_word and (own := contents.regions == RegionKind.SMOKE).any():
         regions[own] = RegionKind.SMOKE
     else:
@@ -165,7 +184,15 @@ def _add_vapor(regions: np.ndarray, pointer: Pointer, point: np.ndarray | None, 
         elif not vessels:
             raise InputError(f"{pointer}: found nothing for {vapor} to rise from", hint=f"`click` on its source, as {vapor}:X,Y")
         for vessel in vessels:
-            regions[mouth_of(vessel)] = kind
+            regions[mouth_of(vessel, openings=openings)] = kind
+
+
+def _openings(contents: PhotoContents) -> np.ndarray:
+    """Return the openings of cups and bowls. Steam can rise from a click without any network, and then there are none."""
+    try:
+        return contents.openings
+    except OfflineError:
+        return np.zeros(contents.size, bool)
 
 
 def _vessel_at(point: np.ndarray, names: Sequence[str], contents: PhotoContents) -> np.ndarray:

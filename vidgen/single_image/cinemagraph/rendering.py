@@ -111,7 +111,7 @@ def _camera(photo: np.ndarray, motion: PhotoMotion) -> Parallax | Drive | None:
     if (move := motion.camera) is None:
         return None
     if move.path == "drive" and move.layers.corridor is not None:
-        return Drive(photo, move.layers.corridor, motion.strength, motion.frozen)
+        return Drive(photo, move.layers.corridor, motion.strength, motion.frozen, is_one_way=move.is_one_way)
     return Parallax(photo, move, motion.strength, motion.frozen)
 
 

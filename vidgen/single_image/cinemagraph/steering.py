@@ -18,10 +18,10 @@ from vidgen.media.masks import read_mask
 from vidgen.single_image.cinemagraph.arrows import Directions, read_arrows
 from vidgen.single_image.cinemagraph.camera_choice import CameraChoice, camera_move, drive_into, needs_camera
 from vidgen.single_image.cinemagraph.contents import PhotoContents
-from vidgen.single_image.cinemagraph.depth import read_disparity
+from vidgen.single_image.cinemagraph.depth_maps import read_disparity
 from vidgen.single_image.cinemagraph.grids import extent
 from vidgen.single_image.cinemagraph.motion import FLUIDS, Arrow, PhotoMotion, check_arrows, check_speed, estimate_motion
-from vidgen.single_image.cinemagraph.pointing import ADDED_MOVEMENTS, Pointer, check_pointers, pointed
+from vidgen.single_image.cinemagraph.pointing import ADDED_MOVEMENTS, Pointer, check_pointers, pointed, suggested_pointer
 from vidgen.single_image.cinemagraph.regions import (
     SUBSTANCES,
     RegionKind,
@@ -61,9 +61,11 @@ class Steering:
         velocity: for everything that moves, instead of arrows: (dx, dy) in pixels per frame, or a flow file.
         pointers: (where, movement) each, in addition to what is found. Where is a pixel (x, y) or a word, such as "flag"; the
             movement is "sway", "flow", "flicker", "rock", "breathe", "steam", "smoke", "still", or "auto" for what suits it.
-        camera: "push", "pan", "orbit", "drive" or "none". With "auto", it moves if little else does, or if there is a depth map.
-        depth: a depth map of the photo's shape, instead of the layers that are found.
+        camera: "push", "pan", "orbit", "dolly-zoom", "drive" or "none". With "auto", it moves if little else does, or if there
+            is a depth map.
+        depth: a depth map of the photo's shape, instead of the estimated one.
         strengths: a factor from 0 to 10 on the motion of some of the things that `only` names, such as {"sky": 0.5}.
+        one_way: whether the camera moves without returning, so that the video is no loop.
 
     Raises:
         ConfigError: an unknown name, a velocity with arrows or with what sways or flickers, or a depth map without a camera.
@@ -78,6 +80,7 @@ class Steering:
     camera: CameraChoice = "auto"
     depth: Path | str | np.ndarray | None = None
     strengths: Mapping[str, float] = field(default_factory=dict, hash=False)
+    one_way: bool = False
 
     def __post_init__(self) -> None:
         if not set(self.only) <= set(SUBSTANCES):
@@ -97,15 +100,21 @@ class Steering:
             raise ConfigError(f"`camera` {self.camera!r}: expected one of {', '.join(get_args(CameraChoice))}")
         if self.depth is not None and self.camera == "drive":
             raise ConfigError("`depth`: is not used by `camera` drive, which finds the depth of the street itself")
-        if self.depth is not None and self.camera == "none":
-            raise ConfigError("`depth`: is only used by a camera that moves, but `camera` is none")
+        if self.needs_camera and self.camera == "none":
+            raise ConfigError(
+                f"`{'one_way' if self.one_way else 'depth'}`: is only used by a camera that moves, but `camera` is none"
+            )
+
+    @property
+    def needs_camera(self) -> bool:
+        """Whether it says how the camera moves."""
+        return self.depth is not None or self.one_way or self.camera not in ("auto", "none")
 
     @property
     def needs_flow(self) -> bool:
         """Whether no other method can follow it."""
-        moves_camera = self.depth is not None or self.camera not in ("auto", "none")
         adds_motion = any(movement in ADDED_MOVEMENTS for _, movement in self.pointers)
-        return bool(self.arrows or self.strengths) or adds_motion or self.velocity is not None or moves_camera
+        return bool(self.arrows or self.strengths) or adds_motion or self.velocity is not None or self.needs_camera
 
     @property
     def chooses_regions(self) -> bool:
@@ -180,7 +189,12 @@ def steered_motion(
         raise NothingFoundError(
             f"{photo.name}: nothing moves: found nothing to animate, or all of it is set to stay still", hint=hint
         )
-    return replace(_with_strengths(motion, steering.strengths), camera=camera)
+    if camera is not None:
+        motion = replace(motion, camera=replace(camera, is_one_way=steering.one_way))
+        shows_little_else = not steering.needs_camera or not motion.regions.any()
+        if is_recognized and shows_little_else and not (is_directed or steering.chooses_regions):
+            motion = replace(motion, suggestion=suggested_pointer(contents, 1 / scale))
+    return _with_strengths(motion, steering.strengths)
 
 
 def _with_arrows(photo: InputImage, directions: Directions, speed: float) -> PhotoMotion:
@@ -280,8 +294,8 @@ def _found(photo: InputImage, contents: PhotoContents) -> np.ndarray:
 
 
 def _wants_camera(steering: Steering, contents: PhotoContents, motion: PhotoMotion, *, may_stand: bool) -> bool:
-    if steering.camera != "auto" or steering.depth is not None:
-        return steering.camera != "none"
+    if steering.camera != "auto" or steering.needs_camera:
+        return steering.needs_camera
     if may_stand:
         return False
     only_stills = not steering.only and steering.mask is None and all(movement == "still" for _, movement in steering.pointers)

@@ -137,9 +137,18 @@ def test_flowers_that_are_printed_on_a_solid_do_not_sway(monkeypatch, solid):
     assert (regions[80, 120], regions[80, 210]) == (RegionKind.STILL, RegionKind.FOLIAGE)
 
 
-def test_the_suggested_click_adds_steam_above_the_wall_without_the_detector(monkeypatch, tmp_path, capsys):
+def test_food_in_a_bowl_belongs_to_its_opening(monkeypatch):
+    around_food = np.zeros((16, 24), bool)
+    around_food[4:8, 8:16] = True
+    around_food[6:8, 10:14] = False
+    recognizing(monkeypatch, wall=np.s_[8:12, 8:16], opening=around_food)
+    assert PhotoContents(PHOTO).openings[[70, 100], 120].tolist() == [True, False]
+
+
+@pytest.mark.parametrize("opening", [np.s_[6:8, 10:14], np.s_[:0]], ids=["open", "covered"])
+def test_the_suggested_click_adds_steam_above_the_wall_without_the_detector(monkeypatch, tmp_path, capsys, opening):
     monkeypatch.chdir(tmp_path)
-    recognizing(monkeypatch, thing=THING_PATCHES, wall=np.s_[8:12, 10:14], opening=np.s_[6:8, 10:14])
+    recognizing(monkeypatch, thing=THING_PATCHES, wall=THING_PATCHES, opening=opening)
     outlining_red(monkeypatch)
     photo = with_red(THING)
     Image.fromarray(photo).save("cup.png")

@@ -18,7 +18,7 @@ from vidgen.labeling.street import StreetLabeler, StreetLabels
 from vidgen.single_image.cinemagraph import head
 from vidgen.single_image.cinemagraph.depth_maps import sharpened
 from vidgen.single_image.cinemagraph.detection import refined
-from vidgen.single_image.cinemagraph.grids import extent, sampled
+from vidgen.single_image.cinemagraph.grids import convex_hull, extent, sampled
 from vidgen.single_image.cinemagraph.head import CERTAIN, LIKELY, SUSPECTED
 from vidgen.single_image.cinemagraph.lights import blaze_in, bolts_in, is_like_a_candle, small_flame_in
 from vidgen.single_image.cinemagraph.loose_things import LooseThings
@@ -181,9 +181,10 @@ class PhotoContents:
 
     @cached_property
     def openings(self) -> np.ndarray:
-        """What is seen of the vessels through their rims."""
+        """What is seen of the vessels through their rims. A rim is convex, even if the head does not know the food in it."""
         is_opening = resize_mask(self._recognized.vessel[..., head.VESSEL_PARTS.index("opening")], self.size) > LIKELY
-        return without_small(is_opening & self.vessels, _MIN_OPENING_PATCHES * self._patch_pixels**2)
+        parts = components(is_opening & self.vessels, round(_MIN_OPENING_PATCHES * self._patch_pixels**2))
+        return union((convex_hull(part.in_frame(self.size)) for part in parts), self.size)
 
     @property
     def salience(self) -> np.ndarray:

@@ -103,12 +103,15 @@ def pointed(regions: np.ndarray, contents: PhotoContents, pointers: Sequence[Poi
 def suggested_pointer(contents: PhotoContents, scale: np.ndarray) -> tuple[tuple[int, int], str] | None:
     """Return a click that would add steam or breath, in pixels times `scale`. It needs no network that has not run already."""
     try:
-        subject, openings = contents.main_subject, contents.openings
+        subject = contents.main_subject
     except OfflineError:
         return None
-    if openings.any():
-        mask, movement = openings, "steam"
-    elif subject is not None and contents.probability("being")[subject].mean() > LIKELY and not subject[-1].any():
+    if subject is None:
+        return None
+    if (vessel := connected_to(subject, contents.vessels)).any():
+        opening = connected_to(vessel, contents.openings)
+        mask, movement = opening if opening.any() else vessel, "steam"
+    elif contents.probability("being")[subject].mean() > LIKELY and not subject[-1].any():
         mask, movement = subject, "breathe"  # a photo that cuts it off may show no chest
     else:
         return None
@@ -170,7 +173,7 @@ def _add_vapor(regions: np.ndarray, pointer: Pointer, point: np.ndarray | None, 
     is_bare_word = pointer.movement == "auto"
     vapor = word if is_bare_word else pointer.movement
     kind, names = _VAPORS[vapor]
-    openings = _openings(contents)
+    _, openings = _vessels_and_openings(contents)
     if point is not None:
         clicked = connected_to(point_mask(point, contents.size), openings)
         regions[mouth_in(clicked) if clicked.any() else mouth_of(_vessel_at(point, names, contents), point, openings)] = kind
@@ -187,17 +190,22 @@ def _add_vapor(regions: np.ndarray, pointer: Pointer, point: np.ndarray | None, 
             regions[mouth_of(vessel, openings=openings)] = kind
 
 
-def _openings(contents: PhotoContents) -> np.ndarray:
-    """Return the openings of cups and bowls. Steam can rise from a click without any network, and then there are none."""
+def _vessels_and_openings(contents: PhotoContents) -> tuple[np.ndarray, np.ndarray]:
+    """Return the masks of cups and of their openings. Steam can rise from a click without any network, and then both are empty."""
     try:
-        return contents.openings
+        return contents.vessels, contents.openings
     except OfflineError:
-        return np.zeros(contents.size, bool)
+        return np.zeros(contents.size, bool), np.zeros(contents.size, bool)
 
 
 def _vessel_at(point: np.ndarray, names: Sequence[str], contents: PhotoContents) -> np.ndarray:
     """Return the mask of a thing of these names at a pixel. It is empty if there is none, or if a network is missing."""
-    box = contents.finder.box_at(point.tolist(), names) if contents.finder.fetch() else None
+    vessels, _ = _vessels_and_openings(contents)
+    clicked = connected_to(point_mask(point, contents.size), vessels)
+    if clicked.any():  # which saves the download of the detector
+        box = Component.of(clicked).box
+    else:
+        box = contents.finder.box_at(point.tolist(), names) if contents.finder.fetch() else None
     if box is None or not contents.outliner.is_available:
         return np.zeros(contents.size, bool)
     return contents.outliner.whole_in(box)

@@ -73,6 +73,11 @@ def test_pages_fit_the_screen_and_ask_only_their_own_folder(site: Path, tmp_path
                 assert [request for request in browser.requests if not request.startswith(("file:", "data:"))] == []
 
 
+def test_the_page_of_commands_lists_them_without_the_site() -> None:
+    rows = re.findall(r"(?m)\| `([\w-]+)` \| (.*) \|$", (REPOSITORY / "docs" / "commands.md").read_text(encoding="utf-8"))
+    assert dict(rows) == {words[0]: command.get_short_help_str(200) for words, command in commands(cli.cli) if len(words) == 1}
+
+
 def test_the_changelog_has_the_version_of_the_package_on_top() -> None:
     text = (REPOSITORY / "CHANGELOG.md").read_text(encoding="utf-8")
     newest = re.findall(r"(?m)^## (\S+)(.*)$", text)[0]

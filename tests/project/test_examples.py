@@ -377,7 +377,7 @@ def test_the_readme_can_be_typed_from_top_to_bottom(
         type_line(line, capsys)
     (code,) = re.findall(r"(?ms)^```python\n(.*?)^```", (REPOSITORY / "README.md").read_text(encoding="utf-8"))
     exec(code, {})
-    assert {"street", "lake", "clip-edited", "moved", "drive"} <= {path.stem for path in Path().glob("*.mp4")}
+    assert {"street.mp4", "lake.mp4", "report.html", "drive.mp4"} <= {path.name for path in Path().iterdir()}
 
 
 PAGES = sorted(path for path in (REPOSITORY / "docs").rglob("*.md") if commands_of(path))
@@ -386,7 +386,7 @@ PAGES = sorted(path for path in (REPOSITORY / "docs").rglob("*.md") if commands_
 def _write_inputs_of(page: str) -> None:
     """What the reader of a page brings along, beyond the workshop."""
     copies = {
-        "README": {"demo/segmentation.mkv": "segmentation.mkv", "vidgen/data/examples/lake.jpg": "lake.jpg"},
+        "README": {"demo/segmentation.mkv": "segmentation.mkv", "demo/lake.jpg": "lake.jpg", "demo/flicker.mp4": "clip.mp4"},
         "labels": {
             "datasets/clips/train/images/SNIPPET/18.png": "a.png",
             "datasets/clips/train/images/SNIPPET/19.png": "b.png",

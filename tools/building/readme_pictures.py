@@ -1,4 +1,4 @@
-"""Make the pictures of results in the README by running the commands under them.
+"""Make the pictures of results in the README by running its commands, and two more for the manual.
 
     make demo
     python tools/building/readme_pictures.py
@@ -31,6 +31,10 @@ from vidgen.media.frames import open_source
 
 REPOSITORY = Path(__file__).resolve().parents[2]
 WINDOW = (1100, 720)
+OF_THE_MANUAL = (
+    "vidgen translate street demo/segmentation.mkv --weather sun,rain,snow -o street.mp4",
+    "vidgen translate street-gan demo/segmentation.mkv --explain -o parts.mp4",
+)
 
 
 def save_animation(frames: Sequence[np.ndarray], fps: float, width: int, picture: Path) -> None:
@@ -41,6 +45,16 @@ def save_animation(frames: Sequence[np.ndarray], fps: float, width: int, picture
 
 
 def street(folder: Path, picture: Path) -> None:
+    """Show the drive, with its label maps in a corner."""
+    video, maps = open_source(folder / "street.mp4"), open_source(folder / "demo/segmentation.mkv")
+    height, width = (side // 4 for side in video.size)
+    frames = [frame.pixels.copy() for frame in video]
+    for frame, labels in zip(frames, maps, strict=True):
+        frame[:height, :width] = resize_image(labels.pixels, (height, width))
+    save_animation(frames, float(video.frame_rate), 640, picture)
+
+
+def weather(folder: Path, picture: Path) -> None:
     """Show the label maps beside the three weathers."""
     files = ["demo/segmentation.mkv", "street-sun.mp4", "street-rain.mp4", "street-snow.mp4"]
     videos = [open_source(folder / file) for file in files]
@@ -71,19 +85,17 @@ def network(folder: Path, picture: Path) -> None:
 
 def main() -> None:
     """Run the commands in a temporary folder, and replace the pictures in docs/."""
-    makers = {maker.__name__: maker for maker in (street, photo, findings, network)}
+    makers = {maker.__name__: maker for maker in (street, photo, findings, weather, network)}
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--only", nargs="+", choices=makers, default=list(makers))
     parser.add_argument("--demo", type=Path, default=REPOSITORY / "demo", help="the folder that `vidgen demo` wrote")
     options = parser.parse_args()
     readme = (REPOSITORY / "README.md").read_text(encoding="utf-8")
-    in_table, explaining = re.findall(r"\| `(vidgen [^`]+)`", readme), re.findall(r"(?m)^vidgen .*--explain.*", readme)
-    commands = dict(zip(makers, in_table + explaining, strict=True))
+    commands = dict(zip(makers, [*re.findall(r"(?m)^vidgen .* demo/.*", readme), *OF_THE_MANUAL], strict=True))
     for name in options.only:
         with tempfile.TemporaryDirectory() as scratch:
             folder = Path(scratch)
             (folder / "demo").symlink_to(options.demo.resolve())
-            (folder / "vidgen").symlink_to(REPOSITORY / "vidgen")
             subprocess.run([sys.executable, "-P", "-m", *shlex.split(commands[name])], cwd=folder, check=True)
             makers[name](folder, REPOSITORY / "docs" / f"{name}.webp")
 

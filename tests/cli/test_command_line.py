@@ -557,6 +557,7 @@ def test_a_shell_completes_commands(capsys: pytest.CaptureFixture[str]) -> None:
     assert done.stdout.splitlines() == ["plain,translate", "plain,train"]
 
 
+@pytest.mark.long
 def test_lists_begin_with_what_most_people_want_in_plain_lines(capsys: pytest.CaptureFixture[str]) -> None:
     assert cli.main(["models", "list"]) == cli.main(["config", "list"]) == 0
     text = capsys.readouterr().out

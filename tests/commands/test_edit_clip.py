@@ -40,6 +40,7 @@ def files(tmp_path, monkeypatch):
     durable.write_json(Path("clip.labels.mkv.table.json"), LabelTable(("road", "car"), ((0, 0, 0), (9, 9, 9)), (0, 1)).to_dict())
 
 
+@pytest.mark.long
 def test_a_clip_needs_only_the_label_maps_beside_it():
     assert vidgen.edit("clip.mkv") == {"classes": {"road": "95.7 %", "car": "4.3 %"}}
     assert cli.main(["edit", "clip.mkv", "--remove", "car", "--quality", "lossless"]) == 0

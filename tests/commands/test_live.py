@@ -142,6 +142,7 @@ def test_a_stream_that_changes_its_size_goes_on(edges: Path, caplog: pytest.LogC
     assert "size changed to 80x64; resizing to the first frame's 48x32" in caplog.text
 
 
+@pytest.mark.long
 def test_a_stream_that_stops_is_said_after_a_while(edges: Path) -> None:
     released = threading.Event()
 
@@ -167,6 +168,7 @@ def test_a_camera_that_breaks_off_is_said(edges: Path) -> None:
         Live(Model.load(edges), unplugged()).run(lambda result: None)
 
 
+@pytest.mark.long
 @pytest.mark.skipif(sys.platform != "linux", reason="names the devices of Linux")
 def test_a_missing_camera_and_unfit_requests_are_one_clear_line(edges: Path, clip: Path, tmp_path: Path) -> None:
     with pytest.raises(InputError, match=r"camera:77: there is no camera /dev/video77 here \(cameras: "):

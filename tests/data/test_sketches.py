@@ -249,6 +249,7 @@ def test_an_unknown_class_lists_those_that_there_are(
     assert not (tmp_path / "out.png").exists()
 
 
+@pytest.mark.long
 def test_inverted_drawings_are_told_and_can_be_read(model: Path, tmp_path: Path) -> None:
     drawing, inverted = tmp_path / "drawing.png", tmp_path / "inverted.png"
     write_png(drawing, _drawing("square", 7))

@@ -46,12 +46,14 @@ def test_the_same_seed_gives_the_same_frames_and_another_seed_another_street(fre
     assert (first[2].labels != other[2].labels).mean() > 0.1
 
 
+@pytest.mark.long
 def test_frames_from_a_later_start_are_the_tail_of_frames_from_the_beginning(fresh_streets):
     street = Street(2, 40, 72)
     for whole, tail in zip(list(street.frames(9))[6:], street.frames(3, start=6), strict=True):
         assert_same(whole, tail)
 
 
+@pytest.mark.long
 def test_twice_the_frame_rate_shows_every_frame_of_the_single_rate():
     slow, fast = list(Street(1, 40, 72, fps=8).frames(4)), list(Street(1, 40, 72, fps=16).frames(7))
     for one, two in zip(slow, fast[::2], strict=True):
@@ -92,6 +94,7 @@ def test_every_class_appears_and_class_colours_differ():
     assert len({color for _, color in CLASSES}) == len(CLASSES)
 
 
+@pytest.mark.long
 def test_variety_changes_colours_and_nothing_else():
     plain, colourful = (list(Street(6, 48, 96, variety=variety).frames(2))[1] for variety in (0.0, 1.0))
     for field in ("labels", "instances", "flow", "occluded"):
@@ -240,6 +243,7 @@ def test_a_thing_keeps_its_instance_number_and_its_label_from_frame_to_frame():
     assert len(followed) > 8
 
 
+@pytest.mark.long
 def test_different_things_in_a_frame_have_different_instance_numbers():
     for seed in range(3):
         surfaces = World(seed, 0.3, None).scene(9.0, 8.9, 64, 128).mesh.surfaces

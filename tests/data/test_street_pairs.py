@@ -14,6 +14,7 @@ def as_tensor(array: np.ndarray) -> torch.Tensor:
     return torch.from_numpy(array.astype(np.float32)).permute(2, 0, 1)[None]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("speed", [8.0, -8.0])
 def test_the_flow_of_a_street_takes_the_earlier_frame_to_the_later(speed):
     [(look, pair)] = street_pairs(Street(3, 96, 192, speed=speed), 30, 1, ["frames"])

@@ -31,6 +31,7 @@ def first_frame(clip, **options):
     return open_source("out").read(0, 1)[0].pixels
 
 
+@pytest.mark.mostly_long
 @pytest.mark.parametrize("command", ["edit clip.mkv --blur ball", "label clip.mkv --find ball"])
 @pytest.mark.parametrize("other", ["clip.mov", "clip.mkv"], ids=["the same stem", "the same name"])
 def test_another_clip_gets_maps_of_its_own(command, other):
@@ -81,6 +82,7 @@ def test_the_example_has_the_fingerprint_of_its_clip():
     assert "walker" in kept.classes
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("before", "options"),
     [

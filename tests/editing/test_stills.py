@@ -134,6 +134,7 @@ def test_without_an_instance_map_connected_areas_are_the_objects(scene: Still) -
     assert (edited(still, remove="26001").labels[12:14, 20:22] == ROAD).all()
 
 
+@pytest.mark.long
 def test_a_real_car_disappears_from_a_real_street(data_root: Path) -> None:
     folder = data_root / "cityscapes_stills"
     name = sorted((folder / "labels").iterdir())[0]

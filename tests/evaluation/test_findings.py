@@ -130,6 +130,7 @@ def test_flicker_is_measured_in_levels():
     assert finding.amount == pytest.approx(4, abs=0.5)
 
 
+@pytest.mark.long
 def test_a_black_frame_and_unrelated_frames_are_not_excused_as_cuts():
     frames = pan()
     frames[7] = 0

@@ -80,6 +80,7 @@ def test_a_result_is_measured_against_its_target(output: Path, truth: Path):
     assert "warp_ratio_source" not in scores.metrics
 
 
+@pytest.mark.long
 def test_a_result_is_measured_against_its_source(output: Path, truth: Path):
     scores = measure(output, source=truth)
     assert scores.provenance.flow_from == "source"

@@ -55,6 +55,7 @@ def changes(report: Report) -> list[tuple]:
     return [(each.object_id, each.colors, each.worst_frame) for each in report.findings if each.kind == "object_change"]
 
 
+@pytest.mark.long
 def test_a_repainted_car_is_named_in_words_in_json_and_on_the_page(tmp_path: Path, capsys):
     frames, ids = cars(SWAPPED)
     frames, ids = corrupt.bars(frames), corrupt.bars(ids[..., None])
@@ -124,6 +125,7 @@ def test_a_white_car_that_turns_gray_without_turning_bluer_is_repainted(tmp_path
     assert [(number, frame) for number, _, frame in changes(report)] == [(12, pytest.approx(7, abs=1))]
 
 
+@pytest.mark.long
 def test_label_maps_alone_locate_the_car_within_its_row(tmp_path: Path):
     frames, ids = cars(SWAPPED)
     report = inspect(frames, source=write_maps(tmp_path / "labels", np.uint8(np.where(ids, CAR, ROAD))), labels="cityscapes")

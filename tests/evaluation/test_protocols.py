@@ -79,6 +79,7 @@ def test_tof_leaves_out_the_border_and_the_ends() -> None:
     assert "tLP was not computed; for the paper's, give https://" in report.table()
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("rows", "columns"), [(0, 3), (3, 0), (8, 38)])
 def test_tecogan_crops_a_larger_result(rows: int, columns: int, caplog: pytest.LogCaptureFixture) -> None:
     noisy, clean = pair(6)

@@ -22,6 +22,7 @@ class Counting(MappedSource):
         return pixels
 
 
+@pytest.mark.mostly_long
 @pytest.mark.parametrize(("change", "room", "num_decoded"), [(corrupt.unchanged, 3, 4), (corrupt.bars, 4, 4), (corrupt.bars, 3, 8)])
 def test_frames_are_decoded_once_if_those_with_bars_fit_in_memory(tmp_path: Path, monkeypatch, change, room: int, num_decoded: int):
     monkeypatch.setattr(packaging, "NUM_PROBE_FRAMES", 3)

@@ -44,6 +44,7 @@ def test_a_low_score_without_a_finding_has_its_reason():
     assert "against little contrast" in Standings.of({"fog": report}).table()[1]
 
 
+@pytest.mark.long
 def test_a_time_lapse_is_not_blamed_for_what_the_flow_cannot_follow():
     frames = np.stack([np.roll(skimage.data.coffee(), 145 * time, axis=1)[100:276, :320] for time in range(10)])
     report = inspect(frames, fail_on_findings=True)

@@ -26,6 +26,7 @@ def write_videos(names: str) -> None:
         write_clip(path, smooth_frames(3))
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("num_bytes", [0, 300])
 def test_an_unfinished_video_is_named_and_the_others_are_ranked(num_bytes: int, capsys: pytest.CaptureFixture[str]) -> None:
     write_videos("out/a.mp4 out/=1+1.mp4")
@@ -70,6 +71,7 @@ def test_other_prompts_and_ambiguous_takes_are_not_paired() -> None:
     assert not pair_names(["cat_20250301_101500", "cat_20250301_101600"], ["cat_20250302_101500"])
 
 
+@pytest.mark.long
 def test_the_page_of_two_models_names_a_video_without_a_partner(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("webbrowser.open", lambda _: True)
     write_videos("one/old_cat.mp4 one/old_dog.mp4 other/new_cat.mp4")

@@ -66,6 +66,7 @@ def test_the_score_is_withheld_if_nothing_is_left_to_judge(cheat, reason: str):
     assert report.faults == [f"steadiness has no value: {reason}"]
 
 
+@pytest.mark.long
 def test_a_video_that_wins_without_color_is_said_to_have_none():
     tinted = corrupt.tint(pan(8), 4)
     reports = {"tinted": inspect(tinted), "gray": inspect(corrupt.desaturate(tinted))}
@@ -74,6 +75,7 @@ def test_a_video_that_wins_without_color_is_said_to_have_none():
     assert models.conclusion().endswith("; but in 2 of them, only old has color that could flicker.")
 
 
+@pytest.mark.long
 def test_a_video_that_has_lost_the_color_of_its_source_has_no_score_but_a_gray_film_keeps_its_own():
     tinted = corrupt.tint(pan(8), 4)
     gray = corrupt.desaturate(tinted)
@@ -145,6 +147,7 @@ def models(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
         save_video(Path(folder, "cat.mkv"), list(frames[:, ::2, ::2]))
 
 
+@pytest.mark.long
 @pytest.mark.usefixtures("models")
 def test_several_videos_are_ranked_and_gated(capsys):
     assert main(["evaluate", "old/cat.mkv", "new/cat.mkv", "--fail-if", "steadiness<80", "--csv", "a.csv"]) == 4

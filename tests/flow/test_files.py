@@ -111,6 +111,7 @@ def test_a_png_cut_in_the_middle_with_its_checksums_repaired_is_refused(tmp_path
         read_flow(tmp_path / "half.png")
 
 
+@pytest.mark.long
 @FAST
 @given(width=st.integers(-(2**31), 2**31 - 1), height=st.integers(-(2**31), 2**31 - 1), rest=st.binary(max_size=64))
 def test_a_flo_header_that_lies_about_its_size_is_refused(tmp_path, width, height, rest):
@@ -149,6 +150,7 @@ def test_only_flow_errors_escape_from_damaged_files(tmp_path, data, suffix):
     assert flow.shape[1:] == known.shape[1:]
 
 
+@pytest.mark.long
 @FAST
 @given(content=st.binary(max_size=200), suffix=st.sampled_from([".flo", ".png", ".pfm"]), magic=st.booleans())
 def test_only_flow_errors_escape_from_noise(tmp_path, content, suffix, magic):

@@ -34,6 +34,7 @@ def test_no_damage_to_a_file_makes_its_reader_fail(name: str, tmp_path: Path) ->
     assert result.num_files == 15
 
 
+@pytest.mark.mostly_long
 @pytest.mark.parametrize("name", KINDS)
 def test_whole_files_are_read(name: str, tmp_path: Path) -> None:
     kind = KINDS[name]

@@ -42,6 +42,7 @@ def _in_a_home_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     os.link("drives/a.mp4", "link.mp4")
 
 
+@pytest.mark.mostly_long
 @pytest.mark.parametrize("kind", [kind for kind in all_tasks() if kind.input_options()], ids=lambda kind: kind.__name__)
 def test_every_input_of_every_command_is_protected(kind: type[Task], monkeypatch: pytest.MonkeyPatch) -> None:
     """The work of each command is replaced by an attempt to write over the footage."""
@@ -57,6 +58,7 @@ def test_every_input_of_every_command_is_protected(kind: type[Task], monkeypatch
                 driver.run(kind.model_construct(**without_inputs | {name: value}))
 
 
+@pytest.mark.mostly_long
 @pytest.mark.parametrize("kind", [kind for kind in all_tasks() if kind.input_options()], ids=lambda kind: kind.__name__)
 def test_what_is_read_along_with_an_input_is_protected(kind: type[Task], monkeypatch: pytest.MonkeyPatch) -> None:
     with durable.replacing_output(durable.Output(Path("truth"), "folder")) as folder:

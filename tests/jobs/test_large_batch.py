@@ -27,6 +27,7 @@ def test_two_thousand_clips_are_done_once_or_listed_whatever_dies(tmp_path: Path
     assert result["failed"] >= len(SPOILERS)
 
 
+@pytest.mark.long
 def test_clips_spoiled_in_eight_ways_are_listed_and_stop_no_other(tmp_path: Path) -> None:
     listed = write_clips(tmp_path, 24)
     files = sorted((tmp_path / "in").rglob("labels.mkv"))
@@ -134,6 +135,7 @@ def test_a_simulated_batch_is_no_faster_than_its_parts() -> None:
     assert spoiled["hours"] > many["hours"]
 
 
+@pytest.mark.long
 def test_the_trial_is_a_tool_of_its_own() -> None:
     command = [sys.executable, "tools/stress/batches.py", "simulate", "--clips", "100", "--workers", "4"]
     done = subprocess.run(command, cwd=REPOSITORY, capture_output=True, text=True, check=True, timeout=300)

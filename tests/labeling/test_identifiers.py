@@ -165,6 +165,7 @@ def test_a_pan_has_no_jumps_until_something_appears(gain, offset):
     assert list(jumps_in(np.uint8(gain * frame + offset) for frame in frames)) == [3, 4]
 
 
+@pytest.mark.long
 def test_kept_maps_that_skipped_frames_are_not_used():
     film([face_at(20), face_at(300), face_at(20)])
     vidgen.edit("clip.mkv", blur="faces")
@@ -174,6 +175,7 @@ def test_kept_maps_that_skipped_frames_are_not_used():
     assert vidgen.edit("clip.mkv", blur="faces")["labeled"]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("widths", "warning"),
     [

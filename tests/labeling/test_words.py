@@ -156,6 +156,7 @@ def test_a_plural_means_the_class_of_a_scene_but_not_one_tracked_object():
     assert (class_named("cars", ("background", "car")), class_named("The car", ("background", "car"))) == (None, 1)
 
 
+@pytest.mark.long
 def test_one_command_finds_and_removes_and_the_next_one_needs_no_search(detector, capsys):
     maps = film([disks(20 + 9 * time) for time in range(6)])
     assert cli.main(["edit", "clip.mkv", "--remove", "ball", "-o", "out/"]) == 0
@@ -189,6 +190,7 @@ def test_a_large_doubtful_box_is_no_object(detector, monkeypatch, box, score):
     assert all(overlap(frame.classes > 0, disks(20, 90) > 0) > 0.9 for frame in vidgen.label("clip.mkv", find="balls"))
 
 
+@pytest.mark.long
 def test_an_animal_that_looks_far_more_like_another_species_is_not_taken(detector, monkeypatch):
     film([disks(20, 90)] * 2)
     scores = {"horse": (0.5, 0.25), "young horse": (0.2, 0.2), "camel": (0.55, 0.5), "elephant": (0, 0.25)}
@@ -221,6 +223,7 @@ def test_a_face_that_is_too_small_in_the_frame_is_found_on_its_person(detector):
     assert result["overlooked"] == {}
 
 
+@pytest.mark.long
 def test_a_person_whose_face_is_not_found_is_named_in_every_edit(detector, capsys):
     alone = boxes(face=np.s_[20:50, 20:50])
     film([alone] * 6 + [alone + boxes(person=np.s_[20:100, 200:230])] * 3)

@@ -98,6 +98,7 @@ def test_both_choices_between_frames_and_videos_work_as_typed() -> None:
     assert (open_source(frames).count(), list_sources(videos)) == (2, [Path(folder, "a.mp4")])
 
 
+@pytest.mark.long
 def test_a_batch_mirrors_nested_clips_and_does_not_take_its_results_for_inputs() -> None:
     write("day/a.webp night/b.png")
     write_clip(Path("footage/night/b.mp4"), smooth_frames(2))

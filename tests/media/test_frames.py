@@ -406,6 +406,7 @@ def test_frames_are_flushed_before_they_take_their_name_and_the_folder_after(tmp
     assert [f"{kind} {what}" for kind, what in done if kind in ("write", "sync", "replace")] == expected
 
 
+@pytest.mark.mostly_long
 @pytest.mark.parametrize(
     "error", [OSError(28, "No space left on device"), OSError(5, "Input/output error")], ids=["full", "broken"]
 )

@@ -148,6 +148,7 @@ def test_flipped_bits_never_crash_or_hang_and_lose_frames_in_silence_at_most_rar
     assert results["short"] <= 0.06 * count + 1
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("count", [60, pytest.param(600, marks=pytest.mark.slow)])
 def test_flipped_bits_never_change_labels_in_silence(tmp_path, count):
     path = label_video(tmp_path / "a.mkv")
@@ -286,6 +287,7 @@ def test_names_are_never_taken_for_protocols_patterns_or_commands(tmp_path, monk
 # Bombs
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", ["a.mp4", "a.mkv"])
 def test_a_video_bomb_is_refused_from_its_header(tmp_path, name):
     path = tmp_path / name

@@ -349,6 +349,7 @@ def test_animations_are_no_images(tmp_path):
             images.read_image(tmp_path / name)
 
 
+@pytest.mark.long
 def test_a_label_png_with_any_flipped_bit_is_never_read_as_other_labels(tmp_path):
     labels = media_clips.label_frames(1)[0]
     content = images.encode_png(labels)

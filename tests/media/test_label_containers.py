@@ -158,6 +158,7 @@ def test_ids_that_a_model_of_many_classes_also_has_are_not_taken_for_its_own(nam
     assert not caplog.messages
 
 
+@pytest.mark.mostly_long
 @pytest.mark.parametrize("seed", range(4))
 def test_the_procedural_street_is_not_taken_for_the_models_ids(seed):
     frame = Frame(next(iter(Street(seed, 96, 160).frames(1))).labels, 0, "map")
@@ -198,6 +199,7 @@ def test_the_palette_tells_the_matrix_and_the_range_and_the_warning_names_them(t
     assert "red and blue are swapped; the color matrix is BT.709; the range is full" in line
 
 
+@pytest.mark.long
 def test_a_black_first_frame_decides_nothing(tmp_path):
     for name, colors in {"with": COLORS, "without black": stored_as("palette:street", MAPS)}.items():
         found = read(video(tmp_path / name, np.concatenate([0 * colors[:1], colors])))

@@ -686,6 +686,7 @@ def test_a_real_clip_keeps_every_frame_every_time_and_its_sound(tmp_path, data_r
     ]
 
 
+@pytest.mark.long
 def test_a_keyframe_that_needs_the_first_packet_of_its_file_is_read_alone(data_root):
     """An early x264 coded 4:4:4 in its own way, and says so in the first packet alone."""
     source = frames.open_source(data_root / "video/cockatoo/clip.mp4")

@@ -107,6 +107,7 @@ def test_resizing_as_tensorflow_takes_corners_without_half_pixels():
             assert found[row, column] == pytest.approx(upper * (1 - y + top) + lower * (y - top), abs=1e-5)
 
 
+@pytest.mark.long
 def test_sifid_features_are_torchvisions_before_the_second_pooling():
     network = random_inception()
     seen = []

@@ -53,6 +53,7 @@ def test_a_sample_smaller_than_its_dimensions_is_at_no_distance_from_itself():
     assert abs(distribution.frechet_distance(of(features), of(features))) < 1e-3
 
 
+@pytest.mark.long
 def test_frechet_distance_equals_the_matrix_square_root_and_torchmetrics():
     from torchmetrics.image.fid import _compute_fid
 

@@ -34,6 +34,7 @@ def test_a_fire_may_light_its_surroundings_but_nothing_else_may():
     assert "brightness_flicker" in kinds(as_bytes(lit))
 
 
+@pytest.mark.long
 def test_water_may_change_while_its_banks_are_calm():
     frames = pan(10, speed=0).astype(np.float32)
     frames[:, 96:] = np.stack([90 + 20 * clouds(seed, 5)[96:] for seed in range(10)])
@@ -41,6 +42,7 @@ def test_water_may_change_while_its_banks_are_calm():
     assert "brightness_flicker" in kinds(corrupt.exposure(as_bytes(frames), 4))
 
 
+@pytest.mark.long
 def test_snow_only_adds_light_and_boiling_takes_some_too():
     flakes = np.stack([20 * (clouds(seed, 1) - 1.5).clip(0) ** 0.5 for seed in range(10)])
     signs = np.sign([clouds(100 + seed, 3) for seed in range(10)])

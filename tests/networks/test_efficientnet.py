@@ -144,6 +144,7 @@ def test_inference_gives_the_same_features_at_any_size(size, num_threads, checke
     torch.testing.assert_close(torch.inference_mode()(features.forward)(images), features(images), atol=1e-4, rtol=1e-4)
 
 
+@pytest.mark.long
 def test_the_features_still_have_a_gradient_after_inference(checked_kernels):
     images = torch.rand(1, 3, 32, 32, requires_grad=True)
     features = EfficientNetFeatures(random_weights())

@@ -208,6 +208,7 @@ def test_curves_go_on_where_the_players_end(tmp_path: Path, scored):
     assert payload(tmp_path / "page.html")["players"]["main"]["times"] == pytest.approx([index / 10 for index in range(NUM_FRAMES)])
 
 
+@pytest.mark.long
 def test_label_maps_are_shown_in_colors_and_a_dark_start_is_not_taken_for_one(tmp_path: Path):
     classes = np.zeros((64, 96, 3), np.uint8)
     classes[:, 48:] = 7

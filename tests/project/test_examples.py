@@ -311,6 +311,7 @@ def _marks(line: str) -> list[pytest.MarkDecorator]:
     return [mark for mark, commands in ((pytest.mark.slow, SLOW), (pytest.mark.long, LONG)) if line.startswith(commands)]
 
 
+@pytest.mark.mostly_long
 @pytest.mark.parametrize("line", [pytest.param(line, marks=_marks(line)) for line in examples()])
 def test_an_example_of_a_help_text_runs(
     line: str,

@@ -187,6 +187,7 @@ def faults(text: str) -> Iterator[str]:
     yield from (f"no key {key}" for key in keys if key not in configuration_keys() and not key.endswith((".yaml", ".json")))
 
 
+@pytest.mark.long
 def test_every_hint_names_what_is_there():
     given = hints()
     assert len(given) > 150
@@ -239,6 +240,7 @@ def is_taken(text: str, kind: type[Task]) -> bool:
     return not PARAMETER.search(typed) and set(OPTION.findall(typed)) <= options.union(OPTION.findall(quoted))
 
 
+@pytest.mark.long
 def test_every_hint_names_options_of_the_command_that_gives_it():
     given = [(hint, nearest_tasks(module_at(hint.place))) for hint in hints() if hint.is_advice]
     assert sum(bool(kinds) for _, kinds in given) > 150

@@ -68,6 +68,7 @@ def test_a_module_of_the_user_that_hides_flow_is_named(tmp_path: Path, file: str
     assert describe_hidden_flow() is None
 
 
+@pytest.mark.long
 def test_a_flow_py_in_the_working_folder_does_not_reach_child_processes(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     Path("flow.py").write_text("raise SystemExit('it was run')")
@@ -76,6 +77,7 @@ def test_a_flow_py_in_the_working_folder_does_not_reach_child_processes(tmp_path
     assert "vid2vid/street" in job.result
 
 
+@pytest.mark.long
 def test_what_a_start_up_script_prints_does_not_hide_a_childs_result(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     (tmp_path / "sitecustomize.py").write_text("import atexit; print('[INFO] {ready', end=''); atexit.register(print, '{done}')")
     monkeypatch.setenv("PYTHONPATH", str(tmp_path), prepend=os.pathsep)
@@ -127,6 +129,7 @@ for line in sys.argv[1:]:
 """
 
 
+@pytest.mark.long
 def test_commands_that_need_no_torch_do_not_load_it(tmp_path: Path) -> None:
     tiny.write_data(tmp_path / "data", 2, 3)
     images.write_png(tmp_path / "halves" / "train" / "1.png", np.zeros((32, 64, 3), np.uint8))

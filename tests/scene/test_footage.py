@@ -206,6 +206,7 @@ def test_a_run_from_before_a_setting_resumes_by_a_configuration_that_now_has_it(
     assert vidgen.train(config, tmp_path / "run", steps=2)["steps"] == 2
 
 
+@pytest.mark.long
 def test_clips_of_another_size_are_kept_and_another_aspect_ratio_is_reported(tmp_path, caplog):
     config = tiny.write_config(tmp_path, tiny.write_data(tmp_path / "data", 3))
     for clip, across in (("clip1", 2), ("clip2", 3)):

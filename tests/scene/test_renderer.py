@@ -33,6 +33,7 @@ def test_an_object_is_removed_with_its_shadow_and_the_rest_stays_exactly(street,
     assert np.array_equal(result[:, 90:], frames[index, :, 90:])
 
 
+@pytest.mark.long
 def test_a_shadow_goes_whole_although_most_of_its_ground_is_never_lit():
     frames, labels, empty = clip(count=10, pan=0, speed=1)
     for index, frame in enumerate(frames):
@@ -54,6 +55,7 @@ def test_a_strap_that_the_labels_leave_out_goes_with_its_object():
     assert error(Renderer(scene_of(labels, frames)).frame(0, REMOVE)[32:48, 30], empty[0, 32:48, 30]) < 10
 
 
+@pytest.mark.long
 def test_shadows_can_be_left(street):
     renderer, frames, _ = street
     assert np.array_equal(renderer.frame(5, Edit(REMOVE.objects, shadows=False))[54:], frames[5, 54:])

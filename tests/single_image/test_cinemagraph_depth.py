@@ -56,6 +56,7 @@ def test_the_estimate_follows_an_edge_of_the_photo_and_the_outline_of_a_subject(
     assert step > 4 * plain_step > 0
 
 
+@pytest.mark.long
 def test_a_picture_without_depth_shifts_and_does_not_orbit(monkeypatch):
     recognizing(monkeypatch)
     frames, motion = animated(PHOTO, 8, camera="orbit")
@@ -114,6 +115,7 @@ def test_one_way_moves_the_camera_and_is_no_loop(monkeypatch):
         Steering(camera="none", one_way=True)
 
 
+@pytest.mark.long
 def test_a_saved_depth_map_gives_the_same_move(monkeypatch, tmp_path, capsys):
     monkeypatch.chdir(tmp_path)
     Image.fromarray(thing_on_ground(monkeypatch)).save("photo.png")
@@ -160,6 +162,7 @@ def test_the_suggested_click_adds_steam_above_the_wall_without_the_detector(monk
         assert not changed[80:].any()
 
 
+@pytest.mark.long
 def test_breath_is_suggested_for_a_whole_animal_only(monkeypatch):
     recognizing(monkeypatch, ground=np.s_[7:], being=THING_PATCHES)
     outlining_red(monkeypatch)

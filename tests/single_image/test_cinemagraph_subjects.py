@@ -326,6 +326,7 @@ def test_a_drawing_stays_flat(monkeypatch):
     assert (len(layers.cards), layers.background.max()) == (0, 0)
 
 
+@pytest.mark.long
 def test_a_subject_whose_outline_is_disputed_is_not_cut_out(monkeypatch):
     photo = thing_on_ground(monkeypatch)
     assert len(animated(photo, 1, camera="push")[1].camera.layers.cards) == 1

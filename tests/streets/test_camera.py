@@ -69,6 +69,7 @@ def test_a_thing_has_the_disparity_of_its_foot():
     assert disparity[[5, 35, 71], [110, 110, 10]] == pytest.approx([0, 72 / 160 - horizon, 71.5 / 160 - horizon], abs=1e-6)
 
 
+@pytest.mark.long
 def test_the_derivatives_of_a_match_predict_its_residuals():
     outlines = chamfer.Outlines(maps(5, 1, (180, 320))[0], ROLES)
     match = chamfer.OutlineMatch(outlines, outlines, np.full((180, 320), 0.1, np.float32), CENTER[1])
@@ -117,6 +118,7 @@ def test_the_road_follows_its_true_motion(noise):
     assert (ours * true).sum() / (true * true).sum() == pytest.approx(1, abs=0.25)
 
 
+@pytest.mark.long
 def test_a_car_that_stops_comes_to_rest():
     found = geometries(maps() + maps()[-1:] * 12)
     assert abs(found[-1].camera.speed) < 0.1 * found[9].camera.speed
@@ -133,6 +135,7 @@ def test_a_turn_moves_everything_sideways():
     assert np.median(flow, axis=(0, 1)) == pytest.approx([3, 0], abs=0.4)
 
 
+@pytest.mark.long
 def test_a_cut_starts_anew():
     other = [np.where(one == BUILDING, TREE, one) for one in maps(6, 2)]
     assert [one.is_cut for one in geometries(maps()[:3] + other)] == [True, False, False, True, False]

@@ -90,6 +90,7 @@ def cobbles(monkeypatch):
     monkeypatch.setattr(town, "ground", lambda _: Texture(cv2.resize(stones, (512, 512))))
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("label", [ROAD, BUILDING])
 def test_texture_moves_with_its_surface(label, cobbles):
     before, now = canvases(maps())[-2:].astype(np.float32)
@@ -157,6 +158,7 @@ def test_a_speck_of_a_tree_amid_the_road_is_dropped():
     assert cleaned(classes, roles_of(CLASSES))[152, [102, 210]].tolist() == [ROAD, TREE]
 
 
+@pytest.mark.long
 def test_each_time_of_day_has_its_sky_and_headlights_light_the_night():
     day, overcast, dusk, night = (
         Canvas(library_of([gray_photo()]), daylight=DAYLIGHTS[name]).step(plain_street()).image.astype(float)

@@ -121,6 +121,7 @@ def test_some_windows_are_lit_and_stay_so_as_they_pass():
     assert np.array_equal(second, np.roll(first, 2, axis=1))
 
 
+@pytest.mark.mostly_long
 @pytest.mark.parametrize("kind", KINDS)
 @pytest.mark.parametrize(("only", "size"), [(SKY, (17, 33)), (CAR, (64, 16)), (BUILDING, (32, 32)), (ROAD, (16, 700))])
 def test_a_black_frame_of_one_class_can_be_lit(kind, only, size):

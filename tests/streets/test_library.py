@@ -31,6 +31,7 @@ from vidgen.streets.library.light import Light, casts_of
 STORED = Path(__file__).parents[1] / "fixtures" / "streets"
 
 
+@pytest.mark.long
 def test_damaged_and_later_libraries_are_refused():
     with pytest.raises(CheckpointError, match="model: the model's photo library is damaged"):
         Library(library().content[:999], CLASSES, "model")
@@ -90,6 +91,7 @@ def test_instances_keep_touching_objects_apart_and_mirror_images_are_mirrored():
     assert objects.photos.tolist() == [0, 1, 0, 1]
 
 
+@pytest.mark.long
 def test_a_fallback_of_other_classes_supplies_only_what_is_missing():
     names, striped = ("road", "sky", "vegetation", "building", "boat"), np.full((*SIZE, 3), 160, np.uint8)
     striped[np.arange(SIZE[0]) % 12 < 4] = 240

@@ -143,6 +143,7 @@ def test_snow_lies_on_the_ground_and_not_on_walls():
     assert snowy[pixel(6, 13, 2)] == pytest.approx(plain[pixel(6, 13, 2)], abs=20)
 
 
+@pytest.mark.long
 def test_a_car_leaves_tracks_in_the_snow():
     canvas = Canvas(gray_library(), weather=Weather("snow"))
     for plan, z_m in zip(plans(3), (6, 11, 16), strict=True):
@@ -151,6 +152,7 @@ def test_a_car_leaves_tracks_in_the_snow():
     assert min(darkening[:128].max(), darkening[128:].max()) > 15 > darkening[128]
 
 
+@pytest.mark.long
 def test_windows_shine_at_night_only_and_light_the_ground():
     assert np.array_equal(image(light="day", glow=255), image(light="day"))
     added = image(light="night", glow=255) - image(light="night")
@@ -193,6 +195,7 @@ def test_a_weather_changes_no_house_and_no_car():
     assert np.abs(plain.image.astype(int) - other.drawing.image)[below_sky].max() <= 1
 
 
+@pytest.mark.mostly_long
 @pytest.mark.parametrize("kind", KINDS)
 @pytest.mark.parametrize(("only", "size"), [(SKY, (33, 47)), (ROAD, (16, 16)), (BUILDING, (61, 19)), (CAR, (24, 40))])
 def test_any_label_map_can_be_lit(kind, only, size):
@@ -203,6 +206,7 @@ def test_any_label_map_can_be_lit(kind, only, size):
     assert painting.depth_m.min() > 0
 
 
+@pytest.mark.mostly_long
 @pytest.mark.parametrize("kind", KINDS)
 def test_a_weather_fades_to_the_unlit_drawing(kind):
     planning = {"labels": street(left=TREE), "vehicles": car(0, 12)}

@@ -29,6 +29,7 @@ def included():
     return vidgen.load("street")
 
 
+@pytest.mark.long
 def test_a_stored_model_of_format_1_opens_whole():
     model, expected = vidgen.load(STORED / "model.safetensors"), np.load(STORED / "expected.npz")
     assert np.abs(model.library.photo(0)[0].astype(int) - expected["photo"]).mean() < 0.5

@@ -38,22 +38,26 @@ def paint_signs(video):
     return list(map(Canvas(library_of([gray_photo()], signs, (*CLASSES, "sign"))).step, video))
 
 
+@pytest.mark.long
 def test_a_sign_keeps_its_look_and_leaves_the_frame_without_being_squeezed():
     first, *_, last = paint_signs([with_signs((left, 10, left + 20, 30)) for left in range(132, 152, 2)])
     assert last.image[20, 152:158] == pytest.approx(first.image[20, 134:140], abs=10)
 
 
+@pytest.mark.long
 def test_two_signs_that_come_to_touch_stay_two(monkeypatch):
     monkeypatch.setattr("vidgen.streets.drawing.casting.kinds_for", lambda *_: ("sign",))  # no distance explains their motion
     first, *_, last = paint_signs([with_signs((60, 10, 80, 30), (left, 10, left + 20, 30)) for left in range(84, 76, -1)])
     assert first.image[20, [65, 89]].argmax(axis=1).tolist() == last.image[20, [65, 83]].argmax(axis=1).tolist() in ([0, 2], [2, 0])
 
 
+@pytest.mark.long
 def test_a_sign_whose_labels_come_apart_stays_one():
     first, *_, last = paint_signs([with_signs((60, 10, 80, 30))] * 4 + [with_signs((60, 10, 69, 30), (70, 10, 80, 30))] * 4)
     assert last.image[20, [63, 67, 72, 77]] == pytest.approx(first.image[20, [63, 67, 72, 77]], abs=10)
 
 
+@pytest.mark.long
 def test_a_sign_that_comes_out_from_behind_something_fills_its_label():
     *_, last = paint_signs([with_signs((60, 10, right, 30)) for right in (*range(64, 80, 2), *[80] * 6)])
     assert Component.of(last.labels == SIGN).box == pytest.approx([60, 10, 80, 30], abs=3)
@@ -65,6 +69,7 @@ def test_a_rim_that_its_instance_misses_joins_it():
     assert [one.num_pixels for one in instances_in(mask, instances, np.where(mask, Role.SIGN, Role.GROUND))] == [mask.sum()]
 
 
+@pytest.mark.long
 def test_a_traffic_light_is_green_until_the_camera_is_seen_to_wait():
     names, classes = (*CLASSES, "traffic light"), plain_street()
     classes[10:30, 100:108] = len(CLASSES)

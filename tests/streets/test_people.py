@@ -103,6 +103,7 @@ def test_a_walker_faces_the_way_and_takes_steps_as_long_as_it(degrees, step_m):
     assert (track[-1].phase - track[0].phase) * kinds.PEDESTRIAN.cycle_m == pytest.approx(15 * step_m, rel=0.3)
 
 
+@pytest.mark.long
 def test_who_waits_stands_still_and_a_flicker_is_nobody():
     video = passage(0, 0, count=20)
     video[5] = scene((3, 10))

@@ -23,6 +23,7 @@ def test_scenery_that_jumps_follows_slowly_and_traffic_at_once():
     assert after[pixel(0, 10, 0.6)] == pytest.approx(10, abs=0.5)
 
 
+@pytest.mark.long
 def test_a_car_leaves_no_trail_in_the_fog():
     steady, undisturbed = SteadyDepth(), SteadyDepth()
     *with_car, _ = paint(count=4, vehicles=car(0, 12))

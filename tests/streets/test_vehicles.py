@@ -269,6 +269,7 @@ def test_the_car_ahead_stays_one_car_while_the_camera_swerves():
     assert [[one.identity for one in traffic.plan(viewpoint)] for viewpoint in viewpoints] == [[1]] * 20
 
 
+@pytest.mark.long
 def test_two_parked_cars_are_not_taken_for_a_wide_lens():
     video = [street((4.5, 23.5 - time / 3), (4.5, 18 - time / 3)) for time in range(19)]
     assert plans(video)[0].pinhole.focal_length == CAMERA.focal_length
@@ -348,6 +349,7 @@ def test_a_pole_covers_a_car_only_if_it_stands_nearer(foot_row, shown):
     assert CLASSES[paintings([(labels, ids)])[0].labels[95, 152]] == shown
 
 
+@pytest.mark.long
 def test_a_car_is_drawn_on_its_label_behind_a_hedge_and_over_its_shadow():
     labels, ids = street((0, 10, 30))
     labels[60:160, 195:230] = TREE

@@ -220,6 +220,7 @@ def test_training_canvases_take_nothing_from_their_own_photo_or_its_neighbors():
     assert {retrieval.picture(wall_at(plan, 20), []).photo // 2 for _ in range(20)} == {3, 4}
 
 
+@pytest.mark.long
 def test_the_ground_moves_with_its_flow_and_stays_sharp():
     first, *_, before, now = draw(drive(step_m=0.5))
     road = grown(now.labels == ROAD, -3)
@@ -230,6 +231,7 @@ def test_the_ground_moves_with_its_flow_and_stays_sharp():
     assert now.depth_m[[180, 90], [160, 40]] == pytest.approx([1.5 / Y[180, 0], -WALL_M / X[0, 40]], rel=0.1)
 
 
+@pytest.mark.long
 def test_optical_flow_can_follow_a_road_without_markings():
     before, now = draw([replace(plan, world=replace(plan.world, markings=[])) for plan in drive(2, step_m=0.7)])
     search = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_MEDIUM)
@@ -238,6 +240,7 @@ def test_optical_flow_can_follow_a_road_without_markings():
     assert (seen * now.flow)[road].sum() > 0.85 * np.square(now.flow[road]).sum()
 
 
+@pytest.mark.long
 def test_a_wavy_curb_becomes_straight_and_has_a_dark_foot_and_a_bright_top():
     rows, columns = np.indices(SIZE, np.float32)
     wavy = cv2.remap(street(), columns, rows + 1.6 * np.sin(columns / 1.5), cv2.INTER_NEAREST, borderMode=cv2.BORDER_REPLICATE)
@@ -278,6 +281,7 @@ def test_a_junction_has_no_lines_but_arrows_a_stop_line_and_a_crossing_before_it
     assert sizes_m.count((0.5, 3.0)) >= 8
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("sign_m", "is_sign"), [(0.7, True), (2.0, False)])
 def test_a_sign_has_one_place_and_its_true_size_and_a_large_one_is_a_board(sign_m, is_sign):
     plans = drive(sign_m=sign_m)
@@ -290,6 +294,7 @@ def test_a_sign_has_one_place_and_its_true_size_and_a_large_one_is_a_board(sign_
     assert (np.median(painting.image[painting.labels == SIGN, 1]) < 5) == is_sign
 
 
+@pytest.mark.long
 def test_a_sign_never_outgrows_its_label_whatever_odometry_says():
     video = [street(sign_m=1)] * 12
     for painting in draw(plans_of(video, step_m=3)):

@@ -93,6 +93,7 @@ def picture(address: str, wishes: dict[str, object], size: int = 64) -> bytes:
     return answer.encode() if isinstance(answer, str) else answer
 
 
+@pytest.mark.long
 def test_a_drawing_becomes_an_image_of_the_chosen_class_and_seed(tmp_path: Path) -> None:
     model, condition, size = CASES["sketchygan"]
     weights = write_model(tmp_path / "things.safetensors", model, condition, size)
@@ -109,6 +110,7 @@ def test_a_drawing_becomes_an_image_of_the_chosen_class_and_seed(tmp_path: Path)
         assert one != picture(address, {"class_name": names[0], "seed": 1})
 
 
+@pytest.mark.long
 def test_line_art_takes_the_colors_of_an_image(tmp_path: Path) -> None:
     model, condition, size = CASES["style2paints, compact"]
     weights = write_model(tmp_path / "paints.safetensors", model, condition, size)

@@ -198,6 +198,7 @@ def test_a_frame_of_the_included_model_is_timed() -> None:
     assert min(clock, processor) > 0
 
 
+@pytest.mark.long
 def test_a_translation_is_timed_with_and_without_its_footage(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     for number in range(3):
         cv2.imwrite(str(tmp_path / f"{number}.png"), np.zeros((32, 48), np.uint8))

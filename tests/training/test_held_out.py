@@ -83,6 +83,7 @@ def test_frames_that_training_would_see_are_not_held_out(config: Path, tmp_path:
         train(config, tmp_path / "run", sets=sets)
 
 
+@pytest.mark.long
 def test_a_run_without_held_out_frames_has_no_best_weights(config: Path, tmp_path: Path) -> None:
     train(config, tmp_path / "run", steps=1)
     with pytest.raises(CheckpointError, match=r"has no best weights; runs store them if data\.held_out is set"):

@@ -45,6 +45,7 @@ def write_nvidia_layout(root: Path, table: str = "cityscapes", splits: Sequence[
     return f"data.root={root}"
 
 
+@pytest.mark.long
 def test_nvidias_folders_are_read_with_or_without_instances(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
     sets = [write_nvidia_layout(tmp_path), *SMALL]
     settings = load_run_config(RECIPE, sets)

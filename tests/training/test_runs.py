@@ -83,6 +83,7 @@ def test_many_killed_runs_go_on_to_the_same_bits(tmp_path: Path, kind: str, num_
     assert result["resumed_from_checkpoint"] >= 0.75 * num_kills
 
 
+@pytest.mark.long
 def test_the_same_seed_gives_the_same_bits_and_another_seed_others(config: Path, tmp_path: Path) -> None:
     for name, sets in (("a", []), ("b", ["data.workers=0"]), ("c", ["data.workers=3"]), ("d", ["train.seed=1"])):
         train(config, tmp_path / name, sets=sets, steps=2)

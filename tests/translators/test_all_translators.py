@@ -306,6 +306,7 @@ def test_known_first_frames_change_what_follows_only_where_there_is_a_past(confi
     assert differs == (translator.num_past_frames > 0)
 
 
+@pytest.mark.mostly_long
 def test_each_phase_gives_gradients_to_its_modules_while_the_others_are_frozen(config: Any) -> None:
     translator = _build(config)
     batch = _batch(4, translator, config)

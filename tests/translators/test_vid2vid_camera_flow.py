@@ -67,6 +67,7 @@ def test_an_untrained_generator_already_moves_with_the_camera(kind):
     assert output.mask[0, -1, 0, :, 8:48].mean() < 0.7
 
 
+@pytest.mark.long
 def test_a_recipe_that_redraws_enlarged_texture_keeps_it_with_the_cameras_flow():
     settings = vid2vid.Config(
         generator={**GENERATORS["compact"], "anchor_frames": 8, "past_enlargement": 1.1, "past_tolerance": 0.2}
@@ -181,6 +182,7 @@ def test_a_rough_copy_has_hard_edges_where_the_photo_has_soft_ones():
     assert continued(soft, segment, segment)[4, :10].tolist() == [200] * 10
 
 
+@pytest.mark.long
 def test_a_rough_copy_trembles_but_shows_the_same_street():
     frame, random = drive()[0], np.random.default_rng(0)
     roughness = Roughness(flattening=30, sharpening=0, clarity=0, trembling_px=1.5, jitter_px=0.2, flicker=0.01)

@@ -58,6 +58,7 @@ def test_a_place_on_a_wall_travels_with_that_wall(side, step_m):
     assert place_of(state, side * FOCAL_LENGTH * WALL_M / depth_m) == pytest.approx(first, abs=0.6)
 
 
+@pytest.mark.long
 def test_houses_keep_their_width_on_a_long_drive():
     state = seen = corridor()
     for _ in range(150):
@@ -76,6 +77,7 @@ def test_each_house_is_a_plane_whatever_the_noise():
     assert own.diff(n=2).abs().max() < 1e-6
 
 
+@pytest.mark.long
 def test_dashes_come_nearer_by_the_way_that_the_camera_goes():
     y = torch.linspace(0.05, 0.3, 2000)[:, None]
     road = ground.observe(torch.tensor([[-1.65, 0, 0]]), torch.tensor([[-9.0, 9, -9, -9]]), torch.zeros(2))

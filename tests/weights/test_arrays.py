@@ -84,6 +84,7 @@ def test_a_plain_array_a_missing_file_and_a_text_are_refused(tmp_path: Path) -> 
             read_array_dictionary(tmp_path / name)
 
 
+@pytest.mark.long
 def test_a_damaged_file_gives_one_clear_error_or_numbers(tmp_path: Path) -> None:
     whole = _write(tmp_path / "a.npy", _clusters(), 3).read_bytes()
     rng = np.random.default_rng(0)

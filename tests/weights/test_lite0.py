@@ -66,6 +66,7 @@ def test_a_file_of_timms_own_model_gives_its_features(tmp_path: Path) -> None:
     assert loaded.sha256 == {LITE0: lite0.IDENTITY}
 
 
+@pytest.mark.long
 def test_a_download_is_used_only_if_every_bit_is_the_same(cached: Path) -> None:
     saved_as_by_timm(cached)
     torch.testing.assert_close(lite0.find(), lite0.read(LITE0_FILE), atol=0, rtol=0)
@@ -110,6 +111,7 @@ def test_a_head_notices_other_weights(tmp_path: Path, caplog: pytest.LogCaptureF
     assert "not the published weights" in caplog.text
 
 
+@pytest.mark.long
 def test_no_included_configuration_or_default_needs_it(monkeypatch):
     monkeypatch.delenv("VIDGEN_FEATURE_NETWORK")
     runs = [load_run_config(file, []) for file in REPOSITORY.glob("configs/*/*.yaml")]

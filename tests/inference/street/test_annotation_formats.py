@@ -90,6 +90,7 @@ def test_the_parts_of_a_mask_become_one_polygon_of_their_area():
     assert (x.min(), y.min(), x.max(), y.max()) == (0, 2, 30, 20)
 
 
+@pytest.mark.long
 def test_another_car_and_the_edge_of_the_frame_lower_the_visible_share():
     def share(*vehicles):
         (painting,) = paint(vehicles=vehicles)

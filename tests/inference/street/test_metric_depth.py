@@ -26,6 +26,7 @@ def read(pixels, roles=ROLES, encoding=None):
     return DepthReader(encoding).read(Frame(pixels, 0, "map"), roles)
 
 
+@pytest.mark.mostly_long
 @pytest.mark.parametrize("top", [0, 20], ids=["sky", "no sky"])
 @pytest.mark.parametrize(
     ("pixels", "tolerance"),
@@ -58,6 +59,7 @@ def along_rays(meters, view_degrees):
     return meters * np.sqrt(x**2 + y**2 + focal_length**2) / focal_length
 
 
+@pytest.mark.mostly_long
 @pytest.mark.parametrize("view_degrees", [50, 60, 90, 120])
 @pytest.mark.parametrize(
     ("store", "tolerance"),

@@ -32,6 +32,7 @@ def contents(folder):
     return {file.relative_to(folder): file.read_bytes() for file in files}
 
 
+@pytest.mark.long
 def test_the_state_of_planning_drawing_and_lighting_is_data():
     canvas = Canvas(library(), weather=Weather("rain"))
     for classes in maps()[:2]:

@@ -139,6 +139,7 @@ def test_a_first_frame_is_named_and_stays_out_of_the_street(street_model, drive_
     assert "first frame is not used" in caplog.text
 
 
+@pytest.mark.long
 def test_a_live_street_is_planned_at_the_rate_at_which_it_gets_frames(street_model, drive_file, monkeypatch):
     delivered, intervals_s, draw = threading.Semaphore(), [], Canvas.draw
 

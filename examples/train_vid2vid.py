@@ -35,6 +35,8 @@ WARM_UP_SHARE = 0.3
 """The discriminators join after this share of the steps, when the frames have their layout."""
 MAX_FLOW_PX = 8
 PARTS = ("flow", "temporal-loss", "discriminators")
+BASELINE = {"PSNR": (19.66, 0.24), "SSIM": (0.633, 0.003), "motion error": (0.662, 0.008), "warping error": (0.00030, 0.00002)}
+"""The mean and the standard deviation of this file's scores with `--seeds 0 1 2`."""
 
 
 class UNet(torch.nn.Module):
@@ -180,6 +182,19 @@ def split_clips(data: str | Path) -> tuple[nn.ClipDataset, Subset, Subset]:
     return clips, Subset(clips, range(num_training)), Subset(clips, range(first_held_out, len(clips), TRAINING_FRAMES))
 
 
+def print_scores(runs: Sequence[dict[str, float]], *, is_comparable: bool) -> None:
+    """Print each score's mean over the runs, beside the baseline if they had its data and its number of steps."""
+    for name in runs[0]:
+        scores = torch.tensor([run[name] for run in runs])
+        line = f"{name}: {scores.mean():.4g}"
+        if len(runs) > 1:
+            line += f" +- {scores.std():.2g} over {len(runs)} seeds"
+        if is_comparable and name in BASELINE:
+            mean, deviation = BASELINE[name]
+            line += f" (baseline {mean:g} +- {deviation:g})"
+        print(line)
+
+
 def main(
     data: str | Path | None, out: str | Path, steps: int, workers: int, seeds: Sequence[int] = (0,), without: Sequence[str] = ()
 ) -> None:
@@ -197,9 +212,7 @@ def main(
         # The file holds no code, so a generator is built before it is loaded. Its method to_model() would translate files.
         runs.append(validate(new_generator(clips, without).load(out).eval(), validation, Path(out).with_suffix(".png")))
 
-    for name in runs[0]:
-        scores = torch.tensor([run[name] for run in runs])
-        print(f"{name}: {scores.mean():.4g}" + (f" +- {scores.std():.2g} over {len(runs)} seeds" if len(runs) > 1 else ""))
+    print_scores(runs, is_comparable=data is None and steps == NUM_STEPS)
 
 
 if __name__ == "__main__":

@@ -86,6 +86,14 @@ def test_the_example_trains_and_scores_a_generator(condition: str, tmp_path: Pat
     assert (tmp_path / "model.png").is_file()
 
 
+def test_the_example_prints_the_baseline_of_the_manual(capsys: pytest.CaptureFixture[str]) -> None:
+    example = runpy.run_path(str(REPOSITORY / "examples/train_vid2vid.py"))
+    example["print_scores"]([{"PSNR": 19.0}, {"PSNR": 21.0}], is_comparable=True)
+    assert capsys.readouterr().out == "PSNR: 20 +- 1.4 over 2 seeds (baseline 19.66 +- 0.24)\n"
+    cells = re.findall(r"([\d.]+) ± ([\d.]+)", (REPOSITORY / "docs/pytorch.md").read_text(encoding="utf-8"))
+    assert [(float(mean), float(deviation)) for mean, deviation in cells] == list(example["BASELINE"].values())
+
+
 @pytest.mark.long
 def test_the_temporal_loss_steadies_a_network(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
     monkeypatch.setattr("sys.argv", ["temporal_loss", "--steps", "60"])

@@ -99,7 +99,7 @@ def camera_move(
         layers = (
             DepthLayers.flat(photo.shape) if disparity is None else layers_of_map(disparity, [], np.zeros_like(disparity, bool))
         )
-    return CameraMove(_path(photo, layers) if choice in ("auto", "none") else choice, layers)
+    return CameraMove(choice if choice != "auto" and choice != "none" else _path(photo, layers), layers)
 
 
 def _layers(contents: PhotoContents, motion: PhotoMotion, disparity: np.ndarray | None) -> DepthLayers:

@@ -202,10 +202,11 @@ def _vessel_at(point: np.ndarray, names: Sequence[str], contents: PhotoContents)
     """Return the mask of a thing of these names at a pixel. It is empty if there is none, or if a network is missing."""
     vessels, _ = _vessels_and_openings(contents)
     clicked = connected_to(point_mask(point, contents.size), vessels)
+    box = None
     if clicked.any():  # which saves the download of the detector
         box = Component.of(clicked).box
-    else:
-        box = contents.finder.box_at(point.tolist(), names) if contents.finder.fetch() else None
+    elif contents.finder.fetch():
+        box = contents.finder.box_at(point.tolist(), names)
     if box is None or not contents.outliner.is_available:
         return np.zeros(contents.size, bool)
     return contents.outliner.whole_in(box)

@@ -20,8 +20,11 @@ from vidgen.cli import main
 from vidgen.errors import ConfigError, VidgenError
 from vidgen.evaluation import evaluate
 from vidgen.evaluation.networks import WeightsFile
+from vidgen.evaluation.report import MetricValue
+from vidgen.evaluation.standings import protocol_means
 from vidgen.imaging.pixels import to_tensor
 from vidgen.metrics.backbones import ClipTransformer, DinoTransformer
+from vidgen.metrics.score import Score
 
 
 def pair(num_frames: int, height: int = 56, width: int = 90) -> tuple[np.ndarray, np.ndarray]:
@@ -154,6 +157,16 @@ def test_folders_get_the_means_of_a_protocol(tmp_path: Path, capsys: pytest.Capt
     assert main([*line, str(tmp_path / "new"), "--json"]) == 0
     means = json.loads(capsys.readouterr().out)["means"]
     assert [means[model]["vbench_temporal_flickering"] for model in ("old", "new")] == pytest.approx([0.7, 0.9])
+
+
+def test_vbench_averages_its_consistencies_over_frames_and_its_flickering_over_videos() -> None:
+    report = evaluate(np.zeros((2, 32, 32, 3), np.uint8), protocol="vbench")
+    keys = "vbench_temporal_flickering", "dino_consistency", "clip_consistency"
+    long, short = (
+        report.model_copy(update={"metrics": {key: MetricValue.of(key, score) for key in keys}})
+        for score in (Score(1.0, count=9), Score(0.5, count=1))
+    )
+    assert protocol_means([long, short]) == pytest.approx(dict(zip(keys, (0.75, 0.95, 0.95), strict=True)))
 
 
 @pytest.mark.parametrize(

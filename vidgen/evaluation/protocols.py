@@ -35,6 +35,7 @@ class Protocol:
         crops_larger_output: whether an output that is larger than the target is cut to its size, from the top left corner.
         lpips_network: the backbone that the paper uses, if any.
         optional: the `metrics` that are only measured if the file of their network is given, with the paper's names for them.
+        pooled: the `metrics` whose mean over a data set counts each frame once. For the others, it counts each video once.
     """
 
     name: ProtocolName
@@ -48,6 +49,7 @@ class Protocol:
     crops_larger_output: bool = False
     lpips_network: str | None = None
     optional: Mapping[str, str] = field(default_factory=dict, hash=False)
+    pooled: tuple[str, ...] = ()
 
     def crop(self, images: Tensor) -> Tensor:
         """Return the part of images [N,C,H,W] that counts.
@@ -134,6 +136,7 @@ PROTOCOLS = (
             "compare a video with its prompt.",
         ),
         optional={"dino_consistency": "Subject consistency", "clip_consistency": "Background consistency"},
+        pooled=("dino_consistency", "clip_consistency"),
     ),
     Protocol(
         "vid2vid",

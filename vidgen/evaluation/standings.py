@@ -13,11 +13,13 @@ import numpy as np
 from vidgen import progress
 from vidgen.errors import ConfigError, DamagedVideoError, InputError, PartialFailure, QualityGateError, printable
 from vidgen.evaluation.pairing import pair_names
+from vidgen.evaluation.protocols import find_protocol
 from vidgen.evaluation.rates import common_rate, rates_differ
 from vidgen.evaluation.report import CONSISTENCY, INSPECTED_SCORES, STEADINESS, Report, aligned
 from vidgen.file_types import kind_of
 from vidgen.media.frames import FrameSource, list_sources, open_source
 from vidgen.media.paths import split_cut
+from vidgen.metrics.score import base_of
 
 MIN_DIFFERENCE = 3.0
 """Points of a score that tell two videos apart; encoding or scaling a video again mostly changes it by less."""
@@ -216,13 +218,18 @@ class ModelComparison:
 
 
 def protocol_means(reports: Iterable[Report]) -> dict[str, float]:
-    """Average each score of a protocol over the videos that have it, as papers report a data set. Each video counts once."""
+    """Average each score of a protocol over the videos that have it, as its paper reports a data set."""
     values: dict[str, list[float]] = {}
+    weights: dict[str, list[int]] = {}
     for report in reports:
+        if report.provenance.protocol is None:
+            continue
+        pooled = find_protocol(report.provenance.protocol.name).pooled
         for key, entry in report.metrics.items():
-            if report.provenance.protocol is not None and entry.value is not None:
+            if entry.value is not None:
                 values.setdefault(key, []).append(entry.value)
-    return {key: float(np.mean(each)) for key, each in values.items()}
+                weights.setdefault(key, []).append(entry.n if base_of(key) in pooled else 1)
+    return {key: float(np.average(values[key], weights=weights[key])) for key in values}
 
 
 def _line_of_means(name: str, reports: Iterable[Report]) -> list[str]:

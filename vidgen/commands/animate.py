@@ -184,22 +184,15 @@ class Animate(Shaped, OneImage, ClipTask):
             raise ConfigError(f"`num_frames` {self.num_frames}: at most {_MAX_FRAMES}, except for a `method` that trains")
         if self.like:
             return
-        moves_camera = self.camera not in ("auto", "none") or self.one_way
+        of_camera = {"one_way": self.one_way, "camera": self.camera not in ("auto", "none"), "depth": self.depth}
+        of_loops = {"arrow": self.arrow, "save_mask": self.save_mask, "save_depth": self.save_depth, "motion_of": self.motion_of}
         if self.method != "auto" and not (self.direction or self.flow):
-            for name, value in {
-                "arrow": self.arrow,
-                "save_mask": self.save_mask,
-                "save_depth": self.save_depth,
-                "one_way": self.one_way,
-                "camera": moves_camera,
-                "depth": self.depth,
-                "motion_of": self.motion_of,
-            }.items():
+            for name, value in (of_loops | of_camera).items():
                 if value:
                     raise ConfigError(
                         f"`{name}`: not supported, since the method {self.method} moves the whole image", hint="leave out `method`"
                     )
-        if self.dry_run and (directions or self.mask or self.only or self.click or self.find or self.depth or moves_camera):
+        if self.dry_run and (directions or self.mask or self.only or self.click or self.find or any(of_camera.values())):
             raise ConfigError("`dry_run`: there is no training to plan, since nothing is trained for masked or guided motion")
 
     def _walk(self) -> Walk:
@@ -237,10 +230,9 @@ class Animate(Shaped, OneImage, ClipTask):
         """The animation, its mask and its depth map."""
         from vidgen.media.frames import output_place
 
-        if self.save_mask is not None and self.save_mask.suffix.lower() != ".png":
-            raise ConfigError(f"`save_mask` {self.save_mask}: masks are written as .png")
-        if self.save_depth is not None and self.save_depth.suffix.lower() != ".png":
-            raise ConfigError(f"`save_depth` {self.save_depth}: depth maps are written as .png")
+        for name, path, what in (("save_mask", self.save_mask, "masks"), ("save_depth", self.save_depth, "depth maps")):
+            if path is not None and path.suffix.lower() != ".png":
+                raise ConfigError(f"`{name}` {path}: {what} are written as .png")
         return [output_place(self.output), *(durable.Output(path) for path in (self.save_mask, self.save_depth) if path)]
 
     def to_text(self, result: Mapping[str, Any]) -> str | None:

@@ -60,6 +60,13 @@ def connected_to(seeds: np.ndarray, mask: np.ndarray) -> np.ndarray:
     return (np.bincount(areas[seeds & mask], minlength=count) > 0)[areas]
 
 
+def enclosed_by(mask: np.ndarray) -> np.ndarray:
+    """The areas outside a mask that do not reach the edge of the image; both are bool [H,W]."""
+    is_edge = np.ones_like(mask)
+    is_edge[1:-1, 1:-1] = False
+    return ~mask & ~connected_to(is_edge, ~mask)
+
+
 def numbered_areas(labels: np.ndarray, classes: Mapping[int, int] | None = None) -> np.ndarray:
     """The areas of a map [H,W] as class * 1000 + number, the largest first; int64 [H,W].
 

@@ -75,6 +75,11 @@ def without_small(mask: np.ndarray, min_pixels: float) -> np.ndarray:
     return is_kept[numbers]
 
 
+def without_holes(mask: np.ndarray, min_pixels: float) -> np.ndarray:
+    """A mask with its gaps of fewer pixels filled, also those at the edge of the image."""
+    return ~without_small(~mask, min_pixels)
+
+
 def share_by_component(mask: np.ndarray, part: np.ndarray) -> np.ndarray:
     """For each pixel of a mask, the share of its area (connected by sides) that lies in `part`; 0 outside the mask."""
     numbers = cv2.connectedComponents(mask.view(np.uint8), connectivity=4)[1]

@@ -8,7 +8,7 @@ import cv2
 import numpy as np
 
 from vidgen.imaging.interpolation import interpolated
-from vidgen.imaging.masks import blurred, components, feathered, grown, without_small
+from vidgen.imaging.masks import blurred, components, feathered, grown, without_holes
 from vidgen.scene.compositing import over, resized
 from vidgen.scene.edits import ObscuringStyle, Selection
 from vidgen.scene.matting import cut_out
@@ -45,7 +45,7 @@ def obscured(frame: np.ndarray, mask: np.ndarray, style: ObscuringStyle, block: 
     if style == "blur":
         return over(frame, widely_blurred(frame, _SIGMA_BLOCKS * block), _blur_alpha(mask, block))
     margin_pixels = _MARGIN_BLOCKS * block
-    whole_blocks = _block_means(_without_holes(grown(mask, margin_pixels / 2), block), block) > 0
+    whole_blocks = _block_means(without_holes(grown(mask, margin_pixels / 2), _MAX_HOLE_BLOCKS * block**2), block) > 0
     return over(frame, np.rint(_block_means(frame, block)).astype(np.uint8), whole_blocks)
 
 
@@ -79,7 +79,7 @@ def _blur_alpha(mask: np.ndarray, block: int) -> np.ndarray:
     alpha = np.zeros(mask.shape, np.float32)
     for count in np.unique(halvings[1:]).tolist():
         margin_pixels = _MARGIN_BLOCKS * block / 2**count
-        covered = _without_holes(grown(mask & (halvings == count)[numbers], margin_pixels), block)
+        covered = without_holes(grown(mask & (halvings == count)[numbers], margin_pixels), _MAX_HOLE_BLOCKS * block**2)
         np.maximum(alpha, feathered(covered, margin_pixels), out=alpha)
     return alpha
 
@@ -90,7 +90,3 @@ def _block_means(values: np.ndarray, block: int) -> np.ndarray:
     padded = cv2.copyMakeBorder(values.astype(np.float32), 0, -height % block, 0, -width % block, cv2.BORDER_REFLECT)
     means = cv2.resize(padded, (padded.shape[1] // block, padded.shape[0] // block), interpolation=cv2.INTER_AREA)
     return means.repeat(block, axis=0).repeat(block, axis=1)[:height, :width]
-
-
-def _without_holes(mask: np.ndarray, block: int) -> np.ndarray:
-    return ~without_small(~mask, _MAX_HOLE_BLOCKS * block**2)

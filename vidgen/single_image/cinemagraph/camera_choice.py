@@ -12,8 +12,8 @@ from vidgen.errors import InputError
 from vidgen.imaging.areas import connected_to
 from vidgen.imaging.masks import grown, union
 from vidgen.single_image.cinemagraph.contents import PhotoContents
-from vidgen.single_image.cinemagraph.corridor import Corridor, street_likelihood
-from vidgen.single_image.cinemagraph.depth import DepthLayers, layers_of_map, layers_of_street
+from vidgen.single_image.cinemagraph.corridor import Corridor, DriveMove, street_likelihood
+from vidgen.single_image.cinemagraph.depth import DepthLayers, layers_of_map
 from vidgen.single_image.cinemagraph.grids import extent, grid_size
 from vidgen.single_image.cinemagraph.head import LIKELY, SUSPECTED
 from vidgen.single_image.cinemagraph.motion import PhotoMotion
@@ -52,7 +52,7 @@ def shows_motion(photo: np.ndarray, regions: np.ndarray, min_area: float = _MIN_
     return bool((is_inside & (contrast(photo) > least_levels)).mean() > min_area)
 
 
-def needs_camera(contents: PhotoContents, motion: PhotoMotion) -> bool:
+def moves_too_little(contents: PhotoContents, motion: PhotoMotion) -> bool:
     """Tell whether only a few percent of a photo would visibly move, and its subject is not among them."""
     regions = motion.regions
     if not shows_motion(contents.photo, regions, _MIN_AREA_IN_PORTRAIT if contents.is_portrait else _MIN_VISIBLE_AREA):
@@ -74,7 +74,7 @@ def _changed_share(photo: np.ndarray, motion: PhotoMotion) -> float:
     return float((np.ptp(frames, axis=0).max(2) > _CHANGE_LEVELS).mean())
 
 
-def drive_into(contents: PhotoContents, name: str) -> CameraMove:
+def drive_into(contents: PhotoContents, name: str) -> DriveMove:
     """Return the drive into the photo of a street.
 
     Raises:
@@ -83,13 +83,16 @@ def drive_into(contents: PhotoContents, name: str) -> CameraMove:
     """
     if street_likelihood(contents.street_labels) < _POSSIBLE_STREET:
         raise InputError(f"{name}: found no street to drive into", hint="let the camera push in instead")
-    return CameraMove("drive", layers_of_street(Corridor.of(contents.street_labels.classes)))
+    return DriveMove(Corridor.of(contents.street_labels.classes))
 
 
 def camera_move(
-    choice: CameraChoice, photo: np.ndarray, contents: PhotoContents | None, motion: PhotoMotion, disparity: np.ndarray | None
+    choice: CameraPath | None, photo: np.ndarray, contents: PhotoContents | None, motion: PhotoMotion, disparity: np.ndarray | None
 ) -> CameraMove:
-    """Return any move but a drive. If the contents are unknown, the photo stays flat, unless the user gives its depth."""
+    """Return the move along a path, or along the one that suits the photo.
+
+    If the contents are unknown, the photo stays flat, unless the user gives its depth.
+    """
     layers = None
     try:
         layers = None if contents is None else _layers(contents, motion, disparity)
@@ -99,7 +102,7 @@ def camera_move(
         layers = (
             DepthLayers.flat(photo.shape) if disparity is None else layers_of_map(disparity, [], np.zeros_like(disparity, bool))
         )
-    return CameraMove(choice if choice != "auto" and choice != "none" else _path(photo, layers), layers)
+    return CameraMove(choice or _path(photo, layers), layers)
 
 
 def _layers(contents: PhotoContents, motion: PhotoMotion, disparity: np.ndarray | None) -> DepthLayers:

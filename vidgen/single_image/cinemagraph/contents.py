@@ -12,7 +12,7 @@ from functools import cached_property
 import cv2
 import numpy as np
 
-from vidgen.imaging.areas import connected_to, flat_share
+from vidgen.imaging.areas import connected_to, enclosed_by, flat_share
 from vidgen.imaging.masks import Component, blurred, components, distance_to, grown, share_by_component, union, without_small
 from vidgen.labeling.street import StreetLabeler, StreetLabels
 from vidgen.single_image.cinemagraph import head
@@ -96,11 +96,6 @@ class PhotoContents:
         """That a pixel shows any of these classes of the head, float32 [H,W]."""
         return resize_mask(head.probability_of(self._recognized.probabilities, *names), self.size)
 
-    def _found(self, *names: str) -> np.ndarray:
-        """The areas that likely show these classes, and certainly do somewhere."""
-        probability = self.probability(*names)
-        return connected_to(probability > CERTAIN, probability > LIKELY)
-
     @cached_property
     def protected(self) -> np.ndarray:
         """Lettering, people and animals; the larger ones with all that SAM counts to them, such as a gown that looks like smoke."""
@@ -177,7 +172,7 @@ class PhotoContents:
     def vessels(self) -> np.ndarray:
         """Cups, bowls and pots, with their saucers."""
         probability = 1 - resize_mask(self._recognized.vessel[..., head.VESSEL_PARTS.index("other")], self.size)
-        return without_small(connected_to(probability > CERTAIN, probability > LIKELY), _MIN_SUBJECT_AREA * self._area)
+        return without_small(_found(probability), _MIN_SUBJECT_AREA * self._area)
 
     @cached_property
     def openings(self) -> np.ndarray:
@@ -220,7 +215,7 @@ class PhotoContents:
 
     def _outlines(self, names: Sequence[str], min_area: float) -> list[np.ndarray]:
         """The exact outlines of the largest areas of these classes, as far as SAM is there and agrees with the head."""
-        parts = components(self._found(*names), round(min_area * self._area))
+        parts = components(_found(self.probability(*names)), round(min_area * self._area))
         parts = [part for part in parts if part.num_pixels < _MAX_SUBJECT_AREA * self._area]
         parts.sort(key=lambda part: -part.num_pixels)
         if not parts or not self.outliner.is_available:
@@ -249,10 +244,8 @@ class PhotoContents:
     def _patterns(self, regions: np.ndarray) -> np.ndarray:
         """Plants that are printed on a solid thing: most of them lies on a vessel, or is enclosed by the thing."""
         is_solid = self.vessels | (self.probability("thing") > LIKELY)
-        frame = np.pad(np.zeros(np.subtract(self.size, 2).clip(0), bool), 1, constant_values=True)
-        is_enclosed = ~connected_to(frame, ~is_solid) & ~is_solid
         is_plant = np.isin(regions, (RegionKind.PLANT, RegionKind.FOLIAGE))
-        return share_by_component(is_plant, self.vessels | is_enclosed) > LIKELY
+        return share_by_component(is_plant, self.vessels | enclosed_by(is_solid)) > LIKELY
 
     def _cloths(self) -> list[np.ndarray]:
         """Flags. One that a person wears or stands before stays still."""
@@ -319,6 +312,11 @@ class PhotoContents:
         if found.mean() < _MIN_LIGHTNING_AREA:
             return np.zeros(self.size, bool)
         return bolts_in(self.photo, found)
+
+
+def _found(probability: np.ndarray) -> np.ndarray:
+    """The areas in which something is likely, and certain somewhere."""
+    return connected_to(probability > CERTAIN, probability > LIKELY)
 
 
 def find_regions(photo: np.ndarray) -> np.ndarray:

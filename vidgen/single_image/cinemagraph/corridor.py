@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass
+from typing import ClassVar
 
 import cv2
 import numpy as np
@@ -120,6 +121,17 @@ def _rising(values: np.ndarray) -> np.ndarray:
             total, count = total + earlier_total, count + earlier_count
         pools.append((total, count))
     return np.concatenate([np.full(count, total / count) for total, count in pools])
+
+
+@dataclass(frozen=True)
+class DriveMove:
+    """The move of a camera down a corridor, and whether it goes only one way instead of dissolving into its start."""
+
+    path: ClassVar = "drive"
+    description: ClassVar = "the camera drives down the street"
+
+    corridor: Corridor
+    is_one_way: bool = False
 
 
 class Drive:

@@ -16,7 +16,6 @@ import numpy as np
 from vidgen.imaging.areas import rows_of
 from vidgen.imaging.interpolation import interpolated
 from vidgen.imaging.masks import grown, union
-from vidgen.single_image.cinemagraph.corridor import Corridor
 from vidgen.single_image.cinemagraph.grids import grid_size, touched_cells
 from vidgen.single_image.cinemagraph.surfaces import fitted_surface
 from vidgen.single_image.images import resize_mask
@@ -32,7 +31,6 @@ _FEET_SHARE = 0.12
 """Of the height of a subject."""
 _FEET_GAP, _SIDE_GAP = 0.5, 0.1
 """A subject touches the background where that is less far behind its feet, or behind the rest of its outline."""
-_MAX_DISPARITY = 1.6
 
 
 class Card(NamedTuple):
@@ -50,13 +48,11 @@ class DepthLayers:
         background: the disparity behind the cards, float32 [h,w] on a coarse grid.
         cards: from far to near.
         subject: what must stay in the frame, bool [H,W]; by default the main card.
-        corridor: the street that the background was taken from, if it was.
     """
 
     background: np.ndarray
     cards: Sequence[Card] = ()
     subject: np.ndarray | None = None
-    corridor: Corridor | None = None
 
     @classmethod
     def flat(cls, size: tuple[int, ...]) -> DepthLayers:
@@ -77,12 +73,6 @@ class DepthLayers:
 def under(mask: np.ndarray, disparity: np.ndarray) -> np.ndarray:
     """Return the disparities [N] of the cells that a mask of the photo touches."""
     return disparity[touched_cells(mask, (disparity.shape[0], disparity.shape[1]))]
-
-
-def layers_of_street(corridor: Corridor) -> DepthLayers:
-    """Return the depth of a street as one surface."""
-    disparity = corridor.disparity(grid_size(corridor.hood.shape, CELLS))
-    return DepthLayers(disparity * (_MAX_DISPARITY / disparity.max()), corridor=corridor)
 
 
 def layers_of_map(

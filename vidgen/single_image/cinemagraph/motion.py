@@ -15,6 +15,7 @@ from vidgen.imaging.areas import connected_to
 from vidgen.imaging.conditions import resize_image
 from vidgen.imaging.masks import components, distance_to, nearest_filled
 from vidgen.single_image.cinemagraph.bodies import away_from_pole
+from vidgen.single_image.cinemagraph.corridor import DriveMove
 from vidgen.single_image.cinemagraph.grids import coordinates, extent, gradient, grid_size, smoothed
 from vidgen.single_image.cinemagraph.journeys import Journey
 from vidgen.single_image.cinemagraph.parallax import CameraMove
@@ -99,7 +100,7 @@ class PhotoMotion:
     velocity: np.ndarray
     strength: float = 1.0
     wind: int = 1
-    camera: CameraMove | None = None
+    camera: CameraMove | DriveMove | None = None
     frozen: np.ndarray | None = None
     factors: tuple[float, ...] = (1.0,) * len(RegionKind)
     journeys: Sequence[Journey] = ()

@@ -14,7 +14,17 @@ import numpy as np
 
 from vidgen.imaging.areas import connected_to
 from vidgen.imaging.conditions import resize_image
-from vidgen.imaging.masks import Component, blurred, depth_inside, distance_to, grown, nearest_filled, overlap, without_small
+from vidgen.imaging.masks import (
+    Component,
+    blurred,
+    depth_inside,
+    distance_to,
+    grown,
+    nearest_filled,
+    overlap,
+    without_holes,
+    without_small,
+)
 from vidgen.single_image.cinemagraph.detection import snapped
 from vidgen.single_image.cinemagraph.grids import box_mask, extent, grid_size, smoothed, window_around
 from vidgen.single_image.cinemagraph.head import PATCH_EXTENTS
@@ -175,7 +185,7 @@ def _mask_of(proposal: sam.Proposal, size: tuple[int, int]) -> np.ndarray:
     """At (height, width), without specks and pinholes."""
     mask = cv2.resize(blurred(proposal.logits, _LOGIT_BLUR_CELLS), size[::-1], interpolation=cv2.INTER_CUBIC) > 0
     speck_pixels = min(_SPECK_SHARE * mask.sum(), (PATCH_EXTENTS * extent(size)) ** 2)
-    return ~without_small(~without_small(mask, speck_pixels), speck_pixels)
+    return without_holes(without_small(mask, speck_pixels), speck_pixels)
 
 
 def numbered(photo: np.ndarray, masks: Sequence[np.ndarray]) -> np.ndarray:
@@ -190,5 +200,5 @@ def numbered(photo: np.ndarray, masks: Sequence[np.ndarray]) -> np.ndarray:
     is_inside = resize_mask(belief[..., 1] - belief[..., 0], size) > 0
     is_inside |= resize_mask(blurred(numbers > 0, 1), size) > _SURELY_INSIDE
     speck_pixels = (2 * _ROUGH_ERROR_EXTENTS * extent(size)) ** 2
-    is_inside = ~without_small(~connected_to(resize_regions(numbers, size) > 0, is_inside), speck_pixels)
+    is_inside = without_holes(connected_to(resize_regions(numbers, size) > 0, is_inside), speck_pixels)
     return resize_regions(nearest_filled(numbers, numbers > 0), size) * is_inside

@@ -24,7 +24,7 @@ from vidgen.single_image.cinemagraph.depth import DepthLayers, under
 from vidgen.single_image.cinemagraph.grids import coordinates, extent, sampled, sampled_sharply
 from vidgen.single_image.images import resize_mask
 
-CameraPath = Literal["push", "pan", "orbit", "dolly-zoom", "drive"]
+CameraPath = Literal["push", "pan", "orbit", "dolly-zoom"]
 
 _PUSH_FORWARD, _PUSH_ZOOM = 0.06, 0.045
 """At the nearest point of a push: the share of the way to the subject, and the gain in focal length."""
@@ -71,7 +71,7 @@ class CameraMove:
     @property
     def description(self) -> str:
         """Such as "the camera pushes in"."""
-        phrases = {"push": "pushes in", "pan": "pans", "drive": "drives down the street"}
+        phrases = {"push": "pushes in", "pan": "pans"}
         if self.layers.has_parallax:
             phrases |= {"orbit": "orbits the subject" if self.layers.cards else "orbits", "dolly-zoom": "makes a dolly zoom"}
         else:

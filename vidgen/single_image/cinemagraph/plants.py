@@ -13,7 +13,7 @@ import cv2
 import numpy as np
 
 from vidgen.imaging.areas import connected_to
-from vidgen.imaging.masks import Component, depth_inside, grown, union, without_small
+from vidgen.imaging.masks import Component, depth_inside, grown, union, without_holes
 from vidgen.single_image.cinemagraph.grids import extent
 from vidgen.single_image.cinemagraph.head import CERTAIN, LIKELY, SUSPECTED
 from vidgen.single_image.cinemagraph.outlining import Outliner
@@ -97,7 +97,7 @@ def _blooms(outliner: Outliner, maps: PlantMaps) -> Iterator[np.ndarray]:
     """Blooms, the widest first."""
     untried = connected_to(maps.plant > LIKELY, (maps.bloom > LIKELY) & (maps.salience > LIKELY))
     if (widest := depth_inside(untried).max()) > _CLOSE_UP_RADIUS_EXTENTS * extent(untried.shape):
-        untried = ~without_small(~untried, np.pi * widest**2)
+        untried = without_holes(untried, np.pi * widest**2)
     for _ in range(_MAX_BLOOMS):
         depth = depth_inside(untried)
         radius = float(depth.max())
@@ -160,7 +160,7 @@ def joined(masks: list[np.ndarray]) -> list[np.ndarray]:
             whole |= mask
         elif depth_inside(mask).max() > _MIN_RADIUS_EXTENTS * extent(mask.shape):  # a blade of grass stays foliage
             bodies.append(mask.copy())
-    return [~without_small(~body, _HOLE_SHARE * body.sum()) for body in bodies]
+    return [without_holes(body, _HOLE_SHARE * body.sum()) for body in bodies]
 
 
 def _is_part(mask: np.ndarray, near: np.ndarray, body: np.ndarray) -> bool:

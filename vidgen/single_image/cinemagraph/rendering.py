@@ -12,7 +12,7 @@ import numpy as np
 from vidgen.imaging.masks import Component, components, nearest_filled
 from vidgen.single_image.cinemagraph.bodies import Body, find_bodies
 from vidgen.single_image.cinemagraph.breathing import Breathing
-from vidgen.single_image.cinemagraph.corridor import Drive
+from vidgen.single_image.cinemagraph.corridor import Drive, DriveMove
 from vidgen.single_image.cinemagraph.cutouts import Layers
 from vidgen.single_image.cinemagraph.flames import Flames, Flicker
 from vidgen.single_image.cinemagraph.fluids import fluid_layers
@@ -20,7 +20,7 @@ from vidgen.single_image.cinemagraph.foliage import Foliage
 from vidgen.single_image.cinemagraph.grids import extent
 from vidgen.single_image.cinemagraph.journeys import Traveler, plate_without
 from vidgen.single_image.cinemagraph.motion import PhotoMotion
-from vidgen.single_image.cinemagraph.parallax import Parallax
+from vidgen.single_image.cinemagraph.parallax import CameraMove, Parallax
 from vidgen.single_image.cinemagraph.plumes import Plume
 from vidgen.single_image.cinemagraph.regions import SOURCES, RegionKind, to_colors
 from vidgen.single_image.cinemagraph.rigid import focus
@@ -100,7 +100,7 @@ class LoopRenderer:
 def motion_map(photo: np.ndarray, motion: PhotoMotion) -> np.ndarray:
     """What will move, as an image: the photo with each region in its color, and an outline around each thing that is cut out."""
     image = np.where(motion.regions[..., None] > 0, photo // 2 + to_colors(motion.regions) // 2, photo)
-    cards = () if motion.camera is None else motion.camera.layers.cards
+    cards = motion.camera.layers.cards if isinstance(motion.camera, CameraMove) else ()
     for mask in [card.mask for card in cards] + [journey.mask for journey in motion.journeys]:
         outlines, _ = cv2.findContours(mask.astype(np.uint8), cv2.RETR_LIST, cv2.CHAIN_APPROX_NONE)
         cv2.drawContours(image, outlines, -1, (255, 255, 0), max(1, round(_OUTLINE_EXTENTS * extent(photo.shape))))
@@ -110,8 +110,8 @@ def motion_map(photo: np.ndarray, motion: PhotoMotion) -> np.ndarray:
 def _camera(photo: np.ndarray, motion: PhotoMotion) -> Parallax | Drive | None:
     if (move := motion.camera) is None:
         return None
-    if move.path == "drive" and move.layers.corridor is not None:
-        return Drive(photo, move.layers.corridor, motion.strength, motion.frozen, is_one_way=move.is_one_way)
+    if isinstance(move, DriveMove):
+        return Drive(photo, move.corridor, motion.strength, motion.frozen, is_one_way=move.is_one_way)
     return Parallax(photo, move, motion.strength, motion.frozen)
 
 

@@ -14,7 +14,7 @@ import numpy as np
 
 from vidgen.imaging.areas import connected_to
 from vidgen.imaging.association import box_overlaps
-from vidgen.imaging.masks import Component, closed, components, grown, share_by_component, without_small
+from vidgen.imaging.masks import Component, closed, components, grown, share_by_component, without_holes
 from vidgen.single_image.cinemagraph.bodies import waterline
 from vidgen.single_image.cinemagraph.grids import box_mask, extent, point_mask
 from vidgen.single_image.cinemagraph.head import LIKELY, PATCH_EXTENTS, SUSPECTED
@@ -169,7 +169,7 @@ class Solids:
         parts[window] = is_solid & ~is_shore
         whole = mask | (share_by_component(parts & ~mask & ~self._is_scenery, self._thing) > _MIN_PROBABILITY)
         whole[window] |= self._sails_over(whole[window], window)
-        whole = ~without_small(~whole, _MAX_GAP_SHARE * whole.sum())
+        whole = without_holes(whole, _MAX_GAP_SHARE * whole.sum())
         pieces = components(whole | closed(whole, self._patch_pixels / 3))
         return max(pieces, key=lambda piece: np.count_nonzero(mask[piece.window] & piece.mask)).in_frame(self._size)
 

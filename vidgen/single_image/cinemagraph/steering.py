@@ -16,11 +16,13 @@ from vidgen.errors import ConfigError, InputError
 from vidgen.media import paths
 from vidgen.media.masks import read_mask
 from vidgen.single_image.cinemagraph.arrows import Directions, read_arrows
-from vidgen.single_image.cinemagraph.camera_choice import CameraChoice, camera_move, drive_into, needs_camera
+from vidgen.single_image.cinemagraph.camera_choice import CameraChoice, camera_move, drive_into, moves_too_little
 from vidgen.single_image.cinemagraph.contents import PhotoContents
+from vidgen.single_image.cinemagraph.corridor import DriveMove
 from vidgen.single_image.cinemagraph.depth_maps import read_disparity
 from vidgen.single_image.cinemagraph.grids import extent
 from vidgen.single_image.cinemagraph.motion import FLUIDS, Arrow, PhotoMotion, check_arrows, check_speed, estimate_motion
+from vidgen.single_image.cinemagraph.parallax import CameraMove
 from vidgen.single_image.cinemagraph.pointing import ADDED_MOVEMENTS, Pointer, check_pointers, pointed, suggested_pointer
 from vidgen.single_image.cinemagraph.regions import (
     SUBSTANCES,
@@ -176,11 +178,12 @@ def steered_motion(
         motion = _with_arrows(photo, read_arrows(arrows, scale, speed, regions, contents, frozen), speed)
 
     motion = replace(motion, frozen=frozen)
-    camera = None
+    camera: CameraMove | DriveMove | None = None
     if steering.camera == "drive":
         camera = drive_into(contents, photo.name)
     elif _wants_camera(steering, contents, motion, may_stand=may_stand):
-        camera = camera_move(steering.camera, photo.pixels, contents if is_recognized else None, motion, disparity)
+        path = None if steering.camera == "auto" or steering.camera == "none" else steering.camera
+        camera = camera_move(path, photo.pixels, contents if is_recognized else None, motion, disparity)
         if not contrast(photo.pixels).any():
             log.warning("%s: is a single flat color, so no motion will show", photo.name)
     stands = (camera is None and not motion.regions.any() and not motion.journeys) or (frozen is not None and frozen.all())
@@ -300,7 +303,7 @@ def _wants_camera(steering: Steering, contents: PhotoContents, motion: PhotoMoti
         return False
     only_stills = not steering.only and steering.mask is None and all(movement == "still" for _, movement in steering.pointers)
     is_directed = bool(steering.arrows) or steering.velocity is not None
-    return only_stills and not is_directed and needs_camera(contents, motion)
+    return only_stills and not is_directed and moves_too_little(contents, motion)
 
 
 def _sky_and_ground(contents: PhotoContents) -> list[np.ndarray]:

@@ -18,7 +18,7 @@ from vidgen.imaging.masks import Component
 from vidgen.single_image.cinemagraph.contents import PhotoContents
 from vidgen.single_image.cinemagraph.corridor import Corridor, Drive
 from vidgen.single_image.cinemagraph.depth import layers_of_map, under
-from vidgen.single_image.cinemagraph.depth_maps import sharpened
+from vidgen.single_image.cinemagraph.depth_maps import read_disparity, sharpened
 from vidgen.single_image.cinemagraph.regions import RegionKind
 from vidgen.single_image.cinemagraph.steering import Steering
 from vidgen.single_image.cinemagraph.surfaces import fitted_surface
@@ -126,6 +126,20 @@ def test_a_saved_depth_map_gives_the_same_move(monkeypatch, tmp_path, capsys):
     assert saved[10, 120] < 20 < 100 < saved[90, 120] < saved[-1, 120]
     first, second = (np.asarray(Image.open(sorted((tmp_path / name).glob("*.png"))[1])) for name in ("first", "second"))
     assert cv2.absdiff(first, second).mean() < 1
+
+
+def test_the_saved_depth_map_of_a_flat_picture_is_taken_back(monkeypatch, tmp_path, capsys):
+    monkeypatch.chdir(tmp_path)
+    recognizing(monkeypatch)
+    Image.fromarray(PHOTO).save("photo.png")
+    first = run("animate photo.png --camera orbit --num-frames 2 --save-depth depth.png -o first/", capsys)
+    second = run("animate photo.png --camera orbit --num-frames 2 --depth depth.png -o second/", capsys)
+    assert first["description"] == second["description"] == "the camera shifts"
+
+
+def test_a_small_thing_that_is_painted_on_a_flat_depth_map_is_near():
+    painted = box((70, 80), (100, 110))
+    assert np.array_equal(read_disparity(painted * np.uint8(200), SIZE), painted)
 
 
 @pytest.mark.parametrize("solid", [{"thing": np.s_[3:13, 7:17]}, {"wall": np.s_[5:11, 9:15]}])

@@ -61,7 +61,7 @@ def read_disparity(
         find_sky_and_ground: gives two masks of that size, which tell which end is near. Otherwise, near is bright.
 
     Raises:
-        InputError: it cannot be read, has unknown colors or another shape, or shows no depth.
+        InputError: it cannot be read, has unknown colors or another shape, or is of one level other than black, which means flat.
     """
     name = "`depth`" if isinstance(source, np.ndarray) else paths.display(source)
     pixels = depth.read_map(source if isinstance(source, np.ndarray) else Path(source))
@@ -73,7 +73,10 @@ def read_disparity(
     values = nearest_filled(values.clip(finite.min(), finite.max()), ~np.isnan(values))
     if abs(values.shape[1] * size[0] / (values.shape[0] * size[1]) - 1) > _ASPECT_TOLERANCE:
         raise InputError(f"{name}: {size_text(values.shape)} does not have the aspect ratio of the photo, {size_text(size)}")
-    if not np.ptp(np.percentile(values, _DEPTH_PERCENTILES)):
+    if not values.any():  # as that of a flat picture is saved
+        log.warning("%s: is all black, so the photo is taken to be flat", name)
+        return np.zeros(size, np.float32)
+    if not np.ptp(values):
         raise InputError(f"{name}: shows no depth; all of it is equally bright")
     masks = find_sky_and_ground() if find_sky_and_ground else [np.zeros(size, bool)] * 2
     sky, ground = (resize_labels(mask, values.shape) for mask in masks)
@@ -82,7 +85,13 @@ def read_disparity(
     if coloring in (depth.CARLA, depth.CARLA_BGR) or depth.grows_with_distance(values, sky, ground):
         log.info("%s: distant areas are brighter, so it is read as distance, not as disparity", name)
         values = _invert_distance(np.where(sky & (values == 0), values.max(), values))
-    return resize_mask(np.interp(values, np.percentile(values, _DEPTH_PERCENTILES), (0, 1)).astype(np.float32), size)
+    return resize_mask(np.interp(values, _range_of(values), (0, 1)).astype(np.float32), size)
+
+
+def _range_of(values: np.ndarray) -> tuple[float, float]:
+    """Return the least and the greatest value without outliers, unless those are all the depth that a map has."""
+    far, near = np.percentile(values, _DEPTH_PERCENTILES)
+    return (far, near) if far < near else (values.min(), values.max())
 
 
 def _invert_distance(distance: np.ndarray) -> np.ndarray:

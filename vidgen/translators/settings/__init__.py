@@ -6,9 +6,9 @@ The modules of this package hold the configurations of the translators, so that 
 from __future__ import annotations
 
 import itertools
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Self
+from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Literal, Self
 
 from pydantic import Field
 
@@ -23,6 +23,8 @@ if TYPE_CHECKING:
 
 Count = Annotated[int, Field(ge=1)]
 Weight = Annotated[float, Field(ge=0)]
+Material = Literal["pairs", "labeled_clips", "streets", "filmed_drives", "rendered_drives"]
+"""The kinds of data that a model can have a recipe for. A model that has one for filmed drives learns from no other footage."""
 
 
 @dataclass(frozen=True)
@@ -70,6 +72,18 @@ class ModelConfig(Settings):
     def for_use(self) -> Self:
         """The configuration without training-only parts, for compact model files."""
         return self
+
+    def recipes(self) -> Mapping[Material, str]:
+        """Return the included configuration that trains this model, for each kind of data that it is made for."""
+        return {}
+
+    def tuning_values(self, traffic_labels: Sequence[int]) -> Mapping[str, Any]:
+        """Return the changes by key path that fit the recipe for filmed drives to this model, and to the drives' classes."""
+        return {}
+
+    def learning_size(self) -> tuple[int, int] | None:
+        """Return the (height, width) to which the model reduces frames of any size, if it does."""
+        return None
 
     def _filled(self, **found: object) -> Self:
         for name, value in found.items():

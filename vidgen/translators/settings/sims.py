@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import Annotated, Literal, Self
 
 from pydantic import Field
 
 from vidgen.errors import ConfigError
-from vidgen.translators.settings import ConditionalConfig, DataFacts, FeatureSettings, ScaleSchedule, Weight
+from vidgen.translators.settings import ConditionalConfig, DataFacts, FeatureSettings, Material, ScaleSchedule, Weight
 from vidgen.types import Input, Pretrained
 
 
@@ -29,6 +30,9 @@ class Config(ConditionalConfig):
         if not facts.num_labels or facts.condition_channels != 3 or facts.has_instances:
             raise ConfigError("data.condition: a SIMS model reads labels and a canvas (a rendered street), and nothing else")
         return super().following(facts)
+
+    def recipes(self) -> Mapping[Material, str]:
+        return {"streets": "sims/street"}
 
     def for_use(self) -> Config:
         return self.model_copy(update={"features": None})

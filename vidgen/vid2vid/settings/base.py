@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from typing import Annotated, ClassVar, Literal, Self
+from collections.abc import Mapping, Sequence
+from typing import Annotated, Any, ClassVar, Literal, Self
 
 from pydantic import Field, model_validator
 
 from vidgen.config import Settings
 from vidgen.errors import ConfigError
 from vidgen.networks.choices import GanObjective, NormKind
-from vidgen.translators.settings import ConditionalConfig, Count, DataFacts, FeatureSettings, ScaleSchedule, Weight
+from vidgen.translators.settings import ConditionalConfig, Count, DataFacts, FeatureSettings, Material, ScaleSchedule, Weight
 from vidgen.types import Input, Pretrained
 
 CANVAS_MISMATCH = (
@@ -56,6 +56,18 @@ class GeneratorSettings(Settings):
         if config.features is not None:
             networks.append(Pretrained(config.features.network, "model.features"))
         return tuple(networks)
+
+    def recipes(self) -> Mapping[Material, str]:
+        """Return the included configuration that trains this generator, for each kind of data that it is made for."""
+        return {}
+
+    def tuning_values(self, traffic_labels: Sequence[int]) -> Mapping[str, Any]:
+        """Return the settings that replace those in the recipe for filmed drives, whose vehicles have `traffic_labels`."""
+        return {}
+
+    def learning_size(self) -> tuple[int, int] | None:
+        """Return the (height, width) to which the generator reduces frames of any size, if it does."""
+        return None
 
 
 class Region(Settings):
@@ -205,6 +217,15 @@ class BaseConfig(ConditionalConfig):
         if facts.has_library and self.features is None:
             raise ConfigError("model.features: is not set, but the enhancer learns from pretrained features")
         return super().following(facts)._filled(use_camera_flow=facts.has_camera_flow).model_copy(update={"generator": generator})
+
+    def recipes(self) -> Mapping[Material, str]:
+        return self.generator.recipes()
+
+    def tuning_values(self, traffic_labels: Sequence[int]) -> Mapping[str, Any]:
+        return {f"model.generator.{key}": value for key, value in self.generator.tuning_values(traffic_labels).items()}
+
+    def learning_size(self) -> tuple[int, int] | None:
+        return self.generator.learning_size()
 
     def for_use(self) -> Self:
         discriminators = self.discriminators.model_copy(update={"patch": False, "num_temporal_scales": 0, "region": None})

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Literal
+from collections.abc import Mapping, Sequence
+from typing import Annotated, Any, Literal
 
 from pydantic import Field, model_validator
 
 from vidgen.errors import ConfigError
 from vidgen.networks.choices import NormKind, Upsampling
-from vidgen.translators.settings import Count, DataFacts
+from vidgen.translators.settings import Count, DataFacts, Material
 from vidgen.types import Input
 from vidgen.vid2vid.settings.base import CANVAS_MISMATCH, BaseConfig, GeneratorSettings
 
@@ -107,6 +108,18 @@ class Generator(GeneratorSettings):
 
     def inputs(self, config: BaseConfig) -> tuple[Input, ...]:
         return (*super().inputs(config), *[Input("surfaces", "surfaces", 3)] * self.textures)
+
+    def recipes(self) -> Mapping[Material, str]:
+        if self.ego_motion:
+            return {"rendered_drives": "vid2vid/street_gan", "filmed_drives": "vid2vid/street_gan_tuning"}
+        if self.kind == "enhancer":
+            return {"streets": "vid2vid/street_enhancer"}
+        if self.kind == "compact" and self.lean:
+            return {"labeled_clips": "vid2vid/one_clip_lean"}
+        return {}
+
+    def tuning_values(self, traffic_labels: Sequence[int]) -> Mapping[str, Any]:
+        return self.model_dump(mode="json") | {"foreground_labels": list(traffic_labels)}
 
     def check(self, config: BaseConfig) -> None:
         if config.num_input_frames == 1 and self.flow != "none":

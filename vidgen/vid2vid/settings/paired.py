@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import Annotated, Literal
 
 from pydantic import Field
 
 from vidgen.errors import ConfigError
-from vidgen.translators.settings import Count, DataFacts, Weight
+from vidgen.translators.settings import Count, DataFacts, Material, Weight
 from vidgen.vid2vid.settings.base import GeneratorSettings
 
 _FlowSide = Annotated[int, Field(ge=128, multiple_of=32)]
@@ -39,6 +40,12 @@ class PairedSettings(GeneratorSettings):
     def flow_size(self) -> tuple[int, int]:
         """(height, width)."""
         return self.flow_height, self.flow_width
+
+    def recipes(self) -> Mapping[Material, str]:
+        return {"pairs": "vid2vid/paired"}
+
+    def learning_size(self) -> tuple[int, int] | None:
+        return self.flow_size if self.reduces_frames else None
 
     def check_data(self, facts: DataFacts) -> None:
         super().check_data(facts)

@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-import copy
 import hashlib
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -23,6 +22,7 @@ from vidgen.inference.loading import TorchParts, facts_of
 from vidgen.inference.model import Model, load
 from vidgen.inference.session import Backend
 from vidgen.media.labels import LabelTable, plain
+from vidgen.nn.layers import WRAPPERS, Layer, class_name, detached_copy, layers_of, without_wrappers
 from vidgen.nn.precision import translate
 from vidgen.nn.shapes import check_classes, check_clips, check_ids, check_same_extent
 from vidgen.runtime import Runtime
@@ -31,6 +31,7 @@ from vidgen.translators.settings import ModelConfig
 from vidgen.types import Condition, Input, Output
 from vidgen.vid2vid.generators.custom import CustomModel
 from vidgen.vid2vid.recurrence import Carry
+from vidgen.vid2vid.settings.base import GeneratorSettings
 from vidgen.vid2vid.settings.custom import CustomSettings
 from vidgen.weights.files import load_into, pack
 from vidgen.weights.model_file import ModelCard, read_card
@@ -70,7 +71,7 @@ class SequentialGenerator(nn.Module):
     ) -> None:
         super().__init__()
         if network is not None:
-            generator = {"kind": "custom", "name": type(network).__name__, **generator}
+            generator = {"kind": "custom", "name": class_name(network), **generator}
         values = {
             "num_labels": num_labels,
             "condition_channels": condition_channels,
@@ -80,7 +81,7 @@ class SequentialGenerator(nn.Module):
         settings = config.from_data(values, vid2vid.Config, type(self).__name__).for_use()
         settings.check_condition()
         self.translator = vid2vid.build(settings) if network is None else CustomModel(settings, network)
-        self._built_layers = _layers_of(self.translator.generator)
+        self._built_layers = layers_of(self.translator.generator)
         self._card: ModelCard | None = None
 
     @classmethod
@@ -103,7 +104,7 @@ class SequentialGenerator(nn.Module):
         generator = cls.__new__(cls)  # the constructor would build a second network
         nn.Module.__init__(generator)
         generator.translator = translator
-        generator._built_layers = _layers_of(translator.generator)
+        generator._built_layers = layers_of(translator.generator)
         generator._card = card
         return generator.eval()
 
@@ -178,7 +179,8 @@ class SequentialGenerator(nn.Module):
     ) -> None:
         """Write a .safetensors file that `vidgen translate`, `vidgen.load` and `from_pretrained` open.
 
-        The file holds no code. So if the generator has modules of your own, only `load` opens it.
+        The file holds no code. So if the generator has modules of your own, only `load` opens it. PyTorch's wrappers, such as
+        that of `torch.compile`, do not count, and neither do `SyncBatchNorm`, dropout or the argument `inplace`.
 
         Args:
             size: the (height, width) that it was trained at. A loaded generator keeps its own by default.
@@ -189,8 +191,9 @@ class SequentialGenerator(nn.Module):
             OutputError: the file exists or cannot be written.
         """
         card = self._card_with(size, table)
-        card = replace(card, model=self._stored_settings())
-        tensors = {name: each.float() if each.is_floating_point() else each for name, each in self.translator.state_dict().items()}
+        with without_wrappers(self.translator):
+            card, state = replace(card, model=self._stored_settings()), self.translator.state_dict()
+        tensors = {name: each.float() if each.is_floating_point() else each for name, each in state.items()}
         with durable.claim([durable.Output(Path(path))], overwrite=overwrite):
             durable.write_bytes(Path(path), pack(tensors, card.metadata()))
 
@@ -201,10 +204,17 @@ class SequentialGenerator(nn.Module):
             CheckpointError: there are no usable weights, or they belong to another generator.
         """
         card, weights, file = read_card(Path(path))
-        own = self._stored_settings()
-        if not isinstance(card.model, vid2vid.Config) or card.model.for_use().generator != own.generator:
+        if not isinstance(card.model, vid2vid.Config) or card.model.for_use().generator not in self._loadable_settings():
+            with without_wrappers(self.translator):
+                own = self._stored_settings()
             raise CheckpointError(f"{file}: holds another generator ({_describe(card.model)}) than this one ({_describe(own)})")
-        load_into(self.translator, weights.tensors, str(file))
+        if weights.tensors.keys() == self.translator.state_dict().keys():  # earlier files name the wrappers too
+            load_into(self.translator, weights.tensors, str(file))
+        else:
+            with without_wrappers(self.translator):
+                load_into(
+                    self.translator, {name.replace("._orig_mod.", "."): each for name, each in weights.tensors.items()}, str(file)
+                )
         self._card = replace(card, model=self.translator.config)
         return self
 
@@ -215,27 +225,52 @@ class SequentialGenerator(nn.Module):
             size, table: as for `save`.
 
         Raises:
-            ConfigError: as for `save`, or the generator reads rendered canvases.
+            ConfigError: as for `save`, or the generator reads rendered canvases, or holds an object that cannot be copied.
         """
         card = self._card_with(size, table)
         facts = facts_of(card, self.translator, type(self).__name__)
         if facts.condition.canvas is not None:
             raise ConfigError("this generator reads rendered canvases", hint="save it, and open the file with vidgen.load")
-        translator = copy.deepcopy(self.translator).to("cpu", torch.float32).requires_grad_(False).eval()
+        try:
+            with without_wrappers(self.translator):
+                translator = detached_copy(self.translator)
+        except TypeError as error:
+            hint = "remove that attribute from your module first"
+            raise ConfigError(f"this generator holds an object that cannot be copied ({error})", hint=hint) from error
+        translator.to("cpu", torch.float32).requires_grad_(False).eval()
         runtime = Runtime.choose("cpu", "fp32")
         backend = TorchBackend(translator, runtime, has_noise=any(item.kind == "noise" for item in self._inputs))
         sha256 = hashlib.sha256(pack(translator.state_dict(), {})).hexdigest()
-        name = Path(type(self.network).__name__)
+        name = Path(class_name(self.network))
         return Model(facts, backend, Choice("torch", "fp32", "asked for"), name, sha256, TorchParts(translator, card, runtime))
 
     def _stored_settings(self) -> vid2vid.Config:
         """Return its settings. If parts were replaced, they no longer describe it, and must not be used to build it."""
-        settings, built, now = self.translator.config, self._built_layers, _layers_of(self.translator.generator)
-        changed = sorted(name for name in built.keys() | now.keys() if built.get(name) != now.get(name))
+        settings = self.translator.config
+        changed = self._changed_layers(lambda layer: (layer.function, layer.tensors))
         if not changed or isinstance(settings.generator, CustomSettings):
             return settings
-        name = f"{settings.generator.kind} with another {changed[0].partition('.')[2] or 'network'}"
-        return settings.model_copy(update={"generator": CustomSettings(name=name, size_multiple=self.size_multiple)})
+        return settings.model_copy(update={"generator": self._with_another(changed[0])})
+
+    def _loadable_settings(self) -> list[GeneratorSettings]:
+        """Return the settings that a file of this generator may have. Earlier files call any touched layer a replaced one."""
+        built = self.translator.config.generator
+        if isinstance(built, CustomSettings):
+            return [built.model_copy(update={"name": name}) for name in (built.name, *WRAPPERS)]
+        touched = self._changed_layers(lambda layer: layer)
+        with without_wrappers(self.translator):
+            replaced = self._changed_layers(lambda layer: layer.function)
+        return [*map(self._with_another, touched + replaced), *([] if replaced else [built])]
+
+    def _changed_layers(self, aspect: Callable[[Layer], object]) -> list[str]:
+        """Return the names of the layers that were added or removed since it was built, or that differ in some aspect."""
+        built, now = self._built_layers, layers_of(self.translator.generator)
+        differing = {name for name in built.keys() & now.keys() if aspect(built[name]) != aspect(now[name])}
+        return sorted(differing | (built.keys() ^ now.keys()))
+
+    def _with_another(self, layer: str) -> CustomSettings:
+        name = f"{self.translator.config.generator.kind} with another {layer.partition('.')[2] or 'network'}"
+        return CustomSettings(name=name, size_multiple=self.size_multiple)
 
     def _card_with(self, size: tuple[int, int] | None, table: LabelTable | None) -> ModelCard:
         card = self._card or self._new_card(size)
@@ -259,11 +294,6 @@ class SequentialGenerator(nn.Module):
             instances="instances" if model.use_instances else None,
         )
         return ModelCard(model, condition.model_dump(mode="json"), plain(model.num_labels) if model.num_labels else None, size)
-
-
-def _layers_of(module: nn.Module) -> dict[str, tuple[type, str]]:
-    """Return the class and the arguments of every layer, by name."""
-    return {name: (type(layer), layer.extra_repr()) for name, layer in module.named_modules()}
 
 
 def _describe(settings: ModelConfig) -> str:

@@ -147,3 +147,13 @@ def test_a_photo_keeps_its_channels_and_its_depth(pixels):
 def test_at_strength_0_a_photo_is_not_compressed_again():
     assert translate("set --photos --weather fog:0 -o out") == 0
     assert all(Path("out", name).read_bytes() == Path("set", name).read_bytes() for name in SIZES)
+
+
+@pytest.mark.long
+def test_no_photo_stays_clear_without_a_warning(capsys):
+    for name in ("images/val/mustang_gt_1.jpg", "images/val/civic_1.jpg", "normal/5.png", "accident/5.png", "albedo/train/a.png"):
+        images.write_png(Path("set", name), photo((96, 64)))
+    assert translate("set --photos --weather fog -o out") == 0
+    clear = [file for file in Path("set").rglob("*.??g") if file.read_bytes() == Path("out", *file.parts[1:]).read_bytes()]
+    assert sorted(file.as_posix() for file in clear) == ["set/albedo/train/a.png", "set/masks/a.png"]
+    assert "get no weather: albedo/train/a.png;" in " ".join(capsys.readouterr().err.split())

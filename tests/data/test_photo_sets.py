@@ -18,7 +18,14 @@ from vidgen.data.photo_sets.roles import find_roles
 from vidgen.errors import OutputExistsError
 
 COLORS = cv2.resize(np.random.default_rng(0).integers(30, 220, (6, 8, 3), np.uint8), (64, 48))
+RAMP = np.add.outer(np.arange(48, dtype=np.uint8) * 4, np.arange(64, dtype=np.uint8))
+DIRECTIONS = (COLORS - 127.5) / np.linalg.norm(COLORS - 127.5, axis=2, keepdims=True)
 IMAGES = {
+    "depth": Image.fromarray(RAMP),
+    "deep depth": Image.fromarray(RAMP * np.uint16(200)),
+    "turbo": Image.fromarray(cv2.applyColorMap(RAMP, cv2.COLORMAP_TURBO)[..., ::-1].copy()),
+    "normals": Image.fromarray(np.uint8(127.5 * (DIRECTIONS + 1))),
+    "wheel": Image.fromarray(np.dstack([COLORS[..., :2], np.full_like(RAMP, 255)]), "HSV").convert("RGB"),
     "color": Image.fromarray(COLORS),
     "gray": Image.fromarray(COLORS[..., 0]),
     "palette": Image.fromarray(COLORS).quantize(256),
@@ -59,16 +66,20 @@ def copied(name):
 @pytest.mark.parametrize(
     ("photos", "maps"),
     [
-        ({"rgb/0.jpg": "color"}, {"depth/0.png": "gray", "normal/0.png": "color", "optical_flow/0.png": "color"}),
-        ({"0.png": "color"}, {"0_depth.jpg": "color", "0_mask.jpg": "mask", "0_L.png": "mask"}),
-        ({"images/0.jpg": "color"}, {"images/0.png": "mask", "images/depth/0.png": "gray", "masks/img_0.png": "color"}),
-        ({"semantics/training/image_2/0_10.png": "color"}, {"semantics/training/semantic_rgb/0_10.png": "color"}),
-        ({"leftImg8bit/a_1_2_leftImg8bit.png": "color"}, {"disparity/a_1_2_disparity.png": "deep", "gtFine/a_1_2.png": "mask"}),
+        ({"rgb/0.jpg": "color"}, {"depth/0.png": "depth", "normal/0.png": "normals", "optical_flow/0.png": "wheel"}),
+        ({"0.png": "color"}, {"0_depth.jpg": "turbo", "0_mask.jpg": "mask", "0_L.png": "mask"}),
+        ({"images/0.jpg": "color"}, {"images/0.png": "mask", "images/depth/0.png": "depth", "masks/img_0.png": "turbo"}),
+        ({"semantics/training/image_2/0_10.png": "color"}, {"semantics/training/semantic_rgb/0_10.png": "mask"}),
+        (
+            {"leftImg8bit/a_1_2_leftImg8bit.png": "color"},
+            {"disparity/a_1_2_disparity.png": "deep depth", "gtFine/a_1_2.png": "mask"},
+        ),
         ({"a.png": "color", "b.png": "palette", "c.png": "gray"}, {}),
         ({"train/1.jpg": "color", "val/1.jpg": "gray"}, {}),
         ({"images/train2017/1.png": "deep", "images/train2017/2.png": "black"}, {}),
         ({"normal/1.jpg": "color", "crash/1.jpg": "color"}, {}),
-        ({"image_0/1.png": "gray", "image_2/1.png": "color"}, {"disp_occ_0/1.png": "deep"}),
+        ({"image_0/1.png": "gray", "image_2/1.png": "color"}, {"disp_occ_0/1.png": "deep depth"}),
+        ({"renders/0.png": "color"}, {"normal/0.png": "normals", "depth/0.png": "turbo"}),
     ],
 )
 def test_the_layout_tells_photos_from_maps(photos, maps):
@@ -94,7 +105,44 @@ def test_annotation_files_outrank_a_guess_from_the_pixels(annotations, maps):
     assert list(map(str, guessed.maps)) == list(map(str, guessed.doubtful)) == ["b/1.png"]
     write(annotations)
     roles = find_roles(DataSet(Path("set")))
-    assert (set(map(str, roles.maps)), roles.doubtful) == (maps, set())
+    assert (set(map(str, roles.maps)), roles.doubtful) == (maps, set(roles.maps))
+
+
+@pytest.mark.parametrize("look", ["color", "gray"])
+@pytest.mark.parametrize(
+    ("name", "other"),
+    [
+        ("normal/0.png", "accident/0.png"),
+        ("train/normal/img_0.png", "train/accident/img_0.png"),
+        ("images/normal/0.png", "images/accident/0.png"),
+        ("with_mask/0.jpg", "helmet/0.jpg"),
+        ("mask/0.jpg", "no_mask/0.jpg"),
+        ("gt/0.png", "hazy/0.png"),
+        ("train/images/mustang_gt_001.jpg", "train/images/civic_001.jpg"),
+        ("images/mustang_gt_001.jpg", "images/mustang_001.jpg"),
+        ("ann_arbor_7.png", "detroit_7.png"),
+        ("ann_arbor/7.png", "detroit/8.png"),
+    ],
+)
+def test_a_word_in_its_name_does_not_make_a_photo_a_map(name, other, look):
+    write({name: look, other: look})
+    assert find_roles(DataSet(Path("set"))).maps == []
+
+
+@pytest.mark.parametrize("look", ["color", "gray", "deep"])
+@pytest.mark.parametrize(
+    ("name", "photo"),
+    [
+        ("albedo/0.png", "rgb/0.png"),
+        ("gt/0.png", "images/0.jpg"),
+        ("0_gt.png", "0_rgb.png"),
+        ("train_masks/0.png", "train_cars/0.jpg"),
+    ],
+)
+def test_a_map_that_looks_like_a_photo_is_doubtful(name, photo, look):
+    write({name: look, photo: "color"})
+    roles = find_roles(DataSet(Path("set")))
+    assert list(map(str, roles.maps)) == list(map(str, roles.doubtful)) == [name]
 
 
 def test_a_doubtful_map_becomes_a_photo_in_a_folder_named_images():

@@ -116,7 +116,7 @@ def _tell_roles(where: str, roles: Roles) -> None:
         log.info("%s: %d images are annotations and get no weather, such as %s", where, len(roles.maps), examples)
     if maps := [str(name) for name in roles.maps if name in roles.doubtful]:
         advice = "if they are photos, move them into a folder named images"
-        log.warning("%s: these seem to be masks or depth maps, and get no weather: %s; %s", where, paths.few(maps), advice)
+        log.warning("%s: these are taken for masks or depth maps, and get no weather: %s; %s", where, paths.few(maps), advice)
     if photos := [str(name) for name in roles.photos if name in roles.doubtful]:
         log.warning("%s: these are named like annotations, but seem to be photos, and get weather: %s", where, paths.few(photos))
 

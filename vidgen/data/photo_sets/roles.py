@@ -1,6 +1,7 @@
 """Tells the photos of a data set from its maps: masks, label maps, depth maps and other images that annotate a photo.
 
-The annotation files decide, then the names of files and folders, and only then the pixels.
+The annotation files decide. A word such as gt or normal in a name is only a hint, since cars and classes have such names too: the
+pixels or the layout have to agree. A map that looks like a photo is always doubtful.
 """
 
 from __future__ import annotations
@@ -13,19 +14,13 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field
 from typing import Literal
 
-import numpy as np
-
 from vidgen import progress
 from vidgen.data.photo_sets import formats
 from vidgen.data.photo_sets.files import DataSet, Name, is_image
+from vidgen.data.photo_sets.looks import Look, look_of
 from vidgen.errors import InputError
-from vidgen.imaging.areas import flat_share
-from vidgen.imaging.bars import within_bars
-from vidgen.media import images
-from vidgen.media.label_colors import is_shaded
 
 Role = Literal["photo", "map"]
-Look = Literal["color", "gray", "numbers", "flat"]
 
 _WORD = re.compile(r"[A-Z]?[a-z]+|[A-Z]+(?![a-z])")
 _PHOTO_WORDS = re.compile(r"(jpeg|left|right)?(image|img|photo|picture|frame)s?|rgb")
@@ -36,13 +31,13 @@ _MAP_WORDS = re.compile(
 )
 _LOSSLESS_MAP_WORDS = re.compile(r"normal|flow|alpha|edges?|albedo")
 """These may as well name a class of photos, so they do not count for JPEG files."""
+_TRUTH_WORDS = re.compile(r"gt|groundtruth|truth")
+"""In data sets for restoration, the ground truth is a photo."""
 _SPLIT_WORDS = re.compile(r"train(ing)?|val(id|idation)?|test(ing)?")
 _KEYS_OF_PHOTOS = (("images", "file_name"), ("annotation", "filename"), ("image", "name"))
 """Where COCO, Pascal VOC and CVAT name a photo."""
 _MAX_PARTNERS = 16
 """Sequences repeat their file names, so a name may have thousands of partners."""
-_MIN_FLAT_SHARE = 0.8
-"""In a mask, at least this share of the pixels equals its neighbor."""
 
 
 @dataclass
@@ -78,7 +73,6 @@ class _Evidence:
     """What the files of a data set say about its images."""
 
     def __init__(self, data_set: DataSet) -> None:
-        self._root = data_set.root
         self._stated: dict[Name, Role] = {}
         self._listed: set[Name] = set()
         for name in data_set.names:
@@ -91,7 +85,7 @@ class _Evidence:
             if role != "map":
                 self._possible_photos[_scene_of(name)].append(name)
                 self._in_folders[name.parent, _scene_of(name)].append(name)
-        self._look = functools.cache(self._look_of)
+        self._look = functools.cache(lambda name: look_of(data_set.root / name))
 
     def _read(self, data_set: DataSet, source: Name) -> None:
         try:
@@ -111,40 +105,57 @@ class _Evidence:
 
     def role_of(self, name: Name) -> tuple[Role, bool]:
         """Return the role of an image, and whether it is certain."""
+        if self._stated.get(name) == "photo":
+            return "photo", True
         if name in self._stated:
-            return self._stated[name], True
-        scene = _scene_of(name)
+            return "map", not self._look(name).is_like_a_photo
         if self._named[name] == "map":
-            if scene in self._possible_photos or self._look(name) != "color":
-                return "map", True
-            return "map" if self._possible_photos and not _is_jpeg(name) else "photo", False
-        is_among_photos = name.parent in self._listed or _is_folder_of_photos(name.parent)
+            return self._role_of_named_map(name)
+        scene = _scene_of(name)
         beside = [other for other in self._in_folders[name.parent, scene] if _extends(name, other)]
-        if name in self._listed or (is_among_photos and not beside):
+        if name in self._listed or (self._is_among_photos(name) and not beside):
             return "photo", True
         elsewhere = (other for other in self._possible_photos[scene] if other.parent != name.parent)
         return self._role_by_pixels(name, itertools.chain(beside, elsewhere))
 
+    def _role_of_named_map(self, name: Name) -> tuple[Role, bool]:
+        """Judge an image whose name says that it is a map."""
+        look = self._look(name)
+        if look in (Look.FLAT, Look.CODED):
+            return "map", True
+        partners = itertools.islice(self._possible_photos.get(_scene_of(name), ()), _MAX_PARTNERS)
+        has_its_photo = any(self._is_laid_out_as_map(name, other) for other in partners)
+        if look in (Look.SMOOTH, Look.DEEP) and (has_its_photo or not self._is_among_photos(name)):
+            return "map", has_its_photo and not look.is_like_a_photo
+        if name in self._listed or self._is_among_photos(name):
+            return "photo", False
+        return "map" if has_its_photo else "photo", False
+
+    def _is_laid_out_as_map(self, name: Name, photo: Name) -> bool:
+        """Tell whether an image lies as a map of a photo would: 7_depth.png beside 7.jpg, or depth/7.png beside images/7.jpg."""
+        if name.parent == photo.parent:
+            return _own_words(name) == _own_words(photo)
+        if self._is_among_photos(photo):
+            return role_by_name(name.with_stem("0")) == "map"
+        return any(map(_names_only_maps, name.parent.parts))
+
+    def _is_among_photos(self, name: Name) -> bool:
+        return name.parent in self._listed or _is_folder_of_photos(name.parent)
+
     def _role_by_pixels(self, name: Name, partners: Iterable[Name]) -> tuple[Role, bool]:
         """Judge an image by its look, and by whether one of the images that it may annotate is a photo in color."""
         look = self._look(name)
-        if look == "color":
+        if look in (Look.COLOR, Look.CODED):
             return "photo", True
-        has_photo = any(self._look(other) == "color" for other in itertools.islice(partners, _MAX_PARTNERS))
-        if look == "gray":
+        has_photo = any(self._look(other) == Look.COLOR for other in itertools.islice(partners, _MAX_PARTNERS))
+        if look in (Look.GRAY, Look.SMOOTH):
             return ("map", False) if has_photo else ("photo", True)
-        return "map", has_photo
+        return "map", has_photo and not look.is_like_a_photo
 
-    def _look_of(self, name: Name) -> Look:
-        try:
-            if images.holds_numbers(self._root / name):
-                return "numbers"
-            pixels = images.read_image(self._root / name)
-        except InputError:
-            return "color"
-        if not is_shaded(pixels) and flat_share(pixels[within_bars(pixels.max(axis=2))]) > _MIN_FLAT_SHARE:
-            return "flat"
-        return "color" if np.any(pixels != pixels[..., :1]) else "gray"
+
+def _own_words(name: Name) -> list[str]:
+    """Return the words of a file's name that say neither photo nor map."""
+    return [word for word in _words(name.stem) if _role_of_words(word, is_lossless=True) is None]
 
 
 def _words(text: str) -> list[str]:
@@ -165,6 +176,12 @@ def _is_folder_of_photos(folder: Name) -> bool:
         if not all(map(_SPLIT_WORDS.fullmatch, _words(part))):
             return _role_of_words(part, is_lossless=False) == "photo"
     return False
+
+
+def _names_only_maps(folder: str) -> bool:
+    """Tell whether a folder is named like masks/ or train_depth/, and unlike with_mask/, normal/ or gt/, which may hold photos."""
+    words = [word for word in _words(folder) if not _SPLIT_WORDS.fullmatch(word)]
+    return bool(words) and all(_MAP_WORDS.fullmatch(word) and not _TRUTH_WORDS.fullmatch(word) for word in words)
 
 
 def _scene_of(name: Name) -> tuple[str, ...]:

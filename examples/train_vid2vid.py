@@ -4,13 +4,18 @@
     python examples/train_vid2vid.py --seeds 0 1 2              # with the mean and the spread of its scores
     python examples/train_vid2vid.py --without flow             # or temporal-loss, or discriminators
     python examples/train_vid2vid.py DATA model.safetensors     # on images/ and labels/, or on train_A/ and train_B/
+    vidgen translate model.safetensors LABELS -o result.mp4
 
 To try an idea, change `Generator` or the losses in `train`, and compare the scores. A picture of some validation frames is written
-beside the weights. The metrics need vidgen's extra "metrics".
+beside the weights. The scores need vidgen's extra "metrics".
+
+`vidgen translate` cannot run code of your own. So if you name a model file, it gets vidgen's small generator, which is trained
+in the same way and serves as the baseline for your data. The weights of `Generator` then go into model.own.safetensors.
 """
 
 import argparse
 from collections.abc import Sequence
+from importlib.util import find_spec
 from itertools import pairwise
 from pathlib import Path
 
@@ -18,13 +23,11 @@ import torch
 from torch import Tensor
 from torch.nn import functional as F
 from torch.utils.data import DataLoader, RandomSampler, Subset
-from torchmetrics import MetricCollection
 from torchvision.utils import save_image
 
 from vidgen import nn
 from vidgen.data.street import Street, write_clip
 from vidgen.errors import InputError
-from vidgen.nn.metrics import MotionError, VideoMetric, WarpingError
 
 SIZE = (64, 128)
 NUM_STEPS = 1500
@@ -94,9 +97,14 @@ class Generator(torch.nn.Module):
         return torch.stack(of_labels + of_images).sum(0)
 
 
+def image_channels_of(clips: nn.ClipDataset) -> int:
+    """Return the number of channels of the input images, or 0 if there are only label maps."""
+    return clips[0]["frames"].shape[1] if "frames" in clips[0] else 0
+
+
 def new_generator(clips: nn.ClipDataset, without: Sequence[str]) -> nn.SequentialGenerator:
     """Build an untrained generator for some data."""
-    image_channels = clips[0]["frames"].shape[1] if "frames" in clips[0] else 0
+    image_channels = image_channels_of(clips)
     network = Generator(clips.num_labels, image_channels, use_flow="flow" not in without)
     return nn.SequentialGenerator(clips.num_labels, condition_channels=image_channels, network=network, size_multiple=8)
 
@@ -144,8 +152,15 @@ def train(generator: nn.SequentialGenerator, loader: DataLoader, without: Sequen
 
 
 @torch.no_grad()
-def validate(generator: nn.SequentialGenerator, clips: Subset, picture: Path) -> dict[str, float]:
+def validate(generator: nn.SequentialGenerator, clips: Subset, picture: Path | None = None) -> dict[str, float]:
     """Return the scores of quality and of motion, and save the last frames of some clips below the real ones."""
+    if find_spec("torchmetrics") is None:
+        print('no scores, since they need vidgen\'s extra "metrics"')
+        return {}
+    from torchmetrics import MetricCollection
+
+    from vidgen.nn.metrics import MotionError, VideoMetric, WarpingError
+
     quality = {"PSNR": VideoMetric("psnr"), "SSIM": VideoMetric("ssim")}
     metrics = MetricCollection({**quality, "warping error": WarpingError(), "motion error": MotionError()})
     pairs = []
@@ -153,7 +168,8 @@ def validate(generator: nn.SequentialGenerator, clips: Subset, picture: Path) ->
         output, _ = generator(**{name: batch[name] for name in generator.input_names})
         metrics.update(output.frames, batch["target"])
         pairs.append(torch.cat([batch["target"][0, -1], output.frames[0, -1]], dim=1))
-    save_image(pairs[:4], picture, normalize=True, value_range=(-1, 1))
+    if picture is not None:
+        save_image(pairs[:4], picture, normalize=True, value_range=(-1, 1))
     return {name: score.item() for name, score in metrics.compute().items()}
 
 
@@ -182,7 +198,7 @@ def split_clips(data: str | Path) -> tuple[nn.ClipDataset, Subset, Subset]:
     return clips, Subset(clips, range(num_training)), Subset(clips, range(first_held_out, len(clips), TRAINING_FRAMES))
 
 
-def print_scores(runs: Sequence[dict[str, float]], *, is_comparable: bool) -> None:
+def print_scores(runs: Sequence[dict[str, float]], *, is_comparable: bool, of_included: dict[str, float] | None = None) -> None:
     """Print each score's mean over the runs, beside the baseline if they had its data and its number of steps."""
     for name in runs[0]:
         scores = torch.tensor([run[name] for run in runs])
@@ -192,33 +208,52 @@ def print_scores(runs: Sequence[dict[str, float]], *, is_comparable: bool) -> No
         if is_comparable and name in BASELINE:
             mean, deviation = BASELINE[name]
             line += f" (baseline {mean:g} +- {deviation:g})"
+        if of_included:
+            line += f" (vidgen's small generator {of_included[name]:.4g})"
         print(line)
 
 
 def main(
-    data: str | Path | None, out: str | Path, steps: int, workers: int, seeds: Sequence[int] = (0,), without: Sequence[str] = ()
+    data: str | Path | None,
+    out: str | Path | None,
+    steps: int,
+    workers: int,
+    seeds: Sequence[int] = (0,),
+    without: Sequence[str] = (),
 ) -> None:
     """Train, save, load and score one generator for each seed. The files are those of the last one."""
     clips, training, validation = split_clips(data or generated_street())
     if data is None:  # the street fits into memory, so its flow is estimated only once
         training = Subset(list(training), range(len(training)))
+    loader = DataLoader(training, sampler=RandomSampler(training, num_samples=steps), num_workers=workers)
+    weights = Path("vid2vid.safetensors") if out is None else Path(out).with_suffix(".own.safetensors")
+    picture = Path(out or weights).with_suffix(".png")
+
     runs = []
     for seed in seeds:
         torch.manual_seed(seed)
         generator = new_generator(clips, without)
-        train(generator, DataLoader(training, sampler=RandomSampler(training, num_samples=steps), num_workers=workers), without)
-        generator.save(out, size=SIZE, table=clips.table, overwrite=True)
+        train(generator, loader, without)
+        generator.save(weights, size=SIZE, table=clips.table, overwrite=True)
 
         # The file holds no code, so a generator is built before it is loaded. Its method to_model() would translate files.
-        runs.append(validate(new_generator(clips, without).load(out).eval(), validation, Path(out).with_suffix(".png")))
+        runs.append(validate(new_generator(clips, without).load(weights).eval(), validation, picture))
 
-    print_scores(runs, is_comparable=data is None and steps == NUM_STEPS)
+    baseline = {}
+    if out is not None:
+        print(f"training vidgen's small generator for {out}")
+        torch.manual_seed(seeds[-1])
+        included = nn.SequentialGenerator(clips.num_labels, condition_channels=image_channels_of(clips), size="small")
+        train(included, loader, without=())
+        included.save(out, size=SIZE, table=clips.table, overwrite=True)
+        baseline = validate(included.eval(), validation)
+    print_scores(runs, is_comparable=data is None and steps == NUM_STEPS, of_included=baseline)
 
 
 if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("data", nargs="?", help="by default, a generated street")
-    parser.add_argument("out", nargs="?", default="vid2vid.safetensors", help="the weights file; it is replaced if it exists")
+    parser.add_argument("out", nargs="?", help="a model file for vidgen translate; it is replaced if it exists")
     parser.add_argument("--steps", type=int, default=NUM_STEPS)
     parser.add_argument("--workers", type=int, default=0, help="processes that read the data")
     parser.add_argument("--seeds", type=int, nargs="+", default=[0])

@@ -80,10 +80,14 @@ def test_the_example_trains_and_scores_a_generator(condition: str, tmp_path: Pat
     main = runpy.run_path(str(REPOSITORY / "examples/train_vid2vid.py"))["main"]
     main(data, tmp_path / "model.safetensors", steps=12, workers=0, without=["discriminators"] * (condition == "images"))
     printed = capsys.readouterr().out
-    first, last = map(float, re.findall(r"L1 ([\d.]+)", printed))
+    first, last, first_of_included, last_of_included = map(float, re.findall(r"L1 ([\d.]+)", printed))
     assert last < 0.8 * first
+    assert last_of_included < 0.8 * first_of_included
     assert re.search(r"PSNR: \d.*warping error: \d", printed, re.S)
     assert (tmp_path / "model.png").is_file()
+    assert (tmp_path / "model.own.safetensors").is_file()
+    inputs = next((data / ("labels" if condition == "labels" else "train_A")).iterdir())
+    assert len(list(vidgen.load(tmp_path / "model.safetensors", device="cpu").translate(inputs))) == 6
 
 
 def test_the_example_prints_the_baseline_of_the_manual(capsys: pytest.CaptureFixture[str]) -> None:

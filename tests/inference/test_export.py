@@ -578,6 +578,19 @@ def test_a_network_that_cannot_be_compiled_runs_as_it_is_and_that_is_said(tmp_pa
 
 @needs_export
 @pytest.mark.slow
+def test_openvino_feeds_the_surfaces_of_a_street_with_sparse_defaults(tmp_path: Path) -> None:
+    if engine_version("openvino") is None:
+        pytest.skip("needs OpenVINO")
+    file, size = tmp_path / "street.onnx", (64, 96)
+    export(Path("street"), file, sparse_defaults=True)
+    card, compiled = read_card(file), import_openvino().Core().compile_model(file, "CPU")
+    feeds = {**probe_inputs(card.inputs, size, 0), **{port.name: port.zeros(size) for port in card.states}}
+    assert "surfaces" in feeds
+    assert compiled(feeds)["frame"].shape == (1, 3, *size)
+
+
+@needs_export
+@pytest.mark.slow
 @pytest.mark.parametrize("is_plain", [True, False])
 def test_an_exported_street_runs_with_and_without_its_surfaces(tmp_path: Path, is_plain: bool) -> None:
     onnxruntime = pytest.importorskip("onnxruntime")

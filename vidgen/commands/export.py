@@ -47,11 +47,15 @@ class Export(Conditioning):
     """For street-hd, whose graph has one frame size: that size.  [default: 1024x512]"""
     checkpoint: Checkpoint = "auto"
     overwrite: Overwrite = False
+    sparse_defaults: bool = False
+    """Let OpenVINO feed the optional inputs of an .onnx file. The file then fails onnx's full check, and cannot be quantized."""
 
     def unused(self) -> Unused:
         """What belongs to a real input, and to run folders."""
         if self.check_on is None:
             yield "without `check_on`", ("instances", "input")
+        if self.out.suffix.lower() != SUFFIXES["onnx"]:
+            yield "unless the format is onnx", ("sparse_defaults",)
         if not self.model.is_dir():
             yield "unless the model is a run folder", ("checkpoint",)
 
@@ -96,7 +100,15 @@ class Export(Conditioning):
             arrays = [condition for _, condition in itertools.islice(conditions_of(session, opened), count)]
         hashes = {"weights": loaded.sha256, **loaded.card.pretrained}
         options: dict[str, Any] = {"form": self.form, "hashes": hashes, "real": arrays, "precision": self.precision}
-        exported = export(loaded.translator, loaded.facts, loaded.card.inputs, self.out, with_defaults=True, **options)
+        exported = export(
+            loaded.translator,
+            loaded.facts,
+            loaded.card.inputs,
+            self.out,
+            with_defaults=True,
+            sparse_defaults=self.sparse_defaults,
+            **options,
+        )
         num_references = sum(len(part.pictures) for part in loaded.translator.modules() if isinstance(part, ReferenceFrames))
         if num_references:
             log.warning("%s contains %d real training frames, which anyone who has the file can extract", self.out, num_references)

@@ -36,7 +36,7 @@ from vidgen.inference.graph import (
     probe_inputs,
     with_time,
 )
-from vidgen.inference.optional_inputs import OPTIONAL, add_default
+from vidgen.inference.optional_inputs import Initializer, add_defaults
 from vidgen.inference.quantization import quantize
 from vidgen.inference.session import at_most
 from vidgen.networks import noise
@@ -64,6 +64,8 @@ _ROUNDING = 1e-6
 """How far weights and state are moved to test whether a frame depends on rounding."""
 _LARGEST = 2**31 - 2**26
 """Bytes of weights that fit into one ONNX file, which is a protobuf of at most 2 GiB."""
+_PICTURES_OF_KEYFRAMES = ("frames",)
+"""What the networks of `vidgen keyframes` call their input."""
 
 _DTYPES = {"labels": "int64", "instances": "int64", "class_id": "int64"}
 _READABLE = (
@@ -162,6 +164,7 @@ def export(
     real: Sequence[Mapping[str, np.ndarray]] = (),
     precision: Literal["fp32", "int8"] = "fp32",
     with_defaults: bool = False,
+    sparse_defaults: bool = False,
 ) -> Exported:
     """Write one step of a translator to `path`.
 
@@ -173,6 +176,7 @@ def export(
         real: frames of real input from `Session.build`, for further comparison.
         precision: int8 quantizes the wide convolutions, with ranges from `real`.
         with_defaults: let a user's program leave out the inputs that earlier releases did not have.
+        sparse_defaults: store their defaults so that OpenVINO can feed them from an ONNX file; see `optional_inputs`.
 
     Raises:
         MissingExtraError: a library for exporting is not installed.
@@ -195,6 +199,8 @@ def export(
         )
     with torch.inference_mode(False), torch.no_grad(), _counters_fixed(translator), _plain_layout(translator):
         plan = _plan(translator, facts, inputs)
+        if with_defaults and form != "pt2":
+            plan = _with_optional_ports(plan)
         step = _Step(translator, plan).eval()
         probe = _probe_size(facts, _LEAST_OF_PROGRAMS if form == "pt2" else 1)
         frames = _probe_frames(translator, plan, probe)
@@ -217,8 +223,9 @@ def export(
             program.save(str(draft))
             if precision == "int8":
                 card = quantize(draft, real)
-            if with_defaults and any(port.name == OPTIONAL for port in card.inputs):
-                add_default(draft, for_openvino=form == "openvino")
+            if optional := [port.name for port in plan.ports if port.is_optional]:
+                in_onnx: Initializer = "sparse" if sparse_defaults else "dense"
+                add_defaults(draft, optional, plan.inputs[0].name, "none" if form == "openvino" else in_onnx)
             if form == "openvino":
                 return _write_openvino(draft, card, path)
             durable.write_bytes(path, draft.read_bytes())
@@ -319,6 +326,17 @@ def _plan(translator: Translator[Any], facts: Facts, inputs: Sequence[Input]) ->
         for index, (small, large) in enumerate(zip(*draws, strict=True))
     )
     return _Plan(facts, tuple(ports), noise_ports, state_ports)
+
+
+def _with_optional_ports(plan: _Plan) -> _Plan:
+    """Mark what earlier releases' graphs lacked: the surfaces of a street, and the states of a correction from key frames."""
+
+    def optional(port: Port) -> Port:
+        return replace(port, about={**port.about, "optional": True})
+
+    is_correction = plan.facts.changes_footage and plan.facts.condition.pictures == _PICTURES_OF_KEYFRAMES
+    inputs = tuple(optional(port) if port.about["kind"] == "surfaces" else port for port in plan.inputs)
+    return replace(plan, inputs=inputs, states=tuple(map(optional, plan.states)) if is_correction else plan.states)
 
 
 def _input_port(item: Input, other: Port | None, facts: Facts) -> Port:

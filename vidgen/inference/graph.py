@@ -62,6 +62,11 @@ class Port:
         """Whether every frame has its own value, rather than the whole video."""
         return bool(self.about.get("per_frame", True))
 
+    @property
+    def is_optional(self) -> bool:
+        """Whether a program may leave it out, which makes it zero."""
+        return bool(self.about.get("optional", False))
+
     def at(self, size: Size) -> tuple[int, ...]:
         """The shape for frames of `size` (height, width)."""
         sides = {"height": size[0], "width": size[1]}

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import importlib.util
 import time
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass
+from functools import partial
 from importlib.metadata import PackageNotFoundError, version
 from pathlib import Path
 from typing import Any, Literal, Protocol
@@ -14,6 +15,7 @@ import numpy as np
 
 from vidgen.errors import CheckpointError, ConfigError, InputError, MissingExtraError, install_hint
 from vidgen.inference.graph import STATE_PREFIX, GraphCard, draw_noise, read_card
+from vidgen.inference.optional_inputs import without_initializers
 from vidgen.system import cpus
 from vidgen.system.telemetry import import_openvino
 
@@ -64,9 +66,17 @@ class OpenVino:
     Args:
         precision: bf16, and auto, only use bf16 if the CPU has instructions for it. It is always set explicitly.
         cache: folder for compiled graphs; loading one is much faster than compiling it.
+        optional: the inputs that have default values in the file, and are to be fed all the same.
     """
 
-    def __init__(self, path: Path, precision: Literal["auto", "fp32", "bf16"], threads: int, cache: Path | None) -> None:
+    def __init__(
+        self,
+        path: Path,
+        precision: Literal["auto", "fp32", "bf16"],
+        threads: int,
+        cache: Path | None,
+        optional: Collection[str] = (),
+    ) -> None:
         openvino = import_openvino()
 
         core = openvino.Core()
@@ -82,7 +92,8 @@ class OpenVino:
         if cache is not None:
             settings["CACHE_DIR"] = str(cache)
         try:
-            compiled = core.compile_model(str(path), "CPU", settings)
+            model = core.read_model(without_initializers(path, optional)) if optional else str(path)
+            compiled = core.compile_model(model, "CPU", settings)
         except RuntimeError as error:
             raise CheckpointError(f"{path}: OpenVINO cannot load it ({_first_line(error)})") from error
         self.inputs = [
@@ -178,7 +189,9 @@ class GraphBackend:
         self.threads = threads or cpus.default_threads()
         cpus.limit(threads)
         others = "fp32" if self.card.precision == "int8" else precision  # the layers that are not quantized
-        self._engine = MAKERS[name](path, others, self.threads, cache)
+        optional = [port.name for port in (*self.card.inputs, *self.card.states) if port.is_optional]
+        make = partial(OpenVino, optional=optional) if name == "openvino" else MAKERS[name]
+        self._engine = make(path, others, self.threads, cache)
         stated = {port.name for port in (*self.card.inputs, *self.card.noise, *self.card.states)}
         found = {min(names & stated or names): shape for names, shape in self._engine.inputs}
         self.card.require_ports(found, str(path))

@@ -48,3 +48,45 @@ def test_an_inherited_value_keeps_its_place_and_its_text(tmp_path: Path) -> None
 def test_a_base_that_cannot_be_used_is_refused_with_its_line(tmp_path: Path, base: str, message: str) -> None:
     with pytest.raises(ConfigError, match=f"mine.yaml:1:10: extends: .*{message}"):
         config.read(write(tmp_path / "mine.yaml", f"extends: {base}"))
+
+
+PAIRED = "extends: vid2vid/one_clip\nmodel:\n  num_input_frames: 2\n  generator: {kind: paired}"
+
+
+def test_another_kind_leaves_out_the_inherited_keys_that_it_lacks(tmp_path: Path) -> None:
+    settings = load_run_config(write(tmp_path / "paired.yaml", PAIRED), [])
+    assert (settings.model.generator.kind, settings.model.losses.l1_weight) == ("paired", 4)
+    assert load_run_config(write(tmp_path / "further.yaml", "extends: paired.yaml"), []) == settings
+    assert load_run_config(Path("vid2vid/one_clip"), ["model.generator.kind=paired", "model.num_input_frames=2"]) == settings
+
+
+def test_another_kind_keeps_the_inherited_keys_that_it_has(tmp_path: Path) -> None:
+    write(tmp_path / "base.yaml", "extends: vid2vid/street\nmodel: {generator: {base_channels: 12}}")
+    compact = load_run_config(write(tmp_path / "mine.yaml", "extends: base.yaml\nmodel: {generator: {kind: compact}}"), [])
+    assert compact.model.generator.base_channels == 12
+
+
+def test_the_kind_of_the_model_can_change(tmp_path: Path) -> None:
+    mine = write(tmp_path / "mine.yaml", "extends: vid2vid/street\nmodel: {kind: pix2pixhd}")
+    assert load_run_config(mine, []).model.kind == "pix2pixhd"
+
+
+def test_an_unknown_key_beside_the_new_kind_is_still_an_error(tmp_path: Path) -> None:
+    with pytest.raises(ConfigError, match=r"^\S*mine\.yaml:4:29: model\.generator\.lean: unknown key.*$"):
+        load_run_config(write(tmp_path / "mine.yaml", PAIRED.replace("paired", "paired, lean: true")), [])
+    with pytest.raises(ConfigError, match=r"--set model\.generator\.lean=true: .*unknown key"):
+        load_run_config(Path("vid2vid/one_clip"), ["model.generator.lean=true", "model.generator.kind=paired"])
+
+
+def test_a_section_whose_keys_are_commented_out_changes_nothing(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
+    text = "extends: vid2vid/one_clip\nmodel:\n  features:\n    # gan_weight: 1\n  generator:\ntrain:\n  # seed: 1\n"
+    assert load_run_config(write(tmp_path / "mine.yaml", text), []) == load_run_config(Path("vid2vid/one_clip"), [])
+    (warning,) = caplog.messages
+    assert "mine.yaml:3:3: model.features: is empty, so its inherited values hold" in warning
+
+
+def test_an_empty_section_without_a_base_is_not_turned_off_silently(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
+    text = "model:\n  kind: vid2vid\n  features:\n    # gan_weight: 1\n  losses:\ndata: {root: a}\n"
+    assert load_run_config(write(tmp_path / "mine.yaml", text), []).model.features is None
+    (warning,) = caplog.messages
+    assert "model.features: is empty, so this section is turned off" in warning

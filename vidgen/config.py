@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import difflib
 import json
+import logging
 import math
 import os
 import re
@@ -24,6 +25,8 @@ import yaml
 from vidgen import file_types
 from vidgen.deprecation import deprecated
 from vidgen.errors import ConfigError
+
+log = logging.getLogger(__name__)
 
 MAX_BYTES = 1 << 20
 MAX_DEPTH = 32
@@ -87,6 +90,7 @@ class Document:
         values: origins of values by path.
         texts: original text by path, for unquoted values that were not read as text.
         faults: YAML errors by path, which are ignored if the key expects text.
+        of_other_kinds: origins of the keys that were written for another `kind` than their section has now.
     """
 
     data: dict[str, Any]
@@ -95,6 +99,7 @@ class Document:
     values: dict[Key, Origin] = field(default_factory=dict)
     texts: dict[Key, str] = field(default_factory=dict)
     faults: dict[Key, ConfigError] = field(default_factory=dict)
+    of_other_kinds: set[Origin] = field(default_factory=set)
 
     def origin(self, key: Key, *, of_key: bool = False) -> Origin:
         """The origin of `key`, or of the nearest enclosing part."""
@@ -122,6 +127,7 @@ def load(
         _assign(document, assignment, schema)
     for key, value in (values or {}).items():
         _put(document, key.split("."), value, Origin(0, 0, f"{key}={value}"))
+    _settle_empty_sections(document, schema)
     settings = validate(document, schema)
     return with_earlier_defaults(settings) if is_stored else settings
 
@@ -175,6 +181,8 @@ def validate(document: Document, schema: type[T]) -> T:
         _take_texts(document, schema)
         return schema.model_validate_json(json.dumps(document.data, default=str), strict=True)
     except pydantic.ValidationError as error:
+        if _drop_keys_of_other_kinds(error, document, schema):
+            return validate(document, schema)
         raise ConfigError(_describe(error, document, schema)) from None
     except (ValueError, RecursionError) as error:
         raise ConfigError(f"{document.source}: cannot be used as settings ({error})") from None
@@ -295,7 +303,9 @@ def _read_with_bases(path: Path, extending: tuple[Path, ...]) -> Document:
         raise ConfigError(f"{where}: {base} leads back to this file")
     if len(chain) > MAX_DEPTH:
         raise ConfigError(f"{where}: more than {MAX_DEPTH} files extend one another")
-    _inherit(document, _read_with_bases(base, chain), ())
+    inherited = _read_with_bases(base, chain)
+    document.of_other_kinds.update(inherited.of_other_kinds)
+    _inherit(document, inherited, ())
     return document
 
 
@@ -317,9 +327,13 @@ def _base_file(name: Any, folder: Path, where: str) -> Path:
 
 def _inherit(document: Document, base: Document, section: Key) -> None:
     """Give a section the values of a base that it lacks, with their origins. Sections are merged, but lists are not."""
-    own = _value(document.data, section)
-    for name, value in _value(base.data, section).items():
+    own, inherited = _value(document.data, section), _value(base.data, section)
+    if DISCRIMINATOR in own and own[DISCRIMINATOR] != inherited.get(DISCRIMINATOR):
+        document.of_other_kinds.update(_written_within(base, section))
+    for name, value in inherited.items():
         key = (*section, name)
+        if isinstance(value, dict) and _is_left_empty(document, key):
+            own[name] = {}
         if name not in own:
             own[name] = value
             places: tuple[Any, ...] = ((document.keys, base.keys), (document.values, base.values), (document.texts, base.texts))
@@ -327,6 +341,43 @@ def _inherit(document: Document, base: Document, section: Key) -> None:
                 ours.update({path: place for path, place in theirs.items() if path[: len(key)] == key})
         elif isinstance(own[name], dict) and isinstance(value, dict):
             _inherit(document, base, key)
+
+
+def _written_within(document: Document, section: Key) -> list[Origin]:
+    """Return the origins of the keys that files state at any depth of a section."""
+    return [place for key, place in document.keys.items() if key[: len(section)] == section != key and place.line]
+
+
+def _drop_keys_of_other_kinds(error: pydantic.ValidationError, document: Document, schema: type[pydantic.BaseModel]) -> bool:
+    """Remove the unknown keys that were written for another kind of their section, and tell whether there were any."""
+    unknown = [_locate(item["loc"], document.data, schema)[0] for item in error.errors() if item["type"] == "extra_forbidden"]
+    dropped = [key for key in dict.fromkeys(unknown) if document.keys.get(key) in document.of_other_kinds]
+    for key in dropped:
+        del _value(document.data, key[:-1])[key[-1]]
+        _forget(document, key)
+    if dropped:
+        log.info("%s: these keys belong to another kind, and are left out: %s", document.source, ", ".join(map(_dotted, dropped)))
+    return bool(dropped)
+
+
+def _is_left_empty(document: Document, key: Key) -> bool:
+    """Tell whether a file has nothing after a key, as when all lines below it are commented out. YAML reads that as null."""
+    return document.texts.get(key) == "" and bool(document.origin(key).line)
+
+
+def _settle_empty_sections(document: Document, schema: type[pydantic.BaseModel]) -> None:
+    """Give a required section that was left empty its defaults. For an optional one, say what became of it."""
+    for key in [key for key in document.texts if _is_left_empty(document, key)]:
+        kinds = list(_kinds_of(document, schema, key))
+        if not any(isinstance(kind, type) and issubclass(kind, pydantic.BaseModel) for kind in kinds):
+            continue
+        section, where = _value(document.data, key), f"{document.origin(key, of_key=True)}: {_dotted(key)}"
+        if type(None) not in kinds:
+            _value(document.data, key[:-1])[key[-1]] = section or {}
+        elif section is None:
+            log.warning("%s: is empty, so this section is turned off; write {} for its defaults, or null to confirm", where)
+        else:
+            log.warning("%s: is empty, so its inherited values hold; write null to turn it off, or {} to confirm", where)
 
 
 def _text(path: Path) -> str:
@@ -497,11 +548,11 @@ def _put(document: Document, parts: Sequence[str], value: Any, place: Origin) ->
             document.keys[key] = document.values[key] = place
         parent = parent[step]
     step = _step(parent, parts[-1], key, place)
+    if step == DISCRIMINATOR and parent.get(step) != value:
+        document.of_other_kinds.update(_written_within(document, key))
     parent[step] = value
     key = (*key, step)
-    for places in (document.keys, document.values, document.texts, document.faults):
-        for old in [old for old in places if old[: len(key)] == key]:
-            del places[old]
+    _forget(document, key)
     document.keys[key] = document.values[key] = place
     return key
 
@@ -654,9 +705,10 @@ def _drop_null(document: Document, schema: type[pydantic.BaseModel], key: Key) -
 
 
 def _forget(document: Document, key: Key) -> None:
-    """Drop the places of a key without a value."""
+    """Drop the places of a key, and of all keys below it."""
     for places in (document.keys, document.values, document.texts, document.faults):
-        places.pop(key, None)
+        for old in [old for old in places if old[: len(key)] == key]:
+            del places[old]
 
 
 def _renamed(data: Any, models: Sequence[type[pydantic.BaseModel]], key: Key) -> Iterator[tuple[Key, Key]]:

@@ -15,6 +15,7 @@ import vidgen
 from flow.files import write_flow
 from tests.commands.test_images import run
 from vidgen import cli
+from vidgen.imaging.masks import distance_to
 from vidgen.media import images
 from vidgen.media.frames import open_source
 from vidgen.single_image.cinemagraph.camera_choice import shows_motion
@@ -224,3 +225,25 @@ def test_the_head_finds_what_the_example_mask_shows_and_only_the_flag_in_a_portr
     portrait = find_regions(skimage.data.astronaut())
     assert set(np.unique(portrait)) <= {RegionKind.STILL, RegionKind.CLOTH}
     assert not portrait[:, 100:].any()
+
+
+def test_foam_keeps_its_color_and_churns_in_its_place():
+    sea = PHOTO // 4 + np.uint8([0, 70, 80])
+    foam = cv2.ellipse(np.zeros(SIZE, np.uint8), (120, 120), (16, 3), 0, 0, 360, 1, cv2.FILLED) > 0
+    sea[foam] = 250
+    frames = np.stack(list(render_loop(sea, estimate_motion(sea, regions_of(sea=np.s_[:])), step=4))).astype(int)
+    red, green, _ = np.moveaxis(frames, 3, 0)
+    assert (red <= green + 2).all()  # nothing is brown
+    assert red[:, distance_to(foam) > 4].max() < 80
+    assert (red[:, foam] > 200).mean(1).min() > 0.6
+    assert np.ptp(red[:, distance_to(foam) <= 2], axis=0).max() > 100
+    assert np.ptp(red[:, 140:, :80], axis=0).mean() > 10
+
+
+def test_a_ragged_outline_of_the_sky_does_not_nick_the_horizon():
+    photo = np.full((*SIZE, 3), 220, np.uint8)
+    photo[80:] = 60
+    regions = regions_of(sky=np.s_[:80], sea=np.s_[80:])
+    regions[80:82, 100:130] = RegionKind.SKY
+    for frame in render_loop(photo, estimate_motion(photo, regions), step=12):
+        assert cv2.absdiff(frame, photo).max() <= 2

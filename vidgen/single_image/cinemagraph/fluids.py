@@ -9,11 +9,11 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
-from vidgen.imaging.areas import box_of
-from vidgen.imaging.masks import blurred, depth_inside, distance_to, nearest_filled
+from vidgen.imaging.areas import box_of, connected_to
+from vidgen.imaging.masks import blurred, depth_inside, distance_to, grown, nearest_filled
 from vidgen.single_image.cinemagraph.grids import coordinates, doubled, extent, grid_size, odd_side, sampled, smoothed
 from vidgen.single_image.cinemagraph.motion import LAYERS, PhotoMotion, nearness
-from vidgen.single_image.cinemagraph.regions import RegionKind
+from vidgen.single_image.cinemagraph.regions import OPEN_WATER, RegionKind
 from vidgen.single_image.images import resize_mask
 
 _CELLS = 240
@@ -47,6 +47,12 @@ _WEIGHT_GAIN = 1e4
 """OpenCV adds 1e-5 to the sum of weights, which would darken places with little confidence."""
 _BROAD_EXTENTS = 0.06
 """Wider things in a current stay in their place."""
+_FOAM_LEVELS = 70
+"""Foam differs this much from the water around it."""
+_FOAM_TRAVEL_EXTENTS, _FOAM_CYCLE_FRAMES = 0.012, 18
+"""It goes at most this far in a cycle of at least this length, so that its two copies overlap."""
+_HORIZON_EXTENTS = 0.012
+"""On each side of the horizon, which stays still."""
 _DROP_EXTENTS = 0.025
 """The greatest width of a drop or streak of spray."""
 
@@ -67,19 +73,51 @@ _WAVE_RADIANS, _WAVE_LENGTHS = (-1, 1), (0.7, 1.4)
 def fluid_layers(photo: np.ndarray, motion: PhotoMotion, num_frames: int, random: np.random.Generator) -> list[FluidLayer]:
     """The layers that flow or ripple in a loop of this length."""
     layers: list[FluidLayer] = []
+    regions = _without_horizon(motion.regions)
     for kinds in LAYERS:
-        if (mask := np.isin(motion.regions, kinds)).any():
-            layer_type = _Current if RegionKind.RIVER in kinds else _Spray if RegionKind.FOUNTAIN in kinds else _Advection
-            layers.append(layer_type(photo, mask, motion.velocity, num_frames, random))
+        mask = np.isin(regions, kinds)
+        parts: dict[type[_Advection], np.ndarray] = {_Spray if RegionKind.FOUNTAIN in kinds else _Advection: mask}
+        if RegionKind.RIVER in kinds and mask.any():
+            foam = _foam(photo, mask) & (regions != RegionKind.FALL)  # the streaks of a fall slide along themselves
+            parts = {_Current: mask & ~foam, _Foam: mask & grown(foam, _FOAM_TRAVEL_EXTENTS * extent(mask.shape))}
+        layers += [kind(photo, part, motion.velocity, num_frames, random) for kind, part in parts.items() if part.any()]
     if (mask := motion.regions == RegionKind.LAKE).any():
         layers.append(_Ripples(photo, mask, motion.strength_of(RegionKind.LAKE), num_frames, random))
     return layers
+
+
+def _without_horizon(regions: np.ndarray) -> np.ndarray:
+    """Return the regions with a still strip where sky meets water. Each has some pixels of the other, which would nick the line."""
+    sky, water = regions == RegionKind.SKY, np.isin(regions, OPEN_WATER)
+    if not (sky.any() and water.any()):
+        return regions
+    reach_pixels = _HORIZON_EXTENTS * extent(regions.shape)
+    return regions * ~((sky & grown(water, reach_pixels)) | (water & grown(sky, reach_pixels)))
+
+
+def _broad_colors(colors: np.ndarray, grid: tuple[int, int]) -> np.ndarray:
+    """Return the colors of water without its waves and foam, on a grid that has `_CELLS` along the extent of the photo."""
+    return cv2.medianBlur(resize_mask(colors, grid), odd_side(_BROAD_EXTENTS * _CELLS))
+
+
+def _foam(photo: np.ndarray, water: np.ndarray) -> np.ndarray:
+    """Return what stands out on water so much that the eye would follow it, with its fringe: foam, wakes and the gaps in them."""
+    grid = grid_size(water.shape, _CELLS)
+    is_inside = resize_mask(water.astype(np.float32), grid) == 1
+    colors = nearest_filled(resize_mask(photo, grid), is_inside)
+    broad = _broad_colors(colors, grid)
+    rims = cv2.morphologyEx(broad, cv2.MORPH_GRADIENT, np.ones((3, 3), np.uint8))  # of foam that is itself broad
+    levels = np.maximum(cv2.absdiff(colors, broad), rims).max(2) * is_inside
+    foam = connected_to(levels > _FOAM_LEVELS, levels > _FOAM_LEVELS / 2)
+    return resize_mask(grown(foam, 1).astype(np.float32), (water.shape[0], water.shape[1])) > 0
 
 
 class FluidLayer:
     """A region as a texture that goes on behind the still things around it. All maps cover the box around the region."""
 
     fade_extents = _FADE_EXTENTS
+    levels_per_step = 1
+    """By how much the frame changes if the texture changes by 1."""
 
     def __init__(self, photo: np.ndarray, mask: np.ndarray) -> None:
         self.box = box_of(mask) or np.s_[:, :]
@@ -115,7 +153,9 @@ class FluidLayer:
     def draw(self, frame: np.ndarray, time: float) -> None:
         """Add the change of the texture, which keeps the soft edges of still things as they are."""
         moved = cv2.blendLinear(self.at(time), self.texture, self._alpha, self._rest)
-        frame[self.box] = cv2.add(frame[self.box], cv2.subtract(moved, self.texture, dtype=cv2.CV_16S), dtype=cv2.CV_8U)
+        change = cv2.subtract(moved, self.texture, dtype=cv2.CV_16S)
+        change *= self.levels_per_step
+        frame[self.box] = cv2.add(frame[self.box], change, dtype=cv2.CV_8U)
 
 
 class _Advection(FluidLayer):
@@ -127,6 +167,9 @@ class _Advection(FluidLayer):
     Source: Holynski et al., "Animating Pictures with Eulerian Motion Fields", CVPR 2021, with backward warping for splatting.
     """
 
+    travel_extents = _TRAVEL_EXTENTS
+    min_cycle_frames = _MIN_CYCLE_FRAMES
+
     def __init__(
         self, photo: np.ndarray, mask: np.ndarray, velocity: np.ndarray, num_frames: int, random: np.random.Generator
     ) -> None:
@@ -137,9 +180,9 @@ class _Advection(FluidLayer):
         self._cells = coordinates(grid)
         self._pixels_per_cell = np.divide(self.size, grid, dtype=np.float32)[::-1]
 
-        travel_pixels = _TRAVEL_EXTENTS * self.extent
+        travel_pixels = self.travel_extents * self.extent
         speed = float(np.percentile(np.hypot(*velocity[inside].T), _SPEED_PERCENTILE))
-        self._num_cycles = max(1, min(num_frames // _MIN_CYCLE_FRAMES, round(num_frames * speed / travel_pixels)))
+        self._num_cycles = max(1, min(num_frames // self.min_cycle_frames, round(num_frames * speed / travel_pixels)))
         field = blurred(resize_mask(nearest_filled(velocity, inside), grid), _FIELD_BLUR_CELLS) / self._pixels_per_cell
         cells_per_cycle = field * (num_frames / self._num_cycles)
         self._upstream = Streamlines(-cells_per_cycle)
@@ -201,11 +244,37 @@ def dissolved(phase: float, starts: np.ndarray) -> np.ndarray:
 
 
 class _Current(_Advection):
-    """Flowing water. Only its detail moves: shadows, reflections and the outline of foam stay while the water passes through."""
+    """Flowing water. Only its detail moves: shadows and reflections stay while the water passes through."""
+
+    levels_per_step = 2  # so that no channel of the detail is clipped, which would change its hue
 
     def moving_part(self, colors: np.ndarray) -> np.ndarray:
-        broad = cv2.medianBlur(resize_mask(colors, self.grid(_CELLS)), odd_side(_BROAD_EXTENTS * _CELLS))
-        return cv2.addWeighted(colors, 1, resize_mask(broad, self.size), -1, 128)
+        broad = resize_mask(_broad_colors(colors, self.grid(_CELLS)), self.size)
+        return cv2.addWeighted(colors, 1 / self.levels_per_step, broad, -1 / self.levels_per_step, 128)
+
+
+class _Foam(_Advection):
+    """Foam on flowing water, which churns in its place. It moves with all its colors, but in short cycles.
+
+    Source: Vlachos, "Water Flow in Portal 2", SIGGRAPH 2010.
+    """
+
+    fade_extents = _MARGIN_EXTENTS
+    travel_extents = _FOAM_TRAVEL_EXTENTS
+    min_cycle_frames = _FOAM_CYCLE_FRAMES
+
+    def __init__(
+        self, photo: np.ndarray, mask: np.ndarray, velocity: np.ndarray, num_frames: int, random: np.random.Generator
+    ) -> None:
+        max_speed = self.travel_extents * extent(mask.shape) / self.min_cycle_frames
+        slowed = velocity * (max_speed / cv2.magnitude(*cv2.split(velocity)).clip(max_speed))[..., None]
+        super().__init__(photo, mask, slowed, num_frames, random)
+        self._photo = photo[self.box]
+
+    def draw(self, frame: np.ndarray, time: float) -> None:
+        """Take the place of the current, which overlaps the fringe."""
+        frame[self.box] = cv2.blendLinear(self._photo, frame[self.box], self._alpha, self._rest)
+        super().draw(frame, time)
 
 
 class _Spray(_Advection):
